@@ -81,6 +81,32 @@ visits:
   - {path: /nosuch, fault: lost, billed: 0}
   - {path: /stream, leaves: true, fault: late, billed: 30}
 
+# With `skip: [/health, /static/**]`: a path, and the shops that must skip it. No shop may skip one that it routes elsewhere.
+skips:
+  /health: all
+  /health?a=1: all
+  /static: all
+  /static/a/b: all
+  /static/a%2Fb: all
+  /health/: [express]
+  /HEALTH: [express]
+  /%68ealth: [fastapi, flask, django, django-asgi, fastify]
+  /healthy: []
+  /statics: []
+  /static%2Fa: []
+  /%73tatic/a: []
+  /static/../answer?status=200: []
+  /static/%2e%2e/answer?status=200: []
+
+# An OPTIONS request to a handler that serves every method: its headers besides those of a preflight, and its body.
+# `KEY` stands for a new key. Only shop-busy knows X-Visitor.
+preflights:
+  - {headers: {}, asks: [], answer: ""}
+  - {headers: {X-Visitor: KEY}, asks: [shop-busy], answer: ""}
+  - {headers: {X-Api-Key: KEY}, asks: &all [shop-used, shop-fixed, shop-busy], answer: paid}
+  - {headers: {X-Visitor: KEY, Access-Control-Request-Method: null}, asks: *all, answer: paid}
+  - {headers: {X-Visitor: KEY, Content-Type: text/plain}, body: work, asks: *all, answer: paid}
+
 # What keeps a client from its nodes, and a pattern for the cause that it must log.
 causes:
   wrong port: refused|connect call failed

@@ -1,4 +1,5 @@
-"""Every middleware bills a visit what it used: the `visits` of client_cases.yaml, at the shops of billing_shops/."""
+"""Every middleware bills a visit what it used: the `visits`, `skips` and `preflights` of client_cases.yaml, at the shops of
+billing_shops/."""
 
 import concurrent.futures
 import contextlib
@@ -7,6 +8,7 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import time
@@ -55,19 +57,26 @@ def node(shared_nodes):
 
 
 @pytest.fixture(scope="module", params=SHOPS)
-def shop(request, node, shared_nodes, tmp_path_factory):
-    """Its port, and the relays through which it asks."""
+def folder(request, tmp_path_factory):
+    """It has the shop's name, and its log."""
     if not INSTALLED[SHOPS[request.param]]:
         pytest.skip(REASON)
-    (port,), folder = free_ports(1), tmp_path_factory.mktemp(request.param)
-    command = [*command_of(request.param, folder), str(port)]
-    with contextlib.closing(Relays([one.redis for one in shared_nodes])) as relays, \
-            subprocess.Popen([*command, ",".join(relays.addresses), str(TIMEOUT_MS)], cwd=folder, env=ENVIRONMENT) as process:
+    return tmp_path_factory.mktemp(request.param, numbered=False)
+
+
+@pytest.fixture(scope="module")
+def shop(folder, node, shared_nodes):
+    """Its port, and the relays through which it asks."""
+    (port,) = free_ports(1)
+    command = [*command_of(folder.name, folder), str(port)]
+    with contextlib.closing(Relays([one.redis for one in shared_nodes])) as relays, (folder / "log").open("w") as log, \
+            subprocess.Popen([*command, ",".join(relays.addresses), str(TIMEOUT_MS)], cwd=folder, env=ENVIRONMENT, stderr=log) as process:
         try:
-            until(lambda: answers(port, "/health"), f"{request.param} is up")
+            until(lambda: answers(port, "/health"), f"{folder.name} is up")
             yield port, relays
         finally:
             process.kill()
+            print((folder / "log").read_text()[-2000:])
 
 
 def visit(port, key, path, leaves=False):
@@ -76,6 +85,18 @@ def visit(port, key, path, leaves=False):
         with contextlib.suppress(http.client.HTTPException, ConnectionError), connection.getresponse() as reply:  # a stream may fail
             reply.read(1 if leaves else None)
             return reply.status
+
+
+def exchange(shop, method, path, headers, body=None):
+    """Returns the limits that the middleware has asked, and the response with its body."""
+    port, relays = shop
+    relays.commands = []
+    with contextlib.closing(http.client.HTTPConnection(HOST, port, timeout=PATIENCE)) as connection:
+        connection.request(method, path, body, headers)
+        reply = connection.getresponse()
+        text = reply.read().decode()
+    asked = next((command for command in relays.commands if b"ACQUIRE" in command), b"")
+    return re.findall(r"shop-\w+", asked.decode()), reply, text
 
 
 def billed(node, limit, key):
@@ -138,3 +159,35 @@ def test_a_fixed_cost_is_reported_while_its_request_runs(shop, node):
     with contextlib.closing(begin_visit(port, "/stream", {"X-Api-Key": key})):
         until(lambda: billed(node, "shop-fixed", key) == 1, "the fixed cost is billed")
     until(lambda: billed(node, "shop-used", key) == 30, "the stream is billed")
+
+
+@pytest.mark.parametrize("path", CASES["skips"])
+def test_skip_matches_as_the_router_does(shop, folder, path):
+    def is_right():
+        """Repeats if a busy machine kept the middleware from asking."""
+        asked, reply, text = exchange(shop, "GET", path, {"X-Api-Key": next(KEYS)})
+        is_free = text == "free" or reply.status == 400  # Tomcat rejects an encoded slash
+        return is_free and not asked if wanted == "all" or folder.name in wanted else is_free or asked
+
+    wanted = CASES["skips"][path]
+    until(is_right, "only the free handlers are skipped")
+
+
+@pytest.mark.parametrize("case", CASES["preflights"], ids=lambda case: "-".join(case["headers"]))
+def test_a_preflight_is_not_counted_for_a_key_that_it_lacks_and_then_gets_no_body(shop, node, case):
+    def asked_in_time():
+        key = next(KEYS)
+        headers = {"Origin": "https://app.example", "Access-Control-Request-Method": "GET", **case["headers"]}
+        headers = {name: value.replace("KEY", key) for name, value in headers.items() if value}
+        asked, reply, text = exchange(shop, "OPTIONS", "/answer?status=200&used=0", headers, case.get("body"))
+        assert (reply.status, text) == (200, case["answer"]) and asked in ([], case["asks"])
+        return asked == case["asks"] and key
+
+    key = until(asked_in_time, "the limits are asked")
+    until(lambda: would_admit(node, "shop-busy", key), "the slot is free")
+
+
+def test_requests_without_a_key_cause_one_warning_for_each_quota(shop, folder):
+    for _ in range(3):
+        until(lambda: "RateLimit" in exchange(shop, "GET", "/nosuch", {})[1].headers, "a visit is decided")
+    assert re.findall(r"limit (\S+): requests without a key", (folder / "log").read_text()) == ["shop-used", "shop-fixed"]

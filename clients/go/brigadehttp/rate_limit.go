@@ -5,11 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,7 +23,9 @@ const (
 	keyMax         = 64 << 10  // a longer key is sent as its hash
 	keysMax        = 200 << 10 // bytes of all keys, so that they fit into one command
 	priorityMax    = 128
-	asksMax        = 4 // for a request whose key keeps getting slots back
+	asksMax        = 4    // for a request whose key keeps getting slots back
+	noKey          = "-"  // shared by all without one: the limit could not count them otherwise
+	quotaSeconds   = 3590 // a limit that takes about an hour or more to refill is a quota
 )
 
 // Limit is one limit of a middleware. Its functions are given the request.
@@ -70,28 +74,31 @@ type gate struct {
 	Options
 	client  *brigade.Client
 	said    atomic.Int64
+	warned  sync.Map // quotas that were asked without a key
 	freeing freeing
 }
 
 func (g *gate) skips(r *http.Request) bool {
-	path := r.URL.Path
 	for _, rule := range g.Skip {
-		// Something behind the middleware may resolve the dots.
-		isBelow := strings.HasSuffix(rule, "*") && strings.HasPrefix(path, rule[:len(rule)-1]) && !strings.Contains(path, "..")
-		if isBelow || rule == path || strings.EqualFold(rule, r.Method) {
+		if isSkipped(rule, r.URL) || strings.EqualFold(rule, r.Method) {
 			return true
 		}
 	}
 	return g.SkipIf != nil && g.SkipIf(r)
 }
 
-func (l Limit) partOf(r *http.Request) brigade.Part {
-	part := brigade.Part{Limit: l.Name, Reserve: l.Reserve}
-	if l.Key != nil {
-		if part.Key = l.Key(r); part.Key == "" {
-			part.Key = "-" // shared by all without one: the limit could not count them otherwise
-		}
+func (l Limit) keyOf(r *http.Request) string {
+	if l.Key == nil {
+		return ""
 	}
+	if key := l.Key(r); key != "" {
+		return key
+	}
+	return noKey
+}
+
+func (l Limit) partOf(r *http.Request, key string) brigade.Part {
+	part := brigade.Part{Limit: l.Name, Key: key, Reserve: l.Reserve}
 	if l.Cost != nil {
 		part.Cost = l.Cost(r)
 		part.Free = part.Cost == 0
@@ -103,15 +110,30 @@ func (l Limit) partOf(r *http.Request) brigade.Part {
 }
 
 func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) {
-	parts := make([]brigade.Part, len(g.Limits))
-	for i, limit := range g.Limits {
+	parts := make([]brigade.Part, 0, len(g.Limits))
+	for _, limit := range g.Limits {
+		key := limit.keyOf(r)
+		if key == noKey && isPreflight(r) {
+			continue
+		}
 		// A node would reject it, and the visitor, who may have chosen it, would pass.
-		if parts[i] = limit.partOf(r); !isCost(parts[i].Cost) {
+		if parts = append(parts, limit.partOf(r, key)); !isCost(parts[len(parts)-1].Cost) {
 			g.complain(errors.New("expected a cost from 0 to 1e12"))
 			http.Error(w, "internal server error", http.StatusInternalServerError)
 			return
 		}
 	}
+	if len(parts) < len(g.Limits) {
+		next = withoutBody(next)
+	}
+	if len(parts) == 0 {
+		next.ServeHTTP(w, r)
+	} else {
+		g.decide(parts, next, w, r)
+	}
+}
+
+func (g *gate) decide(parts []brigade.Part, next http.Handler, w http.ResponseWriter, r *http.Request) {
 	if !fit(parts) {
 		g.refuse(w, r, brigade.Decisions{Decided: true, RetryAfterMs: -2})
 		return
@@ -132,9 +154,14 @@ func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) 
 			decisions = brigade.Decisions{Admitted: g.client.NoDecision().Admitted}
 		}
 	}
+	for _, part := range parts {
+		if part.Key == noKey {
+			g.warnIfQuota(part.Limit, decisions.Headers["RateLimit-Policy"])
+		}
+	}
 	running, mustEnd := make([]*brigade.Running, len(decisions.Results)), false
 	for i, one := range decisions.Results {
-		running[i] = g.client.Begin(g.Limits[i].Name, one)
+		running[i] = g.client.Begin(parts[i].Limit, one)
 		mustEnd = mustEnd || running[i] != nil
 	}
 	for name, value := range decisions.Headers {
@@ -219,6 +246,18 @@ func (g *gate) refuse(w http.ResponseWriter, r *http.Request, decisions brigade.
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(body)
+}
+
+func (g *gate) warnIfQuota(name, policy string) {
+	var burst, seconds int64
+	_, item, _ := strings.Cut(policy, `"`+name+`";`)
+	if _, err := fmt.Sscanf(item, "q=%d;w=%d", &burst, &seconds); err != nil || seconds < quotaSeconds {
+		return
+	}
+	if _, isKnown := g.warned.LoadOrStore(name, true); !isKnown {
+		log.Printf("brigade: limit %s: requests without a key share one quota, and are all refused once it is used up: "+
+			"authenticate before the limiter, or skip them", name)
+	}
 }
 
 func (g *gate) complain(err error) {

@@ -12,14 +12,14 @@ import (
 
 // serve runs the handler, and ends its request when the handler returns or panics.
 func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http.Handler, w http.ResponseWriter, r *http.Request) {
-	costs := &usedCosts{limits: g.Limits}
+	costs := &usedCosts{}
 	response, returned := &watchedResponse{ResponseWriter: w}, false
 	inner := costs.with(r)
 	defer func() {
 		r.MultipartForm = inner.MultipartForm // the server deletes the files of its own request
 		outcome := outcomeOf(r.Context(), g.client, response.status, returned)
 		for i, one := range running {
-			if cost, told := costs.of(i); told {
+			if cost, told := costs.of(parts[i].Limit); told {
 				one.Used(cost)
 			} else if parts[i].Reserve && response.status >= 300 && response.status < 500 { // a router may have answered
 				one.Used(0)

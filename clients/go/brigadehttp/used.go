@@ -25,7 +25,6 @@ type usedKey struct{}
 
 // usedCosts is what a handler has told one middleware.
 type usedCosts struct {
-	limits  []Limit
 	byLimit sync.Map
 	outer   *usedCosts // of a middleware before this one
 }
@@ -35,8 +34,8 @@ func (u *usedCosts) with(r *http.Request) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), usedKey{}, u))
 }
 
-func (u *usedCosts) of(limit int) (float64, bool) {
-	told, _ := u.byLimit.Load(u.limits[limit].Name)
+func (u *usedCosts) of(limit string) (float64, bool) {
+	told, _ := u.byLimit.Load(limit)
 	cost, isTold := told.(float64)
 	return cost, isTold
 }

@@ -1,6 +1,7 @@
 'use strict';
 // What the middlewares of all frameworks do with a request and its decision.
 const {RequestError} = require('./client');
+const {isPreflight, skips, withholdBody} = require('./exemptions');
 const {Freeing} = require('./freeing');
 const {forbidsKey, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
@@ -18,6 +19,7 @@ const COST_MAX = 1e12;
 const KEYS_MAX = 200 * 1024; // bytes of all keys, so that they fit into one command
 const PRIORITY_MAX = 128;
 const ASKS_MAX = 4; // for a request whose key keeps getting slots back
+const QUOTA_SECONDS = 3590; // a limit that takes about an hour or more to refill is a quota
 /** @type {Decisions} */
 const NEVER = {decided: true, admitted: false, retryAfterMs: -2, refusedBy: null, reason: null, results: [], headers: {}};
 
@@ -32,6 +34,7 @@ class Gate {
   #graceMs;
   #names;
   #freeing = new Freeing();
+  #warnings;
   #warning = new RareWarning();
 
   /** @param {import('./middleware').Options} options */
@@ -47,7 +50,8 @@ class Gate {
     this.#refusal = refusal;
     this.#graceMs = graceMs;
     this.#names = this.#limits.map(({name}) => name).join(', ');
-    new Warnings(`rateLimit (${this.#names})`).ignored(others);
+    this.#warnings = new Warnings(`rateLimit (${this.#names})`);
+    this.#warnings.ignored(others);
   }
 
   /**
@@ -62,18 +66,31 @@ class Gate {
     }
     /** @type {Wanted} */
     const wanted = [];
-    for (const limit of this.#limits) wanted.push(await requestOf(limit, request));
+    /** @type {Limit[]} */
+    const counting = [];
+    for (const limit of this.#limits) {
+      const key = await keyOf(limit, request);
+      if (key === '-' && isPreflight(request)) continue;
+      counting.push(limit);
+      wanted.push(await requestOf(limit, key, request));
+    }
+    if (wanted.length === 0) {
+      withholdBody(raw);
+      return {headers: {}};
+    }
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
+    for (const {limit, key} of wanted) if (key === '-') this.#warnIfQuota(limit, decisions.headers?.['RateLimit-Policy']);
     const headers = this.#headers ? {...decisions.headers} : {};
     if (!decisions.admitted) return this.#refuse(request, decisions, headers);
-    const ends = decisions.results.map((one, i) => this.#client.begin?.(this.#limits[i].name, one));
+    if (counting.length < this.#limits.length) withholdBody(raw);
+    const ends = decisions.results.map((one, i) => this.#client.begin?.(counting[i].name, one));
     if (ends.some(Boolean)) {
       const watchers = ends.map((end, i) => ({
-        needsCost: this.#limits[i].used !== undefined,
+        needsCost: counting[i].used !== undefined,
         end: async (/** @type {import('./calls').Outcome} */ outcome) => {
-          const settlement = this.#used(this.#limits[i], request, response, raw.statusCode).then((used) => end?.(outcome, used));
+          const settlement = this.#used(counting[i], request, response, raw.statusCode).then((used) => end?.(outcome, used));
           if (wanted[i].key && decisions.results[i].reservation) this.#freeing.note(wanted[i], settlement);
         },
       }));
@@ -146,6 +163,14 @@ class Gate {
     }
   }
 
+  /** @param {string} name */
+  #warnIfQuota(name, policy = '') {
+    if (Number(policy.split(`"${name}";`)[1]?.match(/^q=\d+;w=(\d+)/)?.[1]) >= QUOTA_SECONDS) {
+      this.#warnings.say(`limit ${name}: requests without a key share one quota, and are all refused once it is used up: `
+        + 'authenticate before the limiter, or skip them');
+    }
+  }
+
   /** @param {string} what */
   #complain(what) {
     this.#warning.say(`limit ${this.#names}: ${what}`);
@@ -153,26 +178,24 @@ class Gate {
 }
 
 /**
- * @param {string} rule
- * @param {{method: string, url: string, originalUrl?: string}} request
- */
-function skips(rule, {method, url, originalUrl}) {
-  if (!rule.startsWith('/')) return rule.toUpperCase() === method;
-  const [path] = (originalUrl ?? url).split('?', 1);
-  // Something behind the middleware may resolve the dots.
-  return rule.endsWith('*') ? path.startsWith(rule.slice(0, -1)) && !/(\.|%2e){2}/i.test(path) : path === rule;
-}
-
-/**
  * Visitors without a key share one: without any the limit could not count them.
  * @param {Limit} limit
  * @param {any} request
  */
-async function requestOf({name, key, cost = 1, priority, used}, request) {
+async function keyOf({key}, request) {
   const word = key ? keyWord((await key(request)) || '-') : undefined;
+  return word === undefined || word.length > 0 ? word : '-';
+}
+
+/**
+ * @param {Limit} limit
+ * @param {Awaited<ReturnType<typeof keyOf>>} key
+ * @param {any} request
+ */
+async function requestOf({name, cost = 1, priority, used}, key, request) {
   return {
     limit: name,
-    key: word === undefined || word.length > 0 ? word : '-',
+    key,
     cost: checked(typeof cost === 'function' ? await cost(request) : cost),
     priority: typeof priority === 'function' ? await priority(request) : priority,
     reserve: used !== undefined,

@@ -6,11 +6,13 @@ import functools
 import json
 import logging
 import numbers
+import re
 import time
 import typing
 
 from ._base import BaseClient, Decision, Decisions, RequestError, forbids_key
 from ._calls import Call
+from ._exemptions import is_preflight, skips
 from ._freeing import Freeing
 from ._keys import is_pending, key_bytes, wait_for
 
@@ -19,6 +21,7 @@ COST_MAX = 1e12
 KEYS_MAX = 200 * 1024  # bytes of all keys, so that they fit into one command
 PRIORITY_MAX = 128
 ASKS_MAX = 4  # for a request whose key keeps getting slots back
+QUOTA_SECONDS = 3590  # a limit that takes about an hour or more to refill is a quota
 PAUSE = 0.001  # seconds
 SHIPPED = (BaseClient.acquire, BaseClient.acquire_all)  # before an application can patch them
 
@@ -42,6 +45,7 @@ class Verdict(typing.NamedTuple):
     status: typing.Optional[int] = None  # None: it may pass
     body: bytes = b""
     content_type: str = "text/plain; charset=utf-8"
+    withholds_body: bool = False  # of the application's response: the request is a preflight that a limit has not counted
 
 
 class HttpLimit:
@@ -58,6 +62,7 @@ class HttpLimit:
         self._headers, self._refusal = headers, refusal
         self._said = float("-inf")
         self._freeing = Freeing()
+        self._warned = set()  # quotas that were asked without a key
 
     def key_of(self, request):
         """Visitors without a key share one: without any the limit could not count them."""
@@ -75,9 +80,9 @@ class HttpLimit:
         decision = self.undecided(error)
         return _Rejected(getattr(decision, "decided", True), True) if decision.admitted else _as_decisions(decision)
 
-    def _judge(self, request, path):
+    def _judge(self, request, *paths):
         """For a Client."""
-        steps, value = self._steps(request, path), None
+        steps, value = self._steps(request, *paths), None
         while True:
             try:
                 value = steps.send(value)
@@ -93,8 +98,8 @@ class HttpLimit:
             elif is_pending(value):
                 value = wait_for(value)
 
-    async def _judge_async(self, request, path):
-        steps, value = self._steps(request, path), None
+    async def _judge_async(self, request, *paths):
+        steps, value = self._steps(request, *paths), None
         while True:
             try:
                 value = steps.send(value)
@@ -111,28 +116,37 @@ class HttpLimit:
             elif is_pending(value):
                 value = await value
 
-    def _steps(self, request, path):
+    def _steps(self, request, *paths):
         """Yields what may have to be awaited, and is sent its result. Returns a Verdict."""
         for rule in self._skip:
-            if (yield rule(request)) if callable(rule) else _skips(rule, request.method, path):
+            if (yield rule(request)) if callable(rule) else any(skips(rule, request.method, path) for path in paths):
                 return Verdict({})
-        wanted = []
+        counting, wanted = [], []
         for limit in self.limits:
             key = yield (self.key_of(request) if self.limit is not None else limit.key and limit.key(request))
             key = None if key is None and not limit.key else key_bytes(key or "-") or b"-"
+            if key == b"-" and is_preflight(request):
+                continue
+            counting.append(limit)
             cost = (yield limit.cost(request)) if callable(limit.cost) else limit.cost
             priority = (yield limit.priority(request)) if callable(limit.priority) else limit.priority
             wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
                            "reserve": limit.used is not None})
+        if not wanted:
+            return Verdict({}, withholds_body=True)
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
         decisions = (yield from self._decide_patiently(wanted)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
         if len(wanted) > 1 and isinstance(decisions, _Rejected) and isinstance(self.client, BaseClient):
             decisions = self.client._let_in(Decision(decided=False, admitted=True), wanted)  # the other limits still count it
+        for one in wanted:
+            if one["key"] == b"-" and one["limit"] not in self._warned:
+                self._warn_if_quota(one["limit"], decisions.headers.get("RateLimit-Policy", ""))
         headers = dict(decisions.headers) if self._headers else {}
         if decisions.admitted:
             return Verdict(headers, [self._call_of(limit, asked["key"], one, request)
-                                     for limit, asked, one in zip(self.limits, wanted, decisions.results)
-                                     if one.reservation is not None or one.wants_report or getattr(one, "call", None)])
+                                     for limit, asked, one in zip(counting, wanted, decisions.results)
+                                     if one.reservation is not None or one.wants_report or getattr(one, "call", None)],
+                           withholds_body=len(counting) < len(self.limits))
         if decisions.retry_after_ms >= 0:
             headers["Retry-After"] = str(max(1, -(-decisions.retry_after_ms // 1000)))
         named = {"Brigade-Limit": decisions.refused_by, "Brigade-Reason": decisions.reason}
@@ -187,6 +201,13 @@ class HttpLimit:
                 self._complain(f"`used` failed, so the reserved cost counts: {error!r}")
             return untold
 
+    def _warn_if_quota(self, name, policy):
+        window = re.search(rf'"{re.escape(str(name))}";q=\d+;w=(\d+)', policy)
+        if window and int(window[1]) >= QUOTA_SECONDS:
+            self._warned.add(name)
+            logging.getLogger("brigade").warning("limit %s: requests without a key share one quota, and are all refused once it is used up: "
+                                                 "authenticate before the limiter, or skip them", name)
+
     def _complain(self, what):
         if time.monotonic() - self._said > SAID_AGAIN_AFTER:
             self._said = time.monotonic()
@@ -217,13 +238,6 @@ def _as_decisions(one, limit=None):
     if not one.decided:
         return Decisions(False, False)
     return Decisions(True, False, one.retry_after_ms, limit, getattr(one, "reason", None), (one,) if limit else ())
-
-
-def _skips(rule, method, path):
-    if not rule.startswith("/"):
-        return rule.upper() == method
-    # Something behind the middleware may resolve the dots.
-    return path.startswith(rule[:-1]) and ".." not in path if rule.endswith("*") else path == rule
 
 
 def _checked(cost):

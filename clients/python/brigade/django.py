@@ -42,6 +42,9 @@ class RateLimit(HttpLimit):
         except BaseException as error:
             end_calls(verdict.calls, error)
             raise
+        if verdict.withholds_body:
+            setattr(response, "streaming_content" if response.streaming else "content", ())
+            del response.headers["Content-Length"]
         for name, value in verdict.headers.items():
             response.headers[name] = value
         if verdict.calls and response.streaming:

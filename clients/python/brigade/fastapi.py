@@ -45,7 +45,7 @@ class RateLimit(HttpLimit):
         body = _Replayed(receive)
         scope.setdefault("state", {})  # `used` must see the handler's, also if another middleware copies the scope
         try:
-            verdict = await self._judge_async(Request(scope, body.record), scope["path"])
+            verdict = await self._judge_async(Request(scope, body.record), scope["path"], _routed_path(scope))
         except ClientDisconnect:  # there is nobody to answer
             return None
         if body.messages:
@@ -54,6 +54,8 @@ class RateLimit(HttpLimit):
             return await Response(verdict.body, verdict.status, verdict.headers, verdict.content_type)(scope, receive, send)
         if verdict.headers:
             send = _adding(verdict.headers, send)
+        if verdict.withholds_body:
+            send = _without_body(send)
         return await (self._serve(verdict.calls, scope, receive, send) if verdict.calls else self.app(scope, receive, send))
 
     async def _serve(self, calls, scope, receive, send):
@@ -101,6 +103,22 @@ class RateLimit(HttpLimit):
             end()
             for call in calls:
                 await call.ended()
+
+
+def _routed_path(scope):
+    """Without the server's --root-path, and the path at which the application is mounted."""
+    path, root = scope["path"], scope.get("root_path", "")
+    return path[len(root):] if path.startswith(root + "/") else path
+
+
+def _without_body(send):
+    async def send_head(message):
+        if message["type"] == "http.response.start":
+            headers = [line for line in message.get("headers", ()) if line[0].lower() != b"content-length"]
+            await send({**message, "headers": headers, "trailers": False})
+            await send({"type": "http.response.body"})
+
+    return send_head
 
 
 def _draining(client, send):

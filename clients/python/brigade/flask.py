@@ -4,6 +4,7 @@
     RateLimit(app, client=client, limit="web", key=lambda request: address_key(request.remote_addr))
 """
 
+from ._exemptions import is_preflight
 from ._http import HttpLimit
 from ._outcomes import outcome_of_error
 from ._wsgi import CALLS, EndsCalls
@@ -22,6 +23,8 @@ class RateLimit(HttpLimit):
 
     def _before_request(self):
         from flask import after_this_request, request
+        if is_preflight(request) and getattr(request.url_rule, "provide_automatic_options", False):
+            return None  # Flask answers it without a view
         verdict = self._judge(request._get_current_object(), request.path)  # `used` gets it after the request's context
         if verdict.status:
             return verdict.body, verdict.status, {**verdict.headers, "Content-Type": verdict.content_type}
@@ -35,6 +38,10 @@ class RateLimit(HttpLimit):
         @after_this_request
         def add_headers(response):
             response.headers.extend(verdict.headers)
+            if verdict.withholds_body:
+                response.call_on_close(getattr(response.response, "close", lambda: None))
+                response.direct_passthrough = False
+                response.set_data(b"")
             return response
 
         return None

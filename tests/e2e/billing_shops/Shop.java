@@ -8,8 +8,9 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Stream;
+import java.util.function.Function;
 import org.apache.catalina.Context;
 import org.apache.catalina.startup.Tomcat;
 import org.apache.tomcat.util.descriptor.web.FilterDef;
@@ -21,11 +22,12 @@ public final class Shop extends HttpServlet {
 
     public static void main(String[] arguments) throws Exception {
         Client client = new Client(arguments[1], Options.DEFAULT.timeoutMs(Long.parseLong(arguments[2])));
-        List<Limit> limits = Stream.of(Limit.of("shop-used").cost(request -> 100).reserve(true), Limit.of("shop-fixed"), Limit.of("shop-busy"))
-                .map(limit -> limit.key(request -> request.getHeader("X-Api-Key"))).toList();
+        Function<HttpServletRequest, String> key = request -> request.getHeader("X-Api-Key");
+        List<Limit> limits = List.of(Limit.of("shop-used").key(key).cost(request -> 100).reserve(true), Limit.of("shop-fixed").key(key),
+                Limit.of("shop-busy").key(request -> Objects.toString(request.getHeader("X-Visitor"), key.apply(request))));
         FilterDef filter = new FilterDef();
         filter.setFilterName("brigade");
-        filter.setFilter(new RateLimitFilter(client, limits).skip(List.of("/health")));
+        filter.setFilter(new RateLimitFilter(client, limits).skip(List.of("/health", "/static/**")));
         FilterMap everywhere = new FilterMap();
         everywhere.setFilterName("brigade");
         everywhere.addURLPattern("/*");
@@ -42,7 +44,7 @@ public final class Shop extends HttpServlet {
     }
 
     @Override
-    protected void doGet(HttpServletRequest request, HttpServletResponse response) throws IOException, ServletException {
+    protected void service(HttpServletRequest request, HttpServletResponse response) throws IOException, ServletException {
         if (request.getRequestURI().endsWith("stream")) {
             stream(request, response);
         } else if (request.getRequestURI().equals("/answer")) {
@@ -50,6 +52,10 @@ public final class Shop extends HttpServlet {
                 RateLimitFilter.setUsed(request, "shop-used", Double.parseDouble(request.getParameter("used")));
             }
             response.setStatus(Integer.parseInt(request.getParameter("status")));
+            response.setContentLength(4);
+            response.getWriter().write("paid");
+        } else if (request.getServletPath().matches("/health|/static(/.*)?")) {
+            response.getWriter().write("free");
         } else {
             response.sendError(HttpServletResponse.SC_NOT_FOUND);
         }

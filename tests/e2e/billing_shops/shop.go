@@ -1,4 +1,6 @@
 // The shop of test_billing_shops.py with net/http: shop PORT NODES TIMEOUT_MS
+//
+//go:debug httpmuxgo121=0
 package main
 
 import (
@@ -17,7 +19,9 @@ func answer(w http.ResponseWriter, r *http.Request) {
 		brigadehttp.SetUsed(r, "shop-used", used)
 	}
 	status, _ := strconv.Atoi(r.FormValue("status"))
+	w.Header().Set("Content-Length", "4")
 	w.WriteHeader(status)
+	io.WriteString(w, "paid")
 }
 
 func stream(w http.ResponseWriter, r *http.Request) {
@@ -39,9 +43,13 @@ func main() {
 	http.HandleFunc("/answer", answer)
 	http.HandleFunc("/stream", stream)
 	http.HandleFunc("/failing-stream", stream)
+	for _, path := range []string{"/health", "/static", "/static/"} {
+		http.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "free") })
+	}
 	key := func(r *http.Request) string { return r.Header.Get("X-Api-Key") }
-	limited := brigadehttp.New(client, brigadehttp.Options{Skip: []string{"/health"}, Limits: []brigadehttp.Limit{
+	visitor := func(r *http.Request) string { return r.Header.Get("X-Visitor") + key(r) }
+	limited := brigadehttp.New(client, brigadehttp.Options{Skip: []string{"/health", "/static/**"}, Limits: []brigadehttp.Limit{
 		{Name: "shop-used", Key: key, Cost: func(*http.Request) float64 { return 100 }, Reserve: true},
-		{Name: "shop-fixed", Key: key}, {Name: "shop-busy", Key: key}}})
+		{Name: "shop-fixed", Key: key}, {Name: "shop-busy", Key: visitor}}})
 	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Args[1], limited(http.DefaultServeMux)))
 }

@@ -6,16 +6,21 @@ const {Client} = require('../../../clients/node');
 const [framework, port, nodes, timeoutMs] = process.argv.slice(2);
 const {rateLimit} = require(`../../../clients/node/src/${framework}`);
 const key = (request) => request.headers['x-api-key'];
-const limited = rateLimit({client: new Client(nodes, {timeoutMs: Number(timeoutMs)}), skip: '/health', graceMs: 600_000,
-  limits: [{name: 'shop-used', key, cost: 100, used: (request) => request.used}, {name: 'shop-fixed', key}, {name: 'shop-busy', key}]});
+const limited = rateLimit({client: new Client(nodes, {timeoutMs: Number(timeoutMs)}), skip: ['/health', '/static/**'], graceMs: 600_000,
+  limits: [{name: 'shop-used', key, cost: 100, used: (request) => request.used}, {name: 'shop-fixed', key},
+    {name: 'shop-busy', key: (request) => request.headers['x-visitor'] ?? key(request)}]});
 const app = require(framework)();
 if (framework === 'fastify') app.addHook('onRequest', limited);
 else app.use(limited);
 
-app.get('/answer', (request, reply) => {
+app.all('/answer', (request, reply) => {
   if (request.query.used) request.used = Number(request.query.used);
-  reply.status(Number(request.query.status)).send();
+  reply.status(Number(request.query.status)).send('paid');
 });
+
+for (const path of ['/health', '/static', framework === 'fastify' ? '/static/*' : '/static/*file']) {
+  app.get(path, (request, reply) => reply.send('free'));
+}
 
 for (const path of ['/stream', '/failing-stream']) {
   app.get(path, async (request, reply) => {

@@ -14,8 +14,9 @@ def options(kind, used):
     def customer(request):
         return request.headers.get("x-api-key")
 
-    return {"client": kind(nodes, timeout_ms=int(timeout_ms)), "skip": "/health",
-            "limits": [Limit("shop-used", customer, cost=100, used=used), Limit("shop-fixed", customer), Limit("shop-busy", customer)]}
+    return {"client": kind(nodes, timeout_ms=int(timeout_ms)), "skip": ["/health", "/static/**"],
+            "limits": [Limit("shop-used", customer, cost=100, used=used), Limit("shop-fixed", customer),
+                       Limit("shop-busy", lambda request: request.headers.get("x-visitor") or customer(request))]}
 
 
 def answer(state, query):
@@ -52,18 +53,22 @@ def with_fastapi():
     from fastapi.responses import Response, StreamingResponse
     app = FastAPI()
     app.add_middleware(RateLimit, **options(AsyncClient, lambda request: request.state.used))
-    app.add_route("/answer", lambda request: Response(status_code=answer(request.state, request.query_params)))
+    app.add_route("/answer", lambda request: Response("paid", answer(request.state, request.query_params)), ["GET", "OPTIONS"])
+    for path in ("/health", "/static", "/static/{file:path}"):
+        app.add_route(path, lambda _: Response("free"))
     for path in ("/stream", "/failing-stream"):
         app.add_route(path, lambda request: StreamingResponse(later_words(request.state, request.url.path)))
-    uvicorn.run(app, port=int(port), log_level="critical")
+    uvicorn.run(app, port=int(port), root_path="/api", log_level="critical")
 
 
 def with_flask():
     from brigade.flask import RateLimit
     from flask import Flask, request
-    app = Flask(__name__)
+    app = Flask(__name__, static_folder=None)
     RateLimit(app, **options(Client, lambda request: request.used))
-    app.add_url_rule("/answer", "answer", lambda: ("", answer(request, request.args)))
+    app.add_url_rule("/answer", "answer", lambda: ("paid", answer(request, request.args)), methods=["GET", "OPTIONS"])
+    for path in ("/health", "/static", "/static/<path:file>"):
+        app.add_url_rule(path, path, lambda **_: "free")
     for path in ("/stream", "/failing-stream"):
         app.add_url_rule(path, path, lambda: words(request._get_current_object(), request.path))
     app.run(port=int(port))
@@ -79,7 +84,8 @@ def with_django():
     settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"], MIDDLEWARE=["brigade.django.RateLimit"],
                        BRIGADE=options(Client, lambda request: request.used))
     stream = words if framework == "django" else later_words
-    urlpatterns.extend([path("answer", lambda request: HttpResponse(status=answer(request, request.GET))),
+    urlpatterns.extend([path("answer", lambda request: HttpResponse("paid", status=answer(request, request.GET))),
+                        re_path("^(?:health$|static$|static/)", lambda _: HttpResponse("free")),
                         re_path("stream", lambda request: StreamingHttpResponse(stream(request, request.path)))])
     if framework == "django":
         run("127.0.0.1", int(port), get_wsgi_application(), threading=True)

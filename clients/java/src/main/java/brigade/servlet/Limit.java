@@ -19,6 +19,8 @@ import java.util.function.ToDoubleFunction;
  */
 public record Limit(String name, Function<HttpServletRequest, String> key, ToDoubleFunction<HttpServletRequest> cost,
         Function<HttpServletRequest, String> priority, boolean reserve) {
+    static final String NO_KEY = "-"; // shared by all without a key, since the limit could not count them otherwise
+
     public static Limit of(String name) {
         return new Limit(name, null, request -> 1, request -> null, false);
     }
@@ -50,11 +52,12 @@ public record Limit(String name, Function<HttpServletRequest, String> key, ToDou
         return new Limit(name, key, cost, priority, value);
     }
 
-    Request requestFor(HttpServletRequest request) {
+    String keyOf(HttpServletRequest request) {
         String who = key == null ? null : key.apply(request);
-        if (key != null && (who == null || who.isEmpty())) {
-            who = "-"; // shared by all without a key, since the limit could not count them otherwise
-        }
+        return key != null && (who == null || who.isEmpty()) ? NO_KEY : who;
+    }
+
+    Request requestFor(HttpServletRequest request, String who) {
         return Request.of(name).key(who).cost(cost.applyAsDouble(request)).priority(priority.apply(request)).reserve(reserve);
     }
 }

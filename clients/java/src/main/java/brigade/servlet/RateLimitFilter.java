@@ -21,9 +21,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 
 /** Asks all its limits together before each request. Either all admit it, or none is charged. Each setting returns a changed copy. */
 public final class RateLimitFilter implements Filter {
@@ -34,6 +37,9 @@ public final class RateLimitFilter implements Filter {
     private static final int ASKS_MAX = 4; // for a request whose key keeps getting slots back
     private static final long SAID_AGAIN_AFTER = Duration.ofMinutes(1).toNanos();
     private static final Decisions NEVER = new Decisions(true, false, -2, null, null, List.of(), Map.of());
+    private static final Decisions UNCOUNTED = new Decisions(true, true, -1, null, null, List.of(), Map.of());
+    private static final int QUOTA_SECONDS = 3590; // a limit that takes about an hour or more to refill is a quota
+    private static final Pattern POLICY = Pattern.compile("\"([^\"]+)\";q=\\d+;w=(\\d+)");
 
     private final Client client;
     private final List<Limit> limits;
@@ -41,6 +47,7 @@ public final class RateLimitFilter implements Filter {
     private final boolean headers;
     private final Refusal refusal;
     private final Freeing freeing = new Freeing();
+    private final Set<String> warned = ConcurrentHashMap.newKeySet(); // quotas that were asked without a key
     private final AtomicLong saidAt = new AtomicLong(System.nanoTime() - SAID_AGAIN_AFTER);
 
     public RateLimitFilter(Client client, List<Limit> limits) {
@@ -60,7 +67,13 @@ public final class RateLimitFilter implements Filter {
 
     /** Adds what is not limited: paths within the application, such as /health or one that ends in an asterisk, and methods. */
     public RateLimitFilter skip(List<String> rules) {
-        List<String> own = rules.stream().map(rule -> rule.replaceFirst("\\*+$", "*")).toList(); // Spring writes two
+        List<String> own = new ArrayList<>();
+        for (String rule : rules) {
+            own.add(rule.replaceFirst("\\*+$", "*"));
+            if (rule.matches("/.+/\\*\\*")) { // as in Spring, it includes the folder itself
+                own.add(rule.substring(0, rule.lastIndexOf('/')));
+            }
+        }
         for (String rule : own) {
             if (!rule.matches("/[^*]*\\*?|(?i:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|TRACE|CONNECT)|[A-Z-]+")) {
                 throw new IllegalArgumentException("expected a method, or a path that begins with / and may end in *: " + rule);
@@ -100,8 +113,15 @@ public final class RateLimitFilter implements Filter {
     }
 
     private void guard(HttpServletRequest request, HttpServletResponse response, FilterChain chain) throws IOException, ServletException {
-        List<Request> requests = limits.stream().map(limit -> limit.requestFor(request)).toList();
-        Decisions decisions = decide(requests);
+        List<Request> requests = new ArrayList<>();
+        for (Limit limit : limits) {
+            String key = limit.keyOf(request);
+            if (!(Limit.NO_KEY.equals(key) && Preflights.isOne(request))) {
+                requests.add(limit.requestFor(request, key));
+            }
+        }
+        Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(requests);
+        requests.stream().filter(one -> one.key().equals(Limit.NO_KEY)).forEach(one -> warnIfQuota(one.limit(), decisions));
         if (headers) {
             decisions.headers().forEach(response::addHeader);
         }
@@ -111,12 +131,17 @@ public final class RateLimitFilter implements Filter {
         }
         List<Map.Entry<Request, Running>> running = new ArrayList<>();
         for (int i = 0; i < decisions.results().size(); i++) {
-            running.add(Map.entry(requests.get(i), client.begin(limits.get(i).name(), decisions.results().get(i))));
+            running.add(Map.entry(requests.get(i), client.begin(requests.get(i).limit(), decisions.results().get(i))));
         }
         Ending ending = Ending.attach(request, response, running, client.options(), freeing);
         boolean endsLater = false;
         try {
-            chain.doFilter(request, response);
+            if (requests.size() < limits.size()) {
+                HttpServletResponse empty = new Preflights.EmptyResponse(response);
+                chain.doFilter(Preflights.answeredBy(request, empty), empty);
+            } else {
+                chain.doFilter(request, response);
+            }
             if (request.isAsyncStarted()) {
                 request.getAsyncContext().addListener(ending);
                 endsLater = true;
@@ -179,6 +204,15 @@ public final class RateLimitFilter implements Filter {
         }
         response.setHeader("X-Content-Type-Options", "nosniff");
         refusal.write(request, response, decisions);
+    }
+
+    private void warnIfQuota(String name, Decisions decisions) {
+        boolean isQuota = POLICY.matcher(decisions.headers().getOrDefault("RateLimit-Policy", "")).results()
+                .anyMatch(item -> item.group(1).equals(name) && Double.parseDouble(item.group(2)) >= QUOTA_SECONDS);
+        if (isQuota && warned.add(name)) {
+            System.getLogger("brigade").log(System.Logger.Level.WARNING, "limit " + name + ": requests without a key share one quota, "
+                    + "and are all refused once it is used up: authenticate before the limiter, or skip them");
+        }
     }
 
     private void complain(String what) {
