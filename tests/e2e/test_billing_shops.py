@@ -61,7 +61,9 @@ def folder(request, tmp_path_factory):
     """It has the shop's name, and its log."""
     if not INSTALLED[SHOPS[request.param]]:
         pytest.skip(REASON)
-    return tmp_path_factory.mktemp(request.param, numbered=False)
+    folder = tmp_path_factory.mktemp("shop") / request.param
+    folder.mkdir()
+    return folder
 
 
 @pytest.fixture(scope="module")
@@ -191,3 +193,10 @@ def test_requests_without_a_key_cause_one_warning_for_each_quota(shop, folder):
     for _ in range(3):
         until(lambda: "RateLimit" in exchange(shop, "GET", "/nosuch", {})[1].headers, "a visit is decided")
     assert re.findall(r"limit (\S+): requests without a key", (folder / "log").read_text()) == ["shop-used", "shop-fixed"]
+
+
+@pytest.mark.parametrize("folder", ["tomcat"], indirect=True)
+def test_an_asynchronous_request_ends_although_tomcat_tells_no_listener(shop, node):
+    key = next(KEYS)
+    visit(shop[0], key, "/async/stream", leaves=True)
+    until(lambda: billed(node, "shop-used", key) == 30 and would_admit(node, "shop-busy", key), "it is settled")

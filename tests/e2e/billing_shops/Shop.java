@@ -2,6 +2,7 @@ import brigade.Client;
 import brigade.Options;
 import brigade.servlet.Limit;
 import brigade.servlet.RateLimitFilter;
+import jakarta.servlet.RequestDispatcher;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServlet;
 import jakarta.servlet.http.HttpServletRequest;
@@ -9,10 +10,15 @@ import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import org.apache.catalina.Context;
+import org.apache.catalina.Wrapper;
+import org.apache.catalina.connector.Request;
+import org.apache.catalina.connector.Response;
 import org.apache.catalina.startup.Tomcat;
+import org.apache.catalina.valves.ValveBase;
 import org.apache.tomcat.util.descriptor.web.FilterDef;
 import org.apache.tomcat.util.descriptor.web.FilterMap;
 
@@ -28,6 +34,7 @@ public final class Shop extends HttpServlet {
         FilterDef filter = new FilterDef();
         filter.setFilterName("brigade");
         filter.setFilter(new RateLimitFilter(client, limits).skip(List.of("/health", "/static/**")));
+        filter.setAsyncSupported("true");
         FilterMap everywhere = new FilterMap();
         everywhere.setFilterName("brigade");
         everywhere.addURLPattern("/*");
@@ -38,14 +45,19 @@ public final class Shop extends HttpServlet {
         Context context = tomcat.addContext("", null);
         context.addFilterDef(filter);
         context.addFilterMap(everywhere);
-        Tomcat.addServlet(context, "shop", new Shop()).addMapping("/");
+        Wrapper servlet = Tomcat.addServlet(context, "shop", new Shop());
+        servlet.setAsyncSupported(true);
+        servlet.addMapping("/");
+        tomcat.getEngine().getPipeline().addValve(new LateStream());
         tomcat.start();
         tomcat.getServer().await();
     }
 
     @Override
     protected void service(HttpServletRequest request, HttpServletResponse response) throws IOException, ServletException {
-        if (request.getRequestURI().endsWith("stream")) {
+        if (request.getRequestURI().equals("/async/stream")) {
+            request.startAsync().setTimeout(0);
+        } else if (request.getRequestURI().endsWith("stream")) {
             stream(request, response);
         } else if (request.getRequestURI().equals("/answer")) {
             if (request.getParameter("used") != null) {
@@ -61,13 +73,34 @@ public final class Shop extends HttpServlet {
         }
     }
 
+    /** Loses Tomcat's race every time: an asynchronous write fails just after the request's thread has looked for errors. */
+    private static final class LateStream extends ValveBase {
+        LateStream() {
+            super(true);
+        }
+
+        @Override
+        public void invoke(Request request, Response response) throws IOException, ServletException {
+            getNext().invoke(request, response);
+            if (request.isAsync()) {
+                CompletableFuture.runAsync(() -> {
+                    try {
+                        stream(request, response);
+                    } catch (IOException | ServletException e) {
+                        request.getCoyoteRequest().getAttributes().remove(RequestDispatcher.ERROR_EXCEPTION);
+                    }
+                }).join();
+            }
+        }
+    }
+
     private static void stream(HttpServletRequest request, HttpServletResponse response) throws IOException, ServletException {
         try {
             do {
                 response.getOutputStream().print("word");
                 response.flushBuffer();
                 LockSupport.parkNanos(20_000_000);
-            } while (request.getRequestURI().equals("/stream"));
+            } while (request.getRequestURI().endsWith("/stream"));
             throw new ServletException("on purpose");
         } finally {
             RateLimitFilter.setUsed(request, "shop-used", 30);

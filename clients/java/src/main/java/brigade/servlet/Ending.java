@@ -4,8 +4,10 @@ import brigade.Options;
 import brigade.Outcome;
 import brigade.Request;
 import brigade.Running;
+import jakarta.servlet.AsyncContext;
 import jakarta.servlet.AsyncEvent;
 import jakarta.servlet.AsyncListener;
+import jakarta.servlet.RequestDispatcher;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
@@ -14,11 +16,15 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Tells an admitted request's limits how it has ended, also if it ends in another thread. */
 final class Ending implements AsyncListener {
     private static final String ATTRIBUTE = Ending.class.getName();
     private static final int CAUSES_MAX = 20; // a chain of causes may be a cycle
+    private static final Executor IN_A_SECOND = CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
 
     private final List<Map.Entry<Request, Running>> limits;
     private final Options options;
@@ -26,7 +32,9 @@ final class Ending implements AsyncListener {
     private final HttpServletResponse response;
     private final Ending outer; // of a filter before this one
     private final Set<String> told = ConcurrentHashMap.newKeySet(); // the limits that have their cost
+    private final AtomicBoolean ended = new AtomicBoolean();
     private volatile Outcome failure;
+    private volatile AsyncContext context;
 
     private Ending(List<Map.Entry<Request, Running>> limits, Options options, Freeing freeing, HttpServletResponse response, Ending outer) {
         this.limits = limits;
@@ -63,8 +71,48 @@ final class Ending implements AsyncListener {
         }
     }
 
+    /** For a request that has become asynchronous. */
+    void follow(HttpServletRequest request) {
+        context = request.getAsyncContext();
+        context.addListener(this);
+        if (!limits.isEmpty()) {
+            watch(request, false);
+        }
+    }
+
+    /** After a failed write, Tomcat sometimes abandons a request and tells no listener. It gets a second to do so. */
+    private void watch(HttpServletRequest request, boolean wasBroken) {
+        IN_A_SECOND.execute(() -> {
+            if (ended.get()) {
+                return;
+            }
+            boolean isBroken = isBroken(request);
+            if (wasBroken && isBroken) {
+                failure = Outcome.LEFT;
+                end(HttpServletResponse.SC_OK); // the response may belong to another request by now
+            } else {
+                watch(request, isBroken);
+            }
+        });
+    }
+
+    private boolean isBroken(HttpServletRequest request) {
+        try {
+            context.getTimeout();
+            return request.getAttribute(RequestDispatcher.ERROR_EXCEPTION) instanceof IOException;
+        } catch (RuntimeException recycled) {
+            return true;
+        }
+    }
+
     void end() {
-        int status = response.getStatus();
+        end(response.getStatus());
+    }
+
+    private void end(int status) {
+        if (ended.getAndSet(true)) {
+            return;
+        }
         Outcome outcome = failure != null ? failure : options.outcomeOf(status);
         boolean isFree = status >= HttpServletResponse.SC_MULTIPLE_CHOICES && status < HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
         for (Map.Entry<Request, Running> one : limits) {
@@ -95,6 +143,7 @@ final class Ending implements AsyncListener {
 
     @Override
     public void onStartAsync(AsyncEvent event) {
-        event.getAsyncContext().addListener(this); // a new cycle forgets its listeners
+        context = event.getAsyncContext();
+        context.addListener(this); // a new cycle forgets its listeners
     }
 }

@@ -143,7 +143,7 @@ public final class RateLimitFilter implements Filter {
                 chain.doFilter(request, response);
             }
             if (request.isAsyncStarted()) {
-                request.getAsyncContext().addListener(ending);
+                ending.follow(request);
                 endsLater = true;
             }
         } catch (Throwable e) {
