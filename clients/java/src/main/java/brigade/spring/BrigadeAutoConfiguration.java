@@ -4,6 +4,7 @@ import brigade.Client;
 import brigade.Options;
 import brigade.servlet.RateLimitFilter;
 import brigade.servlet.Refusal;
+import jakarta.servlet.ServletContext;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -50,7 +51,7 @@ public class BrigadeAutoConfiguration {
     static class Servlets {
         @Bean
         FilterRegistrationBean<jakarta.servlet.Filter> brigadeFilter(BrigadeProperties properties, ObjectProvider<Client> client,
-                ObjectProvider<Refusal> refusal, Environment environment) {
+                ObjectProvider<Refusal> refusal, ObjectProvider<ServletContext> server, Environment environment) {
             BrigadeProperties.Filter wanted = properties.filter();
             FilterRegistrationBean<jakarta.servlet.Filter> registration = new FilterRegistrationBean<>();
             registration.setOrder(wanted.order());
@@ -59,10 +60,7 @@ public class BrigadeAutoConfiguration {
                 registration.setFilter((request, response, chain) -> chain.doFilter(request, response));
                 return registration;
             }
-            if (wanted.countsProxies() && serverResolvesProxies(environment)) {
-                throw new IllegalStateException("the server has already removed your proxies from X-Forwarded-For, so a number in "
-                        + "brigade.filter.proxies would trust what visitors write: set server.forward-headers-strategy to none");
-            }
+            checkProxies(wanted, server.getIfAvailable(), environment);
             Client asked = client.getIfAvailable(() -> {
                 throw new IllegalStateException("brigade.filter.limits needs brigade.nodes");
             });
@@ -71,13 +69,29 @@ public class BrigadeAutoConfiguration {
             return registration;
         }
 
+        /** Tomcat removes your proxies from X-Forwarded-For. Jetty and Undertow keep the header, and believe its first address. */
+        private static void checkProxies(BrigadeProperties.Filter wanted, ServletContext server, Environment environment) {
+            if (server != null && server.getServerInfo().matches("(?i).*(jetty|undertow).*")) {
+                if (wanted.needsAddress() && !wanted.countsProxies() && isNative(environment)) {
+                    throw new IllegalStateException("this server would trust what visitors write in X-Forwarded-For: set "
+                            + "brigade.filter.proxies to the number of your proxies, or server.forward-headers-strategy to none");
+                }
+            } else if (wanted.countsProxies() && (isNative(environment) || hasRemoteIpValve(Binder.get(environment)))) {
+                throw new IllegalStateException("the server has already removed your proxies from X-Forwarded-For, so a number in "
+                        + "brigade.filter.proxies would trust what visitors write: set server.forward-headers-strategy to none");
+            }
+        }
+
         /** Spring Boot turns that on by itself on Kubernetes and other platforms. */
-        private static boolean serverResolvesProxies(Environment environment) {
+        private static boolean isNative(Environment environment) {
             Binder binder = Binder.get(environment);
             CloudPlatform platform = CloudPlatform.getActive(environment);
             String usual = platform != null && platform.isUsingForwardHeaders() ? "native" : "none";
-            return binder.bind("server.forward-headers-strategy", String.class).orElse(usual).equalsIgnoreCase("native")
-                    || !binder.bind("server.tomcat.remoteip.remote-ip-header", String.class).orElse("").isEmpty()
+            return binder.bind("server.forward-headers-strategy", String.class).orElse(usual).equalsIgnoreCase("native");
+        }
+
+        private static boolean hasRemoteIpValve(Binder binder) {
+            return !binder.bind("server.tomcat.remoteip.remote-ip-header", String.class).orElse("").isEmpty()
                     || !binder.bind("server.tomcat.remoteip.protocol-header", String.class).orElse("").isEmpty();
         }
     }

@@ -20,6 +20,10 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, @DefaultValue("admi
             return String.join(",", proxies).strip().matches("0*[1-9]\\d*");
         }
 
+        boolean needsAddress() {
+            return limits.stream().anyMatch(one -> "address".equals(one.key()));
+        }
+
         List<Limit> asLimits() {
             Visitors visitors = Visitors.DIRECT.proxies(String.join(",", proxies)).ipv4Prefix(ipv4Prefix).ipv6Prefix(ipv6Prefix);
             return limits.stream().map(one -> one.asLimit(visitors)).toList();
