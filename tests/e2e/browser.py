@@ -67,6 +67,13 @@ class Page:
         """What the script's last expression is."""
         return self.tell("Runtime.evaluate", expression=script, returnByValue=True)["result"].get("value")
 
+    def fetch(self, url, headers):
+        """The status and the headers of the answer, as far as the page may read them."""
+        script = f"fetch({json.dumps(url)}, {json.dumps({'headers': headers})}).then((r) => [r.status, Object.fromEntries(r.headers)])"
+        told = self.tell("Runtime.evaluate", expression=script, returnByValue=True, awaitPromise=True)
+        assert "exceptionDetails" not in told, (url, self.errors)
+        return told["result"]["value"]
+
     def enter(self, field, text):
         """Into the input with this id."""
         self.run(f"{{const field = document.getElementById('{field}'); field.value = '{text}'; field.dispatchEvent(new Event('input'))}}")

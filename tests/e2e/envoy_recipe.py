@@ -29,7 +29,7 @@ class Upstream(http.server.BaseHTTPRequestHandler):
 
 
 @contextlib.contextmanager
-def envoy(nodes, folder, routes=""):
+def envoy(nodes, folder, routes="", change=lambda text: text):
     """Its port. `routes` come before those of the file."""
     front, upstream = free_ports(2)
     text = (DEPLOY / "envoy.yaml").read_text().replace("port_value: 10000", f"port_value: {front}")
@@ -42,7 +42,7 @@ def envoy(nodes, folder, routes=""):
         text = text.replace(f"address: 127.0.0.{i}, port_value: 7423", f"address: {HOST}, port_value: "
                             + envoy_address(node).rsplit(":", 1)[1])
     config = pathlib.Path(folder, "envoy.yaml")
-    config.write_text(text)
+    config.write_text(change(text))
     server = http.server.ThreadingHTTPServer((HOST, upstream), Upstream)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     process = subprocess.Popen([ENVOY, "-c", str(config), "--concurrency", "1", "--disable-hot-restart", "-l", "warning"])

@@ -66,7 +66,7 @@ def traefik(folder, changes, port):
                                                "brigade.internal:7422": changes["10.0.0.1:7422"]})
     file = pathlib.Path(folder, "traefik-routes.yaml")
     file.write_text(f"""{middleware}
-  routers: {{site: {{rule: PathPrefix(`/`), middlewares: [limit], service: site}}}}
+  routers: {{site: {{rule: PathPrefix(`/`), middlewares: {changes.get("[limit]", "[limit]")}, service: site}}}}
   services: {{site: {{loadBalancer: {{servers: [{{url: "http://{changes["127.0.0.1:8000"]}"}}]}}}}}}
 """)
     return (f"--entrypoints.web.address={HOST}:{port}", f"--providers.file.filename={file}",
