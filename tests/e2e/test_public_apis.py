@@ -1,4 +1,5 @@
-"""The public APIs of the clients' READMEs bill what they serve, and their middlewares take the same options."""
+"""The public APIs of the clients' READMEs bill their customers what they serve, also through a browser, and their middlewares take
+the same options."""
 
 import concurrent.futures
 import contextlib
@@ -20,10 +21,12 @@ from typing import Any
 
 import java_programs
 import pytest
+from browser import CHROMIUM, browser
 from frameworks import INSTALLED, REASON
-from held_service import answers, would_admit
+from held_service import HeldService, answers, would_admit
 from nodes import HOST, LIBRARIES, PATIENCE, cluster, free_ports, until
 from shown_commands import parts, shown_file
+from skips import skip_part
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 QUOTA = 60
@@ -51,7 +54,7 @@ APPS = {
         ("Skip:", 'Refusal: func(_ *http.Request, told brigade.Decisions) any { return map[string]string{"why": told.Reason} }, Skip:'),
         ("brigade.Options{}", "brigade.Options{TimeoutMs: 60000}")]),
     "spring": ("java", "pom.xml", [
-        ('calls, key: "header:X-Api-Key"', 'calls, key: "header:X-Api-Key", cost: 5, reserve: true, priority: "header:Priority"'),
+        ("calls, key: user", 'calls, key: user, cost: 5, reserve: true, priority: "header:Priority"'),
         ("  filter:", "  timeout-ms: 60000\n  filter:\n    proxies: 1"), ("[/health]", "[/health, /static/**]"),
         ("\nbrigade:", "\nserver.forward-headers-strategy: ${STRATEGY:framework}\nbrigade:"),
         ("String hello() {", """java.util.concurrent.Callable<String> later(jakarta.servlet.http.HttpServletRequest request) {
@@ -70,6 +73,20 @@ APPS = {
         String hello(jakarta.servlet.http.HttpServletRequest request) {
             brigade.servlet.RateLimitFilter.setUsed(request, "calls", 2);""")]),
 }
+JETTY = ("starter-webmvc</artifactId>", """starter-webmvc</artifactId>
+    <exclusions><exclusion><groupId>*</groupId><artifactId>spring-boot-starter-tomcat</artifactId></exclusion></exclusions></dependency>
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-jetty</artifactId>""")
+VARIANTS = {
+    "flask": ("python", "flask_shop.py", [('limit="web"', 'limit="calls"'), ('7421")', '7421", timeout_ms=60000)')]),
+    "jetty": ("java", "pom.xml", [*APPS["spring"][2], JETTY, ("proxies: 1", "proxies: ${PROXIES:1}")]),
+}
+# What makes sk_NAME the API key of the customer NAME.
+CUSTOMERS = {"python": ("CUSTOMERS.get(", '(lambda key: (key or "").partition("sk_")[2])('),
+             "node": ("customers.get(", "((key) => key?.split('sk_')[1])("),
+             "go": ('customers[r.Header.Get("X-Api-Key")]',
+                    'func() (name string) { fmt.Sscanf(r.Header.Get("X-Api-Key"), "sk_%s", &name); return }()'),
+             "java": ("CUSTOMERS.get(", ('((java.util.function.UnaryOperator<String>) key -> key.startsWith("sk_") ? key.substring(3) : null)'
+                                         ".apply("))}
 # What makes each client refuse when no node decides.
 REFUSING = {"python": ("=60000", '=60000, undecided="refuse"'), "node": (": 60000", ": 60000, undecided: 'refuse'"),
             "go": (": 60000", ": 60000, Undecided: brigade.Refuse"), "java": (": 60000", ": 60000\n  undecided: refuse")}
@@ -105,15 +122,22 @@ def nodes() -> Iterator[list[Any]]:
         yield three
 
 
+@pytest.fixture(scope="module")
+def origin() -> str:
+    """Of a web page that calls the APIs."""
+    return f"http://{HeldService().address}"
+
+
 @contextlib.contextmanager
-def running_example(name: str, site: pathlib.Path, nodes: list[Any]) -> Iterator[int]:
+def running_example(name: str, site: pathlib.Path, nodes: list[Any], origin: str = "https://app.example") -> Iterator[int]:
     """Its port. It runs in a folder of its own below `site`."""
-    language, file, changes = APPS[name]
+    language, file, changes = (APPS | VARIANTS)[name]
     if not INSTALLED[language]:
         pytest.skip(REASON)
     readme, (port,) = (ROOT / f"clients/{language}/README.md").read_text(), free_ports(1)
     addresses = ",".join(f"{HOST}:{node.redis[1]}" for node in nodes)
-    changes = [*changes, REFUSING[language], ("10.0.0.1:7421,10.0.0.2:7421,10.0.0.3:7421", addresses)]
+    changes = [*changes, REFUSING[language], CUSTOMERS[language], ("https://app.example", origin),
+               ("10.0.0.1:7421,10.0.0.2:7421,10.0.0.3:7421", addresses)]
     shown = parts(readme)
     at = next(i for i, (_, text, *_) in enumerate(shown) if shown_file(text) == file)
     command, applied = shown[at + 1][1].removesuffix("&"), set()
@@ -132,7 +156,7 @@ def running_example(name: str, site: pathlib.Path, nodes: list[Any]) -> Iterator
         if language == "java":
             java_programs.write_spring_example(home, changed)
         assert applied >= {old for old, _ in changes}
-        command = re.sub("^(python3 -m |(?=uvicorn))", f"{sys.executable} -m ", command.replace("8000", str(port)))
+        command = re.sub("^(python3 -m |(?=uvicorn|flask))", f"{sys.executable} -m ", command.replace("8000", str(port)))
         server = subprocess.Popen(["bash", "-c", f"exec {command}"], cwd=home, start_new_session=True, env={
             **os.environ, "PYTHONPATH": str(site / "python"), "NODE_PATH": "", "GOPROXY": "off",
             "GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false", **java_programs.own_repository(site)})
@@ -147,7 +171,7 @@ def running_example(name: str, site: pathlib.Path, nodes: list[Any]) -> Iterator
 
 def visit(port: int, key: str, path: str = "/", method: str = "GET", **more: str) -> tuple[int, Any, bytes]:
     with contextlib.closing(http.client.HTTPConnection(HOST, port, timeout=PATIENCE)) as connection:
-        connection.request(method, path, headers={"X-Api-Key": key, **more})
+        connection.request(method, path, headers={"X-Api-Key": f"sk_{key}", **more})
         reply = connection.getresponse()
         return reply.status, reply.headers, reply.read()
 
@@ -162,8 +186,8 @@ def used(node: Any, key: str) -> float:
 
 
 @pytest.mark.parametrize("name", APPS)
-def test_what_is_billed_equals_what_is_served(site: pathlib.Path, nodes: list[Any], name: str) -> None:
-    with running_example(name, site, nodes) as port, concurrent.futures.ThreadPoolExecutor(8) as pool:
+def test_what_is_billed_equals_what_is_served(site: pathlib.Path, nodes: list[Any], origin: str, name: str) -> None:
+    with running_example(name, site, nodes, origin) as port, concurrent.futures.ThreadPoolExecutor(8) as pool:
         status, headers, _ = decided_visit(port, name)
         assert status == 200 and re.fullmatch(r'"pace";q=1000000;w=\d+, "calls";q=60;w=\d+, "busy";q=2;qu="concurrent-requests"',
                                               headers["RateLimit-Policy"])
@@ -176,14 +200,55 @@ def test_what_is_billed_equals_what_is_served(site: pathlib.Path, nodes: list[An
         status, headers, body = refused
         assert (status, headers["Brigade-Limit"], headers["Brigade-Reason"], json.loads(body)) == (429, "calls", "empty", {"why": "empty"})
         assert int(headers["Retry-After"]) > 0 and '"calls";r=' in headers["RateLimit"] and "json" in headers["Content-Type"]
-        for path, method, is_skipped in (("/health?a=1", "GET", True), ("/", "OPTIONS", name not in ("django", "go", "spring")), ("/healthy", "GET", False)):
-            assert ("RateLimit" not in decided_visit(port, name, path, method)[1]) == is_skipped
+        for path, is_skipped in (("/health?a=1", True), ("/healthy", False)):
+            assert ("RateLimit" not in decided_visit(port, name, path)[1]) == is_skipped
         if name == "spring":
             assert "RateLimit" not in visit(port, name, "/static/a")[1]
-            forged = [visit(port, "forger", **{"X-Forwarded-For": f"198.51.100.{number}, 203.0.113.7"}) for number in (1, 2)]
-            first, second = (int(re.findall(r'"pace";r=(\d+)', headers["RateLimit"])[0]) for _, headers, _ in forged)
-            assert second == first - 1  # earlier crashes may have taken tokens from every key
+            a_visitor_cannot_choose_the_address(port)
+        a_web_page_can_use_the_api(nodes, name, port, origin)
         no_call_is_billed_twice(nodes, name, port)
+
+
+def test_a_web_page_can_use_flask(site: pathlib.Path, nodes: list[Any], origin: str) -> None:
+    with running_example("flask", site, nodes, origin) as port:
+        a_web_page_can_use_the_api(nodes, "flask", port, origin, cost=1)
+
+
+def a_web_page_can_use_the_api(nodes: list[Any], name: str, port: int, origin: str, cost: int = 2) -> None:
+    """It is on another origin, so each call has a preflight. An imitated one gets nothing."""
+    key, statuses = f"{name}.page", []
+    assert b"hello" not in visit(port, key, method="OPTIONS", **{"Origin": origin, "Access-Control-Request-Method": "GET"})[2]
+    if CHROMIUM is None:
+        skip_part("calls from a web page", "chromium is not installed")
+        return
+
+    def is_refused() -> bool:
+        status, headers = page.fetch(f"http://{HOST}:{port}/?call={len(statuses)}", {"X-Api-Key": f"sk_{key}"})
+        statuses.append(status)
+        return status == 429 and int(headers["retry-after"]) > 60 and '"calls";r=' in headers["ratelimit"]
+
+    with browser() as page:
+        page.open(origin + "/status/200")
+        until(lambda: page.run("origin") == origin, "the page is open")
+        assert page.fetch(f"http://{HOST}:{port}/", {"X-Api-Key": "guessed"})[0] == 401
+        until(is_refused, "the page reads a refusal")
+    until(lambda: used(nodes[0], key) == cost * statuses.count(200) > 0, "only the calls are billed")
+    assert not re.search(r'"-"|sk_|guessed', nodes[0].cli("usage", "calls", "--json"))
+
+
+def a_visitor_cannot_choose_the_address(port: int) -> None:
+    forged = [decided_visit(port, "forger", **{"X-Forwarded-For": f"198.51.100.{number}, 203.0.113.7"}) for number in (1, 2)]
+    first, second = (int(re.findall(r'"pace";r=(\d+)', headers["RateLimit"])[0]) for _, headers, _ in forged)
+    assert second == first - 1  # earlier crashes may have taken tokens from every key
+
+
+def test_jetty_needs_the_number_of_proxies(site: pathlib.Path, nodes: list[Any], monkeypatch: Any, capfd: Any) -> None:
+    monkeypatch.setenv("STRATEGY", "native")
+    with running_example("jetty", site, nodes) as port:
+        a_visitor_cannot_choose_the_address(port)
+    monkeypatch.setenv("PROXIES", "0")
+    with running_example("jetty", site, nodes) as port:
+        assert not answers(port, "/health") and "the number of your proxies" in capfd.readouterr().out
 
 
 def test_spring_does_not_count_proxies_that_its_server_has_removed(site: pathlib.Path, nodes: list[Any], monkeypatch: Any, capfd: Any) -> None:

@@ -1,14 +1,17 @@
-"""What Django bills under ASGI when its visitor leaves, at each point of a request. Run by tests/e2e/client_adapters."""
+"""What Django bills under ASGI when its visitor leaves, and with REST Framework's tokens. Run by tests/e2e/client_adapters."""
 
 import asyncio
 import contextvars
 import gc
 import itertools
 import os
+import pathlib
+import re
 import unittest
 
 import django.conf
 import django.core.asgi
+import django.core.management
 import django.test
 from asgiref.sync import markcoroutinefunction
 from brigade import Client, Limit
@@ -113,7 +116,11 @@ CHAINS = ([f"{__name__}.AsyncMiddleware"], [f"{__name__}.SyncMiddleware"], [f"{_
 class DjangoTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        django.conf.settings.configure(ROOT_URLCONF=__name__, LOGGING_CONFIG=None)
+        django.conf.settings.configure(
+            ROOT_URLCONF=__name__, LOGGING_CONFIG=None, ALLOWED_HOSTS=["*"],
+            INSTALLED_APPS=["django.contrib.auth", "django.contrib.contenttypes", "rest_framework.authtoken"],
+            DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}})
+        django.setup()
         cls.client = cls.enterClassContext(Client(NODE, timeout_ms=60_000))
 
     def visit(self, inner, path, leaves):
@@ -165,3 +172,28 @@ class DjangoTest(unittest.TestCase):
         gc.disable()
         self.addCleanup(gc.enable)
         self.assertEqual(self.visit([], "/sync/stream", "after the limiter")[0], ESTIMATE)
+
+    def test_the_example_for_rest_framework_gives_each_user_a_bucket(self):
+        from django.contrib.auth.models import User
+        from rest_framework import authentication, decorators, response
+        from rest_framework.authtoken.models import Token
+
+        @decorators.api_view(["POST"])
+        @decorators.authentication_classes([authentication.TokenAuthentication])
+        def echo(request):
+            return response.Response([request.user.username, request.data])
+
+        def post(token):
+            return django.test.Client().post("/echo", [1], "application/json", headers={"Authorization": token})
+
+        readme = (pathlib.Path(__file__).resolve().parents[3] / "clients/python/README.md").read_text()
+        exec(re.search(r"# token_users.py\n(.*?)```", readme, re.DOTALL)[1], globals())  # noqa: S102
+        urlpatterns.append(urls.path("echo", echo))
+        django.core.management.call_command("migrate", verbosity=0)
+        with django.test.override_settings(MIDDLEWARE=[f"{__name__}.authenticate", OURS],
+                                           BRIGADE={"client": self.client, "limit": "two", "key": lambda request: request.customer}):
+            for name in ("ann", "bob"):
+                token = Token.objects.create(user=User.objects.create(username=name))
+                replies = [post(f"Token {token.key}") for _ in range(3)]
+                self.assertEqual(([reply.status_code for reply in replies], replies[0].json()), ([200, 200, 429], [name, [1]]))
+            self.assertEqual([post(token).status_code for token in ("", "Token guessed")], [401, 401])

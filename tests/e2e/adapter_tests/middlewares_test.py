@@ -98,6 +98,14 @@ class ClientTest(unittest.TestCase):
             call.cost = 1
         self.assertIn("reserve=True", logs.output[0])
 
+    def test_flask_counts_no_preflight_that_it_answers_itself(self):
+        app = flask.Flask("shop")
+        app.get("/")(lambda: "hello")
+        preflight = {"Origin": "https://app.example", "Access-Control-Request-Method": "GET"}
+        with Client(NODE, **PATIENT) as client:
+            brigade.flask.RateLimit(app, client=client, limit="two", key=lambda _: "preflights")
+            self.assertEqual([app.test_client().options("/", headers=preflight).status_code for _ in range(3)], [200] * 3)
+
     def test_the_server_gets_its_file_wrapper_and_the_slot_lasts_until_it_closes_that(self):
         app = flask.Flask("shop")
         app.get("/")(lambda: flask.send_file(__file__))
