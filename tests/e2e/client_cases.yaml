@@ -105,6 +105,8 @@ preflights:
   - {headers: {X-Visitor: KEY}, asks: [shop-busy], answer: ""}
   - {headers: {X-Api-Key: KEY}, asks: &all [shop-used, shop-fixed, shop-busy], answer: paid}
   - {headers: {X-Visitor: KEY, Access-Control-Request-Method: null}, asks: *all, answer: paid}
+  - {headers: {X-Visitor: KEY, Authorization: Bearer secret}, asks: *all, answer: paid}
+  - {headers: {X-Visitor: KEY, Cookie: session=secret}, asks: *all, answer: paid}
   - {headers: {X-Visitor: KEY, Content-Type: text/plain}, body: work, asks: *all, answer: paid}
 
 # What keeps a client from its nodes, and a pattern for the cause that it must log.

@@ -20,7 +20,7 @@ func fits(rule, path string) bool {
 // isPreflight is whether r looks like a browser's CORS preflight, which anybody can imitate.
 func isPreflight(r *http.Request) bool {
 	return r.Method == http.MethodOptions && r.Header.Get("Origin") != "" && r.Header.Get("Access-Control-Request-Method") != "" &&
-		r.ContentLength == 0
+		r.ContentLength == 0 && r.Header.Get("Authorization") == "" && r.Header.Get("Cookie") == ""
 }
 
 // withoutBody passes on only the status and the headers of next's answer.

@@ -32,7 +32,7 @@ function skips(rule, request) {
  */
 function isPreflight({method, headers}) {
   return method === 'OPTIONS' && Boolean(headers.origin && headers['access-control-request-method'])
-    && (headers['content-length'] ?? '0') === '0' && !headers['transfer-encoding'];
+    && (headers['content-length'] ?? '0') === '0' && !headers['transfer-encoding'] && !headers.authorization && !headers.cookie;
 }
 
 /** @param {any} res a ServerResponse, which then sends only its status and headers */

@@ -17,5 +17,5 @@ def is_preflight(request: Any) -> bool:
     if getattr(request, "method", None) != "OPTIONS":
         return False
     header = request.headers.get
-    has_body = header("content-length") not in (None, "", "0") or header("transfer-encoding")
-    return bool(header("origin") and header("access-control-request-method") and not has_body)
+    has_more = header("content-length") not in (None, "", "0") or any(map(header, ("transfer-encoding", "authorization", "cookie")))
+    return bool(header("origin") and header("access-control-request-method") and not has_more)

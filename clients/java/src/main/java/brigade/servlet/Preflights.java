@@ -20,7 +20,8 @@ final class Preflights {
     static boolean isOne(HttpServletRequest request) {
         return "OPTIONS".equals(request.getMethod()) && request.getHeader("Origin") != null
                 && request.getHeader("Access-Control-Request-Method") != null
-                && request.getContentLengthLong() <= 0 && request.getHeader("Transfer-Encoding") == null;
+                && request.getContentLengthLong() <= 0 && request.getHeader("Transfer-Encoding") == null
+                && request.getHeader("Authorization") == null && request.getHeader("Cookie") == null;
     }
 
     /** Otherwise an asynchronous handler would get the container's own response. */
