@@ -92,9 +92,13 @@ def test_client(nodes, built_drivers, name):
 
 @pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
 def test_dashboard(nodes):
-    assert [decided(nodes[1], {"limit": "shown", "key": "ann", "id": name})[0] for name in ("first", "second")] == [200, 429]
+    def use_up():
+        key = next(KEYS)
+        assert [decided(nodes[1], {"limit": "shown", "key": key, "id": name})[0] for name in ("first", "second")] == [200, 429]
+
     with browser() as page:
         def charts_both():
+            use_up()  # a node that has just started charts only what follows its first sample
             chosen = page.run("{const choice = document.getElementById('charted'); choice.value = 'shown';"
                               "choice.dispatchEvent(new Event('change')); choice.value}")
             return chosen == "shown" and re.search(r"admitted \([1-9]\d* in all\) refused \([1-9]\d* in all\)", page.text())
