@@ -56,7 +56,7 @@ def test_a_file_means_the_same(node: Node, plain: str) -> None:
     ("window: month, starts_on: 32nd", "from 1 to 31, got '32nd'"),
     ("window: day, notify_at: [1]", "write 1%, or 100%"),
     ("window: day, notify_at: [800]", "ambiguous"),
-    ("window: day, notify_at: [2.5, 5, 10]", "ambiguous"),
+    ("window: day, notify_at: [0.5, 5]", "ambiguous"),
     ("window: day, notify_at: '80,5%'", "a whole percentage"),
     ("window: day, plans: {business: {burst: 1}}, keys: {acme: buisness}", "did you mean `business`?"),
 ])

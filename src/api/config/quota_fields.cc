@@ -56,8 +56,9 @@ base::Result<std::int64_t> read_threshold(const std::string& word, bool among_fr
   const bool is_part = number && !has_sign && among_fractions && *number <= 2;
   if (number && !has_sign && among_fractions && !is_part &&
       *number * kWhole <= bucket::kThresholdMax) {
-    return base::ambiguous_error(word, word + "%",
-                                 std::to_string(std::llround(*number * kWhole)) + "%");
+    const std::string as_part = std::to_string(std::llround(*number * kWhole)) + "%";
+    return is_fraction(word) ? base::expected_error(kThresholdForms, word)
+                             : base::ambiguous_error(word, word + "%", as_part);
   }
   const double percent = number ? *number * (is_part ? kWhole : 1) : 0;
   if (percent < 1 || percent > bucket::kThresholdMax ||
