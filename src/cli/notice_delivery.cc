@@ -103,8 +103,10 @@ bool NoticeDelivery::has_tries_left(const Held& held) const {
     return false;
   }
   // The try after another notice was accepted is always made: the receiver may have been mended.
-  return is_singled_out(held) ? !held.is_confirmed || held.tries < kPostTries
-                              : shared_tries_ < kPostTries;
+  return is_singled_out(held)
+             ? !held.is_confirmed ||
+                   (held.rejections > 0 ? held.rejections : held.tries) < kPostTries
+             : shared_tries_ < kPostTries;
 }
 
 base::Status NoticeDelivery::retry() {

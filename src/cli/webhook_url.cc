@@ -48,9 +48,13 @@ bool bypasses_proxy(std::string list, const net::HostPort& server) {
 }  // namespace
 
 base::Result<WebhookUrl> parse_webhook_url(std::string_view url) {
-  // What precedes an @ may be a password.
-  const base::Error wrong = base::expected_error("a URL such as https://billing.example/hook",
-                                                 url.substr(url.rfind('@') + 1));
+  // A password, a path or a query may be secret.
+  const std::string_view shown = url.substr(url.rfind('@') + 1);
+  const std::size_t slashes = shown.find("//");
+  const base::Error wrong = base::expected_error(
+      "a URL such as https://billing.example/hook",
+      shown.substr(0,
+                   shown.find_first_of("/?", slashes == std::string_view::npos ? 0 : slashes + 2)));
   const std::size_t scheme_ends = url.find("://");
   const std::string scheme = base::ascii_lower(url.substr(0, scheme_ends));
   if (scheme_ends == std::string_view::npos || (scheme != "http" && scheme != "https") ||

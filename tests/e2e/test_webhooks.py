@@ -123,7 +123,7 @@ def test_a_rejected_notice_that_asks_for_a_long_wait_stops_no_other(sender: Send
 def test_no_secret_of_the_url_is_shown(sender: Sender) -> None:
     replies = iter([(308, {"Location": "https://billing.test/hook?code=hidden"}), 204])
     sender.notify("a")
-    assert "hidden" not in sender.run("https://ann:hidden@billing.test:none/hook")[1]
+    assert "hidden" not in sender.run("https://ann:hidden@billing.test:none/hook?code=hidden")[1]
     with receiver(lambda _: next(replies)) as (port, _):
         code, said = sender.run(f"http://{HOST}:{port}/hook?code=hidden")
         assert code == 0 and "https://billing.test/hook" in said and "hidden" not in said
