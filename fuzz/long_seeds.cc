@@ -106,6 +106,7 @@ void long_files(const std::string& root) {
   config.add(filled(kMiB, "", "name-#=1\n"));
   config.add(filled(kMiB, "seed=[", "\"a\\\"#\",\n", "]"));
   Corpus(root, "sealed").add(filled(64 * kKiB, "0", "\nallow plain"));
+  Corpus(root, "plans").add(filled(kMiB, "key,plan\n", "#,a\n"));
   Corpus(root, "values").add(filled(4 * kMiB, "", "1s"));
   Corpus(root, "addresses").add(filled(kMiB, "10.1.2.3", "\n10.1.0.0/16"));
 }

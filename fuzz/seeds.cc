@@ -262,6 +262,11 @@ void texts(const std::string& root) {
   sealed.add("2" + std::string(70, '\0'));
 }
 
+void plan_files(Corpus plans) {
+  plans.add("key,plan,starts_on,time_zone\nacme,gold,17,Europe/Berlin\n\"a\n\"\"b\",free,,\n");
+  plans.add("Title\n\nPlan;Key;Only In;Encoded Key\r\ngold;=\"01\";calls;\r\ngold;;;%ff%0a\r\n");
+}
+
 void backups(Corpus corpus) {
   bucket::LimitSpec limit;
   limit.name = "a";
@@ -299,6 +304,7 @@ int main(int argc, char** argv) {
   const std::string root = argv[1];
   peers(Corpus(root, "peer"));
   backups(Corpus(root, "backup"));
+  plan_files(Corpus(root, "plans"));
   memberships(Corpus(root, "gossip"));
   storage_values(Corpus(root, "storage"));
   old_replicas(Corpus(root, "legacy"));

@@ -10,6 +10,7 @@ brigade_room(recording
     line_source.cc
     log_layout.cc
     number_text.cc
+    plan_file.cc
     record_reader.cc
     series.cc
     table_layout.cc
