@@ -566,12 +566,123 @@ paths:
       tags: [overrides]
       summary: Take a key off its plan, in every limit
       x-permission: operate
+      parameters:
+        - {name: at_period_end, in: query, description: When the key's period ends., schema: {type: boolean}}
       responses:
         "200":
           description: The key has no layer `plan`.
           content:
             application/json:
               schema: {$ref: "#/components/schemas/PlanChanged"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/plans:
+    get:
+      operationId: listPlans
+      tags: [overrides]
+      summary: List the keys that have a plan, a calendar or a block
+      x-permission: read
+      parameters:
+        - {name: limit, in: query, description: Only this limit., schema: {type: string}}
+      responses:
+        "200":
+          description: An entry for each key and limit.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/PlanList"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+    post:
+      operationId: setPlans
+      tags: [overrides]
+      summary: Put many keys on their plans
+      x-permission: operate
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/PlanImport"}
+      responses:
+        "200":
+          description: The keys have their plans, or with `check` they could have.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/PlansSet"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/block:
+    parameters:
+      - {name: key, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 1024}}
+    put:
+      operationId: block
+      tags: [overrides]
+      summary: Block a key in every limit that has keys
+      x-permission: operate
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/BlockRequest"}
+      responses:
+        "200":
+          description: The key is blocked.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/KeyChanged"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+    delete:
+      operationId: unblock
+      tags: [overrides]
+      summary: Lift a key's block in every limit
+      x-permission: operate
+      responses:
+        "200":
+          description: The key has no layer `block`.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/KeyChanged"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/forget:
+    parameters:
+      - {name: key, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 1024}}
+    post:
+      operationId: forget
+      tags: [overrides]
+      summary: Erase a key's terms and text
+      x-permission: operate
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ForgetRequest"}
+      responses:
+        "200":
+          description: The key is forgotten.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/KeyChanged"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -797,6 +908,7 @@ paths:
       parameters:
         - {name: top, in: query, description: Only the keys with the most use., schema: {type: integer, minimum: 1, maximum: 10000}}
         - {name: over, in: query, description: "Only the keys that have used so many percent of their quota. `top` then ranks by that.", schema: {type: integer, minimum: 0, maximum: 1000}}
+        - {name: key, in: query, description: Only this key., schema: {type: string, minLength: 1, maxLength: 1024}}
         - {name: cursor, in: query, description: "`next` of the previous page.", schema: {type: string}}
       responses:
         "200":
@@ -1521,6 +1633,7 @@ components:
         notify_at: {type: array, maxItems: 9, items: {type: string, example: 80%, description: A percentage or `credit`.}}
         count_all: {type: boolean}
         regional: {type: boolean}
+        protect: {type: boolean}
         in_flight: {type: integer, minimum: 1, maximum: 100000}
         hold: {type: string, default: 30s}
         ban:
@@ -1697,7 +1810,7 @@ components:
         layers: {$ref: "#/components/schemas/Layers"}
         removed: {$ref: "#/components/schemas/Layers"}
         warnings: {$ref: "#/components/schemas/Warnings"}
-    LayerName: {type: string, enum: [calendar, plan, override, timed, block]}
+    LayerName: {type: string, enum: [calendar, next, plan, override, timed, block]}
     Layers:
       description: Highest first. `removed` has those that the request replaced or removed.
       type: array
@@ -1707,7 +1820,7 @@ components:
       description: The fields are those of KeyOverride. Only an explanation has the layers of the limits file, and these have no author, reason or expiry.
       required: [layer]
       properties:
-        layer: {type: string, enum: [limit, pattern, keys, calendar, plan, override, timed, block]}
+        layer: {type: string, enum: [limit, pattern, keys, calendar, next, plan, override, timed, block]}
         pattern: {type: string, example: prefix trial-}
         plan: {type: string}
         plan_missing: {type: boolean}
@@ -1781,6 +1894,8 @@ components:
         plan: {type: string, maxLength: 64}
         starts_on: {$ref: "#/components/schemas/StartsOn"}
         time_zone: {type: string}
+        for_ms: {type: integer, format: int64, minimum: 1, description: Makes it a trial.}
+        at_period_end: {type: boolean}
         reason: {type: string, maxLength: 1024}
         author: {type: string, maxLength: 128}
     PlanChanged:
@@ -1790,6 +1905,83 @@ components:
         key: {type: string}
         plan: {type: string, nullable: true}
         limits: {type: array, items: {type: string}}
+        at_ms: {type: integer, format: int64, description: When a change at the period's end takes effect.}
+        ends_ms: {type: integer, format: int64, description: Of a trial.}
+        kept: {type: array, items: {type: string}, description: Other plans that the key keeps in some limit.}
+        warnings: {$ref: "#/components/schemas/Warnings"}
+    PlanList:
+      type: object
+      required: [plans]
+      properties:
+        plans:
+          type: array
+          items:
+            type: object
+            required: [limit]
+            properties:
+              key: {type: string}
+              encoded_key: {type: string, description: "In place of a `key` that is not UTF-8, percent-encoded."}
+              limit: {type: string}
+              plan: {type: string}
+              declared: {type: boolean, description: "The plan is from the limit's `keys`."}
+              ends_ms: {type: integer, format: int64, description: Of the plan.}
+              starts_on: {$ref: "#/components/schemas/StartsOn"}
+              time_zone: {type: string}
+              next_plan: {type: string}
+              next_ms: {type: integer, format: int64}
+              trial_plan: {type: string}
+              trial_ends_ms: {type: integer, format: int64}
+              blocked: {type: boolean}
+    PlanImport:
+      type: object
+      additionalProperties: false
+      required: [plans]
+      properties:
+        plans:
+          type: array
+          maxItems: 1000
+          items:
+            type: object
+            additionalProperties: false
+            description: "Send `key` or `encoded_key`. Only a row with `only_in` and a day or zone may lack `plan`."
+            properties:
+              key: {type: string, maxLength: 1024}
+              encoded_key: {type: string}
+              plan: {type: string, maxLength: 64}
+              starts_on: {$ref: "#/components/schemas/StartsOn"}
+              time_zone: {type: string}
+              only_in: {type: string, description: "One limit, in place of all that have the plan."}
+        check: {type: boolean, description: Changes nothing.}
+        reason: {type: string, maxLength: 1024}
+        author: {type: string, maxLength: 128}
+    PlansSet:
+      type: object
+      required: [changes]
+      properties:
+        changes: {type: integer, description: One for each key and limit.}
+        warnings: {$ref: "#/components/schemas/Warnings"}
+    BlockRequest:
+      type: object
+      additionalProperties: false
+      required: [reason]
+      properties:
+        reason: {type: string, maxLength: 1024}
+        author: {type: string, maxLength: 128}
+        for_ms: {type: integer, format: int64, minimum: 1}
+    ForgetRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        force: {type: boolean, description: "Also if the key has use, credit or a block."}
+        reason: {type: string, maxLength: 1024}
+    KeyChanged:
+      type: object
+      required: [key, limits]
+      properties:
+        key: {type: string}
+        limits: {type: array, items: {type: string}}
+        ends_ms: {type: integer, format: int64, description: Of a block that ends by itself.}
+        not_reached: {type: array, items: {type: string}, description: Where a forgotten key may remain.}
         warnings: {$ref: "#/components/schemas/Warnings"}
     KeyExplanations:
       type: object
@@ -2200,6 +2392,7 @@ components:
       required: [limit, source, per_key, window, previous_window, exact, notes, keys, next]
       properties:
         limit: {type: string}
+        key: {type: string, description: The one that was asked for.}
         source: {type: string, enum: [windows, sketch]}
         warnings: {$ref: "#/components/schemas/Warnings"}
         per_key: {type: boolean}
@@ -2211,34 +2404,35 @@ components:
         next: {type: string, nullable: true, description: The cursor of the next page.}
         keys:
           type: array
-          items:
-            type: object
-            required: [key, hash, used, error, previous, previous_error, quota, remaining, runs_out_ms]
-            properties:
-              key: {type: string, nullable: true, description: Null if its text is not stored.}
-              hash: {type: string, nullable: true}
-              used: {type: number}
-              error: {type: number, description: The true use is within this much of `used`.}
-              previous: {type: number, nullable: true}
-              previous_error: {type: number, nullable: true}
-              quota: {type: number, nullable: true}
-              remaining: {type: number, nullable: true}
-              runs_out_ms: {type: integer, format: int64, nullable: true, description: Null if the window ends first.}
-              exempt: {type: boolean}
-              credit: {type: number, description: What is left of it.}
-              credit_used: {type: number}
-              overage: {type: number}
-              previous_credit_used: {type: number}
-              previous_overage: {type: number}
-              advanced: {type: number}
-              previous_advanced: {type: number}
-              uncharged: {type: number}
-              previous_uncharged: {type: number}
-              terms: {$ref: "#/components/schemas/PeriodTerms"}
-              previous_terms: {$ref: "#/components/schemas/PeriodTerms"}
-              window: {$ref: "#/components/schemas/UsageWindow"}
-              previous_window: {$ref: "#/components/schemas/UsageWindow"}
-              cut: {type: boolean, description: "`key` is only the beginning of the key."}
+          items: {$ref: "#/components/schemas/KeyUse"}
+    KeyUse:
+      type: object
+      required: [key, hash, used, error, previous, previous_error, quota, remaining, runs_out_ms]
+      properties:
+        key: {type: string, nullable: true, description: Null if its text is not stored.}
+        hash: {type: string, nullable: true}
+        used: {type: number}
+        error: {type: number, description: The true use is within this much of `used`.}
+        previous: {type: number, nullable: true}
+        previous_error: {type: number, nullable: true}
+        quota: {type: number, nullable: true}
+        remaining: {type: number, nullable: true}
+        runs_out_ms: {type: integer, format: int64, nullable: true, description: Null if the window ends first.}
+        exempt: {type: boolean}
+        credit: {type: number, description: What is left of it.}
+        credit_used: {type: number}
+        overage: {type: number}
+        previous_credit_used: {type: number}
+        previous_overage: {type: number}
+        advanced: {type: number}
+        previous_advanced: {type: number}
+        uncharged: {type: number}
+        previous_uncharged: {type: number}
+        terms: {$ref: "#/components/schemas/PeriodTerms"}
+        previous_terms: {$ref: "#/components/schemas/PeriodTerms"}
+        window: {$ref: "#/components/schemas/UsageWindow"}
+        previous_window: {$ref: "#/components/schemas/UsageWindow"}
+        cut: {type: boolean, description: "`key` is only the beginning of the key."}
     RefusedKeys:
       type: object
       required: [limit, keys]
@@ -2333,6 +2527,7 @@ components:
           properties:
             shard: {type: integer, nullable: true}
             leader: {type: string, nullable: true}
+        use: {$ref: "#/components/schemas/KeyUse"}
         advances:
           description: Of a regional limit's key. Missing if it has none.
           type: array

@@ -119,6 +119,7 @@ struct KeyChange {
     declare @0;
     override @1;
     reset @2;
+    forget @3;
   }
 }
 
@@ -215,6 +216,7 @@ struct Override {
     timed @3;
     block @4;
     calendar @5;
+    next @6;
   }
 }
 

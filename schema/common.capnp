@@ -111,6 +111,7 @@ struct LimitSpec {
   countAll @29 :Bool;
   regional @30 :Bool;
   predict @31 :Bool;  # not in Sizing, where it would make every stored limit longer
+  protect @32 :Bool;
 
   struct Adapt {
     minSlots @0 :UInt32;

@@ -539,6 +539,7 @@ struct SurveyReply {
     from @5 :Text;
     to @6 :Text;
     key @7 :Text;
+    forgotten @8 :UInt64;
   }
   struct Replica {
     shard @0 :UInt32;

@@ -47,6 +47,7 @@ brigade_room(api
     http/http_check.cc
     http/http_customers.cc
     http/http_done.cc
+    http/http_plans.cc
     http/http_key_review.cc
     http/http_message.cc
     http/http_notices.cc
@@ -71,6 +72,7 @@ brigade_room(api
     adapt_events.cc
     differing_terms.cc
     limit_changes.cc
+    plan_rows.cc
     metrics/limit_levels.cc
     metrics/limit_shares.cc
     metrics/metrics_text.cc

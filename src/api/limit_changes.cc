@@ -37,7 +37,7 @@ concept NoIntendedEvents =
     base::OneOf<Request, node::GetStatus, node::ListOverrides, node::ListRefused, node::ListBans,
                 node::ListNotices, node::ListUsage, node::Explain, node::PutLimits,
                 node::DeleteLimit, node::Transfer, node::Drain, node::Leave, node::Remove,
-                node::ReadBackup>;
+                node::ReadBackup, node::ListPlans>;
 
 void add_fields(const ordered_json& object, const std::string& prefix, Fields& fields);
 
@@ -171,7 +171,7 @@ std::string override_text(const node::OverrideRule& rule, bucket::Window window)
     add("in_flight " + std::to_string(rule.terms->in_flight));
   }
   if (rule.terms && !rule.terms->plan.empty()) {
-    add("plan " + rule.terms->plan);
+    add((rule.layer == node::KeyLayer::kNext ? "next plan " : "plan ") + rule.terms->plan);
   }
   if (rule.terms && rule.terms->exempt) {
     add("exempt");
@@ -248,6 +248,28 @@ std::string credit_text(const node::AddCredit& credit, const node::Done* done) {
   return text;
 }
 
+// One event for each limit. Each key's own layer has the author and the reason too.
+std::vector<ChangeEvent> import_events(const node::SetPlans& plans) {
+  std::map<std::string_view, std::size_t> counts;
+  for (std::size_t i = 0; i < plans.keys.size() && !plans.only_check; ++i) {
+    ++counts[plans.keys[i].limit];
+  }
+  std::vector<ChangeEvent> events;
+  for (const auto& [limit, count] : counts) {
+    const node::OverrideRule& rule = plans.keys.front().rule;
+    events.push_back({.limit = std::string(limit),
+                      .to = "plans set for " + std::to_string(count) +
+                            (count == 1 ? " key" : " keys") +
+                            override_text({.author = rule.author, .reason = rule.reason}, {})});
+  }
+  return events;
+}
+
+ChangeEvent forget_event(const node::ForgetKey& forget) {
+  return {.to = "a key is forgotten" + (forget.reason.empty() ? "" : " (" + forget.reason + ")"),
+          .forgotten = ChangeEvent::hash_of(forget.key)};
+}
+
 }  // namespace
 
 std::vector<FieldChange> changed_fields(const LimitSpec* before, const LimitSpec* after) {
@@ -305,6 +327,8 @@ std::vector<ChangeEvent> override_events(const node::AdminRequest& request,
         }
         return {{.limit = credit.limit, .key = credit.key, .to = credit_text(credit, done)}};
       },
+      [](const node::SetPlans& plans) -> Events { return import_events(plans); },
+      [](const node::ForgetKey& forget) -> Events { return {forget_event(forget)}; },
       [](const node::RecoverShard& recover) -> Events {
         const std::string withheld =
             recover.withhold == 0 ? "" : ", less " + std::to_string(recover.withhold) + " %";
@@ -337,7 +361,9 @@ std::optional<node::ListOverrides> overrides_replaced_by(const node::AdminReques
         return node::ListOverrides{.limit = erase.limit, .key = erase.key};
       },
       [](const base::OneOf<node::ResetBucket, node::AddCredit, node::RecoverShard,
-                           node::RestoreBackup> auto&) -> Query { return {}; },
+                           node::RestoreBackup, node::SetPlans, node::ForgetKey> auto&) -> Query {
+        return {};
+      },
       [](const NoIntendedEvents auto&) -> Query { return {}; }};
   return std::visit(query, request);
 }

@@ -6,8 +6,10 @@ brigade_room(node
     admin/backup_step.cc
     admin/ban_commands.cc
     admin/bucket_commands.cc
+    admin/change_log.cc
     admin/cluster_status.cc
     admin/credit_command.cc
+    admin/customer_commands.cc
     admin/explain_command.cc
     admin/key_commands.cc
     admin/key_plan.cc

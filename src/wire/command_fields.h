@@ -129,7 +129,8 @@ void fields(auto io, Is<node::LimitCredits> auto& credits) {
 // In the order of the schema.
 constexpr std::array kLayersOnWire{node::KeyLayer::kNone,     node::KeyLayer::kPlan,
                                    node::KeyLayer::kOverride, node::KeyLayer::kTimed,
-                                   node::KeyLayer::kBlock,    node::KeyLayer::kCalendar};
+                                   node::KeyLayer::kBlock,    node::KeyLayer::kCalendar,
+                                   node::KeyLayer::kNext};
 
 void fields(auto io, Is<node::OverrideRule> auto& rule) {
   FLAGGED(Pin, rule.pin, tokens);
@@ -155,7 +156,7 @@ void expect_terms(auto io, const node::KeyLayers& layers) {
 }
 
 void fields(auto io, Is<node::KeyChange> auto& change) {
-  CHOICE(Act, change.act, node::KeyChange::Act::kReset, "change of a key");
+  CHOICE(Act, change.act, node::KeyChange::Act::kForget, "change of a key");
   STRUCT(Id, change.id);
   FIELD(Key, change.key);
   STRUCT(Rule, change.rule);

@@ -111,6 +111,7 @@ void fields(auto io, Is<bucket::LimitSpec> auto& spec) {
   FIELD(Overage, spec.overage, held);
   LIST_IF_ANY(NotifyAt, spec.notify_at);
   FIELD(CountAll, spec.count_all);
+  FIELD(Protect, spec.protect);
   FIELD(Regional, spec.regional);
   FIELD(Predict, spec.sizing.predict);
   FIELD(Charges, spec.charges);

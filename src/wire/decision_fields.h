@@ -181,6 +181,7 @@ void fields(auto io, Is<node::ChangeEvent> auto& event) {
   FIELD(From, event.from);
   FIELD(To, event.to);
   FIELD(Key, event.key);
+  FIELD(Forgotten, event.forgotten);
 }
 
 void fields(auto io, Is<node::RefusedKey> auto& one) {

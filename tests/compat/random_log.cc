@@ -211,7 +211,14 @@ void RandomLog::change_keys(const LimitSpec& limit) {
     }
     change.rule.expires_ms = change.act == kOverride ? one_of(rng_, {0, 0, 1000, 2000}) : 0;
     if (change.act == kOverride && knows(node::kLayersVersion) && rng_.chance(1, 3)) {
-      change.rule.layer = static_cast<node::KeyLayer>(1 + rng_.below(5));
+      using Layer = node::KeyLayer;
+      change.rule.layer = one_of(
+          rng_, {Layer::kCalendar, Layer::kPlan, Layer::kOverride, Layer::kTimed, Layer::kBlock});
+      if (knows(node::kSupportVersion) && rng_.chance(1, 4)) {
+        change.rule.layer = Layer::kNext;
+      }
+    } else if (knows(node::kSupportVersion) && rng_.chance(1, 10)) {
+      change = {.act = KeyChange::Act::kForget, .id = change.id, .key = change.key};
     }
     command.keys.push_back(change);
   }

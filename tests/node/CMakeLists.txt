@@ -1,6 +1,7 @@
 brigade_test(node
   SOURCES
     admin/backup_test.cc
+    admin/change_log_test.cc
     admin/explain_test.cc
     admin/layers_test.cc
     admin/limit_copies_test.cc

@@ -184,12 +184,17 @@ auto fields(T& t) {
            ad, ae, af] = t;
     return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
                     ab, ac, ad, ae, af);
-  } else {
-    static_assert(kCount == 32, "add a branch for this number of fields");
+  } else if constexpr (kCount == 32) {
     auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa, ab, ac,
            ad, ae, af, ag] = t;
     return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
                     ab, ac, ad, ae, af, ag);
+  } else {
+    static_assert(kCount == 33, "add a branch for this number of fields");
+    auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa, ab, ac,
+           ad, ae, af, ag, ah] = t;
+    return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
+                    ab, ac, ad, ae, af, ag, ah);
   }
 }
 

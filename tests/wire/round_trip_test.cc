@@ -45,7 +45,7 @@ TEST_SUITE("wire/round_trip") {
     CHECK(kFields<node::LeaseRequest> == 14);
     CHECK(kFields<node::DemandReport> == 6);
     CHECK(kFields<node::LedgerId> == 2);
-    CHECK(kFields<bucket::LimitSpec> == 32);
+    CHECK(kFields<bucket::LimitSpec> == 33);
     CHECK(kFields<raft::TimeoutNow> == 1);
   }
 

@@ -77,7 +77,7 @@ constexpr auto last(node::Applied) {
   return node::Applied::kDuplicate;
 }
 constexpr auto last(node::KeyChange::Act) {
-  return node::KeyChange::Act::kReset;
+  return node::KeyChange::Act::kForget;
 }
 constexpr auto last(node::KeyLayer) {
   return node::KeyLayer::kBlock;

@@ -229,6 +229,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
       {"regional", reader.flag(spec.regional)},
       {"max_keys", reader.count(spec.max_keys, 1, 1'000'000'000)},
       {"keep_keys", reader.flag(spec.keep_keys)},
+      {"protect", reader.flag(spec.protect)},
       {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},
       {"hold", reader.duration(spec.hold)},
       {"adapt", adapt(reader, spec.adapt)},

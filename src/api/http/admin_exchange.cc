@@ -8,12 +8,16 @@
 #include <variant>
 #include <vector>
 
+#include <nlohmann/json.hpp>
+
 #include "api/config/number_warnings.h"
 #include "api/http/hash_veil.h"
 #include "api/http/http_access.h"
 #include "api/http/http_admin.h"
 #include "api/http/http_customers.h"
 #include "api/http/http_key_review.h"
+#include "api/http/http_plans.h"
+#include "api/http/json_views.h"
 
 namespace brigade::api {
 namespace {
@@ -42,6 +46,9 @@ bool sees_all(const std::optional<access::User>& user) {
 bool is_large(const node::AdminReply& reply) {
   if (const auto* overrides = std::get_if<std::vector<node::Override>>(&reply)) {
     return overrides->size() > kLargeStatus;
+  }
+  if (const auto* plans = std::get_if<node::PlanList>(&reply)) {
+    return plans->entries.size() > kLargeStatus;
   }
   const auto* status = std::get_if<node::StatusView>(&reply);
   std::size_t size = 0;
@@ -107,6 +114,40 @@ void list_own_bans(const Exchange& exchange, const node::BansQuery& query, node:
                          });
 }
 
+std::vector<GainedPlans> plans_gained_by(const node::AdminRequest& request,
+                                         const DecisionService& decisions) {
+  std::vector<GainedPlans> all;
+  const auto* put = std::get_if<node::PutLimits>(&request);
+  for (std::size_t i = 0; put != nullptr && i < put->limits.size(); ++i) {
+    const bucket::LimitSpec& limit = put->limits[i];
+    if (GainedPlans one = gained_plans(decisions.declared_limit(limit.name), limit);
+        !one.plans.empty()) {
+      all.push_back(std::move(one));
+    }
+  }
+  return all;
+}
+
+// `applied` is the answer to the declaration. It stays as it is if the plans cannot be read.
+void warn_of_missing_plans(Exchange exchange, std::vector<GainedPlans> gained,
+                           const HttpResponse& applied) {
+  const Render render = [gained = std::move(gained), applied](const node::AdminReply& reply) {
+    const auto* list = std::get_if<node::PlanList>(&reply);
+    auto body = nlohmann::ordered_json::parse(applied.body);
+    for (std::string& warning : list != nullptr ? missing_plan_warnings(gained, list->entries)
+                                                : std::vector<std::string>()) {
+      body["warnings"].push_back(std::move(warning));
+    }
+    return HttpResponse{.body = dump(body)};
+  };
+  exchange.answer = [answer = exchange.answer, applied](const HttpResponse& got) {
+    answer(got.status == applied.status ? got : applied);
+  };
+  exchange.service.admin(
+      node::ListPlans{}, exchange.who,
+      [exchange, render](const node::AdminReply& reply) { answer_with(exchange, render, reply); });
+}
+
 void veil_hashes(AdminCall& call, const DecisionService& decisions) {
   if (!std::holds_alternative<node::ListBans>(call.request) &&
       !std::holds_alternative<node::ListNotices>(call.request) &&
@@ -161,31 +202,35 @@ void carry_out(const Exchange& exchange, ParsedCall call) {
     list_own_bans(exchange, bans->query, {}, std::move(admin.render));
     return;
   }
-  exchange.service.admin(
-      std::move(admin.request), exchange.who,
-      [exchange, render = std::move(admin.render)](const node::AdminReply& reply) {
-        answer_with(exchange, render, reply);
-      });
+  std::vector<GainedPlans> gained = plans_gained_by(admin.request, exchange.decisions);
+  exchange.service.admin(std::move(admin.request), exchange.who,
+                         [exchange, gained = std::move(gained),
+                          render = std::move(admin.render)](const node::AdminReply& reply) {
+                           const auto* done = std::get_if<node::Done>(&reply);
+                           if (done == nullptr || done->changed.listed.empty() || gained.empty()) {
+                             return answer_with(exchange, render, reply);
+                           }
+                           Exchange first = exchange;
+                           first.answer = [exchange, gained](const HttpResponse& applied) {
+                             warn_of_missing_plans(exchange, gained, applied);
+                           };
+                           answer_with(first, render, reply);
+                         });
 }
 
-void exchange_customer(const Exchange& exchange, Route route, const HttpRequest& request,
-                       std::int64_t wall_ms) {
-  auto parsed = customer_call(route, request);
-  if (auto* response = std::get_if<HttpResponse>(&parsed)) {
-    return exchange.answer(std::move(*response));
-  }
-  auto& call = std::get<CustomerCall>(parsed);
-  if (const auto refusal =
-          exchange.user ? access::key_refusal(*exchange.user, call.key) : std::nullopt) {
+// Returns false, and answers, if there is a refusal.
+bool is_allowed(const Exchange& exchange, const std::optional<std::string>& refusal) {
+  if (refusal) {
     exchange.decisions.denied(Protocol::kHttp, Denial::kNotAllowed);
-    return exchange.answer(error_response(403, "forbidden", *refusal));
+    exchange.answer(error_response(403, "forbidden", *refusal));
   }
-  const AskRoute ask = [exchange, wall_ms](const Routed& routed, HttpRequest one, AnswerHttp back) {
-    one.client = exchange.who;
-    exchange_admin(exchange.service, exchange.decisions, routed, one, exchange.user,
-                   exchange.open_levels, wall_ms, std::move(back));
-  };
-  const auto serve = [exchange, ask, call = std::move(call)](const node::AdminReply& reply) {
+  return !refusal;
+}
+
+// Calls `use` with the limits that have `per: key`, as far as the user may see them.
+void with_keyed_limits(const Exchange& exchange,
+                       std::function<void(const std::vector<const bucket::LimitSpec*>&)> use) {
+  const auto serve = [exchange, use = std::move(use)](const node::AdminReply& reply) {
     if (const auto* refusal = std::get_if<node::Refusal>(&reply)) {
       return exchange.answer(refusal_response(*refusal));
     }
@@ -197,9 +242,58 @@ void exchange_customer(const Exchange& exchange, Route route, const HttpRequest&
         limits.push_back(&spec);
       }
     }
-    serve_customer(call, limits, ask, exchange.answer);
+    use(limits);
   };
   exchange.service.admin(node::GetStatus{.buckets = false}, exchange.who, serve);
+}
+
+void exchange_plans(const Exchange& exchange, const HttpRequest& request) {
+  auto wanted = read_plan_import(request.body);
+  if (!wanted) {
+    return exchange.answer(bad_request(wanted.error().message));
+  }
+  if (exchange.user) {
+    for (const PlanImport::Row& row : wanted->rows) {
+      if (!is_allowed(exchange, access::key_refusal(*exchange.user, row.key))) {
+        return;
+      }
+    }
+    wanted->author = exchange.user->name.empty() ? wanted->author : exchange.user->name;
+  }
+  const auto shared = std::make_shared<const PlanImport>(std::move(*wanted));
+  with_keyed_limits(exchange, [exchange, shared](const auto& limits) {
+    carry_out(exchange, set_plans_call(*shared, limits));
+  });
+}
+
+void exchange_customer(const Exchange& exchange, Route route, const HttpRequest& request,
+                       std::int64_t wall_ms) {
+  auto parsed = customer_call(route, request, wall_ms);
+  if (auto* response = std::get_if<HttpResponse>(&parsed)) {
+    return exchange.answer(std::move(*response));
+  }
+  auto& call = std::get<CustomerCall>(parsed);
+  if (exchange.user && (!is_allowed(exchange, access::key_refusal(*exchange.user, call.key)) ||
+                        (route == Route::kForget &&
+                         !is_allowed(exchange, access::all_limits_refusal(*exchange.user))))) {
+    return;
+  }
+  const AskAsUser ask{
+      .route =
+          [exchange, wall_ms](const Routed& routed, HttpRequest one, AnswerHttp back) {
+            one.client = exchange.who;
+            exchange_admin(exchange.service, exchange.decisions, routed, one, exchange.user,
+                           exchange.open_levels, wall_ms, std::move(back));
+          },
+      .node =
+          [exchange](AdminCall one, AnswerHttp back) {
+            Exchange inner = exchange;
+            inner.answer = std::move(back);
+            carry_out(inner, std::move(one));
+          }};
+  with_keyed_limits(exchange, [exchange, ask, call = std::move(call)](const auto& limits) {
+    serve_customer(call, limits, ask, exchange.answer);
+  });
 }
 
 }  // namespace
@@ -217,6 +311,9 @@ void exchange_admin(AdminService& service, DecisionService& decisions, const Rou
                           .answer = std::move(answer)};
   if (is_about_customer(routed.route)) {
     return exchange_customer(exchange, routed.route, request, wall_ms);
+  }
+  if (routed.route == Route::kSetPlans) {
+    return exchange_plans(exchange, request);
   }
   const bool declares = routed.route == Route::kPutLimits || routed.route == Route::kPutLimit;
   if (!declares ||

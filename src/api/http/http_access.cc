@@ -68,7 +68,7 @@ struct Authorizer {
         return access::matches(patterns, key);
       };
     }
-    return limit(usage.limit);
+    return key(usage.limit, usage.key);
   }
   Answer operator()(const node::PutLimits& put) const {
     if (const Answer refusal = access::all_keys_refusal(user)) {
@@ -101,6 +101,20 @@ struct Authorizer {
   }
   Answer operator()(const node::ListNotices& list) const {
     return list.limit.empty() ? std::nullopt : limit(list.limit);  // seen_by() filters the reply
+  }
+  Answer operator()(node::ListPlans& list) const { return hide(list.limit); }  // seen_by()
+  Answer operator()(const node::SetPlans& plans) const {
+    for (const node::Override& one : plans.keys) {
+      if (Answer refusal = change(one.limit, one.key)) {
+        return refusal;
+      }
+    }
+    return std::nullopt;
+  }
+  // It erases the key from the events of all limits.
+  Answer operator()(const node::ForgetKey& one) const {
+    const Answer refusal = access::all_limits_refusal(user);
+    return refusal ? refusal : access::key_refusal(user, one.key);
   }
   Answer operator()(const node::Transfer& one) const { return change(one.limit, {}); }
   Answer operator()(const node::Drain&) const { return everything(); }
@@ -247,6 +261,11 @@ struct ReplyFilter {
   void operator()(node::NoticeList& list) const {
     std::erase_if(list.notices, [&](const node::Notice& one) {
       return !sees_limit(one.id.limit) || !sees_key(one.key);
+    });
+  }
+  void operator()(node::PlanList& list) const {
+    std::erase_if(list.entries, [&](const node::PlanEntry& one) {
+      return !sees_limit(one.limit) || !sees_key(one.key);
     });
   }
   void operator()(node::RefusedReport& report) const {

@@ -13,6 +13,7 @@
 #include "api/http/http_explain.h"
 #include "api/http/http_notices.h"
 #include "api/http/http_overrides.h"
+#include "api/http/http_plans.h"
 #include "api/http/http_usage.h"
 #include "api/http/json_fields.h"
 #include "api/http/json_limits.h"
@@ -411,6 +412,8 @@ Call admin_call(const Routed& routed, const HttpRequest& request, std::int64_t w
     case Route::kPutOverride:
     case Route::kDeleteOverride:
       return overrides_call(routed, request, wall_ms, find);
+    case Route::kPlans:
+      return list_plans_call(request);
     case Route::kCredit:
       return credit(request, wall_ms);
     case Route::kReset:

@@ -62,7 +62,8 @@ bool is_admin(Route route);
 using FindLimit = std::function<const bucket::LimitSpec*(const std::string& name)>;
 
 // An answer at once when the request is malformed. `wall_ms` (milliseconds since 1970) dates
-// expiries and what is shown. Requires: is_admin(routed.route), and not is_about_customer().
+// expiries and what is shown. Requires: is_admin(routed.route), and the request needs no list of
+// limits, as those of is_about_customer() and kSetPlans do.
 std::variant<AdminCall, HttpResponse> admin_call(const Routed& routed, const HttpRequest& request,
                                                  std::int64_t wall_ms, const FindLimit& find = {});
 

@@ -2,131 +2,213 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <deque>
 #include <iterator>
 #include <memory>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include <nlohmann/json.hpp>
 
-#include "api/config/window_fields.h"
+#include "api/http/http_plans.h"
 #include "api/http/json_fields.h"
+#include "api/http/json_text.h"
 #include "api/http/json_views.h"
-#include "base/did_you_mean.h"
-#include "base/hex.h"
+#include "api/plan_rows.h"
 
 namespace brigade::api {
 namespace {
 
 using nlohmann::ordered_json;
+using KeyedLimits = std::vector<const bucket::LimitSpec*>;
 
 constexpr std::size_t kPlanReasonMax = 1024;
 constexpr std::size_t kExplainedLimitsMax = 200;
+constexpr std::int64_t kLastsMaxMs = 366 * bucket::kMsPerDay;
 
 // One request to the route of a limit.
 struct CustomerStep {
   std::string limit;
   Route route = Route::kExplain;
-  std::string body = {};
+  std::string layer = {};  // that it sets or removes
+  ordered_json body = {};
+  // Of an explanation: the key's period ends with that of the limit that has the highest.
+  std::pair<bool, base::Duration> rank = {};
+  bool keeps_plan = false;  // likewise: the command leaves the key's plan in this limit
 };
 
-// Empty if the limit's window has no such day or zone.
-std::string fitting(const std::string& starts_on, const std::string& time_zone,
-                    bucket::Window window) {
-  return read_key_start(starts_on, time_zone, window) ? starts_on + time_zone : std::string();
+// Explanations come before a command's changes if it depends on them, and otherwise after them.
+struct CustomerPlan {
+  std::deque<CustomerStep> steps;
+  std::vector<CustomerStep> at_period_end = {};  // each lacks its `expires_ms`
+};
+
+CustomerStep put_step(const CustomerCall& call, const std::string& limit, std::string layer,
+                      ordered_json body) {
+  const char* const usual = call.route == Route::kDeletePlan ? "plan clear" : "plan set";
+  body["layer"] = layer;
+  body["reason"] = call.reason.empty() ? usual : call.reason;
+  body["author"] = call.author;
+  return {.limit = limit,
+          .route = Route::kPutOverride,
+          .layer = std::move(layer),
+          .body = std::move(body)};
 }
 
-std::string plan_body(const CustomerCall& call, bucket::Window window) {
-  return dump(ordered_json{{"plan", call.plan},
-                           {"layer", "plan"},
-                           {"reason", call.reason.empty() ? "plan set" : call.reason},
-                           {"author", call.author},
-                           {"starts_on", fitting(call.starts_on, "", window)},
-                           {"time_zone", fitting("", call.time_zone, window)}});
+CustomerStep explain_step(const bucket::LimitSpec& limit, bool decides_period, bool keeps_plan) {
+  return {.limit = limit.name,
+          .rank = {decides_period, bucket::usual_length(limit.window)},
+          .keeps_plan = keeps_plan};
 }
 
-// Says which of the two no limit with the plan would take.
-base::Status check_start(const CustomerCall& call,
-                         const std::vector<const bucket::LimitSpec*>& limits) {
-  using Start = std::pair<std::string, std::string>;
-  for (const auto& [day, zone] : {Start(call.starts_on, ""), Start("", call.time_zone)}) {
-    std::optional<base::Error> error;
-    bool fits = false;
-    for (const bucket::LimitSpec* limit : limits) {
-      if (limit->plans.find(call.plan) != nullptr) {
-        const auto start = read_key_start(day, zone, limit->window);
-        fits = fits || start.has_value();
-        const bool tells_more = !error || limit->window == bucket::Window::kMonth;
-        error = !start && tells_more ? start.error() : error;
-      }
+void add_plan_steps(const CustomerCall& call, const PlannedTerms& one, CustomerPlan& plan) {
+  const std::string& limit = one.limit->name;
+  const ordered_json start{{"starts_on", starts_on_text(*one.terms.start)},
+                           {"time_zone", one.terms.start->zone}};
+  ordered_json body = ordered_json::object({{"plan", call.plan}});
+  if (call.at_period_end) {
+    plan.steps.push_back(explain_step(*one.limit, true, false));
+    plan.at_period_end.push_back(put_step(call, limit, "next", body));
+  } else if (call.ends_ms != 0) {
+    if (one.terms.start) {
+      plan.steps.push_back(put_step(call, limit, "calendar", start));
     }
-    if (error && !fits) {
-      return *error;
-    }
+    body["expires_ms"] = call.ends_ms;
+    plan.steps.push_back(put_step(call, limit, "timed", body));
+  } else {
+    body.update(start);
+    plan.steps.push_back(put_step(call, limit, "plan", body));
   }
-  return base::ok();
 }
 
-std::vector<CustomerStep> steps_of(const CustomerCall& call,
-                                   const std::vector<const bucket::LimitSpec*>& limits) {
-  std::vector<CustomerStep> steps;
+CustomerPlan steps_of(const CustomerCall& call, const KeyedLimits& limits,
+                      const std::vector<PlannedTerms>& planned) {
+  CustomerPlan plan;
+  auto with_plan = planned.begin();
   for (const bucket::LimitSpec* limit : limits) {
-    if (call.route == Route::kExplainKey) {
-      steps.push_back({.limit = limit->name, .route = Route::kExplain});
-    } else if (call.route == Route::kPutPlan && limit->plans.find(call.plan) != nullptr) {
-      steps.push_back({.limit = limit->name,
-                       .route = Route::kPutOverride,
-                       .body = plan_body(call, limit->window)});
+    const bool clears = call.route == Route::kDeletePlan && !limit->plans.empty();
+    if (with_plan != planned.end() && with_plan->limit == limit) {
+      add_plan_steps(call, *with_plan++, plan);
+    } else if (call.route == Route::kBlock) {
+      plan.steps.push_back(
+          put_step(call, limit->name, "block", {{"block", true}, {"expires_ms", call.ends_ms}}));
+    } else if (call.route == Route::kUnblock || (clears && !call.at_period_end)) {
+      plan.steps.push_back({.limit = limit->name,
+                            .route = Route::kDeleteOverride,
+                            .layer = clears ? "plan" : "block"});
+      plan.steps.push_back(explain_step(*limit, false, clears));
+    } else if (call.route == Route::kExplainKey || call.route == Route::kForget) {
+      plan.steps.push_back(explain_step(*limit, false, false));
     } else if (!limit->plans.empty()) {
-      // A limit that lacks the new plan is only read, to tell of a plan that the key keeps there.
-      steps.push_back(
-          {.limit = limit->name,
-           .route = call.route == Route::kPutPlan ? Route::kOverride : Route::kDeleteOverride});
+      plan.steps.push_back(explain_step(*limit, false, true));
     }
   }
-  std::ranges::sort(steps, {}, &CustomerStep::limit);
-  return steps;
+  return plan;
+}
+
+// Highest first. Empty if the key's shard has no leader.
+ordered_json explained_layers(const ordered_json& explanation) {
+  const ordered_json& terms = explanation.at("terms");
+  return terms.is_null() ? ordered_json::array() : terms.at("layers");
+}
+
+// Where a layer is from, and how to end it.
+std::string layer_origin(const std::string& limit, const std::string& layer) {
+  if (layer == "keys" || layer == "pattern") {
+    return std::string("by the limit's `") + (layer == "keys" ? "keys" : "match") +
+           "`: change the limits file to end that";
+  }
+  return "in its layer `" + layer + "`: `brigade override clear " + limit + " --key KEY --layer " +
+         layer + "` ends that";
+}
+
+// What a key would lose that someone may still need; empty if nothing.
+std::string worth_keeping(const ordered_json& explanation) {
+  std::string text;
+  const auto add = [&](bool has, const char* what) {
+    text += has ? (text.empty() ? "" : " and ") + std::string(what) : "";
+  };
+  const ordered_json use = explanation.value("use", ordered_json::object());
+  const auto is_positive = [&](const char* field) {
+    return use.contains(field) && use.at(field).is_number() && use.at(field).get<double>() > 0;
+  };
+  add(is_positive("used") || is_positive("previous"), "use");
+  add(is_positive("credit"), "credit");
+  add(std::ranges::any_of(explained_layers(explanation),
+                          [](const ordered_json& one) {
+                            const std::string name = one.value("layer", "");
+                            return name != "limit" && name != "pattern" &&
+                                   one.value("rate", "") == "0";
+                          }),
+      "a block");
+  return text;
 }
 
 class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
  public:
-  CustomerSteps(CustomerCall call, std::vector<CustomerStep> steps, AskRoute ask, AnswerHttp answer)
+  CustomerSteps(CustomerCall call, CustomerPlan plan, AskAsUser ask, AnswerHttp answer)
       : call_(std::move(call)),
-        steps_(std::move(steps)),
+        plan_(std::move(plan)),
         ask_(std::move(ask)),
         answer_(std::move(answer)) {
-    if (call_.route == Route::kExplainKey && steps_.size() > kExplainedLimitsMax) {
-      warnings_.push_back(std::to_string(steps_.size() - kExplainedLimitsMax) +
+    if (call_.route == Route::kExplainKey && plan_.steps.size() > kExplainedLimitsMax) {
+      warnings_.push_back(std::to_string(plan_.steps.size() - kExplainedLimitsMax) +
                           " more limits are not shown: explain each by its name");
-      steps_.resize(kExplainedLimitsMax);
+      plan_.steps.resize(kExplainedLimitsMax);
     }
   }
 
   // A route may answer at once, so this loops where it would otherwise recurse.
   void go_on() {
-    for (is_looping_ = true; !is_waiting_ && !failure_ && next_ < steps_.size();) {
+    for (is_looping_ = true; !is_waiting_ && !failure_ && has_step();) {
       is_waiting_ = true;
-      send(steps_[next_]);
+      send(plan_.steps.front());
     }
     is_looping_ = false;
     if (!is_waiting_) {
-      answer_(failure_ ? *failure_ : result());
+      failure_ ? answer_(*failure_) : call_.route == Route::kForget ? forget() : answer_(result());
     }
   }
 
  private:
+  bool has_step() {
+    if (plan_.steps.empty() && call_.at_period_end && !std::exchange(is_dated_, true)) {
+      date_steps();
+    }
+    return !plan_.steps.empty();
+  }
+
+  void date_steps() {
+    const std::int64_t ends_ms = std::get<std::int64_t>(period_);
+    if (ends_ms == 0) {
+      failure_ = bad_request("at_period_end: no limit with plans has a `window`, so no period");
+      return;
+    }
+    for (CustomerStep& step : plan_.at_period_end) {
+      if (step.route == Route::kPutOverride) {
+        step.body["expires_ms"] = std::min(ends_ms, step.body.value("expires_ms", ends_ms));
+      }
+      plan_.steps.push_back(std::move(step));
+    }
+  }
+
   void send(const CustomerStep& step) {
-    const std::string query =
-        call_.query + (step.route == Route::kDeleteOverride ? "&layer=plan" : "");
+    const std::string query = "key=" + encoded_key(call_.key) +
+                              (step.route == Route::kDeleteOverride ? "&layer=" + step.layer : "");
+    const std::string limit = step.limit;
+    const std::string body = step.body.is_null() ? "" : dump(step.body);
     // A limit's name has no character that a path must encode.
-    ask_({.route = step.route, .needs = access::Permission::kAny, .rest = step.limit},
-         {.query = query, .body = step.body}, [self = shared_from_this()](const HttpResponse& got) {
-           self->hear(self->steps_[self->next_++], got);
-           self->is_waiting_ = false;
-           if (!self->is_looping_) {
-             self->go_on();
-           }
-         });
+    ask_.route({.route = step.route, .needs = access::Permission::kAny, .rest = limit},
+               {.query = query, .body = body},
+               [self = shared_from_this()](const HttpResponse& got) {
+                 self->hear(self->plan_.steps.front(), got);
+                 self->plan_.steps.pop_front();
+                 self->is_waiting_ = false;
+                 if (!self->is_looping_) {
+                   self->go_on();
+                 }
+               });
   }
 
   void hear(const CustomerStep& step, const HttpResponse& got) {
@@ -136,34 +218,141 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
       if (got.status != 404) {
         fail(step, got, body.at("error"));
       }
-      return;
-    }
-    if (step.route == Route::kExplain) {
+    } else if (step.route != Route::kExplain) {
+      hear_change(step, body);
+    } else if (call_.route == Route::kExplainKey) {
       limits_.push_back(std::move(body));
-      return;
-    }
-    for (const ordered_json& layer : body.value("layers", ordered_json::array())) {
-      note_layer(step, layer);
-    }
-    if (step.route != Route::kOverride) {
-      limits_.push_back(step.limit);
-      std::ranges::copy(body.value("warnings", ordered_json::array()),
-                        std::back_inserter(warnings_));
+    } else {
+      hear_explanation(step, body);
     }
   }
 
-  // Tells of a layer by which the key has other terms than the command may suggest.
-  void note_layer(const CustomerStep& step, const ordered_json& layer) {
-    const std::string name = layer.value("layer", "");
-    const std::string plan = layer.value("plan", "");
-    if (step.route == Route::kPutOverride && name != "plan" && name != "calendar") {
-      warnings_.push_back(step.limit + ": the key keeps its layer `" + name +
-                          "`, which lies above the plan");
-    } else if (step.route != Route::kPutOverride && !plan.empty()) {
-      warnings_.push_back(
-          step.limit + ": the key keeps the plan " + plan + " in its layer `" + name + "`" +
-          (call_.plan.empty() ? "" : ", since the limit has no plan " + call_.plan));
+  void hear_change(const CustomerStep& step, const ordered_json& body) {
+    if (step.layer == "calendar") {
+      return;  // its trial follows
     }
+    limits_.push_back(step.limit);
+    std::ranges::copy(body.value("warnings", ordered_json::array()), std::back_inserter(warnings_));
+    if (call_.route != Route::kPutPlan) {
+      return;
+    }
+    for (const ordered_json& layer : body.value("layers", ordered_json::array())) {
+      const std::string name = layer.value("layer", "");
+      if (name == "block" || (step.layer != "timed" && (name == "timed" || name == "override"))) {
+        warn(step, "the key keeps its layer `" + name + "`, which lies above the plan");
+      }
+    }
+    for (const ordered_json& layer : body.value("removed", ordered_json::array())) {
+      const std::string name = layer.value("layer", "");
+      if (name == "timed" && !layer.contains("plan")) {
+        warn(step,
+             "the trial replaces the key's timed override (" + layer.value("reason", "") + ")");
+      } else if (step.layer == "plan" && name != "calendar" && layer.value("expires_ms", 0.0) > 0) {
+        warn(step, "the change of plan that was to come is called off");
+      }
+    }
+  }
+
+  void hear_explanation(const CustomerStep& step, const ordered_json& body) {
+    const bool is_quota = step.rank.second > base::Duration::zero();
+    const bool is_known = !body.at("terms").is_null() && (!is_quota || body.contains("use"));
+    if (!is_known && (call_.at_period_end || (call_.route == Route::kForget && !call_.force))) {
+      failure_ = error_response(503, "unavailable",
+                                step.limit + ": the key's shard has no leader that answers, so " +
+                                    "nothing was changed; look at `brigade shards`");
+      return;
+    }
+    const ordered_json layers = explained_layers(body);
+    if (call_.at_period_end) {
+      const bool ends_plan = call_.route == Route::kDeletePlan && plan_end(step, layers);
+      if (is_quota) {
+        period_ = std::max(period_, Period(step.rank.first || ends_plan, step.rank.second,
+                                           body["use"]["window"]["ends_ms"].get<std::int64_t>()));
+      }
+    }
+    if (step.keeps_plan) {
+      note_kept_plan(step, layers);
+    } else if (call_.route == Route::kUnblock) {
+      note_refusal(step, body.value("state", ""));
+    } else if (call_.route == Route::kForget) {
+      note_loss(step, body);
+    }
+  }
+
+  // Returns whether the key has a plan that gets an end.
+  bool plan_end(const CustomerStep& step, const ordered_json& layers) {
+    for (const ordered_json& layer : layers) {
+      if (layer.at("layer") == "plan") {
+        ordered_json body = ordered_json::object({{"plan", layer.at("plan")}});
+        if (layer.at("expires_ms") != 0) {
+          body["expires_ms"] = layer.at("expires_ms");
+        }
+        plan_.at_period_end.push_back(put_step(call_, step.limit, "plan", std::move(body)));
+        return true;
+      }
+      if (layer.at("layer") == "next") {
+        plan_.at_period_end.push_back(
+            {.limit = step.limit, .route = Route::kDeleteOverride, .layer = "next"});
+      }
+    }
+    return false;
+  }
+
+  void note_kept_plan(const CustomerStep& step, const ordered_json& layers) {
+    for (const ordered_json& layer : layers) {
+      const std::string name = layer.value("layer", "");
+      const std::string plan = layer.value("plan", "");
+      if (plan.empty() || name == "next" || (name == "plan" && call_.plan.empty())) {
+        continue;
+      }
+      warn(step, "the key keeps the plan " + plan +
+                     (call_.plan.empty() ? " " + layer_origin(step.limit, name)
+                                         : ", since the limit has no plan " + call_.plan));
+      if (std::ranges::find(kept_, plan) == kept_.end()) {
+        kept_.push_back(plan);
+      }
+      return;
+    }
+  }
+
+  void note_refusal(const CustomerStep& step, const std::string& state) {
+    if (state == "blocked") {
+      warn(step, "the limits file, or the key's plan, still blocks the key: see `brigade explain`");
+    } else if (state == "banned") {
+      warn(step, "the key is banned: `brigade unban` lifts that");
+    }
+  }
+
+  void note_loss(const CustomerStep& step, const ordered_json& body) {
+    limits_.push_back(step.limit);
+    if (const std::string has = worth_keeping(body); !has.empty()) {
+      objections_ += (objections_.empty() ? "" : ", ") + has + " in " + step.limit;
+    }
+    for (const ordered_json& layer : explained_layers(body)) {
+      if (layer.at("layer") == "keys") {
+        warn(step, "the key was in the limit's `keys`: remove it from your limits file too");
+      }
+    }
+  }
+
+  void warn(const CustomerStep& step, const std::string& text) {
+    warnings_.push_back(step.limit + ": " + text);
+  }
+
+  void forget() {
+    if (!objections_.empty() && !call_.force) {
+      return answer_(error_response(409, "conflict",
+                                    "the key has " + objections_ +
+                                        ". Bill and settle that first, and then use --force, or "
+                                        "`force` over HTTP; nothing was changed"));
+    }
+    node::ForgetKey request{.key = call_.key,
+                            .limits = limits_.get<std::vector<std::string>>(),
+                            .reason = call_.reason};
+    ask_.node(
+        {.request = std::move(request),
+         .render = rendered<node::Done>([told = result()](const node::Done&) { return told; })},
+        answer_);
   }
 
   void fail(const CustomerStep& step, const HttpResponse& got, const ordered_json& error) {
@@ -174,7 +363,7 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
       return;
     }
     message = step.limit + ": " + message;
-    if (call_.route != Route::kExplainKey && !limits_.empty()) {
+    if (call_.route != Route::kExplainKey && call_.route != Route::kForget && !limits_.empty()) {
       message += ". Changed before that: ";
       for (const ordered_json& limit : limits_) {
         message += limit.get<std::string>() + (&limit == &limits_.back() ? "" : ", ");
@@ -188,94 +377,135 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
     if (limits_.empty() && rejection_) {
       return *rejection_;
     }
-    if (limits_.empty() && call_.route == Route::kPutPlan) {
-      return error_response(404, "not_found", "no limit has a plan named " + call_.plan);
+    if (limits_.empty() && (call_.route == Route::kPutPlan || call_.route == Route::kBlock)) {
+      return error_response(404, "not_found",
+                            call_.route == Route::kBlock
+                                ? "no limit has `per: key`"
+                                : "no limit has a plan named " + call_.plan);
     }
     ordered_json out{{"key", call_.key}};
-    if (call_.route != Route::kExplainKey) {
+    if (call_.route == Route::kPutPlan || call_.route == Route::kDeletePlan) {
       out["plan"] = call_.plan.empty() ? ordered_json() : ordered_json(call_.plan);
     }
     out["limits"] = limits_;
+    if (call_.at_period_end) {
+      out["at_ms"] = std::get<std::int64_t>(period_);
+    }
+    if (call_.ends_ms != 0) {
+      out["ends_ms"] = call_.ends_ms;
+    }
+    if (!kept_.empty()) {
+      out["kept"] = kept_;
+    }
+    if (call_.route == Route::kForget) {
+      out["not_reached"] = ordered_json::array(
+          {"backups, the nodes' logs, and notices that were delivered",
+           "old bytes in the data directories, until later writes replace them",
+           "the lists of refused keys and of largest users, for up to an hour",
+           "bans of CL.THROTTLE, until they end",
+           "calls that are still running, and later requests: they store the key again"});
+    }
     if (!warnings_.empty()) {
       out["warnings"] = warnings_;
     }
     return {.body = dump(out)};
   }
 
+  using Period = std::tuple<bool, base::Duration, std::int64_t>;  // a step's rank, and the end
+
   CustomerCall call_;
-  std::vector<CustomerStep> steps_;
-  AskRoute ask_;
+  CustomerPlan plan_;
+  AskAsUser ask_;
   AnswerHttp answer_;
-  std::size_t next_ = 0;
   bool is_waiting_ = false;
   bool is_looping_ = false;
+  bool is_dated_ = false;
+  Period period_{false, base::Duration::zero(), 0};
   ordered_json limits_ = ordered_json::array();  // their names, or their explanations
   ordered_json warnings_ = ordered_json::array();
+  std::vector<std::string> kept_;  // plans
+  std::string objections_;         // to forgetting the key
   std::optional<HttpResponse> failure_;
   std::optional<HttpResponse> rejection_;
 };
 
-// The answer if none of the limits has the plan.
-std::optional<HttpResponse> unknown_plan(const std::string& plan,
-                                         const std::vector<const bucket::LimitSpec*>& limits) {
-  if (std::ranges::any_of(limits,
-                          [&](const auto* limit) { return limit->plans.find(plan) != nullptr; })) {
-    return std::nullopt;
-  }
-  std::vector<std::string> names;
-  for (const bucket::LimitSpec* limit : limits) {
-    std::ranges::transform(limit->plans.list(), std::back_inserter(names), &bucket::Plan::name);
-  }
-  return error_response(404, "not_found",
-                        "no limit has a plan named " + plan + base::did_you_mean(plan, names));
-}
-
-base::Status read_plan(std::string_view text, CustomerCall& call) {
-  const auto object = parse_json_object(text);
+base::Status read_customer_body(std::string_view text, std::int64_t wall_ms, CustomerCall& call) {
+  const auto object = parse_json_object(text.empty() && call.route == Route::kForget ? "{}" : text);
   if (!object) {
     return object.error();
   }
-  JsonFields fields(*object, "plan");
-  fields.name("plan", call.plan, bucket::kPlanNameMax);
-  fields.text("reason", call.reason, kPlanReasonMax);
+  if (call.route == Route::kForget) {
+    JsonFields fields(*object, "forget");
+    fields.flag("force", call.force);
+    fields.text("reason", call.reason, kPlanReasonMax);
+    return fields.done();
+  }
+  JsonFields fields(*object, call.route == Route::kBlock ? "block" : "plan");
+  if (call.route == Route::kBlock) {
+    fields.name("reason", call.reason, kPlanReasonMax);
+  } else {
+    fields.name("plan", call.plan, bucket::kPlanNameMax);
+    fields.text("reason", call.reason, kPlanReasonMax);
+    fields.word("starts_on", call.starts_on, kNameMax);
+    fields.text("time_zone", call.time_zone, kNameMax);
+    fields.flag("at_period_end", call.at_period_end);
+  }
   fields.text("author", call.author, kNameMax);
-  fields.word("starts_on", call.starts_on, kNameMax);
-  fields.text("time_zone", call.time_zone, kNameMax);
+  std::int64_t for_ms = 0;
+  fields.milliseconds("for_ms", for_ms, 1, kLastsMaxMs);
+  call.ends_ms = for_ms != 0 ? wall_ms + for_ms : 0;
+  if (call.at_period_end && (for_ms != 0 || !call.starts_on.empty() || !call.time_zone.empty())) {
+    fields.fail("at_period_end: expected no for_ms, starts_on or time_zone beside it");
+  }
   return fields.done();
 }
 
 }  // namespace
 
-std::variant<CustomerCall, HttpResponse> customer_call(Route route, const HttpRequest& request) {
+std::variant<CustomerCall, HttpResponse> customer_call(Route route, const HttpRequest& request,
+                                                       std::int64_t wall_ms) {
   if (!percent_decoded(request.query)) {
     return bad_request("the query is not percent-encoded");
   }
-  CustomerCall call{
-      .route = route, .key = query_value(request.query, "key").value_or(""), .query = "key="};
+  CustomerCall call{.route = route, .key = query_value(request.query, "key").value_or("")};
   if (call.key.empty() || call.key.size() > bucket::kKeyMax) {
     return bad_request("key: expected 1 to 1024 bytes");
   }
-  for (const char byte : call.key) {
-    call.query += '%' + base::hex(static_cast<unsigned char>(byte), 2);
+  if (query_value(request.query, "at_period_end")) {
+    const auto later = query_flag(request.query, "at_period_end");
+    if (!later || route != Route::kDeletePlan) {
+      return bad_request(
+          "at_period_end: expected true or false, in the body of a PUT or in the "
+          "query of a DELETE of /v1/plan");
+    }
+    call.at_period_end = *later;
   }
-  if (const auto status = route == Route::kPutPlan ? read_plan(request.body, call) : base::ok();
-      !status) {
-    return bad_request(status.error().message);
+  if (route == Route::kPutPlan || route == Route::kBlock || route == Route::kForget) {
+    if (const auto status = read_customer_body(request.body, wall_ms, call); !status) {
+      return bad_request(status.error().message);
+    }
   }
   return call;
 }
 
 void serve_customer(CustomerCall call, const std::vector<const bucket::LimitSpec*>& limits,
-                    AskRoute ask, AnswerHttp answer) {
-  if (const auto status = check_start(call, limits); !status) {
-    return answer(bad_request("plan: " + status.error().message));
+                    AskAsUser ask, AnswerHttp answer) {
+  KeyedLimits sorted = limits;
+  std::ranges::sort(sorted, {}, &bucket::LimitSpec::name);
+  std::vector<PlannedTerms> planned;
+  if (call.route == Route::kPutPlan) {
+    if (const auto status = check_plan_name(call.plan, sorted); !status) {
+      return answer(error_response(404, "not_found", status.error().message));
+    }
+    auto terms = terms_by_limit(
+        {.plan = call.plan, .starts_on = call.starts_on, .time_zone = call.time_zone}, sorted);
+    if (!terms) {
+      return answer(bad_request("plan: " + terms.error().message));
+    }
+    planned = std::move(*terms);
   }
-  if (const auto missing =
-          call.route == Route::kPutPlan ? unknown_plan(call.plan, limits) : std::nullopt) {
-    return answer(*missing);
-  }
-  std::vector<CustomerStep> steps = steps_of(call, limits);
-  std::make_shared<CustomerSteps>(std::move(call), std::move(steps), std::move(ask),
+  CustomerPlan plan = steps_of(call, sorted, planned);
+  std::make_shared<CustomerSteps>(std::move(call), std::move(plan), std::move(ask),
                                   std::move(answer))
       ->go_on();
 }

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "api/http/explanation_text.h"
+#include "api/http/http_usage.h"
 #include "api/http/json_adaptation.h"
 #include "api/http/json_limits.h"
 #include "api/http/json_views.h"
@@ -225,6 +226,9 @@ ordered_json explanation_json(const Explanation& explanation) {
   out["pin"] = override_or_null(explanation.pin);
   out["left"] = explanation.level ? explained_level_json(*explanation.level, explanation.as_of_ms)
                                   : ordered_json();
+  if (explanation.use) {
+    out["use"] = ordered_json::parse(key_usage_json(*explanation.use));
+  }
   out["ban"] = nullptr;
   if (explanation.refusing == node::Reason::kBanned) {
     out["ban"]["ends_ms"] = milliseconds_or_null(explanation.ban_left, explanation.as_of_ms);

@@ -193,7 +193,7 @@ void read_layer(JsonFields& fields, std::size_t echoed, node::OverrideRule& rule
   rule.layer = *layer;
   const bool stays_timed =
       echoed > 1 && *layer == node::KeyLayer::kTimed && node::check_layer(rule);
-  if (echoed > 0 && !stays_timed) {
+  if (echoed > 0 && !stays_timed && *layer != node::KeyLayer::kNext) {
     rule.layer = node::KeyLayer::kNone;
   }
 }

@@ -9,7 +9,7 @@ namespace {
 
 using access::Permission;
 
-constexpr std::array<RouteEntry, 50> kEntries{{
+constexpr std::array<RouteEntry, 55> kEntries{{
     {"POST", "/v1/acquire", Route::kAcquire, Permission::kDecide},
     {"*", "/v1/check/", Route::kCheck, Permission::kDecide},
     {"*", "/v1/done/", Route::kDone, Permission::kDecide},
@@ -35,6 +35,11 @@ constexpr std::array<RouteEntry, 50> kEntries{{
     {"DELETE", "/v1/overrides/", Route::kDeleteOverride, Permission::kOperate},
     {"PUT", "/v1/plan", Route::kPutPlan, Permission::kOperate},
     {"DELETE", "/v1/plan", Route::kDeletePlan, Permission::kOperate},
+    {"GET", "/v1/plans", Route::kPlans, Permission::kRead},
+    {"POST", "/v1/plans", Route::kSetPlans, Permission::kOperate},
+    {"PUT", "/v1/block", Route::kBlock, Permission::kOperate},
+    {"DELETE", "/v1/block", Route::kUnblock, Permission::kOperate},
+    {"POST", "/v1/forget", Route::kForget, Permission::kOperate},
     {"POST", "/v1/reset", Route::kReset, Permission::kOperate},
     {"POST", "/v1/unban", Route::kUnban, Permission::kOperate},
     {"POST", "/v1/credit", Route::kCredit, Permission::kOperate},

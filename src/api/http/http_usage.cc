@@ -91,9 +91,13 @@ void append_key_usage(std::string& out, const node::KeyUsage& one) {
 }
 
 // Written straight into the body: a page has thousands of keys, and the event loop renders it.
-HttpResponse usage_response(const node::UsageView& view) {
+HttpResponse usage_response(const node::UsageView& view, const std::string& key) {
   std::string out = "{\"limit\":";
   append_json_string(out, view.limit);
+  if (!key.empty()) {
+    out += ",\"key\":";
+    append_json_string(out, key);
+  }
   out += view.source == node::UsageView::Source::kWindows ? R"(,"source":"windows")"
                                                           : R"(,"source":"sketch")";
   out += view.per_key ? R"(,"per_key":true)" : R"(,"per_key":false)";
@@ -119,6 +123,12 @@ HttpResponse usage_response(const node::UsageView& view) {
 }
 
 }  // namespace
+
+std::string key_usage_json(const node::KeyUsage& one) {
+  std::string out;
+  append_key_usage(out, one);
+  return out;
+}
 
 std::variant<AdminCall, HttpResponse> usage_call(std::string_view path, const HttpRequest& request,
                                                  std::int64_t wall_ms) {
@@ -146,8 +156,21 @@ std::variant<AdminCall, HttpResponse> usage_call(std::string_view path, const Ht
     }
     list.over = *percent;
   }
-  return AdminCall{.request = std::move(list),
-                   .render = rendered<node::UsageView>(&usage_response)};
+  if (!percent_decoded(request.query)) {
+    return bad_request("the query is not percent-encoded");
+  }
+  if (const auto key = query_value(request.query, "key")) {
+    if (key->empty() || key->size() > bucket::kKeyMax) {
+      return bad_request("key: expected 1 to 1024 bytes");
+    }
+    if (!list.cursor.empty()) {
+      return bad_request("cursor: the answer to `key` has only one page");
+    }
+    list.key = *key;
+  }
+  auto render = rendered<node::UsageView>(
+      [key = list.key](const node::UsageView& view) { return usage_response(view, key); });
+  return AdminCall{.request = std::move(list), .render = std::move(render)};
 }
 
 }  // namespace brigade::api

@@ -388,6 +388,9 @@ ordered_json limit_json(const LimitSpec& spec, Audience audience) {
   if (spec.adapt != bucket::AdaptSpec()) {
     limit["adapt"] = adapt_json(spec);
   }
+  if (spec.protect) {
+    limit["protect"] = true;
+  }
   if (spec.ban.enabled()) {
     limit["ban"] = ban_json(spec.ban);
   }

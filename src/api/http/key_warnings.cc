@@ -367,8 +367,10 @@ NamedKeys keys_named_by(const node::AdminRequest& request) {
       [](const base::OneOf<node::GetStatus, node::DeleteLimit, node::DeleteOverride,
                            node::ListOverrides, node::ListRefused, node::ListUsage,
                            node::ListNotices, node::Transfer, node::Drain, node::Leave,
-                           node::Remove, node::RecoverShard, node::ReadBackup,
-                           node::RestoreBackup> auto&) { return NamedKeys{}; }};
+                           node::Remove, node::RecoverShard, node::ReadBackup, node::RestoreBackup,
+                           node::ListPlans, node::SetPlans, node::ForgetKey> auto&) {
+        return NamedKeys{};
+      }};
   return std::visit(named, request);
 }
 
@@ -385,6 +387,9 @@ std::optional<std::string> key_error(const node::AdminRequest& request, const Op
 }
 
 std::vector<std::string> key_warnings(const node::AdminRequest& request, const OpenLevels& levels) {
+  if (const auto* plans = std::get_if<node::SetPlans>(&request)) {
+    return key_warnings(plans->keys, levels);
+  }
   const NamedKeys named = keys_named_by(request);
   const auto& one = named.changed ? named.changed : named.asked;
   if (!one) {

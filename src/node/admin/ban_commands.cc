@@ -81,9 +81,10 @@ class UnbanCommand final : public ProposingCommand {
 
   std::optional<AdminReply> result(Instant now) override {
     if (entries_.had_no_effect()) {
-      return Refusal::not_found(
-          request_.limit + " has no ban of the key " + request_.key +
-          (request_.only_ban ? "" : ", and a bucket of CL.THROTTLE cannot be reset"));
+      return Refusal::not_found(request_.limit + " has no ban of the key " + request_.key +
+                                (request_.only_ban
+                                     ? "; `brigade unblock` lifts a block"
+                                     : ", and a bucket of CL.THROTTLE cannot be reset"));
     }
     return entries_.result(now);
   }

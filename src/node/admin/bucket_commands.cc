@@ -29,6 +29,9 @@ std::optional<Refusal> propose_key_override(const AdminContext& context, const O
     return Refusal::bad_request(wanted.limit + ": " + status.error().message);
   }
   const auto mistake = mistake_in_key(wanted.limit, spec);
+  if (!mistake && wanted.rule.layer == KeyLayer::kNext) {
+    return refusal_below(kSupportVersion, context.node, "a change of plan at a later time");
+  }
   if (!mistake && wanted.rule.terms && wanted.rule.terms->start) {
     return refusal_below(kBillingVersion, context.node, "a key's `starts_on` or `time_zone`");
   }

@@ -14,13 +14,9 @@ class ChangeLog {
  public:
   static constexpr std::size_t kKept = 50;
 
-  // Ignores events that it has already, and drops the oldest beyond kKept.
-  void add(const std::vector<ChangeEvent>& events) {
-    events_.insert(events.begin(), events.end());
-    while (events_.size() > kKept) {
-      events_.erase(events_.begin());
-    }
-  }
+  // Ignores events that it has already, and drops the oldest beyond kKept. An event that forgets a
+  // key erases it from all earlier ones, also from those that come later from another member.
+  void add(const std::vector<ChangeEvent>& events);
   // Oldest first.
   [[nodiscard]] std::vector<ChangeEvent> events() const { return {events_.begin(), events_.end()}; }
 

@@ -18,6 +18,10 @@ CommandPtr make_command(AdminContext& context, const DeleteOverride& request);
 CommandPtr make_command(AdminContext& context, const ResetBucket& request);
 CommandPtr make_command(AdminContext& context, const AddCredit& request);
 CommandPtr make_command(AdminContext& context, const Transfer& request);
+// customer_commands.cc
+CommandPtr make_command(AdminContext& context, const ListPlans& request);
+CommandPtr make_command(AdminContext& context, SetPlans request);
+CommandPtr make_command(AdminContext& context, ForgetKey request);
 // ban_commands.cc
 CommandPtr make_command(AdminContext& context, const ListBans& request);
 CommandPtr make_command(AdminContext& context, const ListNotices& request);

@@ -1,8 +1,10 @@
 // Explains a limit or one of its keys: peeks at the bucket, then surveys the members for the key's
-// terms, the last refusal and the shares. A shard without a leader leaves gaps, but is no error.
+// terms, the last refusal and the shares, and reads a quota's use. A shard without a leader leaves
+// gaps, but is no error.
 #include <algorithm>
 #include <utility>
 
+#include "bucket/counter.h"
 #include "bucket/key_policy.h"
 #include "bucket/limit_kind.h"
 #include "node/admin/commands.h"
@@ -46,10 +48,11 @@ ExplainedTerms explained_terms(const bucket::LimitSpec& limit, std::string_view 
   for (const OverrideRule& layer : converted(key.by_hand)) {
     layers.push_back({.source = Source::kOverride, .rule = layer});
   }
-  // A calendar says nothing of what the key may spend.
+  // A calendar and a next plan say nothing of what the key may spend.
   const ExplainedTerms::Layer top =
-      *std::find_if(layers.rbegin(), layers.rend(),
-                    [](const auto& one) { return !one.rule.terms->has_only_start(); });
+      *std::find_if(layers.rbegin(), layers.rend(), [](const auto& one) {
+        return !one.rule.terms->has_only_start() && gives_terms(one.rule.layer);
+      });
   const std::optional<bucket::KeyTerms> own = terms_of(key, limit);
   bucket::LimitSpec policy = own ? bucket::policy_for(*own, limit) : limit;
   policy.window_start = start_of(key).over(limit.window_start, limit.window);
@@ -86,6 +89,20 @@ ExplainedLevel explained_level(const Decision& bucket, const bucket::LimitSpec& 
   }
   level.full_in = bucket.reset_after();
   return level;
+}
+
+// A listing leaves out a key without use, and the windows of a key that has its limit's.
+KeyUsage explained_use(const UsageView& view, const bucket::LimitSpec& policy,
+                       std::int64_t wall_ms) {
+  KeyUsage use = view.keys.empty() ? KeyUsage{.key = {}, .window = policy.calendar().at(wall_ms)}
+                                   : view.keys.front();
+  if (!use.window) {
+    use.window = view.window;
+    use.previous_window = view.previous_window;
+  }
+  use.hash.reset();
+  use.quota = policy.exempt ? std::nullopt : std::optional(bucket::quota_of(policy));
+  return use;
 }
 
 // A spread limit as if it had one bucket. Tokens on loan between nodes are not in it.
@@ -130,7 +147,17 @@ class ExplainCommand final : public SurveyingCommand {
     return std::nullopt;
   }
 
+  void on_usage_reply(const UsageReply& reply) override {
+    if (usage_) {
+      usage_->on_usage_reply(reply);
+      timer_.wake_by(usage_->next_deadline());
+    }
+  }
+
   std::optional<AdminReply> result(Instant now) override {
+    if (usage_) {
+      return with_use(now);
+    }
     if (peek_ == 0) {
       return SurveyingCommand::result(now);
     }
@@ -209,6 +236,33 @@ class ExplainCommand final : public SurveyingCommand {
     if (out.level && leader != nullptr) {
       add_purse(leader->explained.purse, out);
       out.advances = leader->explained.advances;
+    }
+    return leader != nullptr && spec_->has_windows() ? read_use(std::move(out), now) : out;
+  }
+
+  std::optional<AdminReply> read_use(Explanation out, Instant now) {
+    constexpr Duration kUsePatience = base::seconds(2);
+    ListUsage request{.limit = request_.limit, .wall_ms = out.as_of_ms};
+    request.key = spec_->per_key ? request_.key : "";
+    usage_ = make_window_usage(context_, request);
+    if (usage_->start(ticket_, now)) {
+      return out;
+    }
+    without_use_ = std::move(out);
+    timer_.start(kUsePatience, now);
+    return std::nullopt;
+  }
+
+  std::optional<AdminReply> with_use(Instant now) {
+    const std::optional<AdminReply> reply = usage_->result(now);
+    if (!reply && !timer_.expired(now)) {
+      timer_.wake_at = usage_->next_deadline();
+      return std::nullopt;
+    }
+    Explanation out = std::move(without_use_);
+    if (const auto* const view = reply ? std::get_if<UsageView>(&*reply) : nullptr) {
+      out.use = explained_use(*view, out.terms->policy, out.as_of_ms);
+      out.use->key = spec_->per_key ? request_.key : "";
     }
     return out;
   }
@@ -352,6 +406,8 @@ class ExplainCommand final : public SurveyingCommand {
   bool peek_has_cost_ = false;
   Ticket peek_ = 0;                 // not 0 while a peek is awaited
   std::optional<Decision> bucket_;  // what a request would be told
+  CommandPtr usage_;                // the last step, for a quota
+  Explanation without_use_;
 };
 
 }  // namespace

@@ -47,6 +47,10 @@ KeyCommands::ForShard KeyCommands::reset(const ResetBucket& wanted, const KeyHas
              wanted.limit);
 }
 
+KeyCommands::ForShard KeyCommands::forget(const std::string& limit, const std::string& key) const {
+  return one({.act = KeyChange::Act::kForget, .key = key}, limit);
+}
+
 LedgerId KeyCommands::only(const ListOverrides& wanted) const {
   return {.limit = wanted.limit,
           .key = wanted.key.empty() ? KeyHash{} : KeySpace(wanted.limit, seed_).hash(wanted.key)};

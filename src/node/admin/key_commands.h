@@ -34,6 +34,7 @@ class KeyCommands {
   [[nodiscard]] ForShard set(const Override& wanted) const;
   // `request`: random.
   [[nodiscard]] ForShard reset(const ResetBucket& wanted, const KeyHash& request) const;
+  [[nodiscard]] ForShard forget(const std::string& limit, const std::string& key) const;
 
   // Which keys a survey is to tell of.
   [[nodiscard]] LedgerId only(const ListOverrides& wanted) const;

@@ -6,6 +6,7 @@
 
 #include "node/admin/commands.h"
 #include "node/admin/survey_step.h"
+#include "node/decide/decision_history.h"
 #include "node/decide/largest_users.h"
 
 namespace brigade::node {
@@ -68,6 +69,10 @@ class LargestUsersCommand final : public SurveyingCommand {
       if (request_.matches) {
         std::erase_if(survey.users.keys,
                       [&](const KeyCount& one) { return !request_.matches(one.key); });
+      }
+      if (!request_.key.empty()) {
+        const auto asked = DecisionHistory::id_of(base::HashedName(request_.limit), request_.key);
+        std::erase_if(survey.users.keys, [&](const KeyCount& one) { return one.id != asked; });
       }
       reports.push_back(std::move(survey.users));
     }

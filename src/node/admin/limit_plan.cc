@@ -25,6 +25,11 @@ bool has_many_plan_keys(const bucket::LimitSpec& limit, std::size_t keys) {
                                  std::ranges::any_of(limit.keys, has_start));
 }
 
+Refusal protected_from(const std::string& limit, const std::string& loss) {
+  return Refusal::conflict(limit + " has `protect: true`, so it cannot " + loss +
+                           ": first apply it with `protect: false`; nothing was changed");
+}
+
 }  // namespace
 
 LimitPlan::LimitPlan(const NodeContext& node, const ConfigsByName& served, PutLimits request,
@@ -123,6 +128,12 @@ void LimitPlan::compare(bucket::LimitSpec limit) {
   PlannedLimit planned{.home = ShardMap::home_of(limit.name, node_.config.shards)};
   bucket::LimitSpec& after = planned.change.after.emplace(std::move(limit));
   if (const auto found = served_.find(after.name); found != served_.end()) {
+    if (const bucket::LimitSpec& known = found->second.spec;
+        known.protect &&
+        (known.per_key != after.per_key || (known.has_windows() && !after.has_windows()))) {
+      refusal_ = protected_from(after.name, "change its `per` or lose its `window`");
+      return;
+    }
     if (bucket::is_spread_on_request(found->second.spec) && bucket::spreads_on_request(after)) {
       after.spread = bucket::Spread::kOnRequest;  // applying the file again keeps node overrides
     }
@@ -145,6 +156,9 @@ void LimitPlan::compare(bucket::LimitSpec limit) {
 void LimitPlan::add_deletions() {
   const auto add = [&](const ConfigRecord& config) {
     if (listed_.insert(config.spec.name).second) {
+      if (config.spec.protect && !refusal_) {
+        refusal_ = protected_from(config.spec.name, "be deleted");
+      }
       planned_.push_back({.change = {.before = config.spec},
                           .home = ShardMap::home_of(config.spec.name, node_.config.shards)});
     }
@@ -188,7 +202,7 @@ bool LimitPlan::compare() {
   planned_ = std::move(sorted);
   request_ = {};
   listed_ = {};
-  refusal_ = check_patterns();
+  refusal_ = refusal_ ? refusal_ : check_patterns();
   return true;
 }
 

@@ -108,8 +108,12 @@ class LoadSteps {
       }
     };
     change(KeyChange::Act::kDeclare, {.terms = key.declared});
-    for (const OverrideRule& layer : key.by_hand) {
-      change(KeyChange::Act::kOverride, layer);
+    for (const bool is_next : {false, true}) {  // setting a plan removes the next one
+      for (const OverrideRule& layer : key.by_hand) {
+        if ((layer.layer == KeyLayer::kNext) == is_next) {
+          change(KeyChange::Act::kOverride, layer);
+        }
+      }
     }
   }
   void add(const SavedBuckets& saved) {
@@ -215,7 +219,8 @@ Duration age_of(const BackupPage& page, std::int64_t wall_ms, Drift drift) {
 void bring_forward(BackupPage& page, std::int64_t wall_ms, Drift drift) {
   const Duration elapsed = age_of(page, wall_ms, drift);
   const auto expired = [&](const OverrideRule& rule) {
-    return rule.expires_ms > 0 && rule.expires_ms <= wall_ms;
+    // The key's leader turns a next plan into its plan.
+    return rule.expires_ms > 0 && rule.expires_ms <= wall_ms && rule.layer != KeyLayer::kNext;
   };
   std::erase_if(page.overrides, [&](const SavedOverride& one) { return expired(one.rule); });
   for (SavedBuckets& saved : page.buckets) {

@@ -181,6 +181,12 @@ class WindowUsageCommand final : public AdminCommand {
     quota_ = spec->burst;
     view_ = {.limit = request_.limit, .per_key = spec->per_key};
     view_.window = calendar_.at(request_.wall_ms);
+    if (!request_.key.empty()) {
+      if (auto mistake = mistake_in_key(request_.limit, spec)) {
+        return mistake;
+      }
+      only_ = KeySpace(request_.limit, context_.node.config.key_seed).hash(request_.key);
+    }
     if (!request_.cursor.empty()) {
       cursor_ = parse_usage_cursor(request_.cursor);
       if (!cursor_) {
@@ -196,6 +202,9 @@ class WindowUsageCommand final : public AdminCommand {
     if (asked != waiting_.end() && asked->second.ticket == reply.ticket) {
       waiting_.erase(asked);
       replies_.push_back(reply);
+      if (only_) {
+        keep_only_key(replies_.back());
+      }
       timer_.wake_at = waiting_.empty() ? TimePoint{} : timer_.wake_at;
     }
   }
@@ -244,20 +253,32 @@ class WindowUsageCommand final : public AdminCommand {
                              "`brigade members`");
   }
 
+  // The leader lists the first key from that hash on, which may be another one.
+  void keep_only_key(UsageReply& reply) const {
+    reply.more = false;
+    std::erase_if(reply.rows, [&](const UsageRow& row) { return row.use.key != *only_; });
+    for (UsageRow& row : reply.rows) {
+      row.use.text = request_.key;
+    }
+  }
+
   void ask(ShardId shard, const KeyHash& from, Instant now) {
+    const std::size_t most = std::max(kKeysPerShardMin, kKeysPerRound / context_.shards());
     const bool full = request_.top != 0 && view_.keys.size() == request_.top && !request_.over;
     waiting_[shard] = {.shard = shard,
                        .ticket = context_.node.outbox.new_ticket(),
                        .limit = request_.limit,
                        .from = from,
-                       .most = static_cast<std::uint32_t>(
-                           std::max(kKeysPerShardMin, kKeysPerRound / context_.shards())),
+                       .most = only_ ? 1 : static_cast<std::uint32_t>(most),
                        .at_least = full ? view_.keys.front().used : Tokens{},
                        .calendar = calendar_id_};
     timer_.start(kRoundTimeout, now);
   }
 
   void ask_all(const KeyHash& from, Instant now) {
+    if (only_) {
+      return ask(KeySpace(request_.limit).home(*only_, context_.shards()), *only_, now);
+    }
     if (!view_.per_key) {
       return ask(context_.home_of(request_.limit), from, now);
     }
@@ -491,6 +512,7 @@ class WindowUsageCommand final : public AdminCommand {
   std::uint64_t calendar_id_ = 0;
   Tokens quota_;                  // the limit's own
   std::int64_t previous_ms_ = 1;  // the length of the window before
+  std::optional<KeyHash> only_;   // of the key that was asked for
   std::optional<UsageCursor> cursor_;
   std::map<ShardId, UsageRequest> waiting_;
   std::vector<UsageReply> replies_;

@@ -47,6 +47,14 @@ void ChangeQueue::expire_overrides(std::int64_t wall_ms, ShardTime stamp, Instan
   }
 }
 
+void ChangeQueue::hurry_expiries(ShardTime stamp, Instant now) {
+  const std::int64_t wall_ms = owned_.counters().log().windows().wall_ms(now);
+  if (changes_.empty() && !owned_.change_under_way() &&
+      context_.store.key_limits().has_ended(wall_ms)) {
+    expire_overrides(wall_ms, stamp, now);
+  }
+}
+
 void ChangeQueue::look_for_quotas(const Command& command, std::size_t ledgers) {
   const auto* const change = std::get_if<Configure>(&command);
   const auto lacks_counters = [&](const bucket::LimitSpec& spec) {

@@ -34,6 +34,8 @@ class ChangeQueue {
   bool add(const Requester& origin, Configure command, Instant now);
   // Has the overrides removed that have ended.
   void expire_overrides(std::int64_t wall_ms, ShardTime stamp, Instant now);
+  // The same between two readings of the clock. Call while requests may be waiting for it (Y3).
+  void hurry_expiries(ShardTime stamp, Instant now);
   // Call with each applied command. `ledgers`: how many the store had before it.
   void look_for_quotas(const Command& command, std::size_t ledgers);
   // Queues the conversion of quotas that lack counters (protocol 6.18).

@@ -628,6 +628,7 @@ void ShardLeader::run(Instant now) {
       next_counted_ =
           now.slow + (owned_.counters().is_paused(now) ? Rotation::kLookAgain : kCountedAgain);
       decide_waiting(Wait::kCounters, now);
+      changes_.hurry_expiries(stamp(now), now);
     }
     sessions_.tick(now.slow, context_.work);
     for (Command& command : std::exchange(context_.work.proposals, {})) {

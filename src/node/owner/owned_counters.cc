@@ -50,6 +50,13 @@ const bucket::WindowSpan* OwnedCounters::window_of(const Table& table, std::uint
                                                                                       : nullptr;
 }
 
+// Y3. The change of a regional limit's key may have to wait for its advances, which is too long.
+bool OwnedCounters::awaits_plan(const Table& table, const KeyHash& key, Instant now) const {
+  const KeyLimits& keys = store_.key_limits();
+  return keys.has_ends() && keys.is_plan_due(key, log_.windows().wall_ms(now)) &&
+         !store_.limit(table.head.limit)->spec.regional;
+}
+
 bucket::Counter OwnedCounters::counter(const Table& table, const KeyHash& key) const {
   const UnloggedCounters* const unlogged = log_.find(table.head.limit);
   const UnloggedCounters::Key* const known =
@@ -72,7 +79,7 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply,
   UnloggedCounters& unlogged = unlogged_of(table);
   const bucket::Counter logged = store_.counter(table, take.key);
   const bucket::WindowSpan* const window = window_of(table, logged.calendar, unlogged, now);
-  if (window == nullptr) {
+  if (window == nullptr || awaits_plan(table, take.key, now)) {
     return false;
   }
   if (logged.calendar != 0) {
@@ -300,6 +307,7 @@ Settled OwnedCounters::settle(const Table& table, const SettlementRequest& reque
 bool OwnedCounters::is_logged(const Table& table, const KeyHash& key, Instant now) {
   UnloggedCounters& unlogged = unlogged_of(table);
   return window_of(table, table.calendar_of(key), unlogged, now) != nullptr &&
+         !awaits_plan(table, key, now) &&
          (unlogged.is_idle() || bug_ == Bug::kStrictBesideCounters);
 }
 
@@ -370,6 +378,13 @@ bool OwnedCounters::awaits_window(const Configure& change, Instant now) {
 void OwnedCounters::begin_change(Configure& change, Instant now) {
   const bool has_time = store_.meta().version >= kCountersVersion && bug_ != Bug::kChangeTimeLost;
   change.wall_ms = has_time ? log_.windows().wall_ms(now) : 0;
+  for (const KeyChange& one : change.keys) {
+    if (one.act == KeyChange::Act::kForget && log_.find(one.id.limit) != nullptr) {
+      if (UnloggedCounters::Key* const known = log_.of(one.id.limit).find(one.id.key)) {
+        known->text.clear();
+      }
+    }
+  }
   const auto add = [&](const bucket::LimitSpec& spec) {
     if (lacks_counters(spec)) {
       change.counted.push_back(spec.name);

@@ -102,6 +102,8 @@ class OwnedCounters {
   [[nodiscard]] bucket::Counter counter(const Table& table, const KeyHash& key) const;
 
  private:
+  // Whether the key's plan is about to change, so that it must not be counted under the old one.
+  [[nodiscard]] bool awaits_plan(const Table& table, const KeyHash& key, Instant now) const;
   UnloggedCounters& unlogged_of(const Table& table);
   // The logged window of that calendar. Null: the present one is not logged yet.
   const bucket::WindowSpan* window_of(const Table& table, std::uint16_t calendar,

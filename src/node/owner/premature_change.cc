@@ -134,6 +134,8 @@ bool passes_on_long_loss(const KeyChange& change, const bucket::LimitSpec& limit
   KeyRecord next = known != nullptr ? *known : KeyRecord{.id = change.id, .key = change.key};
   if (change.act == KeyChange::Act::kDeclare) {
     next.declared = change.rule.terms;
+  } else if (change.act == KeyChange::Act::kForget) {
+    next = {.id = change.id, .key = change.key};
   } else {
     next.by_hand = after_command(next.by_hand, change.rule);
   }

@@ -126,7 +126,7 @@ void CounterTables::declare(const bucket::LimitSpec& spec, ShardTime now) {
   head.notify_at = spec.notify_at;
   head.per_key = spec.per_key;
   if (std::exchange(head.keeps_keys, spec.per_key && spec.keep_keys) && !head.keeps_keys) {
-    notices_.forget_texts(spec.name);
+    notices_.forget_texts([&](const LedgerId& id) { return id.limit == spec.name; });
     start_tidying(table);
   }
   changed(table);
@@ -135,7 +135,7 @@ void CounterTables::declare(const bucket::LimitSpec& spec, ShardTime now) {
 void CounterTables::end(std::string_view limit, ShardTime now) {
   if (Table* const table = table_of(limit); table != nullptr && table->head.counting) {
     table->head.counting = table->head.keeps_keys = false;
-    notices_.forget_texts(limit);
+    notices_.forget_texts([&](const LedgerId& id) { return id.limit == limit; });
     void_use(*table, now);
   }
 }
@@ -325,6 +325,21 @@ void CounterTables::reset(std::string_view limit, const KeyHash& key, ShardTime 
     table->head.reset_at = now;
     changed(*table);
   }
+}
+
+void CounterTables::forget_texts(const std::vector<LedgerId>& keys) {
+  std::set<KeyHash> hashes;
+  for (const auto& [limit, key] : keys) {
+    hashes.insert(key);
+    Table* const table = table_of(limit);
+    Entry* const entry = table != nullptr ? table->keys.find(key) : nullptr;
+    if (entry != nullptr && !entry->text.empty()) {
+      set_text(*entry, {});
+      pages_.changed(limit, table->record_of(key, *entry));
+      pages_.want_checkpoint();
+    }
+  }
+  notices_.forget_texts([&](const LedgerId& id) { return hashes.contains(id.key); });
 }
 
 // ---- entries ----

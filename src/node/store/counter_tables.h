@@ -123,6 +123,8 @@ class CounterTables {
   void count(std::string_view limit, const KeyHash& key, const bucket::Counter& counter,
              std::string_view text, std::int64_t wall_ms);
   void reset(std::string_view limit, const KeyHash& key, ShardTime now);
+  // Erases the texts of these keys, also in their notices.
+  void forget_texts(const std::vector<LedgerId>& keys);
   // Replaces what is remembered of the key's top-ups, and its counter. Requires: the table exists.
   void put(std::string_view limit, const KeyCounter& whole);
 

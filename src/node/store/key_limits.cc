@@ -189,6 +189,14 @@ bool KeyLimits::visit_plan_records(RecordPosition::Bucket& from, std::size_t& mo
   return more;
 }
 
+bool KeyLimits::is_plan_due(const KeyHash& key, std::int64_t wall_ms) const {
+  const KeyRecord* const known = has_ended(wall_ms) ? record(key) : nullptr;
+  return known != nullptr && std::ranges::any_of(known->by_hand, [&](const OverrideRule& one) {
+           return (one.layer == KeyLayer::kNext || one.layer == KeyLayer::kPlan) &&
+                  one.expires_ms > 0 && one.expires_ms <= wall_ms;
+         });
+}
+
 std::vector<KeyChange> KeyLimits::ended(std::int64_t wall_ms, ClusterVersion version) const {
   const bool layered = version >= kLayersVersion && wall_ms > 0;
   std::vector<KeyChange> all;

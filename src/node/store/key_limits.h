@@ -86,6 +86,12 @@ class KeyLimits {
     }
   }
   [[nodiscard]] std::size_t size() const { return keys_.size(); }
+  [[nodiscard]] bool has_ends() const { return !ends_.empty(); }
+  [[nodiscard]] bool has_ended(std::int64_t wall_ms) const {
+    return has_ends() && ends_.begin()->first <= wall_ms;
+  }
+  // Whether the key's plan should have ended or changed by this time.
+  [[nodiscard]] bool is_plan_due(const KeyHash& key, std::int64_t wall_ms) const;
   // Ends what was said by hand until this time, of at most kEndedMax keys. From kLayersVersion on
   // the same changes convert old overrides.
   static constexpr std::size_t kEndedMax = 1024;

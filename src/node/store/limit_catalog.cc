@@ -36,6 +36,13 @@ std::optional<std::string> LimitCatalog::mistake_in(const Configure& command) co
       return spec.name + ": " + status.error().message;
     }
   }
+  // The node that asked may not have heard of `protect` yet.
+  for (const std::string& name : command.dropped) {
+    const ConfigRecord* const known = declared(name);
+    if (known != nullptr && known->spec.protect && is_home(name) && !command.restore) {
+      return name + " has `protect: true`";
+    }
+  }
   const auto added =
       std::count_if(command.limits.begin(), command.limits.end(),
                     [&](const bucket::LimitSpec& spec) { return !limits_.contains(spec.name); });
@@ -68,6 +75,8 @@ std::vector<KeyChange> LimitCatalog::key_changes(const Configure& command, const
         return !done.find(one.request) || bug_ == Bug::kResetTwice;
       case KeyChange::Act::kDeclare:
         return (known == nullptr ? std::nullopt : known->declared) != one.rule.terms;
+      case KeyChange::Act::kForget:
+        return known != nullptr;
       case KeyChange::Act::kOverride:
         break;
     }

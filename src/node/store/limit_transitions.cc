@@ -270,11 +270,25 @@ void LimitTransitions::change_keys(std::uint64_t index, const Configure& command
       outcome.reason = std::move(why);
     }
   }
+  forget_texts(command);
   if (reports_layers) {
     outcome.layers = layers_of(command.keys.front().id.key);
     for (const OverrideRule& kept : outcome.layers) {
       std::erase(outcome.removed, kept);
     }
+  }
+}
+
+void LimitTransitions::forget_texts(const Configure& command) {
+  std::vector<LedgerId> keys;
+  for (const KeyChange& change : command.keys) {
+    if (change.act == KeyChange::Act::kForget) {
+      conversion().move(change.id.limit, change.id.key);
+      keys.push_back(change.id);
+    }
+  }
+  if (!keys.empty()) {
+    counters_.forget_texts(keys);
   }
 }
 
@@ -302,6 +316,9 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
   KeyRecord next = known != nullptr ? *known : KeyRecord{.id = change.id, .key = change.key};
   if (change.act == KeyChange::Act::kDeclare) {
     next.declared = terms;
+  } else if (change.act == KeyChange::Act::kForget) {
+    next.declared.reset();
+    next.by_hand.clear();
   } else if (meta_.version < kLayersVersion) {
     next.by_hand = terms ? KeyLayers{change.rule} : KeyLayers();
   } else {

@@ -80,6 +80,7 @@ class LimitTransitions {
   }
   // Updates the keys with terms of their own, after their limit changed.
   void follow_limit(const ConfigRecord& limit);
+  void forget_texts(const Configure& command);
   // Ends the own terms of all keys of the limit.
   void end_keys(const std::string& limit);
 

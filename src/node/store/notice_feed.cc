@@ -43,9 +43,9 @@ void NoticeFeed::load(Notice notice) {
   erase_some(all_.size() - std::min(all_.size(), kKeptMax));
 }
 
-void NoticeFeed::forget_texts(std::string_view limit) {
+void NoticeFeed::forget_texts(const std::function<bool(const LedgerId&)>& is_meant) {
   for (auto& [number, notice] : all_) {
-    if (notice.id.limit == limit && !notice.key.empty()) {
+    if (!notice.key.empty() && is_meant(notice.id)) {
       notice.key.clear();
       writes_.touch(notice);
     }

@@ -5,8 +5,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
-#include <string_view>
 #include <vector>
 
 #include "node/store/pending_writes.h"
@@ -27,7 +27,7 @@ class NoticeFeed {
   void add(Notice notice);
   // From a backup. It keeps its number, unless that is another notice's.
   void load(Notice notice);
-  void forget_texts(std::string_view limit);
+  void forget_texts(const std::function<bool(const LedgerId&)>& is_meant);
   void erase_some(std::size_t most);
 
   bool restore(const Notice& notice) { return all_.emplace(notice.number, notice).second; }

@@ -150,6 +150,7 @@ Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
   LimitTransitions transitions(meta_, catalog_, overrides_, ledgers_, buckets_, counters_, strict_,
                                bug_);
   Outcome outcome = transitions.apply(index, command);
+  forget_texts_of_bans(command);
   note_deletions(command.dropped);
   if (command.keys.size() == 1 && resets_blocked_key(command.keys.front())) {
     // Also a repeated entry says so: the answer to the first may be lost.

@@ -200,6 +200,7 @@ class TokenStore {
   void begin_bans(const std::vector<BanRecord>& begun);
   // Call before the command's resets are remembered. Returns whether a ban was lifted.
   bool lift_bans_reset_by(const Configure& command);
+  void forget_texts_of_bans(const Configure& command);
   // Whether the change is the reset of a key that is blocked, which is refused.
   [[nodiscard]] bool resets_blocked_key(const KeyChange& change) const;
   // Call before the step changes the phase of the restore.

@@ -44,6 +44,18 @@ bool TokenStore::lift_bans_reset_by(const Configure& command) {
   return lifted;
 }
 
+void TokenStore::forget_texts_of_bans(const Configure& command) {
+  for (const KeyChange& change : command.keys) {
+    const BanRecord* const known =
+        change.act == KeyChange::Act::kForget ? bans_.latest(change.id.key) : nullptr;
+    if (known != nullptr) {
+      BanRecord ban = *known;
+      ban.key.clear();
+      bans_.load(ban, catalog_);
+    }
+  }
+}
+
 void TokenStore::restore_bans(const Restore& step) {
   const RestoreState::Phase phase = meta_.restore.phase;
   if (step.step == Restore::Step::kLoad && phase == RestoreState::Phase::kLoading) {

@@ -130,6 +130,7 @@ struct Explanation {
   std::string leader = {};  // empty: none answered
   std::vector<ExplainedShare> shares = {};
   std::vector<OpenAdvance> advances = {};
+  std::optional<KeyUsage> use = {};  // of a quota; it always has its `window`
 
   LastRefusal last_refusal = {};
   std::string refused_by = {};                 // the node that the client asked
@@ -170,6 +171,38 @@ struct DeleteOverride {
 struct ListOverrides {
   std::string limit = {};
   std::string key = {};
+};
+// The keys that have a plan, a calendar or a block, of one limit or of all.
+struct ListPlans {
+  std::string limit = {};
+};
+struct PlanEntry {
+  std::string limit;
+  std::string key;
+  std::string plan = {};        // empty: none
+  bool declared = false;        // that plan is from the limit's `keys`
+  bool blocked = false;         // by hand
+  std::int64_t ends_ms = 0;     // of that plan; 0: it lasts
+  bucket::KeyStart start = {};  // as far as it fits the limit's window
+  std::string next_plan = {};
+  std::int64_t next_ms = 0;
+  std::string trial_plan = {};
+  std::int64_t trial_ends_ms = 0;
+};
+// In no order. A key may come twice, from two leaders.
+struct PlanList {
+  std::vector<PlanEntry> entries;
+};
+// Gives many keys a plan or a calendar. Nothing changes unless all of them are valid.
+struct SetPlans {
+  std::vector<Override> keys;
+  bool only_check = false;
+};
+// Removes a key's terms and its text. What it has spent stays, under its hash.
+struct ForgetKey {
+  std::string key;
+  std::vector<std::string> limits;
+  std::string reason = {};
 };
 // A full bucket: a key's, or the only one of a limit without keys.
 struct ResetBucket {
@@ -243,7 +276,8 @@ struct GetStatus {
 using AdminRequest =
     std::variant<GetStatus, PutLimits, DeleteLimit, PutOverride, DeleteOverride, ListOverrides,
                  Transfer, Drain, Leave, Remove, ResetBucket, ListRefused, RecoverShard, ReadBackup,
-                 RestoreBackup, ListUsage, Explain, ListBans, AddCredit, ListNotices>;
+                 RestoreBackup, ListUsage, Explain, ListBans, AddCredit, ListNotices, ListPlans,
+                 SetPlans, ForgetKey>;
 
 // A limit as it was and as it is, with the keys that it declares. Nullopt: there is none.
 struct ChangedLimit {
@@ -300,6 +334,6 @@ struct Restored {
 
 using AdminReply =
     std::variant<Refusal, Done, StatusView, Transferred, std::vector<Override>, RefusedReport,
-                 EncodedPage, Restored, UsageView, Explanation, BanList, NoticeList>;
+                 EncodedPage, Restored, UsageView, Explanation, BanList, NoticeList, PlanList>;
 
 }  // namespace brigade::node

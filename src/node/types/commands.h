@@ -121,7 +121,8 @@ struct KeyChange {
   enum class Act : std::uint8_t {
     kDeclare,   // by the limits file
     kOverride,  // by hand
-    kReset      // nothing: its bucket is whole again
+    kReset,     // nothing: its bucket is whole again
+    kForget     // no terms at all, and its text is erased
   };
   Act act = Act::kDeclare;
   LedgerId id;
@@ -387,12 +388,14 @@ using Command =
 bool predicts(const Command& command);
 // Whether the command uses anything that kCallsVersion introduced.
 [[nodiscard]] bool needs_calls_version(const Command& command);
+// The same for kSupportVersion.
+[[nodiscard]] bool needs_support_version(const Command& command);
 
 // The first version of the cluster in which this may be logged (protocol 8.5). RaiseVersion is
 // known to whoever knows what it raises to.
 inline ClusterVersion needed_version(const Command& command) {
-  if (predicts(command) || needs_calls_version(command)) {
-    return std::max(kPredictVersion, kCallsVersion);
+  if (predicts(command) || needs_calls_version(command) || needs_support_version(command)) {
+    return std::max({kPredictVersion, kCallsVersion, kSupportVersion});
   }
   const auto* batch = std::get_if<StrictBatch>(&command);
   if (batch != nullptr && batch->saves_memory()) {

@@ -90,6 +90,15 @@ bool needs_calls_version(const Command& command) {
   return change != nullptr && std::ranges::any_of(change->limits, bucket::notifies_of_credit);
 }
 
+bool needs_support_version(const Command& command) {
+  const auto of_key = [](const KeyChange& one) {
+    return one.act == KeyChange::Act::kForget || one.rule.layer == KeyLayer::kNext;
+  };
+  const auto* change = std::get_if<Configure>(&command);
+  return change != nullptr && (std::ranges::any_of(change->keys, of_key) ||
+                               std::ranges::any_of(change->limits, &bucket::LimitSpec::protect));
+}
+
 bool needs_billing_version(const Command& command) {
   const auto of_key = [](const KeyChange& one) { return one.rule.terms && one.rule.terms->start; };
   const auto of_limit = [](const bucket::LimitSpec& spec) {

@@ -11,7 +11,7 @@
 namespace brigade::node {
 namespace {
 
-constexpr std::array<std::string_view, 6> kLayerNames{"",         "calendar", "plan",
+constexpr std::array<std::string_view, 7> kLayerNames{"",         "calendar", "next", "plan",
                                                       "override", "timed",    "block"};
 
 KeyLayer lasting_layer(const bucket::KeyTerms& terms) {
@@ -59,6 +59,36 @@ void set_calendar(KeyLayers& layers, const OverrideRule& command) {
   layer.reason = command.reason;
 }
 
+KeyLayers::const_iterator lowest_with_terms(const KeyLayers& layers) {
+  return std::ranges::find_if(layers, gives_terms, &OverrideRule::layer);
+}
+
+void remove_layer(KeyLayers& layers, KeyLayer layer) {
+  std::erase_if(layers, [&](const OverrideRule& one) {
+    return one.layer == layer || (layer == KeyLayer::kPlan && one.layer == KeyLayer::kNext);
+  });
+}
+
+void put_layer(KeyLayers& layers, OverrideRule rule) {
+  remove_layer(layers, rule.layer);
+  const auto above = std::ranges::upper_bound(layers, rule.layer, {}, &OverrideRule::layer);
+  layers.insert(above, std::move(rule));
+}
+
+void end_layers(KeyLayers& layers, std::int64_t wall_ms) {
+  const auto has_ended = [&](const OverrideRule& one) {
+    return one.expires_ms > 0 && one.expires_ms <= wall_ms;
+  };
+  const auto next = std::ranges::find(layers, KeyLayer::kNext, &OverrideRule::layer);
+  if (next != layers.end() && has_ended(*next)) {
+    OverrideRule plan = *next;
+    plan.layer = KeyLayer::kPlan;
+    plan.expires_ms = 0;
+    put_layer(layers, std::move(plan));
+  }
+  std::erase_if(layers, has_ended);
+}
+
 // The terms that are taken whole, before their plan is looked up, and the layers that lie on them.
 struct KeyBase {
   const bucket::KeyTerms* terms = nullptr;  // null: the limit's
@@ -68,7 +98,7 @@ struct KeyBase {
 // A timed plan is a base too, and so hides the lasting override.
 KeyBase base_of(const KeyRecord& key, const bucket::LimitSpec& limit) {
   KeyBase base{.terms = key.declared && !key.declared->has_only_start() ? &*key.declared : nullptr,
-               .above = key.by_hand.begin() + (has_calendar(key.by_hand) ? 1 : 0)};
+               .above = lowest_with_terms(key.by_hand)};
   for (auto layer = base.above; layer != key.by_hand.end(); ++layer) {
     if (!layer->terms->plan.empty()) {
       base = {.terms = &*layer->terms, .above = std::next(layer)};
@@ -93,7 +123,7 @@ base::Result<KeyLayer> parse_layer(std::string_view name) {
       return static_cast<KeyLayer>(i);
     }
   }
-  return base::Error{"expected calendar, plan, override, timed or block"};
+  return base::Error{"expected calendar, next, plan, override, timed or block"};
 }
 
 base::Status check_layer(const OverrideRule& rule) {
@@ -104,6 +134,9 @@ base::Status check_layer(const OverrideRule& rule) {
     return base::ok();
   }
   const KeyLayer lasting = lasting_layer(*rule.terms);
+  if (rule.layer == KeyLayer::kNext && lasting == KeyLayer::kPlan) {
+    return rule.expires_ms > 0 ? base::ok() : base::Error{"layer: `next` needs an expiry"};
+  }
   const bool may_be_timed = lasting != KeyLayer::kBlock && lasting != KeyLayer::kCalendar;
   if (rule.layer == KeyLayer::kTimed && may_be_timed) {
     return rule.expires_ms > 0 ? base::ok() : base::Error{"layer: `timed` needs an expiry"};
@@ -134,10 +167,13 @@ KeyLayers after_command(KeyLayers layers, OverrideRule command) {
   layers = converted(std::move(layers));
   const bool named = command.layer != KeyLayer::kNone;
   if (!command.terms) {
-    std::erase_if(layers, [&](const OverrideRule& one) {
-      const bool ended = one.expires_ms > 0 && one.expires_ms <= command.expires_ms;
-      return named ? one.layer == command.layer : command.expires_ms == 0 || ended;
-    });
+    if (named) {
+      remove_layer(layers, command.layer);
+    } else if (command.expires_ms != 0) {
+      end_layers(layers, command.expires_ms);
+    } else {
+      layers.clear();
+    }
     return layers;
   }
   if (command.terms->start) {
@@ -148,11 +184,9 @@ KeyLayers after_command(KeyLayers layers, OverrideRule command) {
     command.terms->start = {};
   }
   command.layer = named ? command.layer : chosen_layer(command, layers);
-  std::erase_if(layers, [&](const OverrideRule& one) {
-    return named ? one.layer == command.layer : one.layer >= command.layer;
-  });
-  const auto above = std::ranges::upper_bound(layers, command.layer, {}, &OverrideRule::layer);
-  layers.insert(above, std::move(command));
+  std::erase_if(layers,
+                [&](const OverrideRule& one) { return !named && one.layer > command.layer; });
+  put_layer(layers, std::move(command));
   return layers;
 }
 
@@ -181,9 +215,8 @@ bucket::KeyStart start_of(const KeyRecord& key) {
 }
 
 bool inherits_rate(const KeyRecord& key) {
-  return key.by_hand.size() > (has_calendar(key.by_hand) ? 1U : 0U) &&
-         !is_old_override(key.by_hand) && key.in_force()->in_flight > 0 &&
-         !key.in_force()->sets_rate();
+  return lowest_with_terms(key.by_hand) != key.by_hand.end() && !is_old_override(key.by_hand) &&
+         key.in_force()->in_flight > 0 && !key.in_force()->sets_rate();
 }
 
 }  // namespace brigade::node

@@ -11,7 +11,7 @@
 
 namespace brigade::node {
 
-// "calendar", "plan", "override", "timed" or "block". Empty for kNone.
+// "calendar", "next", "plan", "override", "timed" or "block". Empty for kNone.
 [[nodiscard]] std::string_view layer_name(KeyLayer layer);
 [[nodiscard]] base::Result<KeyLayer> parse_layer(std::string_view name);
 
@@ -30,7 +30,8 @@ namespace brigade::node {
 // The layers after a command. With terms it sets the layer that it names. If it names none, the
 // terms choose their layer, and those above it are removed. Without terms it removes the layer that
 // it names, or those that have ended by its `expires_ms`, or else all. A `start` goes into a
-// layer of its own, and removes none.
+// layer of its own, and removes none. A next plan becomes the plan when its layer has ended, and is
+// removed by any command that sets or removes the plan.
 [[nodiscard]] KeyLayers after_command(KeyLayers layers, OverrideRule command);
 
 // The terms that hold for a key. They name no plan. Nullopt: those of its limit hold.

@@ -83,7 +83,7 @@ struct KeyOf {
 
 const std::optional<bucket::KeyTerms>& KeyRecord::in_force() const {
   static const std::optional<bucket::KeyTerms> kNoTerms;
-  const bool is_overridden = !by_hand.empty() && by_hand.back().layer != KeyLayer::kCalendar;
+  const bool is_overridden = !by_hand.empty() && gives_terms(by_hand.back().layer);
   const std::optional<bucket::KeyTerms>& top = is_overridden ? by_hand.back().terms : declared;
   return top && top->has_only_start() ? kNoTerms : top;
 }

@@ -53,7 +53,12 @@ struct Rights {
 };
 
 // Where terms that were set by hand lie among those of their key, lowest first (protocol 4.9).
-enum class KeyLayer : std::uint8_t { kNone, kCalendar, kPlan, kOverride, kTimed, kBlock };
+// kNext has no effect while it lasts. When it ends, it takes the place of kPlan.
+enum class KeyLayer : std::uint8_t { kNone, kCalendar, kNext, kPlan, kOverride, kTimed, kBlock };
+// Whether the layer says what its key may spend now.
+constexpr bool gives_terms(KeyLayer layer) {
+  return layer != KeyLayer::kCalendar && layer != KeyLayer::kNext;
+}
 
 // What an operator says about the size of one member's share (protocol 7.4), or about one key
 // (protocol 4.9): wins over the algorithm, and over the limits file, inside the guarantee.

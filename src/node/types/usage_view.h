@@ -28,6 +28,7 @@ struct ListUsage {
   std::function<bool(const std::string& key)> matches = {};
   // Only the keys that have used so many percent of their quota. `top` then ranks them by that.
   std::optional<std::int64_t> over = {};
+  std::string key = {};  // not empty: only this one
 };
 
 // Those of a key's last request in one window.

@@ -87,5 +87,7 @@ constexpr ClusterVersion kPredictVersion = 11;
 constexpr ClusterVersion kBreakersVersion = 11;
 // From this one on the owner of a quota keeps its calls, and bills follow from their totals.
 constexpr ClusterVersion kCallsVersion = 11;
+// From this one on limits may have `protect`, and keys may have a next plan or be forgotten.
+constexpr ClusterVersion kSupportVersion = 11;
 
 }  // namespace brigade::node

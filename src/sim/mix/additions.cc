@@ -115,6 +115,44 @@ void add_calls(Story& story, Dice dice, Features& used) {
   }
 }
 
+void add_support(Story& story, Dice dice, Features& used) {
+  if (story.front().fields.has("version") ||
+      !(dice.allowed.contains("support") || dice.chance(25))) {
+    return;
+  }
+  used.emplace("support");
+  const bool protects = dice.chance(40);
+  std::map<std::string, Fields> limits;
+  Story more;
+  for (Step& step : story) {
+    Fields& limit = limits[step.fields.text("limit")];
+    if (step.verb == "apply" && step.fields.text("limit") != kThrottle) {
+      if (protects && dice.chance(70)) {
+        step.fields.set("protect", "");
+      }
+      limit = step.fields;
+    } else if (step.verb == "ask" && limit.has("per") && step.fields.has("key") &&
+               dice.chance(15)) {
+      Step job{.at_ms = std::max<std::int64_t>(1, step.at_ms - dice.pick({0, 30, 600})),
+               .verb = "forget"};
+      job.fields.all = {{"limit", limit.text("limit")}, {"key", step.fields.text("key")}};
+      job.fields.set("node", dice.between(0, 4));
+      if (const std::string plan = dice.pick({"gold", "free"});
+          limit.has("plans." + plan) && dice.chance(80)) {
+        job.verb = "override";
+        job.fields.set("terms", plan);
+        const bool is_next = dice.chance(60);
+        job.fields.set("layer", is_next ? "next" : "plan");
+        is_next ? job.fields.set("for", dice.pick({600, 2500})) : job.fields.set("import", "");
+      }
+      more.push_back(job);
+    }
+  }
+  for (const Step& step : more) {
+    story.insert(std::ranges::upper_bound(story, step.at_ms, {}, &Step::at_ms), step);
+  }
+}
+
 void spread_over_regions(Story& story, Dice dice, Features& used) {
   constexpr std::uint64_t kPercent = 12;
   if (!dice.allowed.contains("regions") && !dice.chance(kPercent)) {

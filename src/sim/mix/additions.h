@@ -16,5 +16,7 @@ void add_bad_parts(Story& story, Dice dice, Features& used);
 void add_forecasts(Story& story, Dice dice, Features& used);
 // The calls of quotas overlap, time out, are reported and repeat their ids. Credit gets notices.
 void add_calls(Story& story, Dice dice, Features& used);
+// In a new cluster, limits are protected, and keys are imported, get a next plan or are forgotten.
+void add_support(Story& story, Dice dice, Features& used);
 
 }  // namespace brigade::sim::mix

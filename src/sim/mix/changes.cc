@@ -74,7 +74,8 @@ bool Changes::perform(const Step& step, const std::function<void()>& done) {
   } else if (step.verb == "share" || step.verb == "transfer") {
     change = change_shares(step);
   } else if (step.verb == "override" || step.verb == "clear" || step.verb == "reset" ||
-             step.verb == "unban" || step.verb == "credit" || step.verb == "calendar") {
+             step.verb == "unban" || step.verb == "credit" || step.verb == "calendar" ||
+             step.verb == "forget") {
     change = change_key(step);
   } else {
     return false;
@@ -154,11 +155,20 @@ std::optional<Changes::Change> Changes::apply(const Fields& step) {
 }
 
 Changes::Change Changes::remove(const std::string& limit) {
+  const auto check_protection = [this, limit] {
+    const auto known = stage_.limits.find(limit);
+    // After a fault, the operator may not know which declaration holds.
+    if (known != stage_.limits.end() && known->second.has("protect") &&
+        stage_.conditions.calm_from < 0) {
+      stage_.fail(limit + " was deleted", "it is protected");
+    }
+  };
   return {.request = node::DeleteLimit{.name = limit},
           .command = {.edit = [](Settings& settings) { settings.declare(nullptr); },
                       .lifts_ban = true,
                       .may_end_slots = true,
-                      .deletes = true}};
+                      .deletes = true},
+          .on_done = check_protection};
 }
 
 // Its first declaration holds for the whole story, since other numbers are another limit.
@@ -202,6 +212,9 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
   if (step.verb == "calendar") {
     return change_calendar(step.fields, declared->second);
   }
+  if (step.verb == "forget") {
+    return forget(limit, key);
+  }
   // An old cluster must refuse `layer`, so the model then expects no change.
   const bool old = stage_.conditions.old_version;
   const std::optional<Settings::Layer> only = model_layer_in(step.fields);
@@ -232,12 +245,51 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
   if (old && !only) {
     old_overrides_.insert({.limit = limit, .key = key});
   }
-  const auto edit = [wanted, only, old](Settings& settings) {
-    old ? settings.replace(wanted) : settings.put(wanted, only);
+  const auto edit = [wanted, only, old, layer = rule.layer](Settings& settings) {
+    if (layer == node::KeyLayer::kNext) {
+      settings.next_plan = wanted;
+    } else {
+      old ? settings.replace(wanted) : settings.put(wanted, only);
+    }
   };
-  return Change{.request = node::PutOverride{{.limit = limit, .rule = rule, .key = key}},
+  const node::Override set{.limit = limit, .rule = rule, .key = key};
+  if (step.fields.has("import")) {
+    return import_plan(set, edit);
+  }
+  return Change{.request = node::PutOverride{set},
                 .command = old && only ? model::Command() : model::Command{.edit = edit},
                 .key = key};
+}
+
+Changes::Change Changes::import_plan(const node::Override& set,
+                                     const std::function<void(Settings&)>& edit) {
+  const auto list = [this, limit = set.limit] {
+    console_.call(0, node::ListPlans{.limit = limit}, [](const node::AdminReply&) {});
+  };
+  return {.request = node::SetPlans{.keys = {set}},
+          .command = {.edit = edit},
+          .key = set.key,
+          .on_done = list};
+}
+
+// The key keeps what it has spent, and its credit and ban.
+Changes::Change Changes::forget(const std::string& limit, const std::string& key) {
+  const auto without_key = [key](Fields fields) {
+    fields.all.erase("keys." + key);
+    fields.all.erase("keys_start." + key);
+    return fields;
+  };
+  const auto edit = [without_key](Settings& settings) {
+    settings.clear(std::nullopt);
+    if (settings.limit && without_key(*settings.limit) != *settings.limit) {
+      settings.limit = std::make_shared<const Fields>(without_key(*settings.limit));
+    }
+  };
+  stage_.repeats_windows = true;
+  return {.request = node::ForgetKey{.key = key, .limits = {limit}},
+          .command = {.edit = edit},
+          .key = key,
+          .on_done = [=, this] { stage_.limits[limit] = without_key(stage_.limits[limit]); }};
 }
 
 // Without `start`, it clears the layer.
@@ -348,11 +400,13 @@ void Changes::send(const Step& step, const Change& change, const std::function<v
         } else if (refusal == nullptr) {
           end(succeeded != nullptr && succeeded->only_ban ? Effect::kUnknown : Effect::kDone);
         } else {
-          // Only an override may keep a limit from losing the plan that it names.
+          // Only an override may keep a limit from losing the plan that it names, and only
+          // `protect` from losing its keys or its window.
           if (step.verb == "apply" && stage_.conditions.calm_from < 0 &&
               !stage_.conditions.old_version &&
               !(stage_.conditions.below_version_11 && step.fields.text("notify") == "credit") &&
-              refusal->message.find("override") == std::string::npos) {
+              refusal->message.find("override") == std::string::npos &&
+              refusal->message.find("`protect: true`") == std::string::npos) {
             stage_.fail("a valid limit was applied", refusal->message);
           }
           // A transfer that finds no tokens has spread its limit all the same.

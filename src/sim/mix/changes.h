@@ -1,6 +1,6 @@
 // The steps of a story that change limits and keys: `apply`, `delete`, `override`, `clear`,
-// `calendar`, `credit`, `reset`, `unban`, `share` and `transfer`. Each is one command, which the
-// model hears of when it is sent and when its effect is known.
+// `calendar`, `credit`, `reset`, `unban`, `forget`, `share` and `transfer`. Each is one command,
+// which the model hears of when it is sent and when its effect is known.
 #pragma once
 
 #include <functional>
@@ -35,6 +35,8 @@ class Changes {
   Change remove(const std::string& limit);
   std::optional<Change> change_key(const Step& step);
   std::optional<Change> change_calendar(const Fields& step, const Fields& limit);
+  Change import_plan(const node::Override& set, const std::function<void(model::Settings&)>& edit);
+  Change forget(const std::string& limit, const std::string& key);
   Change credit(const Fields& step, const std::string& key);
   Change change_shares(const Step& step);
   void when_converted(const std::function<void()>& then);

@@ -133,6 +133,7 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
   spec.overage = Tokens::whole(limit.number("overage"));
   spec.count_all = limit.has("count_all");
   spec.regional = limit.has("regional");
+  spec.protect = limit.has("protect");
   if (limit.has("notify")) {
     spec.notify_at.assign(model::kThresholds.begin(), model::kThresholds.end());
   }

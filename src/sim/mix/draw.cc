@@ -19,7 +19,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 62> kFeatures{{
+constexpr std::array<Feature, 63> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -90,6 +90,8 @@ constexpr std::array<Feature, 62> kFeatures{{
     {"predict", 0},
     // see add_calls()
     {"calls", 0},
+    // see add_support()
+    {"support", 0},
 }};
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
@@ -151,6 +153,8 @@ class Author {
     add_forecasts(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
                   dice_.used);
     add_calls(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed}, dice_.used);
+    add_support(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
+                dice_.used);
     return {.story = std::move(story_), .features = std::move(dice_.used)};
   }
 

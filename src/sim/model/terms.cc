@@ -146,6 +146,7 @@ void Settings::put(const Override& wanted, std::optional<Layer> only) {
     std::fill(layers.begin() + layer, layers.end(), std::nullopt);
   }
   layers[only.value_or(layer)] = wanted;
+  next_plan = only.value_or(layer) == kPlan ? std::nullopt : next_plan;
   old_override = false;
 }
 
@@ -158,10 +159,14 @@ void Settings::replace(const Override& wanted) {
 void Settings::clear(std::optional<Layer> only) {
   std::fill_n(layers.begin() + only.value_or(kPlan), only ? 1 : int{kLayers}, std::nullopt);
   start = only ? start : Fields();
+  next_plan = only.value_or(kPlan) == kPlan ? std::nullopt : next_plan;
   old_override = false;
 }
 
 void Settings::expire(double wall) {
+  if (next_plan && next_plan->until <= wall) {
+    put({.terms = next_plan->terms}, kPlan);
+  }
   for (std::optional<Override>& layer : layers) {
     if (layer && layer->until <= wall) {
       layer.reset();
@@ -171,7 +176,7 @@ void Settings::expire(double wall) {
 }
 
 double Settings::next_expiry() const {
-  double next = kEndless;
+  double next = next_plan ? next_plan->until : kEndless;
   for (const std::optional<Override>& layer : layers) {
     next = layer ? std::min(next, layer->until) : next;
   }

@@ -51,6 +51,7 @@ struct Settings {
 
   std::shared_ptr<const Fields> limit;  // null: it is not declared
   std::array<std::optional<Override>, kLayers> layers = {};
+  std::optional<Override> next_plan = {};  // it becomes the plan when it ends
   bool old_override = false;    // from before cluster version 10: it hides all other terms
   bool shares_by_hand = false;  // a node override or a transfer was asked for
   std::map<std::string, TopUp> top_ups = {};  // by id

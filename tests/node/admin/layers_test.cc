@@ -67,6 +67,16 @@ TEST_CASE("layers: each field comes from the highest layer that sets it") {
   CHECK(after({rule({.exempt = true}), rule(kSlots, 5)}) == "1000 40");
 }
 
+TEST_CASE("layers: a next plan begins when its layer ends, unless the plan is changed before") {
+  const OverrideRule next = rule(kGold, 5, kNext);
+  CHECK(after({next}, {.key = "t-ann"}) == "50 2");
+  CHECK(after({next, rule(kSlots), {.expires_ms = 4}}) == "1000 40");
+  CHECK(after({next, rule(kSlots), {.expires_ms = 5}, {.expires_ms = 6}}) == "5000 40");
+  CHECK(after({rule(kGold, 5, kPlan), next, {.expires_ms = 5}}) == "5000 20");
+  CHECK(after({next, {.layer = kPlan}, {.expires_ms = 5}}) == "1000 2");
+  CHECK(after({next, rule({.plan = "other"}), {.expires_ms = 5}}) == "1000 2");
+}
+
 TEST_CASE("layers: a plan, an entry or a pattern is taken whole") {
   CHECK(after({}, {.key = "t-ann", .declared = kSlots}) == "1000 40");
   CHECK(after({rule(kGold)}, {.key = "ann", .declared = kSlots}) == "5000 20");

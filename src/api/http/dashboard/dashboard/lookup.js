@@ -40,6 +40,20 @@ function leftText(left) {
                  slots !== null && `${free} of ${count(slots, 'slot', 'slots')}`]);
 }
 
+/** A quota's use, credit and overage, and the last period. @param {Explanation} explanation */
+function useFacts({use, terms}) {
+  if (!use) return {};
+  /** @param {number} used @param {number | null} [most] */
+  const part = (used, most) => exact(used) + (most ? ` of ${exact(most)}` : '');
+  return {
+    'used': joined([part(use.used, use.quota || use.terms?.quota), use.error && `give or take ${exact(use.error)}`]),
+    'credit': use.credit || use.credit_used ? `${exact(use.credit ?? 0)} left, ${exact(use.credit_used ?? 0)} used` : '',
+    'overage': use.overage || terms?.overage ? part(use.overage ?? 0, terms?.overage) : '',
+    'last period': use.previous === null ? '' :
+      joined([part(use.previous, use.previous_terms?.quota), use.previous_overage && `with ${exact(use.previous_overage)} overage`]),
+  };
+}
+
 /** @param {Explanation} explanation */
 function refusalText({last_refusal: last, refusals_since_ms: since, silent_nodes: silent}) {
   const text = last ? `${clock(last.at_ms, true)} at ${last.node}: ${words(last.reason)}, cost ${last.cost}${last.shadow ? ' (in shadow)' : ''}` :
@@ -60,6 +74,7 @@ function card({limit, reply}) {
   const facts = Object.entries({
     'terms': terms ? termsText(terms, terms.window) : '',
     'from': terms ? originText(terms) : '',
+    ...useFacts(reply.value),
     'left': leftText(left),
     'banned until': ban ? clock(ban.ends_ms, true) : '',
     'last refusal': refusalText(reply.value),

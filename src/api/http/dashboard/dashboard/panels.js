@@ -157,7 +157,8 @@ export function overridesPanel(reply, limit, now) {
     const layers = overrides.flatMap((one) => one.layers?.map((layer) => ({...layer, key: one.key})) ?? [one]);
     const active = layers.filter((one) => !one.expires_ms || one.expires_ms > now);
     const rows = active.slice(0, ROWS).map((one) => [
-      one.key ? keyLink(one.key) : one.node ? `node ${one.node}` : 'whole limit', termsCell(overrideText(one, limit)), authorText(one)]);
+      one.key ? keyLink(one.key) : one.node ? `node ${one.node}` : 'whole limit', termsCell((one.layer === 'next' ? 'afterwards ' : '') + overrideText(one, limit)),
+      authorText(one)]);
     return !rows.length ? [] : [table([['for', 'wraps'], ['terms', 'wraps'], ['why', 'wraps']], rows), restNote(active.length, 'brigade override list')];
   });
 }

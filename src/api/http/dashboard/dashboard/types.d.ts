@@ -175,6 +175,7 @@ export interface Override extends Terms, Authored {
   freeze?: boolean;
   no_lend?: boolean;
   plan_missing?: boolean;
+  layer?: string;
   layers?: Override[];
 }
 
@@ -230,10 +231,14 @@ export interface Explanation {
   summary: string;
   shadow: boolean;
   as_of_ms: number;
-  terms: null | Terms & {source: string, pattern: string | null, window: string | null, override: Authored | null};
+  terms: null | Terms & {source: string, pattern: string | null, window: string | null, override: Authored | null, overage?: number};
   left: null | {
     remaining: number | null, next_in_ms: number | null, full_in_ms: number | null, window_ends_ms: number | null,
     slots: number | null, free_slots: number | null, credit?: number,
+  };
+  use?: {
+    used: number, error: number, quota: number | null, previous: number | null, credit?: number, credit_used?: number, overage?: number,
+    previous_overage?: number, terms?: {quota: number | null}, previous_terms?: {quota: number | null},
   };
   ban: null | {ends_ms: number};
   last_refusal: null | {at_ms: number, reason: string, cost: number, node: string, shadow: boolean};

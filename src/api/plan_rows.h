@@ -1,0 +1,49 @@
+// What a customer's plan and billing day mean in each limit (docs/customers.md).
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "bucket/limit_spec.h"
+#include "node/types/admin.h"
+
+namespace brigade::api {
+
+// An empty text is not given.
+struct PlanRow {
+  std::string plan = {};
+  std::string starts_on = {};
+  std::string time_zone = {};
+  std::string only_in = {};  // one limit, in place of all that have the plan
+  friend auto operator<=>(const PlanRow&, const PlanRow&) = default;
+};
+struct PlannedTerms {
+  const bucket::LimitSpec* limit = nullptr;
+  bucket::KeyTerms terms;  // the plan, and the day and the zone if they fit the limit's window
+};
+
+// Says that none of the limits has the plan, with the name that may be meant.
+base::Status check_plan_name(const std::string& plan,
+                             std::span<const bucket::LimitSpec* const> limits);
+// It is an error if the row reaches no limit, or its day or its zone fits none.
+base::Result<std::vector<PlannedTerms>> terms_by_limit(
+    const PlanRow& row, std::span<const bucket::LimitSpec* const> limits);
+
+// "17" or "sunday"; empty if it has no day.
+std::string starts_on_text(const bucket::KeyStart& start);
+
+// The plans that a declaration adds to a limit.
+struct GainedPlans {
+  std::string limit;
+  std::vector<std::string> plans = {};
+  bool is_new = false;  // the limit is
+};
+// `before` is null for a new limit.
+GainedPlans gained_plans(const bucket::LimitSpec* before, const bucket::LimitSpec& after);
+// Tells of the keys that have one of those plans in another limit, and no plan in this one.
+std::vector<std::string> missing_plan_warnings(std::span<const GainedPlans> gained,
+                                               std::span<const node::PlanEntry> entries);
+
+}  // namespace brigade::api
