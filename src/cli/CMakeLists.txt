@@ -11,6 +11,7 @@ brigade_room(cli
     commands.cc
     completions.cc
     control_commands.cc
+    customer_commands.cc
     decide_commands.cc
     document_commands.cc
     event_groups.cc
@@ -25,6 +26,7 @@ brigade_room(cli
     limit_bodies.cc
     limit_changes.cc
     limit_commands.cc
+    limit_losses.cc
     limits_input.cc
     loans_table.cc
     man_page.cc
@@ -34,6 +36,8 @@ brigade_room(cli
     own_token.cc
     credit_command.cc
     plan_commands.cc
+    plan_import.cc
+    plan_listing.cc
     private_file.cc
     rate_unit.cc
     read_flags.cc

@@ -59,7 +59,8 @@ std::string settings_text(const json& override_) {
     settings.push_back("in_flight " + number_text(slots));
   }
   if (const std::string plan = text_at(override_, "plan"); !plan.empty()) {
-    settings.push_back("plan " + plan + (flag_at(override_, "plan_missing") ? " (missing)" : ""));
+    settings.push_back((text_at(override_, "layer") == "next" ? "afterwards plan " : "plan ") +
+                       plan + (flag_at(override_, "plan_missing") ? " (missing)" : ""));
   }
   if (flag_at(override_, "exempt")) {
     settings.emplace_back("exempt");
@@ -188,10 +189,10 @@ Outcome override_outcome(const std::string& what, const json& answer) {
                              text_at(layer, "reason") + ")") +
                    '\n';
   };
-  // To clear a key's only layer needs no more words.
+  // To clear a key's only layer needs no more words, unless that is a customer's plan.
   const bool cleared_one = flag_at(answer, "cleared") && list_at(answer, "removed").size() == 1;
   for (const json& layer : list_at(answer, "removed")) {
-    if (!cleared_one || !list_at(answer, "layers").empty()) {
+    if (!cleared_one || !list_at(answer, "layers").empty() || layer.contains("plan")) {
       add("removed the layer ", layer);
     }
   }

@@ -19,6 +19,7 @@
 #include "cli/commands.h"
 #include "cli/flags.h"
 #include "cli/private_file.h"
+#include "cli/progress_line.h"
 #include "cli/table.h"
 #include "wire/backup_file.h"
 #include "wire/store_codec.h"
@@ -34,33 +35,6 @@ struct BackupFlags {
   std::string file;
   bool check = false;
   bool replace = false;
-};
-
-// Shows a line on standard error once a second. On a terminal each replaces the one before.
-class ProgressLine {
- public:
-  ProgressLine() = default;
-  ~ProgressLine() {
-    if (shown_ && terminal_) {
-      std::fputs(kEraseLine, stderr);
-    }
-  }
-  ProgressLine(const ProgressLine&) = delete;
-  ProgressLine& operator=(const ProgressLine&) = delete;
-
-  void show(const std::string& text) {
-    if (const auto now = std::chrono::steady_clock::now(); now - last_ >= std::chrono::seconds(1)) {
-      last_ = now;
-      shown_ = true;
-      std::fputs((terminal_ ? kEraseLine + text : text + '\n').c_str(), stderr);
-    }
-  }
-
- private:
-  static constexpr const char* kEraseLine = "\r\033[K";
-  bool terminal_ = ::isatty(STDERR_FILENO) != 0;
-  bool shown_ = false;
-  std::chrono::steady_clock::time_point last_ = std::chrono::steady_clock::now();
 };
 
 // Sends the many requests of one command to a node.

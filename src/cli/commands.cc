@@ -11,6 +11,7 @@ void add_client_commands(CLI::App& app, int& exit_code) {
   add_decide_commands(app, exit_code);
   add_control_commands(app, exit_code);
   add_plan_commands(app, exit_code);
+  add_customer_commands(app, exit_code);
   add_credit_command(app, exit_code);
   add_notices_command(app, exit_code);
   add_backup_commands(app, exit_code);

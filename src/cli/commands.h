@@ -16,6 +16,7 @@ void add_show_commands(CLI::App& app, int& exit_code);  // status, members, limi
 void add_usage_command(CLI::App& app, int& exit_code);
 void add_ban_commands(CLI::App& app, int& exit_code);
 void add_plan_commands(CLI::App& app, int& exit_code);
+void add_customer_commands(CLI::App& app, int& exit_code);  // block, unblock, forget
 void add_credit_command(CLI::App& app, int& exit_code);
 void add_notices_command(CLI::App& app, int& exit_code);
 void add_top_command(CLI::App& app, int& exit_code);       // top

@@ -48,8 +48,8 @@ void add_subject(CLI::App& command, Subject& subject, NodeFlags& flags) {
       });
   add_key_flags(command, subject.key, "the key to override, instead of a member");
   command.add_option("--layer", subject.layer, "with --key: change only this layer of its terms")
-      ->transform(
-          CLI::IsMember({"calendar", "plan", "override", "timed", "block"}, CLI::ignore_case));
+      ->transform(CLI::IsMember({"calendar", "next", "plan", "override", "timed", "block"},
+                                CLI::ignore_case));
 }
 
 std::string target_of(const Subject& subject) {

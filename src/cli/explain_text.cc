@@ -100,13 +100,81 @@ std::string explained_tokens(const json& left) {
   return joined(parts);
 }
 
-std::string explained_credit(const json& left) {
-  const double credit = number_at(left, "credit");
+// "54,321 of 100,000"
+std::string part_text(double part, double whole) {
+  return grouped_text(part) + (whole > 0 ? " of " + grouped_text(whole) : "");
+}
+
+std::string explained_amount(double used, double error, double quota) {
+  return part_text(used, quota) + (error > 0 ? ", give or take " + grouped_text(error) : "");
+}
+
+std::string explained_credit(const json& left, const json& use) {
+  const double credit = number_at(use.is_object() ? use : left, "credit");
   const double ending = number_at(left, "window_credit");
-  return credit == 0
+  const double used = number_at(use, "credit_used");
+  return credit + used == 0
              ? ""
-             : number_text(credit) +
-                   (ending > 0 ? ", of which " + number_text(ending) + " end with the window" : "");
+             : grouped_text(credit) +
+                   (ending > 0 ? ", of which " + grouped_text(ending) + " end with the window"
+                               : "") +
+                   (used > 0 ? "; " + grouped_text(used) + " used in this window" : "");
+}
+
+std::string explained_last_period(const json& use) {
+  const json& window = at(use, "previous_window");
+  if (!at(use, "previous").is_number() || !window.is_object()) {
+    return {};
+  }
+  const json& terms = at(use, "previous_terms");
+  std::vector<std::string> parts{explained_amount(
+      number_at(use, "previous"), number_at(use, "previous_error"), number_at(terms, "quota"))};
+  if (const std::string plan = text_at(terms, "plan"); !plan.empty()) {
+    parts.push_back("plan " + plan);
+  }
+  for (const auto& [field, what] : {std::pair("previous_credit_used", " of credit"),
+                                    std::pair("previous_overage", " overage")}) {
+    if (number_at(use, field) > 0) {
+      parts.push_back(grouped_text(number_at(use, field)) + what);
+    }
+  }
+  parts.push_back("until " + utc_time_text(number_at(window, "ends_ms")));
+  return joined(parts);
+}
+
+// A blocked key has no quota now, so it is shown with that of its last request.
+std::string explained_use(const json& use) {
+  const double quota = number_at(use, "quota");
+  return !use.is_object()
+             ? ""
+             : explained_amount(number_at(use, "used"), number_at(use, "error"),
+                                quota > 0 ? quota : number_at(at(use, "terms"), "quota"));
+}
+
+// Nothing if there is no text.
+std::string labelled_line(std::string label, const std::string& text) {
+  constexpr std::size_t kLabelWidth = 14;
+  label.resize(kLabelWidth, ' ');
+  return text.empty() ? "" : label + printable(text) + '\n';
+}
+
+// What follows the use. A node of an earlier release tells only `left`.
+std::string lines_beside_use(const json& answer) {
+  const json& use = at(answer, "use");
+  const json& left = at(answer, "left");
+  const double overage = number_at(use.is_object() ? use : left, "overage");
+  const double allowed = number_at(at(answer, "terms"), "overage");
+  return labelled_line("credit", explained_credit(left, use)) +
+         labelled_line("overage", overage + allowed == 0
+                                      ? ""
+                                      : part_text(overage, allowed) + " served in this window") +
+         labelled_line("last period", explained_last_period(use));
+}
+
+std::string explained_subject(const json& answer) {
+  const std::string key = text_at(answer, "key");
+  return printable(text_at(answer, "limit")) + (key.empty() ? "" : ", key " + shown_key(key)) +
+         ": ";
 }
 
 std::string explained_slots(const json& left) {
@@ -212,15 +280,10 @@ std::string explained_shares(const json& answer) {
 }  // namespace
 
 Outcome explain_outcome(const json& answer) {
-  const std::string key = text_at(answer, "key");
-  Outcome outcome{.out = printable(text_at(answer, "limit")) +
-                         (key.empty() ? "" : ", key " + shown_key(key)) + ": " +
-                         printable(text_at(answer, "summary")) + '\n',
+  Outcome outcome{.out = explained_subject(answer) + printable(text_at(answer, "summary")) + '\n',
                   .err = warnings_text(texts_at(answer, "warnings"))};
-  const auto line = [&](std::string label, const std::string& text) {
-    constexpr std::size_t kLabelWidth = 14;
-    label.resize(kLabelWidth, ' ');
-    outcome.out += text.empty() ? "" : label + printable(text) + '\n';
+  const auto line = [&](const char* label, const std::string& text) {
+    outcome.out += labelled_line(label, text);
   };
   const auto time_at = [](const json& object, const char* name) {
     return at(object, name).is_number() ? utc_time_text(number_at(object, name)) : "";
@@ -245,10 +308,8 @@ Outcome explain_outcome(const json& answer) {
                                        text_at(advance, "holder") + ", until " +
                                        time_at(advance, "ends_ms"));
   }
-  line("credit", explained_credit(left));
-  if (const double overage = number_at(left, "overage"); overage > 0) {
-    line("overage", number_text(overage) + " served in this window");
-  }
+  line("used", explained_use(at(answer, "use")));
+  outcome.out += lines_beside_use(answer);
   std::vector<std::string> thresholds;
   for (const json& percent : list_at(at(answer, "terms"), "notify_at")) {
     thresholds.push_back(percent.dump() + "%");
@@ -270,6 +331,13 @@ Outcome explain_outcome(const json& answer) {
       text_at(answer, "state") == "unknown" && at(at(answer, "decided_by"), "shard").is_number();
   outcome.exit_code = unread ? kFailed : kOk;
   return outcome;
+}
+
+std::string use_text(const json& answer) {
+  const json& use = at(answer, "use");
+  return explained_subject(answer) + "used " + explained_use(use) + '\n' +
+         lines_beside_use(answer) +
+         labelled_line("window ends", utc_time_text(number_at(at(use, "window"), "ends_ms")));
 }
 
 Outcome explain_key_outcome(const json& answer) {

@@ -9,5 +9,7 @@ namespace brigade::cli {
 Outcome explain_outcome(const json& answer);
 // The same of GET /v1/explain, for each limit of a key.
 Outcome explain_key_outcome(const json& answer);
+// Only the use, for `brigade usage --key`. Requires: the explanation has `use`.
+std::string use_text(const json& answer);
 
 }  // namespace brigade::cli

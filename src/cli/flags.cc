@@ -3,8 +3,11 @@
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
+#include <iostream>
 #include <optional>
 #include <utility>
+
+#include <unistd.h>
 
 #include "base/duration_text.h"
 #include "base/printable.h"
@@ -197,6 +200,25 @@ CLI::Validator whole_number(std::int64_t least, std::int64_t most) {
             return std::string();
           },
           ""};
+}
+
+int fetch(NodeFlags flags, ClientRequest ask, json& answer, bool complains) {
+  flags.as_json = flags.as_json && complains;
+  const auto keep = [&](const std::string& body) {
+    answer = json::parse(body, nullptr, false);
+    return Outcome();
+  };
+  return run(flags, {.ask = std::move(ask), .show_raw = keep, .complains = complains});
+}
+
+bool is_confirmed(const NodeFlags& flags, const std::string& question) {
+  if (flags.as_json || ::isatty(STDIN_FILENO) == 0 || ::isatty(STDOUT_FILENO) == 0) {
+    return true;
+  }
+  std::cerr << question << " This cannot be undone. [y/N] ";
+  std::string answer;
+  std::getline(std::cin, answer);
+  return answer == "y" || answer == "Y" || answer == "yes";
 }
 
 CLI::Validator any_number() {

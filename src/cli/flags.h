@@ -63,6 +63,11 @@ base::Result<NodeAccess> access_by(const NodeFlags& flags);
 
 // Asks the node and prints what comes of it. `longer` is added to the time it may take.
 int run(const NodeFlags& flags, const ApiCall& call, base::Duration longer = base::Duration(0));
+// Asks the node for a command's own use, and prints only a failure, if it `complains`.
+int fetch(NodeFlags flags, ClientRequest ask, json& answer, bool complains = true);
+// Asks the user on a terminal, unless the command has --json. A script that captures the output is
+// not asked.
+bool is_confirmed(const NodeFlags& flags, const std::string& question);
 // Prints and returns the exit code.
 int tell(const Outcome& outcome);
 

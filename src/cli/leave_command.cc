@@ -1,11 +1,8 @@
 #include "cli/leave_command.h"
 
 #include <algorithm>
-#include <iostream>
 #include <memory>
 #include <string>
-
-#include <unistd.h>
 
 #include "cli/answer_text.h"
 #include "cli/flags.h"
@@ -30,13 +27,6 @@ json status_for_leave(NodeFlags flags, bool complains) {
                   },
               .complains = complains});
   return status;
-}
-
-bool confirms_leave(const std::string& name) {
-  std::cerr << "Remove " << name << " from the cluster for good? This cannot be undone. [y/N] ";
-  std::string answer;
-  std::getline(std::cin, answer);
-  return answer == "y" || answer == "Y" || answer == "yes";
 }
 
 int leave_cluster(NodeFlags flags, const LeaveFlags& wanted) {
@@ -66,9 +56,7 @@ int leave_cluster(NodeFlags flags, const LeaveFlags& wanted) {
     name = wanted.name;
   }
   name = name.empty() ? "the node" : name;
-  // A script that captures the output is not asked.
-  if (!wanted.yes && !flags.as_json && ::isatty(STDIN_FILENO) != 0 &&
-      ::isatty(STDOUT_FILENO) != 0 && !confirms_leave(name)) {
+  if (!wanted.yes && !is_confirmed(flags, "Remove " + name + " from the cluster for good?")) {
     return tell({.exit_code = kNegative, .out = name + " stays\n", .err = {}});
   }
   return run(

@@ -1,4 +1,5 @@
 // limit apply, list, get, delete.
+#include <algorithm>
 #include <span>
 #include <utility>
 #include <vector>
@@ -6,12 +7,15 @@
 #include "api/config/limits_file.h"
 #include "api/http/http_request_reader.h"
 #include "api/http/key_warnings.h"
+#include "api/plan_rows.h"
 #include "cli/answer_text.h"
 #include "cli/commands.h"
 #include "cli/flags.h"
 #include "cli/limit_bodies.h"
 #include "cli/limit_changes.h"
+#include "cli/limit_losses.h"
 #include "cli/limits_input.h"
+#include "cli/plan_listing.h"
 
 namespace brigade::cli {
 namespace {
@@ -21,6 +25,7 @@ struct Apply {
   bool check = false;
   bool diff = false;
   bool prune = false;
+  bool yes = false;
 };
 
 std::string counted(std::size_t limits) {
@@ -42,6 +47,51 @@ base::Result<LimitChanges> changes_from(const std::string& answer,
   return limit_changes(before.value(), limits, prune);
 }
 
+// What the node would say of these limits once they are applied.
+std::vector<std::string> plan_warnings(const NodeFlags& flags, const LimitChanges& changes,
+                                       std::span<const bucket::LimitSpec> limits) {
+  const auto has_plans = [](const LimitChange& one) {
+    return std::ranges::any_of(one.fields, [](const api::FieldChange& field) {
+      return field.field.starts_with("plans.") && field.from.empty();
+    });
+  };
+  ClusterPlans present;
+  if ((std::ranges::none_of(changes.created, has_plans) &&
+       std::ranges::none_of(changes.changed, has_plans)) ||
+      fetch_plans(flags, present, false) != kOk) {
+    return {};
+  }
+  std::vector<api::GainedPlans> gained;
+  for (const bucket::LimitSpec& limit : limits) {
+    const auto before = std::ranges::find(present.limits, limit.name, &bucket::LimitSpec::name);
+    api::GainedPlans one =
+        api::gained_plans(before != present.limits.end() ? &*before : nullptr, limit);
+    if (!one.plans.empty()) {
+      gained.push_back(std::move(one));
+      for (const bucket::NamedKeyTerms& key : limit.keys) {
+        present.entries.push_back({.limit = limit.name, .key = key.key, .plan = key.terms.plan});
+      }
+    }
+  }
+  return api::missing_plan_warnings(gained, present.entries);
+}
+
+std::string diff_output(const LimitChanges& changes, std::span<const LimitLoss> losses,
+                        bool as_json) {
+  if (as_json) {
+    json all = diff_json(changes);
+    if (!losses.empty()) {
+      all["losses"] = losses_json(losses);
+    }
+    return all.dump() + '\n';
+  }
+  std::string text = diff_text(changes);
+  for (const std::string& loss : loss_texts(losses)) {
+    text += loss + '\n';
+  }
+  return text;
+}
+
 // Ends as diff does: 1 when there is a difference.
 int show_diff(const NodeFlags& flags, std::span<const bucket::LimitSpec> limits, bool prune) {
   ApiCall look = look_at_limits();
@@ -50,9 +100,11 @@ int show_diff(const NodeFlags& flags, std::span<const bucket::LimitSpec> limits,
     if (!changes) {
       return failed(changes.error().message);
     }
-    return Outcome{.exit_code = changes->empty() ? kOk : kNegative,
-                   .out = flags.as_json ? diff_json(*changes).dump() + '\n' : diff_text(*changes),
-                   .err = warnings_text(api::key_warnings(limits, nullptr))};
+    return Outcome{
+        .exit_code = changes->empty() ? kOk : kNegative,
+        .out = diff_output(*changes, count_losses(flags, changes->deleted), flags.as_json),
+        .err = warnings_text(api::key_warnings(limits, nullptr)) +
+               warnings_text(plan_warnings(flags, *changes, limits))};
   };
   return run(flags, look);
 }
@@ -79,7 +131,8 @@ int send_early_parts(const NodeFlags& flags, const LimitChanges& changes,
 }
 
 int send_limits(const NodeFlags& flags, std::span<const bucket::LimitSpec> limits,
-                std::vector<std::string> bodies, bool prune) {
+                std::vector<std::string> bodies, const Apply& wanted) {
+  const bool prune = wanted.prune;
   const bool in_parts = bodies.size() > 1;
   LimitChanges changes;
   ApiCall look = look_at_limits();
@@ -94,6 +147,9 @@ int send_limits(const NodeFlags& flags, std::span<const bucket::LimitSpec> limit
     return Outcome{};
   };
   int code = in_parts || !flags.as_json ? run(flags, look) : kOk;
+  if (const int refused = agree_to_losses(flags, changes.deleted, wanted.yes); refused != kOk) {
+    return refused;
+  }
   if (in_parts) {
     code = code == kOk ? send_early_parts(flags, changes, bodies) : code;
     if (code != kOk) {
@@ -130,7 +186,7 @@ int apply(const NodeFlags& flags, const Apply& wanted) {
   if (wanted.diff) {
     return show_diff(flags, limits.value(), wanted.prune);
   }
-  return send_limits(flags, *limits, std::move(bodies).value(), wanted.prune);
+  return send_limits(flags, *limits, std::move(bodies).value(), wanted);
 }
 
 void add_apply(CLI::App& limit, int& exit_code) {
@@ -146,6 +202,7 @@ void add_apply(CLI::App& limit, int& exit_code) {
                  "change nothing, show what would change: exit code 1 if anything does")
       ->excludes(check);
   command->add_flag("--prune", wanted->prune, "also delete every limit that is not in the file");
+  command->add_flag("--yes", wanted->yes, "do not ask before --prune erases plans or use");
   const auto flags = add_node_flags(*command);
   command->callback([flags, wanted, &exit_code] { exit_code = apply(*flags, *wanted); });
 }
@@ -162,17 +219,35 @@ void add_get(CLI::App& limit, int& exit_code) {
   });
 }
 
+int delete_limit(const NodeFlags& flags, const std::string& name, bool yes) {
+  const std::string target = "/v1/limits/" + percent_encoded(name);
+  LimitChanges changes;
+  const auto keep = [&](const std::string& answer) {
+    if (auto found = changes_from(answer, {}, true)) {
+      changes = std::move(*found);
+    }
+    return Outcome();
+  };
+  if (!flags.as_json) {
+    run(flags, {.ask = {.target = target + "?format=yaml"}, .show_raw = keep, .complains = false});
+  }
+  if (const int code = agree_to_losses(flags, changes.deleted, yes); code != kOk) {
+    return code;
+  }
+  return run(flags,
+             {.ask = {.method = "DELETE", .target = target},
+              .show = [&](const json& answer) { return done_outcome("deleted " + name, answer); }});
+}
+
 void add_delete(CLI::App& limit, int& exit_code) {
   CLI::App* command = limit.add_subcommand("delete", "delete one limit");
   const auto name = std::make_shared<std::string>();
   command->add_option("NAME", *name, "name of the limit")->required();
+  const auto yes = std::make_shared<bool>(false);
+  command->add_flag("--yes", *yes, "do not ask before it erases plans or use");
   const auto flags = add_node_flags(*command);
-  command->callback([flags, name, &exit_code] {
-    exit_code = run(
-        *flags,
-        {.ask = {.method = "DELETE", .target = "/v1/limits/" + percent_encoded(*name)},
-         .show = [name](const json& answer) { return done_outcome("deleted " + *name, answer); }});
-  });
+  command->callback(
+      [flags, name, yes, &exit_code] { exit_code = delete_limit(*flags, *name, *yes); });
 }
 
 }  // namespace

@@ -121,6 +121,17 @@ std::string number_text(double value) {
   return fixed(value, std::abs(value) < 100 ? 3 : 1);
 }
 
+std::string grouped_text(double value) {
+  constexpr std::size_t kGroup = 3;
+  std::string text = number_text(value);
+  const std::size_t sign = text.starts_with('-') ? 1 : 0;
+  for (std::size_t at = std::min(text.find('.'), text.size()); at > sign + kGroup;) {
+    at -= kGroup;
+    text.insert(at, ",");
+  }
+  return text;
+}
+
 std::string percent_text(double part) {
   return std::isfinite(part) ? fixed(100 * part, 1) + "%" : "-";
 }

@@ -51,6 +51,8 @@ std::string joined(const std::vector<std::string>& texts);
 
 // "12", "0.25", "1234.5": three decimals below 100, one above, none where they are zeros.
 std::string number_text(double value);
+// The same with commas: "54,321".
+std::string grouped_text(double value);
 // "12.5%" of a part.
 std::string percent_text(double part);
 // "512 B", "1.5 MiB".

@@ -5,7 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "cli/answer_text.h"
 #include "cli/commands.h"
+#include "cli/explain_text.h"
 #include "cli/flags.h"
 #include "cli/table.h"
 #include "cli/usage_listing.h"
@@ -17,6 +19,7 @@ namespace {
 struct UsageFlags {
   std::shared_ptr<NodeFlags> node;
   std::vector<std::string> limits;
+  std::string key;     // empty: all
   std::string period;  // empty: both windows
   std::int64_t top = 0;
   std::string over;  // percent; empty: all keys
@@ -53,16 +56,19 @@ Outcome list_usage(const NodeAccess& access, const UsageFlags& flags, const std:
                    SharedTime& billed_at) {
   const bool as_json = flags.node->as_json;
   const bool is_bill = !flags.period.empty();
-  const bool is_first = &limit == &flags.limits.front();
+  const bool is_first = flags.limits.empty() || limit == flags.limits.front();
   UsageListing listing(usage_format(flags), !flags.over.empty());
   const std::string over = flags.over.empty() ? "" : "over=" + percent_encoded(flags.over);
   std::string query = flags.top > 0 ? "top=" + std::to_string(flags.top) : "";
+  query = flags.key.empty() ? query : "key=" + percent_encoded(flags.key);
   for (bool first = true; first || !query.empty(); first = false) {
     query.append(query.empty() || over.empty() ? "" : "&").append(over);
     const auto reply = ask_for_usage(access, flags, limit, query.empty() ? "" : "?" + query);
     json page = reply && reply->status == 200 ? json::parse(reply->body, nullptr, false) : json();
     const std::string objection =
-        is_bill && page.is_object() ? objection_to(page, limit, billed_at) : "";
+        !flags.key.empty() && !page.contains("key") ? "--key: the node runs an earlier release"
+        : is_bill && page.is_object()               ? objection_to(page, limit, billed_at)
+                                                    : "";
     if (!page.is_object() || !objection.empty()) {
       // A failure in the middle is no answer, whatever its status.
       const bool has_printed = listing.has_printed() || !is_first;
@@ -84,8 +90,39 @@ Outcome list_usage(const NodeAccess& access, const UsageFlags& flags, const std:
   return listing.finish();
 }
 
+// Shows a key's use in one limit, or in all its quotas. A limit that tells none is listed instead,
+// which shows its largest users' count or says what is wrong.
+int show_use_of_key(const NodeAccess& access, const UsageFlags& flags, const std::string& limit) {
+  json answer;
+  const std::string path = "/v1/explain" + (limit.empty() ? "" : "/" + percent_encoded(limit));
+  if (const int code =
+          fetch(*flags.node, {.target = path + "?key=" + percent_encoded(flags.key)}, answer);
+      code != kOk) {
+    return code;
+  }
+  bool has_quota = false;
+  for (const json& one : limit.empty() ? list_at(answer, "limits") : std::vector<json>(1, answer)) {
+    const bool is_listed =
+        !limit.empty() || at(at(one, "terms"), "window").is_string() || at(one, "terms").is_null();
+    SharedTime unused;
+    const int code = at(one, "use").is_object() ? tell({.out = use_text(one)})
+                     : is_listed ? tell(list_usage(access, flags, text_at(one, "limit"), unused))
+                                 : kOk;
+    if (code != kOk) {
+      return code;
+    }
+    has_quota = has_quota || is_listed || at(one, "use").is_object();
+  }
+  return tell({.out = has_quota ? "" : "no limit has `per: key` and a `window`\n",
+               .err = warnings_text(texts_at(answer, "warnings"))});
+}
+
 int list_usages(const UsageFlags& flags) {
   const std::vector<std::string>& limits = flags.limits;
+  const bool shows_key = !flags.key.empty() && !flags.csv && !flags.node->as_json;
+  if (limits.empty() && !shows_key) {
+    return tell(failed("LIMIT is required, except with --key and without --csv or --json"));
+  }
   if (limits.size() > 1 && flags.period.empty() && (flags.csv || flags.node->as_json)) {
     return tell(failed("LIMIT: expected only one, or else --period with --csv"));
   }
@@ -99,8 +136,10 @@ int list_usages(const UsageFlags& flags) {
     return tell(failed(access.error().message));
   }
   SharedTime billed_at;
-  for (const std::string& limit : limits) {
-    if (const int code = tell(list_usage(*access, flags, limit, billed_at)); code != kOk) {
+  for (const std::string& limit : limits.empty() ? std::vector<std::string>(1) : limits) {
+    const int code = shows_key ? show_use_of_key(*access, flags, limit)
+                               : tell(list_usage(*access, flags, limit, billed_at));
+    if (code != kOk) {
       return code;
     }
   }
@@ -113,7 +152,8 @@ void add_usage_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand(
       "usage", "what each key has used of its quota, or a limit's largest users");
   const auto flags = std::make_shared<UsageFlags>();
-  command->add_option("LIMIT", flags->limits, "names of the limits")->required();
+  command->add_option("LIMIT", flags->limits,
+                      "names of the limits; with --key, all quotas by default");
   command->add_option("--top", flags->top, "only so many keys, those that have used most")
       ->transform(whole_number(1, node::ListUsage::kTopMax));
   command
@@ -122,6 +162,9 @@ void add_usage_command(CLI::App& app, int& exit_code) {
       ->transform([](const std::string& text) {
         return text.ends_with('%') ? text.substr(0, text.size() - 1) : text;
       });
+  add_key_flags(*command, flags->key, "only this key")
+      ->check(not_empty())
+      ->excludes("--top", "--over");
   CLI::Option* csv = command->add_flag("--csv", flags->csv, "print CSV for a spreadsheet");
   command->add_option("--period", flags->period, "with --csv: a bill of this window alone")
       ->transform(CLI::IsMember({"current", "previous"}, CLI::ignore_case))

@@ -1,0 +1,19 @@
+// brigade plan import: compares a file with the cluster, and sends what differs.
+#pragma once
+
+#include <string>
+
+#include "cli/flags.h"
+
+namespace brigade::cli {
+
+struct WantedImport {
+  std::string file;
+  bool diff = false;
+  std::string reason;
+  std::string author = user_name();
+};
+// Returns the exit code.
+int import_plans(const NodeFlags& flags, const WantedImport& wanted);
+
+}  // namespace brigade::cli
