@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 from nodes import BRIGADE, PATIENCE, ask, cluster, until
 from shifted_clock import ShiftedClock, can_shift, unix_time
-from shown_commands import missing_line, parts
+from shown_commands import missing_line, parts, shown_file
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/paid-api.md"
 MIDNIGHT = unix_time("2027-02-01T00:00:00")
@@ -33,8 +33,8 @@ def follow(text: str, nodes: list[Any], folder: pathlib.Path) -> None:
                                   capture_output=True, text=True, timeout=PATIENCE, check=False)
             listed = "".join(line for line in done.stdout.splitlines(keepends=True) if '"customer' not in line)
             assert done.returncode == 0 and missing_line(wanted[0], listed) is None, done
-        elif shown.startswith("# limits.yaml"):
-            (folder / "limits.yaml").write_text(shown)
+        elif name := shown_file(shown):
+            (folder / name).write_text(shown)
 
 
 def serve(key: str, nodes: list[Any], clock: ShiftedClock, stop: threading.Event, served: list[tuple[float, float]]) -> None:
