@@ -92,9 +92,9 @@ brigade_room(node
     owner/owned_buckets_changes.cc
     owner/premature_change.cc
     owner/room_waits.cc
-    owner/slot_owner.cc
-    owner/slot_pool.cc
-    owner/slot_queue.cc
+    owner/slots/slot_owner.cc
+    owner/slots/slot_pool.cc
+    owner/slots/slot_queue.cc
     owner/strict_preview.cc
     owner/usage_notes.cc
     shard/converted_entry.cc
@@ -109,8 +109,8 @@ brigade_room(node
     shard/voter_placement.cc
     store/ban_table.cc
     store/change_plan.cc
-    store/counter_conversion.cc
-    store/key_calendars.cc
+    store/counters/counter_conversion.cc
+    store/counters/key_calendars.cc
     store/key_groups.cc
     store/key_limits.cc
     store/limit_tables.cc
@@ -118,16 +118,16 @@ brigade_room(node
     store/logged_buckets_by_hand.cc
     store/logged_buckets_windows.cc
     store/logged_buckets_owed.cc
-    store/new_notices.cc
+    store/counters/new_notices.cc
     store/node_table.cc
-    store/notice_feed.cc
+    store/counters/notice_feed.cc
     store/override_table.cc
     store/session_table.cc
     store/shard_restore.cc
     store/token_store_bans.cc
     store/token_store_image.cc
     store/token_store_recovery.cc
-    store/top_ups.cc
+    store/counters/top_ups.cc
     types/backup_page.cc
     types/adapt_messages.cc
     types/customers_version.cc
@@ -162,20 +162,20 @@ brigade_room(node
     owner/allowance.cc
     owner/allowances.cc
     owner/chunk_sizes.cc
-    owner/counter_log.cc
-    owner/counter_windows.cc
+    owner/counters/counter_log.cc
+    owner/counters/counter_windows.cc
     owner/in_memory_buckets.cc
     owner/owned_buckets.cc
-    owner/owned_counters.cc
+    owner/counters/owned_counters.cc
     owner/prepaid_buckets.cc
-    owner/slot_controller.cc
-    owner/slot_controllers.cc
+    owner/slots/slot_controller.cc
+    owner/slots/slot_controllers.cc
     owner/strict_batches.cc
-    owner/unlogged_counters.cc
+    owner/counters/unlogged_counters.cc
     shard/replica.cc
-    store/counter_pages.cc
-    store/counter_table.cc
-    store/counter_tables.cc
+    store/counters/counter_pages.cc
+    store/counters/counter_table.cc
+    store/counters/counter_tables.cc
     store/limit_catalog.cc
     store/logged_buckets.cc
     store/logged_buckets_groups.cc

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/owner/owned_counters.h"
+#include "node/owner/counters/owned_counters.h"
 
 namespace brigade::node {
 

@@ -7,7 +7,7 @@
 
 #include "node/allocator/session_server.h"
 #include "node/owner/memory_room.h"
-#include "node/owner/slot_owner.h"
+#include "node/owner/slots/slot_owner.h"
 #include "node/store/token_store.h"
 #include "node/types/rules.h"
 #include "raft/core.h"

@@ -14,7 +14,7 @@
 #include "node/leader/repeated_requests.h"
 #include "node/leader/slot_recovery.h"
 #include "node/owner/owned_buckets.h"
-#include "node/owner/slot_owner.h"
+#include "node/owner/slots/slot_owner.h"
 
 namespace brigade::node {
 

@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "node/owner/counters/owned_counters.h"
 #include "node/owner/held_requests.h"
-#include "node/owner/owned_counters.h"
 #include "node/owner/room_waits.h"
 #include "node/types/commands.h"
 #include "node/types/messages.h"

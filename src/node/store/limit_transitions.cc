@@ -8,7 +8,7 @@
 
 #include "base/coverage.h"
 #include "bucket/key_policy.h"
-#include "node/store/top_ups.h"
+#include "node/store/counters/top_ups.h"
 #include "node/types/key_layers.h"
 
 namespace brigade::node {

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "node/store/counter_conversion.h"
-#include "node/store/key_calendars.h"
+#include "node/store/counters/counter_conversion.h"
+#include "node/store/counters/key_calendars.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/limit_tables.h"
 #include "node/store/logged_buckets.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "bucket/limit_kind.h"
-#include "node/store/counter_conversion.h"
+#include "node/store/counters/counter_conversion.h"
 #include "node/store/limit_tables.h"
 #include "node/types/backup_page.h"
 

@@ -1,5 +1,5 @@
 // How the log decides and settles a strict limit that has counters (protocol 6.7, 6.13).
-#include "node/store/counter_conversion.h"
+#include "node/store/counters/counter_conversion.h"
 #include "node/store/strict_limits.h"
 #include "node/types/quota_calls.h"
 

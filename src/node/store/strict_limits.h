@@ -14,7 +14,7 @@
 #include <string>
 #include <utility>
 
-#include "node/store/counter_tables.h"
+#include "node/store/counters/counter_tables.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/logged_buckets.h"
 #include "node/store/pending_writes.h"

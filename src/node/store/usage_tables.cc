@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
-#include "node/store/counter_tables.h"
+#include "node/store/counters/counter_tables.h"
 #include "node/store/logged_buckets.h"
 #include "node/types/key_space.h"
 

@@ -11,7 +11,7 @@
 #include "bucket/limit_spec.h"
 #include "node/decide/price.h"
 #include "node/leader/reported_limit.h"
-#include "node/owner/slot_controller.h"
+#include "node/owner/slots/slot_controller.h"
 #include "sim/adaptive/dice.h"
 #include "sim/adaptive/yardsticks.h"
 

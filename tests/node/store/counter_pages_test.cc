@@ -10,7 +10,7 @@
 #include <doctest/doctest.h>
 
 #include "base/prng.h"
-#include "node/store/counter_tables.h"
+#include "node/store/counters/counter_tables.h"
 #include "wire/store_codec.h"
 
 namespace brigade::node::counter_pages_test {

@@ -1,4 +1,4 @@
-#include "node/owner/unlogged_counters.h"
+#include "node/owner/counters/unlogged_counters.h"
 
 #include <utility>
 

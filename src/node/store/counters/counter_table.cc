@@ -1,5 +1,5 @@
 // What one table of counters knows by itself.
-#include "node/store/counter_tables.h"
+#include "node/store/counters/counter_tables.h"
 
 namespace brigade::node {
 

@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "base/cached_map.h"
-#include "node/owner/counter_windows.h"
-#include "node/owner/unlogged_counters.h"
-#include "node/owner/withheld_replies.h"
+#include "node/owner/counters/counter_windows.h"
+#include "node/owner/counters/unlogged_counters.h"
+#include "node/owner/counters/withheld_replies.h"
 
 namespace brigade::node {
 

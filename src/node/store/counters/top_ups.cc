@@ -1,4 +1,4 @@
-#include "node/store/top_ups.h"
+#include "node/store/counters/top_ups.h"
 
 #include <algorithm>
 #include <string>

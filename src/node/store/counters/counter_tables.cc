@@ -1,4 +1,4 @@
-#include "node/store/counter_tables.h"
+#include "node/store/counters/counter_tables.h"
 
 #include <algorithm>
 #include <tuple>
@@ -6,8 +6,8 @@
 
 #include "base/check.h"
 #include "base/coverage.h"
+#include "node/store/counters/new_notices.h"
 #include "node/store/key_limits.h"
-#include "node/store/new_notices.h"
 #include "node/store/usage_tables.h"
 
 namespace brigade::node {

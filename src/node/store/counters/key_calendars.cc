@@ -1,10 +1,10 @@
-#include "node/store/key_calendars.h"
+#include "node/store/counters/key_calendars.h"
 
 #include <numeric>
 #include <vector>
 
 #include "base/coverage.h"
-#include "node/store/counter_conversion.h"
+#include "node/store/counters/counter_conversion.h"
 #include "node/types/key_layers.h"
 
 namespace brigade::node {

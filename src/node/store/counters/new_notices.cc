@@ -1,4 +1,4 @@
-#include "node/store/new_notices.h"
+#include "node/store/counters/new_notices.h"
 
 #include <algorithm>
 

@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/owner/counter_log.h"
+#include "node/owner/counters/counter_log.h"
 #include "node/owner/memory_room.h"
 #include "node/store/token_store.h"
 #include "node/types/quota_calls.h"

@@ -1,4 +1,4 @@
-#include "node/store/notice_feed.h"
+#include "node/store/counters/notice_feed.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "node/owner/slot_pool.h"
+#include "node/owner/slots/slot_pool.h"
 
 #include <algorithm>
 

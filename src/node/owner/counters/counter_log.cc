@@ -1,4 +1,4 @@
-#include "node/owner/counter_log.h"
+#include "node/owner/counters/counter_log.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "node/owner/counter_windows.h"
+#include "node/owner/counters/counter_windows.h"
 
 #include <algorithm>
 

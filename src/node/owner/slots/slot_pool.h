@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "bucket/outcome.h"
-#include "node/owner/holder_slots.h"
-#include "node/owner/slot_controller.h"
-#include "node/owner/slot_queue.h"
+#include "node/owner/slots/holder_slots.h"
+#include "node/owner/slots/slot_controller.h"
+#include "node/owner/slots/slot_queue.h"
 #include "node/types/injected_bugs.h"
 
 namespace brigade::node {

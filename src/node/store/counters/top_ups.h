@@ -1,7 +1,7 @@
 // Applies a top-up to a key's counter, once for each id (protocol 6.20).
 #pragma once
 
-#include "node/store/counter_tables.h"
+#include "node/store/counters/counter_tables.h"
 #include "node/types/commands.h"
 
 namespace brigade::node {

@@ -1,4 +1,4 @@
-#include "node/store/counter_pages.h"
+#include "node/store/counters/counter_pages.h"
 
 #include <utility>
 

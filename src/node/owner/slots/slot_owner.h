@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "base/schedule.h"
-#include "node/owner/slot_controllers.h"
-#include "node/owner/slot_pool.h"
+#include "node/owner/slots/slot_controllers.h"
+#include "node/owner/slots/slot_pool.h"
 #include "node/store/token_store.h"
 #include "node/types/key_space.h"
 

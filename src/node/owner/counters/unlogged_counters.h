@@ -14,7 +14,7 @@
 
 #include "base/key_map.h"
 #include "base/time.h"
-#include "node/store/counter_tables.h"
+#include "node/store/counters/counter_tables.h"
 
 namespace brigade::node {
 

@@ -1,4 +1,4 @@
-#include "node/owner/slot_queue.h"
+#include "node/owner/slots/slot_queue.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "node/store/counter_conversion.h"
+#include "node/store/counters/counter_conversion.h"
 
 #include <algorithm>
 #include <optional>

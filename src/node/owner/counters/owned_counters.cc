@@ -1,4 +1,4 @@
-#include "node/owner/owned_counters.h"
+#include "node/owner/counters/owned_counters.h"
 
 #include <algorithm>
 #include <map>
@@ -6,8 +6,8 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
-#include "node/store/key_calendars.h"
-#include "node/store/top_ups.h"
+#include "node/store/counters/key_calendars.h"
+#include "node/store/counters/top_ups.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/store/counter_tables.h"
+#include "node/store/counters/counter_tables.h"
 #include "node/types/wall_clock.h"
 
 namespace brigade::node {

@@ -18,8 +18,8 @@
 #include "base/cached_map.h"
 #include "base/key_map.h"
 #include "base/short_text.h"
-#include "node/store/counter_pages.h"
-#include "node/store/notice_feed.h"
+#include "node/store/counters/counter_pages.h"
+#include "node/store/counters/notice_feed.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/records.h"
 

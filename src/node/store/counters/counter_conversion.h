@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/store/counter_tables.h"
+#include "node/store/counters/counter_tables.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/logged_buckets.h"
 #include "node/store/strict_limits.h"

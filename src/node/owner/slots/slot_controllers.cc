@@ -1,4 +1,4 @@
-#include "node/owner/slot_controllers.h"
+#include "node/owner/slots/slot_controllers.h"
 
 #include <algorithm>
 #include <cmath>
