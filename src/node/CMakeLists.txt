@@ -70,7 +70,7 @@ brigade_room(node
     leader/shard_backup.cc
     leader/slot_recovery.cc
     leader/slot_server.cc
-    leader/usage_reader.cc
+    leader/usage_page.cc
     leader/change_queue.cc
     leader/leader_memory.cc
     leader/service_watchers.cc
@@ -82,12 +82,13 @@ brigade_room(node
     lease/shared_limit_leases.cc
     lease/token_borrower.cc
     lease/token_collection.cc
-    owner/calendar_windows.cc
+    owner/v9/calendar_windows.cc
     owner/grouped_limits.cc
     owner/key_lender.cc
     owner/key_moves.cc
     owner/memory_room.cc
-    owner/move_windows.cc
+    owner/v9/bucket_quotas.cc
+    owner/v9/usage_reader.cc
     owner/charged_requests.cc
     owner/owned_buckets_changes.cc
     owner/premature_change.cc
@@ -96,7 +97,7 @@ brigade_room(node
     owner/slots/slot_pool.cc
     owner/slots/slot_queue.cc
     owner/strict_preview.cc
-    owner/usage_notes.cc
+    owner/v9/usage_notes.cc
     shard/converted_entry.cc
     shard/recovered_shard.cc
     shard/replica_checks.cc
@@ -116,7 +117,7 @@ brigade_room(node
     store/limit_tables.cc
     store/limit_transitions.cc
     store/logged_buckets_by_hand.cc
-    store/logged_buckets_windows.cc
+    store/v9/logged_buckets_windows.cc
     store/logged_buckets_owed.cc
     store/counters/new_notices.cc
     store/node_table.cc
@@ -187,8 +188,8 @@ brigade_room(node
     store/strict_limits.cc
     store/sweep_pace.cc
     store/token_store.cc
-    store/usage_records.cc
-    store/usage_tables.cc
+    store/v9/usage_records.cc
+    store/v9/usage_tables.cc
     types/actions.cc
     types/quota_calls.cc
     types/records.cc

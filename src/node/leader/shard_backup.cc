@@ -9,7 +9,7 @@
 
 #include "bucket/limit_kind.h"
 #include "node/leader/counter_reader.h"
-#include "node/leader/usage_reader.h"
+#include "node/leader/usage_page.h"
 
 namespace brigade::node {
 namespace {
@@ -371,8 +371,8 @@ class PageReader {
       const KeyHash first = head.limit == from.limit ? from.key : KeyHash{};
       if (room == 0) {
         stop_at(head.limit, first);
-      } else if (const auto next = UsageReader(store_, owned_.ahead(), *usage, now_)
-                                       .read(first, room, {}, rows)) {
+      } else if (const auto next =
+                     owned_.ahead().old_quotas().save(*usage, first, room, now_, rows)) {
         stop_at(head.limit, *next);
       }
       if (rows.empty()) {

@@ -7,7 +7,7 @@
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
 #include "node/leader/shard_backup.h"
-#include "node/leader/usage_reader.h"
+#include "node/leader/usage_page.h"
 #include "node/owner/strict_preview.h"
 #include "node/store/strict_calls.h"
 #include "node/types/key_space.h"
@@ -251,7 +251,7 @@ bool ShardLeader::has_logged_window(const bucket::LimitSpec& policy, const KeyHa
                                     Instant now) {
   const auto* const table = context_.store.counters().counting(TableId(policy.name).limit());
   return table != nullptr ? owned_.counters().is_logged(*table, key, now)
-                          : owned_.ahead().windows().is_logged(policy, now);
+                          : owned_.ahead().old_quotas().windows().is_logged(policy, now);
 }
 
 bool ShardLeader::decide_strict(NodeId from, const DecisionRequest& request,

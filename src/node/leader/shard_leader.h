@@ -111,7 +111,7 @@ class ShardLeader {
     changes_.expire_overrides(wall_ms, stamp(now), now);
   }
   void follow_calendar(const WallClock& clock, Instant now) {
-    owned_.ahead().windows().follow(clock, now);
+    owned_.ahead().old_quotas().windows().follow(clock, now);
     owned_.counters().log().windows().follow(clock, now);
     bans_.follow_clock(clock);
   }

@@ -87,20 +87,20 @@ void MemoryRoom::take_logged(const TokenStore& store, const NewKey& key, std::st
   const UsageTables::Table* usage = store.buckets().usage().find(key.table);
   if (usage != nullptr && !usage->keys.contains(key.key)) {
     const std::size_t bytes =
-        MemoryUse::kTallyBytes + (usage->head.keeps_keys ? UsageTables::bytes_of(text) : 0);
+        MemoryUse::kTallyBytes + (usage->head.keeps_keys ? heap_bytes_of(text) : 0);
     take(bytes);
     use_.quota_bytes += MemoryUse::kBucketBytes + bytes;
   }
 }
 
 void MemoryRoom::take_counter(std::string_view text) {
-  const std::size_t bytes = MemoryUse::kCounterBytes + UsageTables::bytes_of(text);
+  const std::size_t bytes = MemoryUse::kCounterBytes + heap_bytes_of(text);
   take(bytes);
   use_.quota_bytes += bytes;
 }
 
 bool MemoryRoom::claim_ban(std::string_view text, std::size_t pending) {
-  const std::size_t bytes = kBanBytes + UsageTables::bytes_of(text);
+  const std::size_t bytes = kBanBytes + heap_bytes_of(text);
   if (is_overrun(pending * bytes)) {
     return false;
   }

@@ -43,7 +43,7 @@ template <class Map, class TextOf>
   std::size_t bytes = 0;
   std::size_t seen = 0;
   for (auto one = map.begin(); one != map.end() && seen < kSample; ++one, ++seen) {
-    bytes += UsageTables::bytes_of(text_of(one->second));
+    bytes += heap_bytes_of(text_of(one->second));
   }
   return seen == 0 ? 0 : bytes * map.size() / seen;
 }

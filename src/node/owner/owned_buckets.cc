@@ -151,7 +151,7 @@ void OwnedBuckets::add_memory_use(MemoryUse& use) const {
   const std::size_t of_quotas =
       store_.buckets().usage().empty()
           ? 0
-          : unlogged * MemoryUse::kTallyBytes + ahead_.usage_notes().waiting_bytes();
+          : unlogged * MemoryUse::kTallyBytes + ahead_.old_quotas().notes().waiting_bytes();
   use.bytes += in_memory_.bytes() + unlogged * MemoryUse::kBucketBytes + of_quotas;
   // An unlogged counter takes about twice what it will take in the store.
   use.bytes += counters_.log().keys() * 3 * MemoryUse::kCounterBytes;

@@ -135,7 +135,7 @@ class OwnedBuckets {
     changed_.reset();
     changed_keys_.clear();
     ahead_.moves().set_changing({});
-    ahead_.windows().end_change();
+    ahead_.old_quotas().windows().end_change();
     ahead_.allowances().set_changing(false);
   }
   [[nodiscard]] bool change_under_way() const { return changed_.has_value(); }

@@ -58,7 +58,7 @@ OwnedBuckets::Names OwnedBuckets::plan_limits(const Configure& entry) {
 void OwnedBuckets::begin_change(Configure& entry, Instant now) {
   counters_.begin_change(entry, now);
   changed_ = plan_limits(entry);
-  ahead_.windows().begin_change(now);
+  ahead_.old_quotas().windows().begin_change(now);
   ahead_.allowances().set_changing(true);
   for (const KeyChange& change : store_.key_changes(entry)) {
     changed_keys_.emplace(change.id.key, ChangedKey{change.id.limit, change.key,
@@ -203,7 +203,7 @@ void OwnedBuckets::reload_regrouped(Instant now) {
 void OwnedBuckets::follow(const Configure& change, Instant now) {
   counters_.follow(change);
   if (std::ranges::any_of(change.limits, &bucket::LimitSpec::has_windows)) {
-    ahead_.windows().scan_now(now);
+    ahead_.old_quotas().windows().scan_now(now);
   }
   if (change.prune) {
     follow(now);  // it does not name what it deleted

@@ -5,7 +5,6 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
-#include "node/owner/move_windows.h"
 
 namespace brigade::node {
 namespace {
@@ -29,7 +28,7 @@ PrepaidBuckets::PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug b
       drift_(drift),
       bug_(bug),
       clock_(store.meta().stamp, drift, now),
-      windows_(store, bug, now),
+      old_quotas_(store, *this, bug, now),
       allowances_(store, bug, now),
       moves_(store),
       next_stamp_(now.slow + kStampEvery),
@@ -159,7 +158,7 @@ PrepaidBuckets::Holding PrepaidBuckets::holding(const KeyRequest& take,
 
 bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spec, Instant now,
                             DecisionReply& reply) {
-  if (spec.has_windows() && !windows_.is_logged(spec, now)) {
+  if (spec.has_windows() && !old_quotas_.windows().is_logged(spec, now)) {
     return false;  // what is left of the last window ends with it, however long it takes
   }
   if (allowances_.inherited(take.limit.text) > Tokens{}) {
@@ -178,7 +177,7 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
   const Tokens total = key.total;
   const Tokens floor = spec.kept_from(take.priority, size);
   const auto wait_for = [&](Tokens tokens) {
-    return spec.has_windows() ? windows_.wait_for(spec, tokens, now)
+    return spec.has_windows() ? old_quotas_.windows().wait_for(spec, tokens, now)
                               : view->terms.rate.derated(drift_).time_for(tokens);
   };
   const bool looks = take.peek || take.cost == Tokens{};
@@ -206,7 +205,7 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
     reply.verdict = Verdict::kAdmitted;
   }
   if (spec.has_windows() && !looks && after < total) {
-    usage_notes_.spends(take.limit.text, take.key, take.text);
+    old_quotas_.notes().spends(take.limit.text, take.key, take.text);
   }
   const Tokens left = take.peek ? total : after;
   reply.remaining = spec.charges ? left : std::max(Tokens{}, left);
@@ -328,9 +327,9 @@ std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Ins
   SpendAhead command{.stamp = stamp(now), .spends = {}};
   moves_.begin_entry();
   if (!allowances_.add_deductions(command)) {
-    windows_.add_due(command.spends, kSpendsMax, now);
+    old_quotas_.windows().add_due(command.spends, kSpendsMax, now);
     const std::map<LedgerId, Need> all = needs(waiting, now);
-    add_windows_of_moves(moves_, store_, command.spends);
+    old_quotas_.add_windows_of_moves(moves_, command.spends);
     for (const auto& [id, need] : all) {
       if (need.cheapest) {
         allowances_.note_wait(id, need.implicit, *need.cheapest, command, now);
@@ -347,7 +346,7 @@ std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Ins
     add_returns(command, now);
     add_idle_returns(command, now);
     allowances_.add_batch(command, now);
-    usage_notes_.add_to(command, waiting, *this, now);
+    old_quotas_.notes().add_to(command, waiting, *this, now);
   }
   const bool stamp_due =
       (keeps_time() && now.slow >= next_stamp_) || !command.texts.empty() || moves_.needs_entry();
@@ -450,7 +449,7 @@ void PrepaidBuckets::answered() {
 void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, Instant now) {
   answered();
   allowances_.applied(command, outcome, stamp(now));
-  usage_notes_.applied(command);
+  old_quotas_.notes().applied(command);
   if (limits_.size() > store_.buckets().limits()) {
     std::erase_if(limits_, [&](const std::string& name) {
       return store_.limit(name) == nullptr && store_.buckets().find(TableId(name)) == nullptr;
@@ -459,7 +458,7 @@ void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, 
   for (std::size_t i = 0; i < command.spends.size() && i < outcome.changes.size(); ++i) {
     const AheadSpend& spend = command.spends[i];
     if (spend.window != 0) {
-      windows_.applied(spend.ledger.limit);
+      old_quotas_.windows().applied(spend.ledger.limit);
     }
     const bool listed = spend.window == 0 && allowances_.settle(spend.ledger, stamp(now));
     if (outcome.changes[i] != Applied::kDone) {
@@ -490,7 +489,7 @@ void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, 
 
 void PrepaidBuckets::failed() {
   answered();
-  windows_.failed();
+  old_quotas_.windows().failed();
   allowances_.failed();
   for (const auto& [id, implicit] : wanted_) {
     if (bucket::Prepaid* credit = credit_of(id)) {
@@ -563,7 +562,7 @@ base::TimePoint PrepaidBuckets::next_deadline(Instant now) const {
   if (in_flight_) {
     return base::kNever;
   }
-  if (!wanted_.empty() || windows_.has_due() || next_return_ || !idle_.empty()) {
+  if (!wanted_.empty() || old_quotas_.windows().has_due() || next_return_ || !idle_.empty()) {
     return now.slow;
   }
   return std::min(

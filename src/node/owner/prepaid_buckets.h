@@ -32,14 +32,13 @@
 
 #include "base/time.h"
 #include "node/owner/allowances.h"
-#include "node/owner/calendar_windows.h"
 #include "node/owner/chunk_sizes.h"
 #include "node/owner/held_requests.h"
 #include "node/owner/key_moves.h"
 #include "node/owner/memory_room.h"
 #include "node/owner/room_waits.h"
 #include "node/owner/shard_clock.h"
-#include "node/owner/usage_notes.h"
+#include "node/owner/v9/bucket_quotas.h"
 #include "node/store/token_store.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/messages.h"
@@ -84,7 +83,8 @@ class PrepaidBuckets {
   std::optional<SpendAhead> flush(const HeldRequests& waiting, Instant now);
   [[nodiscard]] bool in_flight() const { return in_flight_; }
   // Windows that have begun are logged with the next entry.
-  [[nodiscard]] CalendarWindows& windows() { return windows_; }
+  [[nodiscard]] BucketQuotas& old_quotas() { return old_quotas_; }
+  [[nodiscard]] const BucketQuotas& old_quotas() const { return old_quotas_; }
   [[nodiscard]] Allowances& allowances() { return allowances_; }
   [[nodiscard]] const Allowances& allowances() const { return allowances_; }
   [[nodiscard]] KeyMoves& moves() { return moves_; }
@@ -107,8 +107,11 @@ class PrepaidBuckets {
   [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
 
   [[nodiscard]] RoomWaits room_waits(Instant now) const {
-    return {
-        .store = store_, .windows = windows_, .memory = *memory_, .stamp = stamp(now), .now = now};
+    return {.store = store_,
+            .old_quotas = old_quotas_,
+            .memory = *memory_,
+            .stamp = stamp(now),
+            .now = now};
   }
   // The shard's time by this leader's clock.
   [[nodiscard]] ShardTime stamp(Instant now) const { return clock_.stamp(now); }
@@ -133,7 +136,6 @@ class PrepaidBuckets {
     std::for_each(idle_.begin(), idle_.end(), visit);
     std::for_each(asked_.begin(), asked_.end(), visit);
   }
-  [[nodiscard]] const UsageNotes& usage_notes() const { return usage_notes_; }
 
  private:
   // What a key has at the moment of a decision.
@@ -209,11 +211,10 @@ class PrepaidBuckets {
   base::Drift drift_;
   Bug bug_;
   ShardClock clock_;
-  CalendarWindows windows_;
+  BucketQuotas old_quotas_;
   Allowances allowances_;
   KeyMoves moves_;
   ChunkSizes chunks_;
-  UsageNotes usage_notes_{store_};
   Limits limits_;
   std::map<LedgerId, BucketTerms> soon_;  // for an entry at soon_at_
   base::TimePoint soon_at_ = base::kNever;

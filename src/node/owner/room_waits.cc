@@ -44,9 +44,9 @@ base::Duration RoomWaits::of(const bucket::LimitSpec& spec, std::string_view tab
   if (lack == Tokens{}) {
     return base::Duration::zero();
   }
-  const base::Duration wait = spec.has_windows()
-                                  ? windows.wait_for(spec, std::min(lack, spec.burst), now)
-                                  : std::min(spec.rate.time_for(lack), base::Duration::max() / 2);
+  const base::Duration wait =
+      spec.has_windows() ? old_quotas.windows().wait_for(spec, std::min(lack, spec.burst), now)
+                         : std::min(spec.rate.time_for(lack), base::Duration::max() / 2);
   return wait + kSweptWithin;
 }
 

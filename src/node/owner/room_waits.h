@@ -4,8 +4,8 @@
 #include <string_view>
 
 #include "bucket/key_buckets.h"
-#include "node/owner/calendar_windows.h"
 #include "node/owner/memory_room.h"
+#include "node/owner/v9/bucket_quotas.h"
 
 namespace brigade::node {
 
@@ -16,7 +16,7 @@ namespace brigade::node {
 // The waits of slow and strict limits.
 struct RoomWaits {
   const TokenStore& store;
-  const CalendarWindows& windows;
+  const BucketQuotas& old_quotas;
   const MemoryRoom& memory;
   ShardTime stamp;
   Instant now;

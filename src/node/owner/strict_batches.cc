@@ -222,7 +222,8 @@ void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits,
     const bucket::LimitSpec& spec = config->spec;
     const Tokens needed = spec.needed(take.charge ? Tokens{} : take.cost) + take.floor_in(spec);
     if (needed <= spec.burst) {
-      one.retry_after = waits.windows.wait_for(spec, needed - one.remaining, waits.now);
+      one.retry_after =
+          waits.old_quotas.windows().wait_for(spec, needed - one.remaining, waits.now);
     }
   }
 }

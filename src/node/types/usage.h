@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "bucket/purse.h"
@@ -13,6 +14,11 @@
 #include "node/types/usage_view.h"
 
 namespace brigade::node {
+
+// What a key's text takes on the heap.
+[[nodiscard]] inline std::size_t heap_bytes_of(std::string_view text) {
+  return text.size() < 16 ? 0 : text.size() + 16;
+}
 
 // The use of one key in two consecutive windows.
 struct Tally {

@@ -8,6 +8,10 @@
 namespace brigade::node {
 
 struct WallClock {
+  // The most by which a reading that is carried forward lags behind the wall clock. Nothing is
+  // decided this close to the end of a window.
+  static constexpr std::int64_t kDoubtMs = 2;
+
   std::int64_t read_ms = 0;  // Unix time; 0: the clock was not read yet
   base::TimePoint read_at;   // slow line
   bool awaited = false;      // it is not known, because no other node has told its time yet

@@ -1,5 +1,5 @@
 // The usage tables of a token store: what storage keeps of them, crashes, upgrades and recoveries.
-#include "node/store/usage_tables.h"
+#include "node/store/v9/usage_tables.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/coverage.h"
-#include "node/owner/calendar_windows.h"
 
 namespace brigade::node {
 
@@ -97,7 +96,7 @@ bool CounterWindows::is_logged(const Head& head, const LoggedCalendar& calendar,
   if (bug_ == Bug::kWindowByTime && unlogged(head, calendar, now) == 0) {
     return true;
   }
-  if (bug_ != Bug::kWindowByTime && wall_ms + CalendarWindows::kDoubtMs < logged.ends_ms &&
+  if (bug_ != Bug::kWindowByTime && wall_ms + WallClock::kDoubtMs < logged.ends_ms &&
       (wall_ms >= logged.begins_ms || bug_ != Bug::kWindowAgain)) {
     return true;
   }

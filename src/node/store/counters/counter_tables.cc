@@ -8,7 +8,6 @@
 #include "base/coverage.h"
 #include "node/store/counters/new_notices.h"
 #include "node/store/key_limits.h"
-#include "node/store/usage_tables.h"
 
 namespace brigade::node {
 namespace {
@@ -214,7 +213,7 @@ void CounterTables::count_place(Table& table, const bucket::Counter& counter, bo
 
 void CounterTables::set_text(Entry& entry, std::string_view text) {
   if (const std::string_view old = entry.text.view(); old != text) {
-    text_bytes_ = text_bytes_ - UsageTables::bytes_of(old) + UsageTables::bytes_of(text);
+    text_bytes_ = text_bytes_ - heap_bytes_of(old) + heap_bytes_of(text);
     entry.text = base::ShortText(text);
   }
 }

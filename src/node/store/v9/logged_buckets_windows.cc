@@ -1,3 +1,5 @@
+// Frozen: only for quotas before cluster version 10 (protocol 6.19).
+//
 // How a log entry begins a calendar window of one table (protocol 6.13).
 #include "node/store/logged_buckets.h"
 

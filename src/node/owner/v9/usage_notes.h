@@ -1,3 +1,5 @@
+// Frozen: only for quotas before cluster version 10 (protocol 6.19).
+//
 // What a leader adds to its SpendAhead entries so that use can be listed (protocol 6.16): the text
 // of each new key, and at the end of a window what the log has wrong about its active keys.
 //

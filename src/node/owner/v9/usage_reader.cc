@@ -1,47 +1,11 @@
-#include "node/leader/usage_reader.h"
+#include "node/owner/v9/usage_reader.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "node/leader/counter_reader.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
-namespace {
-
-// The most keys that one request has a leader look at.
-constexpr std::size_t kUsageLooksMax = 2048;
-
-void list_counters(const LeaderContext& context, const OwnedBuckets& owned,
-                   const CounterTables::Table& table, const UsageRequest& request, std::size_t room,
-                   UsageReply& reply) {
-  const CounterReader reader(context.store, owned.counters(), table,
-                             context.rules.bug != Bug::kUseFromLog);
-  reply.present = table.head.own.present;
-  reply.previous = table.head.own.previous;
-  reply.lost = table.head.own.age.lost;
-  if (!table.head.per_key) {
-    if (context.store.is_home(request.limit)) {
-      reply.rows.push_back(
-          reader.row_of(reader.key_of(LoggedBuckets::whole_of(request.limit).key)));
-    }
-    return;
-  }
-  std::vector<KeyCounter> keys;
-  const auto next = reader.read(request.from, room, keys);
-  reply.more = next.has_value();
-  reply.next = next.value_or(KeyHash{});
-  for (KeyCounter& key : keys) {
-    const bucket::Counter& counter = key.counter;
-    if (counter.used >= request.at_least &&
-        (counter.used + counter.previous > Tokens{} || counter.purse) &&
-        !KeySpace::is_whole(key.key)) {
-      reply.rows.push_back(reader.row_of(std::move(key)));
-    }
-  }
-}
-
-}  // namespace
 
 UsageReader::UsageReader(const TokenStore& store, const PrepaidBuckets& owner,
                          const UsageTables::Table& usage, Instant now, Bug bug)
@@ -84,7 +48,7 @@ std::string_view UsageReader::text_of(const KeyHash& key, const UsageTables::Ent
   if (const KeyRecord* own = store_.key_limits().record(key)) {
     return own->key;
   }
-  return usage_.head.keeps_keys ? owner_.usage_notes().text_of(key) : std::string_view();
+  return usage_.head.keeps_keys ? owner_.old_quotas().notes().text_of(key) : std::string_view();
 }
 
 const ConfigRecord* UsageReader::policy_of(const KeyHash& key, std::string_view text) const {
@@ -169,56 +133,23 @@ std::optional<KeyHash> UsageReader::read(const KeyHash& from, std::size_t& room,
   return std::nullopt;
 }
 
-bool awaits_counters(const TokenStore& store, const bucket::LimitSpec& spec) {
-  return spec.has_windows() && store.meta().version >= kCountersVersion &&
-         store.counters().counting(spec.name) == nullptr && !store.meta().restore.unfinished();
-}
-
-std::optional<UsageReply> read_usage(const LeaderContext& context, OwnedBuckets& owned,
-                                     const UsageRequest& request, Instant now) {
-  const TokenStore& store = context.store;
-  const ConfigRecord* const config = store.limit(request.limit);
-  const bool same_calendar = request.calendar == 0 || store.meta().restore.unfinished() ||
-                             (config != nullptr && calendar_id(config->spec) == request.calendar);
-  const CounterTables::Table* const counted = store.counters().counting(request.limit);
-  const bool converts = counted != nullptr
-                            ? counted->is_converting()
-                            : config != nullptr && awaits_counters(store, config->spec);
-  // The node that asks can move only the limit's own calendar on to its next window.
-  const bool lags = counted != nullptr && !counted->head.of_keys.empty() &&
-                    owned.counters().log().windows().awaits_any(*counted, now);
-  if (!same_calendar || converts || lags) {
-    return std::nullopt;
+void UsageReader::list(const UsageRequest& request, std::size_t room, UsageReply& reply) const {
+  const UsageTableRecord& head = usage_.head;
+  reply.present = head.present;
+  reply.previous = head.previous;
+  if (head.per_key) {
+    const auto next = read(request.from, room, request.at_least, reply.rows);
+    reply.more = next.has_value();
+    reply.next = next.value_or(KeyHash{});
+  } else if (store_.is_home(head.limit)) {
+    reply.rows.push_back(row_of(LoggedBuckets::whole_of(head.limit).key));
   }
-  UsageReply reply{.shard = store.shard(),
-                   .ticket = request.ticket,
-                   .counts = store.meta().version >= kCustomersVersion,
-                   .restoring = store.meta().restore.unfinished(),
-                   .restore = store.meta().restore.number};
-  const UsageTables::Table* usage = store.buckets().usage().find(request.limit);
-  std::size_t room = std::clamp<std::size_t>(request.most, 1, kUsageLooksMax);
-  if (counted != nullptr && !reply.restoring) {
-    list_counters(context, owned, *counted, request, room, reply);
-  } else if (usage != nullptr && !reply.restoring) {
-    const UsageTableRecord& head = usage->head;
-    const UsageReader reader(store, owned.ahead(), *usage, now, context.rules.bug);
-    reply.present = head.present;
-    reply.previous = head.previous;
-    if (head.per_key) {
-      const auto next = reader.read(request.from, room, request.at_least, reply.rows);
-      reply.more = next.has_value();
-      reply.next = next.value_or(KeyHash{});
-    } else if (store.is_home(head.limit)) {
-      reply.rows.push_back(reader.row_of(LoggedBuckets::whole_of(head.limit).key));
-    }
-    if (head.pass == UsageTableRecord::Pass::kAdopt) {
-      reply.present.estimated |= std::ranges::any_of(reply.rows, [&](const UsageRow& row) {
-        return !usage->keys.contains(row.use.key) &&
-               !owned.ahead().allowances().lists(head.limit, row.use.key);
-      });
-    }
+  if (head.pass == UsageTableRecord::Pass::kAdopt) {
+    reply.present.estimated |= std::ranges::any_of(reply.rows, [&](const UsageRow& row) {
+      return !usage_.keys.contains(row.use.key) &&
+             !owner_.allowances().lists(head.limit, row.use.key);
+    });
   }
-  return reply;
 }
 
 }  // namespace brigade::node

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "node/store/logged_buckets.h"
-#include "node/store/usage_tables.h"
+#include "node/store/v9/usage_tables.h"
 
 namespace brigade::node {
 namespace {
@@ -147,7 +147,8 @@ void UsageTables::check_invariants() const {
   std::size_t bytes = 0;
   for (const auto& [name, usage] : tables_) {
     keys += usage.keys.size();
-    usage.keys.for_each([&](const KeyHash&, const Entry& entry) { bytes += bytes_of(entry.text); });
+    usage.keys.for_each(
+        [&](const KeyHash&, const Entry& entry) { bytes += heap_bytes_of(entry.text); });
     BRIGADE_CHECK(passing_.contains(name) == (usage.head.pass != Pass::kNone));
   }
   BRIGADE_CHECK(keys == keys_ && bytes == text_bytes_);

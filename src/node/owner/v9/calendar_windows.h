@@ -1,3 +1,5 @@
+// Frozen: only for quotas before cluster version 10 (protocol 6.19).
+//
 // Keeps a shard's log in step with its leader's calendar (protocol 6.13).
 //
 // The leader asks is_logged() before every decision about a limit with windows, strict ones
@@ -23,10 +25,6 @@ namespace brigade::node {
 
 class CalendarWindows {
  public:
-  // The most by which a reading that is carried forward lags behind the wall clock. Nothing is
-  // decided this close to the end of a window.
-  static constexpr std::int64_t kDoubtMs = 2;
-
   CalendarWindows(const TokenStore& store, Bug bug, Instant now)
       : store_(store), bug_(bug), term_began_(now.slow) {}
 

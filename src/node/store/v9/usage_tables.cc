@@ -1,4 +1,4 @@
-#include "node/store/usage_tables.h"
+#include "node/store/v9/usage_tables.h"
 
 #include <algorithm>
 #include <utility>
@@ -187,7 +187,7 @@ UsageTables::Entry* UsageTables::entry_of(Table& usage, const KeyHash& key) {
 }
 
 void UsageTables::set_text(Entry& entry, std::string_view text) {
-  text_bytes_ = text_bytes_ - bytes_of(entry.text) + bytes_of(text);
+  text_bytes_ = text_bytes_ - heap_bytes_of(entry.text) + heap_bytes_of(text);
   std::string(text).swap(entry.text);  // an assignment would keep the old buffer
 }
 

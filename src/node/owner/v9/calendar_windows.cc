@@ -1,4 +1,4 @@
-#include "node/owner/calendar_windows.h"
+#include "node/owner/v9/calendar_windows.h"
 
 #include <algorithm>
 
@@ -78,7 +78,7 @@ bool CalendarWindows::is_logged(const bucket::LimitSpec& spec, Instant now) {
     return false;  // also if the clock was set back: the entry has the window's last spends (U3)
   }
   const std::int64_t wall_ms = clock_.ms_at(now);
-  if (!unlogged(spec, wall_ms + kDoubtMs)) {
+  if (!unlogged(spec, wall_ms + WallClock::kDoubtMs)) {
     return true;
   }
   if (unlogged(spec, wall_ms)) {

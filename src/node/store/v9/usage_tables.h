@@ -1,3 +1,5 @@
+// Frozen: only for quotas before cluster version 10 (protocol 6.19).
+//
 // What each key of a limit with windows has used in the present window and the one before, and the
 // key's text (protocol 6.16).
 //
@@ -131,10 +133,7 @@ class UsageTables {
                                      const LoggedBuckets& buckets);
   [[nodiscard]] bool empty() const { return tables_.size() == 0; }
   [[nodiscard]] std::size_t keys() const { return keys_; }
-  // What a text takes on the heap, and what all texts take.
-  [[nodiscard]] static std::size_t bytes_of(std::string_view text) {
-    return text.size() < 16 ? 0 : text.size() + 16;
-  }
+  // What all texts take on the heap.
   [[nodiscard]] std::size_t text_bytes() const { return text_bytes_; }
 
   // ---- records ----

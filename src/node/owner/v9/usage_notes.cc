@@ -1,4 +1,4 @@
-#include "node/owner/usage_notes.h"
+#include "node/owner/v9/usage_notes.h"
 
 #include <algorithm>
 #include <map>

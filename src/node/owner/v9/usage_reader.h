@@ -1,3 +1,5 @@
+// Frozen: only for quotas before cluster version 10 (protocol 6.19).
+//
 // Reads the use of a limit's keys at a shard's leader, which knows what the log has wrong about
 // them (protocol 6.16). It changes nothing and keeps no state between pages.
 //
@@ -9,8 +11,6 @@
 #include <string>
 #include <vector>
 
-#include "node/leader/leader_context.h"
-#include "node/owner/owned_buckets.h"
 #include "node/owner/prepaid_buckets.h"
 #include "node/store/token_store.h"
 
@@ -29,6 +29,8 @@ class UsageReader {
   // `at_least` in the present window. Returns the next key, if there is one.
   std::optional<KeyHash> read(const KeyHash& from, std::size_t& room, Tokens at_least,
                               std::vector<UsageRow>& rows) const;
+  // Adds a page of a listing to the reply.
+  void list(const UsageRequest& request, std::size_t room, UsageReply& reply) const;
   // The row of one key, also if it has no use.
   [[nodiscard]] UsageRow row_of(const KeyHash& key) const;
 
@@ -48,14 +50,5 @@ class UsageReader {
   Bug bug_;
   std::vector<std::string> groups_;  // the limit's tables, if it has patterns
 };
-
-// Whether the conversion of this quota has yet to begin (protocol 6.18). Until then, what its keys
-// have spent and their credit lie in different tables.
-[[nodiscard]] bool awaits_counters(const TokenStore& store, const bucket::LimitSpec& spec);
-
-// One page of a listing. Nullopt: the limit is changing, and the node has to ask again.
-[[nodiscard]] std::optional<UsageReply> read_usage(const LeaderContext& context,
-                                                   OwnedBuckets& owned, const UsageRequest& request,
-                                                   Instant now);
 
 }  // namespace brigade::node
