@@ -242,8 +242,8 @@ TEST_SUITE("node/allowances") {
     spec.set_quota(Tokens::whole(1000));
     Leader leader(spec);
     const auto set_clock = [&](std::int64_t wall_ms) {
-      leader.owner().windows().follow({.read_ms = wall_ms, .read_at = leader.now().slow},
-                                      leader.now());
+      leader.owner().old_quotas().windows().follow(
+          {.read_ms = wall_ms, .read_at = leader.now().slow}, leader.now());
       leader.log();
     };
     set_clock(100 * kDayMs + 1000);
