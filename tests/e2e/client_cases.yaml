@@ -109,6 +109,18 @@ preflights:
   - {headers: {X-Visitor: KEY, Cookie: session=secret}, asks: *all, answer: paid}
   - {headers: {X-Visitor: KEY, Content-Type: text/plain}, body: work, asks: *all, answer: paid}
 
+# How the application answers a preflight without a key, and whether the next ones for that path are counted.
+preflight answers:
+  - {status: 204, header: Access-Control-Allow-Origin, counted: false}
+  - {status: 200, header: Access-Control-Allow-Origin, body: OK, counted: false}
+  - {status: 204, header: Vary, counted: false}  # for an origin that is not allowed
+  - {status: 200, header: Allow, body: "GET,HEAD", counted: false}  # by the router
+  - {status: 404, header: X-Other, body: missing, counted: false}
+  - {status: 200, header: X-Other, body: paid, counted: true}
+  - {status: 204, header: X-Other, counted: true}
+  - {status: 302, header: Access-Control-Allow-Origin, counted: true}
+  - {status: 200, header: Access-Control-Allow-Origin, body: paid, counted: true}
+
 # What keeps a client from its nodes, and a pattern for the cause that it must log.
 causes:
   wrong port: refused|connect call failed

@@ -12,6 +12,7 @@ import re
 import subprocess
 import sys
 import time
+import urllib.parse
 
 import java_programs
 import pytest
@@ -33,6 +34,7 @@ ENVIRONMENT = {**os.environ, "PYTHONPATH": f"{ROOT}/clients/python:{LIBRARIES}/p
                "NODE_PATH": str(LIBRARIES / "node_modules"), "GOPROXY": "off", "GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false"}
 SHOPS = {"fastapi": "python", "flask": "python", "django": "python", "django-asgi": "python", "express": "node", "fastify": "node",
          "go": "go", "tomcat": "java"}
+PREFLIGHT = {"Origin": "https://app.example", "Access-Control-Request-Method": "GET"}
 KEYS = (f"visitor{i}" for i in itertools.count())
 
 
@@ -175,18 +177,43 @@ def test_skip_matches_as_the_router_does(shop, folder, path):
     until(is_right, "only the free handlers are skipped")
 
 
-@pytest.mark.parametrize("case", CASES["preflights"], ids=lambda case: "-".join(case["headers"]))
-def test_a_preflight_is_not_counted_for_a_key_that_it_lacks_and_then_gets_no_body(shop, node, case):
+def test_preflights(shop, folder, node):
+    """One test, because the shop remembers what each step has done."""
+    for case in CASES["preflights"]:
+        a_preflight_is_not_counted_for_a_key_that_it_lacks_and_then_gets_no_body(shop, node, case)
+    for path in ("/stream", "/piped") if SHOPS[folder.name] in ("node", "go") else ("/stream",):
+        a_withheld_stream_ends(shop, node, path)
+    for case in CASES["preflight answers"]:
+        a_path_that_has_served_a_preflight_counts_the_next(shop, case)
+    until(lambda: exchange(shop, "OPTIONS", f"/chosen/{next(KEYS)}?status=204&header=X-Other", PREFLIGHT)[0], "new paths are counted too")
+    until(lambda: (folder / "log").read_text().count("has served a preflight") >= 32, "each path has its warning")
+
+
+def a_preflight_is_not_counted_for_a_key_that_it_lacks_and_then_gets_no_body(shop, node, case):
     def asked_in_time():
         key = next(KEYS)
-        headers = {"Origin": "https://app.example", "Access-Control-Request-Method": "GET", **case["headers"]}
-        headers = {name: value.replace("KEY", key) for name, value in headers.items() if value}
-        asked, reply, text = exchange(shop, "OPTIONS", "/answer?status=200&used=0", headers, case.get("body"))
-        assert (reply.status, text) == (200, case["answer"]) and asked in ([], case["asks"])
+        headers = {name: value.replace("KEY", key) for name, value in {**PREFLIGHT, **case["headers"]}.items() if value}
+        asked, reply, text = exchange(shop, "OPTIONS", "/chosen/any?status=200&header=Allow&body=paid", headers, case.get("body"))
+        assert (reply.status, text) == (200, case["answer"]) and asked in ([], case["asks"]), case
         return asked == case["asks"] and key
 
     key = until(asked_in_time, "the limits are asked")
     until(lambda: would_admit(node, "shop-busy", key), "the slot is free")
+
+
+def a_withheld_stream_ends(shop, node, path):
+    key = next(KEYS)
+    assert exchange(shop, "OPTIONS", path, {**PREFLIGHT, "X-Visitor": key})[2] == ""
+    until(lambda: would_admit(node, "shop-busy", key), f"{path} has ended")
+
+
+def a_path_that_has_served_a_preflight_counts_the_next(shop, case):
+    path = f"/chosen/{next(KEYS)}?{urllib.parse.urlencode(case)}"
+    for _ in range(1 if case["counted"] else 3):
+        asked, reply, text = exchange(shop, "OPTIONS", path, PREFLIGHT)
+        assert (asked, reply.status, reply.headers[case["header"]], text) == ([], case["status"], "Origin", ""), case
+    if case["counted"]:
+        until(lambda: "shop-fixed" in exchange(shop, "OPTIONS", path, PREFLIGHT)[0], f"{case} is counted")
 
 
 def test_requests_without_a_key_cause_one_warning_for_each_quota(shop, folder):

@@ -58,7 +58,7 @@ func New(client *brigade.Client, options Options) func(http.Handler) http.Handle
 	if len(options.Limits) == 0 {
 		panic("brigadehttp: expected at least one limit")
 	}
-	gate := &gate{client: client, Options: options}
+	gate := &gate{client: client, Options: options, preflights: preflights{served: map[string]bool{}}}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if gate.skips(r) {
@@ -72,10 +72,11 @@ func New(client *brigade.Client, options Options) func(http.Handler) http.Handle
 
 type gate struct {
 	Options
-	client  *brigade.Client
-	said    atomic.Int64
-	warned  sync.Map // quotas that were asked without a key
-	freeing freeing
+	client     *brigade.Client
+	said       atomic.Int64
+	warned     sync.Map // quotas that were asked without a key
+	freeing    freeing
+	preflights preflights
 }
 
 func (g *gate) skips(r *http.Request) bool {
@@ -113,7 +114,7 @@ func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) 
 	parts := make([]brigade.Part, 0, len(g.Limits))
 	for _, limit := range g.Limits {
 		key := limit.keyOf(r)
-		if key == noKey && isPreflight(r) {
+		if key == noKey && g.preflights.exempts(r) {
 			continue
 		}
 		// A node would reject it, and the visitor, who may have chosen it, would pass.
@@ -124,7 +125,7 @@ func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) 
 		}
 	}
 	if len(parts) < len(g.Limits) {
-		next = withoutBody(next)
+		next = g.preflights.watched(next)
 	}
 	if len(parts) == 0 {
 		next.ServeHTTP(w, r)

@@ -1,6 +1,11 @@
 'use strict';
 // Which requests a middleware does not count, and what keeps a preflight from being a free call.
 
+const PATHS_MAX = 32; // once so many have served a preflight, all paths count theirs
+const PATH_KEPT = 256; // characters
+const CORS_BODY_MAX = 2; // some CORS layers say "OK"
+const DISCARDED_MAX = 64 * 1024; // bytes of a withheld stream, before it is stopped
+
 /**
  * The paths by which the framework's router knows the request, and how it compares them.
  * @param {any} request
@@ -35,9 +40,69 @@ function isPreflight({method, headers}) {
     && (headers['content-length'] ?? '0') === '0' && !headers['transfer-encoding'] && !headers.authorization && !headers.cookie;
 }
 
-/** @param {any} res a ServerResponse, which then sends only its status and headers */
-function withholdBody(res) {
+// Learns at which paths a preflight reaches a handler. There it is counted as any request.
+class Preflights {
+  /** @type {Set<string>} */
+  #served = new Set();
+  #warnings;
+
+  /** @param {import('./warnings').Warnings} warnings */
+  constructor(warnings) {
+    this.#warnings = warnings;
+  }
+
+  /** @param {any} request */
+  exempts(request) {
+    return isPreflight(request) && this.#trusts(pathOf(request));
+  }
+
+  /**
+   * For one that was exempt.
+   * @param {any} request
+   * @param {import('node:http').ServerResponse} res
+   */
+  watch(request, res) {
+    const path = pathOf(request);
+    withholdBody(res, (size) => {
+      if (!isServed(res, size) || !this.#trusts(path)) return;
+      this.#served.add(path);
+      this.#warnings.say(`a handler has served a preflight for ${JSON.stringify(path)}, so the next ones are counted: `
+        + 'answer them before the limiter');
+    });
+  }
+
+  /** @param {string} path */
+  #trusts(path) {
+    return this.#served.size < PATHS_MAX && !this.#served.has(path);
+  }
+}
+
+/** @param {{url: string, originalUrl?: string}} request */
+function pathOf({url, originalUrl}) {
+  return (originalUrl ?? url).split('?', 1)[0].slice(0, PATH_KEPT);
+}
+
+/**
+ * @param {import('node:http').ServerResponse} res
+ * @param {number} size of its body so far
+ */
+function isServed(res, size) {
+  const hasCors = res.hasHeader('Access-Control-Allow-Origin') || /origin/i.test(String(res.getHeader('Vary')));
+  const isForOptions = res.statusCode < 300 && ((hasCors && size <= CORS_BODY_MAX) || res.hasHeader('Allow'));
+  return res.statusCode < 400 && !isForOptions;
+}
+
+/**
+ * @param {any} res a ServerResponse, which then sends only its status and headers
+ * @param {(size: number) => void} onAnswer is told how much of the body has been discarded
+ */
+function withholdBody(res, onAnswer) {
   const {writeHead, end} = res;
+  let size = 0;
+  const discard = (/** @type {any} */ chunk) => {
+    if (typeof chunk !== 'function') size += chunk?.length ?? 0;
+    onAnswer(size);
+  };
   const callbackIn = (/** @type {any[]} */ parts) => parts.find((part) => typeof part === 'function');
   res.writeHead = (/** @type {number} */ status, /** @type {any[]} */ ...rest) => {
     const given = rest.find((part) => typeof part === 'object') ?? {};
@@ -49,10 +114,16 @@ function withholdBody(res) {
   };
   res.write = (/** @type {any[]} */ ...parts) => {
     if (!res.headersSent) res.flushHeaders();
+    discard(parts[0]);
     setImmediate(() => callbackIn(parts)?.());
-    return true;
+    if (size > DISCARDED_MAX && !res.writableEnded) end.call(res);
+    return size <= DISCARDED_MAX; // otherwise an endless source would block the event loop
   };
-  res.end = (/** @type {any[]} */ ...parts) => end.call(res, callbackIn(parts));
+  res.end = (/** @type {any[]} */ ...parts) => {
+    end.call(res, callbackIn(parts));
+    discard(parts[0]);
+    return res;
+  };
 }
 
-module.exports = {isPreflight, skips, withholdBody};
+module.exports = {Preflights, skips};

@@ -1,7 +1,7 @@
 'use strict';
 // What the middlewares of all frameworks do with a request and its decision.
 const {RequestError} = require('./client');
-const {isPreflight, skips, withholdBody} = require('./exemptions');
+const {Preflights, skips} = require('./exemptions');
 const {Freeing} = require('./freeing');
 const {forbidsKey, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
@@ -34,6 +34,7 @@ class Gate {
   #graceMs;
   #names;
   #freeing = new Freeing();
+  #preflights;
   #warnings;
   #warning = new RareWarning();
 
@@ -52,6 +53,7 @@ class Gate {
     this.#names = this.#limits.map(({name}) => name).join(', ');
     this.#warnings = new Warnings(`rateLimit (${this.#names})`);
     this.#warnings.ignored(others);
+    this.#preflights = new Preflights(this.#warnings);
   }
 
   /**
@@ -70,12 +72,12 @@ class Gate {
     const counting = [];
     for (const limit of this.#limits) {
       const key = await keyOf(limit, request);
-      if (key === '-' && isPreflight(request)) continue;
+      if (key === '-' && this.#preflights.exempts(request)) continue;
       counting.push(limit);
       wanted.push(await requestOf(limit, key, request));
     }
     if (wanted.length === 0) {
-      withholdBody(raw);
+      this.#preflights.watch(request, raw);
       return {headers: {}};
     }
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
@@ -84,7 +86,7 @@ class Gate {
     for (const {limit, key} of wanted) if (key === '-') this.#warnIfQuota(limit, decisions.headers?.['RateLimit-Policy']);
     const headers = this.#headers ? {...decisions.headers} : {};
     if (!decisions.admitted) return this.#refuse(request, decisions, headers);
-    if (counting.length < this.#limits.length) withholdBody(raw);
+    if (counting.length < this.#limits.length) this.#preflights.watch(request, raw);
     const ends = decisions.results.map((one, i) => this.#client.begin?.(counting[i].name, one));
     if (ends.some(Boolean)) {
       const watchers = ends.map((end, i) => ({

@@ -13,6 +13,7 @@ from typing import Any
 
 from ._calls import Call, end_calls
 from ._django_visits import Visit, watch_async_views
+from ._exemptions import CORS_BODY_MAX
 from ._http import HttpLimit
 from ._outcomes import outcome_of_error
 
@@ -37,12 +38,14 @@ class RateLimit(HttpLimit):
             response = visit.respond(self._get_response, request)
             for call in verdict.calls:
                 call.status = response.status_code
+            if verdict.note_answer:
+                verdict.note_answer(response.status_code, response.items(), response.streaming or len(response.content) > CORS_BODY_MAX)
             if visit.has_left:
                 raise asyncio.CancelledError
         except BaseException as error:
             end_calls(verdict.calls, error)
             raise
-        if verdict.withholds_body:
+        if verdict.note_answer:
             setattr(response, "streaming_content" if response.streaming else "content", ())
             del response.headers["Content-Length"]
         for name, value in verdict.headers.items():

@@ -8,7 +8,10 @@ import asyncio
 import collections
 
 from ._base import BaseClient
+from ._exemptions import CORS_BODY_MAX
 from ._http import HttpLimit
+
+DISCARDED_MAX = 64 * 1024  # bytes of a withheld stream, before it is stopped
 
 
 class _Replayed:
@@ -54,8 +57,8 @@ class RateLimit(HttpLimit):
             return await Response(verdict.body, verdict.status, verdict.headers, verdict.content_type)(scope, receive, send)
         if verdict.headers:
             send = _adding(verdict.headers, send)
-        if verdict.withholds_body:
-            send = _without_body(send)
+        if verdict.note_answer:
+            send = _without_body(send, verdict.note_answer)
         return await (self._serve(verdict.calls, scope, receive, send) if verdict.calls else self.app(scope, receive, send))
 
     async def _serve(self, calls, scope, receive, send):
@@ -111,12 +114,22 @@ def _routed_path(scope):
     return path[len(root):] if path.startswith(root + "/") else path
 
 
-def _without_body(send):
+def _without_body(send, note_answer):
+    status, headers, size = 500, [], 0
+
     async def send_head(message):
-        if message["type"] == "http.response.start":
-            headers = [line for line in message.get("headers", ()) if line[0].lower() != b"content-length"]
+        nonlocal status, headers, size
+        is_start = message["type"] == "http.response.start"
+        if is_start:
+            status, headers = message["status"], [line for line in message.get("headers", ()) if line[0].lower() != b"content-length"]
+        size += len(message.get("body", b""))
+        note_answer(status, [(name.decode("latin-1"), value.decode("latin-1")) for name, value in headers],
+                    size > CORS_BODY_MAX or message["type"] == "http.response.pathsend")
+        if is_start:
             await send({**message, "headers": headers, "trailers": False})
             await send({"type": "http.response.body"})
+        elif size > DISCARDED_MAX and message.get("more_body"):
+            raise BrokenPipeError("brigade: the answer to a preflight has no body")
 
     return send_head
 

@@ -4,7 +4,7 @@
     RateLimit(app, client=client, limit="web", key=lambda request: address_key(request.remote_addr))
 """
 
-from ._exemptions import is_preflight
+from ._exemptions import CORS_BODY_MAX, is_preflight
 from ._http import HttpLimit
 from ._outcomes import outcome_of_error
 from ._wsgi import CALLS, EndsCalls
@@ -38,7 +38,10 @@ class RateLimit(HttpLimit):
         @after_this_request
         def add_headers(response):
             response.headers.extend(verdict.headers)
-            if verdict.withholds_body:
+            if verdict.note_answer:
+                has_body = response.is_streamed or len(response.get_data()) > CORS_BODY_MAX
+                # Flask-CORS adds its headers after this function.
+                response.call_on_close(lambda: verdict.note_answer(response.status_code, response.headers, has_body))
                 response.call_on_close(getattr(response.response, "close", lambda: None))
                 response.direct_passthrough = False
                 response.set_data(b"")

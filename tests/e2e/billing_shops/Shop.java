@@ -66,6 +66,13 @@ public final class Shop extends HttpServlet {
             response.setStatus(Integer.parseInt(request.getParameter("status")));
             response.setContentLength(4);
             response.getWriter().write("paid");
+        } else if (request.getRequestURI().startsWith("/chosen/")) {
+            String body = Objects.toString(request.getParameter("body"), "");
+            RateLimitFilter.setUsed(request, "shop-used", 0);
+            response.setStatus(Integer.parseInt(request.getParameter("status")));
+            response.setHeader(request.getParameter("header"), "Origin");
+            response.setContentLength(body.length());
+            response.getWriter().write(body);
         } else if (request.getServletPath().matches("/health|/static(/.*)?")) {
             response.getWriter().write("free");
         } else {

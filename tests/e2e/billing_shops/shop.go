@@ -24,6 +24,21 @@ func answer(w http.ResponseWriter, r *http.Request) {
 	io.WriteString(w, "paid")
 }
 
+func chosen(w http.ResponseWriter, r *http.Request) {
+	brigadehttp.SetUsed(r, "shop-used", 0)
+	status, _ := strconv.Atoi(r.FormValue("status"))
+	w.Header().Set(r.FormValue("header"), "Origin")
+	w.Header().Set("Content-Length", strconv.Itoa(len(r.FormValue("body"))))
+	w.WriteHeader(status)
+	io.WriteString(w, r.FormValue("body"))
+}
+
+func piped(w http.ResponseWriter, _ *http.Request) {
+	for err := error(nil); err == nil; {
+		_, err = io.WriteString(w, "word")
+	}
+}
+
 func stream(w http.ResponseWriter, r *http.Request) {
 	defer brigadehttp.SetUsed(r, "shop-used", 30)
 	io.WriteString(w, "word")
@@ -41,6 +56,8 @@ func main() {
 		log.Fatal(err)
 	}
 	http.HandleFunc("/answer", answer)
+	http.HandleFunc("/chosen/", chosen)
+	http.HandleFunc("/piped", piped)
 	http.HandleFunc("/stream", stream)
 	http.HandleFunc("/failing-stream", stream)
 	for _, path := range []string{"/health", "/static", "/static/"} {

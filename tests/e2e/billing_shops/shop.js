@@ -1,5 +1,6 @@
 'use strict';
 // The shops of test_billing_shops.py in Node: shop.js FRAMEWORK PORT NODES TIMEOUT_MS
+const {Readable} = require('node:stream');
 const {setTimeout: sleep} = require('node:timers/promises');
 const {Client} = require('../../../clients/node');
 
@@ -13,9 +14,18 @@ const app = require(framework)();
 if (framework === 'fastify') app.addHook('onRequest', limited);
 else app.use(limited);
 
-app.all('/answer', (request, reply) => {
+app.get('/answer', (request, reply) => {
   if (request.query.used) request.used = Number(request.query.used);
   reply.status(Number(request.query.status)).send('paid');
+});
+
+app.all('/chosen/:any', (request, reply) => {
+  request.used = 0;
+  reply.status(Number(request.query.status)).header(request.query.header, 'Origin').send(request.query.body ?? '');
+});
+
+app.options('/piped', (request, reply) => {
+  new Readable({read() { this.push('word'); }}).pipe(framework === 'fastify' ? reply.hijack().raw : reply);
 });
 
 for (const path of ['/health', '/static', framework === 'fastify' ? '/static/*' : '/static/*file']) {
@@ -23,7 +33,7 @@ for (const path of ['/health', '/static', framework === 'fastify' ? '/static/*' 
 }
 
 for (const path of ['/stream', '/failing-stream']) {
-  app.get(path, async (request, reply) => {
+  app.all(path, async (request, reply) => {
     const raw = framework === 'fastify' ? reply.hijack().raw : reply;
     while (!raw.destroyed) {
       raw.write('word');

@@ -25,6 +25,12 @@ def answer(state, query):
     return int(query["status"])
 
 
+def chosen(state, query):
+    """The body, status and headers of /chosen/*."""
+    state.used = 0
+    return query.get("body", ""), int(query["status"]), {query["header"]: "Origin"}
+
+
 def words(state, path):
     try:
         yield "word"
@@ -53,11 +59,12 @@ def with_fastapi():
     from fastapi.responses import Response, StreamingResponse
     app = FastAPI()
     app.add_middleware(RateLimit, **options(AsyncClient, lambda request: request.state.used))
-    app.add_route("/answer", lambda request: Response("paid", answer(request.state, request.query_params)), ["GET", "OPTIONS"])
+    app.add_route("/answer", lambda request: Response("paid", answer(request.state, request.query_params)))
+    app.add_route("/chosen/{any}", lambda request: Response(*chosen(request.state, request.query_params)), ["OPTIONS"])
     for path in ("/health", "/static", "/static/{file:path}"):
         app.add_route(path, lambda _: Response("free"))
     for path in ("/stream", "/failing-stream"):
-        app.add_route(path, lambda request: StreamingResponse(later_words(request.state, request.url.path)))
+        app.add_route(path, lambda request: StreamingResponse(later_words(request.state, request.url.path)), ["GET", "OPTIONS"])
     uvicorn.run(app, port=int(port), root_path="/api", log_level="critical")
 
 
@@ -66,11 +73,12 @@ def with_flask():
     from flask import Flask, request
     app = Flask(__name__, static_folder=None)
     RateLimit(app, **options(Client, lambda request: request.used))
-    app.add_url_rule("/answer", "answer", lambda: ("paid", answer(request, request.args)), methods=["GET", "OPTIONS"])
+    app.add_url_rule("/answer", "answer", lambda: ("paid", answer(request, request.args)))
+    app.add_url_rule("/chosen/<any>", "chosen", lambda **_: chosen(request, request.args), methods=["OPTIONS"])
     for path in ("/health", "/static", "/static/<path:file>"):
         app.add_url_rule(path, path, lambda **_: "free")
     for path in ("/stream", "/failing-stream"):
-        app.add_url_rule(path, path, lambda: words(request._get_current_object(), request.path))
+        app.add_url_rule(path, path, lambda: words(request._get_current_object(), request.path), methods=["GET", "OPTIONS"])
     app.run(port=int(port))
 
 
@@ -83,8 +91,14 @@ def with_django():
     from django.urls import path, re_path
     settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"], MIDDLEWARE=["brigade.django.RateLimit"],
                        BRIGADE=options(Client, lambda request: request.used))
+
+    def as_chosen(request):
+        body, status, headers = chosen(request, request.GET)
+        return HttpResponse(body, status=status, headers=headers)
+
     stream = words if framework == "django" else later_words
     urlpatterns.extend([path("answer", lambda request: HttpResponse("paid", status=answer(request, request.GET))),
+                        re_path("^chosen/", as_chosen),
                         re_path("^(?:health$|static$|static/)", lambda _: HttpResponse("free")),
                         re_path("stream", lambda request: StreamingHttpResponse(stream(request, request.path)))])
     if framework == "django":

@@ -47,6 +47,7 @@ public final class RateLimitFilter implements Filter {
     private final boolean headers;
     private final Refusal refusal;
     private final Freeing freeing = new Freeing();
+    private final Preflights preflights = new Preflights();
     private final Set<String> warned = ConcurrentHashMap.newKeySet(); // quotas that were asked without a key
     private final AtomicLong saidAt = new AtomicLong(System.nanoTime() - SAID_AGAIN_AFTER);
 
@@ -116,7 +117,7 @@ public final class RateLimitFilter implements Filter {
         List<Request> requests = new ArrayList<>();
         for (Limit limit : limits) {
             String key = limit.keyOf(request);
-            if (!(Limit.NO_KEY.equals(key) && Preflights.isOne(request))) {
+            if (!(Limit.NO_KEY.equals(key) && preflights.exempts(request))) {
                 requests.add(limit.requestFor(request, key));
             }
         }
@@ -137,8 +138,7 @@ public final class RateLimitFilter implements Filter {
         boolean endsLater = false;
         try {
             if (requests.size() < limits.size()) {
-                HttpServletResponse empty = new Preflights.EmptyResponse(response);
-                chain.doFilter(Preflights.answeredBy(request, empty), empty);
+                preflights.watch(request, response, chain);
             } else {
                 chain.doFilter(request, response);
             }
