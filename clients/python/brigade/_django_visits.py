@@ -10,7 +10,8 @@ import functools
 from collections.abc import Callable
 from typing import Any
 
-from asgiref.sync import async_to_sync, iscoroutinefunction, sync_to_async
+import asgiref.sync
+from asgiref.sync import async_to_sync, sync_to_async
 from django.core.handlers.asgi import ASGIHandler
 
 
@@ -22,6 +23,8 @@ class Visit:
     def respond(self, get_response: Callable[[Any], Any], request: Any) -> Any:
         """If the visitor has left, the caller must raise CancelledError, or Django would stream to nobody."""
         if not hasattr(request, "scope") or hasattr(request, "brigade_visit"):  # WSGI, or behind another of our middlewares
+            return get_response(request)
+        if not watch_async_views():  # the shield would keep an async view from being cancelled
             return get_response(request)
         request.brigade_visit = self
         return async_to_sync(self._shield)(get_response, request)
@@ -57,9 +60,13 @@ class Visit:
 
 
 @functools.cache
-def watch_async_views() -> None:
-    """process_view() would be too early: those of later middlewares, such as the CSRF check, come between it and the view."""
-    make_view_atomic = ASGIHandler.make_view_atomic
+def watch_async_views() -> bool:
+    """Returns whether it can: Django does not document this hook, and the asgiref of Django 4.1 is too old.
+    process_view() would be too early: those of later middlewares, such as the CSRF check, come between it and the view."""
+    make_view_atomic = getattr(ASGIHandler, "make_view_atomic", None)
+    iscoroutinefunction = getattr(asgiref.sync, "iscoroutinefunction", None)
+    if make_view_atomic is None or iscoroutinefunction is None:
+        return False
 
     def make_view(handler: Any, callback: Any) -> Any:
         view = make_view_atomic(handler, callback)
@@ -71,3 +78,4 @@ def watch_async_views() -> None:
         return watched if iscoroutinefunction(view) else view
 
     ASGIHandler.make_view_atomic = make_view
+    return True

@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from typing import Any
 
 from ._calls import Call, end_calls
-from ._django_visits import Visit, watch_async_views
+from ._django_visits import Visit
 from ._exemptions import CORS_BODY_MAX
 from ._http import HttpLimit
 from ._outcomes import outcome_of_error
@@ -26,7 +26,6 @@ class RateLimit(HttpLimit):
         self._get_response = get_response
         self._response = importlib.import_module("django.http").HttpResponse
         importlib.import_module("django.core.signals").request_finished.connect(_end_dropped)
-        watch_async_views()
 
     def __call__(self, request: Any) -> Any:
         verdict = self._judge(request, request.path_info)

@@ -8,13 +8,14 @@ import os
 import pathlib
 import re
 import unittest
+from unittest import mock
 
 import django.conf
 import django.core.asgi
 import django.core.management
 import django.test
 from asgiref.sync import markcoroutinefunction
-from brigade import Client, Limit
+from brigade import Client, Limit, _django_visits
 from django import http, urls
 
 NODE = os.environ["TEST_NODE"]
@@ -163,6 +164,12 @@ class DjangoTest(unittest.TestCase):
         for inner, leaves in itertools.product(CHAINS, ("before the router", "before the view", "in the view")):
             with self.subTest(inner=inner, leaves=leaves):
                 self.assertEqual(self.visit(inner, "/endless", leaves), (1, ["cancelled"]))
+
+    def test_a_django_without_the_private_hook_cancels_as_usual(self):
+        uncached = _django_visits.watch_async_views.__wrapped__
+        with mock.patch.multiple(_django_visits, ASGIHandler=object, watch_async_views=uncached):
+            self.assertEqual(self.visit([], "/sync/told", None), (2, ["served", "de"]))
+            self.assertEqual(self.visit([], "/endless", "in the view")[1], ["cancelled"])
 
     def test_an_outer_middleware_sees_the_context_that_the_view_has_set(self):
         for path in ("/sync/told", "/async/told"):
