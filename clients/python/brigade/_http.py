@@ -142,7 +142,7 @@ class HttpLimit:
             decisions = self.client._let_in(Decision(decided=False, admitted=True), wanted)  # the other limits still count it
         for one in wanted:
             if one["key"] == b"-" and one["limit"] not in self._warned:
-                self._warn_if_quota(one["limit"], decisions.headers.get("RateLimit-Policy", ""))
+                self._warn_if_quota(one["limit"], str(decisions.headers.get("RateLimit-Policy")))  # it may be a mock's
         headers = dict(decisions.headers) if self._headers else {}
         if decisions.admitted:
             return Verdict(headers, [self._call_of(limit, asked["key"], one, request)

@@ -6,6 +6,7 @@ import os
 import unittest
 import warnings
 import wsgiref.util
+from unittest import mock
 
 import brigade.fastapi
 import brigade.flask
@@ -97,6 +98,13 @@ class ClientTest(unittest.TestCase):
         with Client(NODE, **PATIENT) as client, self.assertLogs("brigade") as logs, client.call("shared", "told", cost=5) as call:
             call.cost = 1
         self.assertIn("reserve=True", logs.output[0])
+
+    def test_a_mock_of_the_client_admits_a_request_without_a_key(self):
+        app, client = flask.Flask("shop"), mock.MagicMock()
+        app.get("/")(lambda: "hello")
+        client.acquire_all.return_value.admitted = True
+        brigade.flask.RateLimit(app, client=client, limits=[Limit("two", lambda _: None)])
+        self.assertEqual(app.test_client().get("/").text, "hello")
 
     def test_flask_counts_no_preflight_that_it_answers_itself(self):
         app = flask.Flask("shop")
