@@ -92,7 +92,8 @@ def test_proxy(page, node, tmp_path, name):
         "nginx": {"upstream brigade": f"{keys}upstream brigade", "  location = /_brigade": f"{server}  location = /_brigade",
                   "proxy_pass http://brigade/v1/check/web&refuse=403;": nginx_check},
         "haproxy": {"http-request lua.brigade web": haproxy},
-        "caddy": {"\tforward_auth": f"{site}\tforward_auth @customer", "uri /v1/check/web/": uri},
+        "caddy": {"\tforward_auth": f"{site}\tforward_auth @customer", "uri /v1/check/web/": uri,
+                  "reverse_proxy 127.0.0.1:8000": "handle /* {\n\t\treverse_proxy 127.0.0.1:8000\n\t}"},  # it comes before `respond`
         "traefik": {"http:\n  middlewares:\n": "http:\n  middlewares:\n" + textwrap.indent(middlewares, "    "),
                     "/v1/check/web/": "/v1/check/calls&by=X-Customer/", "[limit]": "[cors, customer, limit]"}}[name]
     changes |= {**{f"10.0.0.{number}:7422": node.http for number in (1, 2, 3)}, "127.0.0.1:8000": address}
