@@ -34,9 +34,9 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     2059715324497455624U,   // ReturnSession
     14105109729952029675U,  // ReclaimSession
     4946776405984661898U,   // ChangeShares
-    11389995144370271635U,  // Configure
+    4761376710542125287U,   // Configure
     11231036827314885635U,  // StrictBatch
-    4448394005278994675U,   // SetOverride
+    16279427831275866326U,  // SetOverride
     9397130507566348587U,   // ClearOverride
     13830474964359174357U,  // Handover
     8559808986481509504U,   // CancelHandover
@@ -51,18 +51,18 @@ constexpr std::array<std::uint64_t, 18> kCommands{
 };
 constexpr std::array<std::uint64_t, 21> kRecords{
     16198133095817024063U,  // MetaRecord
-    15652121810478057140U,  // ConfigRecord
+    2628096324964034978U,   // ConfigRecord
     6584520858109390695U,   // std::monostate
     13984658934448326273U,  // SessionRecord
     15709176582016918973U,  // LedgerRecord
     12458579940992821539U,  // StrictRefundsRecord
     1269143438533561050U,   // StrictIdRecord
-    3644619513045738889U,   // SetOverride
+    17961548075866139394U,  // SetOverride
     14950090396423364976U,  // NodeRecord
     4422238459014547124U,   // Reservation
     15818692642416747852U,  // BucketsRecord
     3376461199904887284U,   // BucketRecord
-    9614869280198919835U,   // KeyRecord
+    16486734006618507250U,  // KeyRecord
     6590382397174682645U,   // SlotMark
     12944982457398587190U,  // LearnedSlots
     3203471265035925775U,   // BanRecord
@@ -76,21 +76,21 @@ constexpr std::array<std::uint64_t, 46> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
     9364764789880291510U,   // RenewRequest
-    18370480360161422617U,  // RenewReply
+    997258589784278884U,    // RenewReply
     17107092078656223574U,  // ConfigHint
     8852528140388048291U,   // LeaderHint
     11191927458964968470U,  // RightsNotice
     14257526156055647890U,  // ShrunkNotice
-    15182799662151222276U,  // LeaseRequest
+    14545164155806708182U,  // LeaseRequest
     13846697379202387686U,  // LeaseReply
-    6426498941378716058U,   // DecisionRequests
+    9537122543909188906U,   // DecisionRequests
     17182996778657369597U,  // DecisionReplies
-    515540971433345739U,    // ProposeRequest
-    15518006354189492008U,  // ProposeReply
+    664349266580151711U,    // ProposeRequest
+    1660164526148467743U,   // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
     17464958563921681070U,  // SurveyRequest
-    5306835204059555643U,   // SurveyReply
+    10993772675189993376U,  // SurveyReply
     50066641168889973U,     // ReplicaGone
     14313447198215912095U,  // SnapshotPart
     18243687866992169539U,  // SnapshotHave
@@ -109,7 +109,7 @@ constexpr std::array<std::uint64_t, 46> kMessages{
     4352373629925499990U,   // AdaptReports
     4124126637989255208U,   // AdaptNotices
     9993535957252083062U,   // BackupRequest
-    15537974841018826604U,  // BackupReply
+    7435140482479881526U,   // BackupReply
     15462920087915738276U,  // UsageRequest
     8578685534375589733U,   // UsageReply
     16081634100823369517U,  // SlotRenewRequest
