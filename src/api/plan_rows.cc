@@ -4,6 +4,7 @@
 #include <iterator>
 #include <optional>
 #include <string_view>
+#include <unordered_map>
 #include <unordered_set>
 #include <utility>
 
@@ -83,12 +84,35 @@ std::string starts_on_text(const bucket::KeyStart& start) {
                                                  : std::to_string(start.day);
 }
 
+bool contradict(const bucket::KeyStart& a, const bucket::KeyStart& b) {
+  return a.over(b) != b.over(a);
+}
+
+SingledOutKeys::SingledOutKeys(const bucket::LimitSpec& limit)
+    : match_(limit.match), plans_(limit.plans) {
+  for (const bucket::NamedKeyTerms& one : limit.keys) {
+    if (!one.terms.has_only_start()) {
+      keys_.insert(one.key);
+    }
+  }
+}
+
+bool SingledOutKeys::contains(const std::string& key) const {
+  const bucket::Pattern* const pattern = match_.find(key);
+  const bucket::KeyTerms* terms = pattern != nullptr ? &match_.terms_of(*pattern) : nullptr;
+  terms = terms != nullptr && !terms->plan.empty() ? plans_.find(terms->plan) : terms;
+  return keys_.contains(key) || (terms != nullptr && (terms->blocked() || terms->exempt));
+}
+
 GainedPlans gained_plans(const bucket::LimitSpec* before, const bucket::LimitSpec& after) {
   GainedPlans gained{.limit = after.name, .is_new = before == nullptr};
   for (const bucket::Plan& plan : after.plans.list()) {
     if (before == nullptr || before->plans.find(plan.name) == nullptr) {
       gained.plans.push_back(plan.name);
     }
+  }
+  if (!gained.plans.empty()) {
+    gained.singled_out = SingledOutKeys(after);
   }
   return gained;
 }
@@ -98,19 +122,22 @@ std::vector<std::string> missing_plan_warnings(std::span<const GainedPlans> gain
   constexpr std::size_t kLimitsMax = 20;
   std::vector<std::string> warnings;
   for (const GainedPlans& limit : gained.first(std::min(gained.size(), kLimitsMax))) {
-    std::unordered_set<std::string_view> lacking;
+    std::unordered_map<std::string_view, bucket::KeyStart> lacking;
     std::unordered_set<std::string_view> blocked;
     for (const node::PlanEntry& one : entries) {
-      if (std::ranges::binary_search(limit.plans, one.plan)) {
-        lacking.insert(one.key);
+      if (std::ranges::binary_search(limit.plans, one.plan) &&
+          !limit.singled_out.contains(one.key)) {
+        bucket::KeyStart& start = lacking[one.key];
+        start = one.start.over(start);
       }
       if (one.blocked && limit.is_new) {
         blocked.insert(one.key);
       }
     }
     for (const node::PlanEntry& one : entries) {
-      if (one.limit == limit.limit && !one.plan.empty()) {
-        lacking.erase(one.key);
+      const auto found = one.limit == limit.limit ? lacking.find(one.key) : lacking.end();
+      if (found != lacking.end() && (!one.plan.empty() || contradict(one.start, found->second))) {
+        lacking.erase(found);
       }
     }
     if (!lacking.empty()) {

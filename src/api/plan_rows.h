@@ -1,6 +1,7 @@
 // What a customer's plan and billing day mean in each limit (docs/customers.md).
 #pragma once
 
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -34,15 +35,35 @@ base::Result<std::vector<PlannedTerms>> terms_by_limit(
 // "17" or "sunday"; empty if it has no day.
 std::string starts_on_text(const bucket::KeyStart& start);
 
+// Whether both name a day or a zone, and not the same.
+bool contradict(const bucket::KeyStart& a, const bucket::KeyStart& b);
+
+// The keys that a limit's declaration gives terms in `keys`, or blocks or exempts in `match`. A
+// plan would hide that, so they do not get one for having it in other limits.
+class SingledOutKeys {
+ public:
+  SingledOutKeys() = default;
+  explicit SingledOutKeys(const bucket::LimitSpec& limit);
+
+  [[nodiscard]] bool contains(const std::string& key) const;
+
+ private:
+  std::set<std::string> keys_;
+  bucket::Patterns match_;
+  bucket::Plans plans_;
+};
+
 // The plans that a declaration adds to a limit.
 struct GainedPlans {
   std::string limit;
   std::vector<std::string> plans = {};
   bool is_new = false;  // the limit is
+  SingledOutKeys singled_out = {};
 };
 // `before` is null for a new limit.
 GainedPlans gained_plans(const bucket::LimitSpec* before, const bucket::LimitSpec& after);
-// Tells of the keys that have one of those plans in another limit, and no plan in this one.
+// Tells of the keys that have one of those plans in another limit, and would get it in this one
+// by an import of the list of plans.
 std::vector<std::string> missing_plan_warnings(std::span<const GainedPlans> gained,
                                                std::span<const node::PlanEntry> entries);
 

@@ -69,7 +69,10 @@ std::vector<std::string> plan_warnings(const NodeFlags& flags, const LimitChange
     if (!one.plans.empty()) {
       gained.push_back(std::move(one));
       for (const bucket::NamedKeyTerms& key : limit.keys) {
-        present.entries.push_back({.limit = limit.name, .key = key.key, .plan = key.terms.plan});
+        present.entries.push_back({.limit = limit.name,
+                                   .key = key.key,
+                                   .plan = key.terms.plan,
+                                   .start = *key.terms.start});
       }
     }
   }

@@ -55,6 +55,7 @@ class PlanRows {
   explicit PlanRows(const std::vector<bucket::LimitSpec>& limits) {
     for (const bucket::LimitSpec& limit : limits) {
       limits_.push_back(&limit);
+      singled_out_.try_emplace(&limit, limit);
     }
   }
 
@@ -76,19 +77,35 @@ class PlanRows {
     }
     std::vector<api::PlanRow> rows;
     std::vector<const bucket::LimitSpec*> reached;
+    std::vector<api::PlanRow> gained;  // for the limits in which the key lacks its plan
+    bool spares_limit = false;
     for (const auto& [plan, row] : by_plan) {
       for (const api::PlannedTerms& terms : terms_of(row)) {
         const auto known = std::ranges::find(entries, terms.limit->name, &PlanEntry::limit);
-        const bool differs = known != entries.end() && !known->plan.empty() &&
-                             (known->plan != plan || known->start != *terms.terms.start);
+        const bucket::KeyStart& start = *terms.terms.start;
+        const bool has_plan = known != entries.end() && !known->plan.empty();
+        const bool differs = has_plan && (known->plan != plan || known->start != start);
         if (differs || std::ranges::count(reached, terms.limit) > 0) {
           return by_limit;
         }
         reached.push_back(terms.limit);
+        if (has_plan) {
+          continue;
+        }
+        if (singled_out_.at(terms.limit).contains(entries.front().key) ||
+            (known != entries.end() && api::contradict(known->start, start))) {
+          spares_limit = true;
+        } else {
+          gained.push_back({.plan = plan,
+                            .starts_on = api::starts_on_text(start),
+                            .time_zone = start.zone,
+                            .only_in = terms.limit->name});
+        }
       }
       rows.push_back(row);
     }
-    return rows;
+    by_limit.insert(by_limit.end(), gained.begin(), gained.end());
+    return spares_limit ? by_limit : rows;
   }
 
  private:
@@ -102,6 +119,7 @@ class PlanRows {
   }
 
   std::vector<const bucket::LimitSpec*> limits_;
+  std::map<const bucket::LimitSpec*, api::SingledOutKeys> singled_out_;
   std::map<api::PlanRow, std::vector<api::PlannedTerms>> terms_;
 };
 
@@ -176,7 +194,7 @@ std::string plans_table(const ClusterPlans& plans) {
       const std::pair name(one.plan, plan_remarks(one));
       const auto [first, last] = rows.equal_range(name);
       auto row = std::find_if(first, last, [&](const auto& other) {
-        return one.start.over(other.second.start) == other.second.start.over(one.start);
+        return !api::contradict(one.start, other.second.start);
       });
       row = row != last ? row : rows.emplace(name, Alike());
       row->second.start = one.start.over(row->second.start);

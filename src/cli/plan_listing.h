@@ -19,7 +19,8 @@ int fetch_plans(NodeFlags flags, ClusterPlans& plans, bool complains = true);
 
 // A row for each key, or more if its limits differ.
 std::string plans_table(const ClusterPlans& plans);
-// The same as a file whose import changes nothing, except in limits where a key has no plan.
+// The same as a file whose import changes nothing, except in limits where a key has no plan
+// and is not singled out.
 std::string plans_csv(const ClusterPlans& plans);
 
 // The entries of one key. Requires: `entries` are sorted by key.

@@ -74,6 +74,22 @@ def test_a_new_limit_warns_and_the_list_mends_it() -> None:
         assert node.run("limit", "apply", "-", stdin=LIMITS + EXPORTS)[2] == ""
 
 
+def test_the_list_leaves_alone_what_a_limit_says_of_a_key() -> None:
+    keys = ("custom", "barred", "free", "third", "bad-1")
+    special = ("  - {name: special, per: key, window: month, burst: 2, plans: {gold: {burst: 500}}, match: [{prefix: bad-, rate: 0}],\n"
+               "     keys: {custom: {burst: 1000}, barred: {rate: 0}, free: {exempt: true}, third: {starts_on: 3}}}\n")
+    with cluster(1, limits=LIMITS) as (node,):
+        node.cli("plan", "import", "-", stdin="key,plan,starts_on\n" + "".join(f"{key},gold,17\n" for key in keys))
+        for more in (("--diff",), ()):
+            assert node.run("limit", "apply", "-", *more, stdin=LIMITS + special)[2] == ""
+        before = [node.get(f"/v1/explain/special?key={key}")["terms"] for key in keys]
+        assert node.cli("plan", "import", "-", stdin=node.cli("plan", "list", "--csv")) == "changed 0 of 5 keys\n"
+        assert "exports: 5 keys have" in node.run("limit", "apply", "-", stdin=LIMITS + special + EXPORTS)[2]
+        assert node.cli("plan", "import", "-", stdin=node.cli("plan", "list", "--csv")) == "changed 5 of 5 keys\n"
+        assert [node.get(f"/v1/explain/special?key={key}")["terms"] for key in keys] == before
+        assert [(one["plan"], one["starts_on"]) for one in node.get("/v1/plans?limit=exports")["plans"]] == [("gold", 17)] * 5
+
+
 def test_an_import_that_a_crash_cuts_short_can_be_repeated(tmp_path: pathlib.Path) -> None:
     file = tmp_path / "customers.csv"
     file.write_text("key,plan,starts_on,time_zone\n" + "".join(f'"c{number:05}",gold,{1 + number % 28},\n' for number in range(5000)))
