@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <map>
 #include <set>
 #include <string_view>
@@ -41,7 +42,11 @@ class PlanComparison {
  public:
   // `plans` must outlive this.
   PlanComparison(const ClusterPlans& plans, const std::string& source)
-      : entries_(plans.entries), mistakes_(source), pending_(source) {
+      : entries_(plans.entries),
+        mistakes_(source),
+        pending_(source),
+        hidden_(source),
+        source_(source) {
     for (const bucket::LimitSpec& limit : plans.limits) {
       limits_.push_back(&limit);
       for (const bucket::Plan& plan : limit.plans.list()) {
@@ -66,7 +71,7 @@ class PlanComparison {
       static const node::PlanEntry kNothing;
       const auto before = std::ranges::find(known, after.limit->name, &node::PlanEntry::limit);
       const PlanChange change{&line, &after, before != known.end() ? &*before : &kNothing};
-      const auto [first, is_new] = seen_.try_emplace({line.key, after.limit}, change);
+      const auto [first, is_new] = seen_.try_emplace({line.key, after.limit->name}, change);
       if (!is_new && first->second.after->terms != after.terms) {
         return mistakes_.add(line.line, "line " + std::to_string(first->second.line->line) +
                                             " says something else of the key " +
@@ -83,6 +88,8 @@ class PlanComparison {
   [[nodiscard]] const recording::LineNotes& mistakes() const { return mistakes_; }
   [[nodiscard]] std::vector<std::string> warnings() const {
     std::vector<std::string> all = pending_.all();
+    std::ranges::move(hidden_.all(), std::back_inserter(all));
+    std::ranges::move(kept_plans().all(), std::back_inserter(all));
     if (!declared_keys_.empty()) {
       all.push_back(
           "the plan of " + grouped_text(static_cast<double>(declared_keys_.size())) +
@@ -102,6 +109,26 @@ class PlanComparison {
       return start != bucket::KeyStart() && starts.emplace(start.day, start.zone).second;
     }
   };
+
+  // Of the keys that change their plan, in the limits that no row of theirs reaches.
+  [[nodiscard]] recording::LineNotes kept_plans() const {
+    recording::LineNotes notes(source_);
+    std::set<std::string_view> told;
+    for (const PlanChange& change : changes_) {
+      const PlanLine& line = *change.line;
+      if (!change.changes_plan() || !line.only_in.empty() || !told.insert(line.key).second) {
+        continue;
+      }
+      for (const node::PlanEntry& one : entries_of(entries_, line.key)) {
+        if (!one.plan.empty() && !seen_.contains({line.key, one.limit})) {
+          notes.add(line.line, "the key " + shown_key(line.key) + " keeps the plan " + one.plan +
+                                   " in " + one.limit + ", which has no plan " +
+                                   change.after->terms.plan);
+        }
+      }
+    }
+    return notes;
+  }
 
   const base::Result<std::vector<api::PlannedTerms>>& terms_of(const PlanLine& line) {
     api::PlanRow row{line.plan, line.starts_on, line.time_zone, line.only_in};
@@ -145,19 +172,27 @@ class PlanComparison {
       pending_.add(line.line, "the key " + shown_key(line.key) + " gets a lasting plan in " +
                                   limit + ": repeat its --at-period-end if that is still wanted");
     }
+    const node::PlanEntry& before = *change.before;
+    if (change.changes_plan() && (before.blocked || !before.trial_plan.empty())) {
+      hidden_.add(line.line, "the key " + shown_key(line.key) + " keeps its " +
+                                 (before.blocked ? "block" : "trial of " + before.trial_plan) +
+                                 " in " + limit + ", which lies above the plan");
+    }
   }
 
   std::span<const node::PlanEntry> entries_;
   std::vector<const bucket::LimitSpec*> limits_;
   std::map<std::string, std::set<std::string>> spellings_;  // of plans, by their lower case
   std::map<api::PlanRow, base::Result<std::vector<api::PlannedTerms>>> terms_;
-  std::map<std::string, Room> rooms_;  // by limit
-  std::map<std::pair<std::string_view, const bucket::LimitSpec*>, PlanChange> seen_;
+  std::map<std::string, Room> rooms_;                                         // by limit
+  std::map<std::pair<std::string_view, std::string_view>, PlanChange> seen_;  // by key and limit
   std::vector<PlanChange> changes_;
   std::set<std::string_view> changed_keys_;
   std::set<std::string_view> declared_keys_;
   recording::LineNotes mistakes_;
   recording::LineNotes pending_;
+  recording::LineNotes hidden_;  // plans, by a higher layer
+  std::string source_;
 };
 
 // Each with its name, and what it is before and after.

@@ -90,6 +90,21 @@ def test_the_list_leaves_alone_what_a_limit_says_of_a_key() -> None:
         assert [(one["plan"], one["starts_on"]) for one in node.get("/v1/plans?limit=exports")["plans"]] == [("gold", 17)] * 5
 
 
+def test_an_import_warns_of_what_stays() -> None:
+    rows = "key,plan\nacme,free\nbeta,free\ntwo,free\ntwo,large\n"
+    with cluster(1, limits=LIMITS + EXPORTS) as (node,):
+        node.cli("plan", "set", "acme", "gold")
+        node.cli("block", "acme", "--reason", "unpaid")
+        node.cli("plan", "set", "beta", "gold", "--for", "14d")
+        node.cli("plan", "set", "two", "large")
+        for more in (("--diff",), ()):
+            warned = node.run("plan", "import", "-", *more, stdin=rows)[2]
+            assert ":2: the key acme keeps the plan gold in exports, which has no plan free" in warned
+            assert ":2: the key acme keeps its block in calls" in warned and ":3: the key beta keeps its trial of gold in pace" in warned
+            assert "the key two" not in warned
+        assert node.run("plan", "import", "-", stdin=rows) == (0, "changed 0 of 3 keys\n", "")
+
+
 def test_an_import_that_a_crash_cuts_short_can_be_repeated(tmp_path: pathlib.Path) -> None:
     file = tmp_path / "customers.csv"
     file.write_text("key,plan,starts_on,time_zone\n" + "".join(f'"c{number:05}",gold,{1 + number % 28},\n' for number in range(5000)))
