@@ -81,7 +81,9 @@ std::vector<KeyChange> LimitCatalog::key_changes(const Configure& command, const
         break;
     }
     if (version >= kLayersVersion) {
-      return after_command(by_hand, one.rule) != by_hand;
+      // If a restore's entry is repeated, the plan before this one removes the next plan again.
+      return (command.restore && one.rule.layer == KeyLayer::kNext) ||
+             after_command(by_hand, one.rule) != by_hand;
     }
     return one.rule.terms ? by_hand != KeyLayers{one.rule}
                           : !by_hand.empty() && (one.rule.expires_ms == 0 ||

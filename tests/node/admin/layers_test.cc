@@ -210,4 +210,30 @@ TEST_CASE("layers: an old override replaces all terms until an entry converts it
   CHECK(store.key_limits().ended(kNoonMs, kLayersVersion).empty());
 }
 
+KeyChange layer_of(const char* limit, std::uint64_t key, const OverrideRule& wanted) {
+  return {.act = KeyChange::Act::kOverride,
+          .id = {.limit = limit, .key = {.high = key, .low = key}},
+          .key = std::to_string(key),
+          .rule = wanted};
+}
+
+TEST_CASE("layers: a restore's entry that is repeated keeps the next plan") {
+  TokenStore store(ShardId(0), 1);
+  std::uint64_t index = 0;
+  store.apply(++index, RaiseVersion{.version = kNewestVersion});
+  Configure clear;
+  clear.restore = Restore{.step = Restore::Step::kClear, .number = 1};
+  store.apply(++index, clear);
+  const KeyLayers layers{rule(kGold, kNoonMs, kNext), rule(kGold, 0, kPlan)};
+  Configure load{.limits = {shop()},
+                 .keys = {layer_of("api", 1, layers[1]), layer_of("api", 1, layers[0])}};
+  load.restore = Restore{.step = Restore::Step::kLoad, .number = 1};
+  for (int copy = 0; copy < 2; ++copy) {
+    store.apply(++index, load);
+    const KeyRecord* const key = store.key_limits().record(load.keys.front().id.key);
+    REQUIRE(key != nullptr);
+    CHECK(key->by_hand == layers);
+  }
+}
+
 }  // namespace brigade::node::layers_test
