@@ -137,6 +137,26 @@ def test_no_request_of_the_next_period_is_counted_under_the_old_plan(tmp_path: p
         assert [plans(nodes[1], key) for key in ("stays", "up")] == [{"business"}, {None}]
 
 
+def test_a_cancellation_that_is_repeated_follows_the_billing_day(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    shifted(tmp_path, monkeypatch, "2031-01-10T12:00:00")
+    with cluster(1, limits=LIMITS) as (node,):
+        def ends(key: str) -> set[int]:
+            return {one["ends_ms"] // 1000 for one in node.get("/v1/plans")["plans"] if one["key"] == key}
+
+        node.cli("plan", "set", "acme", "business")
+        for day in (17, 25, 12):
+            for limit in ("calls", "files"):
+                node.cli("override", "set", limit, "--key", "acme", "--starts-on", str(day), "--reason", "moved")
+            assert node.cli("plan", "clear", "acme", "--at-period-end").endswith(f" on 2031-01-{day} 00:00:00 UTC\n")
+            assert ends("acme") == {unix_time(f"2031-01-{day}T00:00:00")}
+        for more in ((), ("--for", "2d")):
+            node.cli("override", "set", "calls", "--key", "soon", "--plan", "starter", "--reason", "test", *more)
+        before = ends("soon")
+        for _ in range(2):
+            _, said, warned = node.run("plan", "clear", "soon", "--at-period-end")
+            assert " on 2031-01-12 12:" in said and "earlier end" in warned and ends("soon") == before
+
+
 def test_forget_erases_the_key_and_refills_nothing(tmp_path: pathlib.Path) -> None:
     key, backup = "ann@example.com", tmp_path / "backup"
 

@@ -25,6 +25,7 @@ using KeyedLimits = std::vector<const bucket::LimitSpec*>;
 
 constexpr std::size_t kPlanReasonMax = 1024;
 constexpr std::size_t kExplainedLimitsMax = 200;
+constexpr const char* kPlanClearReason = "plan clear";
 constexpr std::int64_t kLastsMaxMs = 366 * bucket::kMsPerDay;
 
 // One request to the route of a limit.
@@ -35,7 +36,8 @@ struct CustomerStep {
   ordered_json body = {};
   // Of an explanation: the key's period ends with that of the limit that has the highest.
   std::pair<bool, base::Duration> rank = {};
-  bool keeps_plan = false;  // likewise: the command leaves the key's plan in this limit
+  bool keeps_plan = false;   // likewise: the command leaves the key's plan in this limit
+  ordered_json ending = {};  // the plan's layer, if it has an end that is not from `plan clear`
 };
 
 // Explanations come before a command's changes if it depends on them, and otherwise after them.
@@ -46,7 +48,7 @@ struct CustomerPlan {
 
 CustomerStep put_step(const CustomerCall& call, const std::string& limit, std::string layer,
                       ordered_json body) {
-  const char* const usual = call.route == Route::kDeletePlan ? "plan clear" : "plan set";
+  const char* const usual = call.route == Route::kDeletePlan ? kPlanClearReason : "plan set";
   body["layer"] = layer;
   body["reason"] = call.reason.empty() ? usual : call.reason;
   body["author"] = call.author;
@@ -185,12 +187,20 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
       failure_ = bad_request("at_period_end: no limit with plans has a `window`, so no period");
       return;
     }
+    std::int64_t last_ms = 0;
     for (CustomerStep& step : plan_.at_period_end) {
       if (step.route == Route::kPutOverride) {
-        step.body["expires_ms"] = std::min(ends_ms, step.body.value("expires_ms", ends_ms));
+        step.body["expires_ms"] = ends_ms;
+        if (!step.ending.is_null() && step.ending.value("expires_ms", ends_ms) < ends_ms) {
+          step.body["expires_ms"] = step.ending.at("expires_ms");
+          step.body["reason"] = step.ending.at("reason");
+          warn(step, "the plan keeps the earlier end that an override has given it");
+        }
+        last_ms = std::max(last_ms, step.body.value("expires_ms", ends_ms));
       }
       plan_.steps.push_back(std::move(step));
     }
+    std::get<std::int64_t>(period_) = last_ms != 0 ? last_ms : ends_ms;
   }
 
   void send(const CustomerStep& step) {
@@ -284,10 +294,10 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
     for (const ordered_json& layer : layers) {
       if (layer.at("layer") == "plan") {
         ordered_json body = ordered_json::object({{"plan", layer.at("plan")}});
-        if (layer.at("expires_ms") != 0) {
-          body["expires_ms"] = layer.at("expires_ms");
-        }
         plan_.at_period_end.push_back(put_step(call_, step.limit, "plan", std::move(body)));
+        if (layer.at("expires_ms") != 0 && layer.at("reason") != kPlanClearReason) {
+          plan_.at_period_end.back().ending = layer;
+        }
         return true;
       }
       if (layer.at("layer") == "next") {
