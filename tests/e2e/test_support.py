@@ -203,6 +203,16 @@ def test_forget_erases_the_key_and_refills_nothing(tmp_path: pathlib.Path) -> No
         assert "bob" in shown(node) and key not in shown(node)
 
 
+def test_forget_does_not_lift_a_plan_that_blocks() -> None:
+    limits = "limits: [{name: api, per: key, rate: 1/s, burst: 1, plans: {suspended: {rate: 0}}, keys: {old: suspended}}]"
+    with cluster(1, limits=limits) as (node,):
+        node.cli("plan", "set", "acme", "suspended")
+        for key in ("acme", "old"):
+            code, _, warned = node.run("forget", key)
+            assert code == 1 and "a block in api" in warned and not admits(node, "api", key)
+        assert "is forgotten" in node.cli("forget", "acme", "--force")
+
+
 def on_terminal(node: Any, answer: str, *words: str) -> tuple[int, str]:
     ours, theirs = pty.openpty()
     os.write(ours, answer.encode())

@@ -37,6 +37,7 @@ struct CustomerStep {
   // Of an explanation: the key's period ends with that of the limit that has the highest.
   std::pair<bool, base::Duration> rank = {};
   bool keeps_plan = false;   // likewise: the command leaves the key's plan in this limit
+  bucket::Plans plans = {};  // likewise: the limit's
   ordered_json ending = {};  // the plan's layer, if it has an end that is not from `plan clear`
 };
 
@@ -61,7 +62,8 @@ CustomerStep put_step(const CustomerCall& call, const std::string& limit, std::s
 CustomerStep explain_step(const bucket::LimitSpec& limit, bool decides_period, bool keeps_plan) {
   return {.limit = limit.name,
           .rank = {decides_period, bucket::usual_length(limit.window)},
-          .keeps_plan = keeps_plan};
+          .keeps_plan = keeps_plan,
+          .plans = limit.plans};
 }
 
 void add_plan_steps(const CustomerCall& call, const PlannedTerms& one, CustomerPlan& plan) {
@@ -126,7 +128,7 @@ std::string layer_origin(const std::string& limit, const std::string& layer) {
 }
 
 // What a key would lose that someone may still need; empty if nothing.
-std::string worth_keeping(const ordered_json& explanation) {
+std::string worth_keeping(const ordered_json& explanation, const bucket::Plans& plans) {
   std::string text;
   const auto add = [&](bool has, const char* what) {
     text += has ? (text.empty() ? "" : " and ") + std::string(what) : "";
@@ -138,10 +140,12 @@ std::string worth_keeping(const ordered_json& explanation) {
   add(is_positive("used") || is_positive("previous"), "use");
   add(is_positive("credit"), "credit");
   add(std::ranges::any_of(explained_layers(explanation),
-                          [](const ordered_json& one) {
+                          [&](const ordered_json& one) {
                             const std::string name = one.value("layer", "");
+                            const bucket::KeyTerms* const plan = plans.find(one.value("plan", ""));
                             return name != "limit" && name != "pattern" &&
-                                   one.value("rate", "") == "0";
+                                   (plan != nullptr ? plan->blocked()
+                                                    : one.value("rate", "") == "0");
                           }),
       "a block");
   return text;
@@ -335,7 +339,7 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
 
   void note_loss(const CustomerStep& step, const ordered_json& body) {
     limits_.push_back(step.limit);
-    if (const std::string has = worth_keeping(body); !has.empty()) {
+    if (const std::string has = worth_keeping(body, step.plans); !has.empty()) {
       objections_ += (objections_.empty() ? "" : ", ") + has + " in " + step.limit;
     }
     for (const ordered_json& layer : explained_layers(body)) {
