@@ -10,6 +10,8 @@ namespace brigade::node {
 namespace {
 
 constexpr std::size_t kConvertedAtOnce = 64;  // limits
+// A search that finds nothing may have passed thousands of keys of other limits.
+constexpr base::Duration kHurryAgain = base::milliseconds(20);
 
 }  // namespace
 
@@ -20,6 +22,16 @@ bool ChangeQueue::add(const Requester& origin, Configure command, Instant now) {
   advances_.expect(command, now);
   changes_.push_back({.origin = origin, .command = std::move(command)});
   return true;
+}
+
+Configure ChangeQueue::without_premature(std::vector<KeyChange> keys, ShardTime stamp,
+                                         Instant now) const {
+  const LeadersTables tables{context_.store, owned_.in_memory(), stamp, now};
+  std::erase_if(keys, [&](const KeyChange& key) {
+    const Configure one{.keys = {key}};
+    return why_premature(one, tables, context_.rules.bug) || advances_.why_premature(one, now);
+  });
+  return {.keys = std::move(keys)};
 }
 
 void ChangeQueue::expire_overrides(std::int64_t wall_ms, ShardTime stamp, Instant now) {
@@ -34,12 +46,8 @@ void ChangeQueue::expire_overrides(std::int64_t wall_ms, ShardTime stamp, Instan
     }
   }
   const TokenStore& store = context_.store;
-  Configure change{.keys = store.key_limits().ended(wall_ms, store.meta().version)};
-  const LeadersTables tables{store, owned_.in_memory(), stamp, now};
-  std::erase_if(change.keys, [&](const KeyChange& key) {
-    const Configure one{.keys = {key}};
-    return why_premature(one, tables, context_.rules.bug) || advances_.why_premature(one, now);
-  });
+  Configure change =
+      without_premature(store.key_limits().ended(wall_ms, store.meta().version), stamp, now);
   // It may wait behind other changes, since it removes only what has ended.
   const auto is_ours = [](const auto& queued) { return !queued.origin; };
   if (!change.keys.empty() && std::ranges::none_of(changes_, is_ours)) {
@@ -49,9 +57,30 @@ void ChangeQueue::expire_overrides(std::int64_t wall_ms, ShardTime stamp, Instan
 
 void ChangeQueue::hurry_expiries(ShardTime stamp, Instant now) {
   const std::int64_t wall_ms = owned_.counters().log().windows().wall_ms(now);
-  if (changes_.empty() && !owned_.change_under_way() &&
-      context_.store.key_limits().has_ended(wall_ms)) {
-    expire_overrides(wall_ms, stamp, now);
+  const TokenStore& store = context_.store;
+  if (now.slow < next_hurry_ || rotation_.under_way() || owned_.change_under_way() ||
+      !store.key_limits().has_ended(wall_ms)) {
+    return;
+  }
+  const auto holds_requests = [&](const std::string& limit) {
+    const ConfigRecord* const known = store.limit(limit);
+    return known != nullptr && !known->spec.regional && store.has_counters(limit);
+  };
+  const auto is_hurried = [&](const Change& one) {
+    return !one.origin && !one.command.keys.empty() &&
+           std::ranges::all_of(one.command.keys,
+                               [&](const KeyChange& key) { return holds_requests(key.id.limit); });
+  };
+  if (!changes_.empty() && is_hurried(changes_.front())) {
+    return;
+  }
+  Configure change = without_premature(
+      store.key_limits().ended(wall_ms, store.meta().version, holds_requests), stamp, now);
+  if (change.keys.empty()) {
+    next_hurry_ = now.slow + kHurryAgain;
+  } else {
+    // The change that is first may wait for the advances of a regional limit.
+    changes_.push_front({.origin = {}, .command = std::move(change)});
   }
 }
 

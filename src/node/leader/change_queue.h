@@ -9,6 +9,7 @@
 #include <deque>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "node/leader/given_advances.h"
 #include "node/leader/rotation.h"
@@ -34,7 +35,8 @@ class ChangeQueue {
   bool add(const Requester& origin, Configure command, Instant now);
   // Has the overrides removed that have ended.
   void expire_overrides(std::int64_t wall_ms, ShardTime stamp, Instant now);
-  // The same between two readings of the clock. Call while requests may be waiting for it (Y3).
+  // The same between two readings of the clock, for the quotas that hold requests, and before all
+  // other changes. Call while requests may be waiting for it (Y3).
   void hurry_expiries(ShardTime stamp, Instant now);
   // Call with each applied command. `ledgers`: how many the store had before it.
   void look_for_quotas(const Command& command, std::size_t ledgers);
@@ -49,6 +51,9 @@ class ChangeQueue {
   }
 
  private:
+  // The change of those keys that can be changed now.
+  [[nodiscard]] Configure without_premature(std::vector<KeyChange> keys, ShardTime stamp,
+                                            Instant now) const;
   // Winds down what must end before the first change, and returns whether it has.
   bool prepare_first(Instant now);
 
@@ -58,6 +63,7 @@ class ChangeQueue {
   const Rotation& rotation_;
   std::deque<Change> changes_;
   base::TimePoint look_again_ = base::kNever;
+  base::TimePoint next_hurry_{};
   bool may_lack_counters_ = true;  // some quota may have to be converted
 };
 

@@ -197,7 +197,8 @@ bool KeyLimits::is_plan_due(const KeyHash& key, std::int64_t wall_ms) const {
          });
 }
 
-std::vector<KeyChange> KeyLimits::ended(std::int64_t wall_ms, ClusterVersion version) const {
+std::vector<KeyChange> KeyLimits::ended(std::int64_t wall_ms, ClusterVersion version,
+                                        const std::function<bool(const std::string&)>& only) const {
   const bool layered = version >= kLayersVersion && wall_ms > 0;
   std::vector<KeyChange> all;
   const auto add = [&](const KeyHash& key, std::int64_t end) {
@@ -209,9 +210,11 @@ std::vector<KeyChange> KeyLimits::ended(std::int64_t wall_ms, ClusterVersion ver
   };
   for (auto it = ends_.begin(); it != ends_.end() && it->first <= wall_ms && all.size() < kEndedMax;
        ++it) {
-    add(it->second, layered ? wall_ms : it->first);
+    if (!only || only(record(it->second)->id.limit)) {
+      add(it->second, layered ? wall_ms : it->first);
+    }
   }
-  if (layered && all.empty()) {
+  if (layered && all.empty() && !only) {
     for (auto it = old_overrides_.begin(); it != old_overrides_.end() && all.size() < kEndedMax;
          ++it) {
       add(*it, wall_ms);

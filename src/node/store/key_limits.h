@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -93,9 +94,12 @@ class KeyLimits {
   // Whether the key's plan should have ended or changed by this time.
   [[nodiscard]] bool is_plan_due(const KeyHash& key, std::int64_t wall_ms) const;
   // Ends what was said by hand until this time, of at most kEndedMax keys. From kLayersVersion on
-  // the same changes convert old overrides.
+  // the same changes convert old overrides. With `only`, it ends only layers, and only in
+  // the limits whose names that accepts.
   static constexpr std::size_t kEndedMax = 1024;
-  [[nodiscard]] std::vector<KeyChange> ended(std::int64_t wall_ms, ClusterVersion version) const;
+  [[nodiscard]] std::vector<KeyChange> ended(
+      std::int64_t wall_ms, ClusterVersion version,
+      const std::function<bool(const std::string&)>& only = {}) const;
 
  private:
   using Policy = std::shared_ptr<const ConfigRecord>;
