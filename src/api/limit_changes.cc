@@ -28,6 +28,8 @@ constexpr std::size_t kFieldsOfEvent = 20;
 // So many keys of a request, and as many patterns, are compared field by field. Each further one
 // counts as one.
 constexpr std::size_t kTermsOfEvent = 1000;
+// A larger import would push most other events out of the audit log.
+constexpr std::size_t kImportEventsMax = 10;
 constexpr const char* kUnconfirmed = " (not confirmed by its shard)";
 constexpr const char* kBanLifted = "reset: its ban is lifted";
 
@@ -145,7 +147,7 @@ ChangeEvent limit_event(const node::ChangedLimit& limit, std::size_t most_terms)
   return event;
 }
 
-std::string override_text(const node::OverrideRule& rule, bucket::Window window) {
+std::string rule_text(const node::OverrideRule& rule, bucket::Window window) {
   std::string text;
   const auto add = [&](const std::string& word) { text += (text.empty() ? "" : ", ") + word; };
   const auto add_amount = [&](const char* name, const std::optional<base::Tokens>& tokens) {
@@ -189,7 +191,12 @@ std::string override_text(const node::OverrideRule& rule, bucket::Window window)
   if (rule.no_lend) {
     add("no-lend");
   }
-  return text + " (" + (rule.author.empty() ? "" : rule.author + ": ") + rule.reason + ")";
+  return text;
+}
+
+std::string override_text(const node::OverrideRule& rule, bucket::Window window) {
+  return rule_text(rule, window) + " (" + (rule.author.empty() ? "" : rule.author + ": ") +
+         rule.reason + ")";
 }
 
 // "blocked (ann: abuse) over plan gold (bob: paid)"
@@ -248,13 +255,20 @@ std::string credit_text(const node::AddCredit& credit, const node::Done* done) {
   return text;
 }
 
-// One event for each limit. Each key's own layer has the author and the reason too.
+// One event for each change, or if they are many, for each limit. Each key's own layer has the
+// author and the reason too.
 std::vector<ChangeEvent> import_events(const node::SetPlans& plans) {
   std::map<std::string_view, std::size_t> counts;
-  for (std::size_t i = 0; i < plans.keys.size() && !plans.only_check; ++i) {
-    ++counts[plans.keys[i].limit];
-  }
   std::vector<ChangeEvent> events;
+  for (std::size_t i = 0; i < plans.keys.size() && !plans.only_check; ++i) {
+    const node::Override& one = plans.keys[i];
+    if (plans.keys.size() > kImportEventsMax) {
+      ++counts[one.limit];
+    } else {
+      events.push_back(
+          {.limit = one.limit, .key = one.key, .to = "imported: " + override_text(one.rule, {})});
+    }
+  }
   for (const auto& [limit, count] : counts) {
     const node::OverrideRule& rule = plans.keys.front().rule;
     events.push_back({.limit = std::string(limit),
@@ -385,6 +399,25 @@ std::vector<ChangeEvent> audit_events(const std::vector<ChangeEvent>& intended,
     }
   }
   return events;
+}
+
+std::vector<std::string> unlisted_changes(const node::AdminRequest& request) {
+  constexpr std::size_t kLineBytes = 4096;
+  const auto* const plans = std::get_if<node::SetPlans>(&request);
+  std::vector<std::string> lines;
+  if (plans == nullptr || plans->only_check || plans->keys.size() <= kImportEventsMax) {
+    return lines;
+  }
+  for (const node::Override& one : plans->keys) {
+    if (lines.empty() || lines.back().size() > kLineBytes) {
+      lines.emplace_back();
+    }
+    std::string& line = lines.back();
+    line += line.empty() ? "key " : "; key ";
+    append_json_string(line, one.key);
+    line += " of " + one.limit + ": " + rule_text(one.rule, {});
+  }
+  return lines;
 }
 
 std::string event_text(const ChangeEvent& event) {

@@ -40,6 +40,9 @@ std::optional<node::ListOverrides> overrides_replaced_by(const node::AdminReques
 std::vector<node::ChangeEvent> audit_events(const std::vector<node::ChangeEvent>& intended,
                                             const node::AdminReply& reply);
 
+// Lines for the node's log, with the keys and plans of an import whose events only count them.
+std::vector<std::string> unlisted_changes(const node::AdminRequest& request);
+
 // "limit api by ann: rate 10/s -> rate 20/s".
 std::string event_text(const node::ChangeEvent& event);
 

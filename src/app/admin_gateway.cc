@@ -64,12 +64,17 @@ void AdminGateway::submit_audited(node::AdminRequest request,
   const bool has_effect =
       api::overrides_replaced_by(request) || std::holds_alternative<node::AddCredit>(request);
   auto kept = has_effect ? std::optional(request) : std::nullopt;
-  submit(std::move(request), [this, of_request = std::move(of_request), kept = std::move(kept),
-                              before, who, done = std::move(done)](const node::AdminReply& reply) {
+  auto unlisted = api::unlisted_changes(request);
+  submit(std::move(request), [this, of_request = std::move(of_request),
+                              unlisted = std::move(unlisted), kept = std::move(kept), before, who,
+                              done = std::move(done)](const node::AdminReply& reply) {
     const auto intended =
         kept ? api::override_events(*kept, before, std::get_if<node::Done>(&reply)) : of_request;
     if (auto events = api::audit_events(intended, reply); !events.empty()) {
       record(std::move(events), who);
+      for (const std::string& line : unlisted) {
+        spdlog::info("import by {}: {}", who, line);
+      }
     }
     done(reply);
   });

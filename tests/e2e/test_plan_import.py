@@ -105,6 +105,16 @@ def test_an_import_warns_of_what_stays() -> None:
         assert node.run("plan", "import", "-", stdin=rows) == (0, "changed 0 of 3 keys\n", "")
 
 
+def test_the_audit_log_or_the_nodes_log_names_each_imported_key() -> None:
+    with cluster(1, "--log-level", "info", limits=LIMITS) as (node,):
+        node.cli("plan", "import", "-", "--author", "ann", stdin="key,plan,starts_on\nacme,large,sunday\n")
+        (event,) = [one for one in node.get("/v1/events")["events"] if "imported" in str(one)]
+        assert "acme" in str(event) and "plan large, starts_on sunday (ann: plan import)" in str(event)
+        node.cli("plan", "import", "-", stdin="key,plan\n" + "".join(f"c{number},large\n" for number in range(500)))
+        assert "plans set for 500 keys" in node.cli("events")
+        until(lambda: pathlib.Path(node.log).read_text().count('" of disk: plan large') == 500, "the log has each key once")
+
+
 def test_an_import_that_a_crash_cuts_short_can_be_repeated(tmp_path: pathlib.Path) -> None:
     file = tmp_path / "customers.csv"
     file.write_text("key,plan,starts_on,time_zone\n" + "".join(f'"c{number:05}",gold,{1 + number % 28},\n' for number in range(5000)))

@@ -308,7 +308,7 @@ def test_a_user_reaches_only_its_own_customers(tmp_path: pathlib.Path) -> None:
         node.cli("plan", "import", "-", *billing, stdin="key,plan\nus:1,starter\n")
         assert [(one["key"], one["limit"]) for one in node.get("/v1/plans")["plans"]][3:] == [("us:1", "calls")]
         assert "us:1" not in node.cli("plan", "list", *eu) and "files" not in node.cli("plan", "list", "--json", *billing)
-        assert "plans set for 1 key (billing: plan import)" in node.cli("events")
+        assert "imported: plan starter (billing: plan import)" in node.cli("events")
         assert node.cli("block", "us:1", "--reason", "r", *billing).endswith(" in calls\n")
         for words in (("block", "us:1", "--reason", "r"), ("unblock", "us:1"), ("forget", "us:1"), ("usage", "calls", "--key", "us:1", "--csv")):
             assert node.run(*words, *eu)[0] == 2
