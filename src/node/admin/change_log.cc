@@ -7,7 +7,7 @@
 namespace brigade::node {
 namespace {
 
-// The clocks of the nodes that date two events may differ by so much.
+// The clocks of two nodes may differ by so much.
 constexpr std::int64_t kEventSkewMs = 1000;
 
 // The change of a limit names a key in the fields "keys.KEY" and "keys.KEY.FIELD". A key may itself
@@ -28,7 +28,8 @@ bool has_field_of_key(std::string_view text, std::uint64_t hash) {
 }
 
 bool is_erased_by(const ChangeEvent& event, const ChangeEvent& forget) {
-  if (forget.forgotten == 0 || event.at_ms > forget.at_ms + kEventSkewMs) {
+  const std::int64_t skew_ms = event.node == forget.node ? 0 : kEventSkewMs;
+  if (forget.forgotten == 0 || event.at_ms > forget.at_ms + skew_ms) {
     return false;
   }
   return event.key.empty() ? has_field_of_key(event.from, forget.forgotten) ||

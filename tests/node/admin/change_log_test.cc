@@ -33,4 +33,12 @@ TEST_CASE("a member that missed the forgetting of a key does not bring the key b
   CHECK(texts_of(missed) == texts_of(told));
 }
 
+TEST_CASE("an event just after a key was forgotten stays, unless another node has dated it") {
+  ChangeLog log;
+  log.add({{.at_ms = 4, .node = "n1", .to = "gone", .forgotten = ChangeEvent::hash_of("a")}});
+  log.add({{.at_ms = 5, .node = "n1", .limit = "api", .key = "a", .to = "blocked"},
+           {.at_ms = 6, .node = "n2", .limit = "api", .key = "a", .to = "plan gold"}});
+  CHECK(texts_of(log) == ">gone|a>blocked|>(about a key that is forgotten)|");
+}
+
 }  // namespace brigade::node::change_log_test
