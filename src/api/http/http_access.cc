@@ -249,6 +249,9 @@ struct ReplyFilter {
     }
     if (!user.keys.empty()) {
       explanation.shares.clear();
+      if (!explanation.view || !explanation.view->spec.per_key) {
+        explanation.use.reset();  // it is that of all who ask
+      }
       hide_patterns(explanation);
     }
   }
