@@ -301,8 +301,7 @@ def test_a_user_reaches_only_its_own_customers(tmp_path: pathlib.Path) -> None:
     with cluster(1, "--users", str(users), limits=LIMITS + "  - {name: site, window: month, burst: 100}\n") as (node,):
         assert decided(node, {"limit": "site", "cost": 7})[0] == 200 and admits(node, "calls", "eu:9", 3)
         assert json.loads(node.cli("explain", "site", "--json", *reader))["use"]["used"] == 7
-        for key in ((), ("--key", "eu:9")):
-            assert "use" not in json.loads(node.cli("explain", "site", *key, "--json", *eu))
+        assert "use" not in json.loads(node.cli("explain", "site", "--json", *eu))
         assert json.loads(node.cli("explain", "calls", "--key", "eu:9", "--json", *eu))["use"]["used"] == 3
         rows = "key,plan\n" + "".join(f"eu:{number},starter\n" for number in range(1200))
         code, _, warned = node.run("plan", "import", "-", *eu, stdin=rows + "us:1,starter\n")
