@@ -164,11 +164,10 @@ void veil_hashes(AdminCall& call, const DecisionService& decisions) {
 
 ParsedCall parse_call(const Routed& routed, const HttpRequest& request, std::int64_t wall_ms,
                       const FindLimit& find = {}) {
-  ParsedCall call = admin_call(routed, request, wall_ms, find);
-  const Route route = routed.route;
-  const bool declares = route == Route::kPutLimits || route == Route::kPutLimit;
-  const bool has_amounts = declares || route == Route::kPutOverride || route == Route::kCredit ||
-                           route == Route::kTransfer;
+  ParsedCall call = std::get<RouteEntry::Parse>(routed.entry->handler)(
+      {.request = request, .rest = routed.rest, .wall_ms = wall_ms, .find = find});
+  const bool declares = routed.entry->input == RouteEntry::Input::kLimits;
+  const bool has_amounts = declares || routed.entry->input == RouteEntry::Input::kAmounts;
   if (auto* const admin = std::get_if<AdminCall>(&call); admin != nullptr && has_amounts) {
     // `brigade limit apply` sends rates in quotes, and has warned already.
     admin->number_warnings =
@@ -309,14 +308,11 @@ void exchange_admin(AdminService& service, DecisionService& decisions, const Rou
                           .who = name.empty() ? std::string(request.client) : name,
                           .open_levels = open_levels,
                           .answer = std::move(answer)};
-  if (is_about_customer(routed.route)) {
-    return exchange_customer(exchange, routed.route, request, wall_ms);
+  if (const auto* route = std::get_if<Route>(&routed.entry->handler)) {
+    return *route == Route::kSetPlans ? exchange_plans(exchange, request)
+                                      : exchange_customer(exchange, *route, request, wall_ms);
   }
-  if (routed.route == Route::kSetPlans) {
-    return exchange_plans(exchange, request);
-  }
-  const bool declares = routed.route == Route::kPutLimits || routed.route == Route::kPutLimit;
-  if (!declares ||
+  if (routed.entry->input != RouteEntry::Input::kLimits ||
       (request.body.size() <= kLargeBody && request.body.find('*') == std::string_view::npos)) {
     HttpRequest known = request;
     known.user = name;
@@ -330,11 +326,10 @@ void exchange_admin(AdminService& service, DecisionService& decisions, const Rou
   }
   make_in_background<ParsedCall>(
       exchange,
-      [route = routed.route, needs = routed.needs, rest = std::string(routed.rest),
-       query = std::string(request.query), body = std::make_shared<const std::string>(request.body),
-       wall_ms] {
-        ParsedCall call = parse_call({.route = route, .needs = needs, .rest = rest},
-                                     {.query = query, .body = *body}, wall_ms);
+      [entry = routed.entry, rest = std::string(routed.rest), query = std::string(request.query),
+       body = std::make_shared<const std::string>(request.body), wall_ms] {
+        ParsedCall call =
+            parse_call({.entry = entry, .rest = rest}, {.query = query, .body = *body}, wall_ms);
         // Envoy's rules belong to the loop. The warnings do without them.
         if (auto* const admin = std::get_if<AdminCall>(&call)) {
           admin->key_warnings = key_warnings(admin->request, nullptr);

@@ -18,7 +18,7 @@
 namespace brigade::api {
 
 // `user`: who asks; nullopt where everybody may do everything. Calls `answer` once, now or later.
-// Requires: is_admin(routed.route), and both services outlive the exchange. `decisions` counts
+// Requires: one of admin_routes(), and both services outlive the exchange. `decisions` counts
 // denied requests.
 void exchange_admin(AdminService& service, DecisionService& decisions, const Routed& routed,
                     const HttpRequest& request, std::optional<access::User> user,

@@ -1,6 +1,7 @@
 #include "api/http/http_admin.h"
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <optional>
 #include <string>
@@ -124,6 +125,10 @@ Call put_limit(const HttpRequest& request, const std::string& name) {
     return bad_request(limits.error().message);
   }
   return done_call(node::PutLimits{.limits = std::move(*limits)});
+}
+
+Call delete_limit(const std::string& name) {
+  return done_call(node::DeleteLimit{.name = name});
 }
 
 Call get_buckets(const std::string& name) {
@@ -312,24 +317,33 @@ Call get_status(const HttpRequest& request, std::int64_t wall_ms) {
 }
 
 // A part of the status that has no limits.
-AdminCall show_status(ordered_json (*render)(const StatusView&)) {
+template <ordered_json (*Render)(const StatusView&)>
+Call show_status(const AdminInput& /*in*/) {
   return status_call({.most = 0},
-                     [render](const StatusView& status) { return json_response(render(status)); });
+                     [](const StatusView& status) { return json_response(Render(status)); });
 }
 
-// Routes whose path ends in one name.
-Call named_call(Route route, const HttpRequest& request, std::string name) {
-  switch (route) {
-    case Route::kLimit:
-      return get_limit(request, name);
-    case Route::kPutLimit:
-      return put_limit(request, name);
-    case Route::kDeleteLimit:
-      return done_call(node::DeleteLimit{.name = std::move(name)});
-    case Route::kRefused:
-      return get_refused(name);
-    default:
-      return get_buckets(name);
+// These give a handler what it takes: the request, the wall time too, or the name in the path.
+template <auto Handler>
+Call plain(const AdminInput& in) {
+  return Handler(in.request);
+}
+
+template <auto Handler>
+Call dated(const AdminInput& in) {
+  return Handler(in.request, in.wall_ms);
+}
+
+template <auto Handler>
+Call named(const AdminInput& in) {
+  const auto name = percent_decoded(in.rest);
+  if (!name || name->empty()) {
+    return bad_request("the path is not percent-encoded");
+  }
+  if constexpr (requires { Handler(*name); }) {
+    return Handler(*name);
+  } else {
+    return Handler(in.request, *name);
   }
 }
 
@@ -377,84 +391,54 @@ base::Result<LimitSelection> read_selection(std::string_view query) {
   return selection;
 }
 
-bool is_admin(Route route) {
-  switch (route) {
-    case Route::kAcquire:
-    case Route::kCheck:
-    case Route::kDone:
-    case Route::kSettle:
-    case Route::kRenew:
-    case Route::kUsed:
-    case Route::kReport:
-    case Route::kHistory:
-    case Route::kLimitHistory:
-    case Route::kUser:
-    case Route::kKeys:
-    case Route::kMetrics:
-    case Route::kHealthz:
-    case Route::kReadyz:
-    case Route::kDashboard:
-      return false;
-    default:
-      return true;
-  }
-}
-
-Call admin_call(const Routed& routed, const HttpRequest& request, std::int64_t wall_ms,
-                const FindLimit& find) {
-  switch (routed.route) {
-    case Route::kLimits:
-      return get_limits(request);
-    case Route::kPutLimits:
-      return put_limits(request);
-    case Route::kOverrides:
-    case Route::kOverride:
-    case Route::kPutOverride:
-    case Route::kDeleteOverride:
-      return overrides_call(routed, request, wall_ms, find);
-    case Route::kPlans:
-      return list_plans_call(request);
-    case Route::kCredit:
-      return credit(request, wall_ms);
-    case Route::kReset:
-    case Route::kUnban:
-      return reset(request, routed.route == Route::kUnban);
-    case Route::kTransfer:
-      return transfer(request);
-    case Route::kDrain:
-      return drain(request);
-    case Route::kLeave:
-      return told_call(node::Leave{}, {{"left", true}});
-    case Route::kRemove:
-      return remove(request);
-    case Route::kRecover:
-      return recover(request, wall_ms);
-    case Route::kExplain:
-      return explain_call(request, routed.rest, wall_ms);
-    case Route::kUsage:
-      return usage_call(routed.rest, request, wall_ms);
-    case Route::kNotices:
-      return notices_call(request);
-    case Route::kBans:
-      return bans_call(request, wall_ms);
-    case Route::kBackup:
-      return backup_call(request, wall_ms);
-    case Route::kRestore:
-      return restore_call(request, wall_ms);
-    case Route::kStatus:
-      return get_status(request, wall_ms);
-    case Route::kMembers:
-      return show_status(&members_json);
-    case Route::kShards:
-      return show_status(&shards_json);
-    case Route::kEvents:
-      return show_status(&events_json);
-    default: {
-      auto name = percent_decoded(routed.rest);
-      return name && !name->empty() ? named_call(routed.route, request, std::move(*name))
-                                    : Call(bad_request("the path is not percent-encoded"));
-    }
-  }
+std::span<const RouteEntry> admin_routes() {
+  using access::Permission;
+  using Input = RouteEntry::Input;
+  static constexpr auto kRows = std::to_array<RouteEntry>({
+      {"GET", "/v1/limits", Permission::kRead, plain<get_limits>},
+      {"PUT", "/v1/limits", Permission::kOperate, plain<put_limits>, Input::kLimits},
+      {"GET", "/v1/limits/", Permission::kRead, named<get_limit>},
+      {"PUT", "/v1/limits/", Permission::kOperate, named<put_limit>, Input::kLimits},
+      {"DELETE", "/v1/limits/", Permission::kOperate, named<delete_limit>},
+      {"GET", "/v1/buckets/", Permission::kRead, named<get_buckets>},
+      {"GET", "/v1/refused/", Permission::kRead, named<get_refused>},
+      {"GET", "/v1/explain", Permission::kRead, Route::kExplainKey},
+      {"GET", "/v1/explain/", Permission::kRead,
+       [](const AdminInput& in) { return explain_call(in.request, in.rest, in.wall_ms); }},
+      {"GET", "/v1/usage/", Permission::kRead,
+       [](const AdminInput& in) { return usage_call(in.rest, in.request, in.wall_ms); }},
+      {"GET", "/v1/bans", Permission::kRead, dated<bans_call>},
+      {"GET", "/v1/notices", Permission::kRead, plain<notices_call>},
+      {"GET", "/v1/overrides", Permission::kRead, plain<list_overrides_call>},
+      {"GET", "/v1/overrides/", Permission::kRead, override_call},
+      {"PUT", "/v1/overrides/", Permission::kOperate, override_call, Input::kAmounts},
+      {"DELETE", "/v1/overrides/", Permission::kOperate, override_call},
+      {"PUT", "/v1/plan", Permission::kOperate, Route::kPutPlan},
+      {"DELETE", "/v1/plan", Permission::kOperate, Route::kDeletePlan},
+      {"GET", "/v1/plans", Permission::kRead, plain<list_plans_call>},
+      {"POST", "/v1/plans", Permission::kOperate, Route::kSetPlans},
+      {"PUT", "/v1/block", Permission::kOperate, Route::kBlock},
+      {"DELETE", "/v1/block", Permission::kOperate, Route::kUnblock},
+      {"POST", "/v1/forget", Permission::kOperate, Route::kForget},
+      {"POST", "/v1/reset", Permission::kOperate,
+       [](const AdminInput& in) { return reset(in.request, /*only_ban=*/false); }},
+      {"POST", "/v1/unban", Permission::kOperate,
+       [](const AdminInput& in) { return reset(in.request, /*only_ban=*/true); }},
+      {"POST", "/v1/credit", Permission::kOperate, dated<credit>, Input::kAmounts},
+      {"POST", "/v1/transfer", Permission::kOperate, plain<transfer>, Input::kAmounts},
+      {"POST", "/v1/drain", Permission::kOperate, plain<drain>},
+      {"POST", "/v1/leave", Permission::kOperate,
+       [](const AdminInput&) -> Call { return told_call(node::Leave{}, {{"left", true}}); }},
+      {"POST", "/v1/remove", Permission::kOperate, plain<remove>},
+      {"POST", "/v1/recover", Permission::kOperate, dated<recover>},
+      {"GET", "/v1/backup", Permission::kOperate, dated<backup_call>},
+      {"POST", "/v1/restore", Permission::kOperate, dated<restore_call>},
+      {"GET", "/v1/status", Permission::kRead, dated<get_status>},
+      {"GET", "/v1/members", Permission::kRead, show_status<members_json>},
+      {"GET", "/v1/shards", Permission::kRead, show_status<shards_json>},
+      {"GET", "/v1/events", Permission::kRead, show_status<events_json>},
+  });
+  return kRows;
 }
 
 }  // namespace brigade::api

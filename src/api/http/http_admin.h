@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -55,16 +56,7 @@ struct LimitSelection {
 };
 base::Result<LimitSelection> read_selection(std::string_view query);
 
-// Whether exchange_admin answers this route.
-bool is_admin(Route route);
-
-// The limit of this name as the node knows it, or null. An empty function knows none.
-using FindLimit = std::function<const bucket::LimitSpec*(const std::string& name)>;
-
-// An answer at once when the request is malformed. `wall_ms` (milliseconds since 1970) dates
-// expiries and what is shown. Requires: is_admin(routed.route), and the request needs no list of
-// limits, as those of is_about_customer() and kSetPlans do.
-std::variant<AdminCall, HttpResponse> admin_call(const Routed& routed, const HttpRequest& request,
-                                                 std::int64_t wall_ms, const FindLimit& find = {});
+// The routes that exchange_admin answers.
+std::span<const RouteEntry> admin_routes();
 
 }  // namespace brigade::api

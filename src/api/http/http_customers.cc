@@ -210,11 +210,13 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
   void send(const CustomerStep& step) {
     const std::string query = "key=" + encoded_key(call_.key) +
                               (step.route == Route::kDeleteOverride ? "&layer=" + step.layer : "");
-    const std::string limit = step.limit;
     const std::string body = step.body.is_null() ? "" : dump(step.body);
     // A limit's name has no character that a path must encode.
-    ask_.route({.route = step.route, .needs = access::Permission::kAny, .rest = limit},
-               {.query = query, .body = body},
+    const bool reads = step.route == Route::kExplain;
+    const std::string path = (reads ? "/v1/explain/" : "/v1/overrides/") + step.limit;
+    const char* const method = reads ? "GET" : step.route == Route::kPutOverride ? "PUT" : "DELETE";
+    ask_.route(std::get<Routed>(find_route(method, path)),
+               {.method = method, .query = query, .body = body},
                [self = shared_from_this()](const HttpResponse& got) {
                  self->hear(self->plan_.steps.front(), got);
                  self->plan_.steps.pop_front();

@@ -32,12 +32,7 @@ struct CustomerCall {
   bool force = false;
 };
 
-[[nodiscard]] inline bool is_about_customer(Route route) {
-  return route == Route::kPutPlan || route == Route::kDeletePlan || route == Route::kExplainKey ||
-         route == Route::kBlock || route == Route::kUnblock || route == Route::kForget;
-}
-
-// An answer at once when the request is malformed. Requires: is_about_customer(route).
+// An answer at once when the request is malformed.
 std::variant<CustomerCall, HttpResponse> customer_call(Route route, const HttpRequest& request,
                                                        std::int64_t wall_ms);
 

@@ -281,28 +281,28 @@ std::variant<AdminCall, HttpResponse> delete_override(const HttpRequest& request
 
 }  // namespace
 
-std::variant<AdminCall, HttpResponse> overrides_call(const Routed& routed,
-                                                     const HttpRequest& request,
-                                                     std::int64_t wall_ms, const FindLimit& find) {
-  if (routed.route == Route::kOverrides) {
-    if (!percent_decoded(request.query)) {
-      return bad_request("the query is not percent-encoded");
-    }
-    return get_overrides(request);
+std::variant<AdminCall, HttpResponse> list_overrides_call(const HttpRequest& request) {
+  if (!percent_decoded(request.query)) {
+    return bad_request("the query is not percent-encoded");
   }
-  auto pair = subject_of(request, routed.rest);
+  return get_overrides(request);
+}
+
+std::variant<AdminCall, HttpResponse> override_call(const AdminInput& in) {
+  const auto& [request, rest, wall_ms, find] = in;
+  auto pair = subject_of(request, rest);
   if (!pair) {
     return bad_request("expected /v1/overrides/LIMIT/NODE");
   }
   const bucket::LimitSpec* const limit = find && !pair->key.empty() ? find(pair->limit) : nullptr;
   const bucket::Window window = limit != nullptr ? limit->window : bucket::Window::kNone;
-  if (routed.route == Route::kDeleteOverride) {
+  if (request.method == "DELETE") {
     return delete_override(request, std::move(*pair), window);
   }
   if (query_value(request.query, "layer")) {
     return bad_request("layer: expected only in the body of a PUT, or in the query of a DELETE");
   }
-  if (routed.route == Route::kPutOverride) {
+  if (request.method == "PUT") {
     return put_override(request, std::move(*pair), wall_ms, window);
   }
   return get_override(std::move(*pair));

@@ -8,8 +8,8 @@
 
 namespace brigade::api {
 
-std::variant<AdminCall, HttpResponse> overrides_call(const Routed& routed,
-                                                     const HttpRequest& request,
-                                                     std::int64_t wall_ms, const FindLimit& find);
+std::variant<AdminCall, HttpResponse> list_overrides_call(const HttpRequest& request);
+// Gets, sets or clears one override, by the request's method.
+std::variant<AdminCall, HttpResponse> override_call(const AdminInput& in);
 
 }  // namespace brigade::api

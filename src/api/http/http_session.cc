@@ -1,6 +1,7 @@
 #include "api/http/http_session.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 #include <variant>
 
@@ -20,6 +21,71 @@
 #include "api/request_end.h"
 
 namespace brigade::api {
+
+struct SessionCall {
+  HttpSession& session;
+  const Routed& routed;
+  const HttpRequest& request;
+  HttpSession::Answer& answer;
+
+  [[nodiscard]] HttpSession::Answer take() const { return std::move(answer); }
+};
+
+std::span<const RouteEntry> HttpSession::decision_routes() {
+  using access::Permission;
+  static constexpr auto kRows = std::to_array<RouteEntry>({
+      {"POST", "/v1/acquire", Permission::kDecide,
+       [](const SessionCall& c) { c.session.acquire(c.request, c.take()); }},
+      {"*", "/v1/check/", Permission::kDecide,
+       [](const SessionCall& c) { c.session.check(c.routed, c.request, c.take()); },
+       RouteEntry::Input::kOfProxy},
+      {"*", "/v1/done/", Permission::kDecide,
+       [](const SessionCall& c) { c.session.done(c.routed, c.request, c.take()); },
+       RouteEntry::Input::kOfProxy},
+      {"POST", "/v1/settle", Permission::kDecide,
+       [](const SessionCall& c) { c.session.settle(c.request, /*renews=*/false, c.take()); }},
+      {"POST", "/v1/renew", Permission::kDecide,
+       [](const SessionCall& c) { c.session.settle(c.request, /*renews=*/true, c.take()); }},
+      {"POST", "/v1/used", Permission::kDecide,
+       [](const SessionCall& c) { c.session.report_use(c.request, c.take()); }},
+      {"POST", "/v1/report", Permission::kDecide,
+       [](const SessionCall& c) { c.answer(c.session.report(c.request)); }},
+  });
+  return kRows;
+}
+
+std::span<const RouteEntry> HttpSession::local_routes() {
+  using access::Permission;
+  constexpr auto kHistory = [](const SessionCall& c) {
+    c.answer(c.session.history(c.routed, c.request));
+  };
+  constexpr auto kDashboard = [](const SessionCall& c) {
+    c.answer(dashboard_response(c.request.path));
+  };
+  static constexpr auto kRows = std::to_array<RouteEntry>({
+      {"GET", "/v1/history", Permission::kRead, kHistory},
+      {"GET", "/v1/history/", Permission::kRead, kHistory},
+      {"GET", "/v1/keys", Permission::kRead,
+       [](const SessionCall& c) {
+         c.answer({.body = dump(keys_json(c.session.admin_.key_holders()))});
+       }},
+      {"GET", "/v1/user", Permission::kAny,
+       [](const SessionCall& c) { c.answer(user_response(c.session.caller_)); }},
+      {"GET", "/metrics", Permission::kMetrics,
+       [](const SessionCall& c) { c.answer(c.session.metrics()); }},
+      {"GET", "/healthz", Permission::kNone,
+       [](const SessionCall& c) {
+         c.answer({.content_type = "text/plain; charset=utf-8", .body = "ok\n"});
+       }},
+      {"GET", "/readyz", Permission::kNone,
+       [](const SessionCall& c) { c.answer(c.session.readiness(c.request)); }},
+      {"GET", "/", Permission::kNone, kDashboard},
+      {"GET", "/dashboard.css", Permission::kNone, kDashboard},
+      {"GET", "/dashboard.js", Permission::kNone, kDashboard},
+      {"GET", "/dashboard/", Permission::kNone, kDashboard},
+  });
+  return kRows;
+}
 
 HttpSession::HttpSession(DecisionService& service, AdminService& admin, WallClock wall_clock,
                          std::span<const std::string> own_names, OpenLevels open_levels)
@@ -55,58 +121,14 @@ void HttpSession::handle(const HttpRequest& request, Answer answer) {
     return;
   }
   const Routed& routed = std::get<Routed>(found);
-  if (routed.route == Route::kCheck) {
-    check(routed, request, std::move(answer));
-    return;
-  }
-  if (routed.route == Route::kDone) {
-    done(routed, request, std::move(answer));
-    return;
-  }
-  if (auto refused = identify(request, routed.needs)) {
+  const RouteEntry& entry = *routed.entry;
+  const bool of_proxy = entry.input == RouteEntry::Input::kOfProxy;
+  if (auto refused = of_proxy ? std::nullopt : identify(request, entry.needs)) {
     answer(std::move(*refused));
-    return;
-  }
-  if (is_admin(routed.route)) {
+  } else if (const auto* serve = std::get_if<RouteEntry::Serve>(&entry.handler)) {
+    (*serve)({.session = *this, .routed = routed, .request = request, .answer = answer});
+  } else {
     manage(routed, request, std::move(answer));
-    return;
-  }
-  switch (routed.route) {
-    case Route::kAcquire:
-      acquire(request, std::move(answer));
-      return;
-    case Route::kUsed:
-      report_use(request, std::move(answer));
-      return;
-    case Route::kSettle:
-    case Route::kRenew:
-      settle(request, routed.route == Route::kRenew, std::move(answer));
-      return;
-    case Route::kReport:
-      answer(report(request));
-      return;
-    case Route::kKeys:
-      answer({.body = dump(keys_json(admin_.key_holders()))});
-      return;
-    case Route::kHistory:
-    case Route::kLimitHistory:
-      answer(history(routed, request));
-      return;
-    case Route::kMetrics:
-      answer(metrics());
-      return;
-    case Route::kUser:
-      answer(user_response(caller_));
-      return;
-    case Route::kReadyz:
-      answer(readiness(foreign.has_value()));
-      return;
-    case Route::kDashboard:
-      answer(dashboard_response(request.path));
-      return;
-    default:
-      answer({.content_type = "text/plain; charset=utf-8", .body = "ok\n"});
-      return;
   }
 }
 
@@ -204,7 +226,7 @@ void HttpSession::decided(std::uint64_t token, const node::Decision& decision) {
 void HttpSession::check(const Routed& routed, const HttpRequest& request, Answer answer) {
   auto wrong = read_check(routed.rest, request, service_, check_);
   if (!wrong && caller_.restricted()) {
-    wrong = refuse_proxy(request, routed.needs);
+    wrong = refuse_proxy(request, routed.entry->needs);
   }
   if (!wrong && !check_.refused) {
     wrong = lacks_id(check_, service_);
@@ -327,7 +349,7 @@ std::optional<HttpResponse> HttpSession::accept_done(const Routed& routed,
     return bad_request(*wrong);
   }
   if (const auto wrong =
-          caller_.restricted() ? refuse_proxy(request, routed.needs) : std::nullopt) {
+          caller_.restricted() ? refuse_proxy(request, routed.entry->needs) : std::nullopt) {
     return error_response(403, "forbidden", *wrong);
   }
   return refuse_done(check_, service_);
@@ -427,7 +449,7 @@ HttpResponse HttpSession::history(const Routed& routed, const HttpRequest& reque
   };
   // The figures of a limit are sums over all its keys.
   const bool sees_traffic = !caller_.restricted() || caller_.user().keys.empty();
-  if (routed.route == Route::kHistory) {
+  if (routed.rest.empty()) {
     const auto selection = read_selection(request.query);
     if (!selection) {
       return bad_request(selection.error().message);
@@ -456,13 +478,13 @@ HttpResponse HttpSession::metrics() {
                                 .body = service_.metrics()};
 }
 
-HttpResponse HttpSession::readiness(bool foreign) const {
+HttpResponse HttpSession::readiness(const HttpRequest& request) const {
   if (service_.ready()) {
     return {.content_type = "text/plain; charset=utf-8", .body = "ready\n"};
   }
   // The reason names other members.
   std::string reason = "ask this node by its address for the reason";
-  if (!foreign) {
+  if (!refuse_foreign_page(request, own_names_)) {
     const bool hidden =
         caller_.restricted() && !caller_.user().may.allow(access::Permission::kRead);
     reason = hidden ? "ask with a token that has the permission read for the reason"

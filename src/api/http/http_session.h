@@ -44,6 +44,9 @@ class HttpSession final : public DecisionReceiver {
   [[nodiscard]] static bool checks_health(const HttpRequest& request) {
     return request.path == "/healthz" || request.path == "/readyz";
   }
+  // The routes that a session answers by itself: decisions, and what this node knows.
+  static std::span<const RouteEntry> decision_routes();
+  static std::span<const RouteEntry> local_routes();
   void handle(const HttpRequest& request, Answer answer);
   // The users were replaced: false when what waits was asked with a token that is worth nothing
   // now.
@@ -92,7 +95,7 @@ class HttpSession final : public DecisionReceiver {
   HttpResponse report(const HttpRequest& request);
   [[nodiscard]] HttpResponse history(const Routed& routed, const HttpRequest& request);
   [[nodiscard]] HttpResponse metrics();
-  [[nodiscard]] HttpResponse readiness(bool foreign) const;
+  [[nodiscard]] HttpResponse readiness(const HttpRequest& request) const;
 
   DecisionService& service_;
   AdminService& admin_;

@@ -20,8 +20,11 @@ std::variant<AdminCall, HttpResponse> call(std::string_view method, std::string_
   const auto found = find_route(method, path);
   REQUIRE(std::holds_alternative<Routed>(found));
   const Routed& routed = std::get<Routed>(found);
-  REQUIRE(is_admin(routed.route));
-  return admin_call(routed, {.method = method, .path = path, .query = query, .body = body}, kNow);
+  return std::get<RouteEntry::Parse>(routed.entry->handler)(
+      {.request = {.method = method, .path = path, .query = query, .body = body},
+       .rest = routed.rest,
+       .wall_ms = kNow,
+       .find = {}});
 }
 
 template <class T>

@@ -127,7 +127,7 @@ TEST_CASE("every route with every permission") {
   SomeUsers users;
   CHECK(kRoutes.size() + 2 == all_routes().size());
   for (const RouteEntry& entry : all_routes()) {
-    if (entry.route == Route::kCheck || entry.route == Route::kDone) {
+    if (entry.path == "/v1/check/" || entry.path == "/v1/done/") {
       continue;
     }
     const std::string name = std::string(entry.method) + " " + std::string(entry.path);
