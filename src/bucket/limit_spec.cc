@@ -7,6 +7,7 @@
 #include "base/int128.h"
 #include "bucket/key_policy.h"
 #include "bucket/limit_kind.h"
+#include "bucket/simple_fields.h"
 #include "bucket/slot_spec.h"
 
 namespace brigade::bucket {
@@ -40,11 +41,6 @@ Status validate_burst(Tokens burst) {
 }
 
 Status validate_regional(const LimitSpec& spec) {
-  if (!spec.per_key) {
-    return Error{
-        "regional: expected only with `per: key`; for one bucket, `spread: true` lets every node "
-        "decide"};
-  }
   const bool has_overage =
       spec.overage != Tokens{} || std::ranges::any_of(spec.plans.list(), [](const Plan& plan) {
         return plan.terms.overage.value_or(Tokens{}) != Tokens{};
@@ -78,11 +74,8 @@ Status validate_amounts(const LimitSpec& spec) {
   if (auto status = has_tokens ? validate_burst(spec.burst) : base::ok(); !status) {
     return status;
   }
-  if (spec.overage != Tokens{} && !spec.has_windows()) {
-    return Error{"overage: expected only with `window`: only a quota has an end to go beyond"};
-  }
-  if (spec.count_all && !spec.has_windows()) {
-    return Error{"count_all: expected only with `window`: only a quota counts each key's use"};
+  if (auto status = check_simple_fields(spec, /*for_validity=*/true); !status) {
+    return status;
   }
   if (auto status = spec.regional ? validate_regional(spec) : base::ok(); !status) {
     return status;
@@ -97,9 +90,6 @@ Status validate_amounts(const LimitSpec& spec) {
       return Error{
           "notify_at: expected up to 8 different percentages from 1% to 1000%, and `credit`"};
     }
-  }
-  if (spec.max_keys < 1) {
-    return Error{"max_keys: expected at least 1"};
   }
   return base::ok();
 }
@@ -269,13 +259,8 @@ Status meaningful(const LimitSpec& spec) {
   if (!spec.per_key && spec.ban.enabled()) {
     return Error{"ban: expected only with `per: key`: this limit has no keys to ban"};
   }
-  if (!spec.per_key && spec.max_keys != LimitSpec().max_keys) {
-    return Error{"max_keys: expected only with `per: key`: this limit has one bucket for all"};
-  }
-  if (!spec.keep_keys && !(spec.per_key && (spec.has_windows() || spec.ban.enabled()))) {
-    return Error{
-        "keep_keys: expected only with `per: key`, and `window` or `ban`: no other limit "
-        "stores the keys that use it"};
+  if (auto status = check_simple_fields(spec, /*for_validity=*/false); !status) {
+    return status;
   }
   if (!spec.keep_keys && spec.mode == Mode::kStrict && !spec.match.empty()) {
     return Error{

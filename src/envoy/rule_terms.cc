@@ -1,10 +1,11 @@
 #include "envoy/rule_terms.h"
 
+#include <algorithm>
 #include <cstdint>
 
 #include "api/config/ban_field.h"
 #include "api/config/quota_fields.h"
-#include "base/value_text.h"
+#include "api/config/simple_field.h"
 
 namespace brigade::envoy {
 namespace {
@@ -21,7 +22,27 @@ std::uint32_t matched_level(std::span<const std::string> levels) {
   return static_cast<std::uint32_t>(levels.size());
 }
 
+void read_simple_field(api::YamlFields& reader, const bucket::SimpleField& field,
+                       const api::YamlNode& node, bucket::LimitSpec& spec) {
+  const bool is_misplaced = field.needs.even_at_default && !field.needs.holds(spec);
+  if (!is_misplaced) {
+    reader.within(field.name, [&] { api::simple_field(reader, field, spec)(node); });
+  }
+  if (is_misplaced || field.lacks_prerequisite(spec)) {
+    reader.fail(node, std::string(field.name) + ": expected " + std::string(field.needs.of_rule));
+  }
+}
+
 }  // namespace
+
+std::vector<std::string> with_simple_fields(std::vector<std::string> names) {
+  for (const bucket::SimpleField& field : bucket::simple_fields()) {
+    if (field.in_rules && std::ranges::count(names, std::string(field.name)) == 0) {
+      names.emplace_back(field.name);
+    }
+  }
+  return names;
+}
 
 bool note_terms_field(std::string_view name, const api::YamlNode& value, RuleNodes& nodes) {
   if (name == "time_zone" || name == "starts_on") {
@@ -30,15 +51,19 @@ bool note_terms_field(std::string_view name, const api::YamlNode& value, RuleNod
     }
     return true;
   }
+  for (const bucket::SimpleField& simple : bucket::simple_fields()) {
+    if (simple.in_rules && simple.name == name) {
+      if (!value.is_nothing()) {
+        nodes.simple[simple.name] = &value;
+      }
+      return true;
+    }
+  }
   const api::YamlNode** const field = name == "plans"        ? &nodes.keys.plans
                                       : name == "keys"       ? &nodes.keys.keys
                                       : name == "match"      ? &nodes.keys.match
                                       : name == "ban"        ? &nodes.ban
-                                      : name == "keep_keys"  ? &nodes.keep_keys
-                                      : name == "overage"    ? &nodes.overage
                                       : name == "notify_at"  ? &nodes.notify_at
-                                      : name == "count_all"  ? &nodes.count_all
-                                      : name == "regional"   ? &nodes.regional
                                       : name == "match_part" ? &nodes.keys.match_part
                                                              : nullptr;
   if (field != nullptr && !value.is_nothing()) {
@@ -62,32 +87,15 @@ api::Mistakes read_rule_terms(const RuleNodes& nodes, std::span<const std::strin
   } else if (nodes.ban != nullptr) {
     reader.within("ban", [&] { api::ban_field(reader, spec.ban)(*nodes.ban); });
   }
-  const auto of_quota = [&](const std::string& name, const api::YamlNode* node,
-                            const api::YamlFields::Field& read) {
-    if (node != nullptr && !spec.has_windows()) {
-      reader.fail(*node, name + ": expected only with a calendar quota");
-    } else if (node != nullptr) {
-      reader.within(name, [&] { read(*node); });
-    }
-  };
-  of_quota("overage", nodes.overage,
-           reader.parsed(spec.overage, "a number of tokens", base::parse_tokens));
-  of_quota("count_all", nodes.count_all, reader.flag(spec.count_all));
-  of_quota("notify_at", nodes.notify_at, api::notify_at_field(reader, spec));
-  if (nodes.regional != nullptr) {
-    reader.within("regional", [&] { reader.flag(spec.regional)(*nodes.regional); });
-    if (spec.regional && open_levels.empty()) {
-      reader.fail(*nodes.regional,
-                  "regional: expected a level without a `value`: its values are the keys");
+  for (const bucket::SimpleField& field : bucket::simple_fields()) {
+    if (const auto given = nodes.simple.find(field.name); given != nodes.simple.end()) {
+      read_simple_field(reader, field, *given->second, spec);
     }
   }
-  if (nodes.keep_keys != nullptr) {
-    reader.within("keep_keys", [&] { reader.flag(spec.keep_keys)(*nodes.keep_keys); });
-    if (!spec.keep_keys && (open_levels.empty() || !(spec.has_windows() || spec.ban.enabled()))) {
-      reader.fail(*nodes.keep_keys,
-                  "keep_keys: expected a level without a `value`, and a calendar quota or `ban`: "
-                  "no other rule stores its keys");
-    }
+  if (nodes.notify_at != nullptr && !spec.has_windows()) {
+    reader.fail(*nodes.notify_at, "notify_at: expected only with a calendar quota");
+  } else if (nodes.notify_at != nullptr) {
+    reader.within("notify_at", [&] { api::notify_at_field(reader, spec)(*nodes.notify_at); });
   }
   return reader.mistakes();
 }

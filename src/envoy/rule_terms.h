@@ -2,9 +2,11 @@
 // and `time_zone` (docs/envoy.md).
 #pragma once
 
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "api/config/mistakes.h"
 #include "api/config/terms_file.h"
@@ -17,18 +19,16 @@ struct RuleNodes {
   api::TermsNodes keys;
   api::WindowStartFields start;
   const api::YamlNode* ban = nullptr;
-  const api::YamlNode* keep_keys = nullptr;
-  const api::YamlNode* overage = nullptr;
   const api::YamlNode* notify_at = nullptr;
-  const api::YamlNode* count_all = nullptr;
-  const api::YamlNode* regional = nullptr;
+  std::map<std::string_view, const api::YamlNode*> simple;  // by the name in the field's row
 
   [[nodiscard]] bool any() const {
-    return keys.any() || start.any() || ban != nullptr || keep_keys != nullptr ||
-           overage != nullptr || notify_at != nullptr || count_all != nullptr ||
-           regional != nullptr;
+    return keys.any() || start.any() || ban != nullptr || notify_at != nullptr || !simple.empty();
   }
 };
+
+// `names`, followed by the other simple fields that a rule may have.
+std::vector<std::string> with_simple_fields(std::vector<std::string> names);
 
 // Notes the value if `name` is one of these fields. Returns whether it is.
 bool note_terms_field(std::string_view name, const api::YamlNode& value, RuleNodes& nodes);

@@ -232,12 +232,22 @@ void read_slots(FieldReader& in, const std::string& name, const YamlNode& value,
   }
 }
 
+std::string misplaced_terms_error() {
+  const auto names = with_simple_fields({"plans", "keys", "match", "ban", "keep_keys", "time_zone",
+                                         "starts_on", "overage", "notify_at"});
+  std::string listed;
+  for (const std::string& name : names) {
+    listed += (listed.empty() ? "" : name == names.back() ? " and " : ", ") + name;
+  }
+  return listed + ": expected only beside a `rate_limit` above 0";
+}
+
 // `metadata` may hold anything; what is under `brigade` is ours.
 Metadata read_metadata(FieldReader& in, const YamlNode& node) {
-  static const std::vector<std::string> kKnown{
-      "burst",     "charge",  "window",    "in_flight",  "hold",      "adapt",     "fairness",
-      "plans",     "keys",    "match",     "match_part", "time_zone", "starts_on", "ban",
-      "keep_keys", "overage", "notify_at", "count_all",  "regional"};
+  static const std::vector<std::string> kKnown =
+      with_simple_fields({"burst", "charge", "window", "in_flight", "hold", "adapt", "fairness",
+                          "plans", "keys", "match", "match_part", "time_zone", "starts_on", "ban",
+                          "keep_keys", "overage", "notify_at"});
   Metadata ours;
   if (!node.is_map()) {
     if (!node.is_nothing()) {
@@ -414,9 +424,7 @@ class RulesReader {
       rule->limit = &keep(node, said, path);
     }
     if (valid && said.ours.terms.any() && (rule->limit == nullptr || !rule->limit->spec)) {
-      in_.fail(node,
-               "plans, keys, match, ban, keep_keys, time_zone, starts_on, overage, notify_at, "
-               "count_all and regional: expected only beside a `rate_limit` above 0");
+      in_.fail(node, misplaced_terms_error());
     }
     read_list(said.below, *rule, path);
     open_.resize(open_above);

@@ -1,7 +1,7 @@
 brigade_test(api
   SOURCES
     adapt_events_test.cc
-    config/limits_file_test.cc
+    config/limits_file_test.cc config/simple_fields_test.cc
     config/limits_input_test.cc
     config/terms_file_test.cc
     config/users_file_test.cc

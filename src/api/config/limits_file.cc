@@ -8,6 +8,7 @@
 
 #include "api/config/ban_field.h"
 #include "api/config/quota_fields.h"
+#include "api/config/simple_field.h"
 #include "api/config/terms_file.h"
 #include "api/config/window_fields.h"
 #include "api/config/yaml_fields.h"
@@ -221,19 +222,15 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
       {"starts_on", start.starts_on()},
       {"queue", reader.section("max_wait: 5s", queue)},
       {"on_isolated", on_isolated(reader, spec)},
-      {"shadow", reader.flag(spec.shadow)},
       {"overdraft", reader.choice(spec.charges, {{"free", false}, {"charge", true}})},
-      {"overage", reader.parsed(spec.overage, "a number of tokens", base::parse_tokens)},
       {"notify_at", notify_at_field(reader, spec)},
-      {"count_all", reader.flag(spec.count_all)},
-      {"regional", reader.flag(spec.regional)},
-      {"max_keys", reader.count(spec.max_keys, 1, 1'000'000'000)},
-      {"keep_keys", reader.flag(spec.keep_keys)},
-      {"protect", reader.flag(spec.protect)},
       {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},
       {"hold", reader.duration(spec.hold)},
       {"adapt", adapt(reader, spec.adapt)},
       {"ban", ban_field(reader, spec.ban)}};
+  for (const bucket::SimpleField& field : bucket::simple_fields()) {
+    fields.emplace(field.name, simple_field(reader, field, spec));
+  }
   TermsNodes terms;
   add_terms_fields(terms, fields);
   const bool known = reader.map(node, "name: api", fields);

@@ -4,7 +4,9 @@
 #include <array>
 #include <cstdint>
 #include <string_view>
+#include <type_traits>
 #include <utility>
+#include <variant>
 
 #include <nlohmann/json.hpp>
 
@@ -12,6 +14,7 @@
 #include "api/config/yaml_tree.h"
 #include "api/http/json_text.h"
 #include "base/text_encoding.h"
+#include "bucket/simple_fields.h"
 
 namespace brigade::api {
 namespace {
@@ -21,6 +24,7 @@ using base::Rate;
 using base::Tokens;
 using bucket::DeclaredRate;
 using bucket::LimitSpec;
+using bucket::SimpleField;
 using nlohmann::ordered_json;
 
 // YAML needs `? ` before a key of over 1,024 characters.
@@ -263,15 +267,25 @@ ordered_json day_json(std::uint8_t day, bucket::Window window) {
                                                            : ordered_json(day);
 }
 
+void add_simple_fields(ordered_json& limit, const LimitSpec& spec, SimpleField::Place place) {
+  const auto value = [&]<class T>(T LimitSpec::* member) -> ordered_json {
+    if constexpr (std::is_same_v<T, Tokens>) {
+      return number(spec.*member);
+    } else {
+      return spec.*member;
+    }
+  };
+  for (const SimpleField& field : bucket::simple_fields()) {
+    if (field.place == place && (field.shows_default || field.is_set(spec))) {
+      limit[std::string(field.name)] = std::visit(value, field.member);
+    }
+  }
+}
+
 void add_window(ordered_json& limit, const LimitSpec& spec) {
   const bucket::WindowStart& start = spec.window_start;
   limit["window"] = window_text(spec.window);
-  if (spec.overage > Tokens{}) {
-    limit["overage"] = number(spec.overage);
-  }
-  if (spec.count_all) {
-    limit["count_all"] = true;
-  }
+  add_simple_fields(limit, spec, SimpleField::Place::kAfterWindow);
   for (const std::uint16_t percent : spec.notify_at) {
     limit["notify_at"].push_back(
         percent == bucket::kCreditThreshold ? "credit" : std::to_string(percent) + "%");
@@ -370,9 +384,7 @@ ordered_json limit_json(const LimitSpec& spec, Audience audience) {
     limit["per"] = "key";
   }
   limit["mode"] = text(spec.mode);
-  if (spec.regional) {
-    limit["regional"] = true;
-  }
+  add_simple_fields(limit, spec, SimpleField::Place::kAfterMode);
   if (spec.has_windows()) {
     add_window(limit, spec);
   } else if (!spec.has_only_slots()) {
@@ -388,9 +400,7 @@ ordered_json limit_json(const LimitSpec& spec, Audience audience) {
   if (spec.adapt != bucket::AdaptSpec()) {
     limit["adapt"] = adapt_json(spec);
   }
-  if (spec.protect) {
-    limit["protect"] = true;
-  }
+  add_simple_fields(limit, spec, SimpleField::Place::kAfterAdapt);
   if (spec.ban.enabled()) {
     limit["ban"] = ban_json(spec.ban);
   }
@@ -422,14 +432,11 @@ ordered_json limit_json(const LimitSpec& spec, Audience audience) {
   limit["queue"] = {{"max_wait", duration_text(spec.queue.max_wait)},
                     {"max_waiting", spec.queue.max_waiting}};
   limit["on_isolated"] = spec.keep_when_isolated ? "keep" : "deny";
-  limit["shadow"] = spec.shadow;
+  add_simple_fields(limit, spec, SimpleField::Place::kAfterQueue);
   if (spec.charges) {
     limit["overdraft"] = "charge";
   }
-  limit["max_keys"] = spec.max_keys;
-  if (!spec.keep_keys) {
-    limit["keep_keys"] = false;
-  }
+  add_simple_fields(limit, spec, SimpleField::Place::kLast);
   add_terms(spec, audience, limit);
   return limit;
 }

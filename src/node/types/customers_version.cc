@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <variant>
 
+#include "bucket/simple_fields.h"
 #include "node/types/commands.h"
 
 namespace brigade::node {
@@ -30,7 +31,7 @@ bool restores_groups(const Configure& change) {
 }
 
 bool limit_needs_customers_version(const bucket::LimitSpec& spec) {
-  return !spec.keep_keys || spec.ban.enabled();
+  return bucket::simple_fields_version(spec) >= kCustomersVersion || spec.ban.enabled();
 }
 
 bool has_window_starts(const Configure& change) {
@@ -94,16 +95,19 @@ bool needs_support_version(const Command& command) {
   const auto of_key = [](const KeyChange& one) {
     return one.act == KeyChange::Act::kForget || one.rule.layer == KeyLayer::kNext;
   };
+  const auto of_limit = [](const bucket::LimitSpec& spec) {
+    return bucket::simple_fields_version(spec) >= kSupportVersion;
+  };
   const auto* change = std::get_if<Configure>(&command);
   return change != nullptr && (std::ranges::any_of(change->keys, of_key) ||
-                               std::ranges::any_of(change->limits, &bucket::LimitSpec::protect));
+                               std::ranges::any_of(change->limits, of_limit));
 }
 
 bool needs_billing_version(const Command& command) {
   const auto of_key = [](const KeyChange& one) { return one.rule.terms && one.rule.terms->start; };
   const auto of_limit = [](const bucket::LimitSpec& spec) {
     return std::ranges::any_of(spec.keys, [](const auto& one) { return bool(one.terms.start); }) ||
-           spec.overage != Tokens{} || !spec.notify_at.empty() || spec.count_all || spec.regional ||
+           bucket::simple_fields_version(spec) >= kBillingVersion || !spec.notify_at.empty() ||
            spec.window > bucket::Window::kYear || spec.ban.grows() ||
            std::ranges::any_of(spec.plans.list(), [](const bucket::Plan& plan) {
              return plan.terms.overage.has_value();

@@ -1,0 +1,126 @@
+#include "bucket/simple_fields.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+
+namespace brigade::bucket {
+namespace {
+
+constexpr Prerequisite needs_quota(std::string_view why) {
+  return {.holds = [](const LimitSpec& spec) { return spec.has_windows(); },
+          .what = "`window`",
+          .why = why,
+          .of_rule = "only with a calendar quota",
+          .is_for_validity = true,
+          .even_at_default = true};
+}
+
+constexpr Prerequisite needs_keys(std::string_view why, bool is_for_validity) {
+  return {.holds = [](const LimitSpec& spec) { return spec.per_key; },
+          .what = "`per: key`",
+          .why = why,
+          .of_rule = "a level without a `value`: its values are the keys",
+          .is_for_validity = is_for_validity};
+}
+
+constexpr Prerequisite kNeedsStoredKeys{
+    .holds =
+        [](const LimitSpec& spec) {
+          return spec.per_key && (spec.has_windows() || spec.ban.enabled());
+        },
+    .what = "`per: key`, and `window` or `ban`",
+    .why = ": no other limit stores the keys that use it",
+    .of_rule =
+        "a level without a `value`, and a calendar quota or `ban`: no other rule stores its keys"};
+
+constexpr auto kSimpleFields = std::to_array<SimpleField>({
+    {.name = "max_keys",
+     .member = &LimitSpec::max_keys,
+     .least = 1,
+     .most = 1'000'000'000,
+     .needs = needs_keys(": this limit has one bucket for all", /*is_for_validity=*/false),
+     .shows_default = true,
+     .meaning = "How many [keys of this limit](#which-keys-count) each shard tracks. Further new "
+                "keys are refused."},
+    {.name = "keep_keys",
+     .member = &LimitSpec::keep_keys,
+     .needs = kNeedsStoredKeys,
+     .version = 9,
+     .in_rules = true,
+     .meaning = "Whether the cluster stores the text of keys, for [`brigade "
+                "usage`](../bills.md#what-has-each-customer-used) and [bans](../limits.md#bans). "
+                "With `false` it [stores only hashes](../security.md#stored-keys). A strict limit "
+                "with `match` cannot have it."},
+    {.name = "overage",
+     .member = &LimitSpec::overage,
+     .needs = needs_quota(": only a quota has an end to go beyond"),
+     .version = 10,
+     .in_rules = true,
+     .place = SimpleField::Place::kAfterWindow,
+     .meaning = "So many tokens are [served beyond quota and credit](../bills.md#overage) in each "
+                "period. A plan may have its own."},
+    {.name = "count_all",
+     .member = &LimitSpec::count_all,
+     .needs = needs_quota(": only a quota counts each key's use"),
+     .version = 10,
+     .in_rules = true,
+     .place = SimpleField::Place::kAfterWindow,
+     .meaning = "Whether exempt keys, and requests that shadow mode lets through, [count as "
+                "use](../bills.md#what-counts-as-use)."},
+    {.name = "regional",
+     .member = &LimitSpec::regional,
+     .needs = needs_keys("; for one bucket, `spread: true` lets every node decide",
+                         /*is_for_validity=*/true),
+     .version = 10,
+     .in_rules = true,
+     .place = SimpleField::Place::kAfterMode,
+     .meaning = "Whether nodes in [several regions](../regions.md) decide its keys by themselves."},
+    {.name = "protect",
+     .member = &LimitSpec::protect,
+     .version = 11,
+     .place = SimpleField::Place::kAfterAdapt,
+     .meaning = "Whether the limit is [protected](../customers.md#protect-a-limit) from being "
+                "deleted or pruned."},
+    {.name = "shadow",
+     .member = &LimitSpec::shadow,
+     .place = SimpleField::Place::kAfterQueue,
+     .shows_default = true,
+     .meaning = "[Counts refusals without refusing](../limits.md#shadow-mode)."},
+});
+
+}  // namespace
+
+bool SimpleField::is_set(const LimitSpec& spec) const {
+  static const LimitSpec kDefaults;
+  return std::visit([&](auto one) { return spec.*one != kDefaults.*one; }, member);
+}
+
+std::span<const SimpleField> simple_fields() {
+  return kSimpleFields;
+}
+
+base::Status check_simple_fields(const LimitSpec& spec, bool for_validity) {
+  for (const SimpleField& field : kSimpleFields) {
+    const auto* const count = std::get_if<std::int64_t LimitSpec::*>(&field.member);
+    if (for_validity && count != nullptr && spec.**count < field.least) {
+      return base::Error{std::string(field.name) + ": expected at least " +
+                         std::to_string(field.least)};
+    }
+    if (field.needs.is_for_validity == for_validity && field.lacks_prerequisite(spec)) {
+      return base::Error{std::string(field.name) + ": expected only with " +
+                         std::string(field.needs.what) + std::string(field.needs.why)};
+    }
+  }
+  return base::ok();
+}
+
+std::uint16_t simple_fields_version(const LimitSpec& spec) {
+  std::uint16_t version = 0;
+  for (const SimpleField& field : kSimpleFields) {
+    version = field.is_set(spec) ? std::max(version, field.version) : version;
+  }
+  return version;
+}
+
+}  // namespace brigade::bucket

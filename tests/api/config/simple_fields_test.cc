@@ -1,0 +1,41 @@
+#include "bucket/simple_fields.h"
+
+#include <map>
+#include <string>
+#include <variant>
+
+#include <doctest/doctest.h>
+
+#include "api/config/limits_file.h"
+#include "api/http/json_limits.h"
+#include "node/types/commands.h"
+
+namespace brigade::api::simple_fields_test {
+
+TEST_CASE("each simple field is read, written, and held back until its cluster version") {
+  const std::map<std::string, node::ClusterVersion> released{{"max_keys", 0},   {"shadow", 0},
+                                                             {"keep_keys", 9},  {"overage", 10},
+                                                             {"count_all", 10}, {"regional", 10}};
+  const std::string quota = "limits: [{name: a, per: key, window: day, burst: 5";
+  const auto plain = read_limits(quota + "}]", "file");
+  REQUIRE(plain);
+  for (const bucket::SimpleField& field : bucket::simple_fields()) {
+    const std::string name(field.name);
+    CAPTURE(name);
+    const auto* const flag = std::get_if<bool bucket::LimitSpec::*>(&field.member);
+    const std::string value = flag == nullptr ? "7" : plain->front().**flag ? "false" : "true";
+    const auto limits = read_limits(
+        std::string(quota).append(", ").append(name).append(": ").append(value).append("}]"),
+        "file");
+    REQUIRE(limits);
+    CHECK(field.is_set(limits->front()));
+    CHECK_FALSE(field.is_set(plain->front()));
+    const auto again = read_limits(limits_json(*limits), "json");
+    REQUIRE(again);
+    CHECK((*again == *limits));
+    CHECK(node::needed_version(node::Configure{.limits = *limits}) >= field.version);
+    CHECK((released.contains(name) ? field.version == released.at(name) : field.version > 10));
+  }
+}
+
+}  // namespace brigade::api::simple_fields_test
