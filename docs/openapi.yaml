@@ -1620,7 +1620,7 @@ components:
     Limit:
       description: >-
         A limit needs `name` (except in the body of `PUT /v1/limits/{limit}`), and `burst` with either `rate` or `window`,
-        or `in_flight`, or both. limits.md explains each field.
+        or `in_flight`, or both. limits.md explains each field. Replies have `keep_keys` only if it is false.
       type: object
       properties:
         name: {type: string, pattern: "^[A-Za-z0-9._:/-]{1,128}$"}
@@ -1631,9 +1631,9 @@ components:
         time_zone: {type: string, description: 'An IANA name such as `Europe/Berlin`. Needs `window`. Replies leave it out for UTC.'}
         starts_on: {$ref: "#/components/schemas/StartsOn"}
         notify_at: {type: array, maxItems: 9, items: {type: string, example: 80%, description: A percentage or `credit`.}}
-        count_all: {type: boolean}
-        regional: {type: boolean}
-        protect: {type: boolean}
+        count_all: {type: boolean, default: false, description: "Needs `window`."}
+        regional: {type: boolean, default: false, description: "Needs `per: key`."}
+        protect: {type: boolean, default: false}
         in_flight: {type: integer, minimum: 1, maximum: 100000}
         hold: {type: string, default: 30s}
         ban:
@@ -1662,8 +1662,8 @@ components:
         spread: {type: boolean}
         shadow: {type: boolean, default: false}
         overdraft: {type: string, enum: [free, charge], default: free}
-        max_keys: {type: integer, minimum: 1, default: 1000000}
-        keep_keys: {type: boolean, default: true, description: "With `per: key`, and `window` or `ban`. Shown only if false."}
+        max_keys: {type: integer, minimum: 1, maximum: 1000000000, default: 1000000, description: "Needs `per: key`."}
+        keep_keys: {type: boolean, default: true, description: "Needs `per: key`, and `window` or `ban`."}
         plans:
           description: Named terms that keys and patterns can have.
           type: object
