@@ -1,11 +1,11 @@
-"""Every section or rule that a comment or a page cites ("protocol 3.4", "protocol L2") is in docs/internals/protocol.md, and
+"""Every section or rule that a comment or a page cites ("protocol 3.4", "protocol L2") is in the protocol's pages, and
 every other page that a comment names is there. So is each exception that the simulator's model names,
 and each injected bug that the protocol names."""
 import re
 
 from common import ROOT, report, sources
 
-PAGE = "docs/internals/protocol.md"
+PROTOCOL = "docs/internals/protocol"  # the folder of its pages, and with .md their index
 FOLDERS = ("src", "schema", "tests", "bench", "fuzz", "scripts", "cmake", "docs")
 SUFFIXES = (".h", ".cc", ".capnp", ".py", ".cmake", ".txt", ".md", "")
 
@@ -32,9 +32,9 @@ def problems(text, defined, pages):
     for citation in CITED.finditer(text):
         for number in re.findall(NUMBER, citation.group(1)):
             if number not in defined:
-                yield citation.start(), f"protocol {number} is not in {PAGE}: cite the section that has the rule, or add it"
+                yield citation.start(), f"protocol {number} is not in {PROTOCOL}: cite the section that has the rule, or add it"
     for found in UNKNOWN.finditer(text):
-        yield found.start(), f"{found.group(1)} is in no page of this project: cite {PAGE} as \"protocol N.M\""
+        yield found.start(), f"{found.group(1)} is in no page of this project: cite {PROTOCOL} as \"protocol N.M\""
     for found in NAMED.finditer(text) if pages is not None else ():
         if found.group(1).removeprefix("docs/") not in pages:
             yield found.start(), f"there is no page {found.group(1)}: cite one in docs/"
@@ -53,7 +53,8 @@ def self_test():
 
 
 def violations(root=ROOT):
-    defined = {section or rule for section, rule in DEFINED.findall((root / PAGE).read_text())}
+    protocol = "".join(page.read_text() for page in [root / f"{PROTOCOL}.md", *sorted(root.glob(f"{PROTOCOL}/*.md"))])
+    defined = {section or rule for section, rule in DEFINED.findall(protocol)}
     pages = {path.relative_to(root).as_posix().removeprefix("docs/") for path in [*root.glob("*.md"), *root.glob("docs/**/*.md")]}
     found = []
     for path in [*sources(SUFFIXES, FOLDERS, root), *sorted(root.glob("*.md"))]:
@@ -63,8 +64,8 @@ def violations(root=ROOT):
         # Links between pages are checked by tests/e2e/docs.
         for offset, problem in problems(text, defined, None if path.suffix == ".md" else pages):
             found.append(f"{path.relative_to(root)}:{text.count(chr(10), 0, offset) + 1}: {problem}")
-    for name in unknown_bugs((root / PAGE).read_text(), (root / BUGS).read_text()):
-        found.append(f"{PAGE}: no injected bug is named {name}: see {BUGS}")
+    for name in unknown_bugs(protocol, (root / BUGS).read_text()):
+        found.append(f"{PROTOCOL}: no injected bug is named {name}: see {BUGS}")
     rows = re.findall(r"^\| `([a-z-]+)` \|", (root / "docs/guarantee.md").read_text(), re.M)
     for path in sorted(root.glob("src/sim/model/*.cc")):
         for row in re.findall(r'\b(?:excused|may_exceed)\(\s*"([^"]*)"|(?<!::)\bmay_forget\(', path.read_text()):
