@@ -1,6 +1,7 @@
-"""Every section or rule that a comment or a page cites ("protocol 3.4", "protocol L2") is in the protocol's pages, and
+"""Every section or rule that a comment or a page cites ("protocol 3.4", "protocol L2") is in the protocol, once, and
 every other page that a comment names is there. So is each exception that the simulator's model names,
 and each injected bug that the protocol names."""
+import collections
 import re
 
 from common import ROOT, report, sources
@@ -9,8 +10,8 @@ PROTOCOL = "docs/internals/protocol"  # the folder of its pages, and with .md th
 FOLDERS = ("src", "schema", "tests", "bench", "fuzz", "scripts", "cmake", "docs")
 SUFFIXES = (".h", ".cc", ".capnp", ".py", ".cmake", ".txt", ".md", "")
 
-DEFINED = re.compile(r"^(?:#+ (\d+(?:\.\d+)?)\b|\| (L\d+) \|)", re.M)
-NUMBER = r"(?:\d+(?:\.\d+)?|L\d+)\b"
+DEFINED = re.compile(r"^(?:#+ (\d+(?:\.\d+)?)\b|(?:\| |\* \*\*)([A-Z]\d+)(?: \||\.\*\*))", re.M)
+NUMBER = r"(?:\d+(?:\.\d+)?|[A-Z]\d+)\b"
 GAP = r"(?:\s|//|#)+"  # a citation may go on in the next line of its comment
 CITED = re.compile(rf"\b[Pp]rotocol{GAP}({NUMBER}(?:(?:,|{GAP}and|{GAP}to){GAP}{NUMBER})*)")
 NAMED = re.compile(r"(?<![\w./-])((?:[a-z-]+/)*[a-z][a-z-]*\.md)\b")
@@ -18,6 +19,11 @@ UNKNOWN = re.compile(r"\b((?:[Ss]emantics|[Aa]lgorithms) \d[\d.]*\b)")
 BUGS = "src/node/types/injected_bugs.h"
 # The last cell of a rule's row, or the rest of a line from "Without it" on.
 BUG_PLACE = re.compile(r"^\| [A-Z]\d+ \|.*\|([^|\n]*)\|$|\*Without it(.*)", re.M)
+
+
+def definitions(page: str) -> collections.Counter[str]:
+    """Returns how often the page defines each section and each rule."""
+    return collections.Counter(section or rule for section, rule in DEFINED.findall(page))
 
 
 def unknown_bugs(page, header):
@@ -41,11 +47,12 @@ def problems(text, defined, pages):
 
 
 def self_test():
-    defined = {a or b for a, b in DEFINED.findall("## 3. Rights\n### 3.4 Renewing\n| L2 | counts |\nsee 7.7\n")}
-    assert defined == {"3", "3.4", "L2"}, defined
+    defined = definitions("# 3. Rights\n## 3.4 Renewing\n| L2 | counts |\nsee 7.7\n| S1 | a row |\n* **S1.** an item\n| R0, B0 | x |\n")
+    assert defined == {"3": 1, "3.4": 1, "L2": 1, "S1": 2}, defined
     for text, wrong in (("// (protocol 3.4, L2 and 3), docs/here.md", 0), ("// protocol 3.5", 1), ("// protocol 3 to\n// 9.1", 1),
                         ("// Protocol\n  // L20, 3.4", 1), ("the Redis protocol, 3 of them", 0), ("// docs/gone.md, gone.md", 2),
-                        ("// semantics 3.4", 1), ("// docs/sub/deep.md, sub/deep.md", 0), ("// docs/deep.md, docs/sub/here.md", 2)):
+                        ("// protocol 3, S1 and S2", 1), ("// semantics 3.4", 1),
+                        ("// docs/sub/deep.md, sub/deep.md", 0), ("// docs/deep.md, docs/sub/here.md", 2)):
         found = list(problems(text, defined, {"here.md", "sub/deep.md"}))
         assert len(found) == wrong, (text, found)
     page = "| A1 | `a-rule` | x | `still-here`, `long-gone` |\n*Without it* (`also-gone`): x\nother `plain-text`\n"
@@ -54,9 +61,9 @@ def self_test():
 
 def violations(root=ROOT):
     protocol = "".join(page.read_text() for page in [root / f"{PROTOCOL}.md", *sorted(root.glob(f"{PROTOCOL}/*.md"))])
-    defined = {section or rule for section, rule in DEFINED.findall(protocol)}
+    defined = definitions(protocol)
     pages = {path.relative_to(root).as_posix().removeprefix("docs/") for path in [*root.glob("*.md"), *root.glob("docs/**/*.md")]}
-    found = []
+    found = [f"{PROTOCOL}: {name} names {count} sections or rules: give each its own number" for name, count in defined.items() if count > 1]
     for path in [*sources(SUFFIXES, FOLDERS, root), *sorted(root.glob("*.md"))]:
         if path == root / "scripts/checks/citations.py":
             continue
