@@ -990,7 +990,7 @@ paths:
     get:
       operationId: getHistory
       tags: [state]
-      summary: Get what this node has observed in the last hour
+      summary: Get what this node has observed in the last hour, or since it started
       x-permission: read
       parameters:
         - {$ref: "#/components/parameters/top"}
@@ -1012,6 +1012,7 @@ paths:
       operationId: getLimitHistory
       tags: [state]
       summary: Get one limit's traffic in the last hour
+      description: The name `cl.throttle` stands for CL.THROTTLE, unless you have declared a limit with that name.
       x-permission: read
       responses:
         "200":
@@ -1454,7 +1455,7 @@ components:
     UnixMs: {type: integer, format: int64, minimum: 0, description: Unix time in milliseconds.}
     Names: {type: array, items: {type: string}}
     Warnings:
-      description: Keys that look unable to match any visitor of a proxy, and what Envoy's rules or descriptors overrule. Absent if there are none.
+      description: For example, that a key looks unable to match any visitor of a proxy, that keys lack their plan in a new limit, or that an Envoy rule or descriptor overrules the limit. Absent if there are none.
       type: array
       items: {type: string}
 
@@ -1469,7 +1470,7 @@ components:
       required: [limit]
       properties:
         limit: {type: string, minLength: 1, maxLength: 128}
-        key: {type: string, maxLength: 65536, description: Required for a per-key limit and an error for any other.}
+        key: {type: string, maxLength: 65536, description: "Required for a per-key limit. It names the tenant for slots with `fairness: maxmin`, and is an error for any other limit."}
         cost: {type: number, minimum: 0, maximum: 1.1e+12, default: 1}
         wait_ms:
           description: How long to wait for tokens. The limit's `queue.max_wait` caps it.
@@ -1539,18 +1540,18 @@ components:
       required: [limit, call, used, age_ms]
       properties:
         limit: {type: string}
-        call: {type: string, maxLength: 128}
-        key: {type: string}
+        call: {type: string, maxLength: 128, description: As in the acquire. A call that was never sent needs a new name too.}
+        key: {type: string, description: As in the acquire.}
         cost: {type: number, minimum: 0, default: 1, description: As in the acquire.}
-        id: {type: string, maxLength: 128}
+        id: {type: string, maxLength: 128, description: As in the acquire.}
         used: {type: number, minimum: 0, description: The final cost. It is 0 if the call was not served.}
         age_ms: {type: integer, format: int64, minimum: 0, description: The time since the acquire.}
-        uncharged: {type: boolean, default: false, description: "The call took nothing, and no earlier report of it can have arrived."}
+        uncharged: {type: boolean, default: false, description: "The call certainly took nothing, and no earlier report of it can have arrived. A quota that is not strict counts no other report."}
     UsedResult:
       type: object
       required: [result]
       properties:
-        result: {type: string, enum: [counted, uncounted, no_quota]}
+        result: {type: string, enum: [counted, uncounted, no_quota], description: "`no_quota` is the answer for a limit without `window`."}
     ReportRequest:
       type: object
       additionalProperties: false
@@ -1723,7 +1724,7 @@ components:
       properties:
         version: {type: integer, format: int64, description: The configuration version of the change.}
         laggards:
-          description: Live members that do not have the change yet, and shards that have no leader to receive it.
+          description: Live members that do not have the change yet, and shards (`"shard 3"`) that have no leader to receive it. The change is committed even if this list is not empty.
           type: array
           items: {type: string}
         warnings: {$ref: "#/components/schemas/Warnings"}
@@ -1812,7 +1813,7 @@ components:
         warnings: {$ref: "#/components/schemas/Warnings"}
     LayerName: {type: string, enum: [calendar, next, plan, override, timed, block]}
     Layers:
-      description: Highest first. `removed` has those that the request replaced or removed.
+      description: Highest first. `layers` has the key's overrides, and `removed` those that a PUT or DELETE replaced or removed.
       type: array
       items: {$ref: "#/components/schemas/Layer"}
     Layer:
@@ -1884,7 +1885,7 @@ components:
         limit: {type: string}
         key: {type: string, nullable: true}
         reset: {type: boolean}
-        only_ban: {type: boolean, description: "Present if the limit has only slots, so that only a ban was lifted."}
+        only_ban: {type: boolean, description: "Present and true if the limit has only slots, so that only a ban was lifted."}
         warnings: {$ref: "#/components/schemas/Warnings"}
     PlanRequest:
       type: object
@@ -1904,9 +1905,9 @@ components:
       properties:
         key: {type: string}
         plan: {type: string, nullable: true}
-        limits: {type: array, items: {type: string}}
+        limits: {type: array, items: {type: string}, description: The limits that were changed.}
         at_ms: {type: integer, format: int64, description: When a change at the period's end takes effect.}
-        ends_ms: {type: integer, format: int64, description: Of a trial.}
+        ends_ms: {type: integer, format: int64, description: The end of a trial.}
         kept: {type: array, items: {type: string}, description: Other plans that the key keeps in some limit.}
         warnings: {$ref: "#/components/schemas/Warnings"}
     PlanList:
@@ -1958,7 +1959,7 @@ components:
       type: object
       required: [changes]
       properties:
-        changes: {type: integer, description: One for each key and limit.}
+        changes: {type: integer, description: "One for each key and limit. A request may make at most 10,000."}
         warnings: {$ref: "#/components/schemas/Warnings"}
     BlockRequest:
       type: object
@@ -1979,7 +1980,7 @@ components:
       required: [key, limits]
       properties:
         key: {type: string}
-        limits: {type: array, items: {type: string}}
+        limits: {type: array, items: {type: string}, description: The limits that were changed.}
         ends_ms: {type: integer, format: int64, description: Of a block that ends by itself.}
         not_reached: {type: array, items: {type: string}, description: Where a forgotten key may remain.}
         warnings: {$ref: "#/components/schemas/Warnings"}
@@ -2024,7 +2025,7 @@ components:
         limit: {type: string}
         key: {type: string, nullable: true}
         id: {type: string}
-        repeated: {type: boolean, description: The key had had this top-up before.}
+        repeated: {type: boolean, description: The key had had this top-up before. `added` or `removed` is then 0.}
         added: {type: number, description: By this request. 0 if it is repeated.}
         removed: {type: number, description: By this request. Less than `remove` if the key had less.}
         reserved: {type: number, description: Credit that open reservations hold. It is removed too if they give it back.}
@@ -2047,6 +2048,7 @@ components:
 
     # ---- state ----
     Status:
+      description: "`shards`, `limits` and `events` are as in their own routes. With `top`, active limits that have refused requests rank first, then other active limits, then idle ones."
       type: object
       required: [as_of_ms, node, cluster, shards, limits, events]
       properties:
@@ -2123,8 +2125,8 @@ components:
         zone: {type: string}
         load: {$ref: "#/components/schemas/Load"}
         votes: {type: integer, description: The number of shards in which the member is a voter.}
-        version: {type: string, nullable: true, description: The version of its binary.}
-        cluster_version: {type: integer, description: The newest cluster version that its binary supports.}
+        version: {type: string, nullable: true, description: The version of its program.}
+        cluster_version: {type: integer, description: The newest cluster version that its program supports.}
         troubles: {type: array, items: {type: string}, description: "Any of `overloaded`, `slow_disk`, `slow_loop` and `wrong_clock`."}
     Load:
       description: monitoring.md explains each value.
@@ -2185,6 +2187,7 @@ components:
         rate_per_s: {type: number}
         burst: {type: number}
     LimitState:
+      description: "`configured` has the rate and burst as declared, and `effective` as they are in force now. `buckets` has an entry for each node."
       type: object
       required: [name, mode, per, spread, shadow, overdraft, rate, window, configured, effective, shard, pool, fairness, buckets]
       properties:
@@ -2195,7 +2198,7 @@ components:
         divided: {type: boolean, deprecated: true, description: An older name for `spread`.}
         shadow: {type: boolean}
         overdraft: {type: string, enum: [free, charge]}
-        rate: {type: string}
+        rate: {type: string, description: It is `none` for a limit with only slots.}
         window: {type: string, nullable: true, enum: [hour, day, week, month, quarter, year, null]}
         configured: {$ref: "#/components/schemas/RateAndBurst"}
         effective: {$ref: "#/components/schemas/RateAndBurst"}
@@ -2232,9 +2235,9 @@ components:
         unknown: {type: integer, format: int64, description: Counted as in use since a crash.}
         waiting: {type: integer, format: int64}
         keys: {type: integer, format: int64}
-        pinned: {type: boolean}
-        latency_ms: {type: number, nullable: true}
-        taken_total: {type: integer, format: int64}
+        pinned: {type: boolean, description: True during an override.}
+        latency_ms: {type: number, nullable: true, description: The recent time from admission to settlement.}
+        taken_total: {type: integer, format: int64, description: This and the other totals count slots since the nodes started.}
         settled_total: {type: integer, format: int64}
         overloaded_total: {type: integer, format: int64}
         expired_total: {type: integer, format: int64}
@@ -2247,14 +2250,14 @@ components:
         min: {type: number}
         max: {type: number}
         now:
-          description: With keys, the state of the key with the lowest limit.
+          description: "The present state. With `per: key`, that of the key with the lowest limit. Latencies are null until they are known. The whole is null without a leader, or while no key is in use."
           type: object
           nullable: true
           required: [limit, reason, why, since_move_s, latency_ms, unloaded_latency_ms, allowed_latency_ms, overload_part,
                      probes_total, since_outcome_s, controllers, at_floor]
           properties:
             limit: {type: number}
-            reason: {type: string, description: Of the last move. monitoring.md lists them.}
+            reason: {type: string, description: Of the last move. adaptive.md lists them.}
             why: {type: string, description: The reason in words.}
             since_move_s: {type: number}
             latency_ms: {type: number, nullable: true}
@@ -2264,16 +2267,17 @@ components:
             probes_total: {type: integer, format: int64}
             since_outcome_s: {type: number, nullable: true}
             controllers: {type: integer}
-            at_floor: {type: integer}
+            at_floor: {type: integer, description: How many of the `controllers` are at the floor.}
         watch:
+          description: The watched service. Its loads range from 0 to 1.
           type: object
           nullable: true
           required: [name, state, problem, nodes, cpu, memory, network, stalls]
           properties:
             name: {type: string}
             state: {type: string, enum: [unknown, unwatched, missing, sampled]}
-            problem: {type: string, nullable: true}
-            nodes: {type: integer}
+            problem: {type: string, nullable: true, description: What keeps the service from being sampled.}
+            nodes: {type: integer, description: How many nodes find the service.}
             cpu: {type: number}
             memory: {type: number}
             network: {type: number}
@@ -2288,7 +2292,7 @@ components:
         rate_per_s: {type: number}
         size: {type: number}
         level: {type: number}
-        offered_per_s: {type: number}
+        offered_per_s: {type: number, description: The node's present demand.}
         admitted_total: {type: number}
         refused_total: {type: number}
         would_refuse_total: {type: number}
@@ -2356,8 +2360,8 @@ components:
         begins_ms: {type: integer, format: int64}
         ends_ms: {type: integer, format: int64}
     PeriodTerms:
+      description: Those of the key's last counted call in one window. Missing without such a call, or if neither is known.
       type: object
-      description: Those of the key's last request in one window.
       required: [plan, quota]
       properties:
         plan: {type: string, nullable: true}
@@ -2372,61 +2376,62 @@ components:
             type: object
             required: [id, at_ms, limit, key, hash, percent, used, quota, window]
             properties:
-              id: {type: string, description: The same for each delivery of one notice.}
+              id: {type: string, description: "The same for each delivery of one notice. It names the key, the end of its window and the threshold, and ends with a number if the key has reached that threshold anew after a larger quota."}
               at_ms: {type: integer, format: int64}
               limit: {type: string}
               key: {type: string, nullable: true, description: Null if its text is not stored.}
               hash: {type: string}
-              percent: {type: integer}
-              credit: {type: boolean, description: Only if the credit has run out.}
-              used: {type: number}
-              quota: {type: number}
+              percent: {type: integer, description: The threshold.}
+              credit: {type: boolean, description: Present and true if the key's credit has run out. `percent` is then 100.}
+              used: {type: number, description: The key's use when the notice was recorded.}
+              quota: {type: number, description: The quota that the threshold is a part of.}
               window: {$ref: "#/components/schemas/UsageWindow"}
-        next: {type: string, description: The cursor for later notices.}
+        next: {type: string, description: The cursor for later notices. It is never null.}
         more: {type: boolean, description: Further notices are there already.}
-        missed: {type: boolean, description: Some were dropped before they were read.}
-        restarted: {type: boolean, description: "The cursor is of other shards, so this page begins with the oldest."}
-        silent_shards: {type: array, items: {type: integer}, description: Their notices come later.}
+        missed: {type: boolean, description: Some notices after the cursor were dropped before they were read.}
+        restarted: {type: boolean, description: "The cursor is of a cluster with another number of shards, so this page begins with the oldest."}
+        silent_shards: {type: array, items: {type: integer}, description: Shards without a leader that answers. Later pages have their notices.}
     Usage:
       type: object
       required: [limit, source, per_key, window, previous_window, exact, notes, keys, next]
       properties:
         limit: {type: string}
         key: {type: string, description: The one that was asked for.}
-        source: {type: string, enum: [windows, sketch]}
+        source: {type: string, enum: [windows, sketch], description: "`windows` for counted use, or `sketch` for the largest users."}
         warnings: {$ref: "#/components/schemas/Warnings"}
-        per_key: {type: boolean}
+        per_key: {type: boolean, description: "If false, `keys` has one entry, for the whole limit."}
         window: {$ref: "#/components/schemas/UsageWindow"}
         previous_window: {$ref: "#/components/schemas/UsageWindow"}
         exact: {type: boolean}
-        notes: {type: array, items: {type: string}, description: Why the figures are not exact.}
-        withheld: {type: number, description: The largest part of a quota that crashes or a recovery withhold in this window.}
+        notes: {type: array, items: {type: string}, description: Sentences that say why the figures are not exact. Their wording may change.}
+        withheld: {type: number, description: "The largest part of a quota that crashes or a recovery withhold in this window, such as 0.005. Missing if there is none."}
         next: {type: string, nullable: true, description: The cursor of the next page.}
         keys:
           type: array
           items: {$ref: "#/components/schemas/KeyUse"}
     KeyUse:
+      description: "`window` and `previous_window` are present if the key's windows are not the limit's, and its figures are then of these. `credit`, `credit_used`, `overage`, `previous_credit_used` and `previous_overage` are missing if all five are 0."
       type: object
       required: [key, hash, used, error, previous, previous_error, quota, remaining, runs_out_ms]
       properties:
         key: {type: string, nullable: true, description: Null if its text is not stored.}
-        hash: {type: string, nullable: true}
-        used: {type: number}
+        hash: {type: string, nullable: true, description: Null in a sketch.}
+        used: {type: number, description: The tokens used in `window`.}
         error: {type: number, description: The true use is within this much of `used`.}
-        previous: {type: number, nullable: true}
+        previous: {type: number, nullable: true, description: The tokens used in `previous_window`. The fields that begin with `previous_` are of that window too.}
         previous_error: {type: number, nullable: true}
-        quota: {type: number, nullable: true}
-        remaining: {type: number, nullable: true}
-        runs_out_ms: {type: integer, format: int64, nullable: true, description: Null if the window ends first.}
+        quota: {type: number, nullable: true, description: "The key's present quota, or 0 if it is blocked. Null in a sketch, for an exempt key, and if a limit with `match` cannot tell the key's pattern."}
+        remaining: {type: number, nullable: true, description: "What is left, which is negative in debt. Null if `quota` is."}
+        runs_out_ms: {type: integer, format: int64, nullable: true, description: "When nothing will be left, by the key's pace in this window and the one before. It is the present time if nothing is left now, and null if the window ends first."}
         exempt: {type: boolean}
-        credit: {type: number, description: What is left of it.}
-        credit_used: {type: number}
-        overage: {type: number}
+        credit: {type: number, description: The credit that is left.}
+        credit_used: {type: number, description: The part of `used` that was credit.}
+        overage: {type: number, description: The part of `used` that was overage.}
         previous_credit_used: {type: number}
         previous_overage: {type: number}
-        advanced: {type: number}
+        advanced: {type: number, description: "Of a regional limit, the tokens that regions were given and have not settled. `error` includes them. Missing, with `previous_advanced`, if both are 0."}
         previous_advanced: {type: number}
-        uncharged: {type: number}
+        uncharged: {type: number, description: "The part of the use that was above its estimates and took no quota, since the limit lacks `overdraft: charge`. Missing, with `previous_uncharged`, if both are 0."}
         previous_uncharged: {type: number}
         terms: {$ref: "#/components/schemas/PeriodTerms"}
         previous_terms: {$ref: "#/components/schemas/PeriodTerms"}
@@ -2450,6 +2455,7 @@ components:
               refused: {type: integer, format: int64}
               at_least: {type: integer, format: int64}
     Explanation:
+      description: "`pin` is the override that pins the limit's slots or adaptive rate. `slots` and `adapt` are of the whole limit. Of a quota, `use` has the key as the usage route lists it, always with its `window`; it is missing if the leader did not answer."
       type: object
       required: [limit, key, as_of_ms, kind, shadow, state, summary, terms, pin, left, ban, last_refusal, refusals_since_ms,
                  silent_nodes, decided_by, shares]
@@ -2460,12 +2466,13 @@ components:
         kind: {type: string, nullable: true, description: "`spread`, `in-memory`, `slow`, `strict` or `slots`."}
         shadow: {type: boolean}
         state:
-          description: What a request of cost 1 would be told now, apart from shadow mode.
+          description: What a request of cost 1 would be told now, apart from shadow mode. It is `unknown` if no leader decided, and for `cl.throttle`. The status is 200 even then.
           type: string
           enum: [ok, exempt, unknown, empty, blocked, banned, too_costly, no_slot, too_many_keys, queue_full]
-        summary: {type: string, description: The state as a sentence.}
+        summary: {type: string, description: The state as a sentence. Its wording may change.}
         warnings: {$ref: "#/components/schemas/Warnings"}
         terms:
+          description: The terms that hold. `source` is that of the highest layer, and `layers` has all of them.
           type: object
           nullable: true
           required: [source, plan, pattern, rate, burst, window, in_flight, blocked, exempt, override, layers]
@@ -2490,6 +2497,7 @@ components:
             layers: {$ref: "#/components/schemas/Layers"}
         pin: {$ref: "#/components/schemas/ExplainedOverride"}
         left:
+          description: Tokens and free slots. Only a key with credit or overage has those fields. Null for a key that is blocked, banned or exempt.
           type: object
           nullable: true
           required: [remaining, next_in_ms, full_in_ms, window_ends_ms, slots, free_slots]
@@ -2504,6 +2512,7 @@ components:
             window_credit: {type: number, description: The part of `credit` that ends with the window.}
             overage: {type: number, description: Served in this window.}
         ban:
+          description: The end of the key's ban. That time is null in shadow mode.
           type: object
           nullable: true
           required: [ends_ms]
@@ -2519,9 +2528,10 @@ components:
             cost: {type: number}
             node: {type: string, description: The node that the client asked.}
             shadow: {type: boolean, description: Shadow mode admitted the request.}
-        refusals_since_ms: {type: integer, format: int64, description: No later refusal has been forgotten.}
-        silent_nodes: {type: array, items: {type: string}, description: Members whose refusals are not known.}
+        refusals_since_ms: {type: integer, format: int64, description: "`last_refusal` covers all refusals after this time, except at the `silent_nodes`."}
+        silent_nodes: {type: array, items: {type: string}, description: Members that did not answer or run an earlier release.}
         decided_by:
+          description: The bucket's shard and its leader. Both are null for a per-key limit without a key.
           type: object
           required: [shard, leader]
           properties:
@@ -2550,12 +2560,12 @@ components:
               rate_per_s: {type: number}
               level: {type: number}
               offered_per_s: {type: number}
-              planned_size: {type: number, nullable: true}
-              cause: {type: string, nullable: true, example: demand}
+              planned_size: {type: number, nullable: true, description: The size that the leader plans.}
+              cause: {type: string, nullable: true, example: demand, description: Why it plans that. customers.md lists the causes.}
               why: {type: string}
               override: {$ref: "#/components/schemas/ExplainedOverride"}
               forecast: {type: number, nullable: true, description: The tokens per second that the node expects to be asked for.}
-              load: {type: object, nullable: true, description: As the `load` of a member.}
+              load: {type: object, nullable: true, description: As the `load` of a member. A user with `limits` does not get it.}
               last_resize:
                 type: object
                 nullable: true
@@ -2590,8 +2600,8 @@ components:
         node: {type: string, description: The node that received the change.}
         who: {type: string, description: The user or client address that sent it.}
         limit: {type: string, nullable: true}
-        member: {type: string, nullable: true}
-        key: {type: string, nullable: true}
+        member: {type: string, nullable: true, description: Set for the override of a node.}
+        key: {type: string, nullable: true, description: Set for the override or reset of a key.}
         from: {type: string, nullable: true, description: The old value as text. Null for a creation.}
         to: {type: string, nullable: true, description: The new value as text. Null for a deletion.}
     History:
@@ -2609,6 +2619,7 @@ components:
               state: {type: string}
               since_ms: {type: integer, format: int64, nullable: true, description: Null if it predates this node's start.}
         events:
+          description: The last 100 membership changes and leader failovers.
           type: array
           items:
             description: If `member` is set, `from` and `to` are its states. Otherwise they are the leaders of `shards`.
@@ -2629,6 +2640,7 @@ components:
             refused: {type: number}
         limits_total: {type: integer, description: Only with `top`. How many limits match.}
         limits:
+          description: Ranked by refused tokens.
           type: array
           items:
             description: Tokens in the last hour.
@@ -2645,6 +2657,7 @@ components:
       properties:
         name: {type: string}
         points:
+          description: One for each minute, summed over all nodes.
           type: array
           items:
             type: object
@@ -2664,7 +2677,7 @@ components:
                   refused_per_s: {type: number}
                   would_refuse_per_s: {type: number}
         shares:
-          description: Only for a spread limit.
+          description: Only for a spread limit, the size of each node's share over time. A node keeps these for 2,000 shares, such as 400 limits on five nodes. Of more than 100 limits, it keeps only those that were used in the last hour.
           type: object
           required: [nodes, samples]
           properties:
@@ -2679,7 +2692,7 @@ components:
                   burst: {type: number}
                   sizes: {type: array, items: {type: number}, description: In the order of `nodes`. It is 0 for a node that did not answer.}
         levels:
-          description: Only for a limit with slots or `adapt`. Amounts are slots, or tokens per second.
+          description: Only for a limit with slots or `adapt`, its present value, its use and the latency over time. Amounts are slots, or tokens per second.
           type: array
           items:
             type: object
@@ -2705,14 +2718,14 @@ components:
               keys: {type: array, items: {type: string}, description: Key ids with the newest first.}
               accepts_plain: {type: boolean, description: Whether the member talks to nodes without keys.}
               connection:
-                description: The id of the key on the answering node's connection to the member, or `plain`.
+                description: The id of the key on the answering node's connection to the member, `plain` for plaintext, or null without a connection.
                 type: string
                 nullable: true
     User:
       type: object
       required: [name, may, limits, keys]
       properties:
-        name: {type: string, nullable: true}
+        name: {type: string, nullable: true, description: "Null if the caller sent no token, or the node has no users file."}
         may: {type: array, items: {type: string, enum: [decide, read, metrics, operate]}}
         limits: {$ref: "#/components/schemas/Names"}
         keys: {$ref: "#/components/schemas/Names"}
