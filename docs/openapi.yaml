@@ -3,7 +3,7 @@ info:
   title: Brigade HTTP API
   version: "1"
   description: >-
-    Every node serves this API, and any node can answer any request. reference/http.md explains it with examples.
+    Every node serves this API, and any node can answer any request. reference/http.md and reference/http-admin.md explain it with examples.
     A node that runs with `--users` needs an access token, and `x-permission` names the permission for each operation.
     HEAD works wherever GET does. Unknown fields in a request are errors. Later versions may add fields to replies.
   license: {name: Apache-2.0}
