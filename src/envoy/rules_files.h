@@ -1,4 +1,5 @@
-// Configuration files of envoyproxy/ratelimit, as rules (docs/envoy.md has what is read otherwise).
+// Configuration files of envoyproxy/ratelimit, as rules (docs/envoy-migration.md has what is read
+// otherwise).
 #pragma once
 
 #include <span>

@@ -1,4 +1,4 @@
-// The notices that one key must get, and those that it may get (docs/limits.md).
+// The notices that one key must get, and those that it may get (docs/bills.md).
 #pragma once
 
 #include <cstddef>
