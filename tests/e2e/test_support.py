@@ -138,9 +138,11 @@ def test_no_request_of_the_next_period_is_counted_under_the_old_plan(tmp_path: p
 
 
 def test_regional_keys_do_not_delay_the_next_plan_of_others(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """After a crash, regional keys cannot change while advances may be out. There are more of them than one entry ends."""
+    """After a crash, the keys of a regional rate cannot change while advances may be out. There are more of them than one entry ends."""
     clock = shifted(tmp_path, monkeypatch, "2031-01-10T12:00:00")
-    far = "  - {name: far, per: key, window: month, burst: 100, regional: true, plans: {wide: {burst: 900}}}\n"
+    far = """  - {name: far, per: key, rate: 1/h, burst: 100, regional: true, plans: {wide: {rate: 1/h, burst: 900}}}
+  - {name: spread, per: key, window: month, burst: 100, regional: true, plans: {starter: {burst: 1000}, business: {burst: 100000}}}
+"""
     body = json.dumps({"plan": "wide", "layer": "next", "expires_ms": int(unix_time("2031-01-31T00:00:00")) * 1000, "reason": "r"})
     with cluster(1, "--shards", "1", limits=LIMITS + far) as (node,):
         def schedule(number: int) -> None:
@@ -150,11 +152,14 @@ def test_regional_keys_do_not_delay_the_next_plan_of_others(tmp_path: pathlib.Pa
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             list(pool.map(schedule, range(1030)))
         node.cli("plan", "set", "acme", "business", "--at-period-end")
+        node.cli("plan", "set", "down", "business")
+        node.cli("plan", "set", "down", "starter", "--at-period-end")
         node.end(signal.SIGKILL)
         clock.set("2031-02-01T00:00:01")
         node.start()
         node.await_ready()
         assert admits(node, "calls", "acme", 20_000)
+        assert admits(node, "spread", "acme", 20_000) and not admits(node, "spread", "down", 5000)
         assert sum("next_plan" in one for one in node.get("/v1/plans?limit=far")["plans"]) == 1030
 
 

@@ -62,14 +62,13 @@ void ChangeQueue::hurry_expiries(ShardTime stamp, Instant now) {
       !store.key_limits().has_ended(wall_ms)) {
     return;
   }
-  const auto holds_requests = [&](const std::string& limit) {
-    const ConfigRecord* const known = store.limit(limit);
-    return known != nullptr && !known->spec.regional && store.has_counters(limit);
+  const auto holds_requests = [&](const LedgerId& id) {
+    return store.awaits_plan(id.limit, id.key, wall_ms);
   };
   const auto is_hurried = [&](const Change& one) {
     return !one.origin && !one.command.keys.empty() &&
            std::ranges::all_of(one.command.keys,
-                               [&](const KeyChange& key) { return holds_requests(key.id.limit); });
+                               [&](const KeyChange& key) { return holds_requests(key.id); });
   };
   if (!changes_.empty() && is_hurried(changes_.front())) {
     return;

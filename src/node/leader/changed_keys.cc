@@ -30,6 +30,13 @@ bool changes_only_block(const KeyChange& change, const TokenStore& store) {
   return before == after;
 }
 
+// No advance of a quota lasts until its key's plan ends (D7).
+bool ends_plan_of_quota(const KeyChange& change, const TokenStore& store) {
+  const OverrideRule& rule = change.rule;
+  return change.act == KeyChange::Act::kOverride && !rule.terms && rule.layer == KeyLayer::kNone &&
+         store.awaits_plan(change.id.limit, change.id.key, rule.expires_ms);
+}
+
 }  // namespace
 
 ChangedKeys changed_keys(const Configure& change, const TokenStore& store) {
@@ -59,7 +66,8 @@ ChangedKeys changed_keys(const Configure& change, const TokenStore& store) {
       if (of_regional(one)) {
         changed.keys.insert(one.id.key);
         changed.limits_of_keys.insert(one.id.limit);
-        changed.must_wait = changed.must_wait || !changes_only_block(one, store);
+        changed.must_wait = changed.must_wait ||
+                            !(changes_only_block(one, store) || ends_plan_of_quota(one, store));
       }
     }
   }

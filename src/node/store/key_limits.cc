@@ -198,7 +198,7 @@ bool KeyLimits::is_plan_due(const KeyHash& key, std::int64_t wall_ms) const {
 }
 
 std::vector<KeyChange> KeyLimits::ended(std::int64_t wall_ms, ClusterVersion version,
-                                        const std::function<bool(const std::string&)>& only) const {
+                                        const std::function<bool(const LedgerId&)>& only) const {
   const bool layered = version >= kLayersVersion && wall_ms > 0;
   std::vector<KeyChange> all;
   const auto add = [&](const KeyHash& key, std::int64_t end) {
@@ -210,7 +210,7 @@ std::vector<KeyChange> KeyLimits::ended(std::int64_t wall_ms, ClusterVersion ver
   };
   for (auto it = ends_.begin(); it != ends_.end() && it->first <= wall_ms && all.size() < kEndedMax;
        ++it) {
-    if (!only || only(record(it->second)->id.limit)) {
+    if (!only || only(record(it->second)->id)) {
       add(it->second, layered ? wall_ms : it->first);
     }
   }

@@ -39,6 +39,13 @@ std::optional<std::string> TokenStore::mistake_in(const Configure& command) cons
   return conflict ? conflict : catalog_.mistake_in(command);
 }
 
+// An earlier program lets advances outlast a plan, and its end must then wait for them.
+bool TokenStore::awaits_plan(const std::string& limit, const KeyHash& key,
+                             std::int64_t wall_ms) const {
+  return key_limits().is_plan_due(key, wall_ms) && has_counters(limit) &&
+         (meta_.version >= kSupportVersion || !catalog_.limit(limit)->spec.regional);
+}
+
 Outcome TokenStore::apply(std::uint64_t index, const Command& command) {
   Outcome outcome = std::visit([&](const auto& one) { return apply_one(index, one); }, command);
   strict_.keep_reservations();

@@ -146,6 +146,9 @@ class TokenStore {
                                  : table.stored(key);
   }
   // Whether the limit of the policy with this name has counters, and so no buckets to spend from.
+  // Whether a quota's key has a plan that ends by then, for which its requests wait (Y3).
+  [[nodiscard]] bool awaits_plan(const std::string& limit, const KeyHash& key,
+                                 std::int64_t wall_ms) const;
   [[nodiscard]] bool has_counters(std::string_view policy) const {
     return counters_.counting(TableId(policy).limit()) != nullptr;
   }

@@ -50,11 +50,9 @@ const bucket::WindowSpan* OwnedCounters::window_of(const Table& table, std::uint
                                                                                       : nullptr;
 }
 
-// Y3. The change of a regional limit's key may have to wait for its advances, which is too long.
 bool OwnedCounters::awaits_plan(const Table& table, const KeyHash& key, Instant now) const {
-  const KeyLimits& keys = store_.key_limits();
-  return keys.has_ends() && keys.is_plan_due(key, log_.windows().wall_ms(now)) &&
-         !store_.limit(table.head.limit)->spec.regional;
+  return store_.key_limits().has_ends() &&
+         store_.awaits_plan(table.head.limit, key, log_.windows().wall_ms(now));
 }
 
 bucket::Counter OwnedCounters::counter(const Table& table, const KeyHash& key) const {
