@@ -30,7 +30,7 @@ bool changes_only_block(const KeyChange& change, const TokenStore& store) {
   return before == after;
 }
 
-// No advance of a quota lasts until its key's plan ends (D7).
+// Such a plan ends with a window, and so do the advances (D7). The next are held back (Y3).
 bool ends_plan_of_quota(const KeyChange& change, const TokenStore& store) {
   const OverrideRule& rule = change.rule;
   return change.act == KeyChange::Act::kOverride && !rule.terms && rule.layer == KeyLayer::kNone &&

@@ -155,13 +155,9 @@ base::Duration GivenAdvances::lifetime(const DecisionRequest& request,
   }
   window_left = owned_.counters().log().windows().wait_for(
       table->head, table->head.logged(table->calendar_of(key)), 1, now);
-  const base::Duration lasts =
-      context_.rules.bug == Bug::kAdvanceOutlastsWindow
-          ? bucket::kAdvanceLasts
-          : std::min(bucket::kAdvanceLasts, window_left - kEndsBeforeWindow);
-  const std::int64_t ends_ms = owned_.counters().log().windows().wall_ms(now) +
-                               (lasts + kEndsBeforeWindow / 2) / base::milliseconds(1);
-  return context_.store.key_limits().is_plan_due(key, ends_ms) ? base::Duration(0) : lasts;
+  return context_.rules.bug == Bug::kAdvanceOutlastsWindow
+             ? bucket::kAdvanceLasts
+             : std::min(bucket::kAdvanceLasts, window_left - kEndsBeforeWindow);
 }
 
 // D2: what is spent for good, and this advance.

@@ -39,11 +39,21 @@ std::optional<std::string> TokenStore::mistake_in(const Configure& command) cons
   return conflict ? conflict : catalog_.mistake_in(command);
 }
 
-// An earlier program lets advances outlast a plan, and its end must then wait for them.
+// A regional key's plan that ends within a window must wait for advances, which is too long.
 bool TokenStore::awaits_plan(const std::string& limit, const KeyHash& key,
                              std::int64_t wall_ms) const {
-  return key_limits().is_plan_due(key, wall_ms) && has_counters(limit) &&
-         (meta_.version >= kSupportVersion || !catalog_.limit(limit)->spec.regional);
+  const CounterTables::Table* const table =
+      key_limits().is_plan_due(key, wall_ms) ? counters_.counting(limit) : nullptr;
+  if (table == nullptr || !catalog_.limit(limit)->spec.regional) {
+    return table != nullptr;
+  }
+  const bucket::Calendar calendar =
+      table->head.calendar(table->head.logged(table->calendar_of(key)));
+  return std::ranges::any_of(key_limits().record(key)->by_hand, [&](const OverrideRule& one) {
+    return (one.layer == KeyLayer::kNext || one.layer == KeyLayer::kPlan) && one.expires_ms > 0 &&
+           one.expires_ms <= wall_ms &&
+           calendar.at(one.expires_ms).number != calendar.at(one.expires_ms - 1).number;
+  });
 }
 
 Outcome TokenStore::apply(std::uint64_t index, const Command& command) {
