@@ -163,6 +163,21 @@ def test_regional_keys_do_not_delay_the_next_plan_of_others(tmp_path: pathlib.Pa
         assert sum("next_plan" in one for one in node.get("/v1/plans?limit=far")["plans"]) == 1030
 
 
+def test_a_cancellation_that_is_repeated_too_late_revives_no_plan(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """After a crash, a regional rate keeps a plan that has ended for up to 30 s."""
+    clock = shifted(tmp_path, monkeypatch, "2031-01-10T12:00:00")
+    far = "  - {name: far, per: key, rate: 1/h, burst: 100, regional: true, plans: {business: {rate: 1/h, burst: 900}}}\n"
+    with cluster(1, "--shards", "1", limits=LIMITS + far) as (node,):
+        node.cli("plan", "set", "acme", "business")
+        node.cli("plan", "clear", "acme", "--at-period-end")
+        node.end(signal.SIGKILL)
+        clock.set("2031-02-01T00:00:01")
+        node.start()
+        node.await_ready()
+        node.cli("plan", "clear", "acme", "--at-period-end")
+        assert all(one["ends_ms"] // 1000 == unix_time("2031-02-01T00:00:00") for one in node.get("/v1/plans")["plans"])
+
+
 def test_a_cancellation_that_is_repeated_follows_the_billing_day(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     shifted(tmp_path, monkeypatch, "2031-01-10T12:00:00")
     with cluster(1, limits=LIMITS) as (node,):

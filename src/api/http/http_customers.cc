@@ -299,6 +299,9 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
   bool plan_end(const CustomerStep& step, const ordered_json& layers) {
     for (const ordered_json& layer : layers) {
       if (layer.at("layer") == "plan") {
+        if (layer.at("expires_ms") != 0 && layer.at("expires_ms") <= call_.wall_ms) {
+          return false;  // it has just ended, and a new end would bring it back
+        }
         ordered_json body = ordered_json::object({{"plan", layer.at("plan")}});
         plan_.at_period_end.push_back(put_step(call_, step.limit, "plan", std::move(body)));
         if (layer.at("expires_ms") != 0 && layer.at("reason") != kPlanClearReason) {
@@ -484,6 +487,7 @@ std::variant<CustomerCall, HttpResponse> customer_call(Route route, const HttpRe
     return bad_request("the query is not percent-encoded");
   }
   CustomerCall call{.route = route, .key = query_value(request.query, "key").value_or("")};
+  call.wall_ms = wall_ms;
   if (call.key.empty() || call.key.size() > bucket::kKeyMax) {
     return bad_request("key: expected 1 to 1024 bytes");
   }

@@ -27,6 +27,7 @@ struct CustomerCall {
   // Each is set in the limits whose window it fits.
   std::string starts_on = {};
   std::string time_zone = {};
+  std::int64_t wall_ms = 0;
   std::int64_t ends_ms = 0;  // of a trial or a block; 0: it lasts
   bool at_period_end = false;
   bool force = false;
