@@ -58,7 +58,7 @@ class Key {
   // `counted`: nullopt if nobody has answered.
   [[nodiscard]] std::string reported(RequestId id, std::optional<bool> counted);
   // The request is sent again with its id.
-  void retry(RequestId id) { open_.at(id).ask.retries = true; }
+  void retry(RequestId id);
   // The slot of an admitted request is to be renewed.
   void renew(RequestId id);
   // `confirmed`: nullopt if nobody answered, and false if the slot is said to be gone.

@@ -13,6 +13,11 @@ constexpr double kAnswered = 1;
 
 }  // namespace
 
+void Key::retry(RequestId id) {
+  open_.at(id).ask.retries = true;
+  bans_.may_count(ban_rule_);  // the owner may have refused the attempt before
+}
+
 // A ban that this request began lasts as long as its limit says.
 std::string Key::judge_ban_length(const Open& open, const Told& told) {
   const double took = conditions_->now - open.asked;
