@@ -37,10 +37,12 @@ std::optional<std::int64_t> seconds_to_more(const Decision& decision, bool is_qu
 // "api";q=2000;w=2 and "api";r=12;t=2: limit names need no escape in a structured field's string.
 // A limit that refuses with nothing left has more after `retry_s` at the latest.
 void append_headers(LimitHeaders& told, const std::string& limit, const Decision& decision,
-                    const DecisionService* service, std::int64_t retry_s) {
+                    const DecisionService* service, std::int64_t retry_s, bool with_shadow) {
   const bucket::LimitSpec* const spec =
       service != nullptr ? service->declared_limit(limit) : nullptr;
-  if (decision.source == node::Source::kShadow || (spec != nullptr && spec->shadow)) {
+  const bool is_shadow =
+      decision.source == node::Source::kShadow || (spec != nullptr && spec->shadow);
+  if (is_shadow && !with_shadow) {
     return;
   }
   auto& [policy, state] = told;
@@ -48,7 +50,8 @@ void append_headers(LimitHeaders& told, const std::string& limit, const Decision
   if (decision.slots > 0 && decision.rate <= base::Rate{}) {
     policy += separator + '"' + limit + "\";q=" + std::to_string(decision.slots) +
               ";qu=\"concurrent-requests\"";
-    state += separator + '"' + limit + "\";r=" + std::to_string(decision.free_slots);
+    state += separator + '"' + limit + "\";r=" +
+             std::to_string(std::max<std::int64_t>(is_shadow ? 1 : 0, decision.free_slots));
   }
   if (decision.burst <= base::Tokens{} || decision.rate <= base::Rate{}) {
     return;
@@ -57,7 +60,8 @@ void append_headers(LimitHeaders& told, const std::string& limit, const Decision
   policy += separator;
   policy += '"' + limit + "\";q=" + std::to_string(decision.burst.floor());
   policy += ";w=" + std::to_string(window);
-  const std::int64_t remaining = std::max<std::int64_t>(0, decision.remaining.floor());
+  const std::int64_t remaining =
+      std::max<std::int64_t>(is_shadow ? 1 : 0, decision.remaining.floor());
   state += separator;
   state += '"' + limit + "\";r=" + std::to_string(remaining);
   if (const auto more = seconds_to_more(decision, spec != nullptr && spec->has_windows())) {
@@ -97,11 +101,17 @@ LimitHeaders limit_headers(std::span<const std::string> limits, const Decision& 
   const Retry retry = retry_of(decision);
   const std::int64_t wait_s =
       decision.refused() && !retry.never ? wait_seconds(retry.after) : INT64_MAX;
-  if (limits.size() == 1 && decision.each.empty()) {
-    append_headers(told, limits.front(), decision, service, wait_s);
-  }
-  for (std::size_t i = 0; i < std::min(limits.size(), decision.each.size()); ++i) {
-    append_headers(told, limits[i], decision.each[i], service, wait_s);
+  // Limits in shadow mode are shown only if there are no others: a program may need the headers.
+  for (const bool with_shadow : {false, true}) {
+    if (limits.size() == 1 && decision.each.empty()) {
+      append_headers(told, limits.front(), decision, service, wait_s, with_shadow);
+    }
+    for (std::size_t i = 0; i < std::min(limits.size(), decision.each.size()); ++i) {
+      append_headers(told, limits[i], decision.each[i], service, wait_s, with_shadow);
+    }
+    if (!told.policy.empty()) {
+      break;
+    }
   }
   return told;
 }

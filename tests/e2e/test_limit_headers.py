@@ -1,4 +1,4 @@
-"""RateLimit and Envoy's reset time give a quota's real end, and show no limit that is in shadow mode."""
+"""RateLimit and Envoy's reset time give a quota's real end, and never show a limit in shadow mode as used up."""
 
 import json
 import pathlib
@@ -47,12 +47,12 @@ def test_a_rate_keeps_its_time_when_another_limit_refuses(node: Node) -> None:
     assert told["pace"] < 3700 < told["slow"]
 
 
-def test_a_limit_in_shadow_mode_is_left_out(node: Node) -> None:
+def test_a_limit_in_shadow_mode_is_left_out_or_has_tokens_left(node: Node) -> None:
     for _ in range(2):  # it has a token, and then none
         assert list(times(node, "json", "trial", "calls")) == ["calls"]
-        assert "RateLimit-Policy" not in ask(node, {"limit": "trial", "key": "alone"})[1]
+        assert ask(node, {"limit": "trial", "key": "alone"})[1]["RateLimit"].startswith('"trial";r=1')
         with urllib.request.urlopen(f"http://{node.http}/v1/check/trial", timeout=PATIENCE) as reply:
-            assert "RateLimit" not in reply.headers
+            assert reply.headers["RateLimit"].startswith('"trial";r=1')
         with socket.create_connection(node.redis, PATIENCE) as redis:
             redis.sendall(b"BRIGADE.ACQUIREALL trial AND calls EACH KEY redis\r\n")
             said = b""
