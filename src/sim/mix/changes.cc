@@ -287,6 +287,7 @@ Changes::Change Changes::forget(const std::string& limit, const std::string& key
     }
   };
   stage_.repeats_windows = true;
+  stage_.forgotten_keys.insert(key);
   return {.request = node::ForgetKey{.key = key, .limits = {limit}},
           .command = {.edit = edit},
           .key = key,

@@ -127,9 +127,9 @@ std::string Inquiries::judge_text(const Listing& listing, const std::string& key
                                   const node::KeyUsage& row) const {
   const model::Conditions& conditions = stage_.conditions;
   const bool is_due = listing.exact && row.used > Tokens{} && !stage_.has_refunded &&
-                      !stage_.has_forgotten && !stage_.estimates && !conditions.has_regions &&
-                      !conditions.forgets_calls && !conditions.memory_cap &&
-                      !stage_.limits.at(listing.limit).has("hide_keys");
+                      !stage_.forgotten_keys.contains(key) && !stage_.estimates &&
+                      !conditions.has_regions && !conditions.forgets_calls &&
+                      !conditions.memory_cap && !stage_.limits.at(listing.limit).has("hide_keys");
   return row.key == key || (row.key.empty() && !is_due) ? "" : "its text is '" + row.key + "'";
 }
 

@@ -88,6 +88,7 @@ class Stage {
   bool has_forgotten = false;    // the text of a key
   bool repeats_windows = false;  // a key may be in one window twice, by a restore or a calendar
   bool has_refunded = false;     // some request may have got tokens back
+  std::set<std::string> forgotten_keys;
   double midnight_at = -model::kEndless;  // the latest that the wall clocks jumped to
   double crowd_at = -model::kEndless;
   double wall_at_start;  // Unix time
