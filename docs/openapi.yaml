@@ -1187,7 +1187,7 @@ paths:
           schema: {type: integer, format: int64}
         - name: replace
           in: query
-          description: Lets `begin` delete the limits that the cluster has.
+          description: Lets `begin` delete the limits that the cluster has, unless one is protected.
           schema: {type: boolean, default: false}
       requestBody:
         required: true

@@ -65,6 +65,7 @@ struct BackupReply {
   spread @6 :List(Granted);
   more @7 :Bool;
   next @8 :BackupPosition;
+  protectedLimit @9 :Text;
 
   struct Granted {
     limit @0 :Text;

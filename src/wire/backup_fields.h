@@ -52,6 +52,7 @@ void fields(auto io, Is<node::BackupReply> auto& reply) {
   LIST(Spread, reply.spread);
   FIELD(More, reply.more);
   STRUCT(Next, reply.next);
+  FIELD(ProtectedLimit, reply.protected_limit);
 }
 
 }  // namespace brigade::wire

@@ -267,7 +267,7 @@ def on_terminal(node: Any, answer: str, *words: str) -> tuple[int, str]:
 
 
 def test_a_deletion_counts_and_asks_and_protect_forbids_it(tmp_path: pathlib.Path) -> None:
-    other = tmp_path / "other.yaml"
+    other, backup = tmp_path / "other.yaml", tmp_path / "backup"
     other.write_text(OTHER)
     protected = LIMITS.replace("notify_at: [80%]", "protect: true")
     with cluster(1, limits=protected) as (node,):
@@ -280,6 +280,9 @@ def test_a_deletion_counts_and_asks_and_protect_forbids_it(tmp_path: pathlib.Pat
             assert code == 1 and "calls has `protect: true`" in warned
         with pytest.raises(urllib.error.HTTPError, match="409"):
             urllib.request.urlopen(urllib.request.Request(f"http://{node.http}/v1/limits?prune=true", OTHER.encode(), method="PUT"))
+        node.cli("backup", str(backup))
+        code, _, warned = node.run("restore", str(backup), "--replace")
+        assert code == 1 and "calls has `protect: true`" in warned
         for terms in ("per: key, rate: 1/s", "window: month"):
             assert "protect" in node.run("limit", "apply", "-", stdin=f"limits: [{{name: calls, {terms}, burst: 1}}]")[2]
         loss = "deleting files erases the plan of 3 keys and the use of 2 keys"
@@ -293,6 +296,8 @@ def test_a_deletion_counts_and_asks_and_protect_forbids_it(tmp_path: pathlib.Pat
         assert on_terminal(node, "y\n", "limit", "delete", "calls")[0] == on_terminal(node, "", "limit", "delete", "pace", "--yes")[0] == 0
         code, said, warned = node.run("limit", "apply", str(other), "--prune")
         assert code == 0 and "deleted files, login" in said and loss in warned
+        node.cli("restore", str(backup), "--replace")
+        assert node.cli("limit", "get") == before
 
 
 def test_an_older_cluster_refuses_what_it_cannot_store(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -25,12 +25,12 @@ bool has_many_plan_keys(const bucket::LimitSpec& limit, std::size_t keys) {
                                  std::ranges::any_of(limit.keys, has_start));
 }
 
+}  // namespace
+
 Refusal protected_from(const std::string& limit, const std::string& loss) {
   return Refusal::conflict(limit + " has `protect: true`, so it cannot " + loss +
                            ": first apply it with `protect: false`; nothing was changed");
 }
-
-}  // namespace
 
 LimitPlan::LimitPlan(const NodeContext& node, const ConfigsByName& served, PutLimits request,
                      std::size_t batch)

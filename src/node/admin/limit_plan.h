@@ -36,6 +36,9 @@ struct PlannedLimit {
   }
 };
 
+// `loss` is what cannot happen to the limit, such as "be deleted".
+Refusal protected_from(const std::string& limit, const std::string& loss);
+
 class LimitPlan {
  public:
   static constexpr std::size_t kComparedMax = 1000;

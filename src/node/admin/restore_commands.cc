@@ -5,6 +5,7 @@
 
 #include "node/admin/backup_step.h"
 #include "node/admin/commands.h"
+#include "node/admin/limit_plan.h"
 #include "node/admin/propose_step.h"
 #include "node/admin/restore_plan.h"
 #include "node/admin/served_versions.h"
@@ -97,12 +98,17 @@ class ClearCommand final : public RestoreCommand {
   std::optional<Refusal> would_lose_state() {
     bool limits = false;
     bool throttles = false;
+    std::string kept;
     for (const auto& [shard, summary] : summaries_.replies()) {
       if (summary.restore.unfinished()) {
         return std::nullopt;
       }
       limits = limits || summary.has_limits;
       throttles = throttles || summary.has_throttles;
+      kept = std::max(kept, summary.protected_limit);
+    }
+    if (!kept.empty()) {
+      return protected_from(kept, "be replaced by a restore");
     }
     if (request().replace || (!limits && !throttles)) {
       return std::nullopt;

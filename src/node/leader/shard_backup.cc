@@ -60,6 +60,11 @@ class PageReader {
     reply_.next.part = from.part;
     switch (from.part) {
       case BackupPosition::Part::kSummary:
+        for (const auto& [name, config] : store_.limits()) {
+          if (config.spec.protect && store_.is_home(name)) {
+            reply_.protected_limit = name;
+          }
+        }
         break;
       case BackupPosition::Part::kLimits:
       case BackupPosition::Part::kKeys:

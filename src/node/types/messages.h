@@ -538,6 +538,7 @@ struct BackupReply {
   std::vector<GrantedTokens> spread;  // the page's spread limits, whose shares it counts as spent
   bool more = false;                  // this part of the shard goes on at `next`
   BackupPosition next;
+  std::string protected_limit;  // in a summary: one with `protect` whose home is this shard
 };
 
 // ---- replicas (protocol 3.11) ----

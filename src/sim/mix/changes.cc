@@ -67,7 +67,7 @@ bool Changes::perform(const Step& step, const std::function<void()>& done) {
   std::optional<Change> change;
   stage_.conditions.forgets_calls |=
       (step.verb == "apply" || step.verb == "delete") && stage_.limits.contains(limit);
-  stage_.has_forgotten |= step.verb == "forget";
+  stage_.has_protected |= step.fields.has("protect");
   if (step.verb == "apply") {
     change = apply(step.fields);
   } else if (step.verb == "delete") {

@@ -85,7 +85,7 @@ class Stage {
   // Some limit has slots or in-memory keys, of which one entry may list 32,768.
   bool lists_keys = false;
   bool estimates = false;        // some use may be estimated or missing, beyond its stated error
-  bool has_forgotten = false;    // the text of a key
+  bool has_protected = false;    // some limit was declared with `protect`
   bool repeats_windows = false;  // a key may be in one window twice, by a restore or a calendar
   bool has_refunded = false;     // some request may have got tokens back
   std::set<std::string> forgotten_keys;

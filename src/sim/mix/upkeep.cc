@@ -142,6 +142,22 @@ void Upkeep::read_page(const std::string& cursor, const Done& done) {
 }
 
 void Upkeep::restore(const Done& done) {
+  if (stage_.has_protected && stage_.conditions.calm_from >= 0) {
+    done();  // after a fault, the operator may not know which declaration holds
+    return;
+  }
+  if (std::ranges::any_of(stage_.limits,
+                          [](const auto& one) { return one.second.has("protect"); })) {
+    const node::RestoreBackup begin{
+        .step = RestoreStep::kBegin, .replace = true, .page = pages_.front()};
+    console_.call(0, begin, [=, this](const node::AdminReply& reply) {
+      if (!std::holds_alternative<node::Refusal>(reply)) {
+        stage_.fail("a restore began", "a limit is protected");
+      }
+      done();
+    });
+    return;
+  }
   stage_.conditions.restoring = stage_.copying = stage_.repeats_windows = true;
   stage_.conditions.forgets_calls = true;
   stage_.trouble(0);
