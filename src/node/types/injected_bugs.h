@@ -96,6 +96,7 @@ namespace brigade::node {
   BUG(kLowerLayersLost, kLayers, "an override removes the layers below its own") \
   BUG(kInheritingKeyNotHeld, kLayers, \
       "a plan changes, and a key with an override on top is decided meanwhile") \
+  BUG(kEndedPlanCounts, kNextPlans, "a quota counts requests under a plan that has ended") \
   BUG(kSameRequestId, kChanges, \
       "all requests about limits that were not strict yet have the same id") \
   BUG(kDebtUnbounded, kCharges, "a cost known afterwards is charged however deep the debt is") \

@@ -44,6 +44,7 @@ constexpr const char* kLateRequests = "--mix --with weather,hot";
 constexpr const char* kLayers = "--mix --with overrides,plans,layers,slots,in_memory";
 constexpr const char* kMixedTables =
     "--mix --with in_memory,plans,keys,blocks,changes,crashes,one_key";
+constexpr const char* kNextPlans = "--mix --with support,windows,plans,one_key";
 constexpr const char* kNotices = "--mix --with windows,notices,stop_all,one_key";
 constexpr const char* kOldQuotas = "--mix --with upgrades,windows,patterns,changes,hot";
 constexpr const char* kPlans = "--mix --with daily,plans,keys,blocks,changes,deletes,overrides";

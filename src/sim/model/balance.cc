@@ -116,6 +116,15 @@ bool Balance::may_put_off_expiry() const {
          after.has_bucket() && after.kind != Kind::kInMemory;
 }
 
+bool Balance::awaits_plan() const {
+  const auto has_ended = [&](const std::optional<Override>& plan) {
+    return plan && plan->until <= conditions_->wall.least;
+  };
+  return terms_.has_bucket() && terms_.quota && !conditions_->below_version_11 &&
+         !settings_.limit->has("regional") &&
+         (has_ended(settings_.next_plan) || has_ended(settings_.layers[Settings::kPlan]));
+}
+
 bool Balance::misses_windows() const {
   return (bucket_.quota || window_ends_ != kEndless) && idle_ && conditions_->old_version;
 }

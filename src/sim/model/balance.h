@@ -117,6 +117,8 @@ class Balance {
   [[nodiscard]] bool may_have_counted(double asked) const { return asked <= uncounted_at_; }
   // The next expiry may wait until the key's in-memory bucket has refilled after a crash.
   [[nodiscard]] bool may_put_off_expiry() const;
+  // Its quota's plan has ended, so no request is decided under these terms any more (Y3).
+  [[nodiscard]] bool awaits_plan() const;
   // `in_flight`: a request is under way, which may be counted.
   [[nodiscard]] Billing billing(bool in_flight) const;
   [[nodiscard]] const Billing& previous_billing() const { return previous_billing_; }

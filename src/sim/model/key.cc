@@ -180,7 +180,9 @@ void Key::look(Open& open, double others, double slots) {
     return;  // no answer is left to judge
   }
   branches_.each([&](const Balance& balance) {
-    outlook.add(balance, open.ask, others);
+    if (!balance.awaits_plan()) {
+      outlook.add(balance, open.ask, others);
+    }
     const Terms& terms = balance.terms();
     const auto& limit = balance.settings().limit;
     const bool placed = has_place_ && terms.has_bucket() && terms.slots == 0 &&

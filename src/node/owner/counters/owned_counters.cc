@@ -51,7 +51,7 @@ const bucket::WindowSpan* OwnedCounters::window_of(const Table& table, std::uint
 }
 
 bool OwnedCounters::awaits_plan(const Table& table, const KeyHash& key, Instant now) const {
-  return store_.key_limits().has_ends() &&
+  return store_.key_limits().has_ends() && bug_ != Bug::kEndedPlanCounts &&
          store_.awaits_plan(table.head.limit, key, log_.windows().wall_ms(now));
 }
 
