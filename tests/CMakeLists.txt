@@ -37,11 +37,12 @@ add_executable(test_sockets
   e2e/http_client_test.cc
   e2e/http_server_test.cc
   e2e/mesh_test.cc
+  e2e/peers_test.cc
   e2e/redis_server_test.cc
   e2e/sealed_mesh_test.cc
   e2e/tcp_reader_test.cc)
 target_include_directories(test_sockets PRIVATE ${CMAKE_SOURCE_DIR})
-target_link_libraries(test_sockets PRIVATE brigade_cli brigade_test_main brigade_warnings)
+target_link_libraries(test_sockets PRIVATE brigade_app brigade_cli brigade_test_main brigade_warnings)
 brigade_together(test_sockets)
 add_test(NAME sockets COMMAND test_sockets)
 set_tests_properties(sockets PROPERTIES LABELS e2e TIMEOUT 600)
