@@ -9,6 +9,7 @@ from browser import CHROMIUM, Page, browser
 from decisions import decided
 from nodes import Node, cluster, until
 from test_bad_nodes import await_safe, three
+from test_overload import flood
 
 MARKUP = '<img src=x onerror="alert(1)">' + "x" * 100
 LIMITS = """limits:
@@ -92,3 +93,18 @@ def test_the_page_names_a_slow_disk_and_a_wrong_clock(page: Page, tmp_path: Path
             spend(first, "exports", f"customer-{i}", 1)
         page.open(f"http://{first.http}/")
         page.shows("2 nodes need attention", "n2 has a slow disk", "n3 has a clock that is", "s ahead")
+
+
+def test_the_page_names_an_overloaded_node_until_the_flood_ends(page: Page) -> None:
+    with cluster(1, "--shards", "2", limits="limits: [{name: calls, per: key, window: year, burst: 1000000, mode: strict}]") as (node,):
+        page.open(f"http://{node.http}/")
+        page.shows("Requests get answers")
+        assert "needs attention" not in page.text()
+        with flood.Flood([node.ports["redis"]], flood.redis("BRIGADE.ACQUIRE calls KEY {key}"), 90, 500) as clients:
+
+            def is_marked() -> bool:
+                clients.offer(1e12, 0.5)
+                return "1 node needs attention n1 is overloaded" in page.text()
+
+            until(is_marked, "the page marks the node")
+        until(lambda: "needs attention" not in page.text(), "the mark goes")
