@@ -107,6 +107,10 @@ void long_files(const std::string& root) {
   config.add(filled(kMiB, "seed=[", "\"a\\\"#\",\n", "]"));
   Corpus(root, "sealed").add(filled(64 * kKiB, "0", "\nallow plain"));
   Corpus(root, "plans").add(filled(kMiB, "key,plan\n", "#,a\n"));
+  Corpus webhook(root, "webhook");
+  webhook.add(filled(kMiB, "HTTP/1.1 200 OK\r\n", "a#: b\r\n", "\r\n"));
+  webhook.add(filled(kMiB, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n", "1\r\na\r\n"));
+  webhook.add(filled(kMiB, "", "host-#.test,"));
   Corpus(root, "values").add(filled(4 * kMiB, "", "1s"));
   Corpus(root, "addresses").add(filled(kMiB, "10.1.2.3", "\n10.1.0.0/16"));
 }
