@@ -160,11 +160,11 @@ void add_override_set(CLI::App& parent, int& exit_code) {
   settings
       ->add_option(
           "--pin", wanted->pin,
-          "size, exactly; without --node: the slots, or tokens per second, of an adaptive limit")
+          "the share's size; without --node: an adaptive limit's slots, or tokens per second")
       ->check(amount());
-  settings->add_option("--min", wanted->min, "size, at least")->check(amount());
-  settings->add_option("--max", wanted->max, "size, at most")->check(amount());
-  settings->add_flag("--freeze", wanted->freeze, "keep the size as it is");
+  settings->add_option("--min", wanted->min, "the share's smallest size")->check(amount());
+  settings->add_option("--max", wanted->max, "the share's largest size")->check(amount());
+  settings->add_flag("--freeze", wanted->freeze, "keep the share as it is");
   settings->add_flag("--no-lend", wanted->no_lend, "lend nothing to other nodes");
   settings->add_option("--rate", wanted->rate, "with --key: the key's rate, such as 1000/s")
       ->check(CLI::Validator(
@@ -188,7 +188,7 @@ void add_override_set(CLI::App& parent, int& exit_code) {
   command->add_option("--for", wanted->lasting, "how long it lasts (default: until cleared)")
       ->check(duration_validator());
   command->add_option("--reason", wanted->reason, "the reason, for the audit log")->required();
-  command->add_option("--author", wanted->author, "who (default: USER)");
+  command->add_option("--author", wanted->author, "who made the change (default: USER)");
   command->callback([flags, wanted, &exit_code] { exit_code = set_override(*flags, *wanted); });
 }
 
@@ -289,7 +289,7 @@ void add_transfer(CLI::App& app, int& exit_code) {
   command->add_option("LIMIT", wanted->limit, "name of the limit")->required();
   command->add_option("--from", wanted->from, "member that gives")->required();
   command->add_option("--to", wanted->to, "member that gets")->required();
-  command->add_option("--tokens", wanted->tokens, "how many")->required()->check(amount());
+  command->add_option("--tokens", wanted->tokens, "tokens to move")->required()->check(amount());
   const auto flags = add_node_flags(*command);
   command->callback([flags, wanted, &exit_code] {
     const json body = {{"limit", wanted->limit},

@@ -75,10 +75,10 @@ void add_credit_command(CLI::App& app, int& exit_code) {
   const auto wanted = std::make_shared<WantedCredit>();
   command->add_option("LIMIT", wanted->limit, "name of the limit")->required();
   add_key_flags(*command, wanted->key, "the customer's key, for a per-key limit");
-  CLI::Option* const add = command->add_option("--add", wanted->added, "so many tokens");
-  command->add_option("--remove", wanted->removed, "take so many away, in place of --add")
+  CLI::Option* const add = command->add_option("--add", wanted->added, "tokens of credit to give");
+  command->add_option("--remove", wanted->removed, "tokens to take away, in place of --add")
       ->excludes(add);
-  command->add_option("--id", wanted->id, "such as the order's number; the same id counts once")
+  command->add_option("--id", wanted->id, "an id such as the order's number; each counts once")
       ->required();
   command->add_flag("--this-window", wanted->this_window, "credit that ends with the window");
   const auto flags = add_node_flags(*command);

@@ -65,7 +65,7 @@ void add_block(CLI::App& app, int& exit_code) {
   command.add_option("--reason", wanted->reason, "the reason, for the audit log")->required();
   command.add_option("--for", wanted->lasting, "how long it lasts (default: until `unblock`)")
       ->check(duration_validator());
-  command.add_option("--author", wanted->author, "who (default: USER)");
+  command.add_option("--author", wanted->author, "who made the change (default: USER)");
   const auto flags = add_node_flags(command);
   command.callback([flags, wanted, &exit_code] {
     json body{{"reason", wanted->reason}, {"author", wanted->author}};

@@ -65,7 +65,9 @@ void add_acquire(CLI::App& app, int& exit_code) {
   const auto wanted = std::make_shared<Acquire>();
   command->add_option("LIMIT", wanted->limit, "name of the limit")->required();
   add_key_flags(*command, wanted->key, "key, for limits per key or with tenants");
-  command->add_option("--cost", wanted->cost, "tokens")->check(amount())->capture_default_str();
+  command->add_option("--cost", wanted->cost, "tokens to take")
+      ->check(amount())
+      ->capture_default_str();
   command
       ->add_option("--wait", wanted->wait,
                    "how long to wait for tokens; capped by the limit's queue.max_wait")
@@ -73,7 +75,7 @@ void add_acquire(CLI::App& app, int& exit_code) {
       ->capture_default_str();
   command->add_option("--priority", wanted->priority, "priority class of the limit");
   command->add_option("--id", wanted->id, "strict limits only: the same id is charged once");
-  command->add_flag("--reserve", wanted->reserve, "reserve: settle the actual cost afterwards");
+  command->add_flag("--reserve", wanted->reserve, "the cost is an estimate: settle it later");
   command->add_flag("--charge", wanted->charge,
                     "the cost is already spent: take it even if the bucket goes negative");
   const auto flags = add_node_flags(*command);

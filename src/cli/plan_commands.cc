@@ -59,7 +59,7 @@ void add_plan_set(CLI::App& parent, int& exit_code) {
   command->add_flag("--at-period-end", wanted->at_period_end, "when the key's period ends")
       ->excludes("--for", "--starts-on", "--time-zone");
   command->add_option("--reason", wanted->reason, "the reason, for the audit log");
-  command->add_option("--author", wanted->author, "who (default: USER)");
+  command->add_option("--author", wanted->author, "who made the change (default: USER)");
   const auto flags = add_node_flags(*command);
   command->callback([flags, wanted, &exit_code] {
     json body{{"plan", wanted->plan}, {"reason", wanted->reason}, {"author", wanted->author}};
@@ -124,7 +124,7 @@ void add_plan_import(CLI::App& parent, int& exit_code) {
   command->add_flag("--diff", wanted->diff,
                     "change nothing, show what would change: exit code 1 if anything does");
   command->add_option("--reason", wanted->reason, "the reason, for the audit log");
-  command->add_option("--author", wanted->author, "who (default: USER)");
+  command->add_option("--author", wanted->author, "who made the change (default: USER)");
   const auto flags = add_node_flags(*command);
   command->callback([flags, wanted, &exit_code] { exit_code = import_plans(*flags, *wanted); });
 }

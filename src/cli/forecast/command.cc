@@ -41,13 +41,13 @@ base::Result<std::string> report(const Flags& flags) {
 
 void add_forecast_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand(
-      "forecast", "backtests the load predictors and their online choice on a recorded series");
+      "forecast", "backtest the load predictors and their online choice on a recorded series");
   const auto flags = std::make_shared<Flags>();
   command
       ->add_option("FILE", flags->file, "CSV such as t_s,value, or JSON lines; - is standard input")
       ->required();
   cli::add_read_flags(*command, recording::Content::kSeries, flags->reading);
-  command->add_option("--horizon", flags->plan.horizon, "how many steps ahead is judged")
+  command->add_option("--horizon", flags->plan.horizon, "how many steps ahead to predict")
       ->required()
       ->transform(cli::whole_number(1, kHorizonMax));
   command->add_option("--season", flags->plan.season, "how many steps a season has")

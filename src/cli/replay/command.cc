@@ -276,7 +276,7 @@ void add_limit_flags(CLI::App& command, Flags& flags) {
 void add_replay_command(CLI::App& app, int& exit_code) {
   CLI::App* command =
       app.add_subcommand("replay",
-                         "drives a running cluster with a request trace, and spends real tokens; "
+                         "drive a running cluster with a request trace, and spend real tokens; "
                          "exit code 1: more was admitted than allowed");
   const auto flags = std::make_shared<Flags>();
   command
@@ -301,7 +301,7 @@ void add_replay_command(CLI::App& app, int& exit_code) {
       ->capture_default_str();
   command->add_option("--seed", flags->seed, "random seed for skew and hash")
       ->capture_default_str();
-  command->add_option("--connections", flags->connections, "per node")
+  command->add_option("--connections", flags->connections, "connections per node")
       ->transform(cli::whole_number(1, 256))
       ->capture_default_str();
   command->add_option("--timeout", flags->timeout, "how long a node may take to answer a request")
