@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 import backup_rows
+import client_rows
 import cluster_rows
 import envoy_rows
 import forecast_rows
@@ -17,7 +18,9 @@ import prediction_rows
 import program_rows
 import redis_rows
 import region_rows
+import replay_rows
 import simulate_rows
+import simulated_rows
 import size_rows
 import tls_rows
 import usage_rows
@@ -65,6 +68,11 @@ ROWS = {row.name: row for row in (
     Row(36, "paid", paid_rows.row_36, "CPU and disk bytes of a paid request, beside durable Redis"),
     Row(37, "paid-soak", paid_rows.row_37, "memory and disk during 20 minutes of paid requests at full load"),
     Row(38, "import", import_rows.row_38, "`brigade plan import` of 100,000 customers"),
+    Row(39, "clients", client_rows.row_39, "CPU of the client packages, with and without routing of keys"),
+    Row(40, "failover", client_rows.row_40, "the Python client's calls when a node is killed"),
+    Row(41, "utilisation", replay_rows.row_41, "recorded traffic, beside one central bucket; needs `BRIGADE_TRACES`"),
+    Row(42, "random-services", simulated_rows.row_42, "adaptive limits in front of 200 simulated services"),
+    Row(43, "traffic", simulated_rows.row_43, "simulated traffic between up to 490 nodes"),
 )}
 
 
