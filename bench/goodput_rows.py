@@ -63,12 +63,14 @@ def capacity_of(ports: Sequence[int], kind: flood.Kind, shape: str) -> float:
         return clients.offer(UNLIMITED, 2)
 
 
-def goodputs(ports: Sequence[int], kind: flood.Kind, shape: str, capacity: float) -> list[float]:
+def goodputs(ports: Sequence[int], kind: flood.Kind, shape: str, capacity: float, seconds: float) -> list[float]:
+    """Returns the capacity, and then the decisions a second at each of LOADS."""
     with flood.Flood(ports, kind, *SHAPES[shape][1]) as clients:
-        return [clients.offer(load * capacity, SECONDS) for load in LOADS]
+        return [capacity, *(clients.offer(load * capacity, seconds) for load in LOADS)]
 
 
-def flood_nodes(nodes: Sequence[Node], ports: Sequence[int], name: str, shape: str, of_redis: Sequence[float]) -> list[Line]:
+def flood_nodes(nodes: Sequence[Node], ports: Sequence[int], name: str, shape: str, of_redis: Sequence[float],
+                seconds: float) -> list[Line]:
     def total(pattern: str) -> float:
         return sum(metric(node, pattern) for node in nodes)
 
@@ -77,16 +79,17 @@ def flood_nodes(nodes: Sequence[Node], ports: Sequence[int], name: str, shape: s
     capacity = capacity_of(ports, KINDS[name], "connections" if name == "http" else shape)
     terms = total(r"brigade_raft_term\S*")
     with concurrent.futures.ProcessPoolExecutor(1) as pool:
-        modest = pool.submit(modest_client, redis_ports, SECONDS * len(LOADS))
-        ours = goodputs(ports, KINDS[name], shape, capacity)
+        modest = pool.submit(modest_client, redis_ports, seconds * len(LOADS))
+        _, *ours = goodputs(ports, KINDS[name], shape, capacity, seconds)
         *undecided, calls = modest.result()
-    *afterwards, _ = modest_client(redis_ports, 3)
+    *afterwards, _ = modest_client(redis_ports, min(3, seconds))
     uncertain = total(r'brigade_decisions_total\S*result="uncertain"\S*') / total(r"brigade_decisions_total\S*")
     best = max(capacity, *ours)
     least = min(one / min(load * capacity, best) for load, one in zip(LOADS, ours, strict=True) if load >= 1)
     return [
-        *(told(ROW, f"{what}: {load:g}x of {capacity:,.0f}/s", one, theirs, "/s", 0)
-          for load, one, theirs in zip(LOADS, ours, of_redis, strict=True)),
+        told(ROW, f"{what}: capacity", capacity, of_redis[0], "/s", 0),
+        *(told(ROW, f"{what}: at {load:g}x", one, theirs, "/s", 0)
+          for load, one, theirs in zip(LOADS, ours, of_redis[1:], strict=True)),
         above(ROW, f"{what}: least goodput from 1x on, of the best or the offer", 100 * least, "%", 80),
         above(ROW, f"{what}: decided for a modest client", 100 - 100 * len(undecided) / calls, "%", 99),
         below(ROW, f"{what}: uncertain", 100 * uncertain, "%", 0.1),
@@ -96,7 +99,7 @@ def flood_nodes(nodes: Sequence[Node], ports: Sequence[int], name: str, shape: s
     ]
 
 
-def measure(name: str, shape: str, of_redis: Sequence[float], folder: str | None) -> list[Line]:
+def measure(name: str, shape: str, of_redis: Sequence[float], folder: str | None, seconds: float) -> list[Line]:
     with Bench(folder) as bench:
         rules = pathlib.Path(bench.folder, "rules")
         rules.mkdir()
@@ -107,16 +110,17 @@ def measure(name: str, shape: str, of_redis: Sequence[float], folder: str | None
         nodes[0].apply(LIMITS)
         await_true(lambda: all(map(has_rules, envoy_ports)), "Envoy's rules were not loaded")
         ports = envoy_ports if name == "envoy" else [node.http if name == "http" else node.redis for node in nodes]
-        return flood_nodes(nodes, ports, name, shape, of_redis)
+        return flood_nodes(nodes, ports, name, shape, of_redis, seconds)
 
 
 def row_34(options: argparse.Namespace) -> list[Line]:
     lines = []
+    seconds = 0.5 if options.smoke else SECONDS
     for shape in options.shapes:
         with Bench() as bench:
             redis = ScriptedRedis(bench)
             script = flood.redis(f"EVALSHA {redis.one} 1 {{key}} 99 100 60 1")
-            of_redis = goodputs([redis.port], script, shape, capacity_of([redis.port], script, shape))
+            of_redis = goodputs([redis.port], script, shape, capacity_of([redis.port], script, shape), seconds)
         for name in options.floods:
-            lines += measure(name, shape, of_redis, options.disk)
+            lines += measure(name, shape, of_redis, options.disk, seconds)
     return lines

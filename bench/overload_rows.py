@@ -5,7 +5,7 @@ import concurrent.futures
 import pathlib
 import socket
 import sys
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from busy_service import Stage
 from envoy_rows import envoy_program
@@ -106,6 +106,12 @@ def lines_of(case: Case, runs: list[dict[str, Score]]) -> list[Line]:
     return lines
 
 
+def shortened(scenario: Scenario, times: float) -> Scenario:
+    return replace(scenario, warm_up=scenario.warm_up / times,
+                   stages=tuple(replace(stage, seconds=stage.seconds / times) for stage in scenario.stages))
+
+
 def row_25(options: argparse.Namespace) -> list[Line]:
     return [line for case in map(CASES.__getitem__, options.services)
-            for line in lines_of(case, [measure(case.scenario, seed + 1) for seed in range(options.service_runs)])]
+            for line in lines_of(case, [measure(shortened(case.scenario, 8 if options.smoke else 1), seed + 1)
+                                        for seed in range(options.service_runs)])]

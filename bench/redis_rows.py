@@ -127,7 +127,7 @@ def row_6(options):
             before = resident_bytes(pid)
             fill(port, keys, lambda i, words=words: Client.command(*words(i)))
             grown.append((resident_bytes(pid) - before) / keys)
-            time.sleep(5)  # what 20,000 requests at once took is given back
+            time.sleep(5 / options.scale)  # what 20,000 requests at once took is given back
             idle.append((resident_bytes(pid) - before) / keys)
     return [less(6, f"memory per idle key, {keys} keys, beside the script's", *grown, "bytes", 0.5),
             less(6, "the same 5 s after the last request", *idle, "bytes", 0.5)]

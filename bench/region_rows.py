@@ -31,10 +31,10 @@ def far_nodes(bench: Bench) -> list[Node]:
     return nodes
 
 
-def waits_ms(node: Node, limit: str, customer: int) -> list[float]:
+def waits_ms(node: Node, limit: str, customer: int, seconds: int) -> list[float]:
     client, waits = Client(node.redis), []
     time.sleep(EVERY_S * customer / CUSTOMERS)
-    for _ in range(SECONDS // EVERY_S):
+    for _ in range(seconds // EVERY_S):
         begun = time.monotonic()
         client.ask("BRIGADE.ACQUIRE", limit, "KEY", f"{node.name}-{customer}")
         waits.append(time.monotonic() - begun)
@@ -48,7 +48,8 @@ def row_33(options: argparse.Namespace) -> list[Line]:
     with Bench(options.disk) as bench, ThreadPoolExecutor(3 * CUSTOMERS * len(names)) as pool:
         nodes = far_nodes(bench)
         nodes[0].apply([{"name": name, "per": "key", "regional": regional, **LIMITS[title]} for (title, regional), name in names.items()])
-        runs = {which: [pool.submit(waits_ms, node, name, customer) for node in nodes for customer in range(CUSTOMERS)]
+        seconds = max(2 * EVERY_S, options.scaled(SECONDS))
+        runs = {which: [pool.submit(waits_ms, node, name, customer, seconds) for node in nodes for customer in range(CUSTOMERS)]
                 for which, name in names.items()}
         waits = {which: [wait for run in all_runs for wait in run.result()] for which, all_runs in runs.items()}
     lines = []

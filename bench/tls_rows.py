@@ -8,7 +8,7 @@ import ssl
 import subprocess
 import time
 
-from measure import alternate, below, cheaper, resident_bytes
+from measure import Line, alternate, below, cheaper, resident_bytes
 from redis_rows import PIPELINE, TERMS, column, generate
 from servers import HOST, Bench, CannotRun, program, tool
 
@@ -89,7 +89,7 @@ def row_16(options):
                 kept.append(wrap(socket.create_connection((HOST, node.redis))))
                 kept[-1].sendall(b"PING\r\n")
                 kept[-1].recv(100)
-            time.sleep(12)  # what handshakes took is given back within 10 s
+            time.sleep(12 / options.scale)  # what handshakes took is given back within 10 s
             grown.append((resident_bytes(node.pid) - before) / count / 1024)
         for one in kept:
             one.close()
@@ -102,5 +102,6 @@ def row_16(options):
         waited = waits_beside(node.redis, authority, trust, options)
     return [cheaper(16, "CL.THROTTLE, pipelined 16, under TLS beside in the clear: server CPU per million", column(a, "cpu"),
                     column(b, "cpu"), "s", 0.8),
+            Line(16, "memory of an idle connection in the clear", grown[0], None, "KiB", 0, "-", True),
             below(16, "memory that TLS adds to an idle connection", grown[1] - grown[0], "KiB", 16),
             below(16, f"p99 of requests under TLS while {options.scaled(STORM)} clients shake hands", waited, "ms", 50)]
