@@ -1,0 +1,80 @@
+"""Writes the marked blocks of docs/performance.md and the README, and the charts."""
+import contextlib
+import pathlib
+import re
+
+import headline
+from figures import Figures, NotMeasured
+from measure import CannotRun
+from results import Results, Setting
+from rows import ROWS
+from servers import ROOT
+from tables import CHARTS, TABLES
+
+# The rows of the page with their flags, which must let all of them finish in 30 minutes on two cores.
+FLAGS = {
+    "many-keys": "--runs 3 --seconds 2 --spreads uniform --limits second minute day strict three",
+    "paid": "--runs 3",
+    "hot-key": "",
+    "in-process": "",
+    "tls": "--runs 3",
+    "overload": "--floods throttle paid slots",
+    "regions": "",
+    "clients": "--runs 3",
+    "import": "--runs 1",
+    "backup": "--runs 1",
+    "idle": "--runs 1",
+    "rate-memory": "--keys 5000000",
+    "quota-memory": "--keys 500000 --runs 1",
+    "utilisation": "",
+    "adaptive": "--services overload slower",
+    "random-services": "",
+    "failover": "",
+    "traffic": "",
+}
+PAGE, README = "docs/performance.md", "README.md"
+MARKS = {PAGE: ["setting", *TABLES, "other-rows"], README: ["headline"]}
+WRITTEN = [*MARKS, *(f"docs/{name}" for name in CHARTS)]
+BLOCK = re.compile(r"^(<!-- bench: (\S+) -->\n).*?^(<!-- /bench -->)$", re.MULTILINE | re.DOTALL)
+
+
+def check_marks() -> None:
+    for path, wanted in MARKS.items():
+        found = [name for _, name, _ in BLOCK.findall((ROOT / path).read_text())]
+        if sorted(found) != sorted(wanted):
+            raise CannotRun(f"{path} must have one block from `<!-- bench: NAME -->` to `<!-- /bench -->` for each of: {', '.join(wanted)}")
+
+
+def commands(rows: list[str]) -> str:
+    return "\n".join(f"    bench/run {row} {FLAGS[row]}".rstrip() for row in rows)
+
+
+def blocks(figures: Figures, setting: Setting) -> dict[str, str]:
+    """A table whose rows are not all measured is left out, so that no figure of another commit stays."""
+    texts = {"setting": f"All figures are of commit {setting.commit} with the `{setting.build}` build, beside Redis {setting.redis}. "
+                        f"The machine had {setting.machine}.",
+             "other-rows": ", ".join(f"`{row.name}` ({row.number})" for row in ROWS.values() if row.name not in FLAGS) + "."}
+    for name, (rows, text) in TABLES.items():
+        try:
+            texts[name] = f"{commands(rows)}\n\n{text(figures)}"
+        except NotMeasured:
+            texts[name] = f"{commands(rows)}\n\nThis was not measured at that commit."
+    items = []
+    for item in headline.ITEMS:
+        with contextlib.suppress(NotMeasured):
+            items.append(f"* {item(figures)}")
+    return {**texts, "headline": "\n".join(items)}
+
+
+def write(results: Results, root: pathlib.Path) -> None:
+    """Reads the pages of this tree, and writes them below `root`."""
+    figures = Figures({name: results.load(name, flags) for name, flags in FLAGS.items()})
+    texts = blocks(figures, results.setting)
+    (root / "docs").mkdir(exist_ok=True)
+    for name, chart in CHARTS.items():
+        try:
+            (root / "docs" / name).write_text(chart(figures))
+        except NotMeasured:
+            (root / "docs" / name).unlink(missing_ok=True)
+    for path in MARKS:
+        (root / path).write_text(BLOCK.sub(lambda block: f"{block[1]}\n{texts[block[2]]}\n\n{block[3]}", (ROOT / path).read_text()))
