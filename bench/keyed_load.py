@@ -141,9 +141,9 @@ class Cluster:
     def undecided(self) -> int:
         return int(sum(metric(node, r'brigade_decisions_total\{.*result="(?!admitted"|refused").*\}') for node in self.nodes))
 
-    def fill(self, name: str, keys: int) -> None:
+    def fill(self, name: str, keys: int) -> Cost:
         """Asks once for each key."""
-        self.measure(name, keys=keys, requests=keys, spread="in-order", pipeline=64, seconds=3600)
+        return self.measure(name, keys=keys, requests=keys, spread="in-order", pipeline=64, seconds=3600)
 
 
 @dataclass

@@ -167,7 +167,7 @@ def with_keys(options: argparse.Namespace, keys: int) -> tuple[float, float, flo
     """MiB of the largest node, seconds until a killed node is ready again, and microseconds of CPU for each decision."""
     with Bench(options.disk) as bench:
         cluster = Cluster(bench, "--bms-term", "0s")
-        cluster.fill("day", keys)
+        decided(options, cluster.fill("day", keys))
         time.sleep(3 / options.scale)
         memory_mib = max(resident_bytes(node.pid) for node in cluster.nodes) / (1 << 20)
         seconds = (options.seconds or 1) / options.scale

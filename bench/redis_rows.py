@@ -98,16 +98,26 @@ def row_2(options):
 
 
 def fill(port, count, command_of):
-    """One command per key, from many clients at once: one client's commands wait for each other's writes."""
+    """One command per key, from many clients at once: one client's commands wait for each other's writes.
+    What an overloaded node turns away is sent again."""
     clients = [Client(port) for _ in range(500)]
     chunk = 40
     for begin in range(0, count, chunk * len(clients)):
-        parts = [range(at, min(at + chunk, count)) for at in range(begin, begin + chunk * len(clients), chunk)]
-        for client, part in zip(clients, parts):
-            client.socket.sendall(b"".join(command_of(i) for i in part))
-        for client, part in zip(clients, parts):
-            for _ in part:
-                client.reply()
+        left = range(begin, min(begin + chunk * len(clients), count))
+        deadline = time.monotonic() + 60
+        while left:
+            parts = [left[at:at + chunk] for at in range(0, len(left), chunk)]
+            for client, part in zip(clients, parts):
+                client.socket.sendall(b"".join(command_of(i) for i in part))
+            left = []
+            for client, part in zip(clients, parts):
+                for i in part:
+                    try:
+                        client.reply()
+                    except CannotRun as refusal:
+                        if "overloaded" not in str(refusal) or time.monotonic() > deadline:
+                            raise
+                        left.append(i)
     for client in clients:
         client.socket.close()
 
