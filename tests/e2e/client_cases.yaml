@@ -98,28 +98,26 @@ skips:
   /static/../answer?status=200: []
   /static/%2e%2e/answer?status=200: []
 
-# An OPTIONS request to a handler that serves every method: its headers besides those of a preflight, and its body.
-# `KEY` stands for a new key. Only shop-busy knows X-Visitor.
-preflights:
-  - {headers: {}, asks: [], answer: ""}
-  - {headers: {X-Visitor: KEY}, asks: [shop-busy], answer: ""}
-  - {headers: {X-Api-Key: KEY}, asks: &all [shop-used, shop-fixed, shop-busy], answer: paid}
-  - {headers: {X-Visitor: KEY, Access-Control-Request-Method: null}, asks: *all, answer: paid}
-  - {headers: {X-Visitor: KEY, Authorization: Bearer secret}, asks: *all, answer: paid}
-  - {headers: {X-Visitor: KEY, Cookie: session=secret}, asks: *all, answer: paid}
-  - {headers: {X-Visitor: KEY, Content-Type: text/plain}, body: work, asks: *all, answer: paid}
+# What a request has besides a preflight's headers, so that every middleware counts it before its handler. `KEY` stands for a new key.
+no preflights:
+  - {headers: {X-Api-Key: KEY}}
+  - {headers: {X-Visitor: KEY, Access-Control-Request-Method: null}}
+  - {headers: {X-Visitor: KEY, Authorization: Bearer secret}}
+  - {headers: {X-Visitor: KEY, Cookie: session=secret}}
+  - {headers: {X-Visitor: KEY, Content-Type: text/plain}, body: work}
 
-# How the application answers a preflight without a key, and whether the next ones for that path are counted.
-preflight answers:
-  - {status: 204, header: Access-Control-Allow-Origin, counted: false}
-  - {status: 200, header: Access-Control-Allow-Origin, body: OK, counted: false}
-  - {status: 204, header: Vary, counted: false}  # for an origin that is not allowed
-  - {status: 200, header: Allow, body: "GET,HEAD", counted: false}  # by the router
-  - {status: 404, header: X-Other, body: missing, counted: false}
-  - {status: 200, header: X-Other, body: paid, counted: true}
-  - {status: 204, header: X-Other, counted: true}
-  - {status: 302, header: Access-Control-Allow-Origin, counted: true}
-  - {status: 200, header: Access-Control-Allow-Origin, body: paid, counted: true}
+# How a handler that serves every method answers an imitated preflight. Each is billed. `proves`: no CORS layer answers like that.
+imitated preflights:
+  - {status: 200, header: X-Other, body: paid, proves: true}
+  - {status: 200, header: Allow, body: paid, proves: true}
+  - {status: 204, header: Allow}
+  - {status: 204, header: X-Other}
+  - {status: 204, header: Vary}
+  - {status: 204, header: Access-Control-Allow-Origin}
+  - {status: 200, header: Access-Control-Allow-Origin, body: "42"}
+  - {status: 200, header: Access-Control-Allow-Methods, body: "42"}
+  - {status: 302, header: Access-Control-Allow-Methods}
+  - {status: 404, header: X-Other, body: missing}
 
 # What keeps a client from its nodes, and a pattern for the cause that it must log.
 causes:

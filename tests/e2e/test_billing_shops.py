@@ -1,4 +1,4 @@
-"""Every middleware bills a visit what it used: the `visits`, `skips` and `preflights` of client_cases.yaml, at the shops of
+"""Every middleware bills a visit what it used: the visits, skips and preflights of client_cases.yaml, at the shops of
 billing_shops/."""
 
 import concurrent.futures
@@ -25,8 +25,8 @@ from nodes import HOST, LIBRARIES, PATIENCE, free_ports, until
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 HERE = ROOT / "tests/e2e/billing_shops"
 LIMITS = """limits:
-  - {name: shop-used, per: key, window: year, burst: 1000, mode: strict, overdraft: charge}
-  - {name: shop-fixed, per: key, window: year, burst: 1000, mode: strict}
+  - {name: shop-used, per: key, window: year, burst: 1000000, mode: strict, overdraft: charge}
+  - {name: shop-fixed, per: key, window: year, burst: 1000000, mode: strict}
   - {name: shop-busy, per: key, in_flight: 1, hold: 10m}
 """
 TIMEOUT_MS = 500  # a visit that it leaves undecided must be billed the same
@@ -177,43 +177,87 @@ def test_skip_matches_as_the_router_does(shop, folder, path):
     until(is_right, "only the free handlers are skipped")
 
 
-def test_preflights(shop, folder, node):
-    """One test, because the shop remembers what each step has done."""
-    for case in CASES["preflights"]:
-        a_preflight_is_not_counted_for_a_key_that_it_lacks_and_then_gets_no_body(shop, node, case)
-    for path in ("/stream", "/piped") if SHOPS[folder.name] in ("node", "go") else ("/stream",):
-        a_withheld_stream_ends(shop, node, path)
-    for case in CASES["preflight answers"]:
-        a_path_that_has_served_a_preflight_counts_the_next(shop, case)
-    until(lambda: exchange(shop, "OPTIONS", f"/chosen/{next(KEYS)}?status=204&header=X-Other", PREFLIGHT)[0], "new paths are counted too")
-    until(lambda: (folder / "log").read_text().count("has served a preflight") >= 32, "each path has its warning")
-
-
-def a_preflight_is_not_counted_for_a_key_that_it_lacks_and_then_gets_no_body(shop, node, case):
-    def asked_in_time():
-        key = next(KEYS)
-        headers = {name: value.replace("KEY", key) for name, value in {**PREFLIGHT, **case["headers"]}.items() if value}
-        asked, reply, text = exchange(shop, "OPTIONS", "/chosen/any?status=200&header=Allow&body=paid", headers, case.get("body"))
-        assert (reply.status, text) == (200, case["answer"]) and asked in ([], case["asks"]), case
-        return asked == case["asks"] and key
-
-    key = until(asked_in_time, "the limits are asked")
-    until(lambda: would_admit(node, "shop-busy", key), "the slot is free")
-
-
-def a_withheld_stream_ends(shop, node, path):
+@pytest.mark.parametrize("case", CASES["no preflights"], ids=lambda case: "-".join(case["headers"]))
+def test_a_request_that_has_more_than_a_preflight_is_counted_and_served(shop, node, case):
     key = next(KEYS)
-    assert exchange(shop, "OPTIONS", path, {**PREFLIGHT, "X-Visitor": key})[2] == ""
-    until(lambda: would_admit(node, "shop-busy", key), f"{path} has ended")
+    headers = {name: value.replace("KEY", key) for name, value in {**PREFLIGHT, **case["headers"]}.items() if value}
+    payer = headers.get("X-Api-Key", "-")
+    before = bill_of(node, payer)
+    assert exchange(shop, "OPTIONS", "/chosen/any?status=200&header=Allow&body=paid", headers, case.get("body"))[2] == "paid"
+    until(lambda: bill_of(node, payer) == before + 1 and would_admit(node, "shop-busy", key), "it is billed, and the slot is free")
 
 
-def a_path_that_has_served_a_preflight_counts_the_next(shop, case):
-    path = f"/chosen/{next(KEYS)}?{urllib.parse.urlencode(case)}"
-    for _ in range(1 if case["counted"] else 3):
-        asked, reply, text = exchange(shop, "OPTIONS", path, PREFLIGHT)
-        assert (asked, reply.status, reply.headers[case["header"]], text) == ([], case["status"], "Origin", ""), case
-    if case["counted"]:
-        until(lambda: "shop-fixed" in exchange(shop, "OPTIONS", path, PREFLIGHT)[0], f"{case} is counted")
+def bill_of(node, key):
+    return until(lambda: (told := [billed(node, "shop-fixed", key)]) != [None] and told, "the bill is listed")[0]
+
+
+def chosen_paths(folder, case):
+    """Express cannot tell a handler in `app.use` from a CORS layer."""
+    return [f"/{start}/{next(KEYS)}?{urllib.parse.urlencode(case)}" for start in ["chosen", "mounted"][:1 + (folder.name == "express")]]
+
+
+@contextlib.contextmanager
+def keyless_refused(node):
+    """As if the shared quota were used up."""
+    node.cli("block", "--reason", "used up", "--", "-")
+    try:
+        until(lambda: not would_admit(node, "shop-fixed", "-"), "the block holds")
+        yield
+    finally:
+        node.cli("unblock", "--", "-")
+        until(lambda: would_admit(node, "shop-fixed", "-"), "the block has ended")
+
+
+@pytest.mark.parametrize("case", CASES["imitated preflights"], ids=lambda case: f"{case['status']}-{case['header']}")
+def test_a_preflight_that_a_handler_serves_is_billed(shop, folder, node, case):
+    for path in chosen_paths(folder, case) * 2:
+        before, key = bill_of(node, "-"), next(KEYS)
+        assert exchange(shop, "OPTIONS", path, {**PREFLIGHT, "X-Visitor": key})[1].status == case["status"]
+        until(lambda: bill_of(node, "-") == before + 1 and would_admit(node, "shop-busy", key), f"{path} is billed")  # noqa: B023
+
+
+def test_imitated_preflights_do_not_run_a_handler_beyond_the_quota(shop, folder, node):
+    """Only the first for a path can, where the middleware does not see the handler coming. It gets no body."""
+    for case in CASES["imitated preflights"]:
+        for path in chosen_paths(folder, case):
+            is_seen = SHOPS[folder.name] == "python" or (folder.name == "express" and path.startswith("/chosen"))
+            if not is_seen and not case.get("proves"):
+                continue
+
+            def is_bounded(path=path, is_seen=is_seen):
+                """Repeats if a busy machine has left one undecided."""
+                fresh = path.replace("?", f"-{next(KEYS)}?")
+                texts = [exchange(shop, "OPTIONS", fresh, {**PREFLIGHT, "Origin": f"https://{i}.example"})[2] for i in range(3)]
+                return "paid" not in texts and (folder / "log").read_text().count(f"ran {fresh.split('?')[0]}\n") <= (not is_seen)
+
+            with keyless_refused(node):
+                until(is_bounded, f"{path} is refused")
+
+
+def test_a_cors_layer_behind_the_limiter_answers_for_free_whatever_was_imitated(shop, folder, node):
+    def approves():
+        asked, reply, _ = exchange(shop, "OPTIONS", "/cors/paid", PREFLIGHT)
+        return not asked and reply.status < 300 and reply.headers["Access-Control-Allow-Origin"] == PREFLIGHT["Origin"]
+
+    before = bill_of(node, "-")
+    assert all(approves() for _ in range(3))
+    if folder.name in ("express", "flask"):  # their routers answer for a handler of GET
+        assert "GET" in exchange(shop, "OPTIONS", "/answer", PREFLIGHT)[1].headers["Allow"]
+    exchange(shop, "GET", "/answer?status=200", {"X-Visitor": next(KEYS)})
+    until(lambda: bill_of(node, "-") == before + 1, "only the visit is billed")
+    with keyless_refused(node):
+        for _ in range(40):
+            exchange(shop, "OPTIONS", f"/chosen/{next(KEYS)}?status=200&header=X-Other&body=paid", PREFLIGHT)
+        assert "paid" not in exchange(shop, "OPTIONS", "/cors/paid", {**PREFLIGHT, "Origin": "https://other.example"})[2]
+        until(approves, "the preflight is answered")  # the last charge may still be on its way
+
+
+def test_a_withheld_stream_ends(shop, folder, node):
+    """Python's middlewares withhold nothing."""
+    for path in {"python": (), "java": ("/stream",)}.get(SHOPS[folder.name], ("/stream", "/piped")):
+        before, key = bill_of(node, "-"), next(KEYS)
+        assert exchange(shop, "OPTIONS", path, {**PREFLIGHT, "X-Visitor": key})[2] == ""
+        until(lambda: would_admit(node, "shop-busy", key) and bill_of(node, "-") == before + 1, f"{path} has ended")  # noqa: B023
 
 
 def test_requests_without_a_key_cause_one_warning_for_each_quota(shop, folder):

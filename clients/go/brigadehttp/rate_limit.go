@@ -58,7 +58,7 @@ func New(client *brigade.Client, options Options) func(http.Handler) http.Handle
 	if len(options.Limits) == 0 {
 		panic("brigadehttp: expected at least one limit")
 	}
-	gate := &gate{client: client, Options: options, preflights: preflights{served: map[string]bool{}}}
+	gate := &gate{client: client, Options: options}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if gate.skips(r) {
@@ -112,9 +112,11 @@ func (l Limit) partOf(r *http.Request, key string) brigade.Part {
 
 func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) {
 	parts := make([]brigade.Part, 0, len(g.Limits))
+	var exempt []Limit
 	for _, limit := range g.Limits {
 		key := limit.keyOf(r)
 		if key == noKey && g.preflights.exempts(r) {
+			exempt = append(exempt, limit)
 			continue
 		}
 		// A node would reject it, and the visitor, who may have chosen it, would pass.
@@ -124,8 +126,8 @@ func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) 
 			return
 		}
 	}
-	if len(parts) < len(g.Limits) {
-		next = g.preflights.watched(next)
+	if len(exempt) > 0 {
+		next = g.onTrial(exempt, next)
 	}
 	if len(parts) == 0 {
 		next.ServeHTTP(w, r)

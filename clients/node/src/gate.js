@@ -1,10 +1,11 @@
 'use strict';
 // What the middlewares of all frameworks do with a request and its decision.
 const {RequestError} = require('./client');
-const {Preflights, skips} = require('./exemptions');
+const {skips} = require('./exemptions');
 const {Freeing} = require('./freeing');
 const {forbidsKey, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
+const {Preflights} = require('./preflights');
 const {watchResponse} = require('./responses');
 const {RareWarning, Warnings} = require('./warnings');
 
@@ -70,23 +71,53 @@ class Gate {
     const wanted = [];
     /** @type {Limit[]} */
     const counting = [];
+    /** @type {Limit[]} */
+    const exempt = [];
     for (const limit of this.#limits) {
       const key = await keyOf(limit, request);
-      if (key === '-' && this.#preflights.exempts(request)) continue;
-      counting.push(limit);
-      wanted.push(await requestOf(limit, key, request));
+      const isExempt = key === '-' && this.#preflights.exempts(request);
+      (isExempt ? exempt : counting).push(limit);
+      if (!isExempt) wanted.push(await requestOf(limit, key, request));
     }
-    if (wanted.length === 0) {
-      this.#preflights.watch(request, raw);
-      return {headers: {}};
+    const verdict = wanted.length > 0 ? await this.#count(counting, wanted, request, response, raw) : {headers: {}};
+    if (exempt.length > 0 && !verdict.refusal) {
+      this.#preflights.watch(request, raw, {
+        admit: async () => {
+          const late = await Promise.all(exempt.map((limit) => requestOf(limit, '-', request)));
+          return !(await this.#count(exempt, late, request, response, raw)).refusal;
+        },
+        charge: () => exempt.forEach((limit) => this.#charge(limit, request).catch((error) => this.#complain(String(error)))),
+      });
     }
+    return verdict;
+  }
+
+  /**
+   * For a preflight that has been served. Each limit is asked by itself, so that one that refuses spares no other.
+   * @param {Limit} limit
+   * @param {any} request
+   */
+  async #charge({name, cost}, request) {
+    const wanted = await requestOf({name, cost}, '-', request).catch(() => requestOf({name}, '-', request));
+    const {admitted, results} = await this.#acquire([wanted]);
+    if (admitted) await Promise.all(results.map((one) => this.#client.begin?.(name, one)?.('ignore')));
+  }
+
+  /**
+   * @param {Limit[]} counting
+   * @param {Wanted} wanted of each of them
+   * @param {any} request
+   * @param {any} response
+   * @param {import('node:http').ServerResponse} raw
+   * @returns {Promise<Verdict>}
+   */
+  async #count(counting, wanted, request, response, raw) {
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
     for (const {limit, key} of wanted) if (key === '-') this.#warnIfQuota(limit, decisions.headers?.['RateLimit-Policy']);
     const headers = this.#headers ? {...decisions.headers} : {};
     if (!decisions.admitted) return this.#refuse(request, decisions, headers);
-    if (counting.length < this.#limits.length) this.#preflights.watch(request, raw);
     const ends = decisions.results.map((one, i) => this.#client.begin?.(counting[i].name, one));
     if (ends.some(Boolean)) {
       const watchers = ends.map((end, i) => ({

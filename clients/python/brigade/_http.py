@@ -12,7 +12,7 @@ import typing
 
 from ._base import BaseClient, Decision, Decisions, RequestError, forbids_key
 from ._calls import Call
-from ._exemptions import Preflights, skips
+from ._exemptions import is_preflight, skips
 from ._freeing import Freeing
 from ._keys import is_pending, key_bytes, wait_for
 
@@ -45,7 +45,6 @@ class Verdict(typing.NamedTuple):
     status: typing.Optional[int] = None  # None: it may pass
     body: bytes = b""
     content_type: str = "text/plain; charset=utf-8"
-    note_answer: typing.Any = None  # Preflights.note, for one that a limit has not counted; its response must lose its body
 
 
 class HttpLimit:
@@ -62,7 +61,6 @@ class HttpLimit:
         self._headers, self._refusal = headers, refusal
         self._said = float("-inf")
         self._freeing = Freeing()
-        self._preflights = Preflights()
         self._warned = set()  # quotas that were asked without a key
 
     def key_of(self, request):
@@ -122,20 +120,14 @@ class HttpLimit:
         for rule in self._skip:
             if (yield rule(request)) if callable(rule) else any(skips(rule, request.method, path) for path in paths):
                 return Verdict({})
-        counting, wanted = [], []
+        wanted = []
         for limit in self.limits:
             key = yield (self.key_of(request) if self.limit is not None else limit.key and limit.key(request))
             key = None if key is None and not limit.key else key_bytes(key or "-") or b"-"
-            if key == b"-" and self._preflights.exempts(request, paths[0]):
-                continue
-            counting.append(limit)
             cost = (yield limit.cost(request)) if callable(limit.cost) else limit.cost
             priority = (yield limit.priority(request)) if callable(limit.priority) else limit.priority
             wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
                            "reserve": limit.used is not None})
-        note_answer = functools.partial(self._preflights.note, paths[0]) if len(counting) < len(self.limits) else None
-        if not wanted:
-            return Verdict({}, note_answer=note_answer)
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
         decisions = (yield from self._decide_patiently(wanted)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
         if len(wanted) > 1 and isinstance(decisions, _Rejected) and isinstance(self.client, BaseClient):
@@ -146,13 +138,14 @@ class HttpLimit:
         headers = dict(decisions.headers) if self._headers else {}
         if decisions.admitted:
             return Verdict(headers, [self._call_of(limit, asked["key"], one, request)
-                                     for limit, asked, one in zip(counting, wanted, decisions.results)
-                                     if one.reservation is not None or one.wants_report or getattr(one, "call", None)],
-                           note_answer=note_answer)
+                                     for limit, asked, one in zip(self.limits, wanted, decisions.results)
+                                     if one.reservation is not None or one.wants_report or getattr(one, "call", None)])
         if decisions.retry_after_ms >= 0:
             headers["Retry-After"] = str(max(1, -(-decisions.retry_after_ms // 1000)))
         named = {"Brigade-Limit": decisions.refused_by, "Brigade-Reason": decisions.reason}
         headers.update((name, str(value)) for name, value in named.items() if value)
+        if is_preflight(request):  # a CORS layer that only adds headers can still approve it
+            return Verdict(headers, (), 204)
         status, body = (429, "too many requests\n") if decisions.decided else (503, "no decision\n")
         if self._refusal and (own := (yield self._refusal(request, decisions))) is not None:
             body = own

@@ -13,8 +13,8 @@ from typing import Any
 
 from ._calls import Call, end_calls
 from ._django_visits import Visit
-from ._exemptions import CORS_BODY_MAX
-from ._http import HttpLimit
+from ._exemptions import is_preflight
+from ._http import HttpLimit, Verdict
 from ._outcomes import outcome_of_error
 
 _streaming = threading.local()  # under ASGI, each request has a thread
@@ -22,31 +22,32 @@ _streaming = threading.local()  # under ASGI, each request has a thread
 
 class RateLimit(HttpLimit):
     def __init__(self, get_response: Callable[[Any], Any]) -> None:
-        super().__init__(**importlib.import_module("django.conf").settings.BRIGADE)
+        settings = importlib.import_module("django.conf").settings
+        super().__init__(**settings.BRIGADE)
+        # Django does not call process_view() of a middleware that another one wraps.
+        self._sees_views = type(self) in map(importlib.import_module("django.utils.module_loading").import_string, settings.MIDDLEWARE)
         self._get_response = get_response
         self._response = importlib.import_module("django.http").HttpResponse
         importlib.import_module("django.core.signals").request_finished.connect(_end_dropped)
 
     def __call__(self, request: Any) -> Any:
-        verdict = self._judge(request, request.path_info)
+        if self._sees_views and is_preflight(request):
+            verdict = vars(request).setdefault("brigade_waiting", {})[self] = Verdict({}, [])  # process_view() fills it
+        else:
+            verdict = self._judge(request, request.path_info)
         if verdict.status:
-            return self._response(verdict.body, status=verdict.status, content_type=verdict.content_type, headers=verdict.headers)
+            return self._refuse(verdict)
         request.brigade_calls = verdict.calls
         visit = Visit()
         try:
             response = visit.respond(self._get_response, request)
             for call in verdict.calls:
                 call.status = response.status_code
-            if verdict.note_answer:
-                verdict.note_answer(response.status_code, response.items(), response.streaming or len(response.content) > CORS_BODY_MAX)
             if visit.has_left:
                 raise asyncio.CancelledError
         except BaseException as error:
             end_calls(verdict.calls, error)
             raise
-        if verdict.note_answer:
-            setattr(response, "streaming_content" if response.streaming else "content", ())
-            del response.headers["Content-Length"]
         for name, value in verdict.headers.items():
             response.headers[name] = value
         if verdict.calls and response.streaming:
@@ -59,6 +60,21 @@ class RateLimit(HttpLimit):
         else:  # a middleware before this one may replace the response, and never close it
             end_calls(verdict.calls)
         return response
+
+    def process_view(self, request: Any, *_: Any) -> Any:
+        """Counts a preflight that no later middleware has answered."""
+        waiting = getattr(request, "brigade_waiting", {}).pop(self, None)
+        if waiting is None:
+            return None
+        verdict = self._judge(request, request.path_info)
+        if verdict.status:
+            return self._refuse(verdict)
+        waiting.headers.update(verdict.headers)
+        waiting.calls.extend(verdict.calls)
+        return None
+
+    def _refuse(self, verdict: Verdict) -> Any:
+        return self._response(verdict.body, status=verdict.status, content_type=verdict.content_type, headers=verdict.headers)
 
     def process_exception(self, request: Any, error: BaseException) -> None:
         """Django answers every exception with 500, also a timeout."""

@@ -6,12 +6,12 @@ limited, for a limit with `per: key`. It may be async, and read the body.
 
 import asyncio
 import collections
+import functools
 
 from ._base import BaseClient
-from ._exemptions import CORS_BODY_MAX
+from ._asgi_preflights import defer
+from ._exemptions import is_preflight
 from ._http import HttpLimit
-
-DISCARDED_MAX = 64 * 1024  # bytes of a withheld stream, before it is stopped
 
 
 class _Replayed:
@@ -43,12 +43,19 @@ class RateLimit(HttpLimit):
             send = _draining(self.client, send)
         if scope["type"] != "http":
             return await self.app(scope, receive, send)
+        from starlette.requests import Request
+        scope.setdefault("state", {})  # `used` must see the handler's, also if another middleware copies the scope
+        paths = scope["path"], _routed_path(scope)
+        if scope["method"] == "OPTIONS" and is_preflight(Request(scope)) and defer(self.app, scope, functools.partial(self._guard, paths)):
+            return await self.app(scope, receive, send)
+        return await self._guard(paths, self.app, scope, receive, send)
+
+    async def _guard(self, paths, app, scope, receive, send):
         from starlette.requests import ClientDisconnect, Request
         from starlette.responses import Response
         body = _Replayed(receive)
-        scope.setdefault("state", {})  # `used` must see the handler's, also if another middleware copies the scope
         try:
-            verdict = await self._judge_async(Request(scope, body.record), scope["path"], _routed_path(scope))
+            verdict = await self._judge_async(Request(scope, body.record), *paths)
         except ClientDisconnect:  # there is nobody to answer
             return None
         if body.messages:
@@ -57,11 +64,9 @@ class RateLimit(HttpLimit):
             return await Response(verdict.body, verdict.status, verdict.headers, verdict.content_type)(scope, receive, send)
         if verdict.headers:
             send = _adding(verdict.headers, send)
-        if verdict.note_answer:
-            send = _without_body(send, verdict.note_answer)
-        return await (self._serve(verdict.calls, scope, receive, send) if verdict.calls else self.app(scope, receive, send))
+        return await (self._serve(verdict.calls, app, scope, receive, send) if verdict.calls else app(scope, receive, send))
 
-    async def _serve(self, calls, scope, receive, send):
+    async def _serve(self, calls, app, scope, receive, send):
         """The calls end with the response's last byte, before any background task. If the visitor leaves, they end when the
         handler does."""
         from starlette.requests import ClientDisconnect
@@ -96,7 +101,7 @@ class RateLimit(HttpLimit):
 
         tell("status", 500)  # what the server sends for a handler that ends without a response
         try:
-            await self.app(scope, watched_receive, watched_send)
+            await app(scope, watched_receive, watched_send)
         except BaseException as error:
             if isinstance(error, ClientDisconnect) and not has_begun:
                 tell("status", 400)  # as FastAPI answers when it reads the body itself
@@ -112,26 +117,6 @@ def _routed_path(scope):
     """Without the server's --root-path, and the path at which the application is mounted."""
     path, root = scope["path"], scope.get("root_path", "")
     return path[len(root):] if path.startswith(root + "/") else path
-
-
-def _without_body(send, note_answer):
-    status, headers, size = 500, [], 0
-
-    async def send_head(message):
-        nonlocal status, headers, size
-        is_start = message["type"] == "http.response.start"
-        if is_start:
-            status, headers = message["status"], [line for line in message.get("headers", ()) if line[0].lower() != b"content-length"]
-        size += len(message.get("body", b""))
-        note_answer(status, [(name.decode("latin-1"), value.decode("latin-1")) for name, value in headers],
-                    size > CORS_BODY_MAX or message["type"] == "http.response.pathsend")
-        if is_start:
-            await send({**message, "headers": headers, "trailers": False})
-            await send({"type": "http.response.body"})
-        elif size > DISCARDED_MAX and message.get("more_body"):
-            raise BrokenPipeError("brigade: the answer to a preflight has no body")
-
-    return send_head
 
 
 def _draining(client, send):

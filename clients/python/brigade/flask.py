@@ -4,10 +4,12 @@
     RateLimit(app, client=client, limit="web", key=lambda request: address_key(request.remote_addr))
 """
 
-from ._exemptions import CORS_BODY_MAX, is_preflight
+from ._exemptions import is_preflight
 from ._http import HttpLimit
 from ._outcomes import outcome_of_error
 from ._wsgi import CALLS, EndsCalls
+
+WAITING = "brigade.waiting"  # in the environ of a preflight: what counts it if it reaches a view
 
 
 class RateLimit(HttpLimit):
@@ -17,14 +19,19 @@ class RateLimit(HttpLimit):
         super().__init__(client, limit, key, **options)
         app.before_request(self._before_request)
         if hasattr(app, "record"):  # a blueprint
-            app.record(lambda state: _end_calls_of(state.app))
+            app.record(lambda state: _attach(state.app))
         else:
-            _end_calls_of(app)
+            _attach(app)
 
     def _before_request(self):
+        from flask import request
+        if not is_preflight(request):
+            return self._guard()
+        request.environ.setdefault(WAITING, []).append(self._guard)
+        return None
+
+    def _guard(self):
         from flask import after_this_request, request
-        if is_preflight(request) and getattr(request.url_rule, "provide_automatic_options", False):
-            return None  # Flask answers it without a view
         verdict = self._judge(request._get_current_object(), request.path)  # `used` gets it after the request's context
         if verdict.status:
             return verdict.body, verdict.status, {**verdict.headers, "Content-Type": verdict.content_type}
@@ -38,22 +45,47 @@ class RateLimit(HttpLimit):
         @after_this_request
         def add_headers(response):
             response.headers.extend(verdict.headers)
-            if verdict.note_answer:
-                has_body = response.is_streamed or len(response.get_data()) > CORS_BODY_MAX
-                # Flask-CORS adds its headers after this function.
-                response.call_on_close(lambda: verdict.note_answer(response.status_code, response.headers, has_body))
-                response.call_on_close(getattr(response.response, "close", lambda: None))
-                response.direct_passthrough = False
-                response.set_data(b"")
             return response
 
         return None
 
 
-def _end_calls_of(app):
+def _attach(app):
     if "brigade" not in app.extensions:
         app.wsgi_app = app.extensions["brigade"] = EndsCalls(app.wsgi_app)
+        app.dispatch_request = _guarding_views(app, app.dispatch_request)
         app.teardown_request(_note_error)
+
+
+def _guarding_views(app, dispatch):
+    """Flask dispatches after all before_request functions, of which a later one may answer preflights."""
+    from flask import request
+
+    def guard_and_dispatch(*context):
+        guards = request.environ.pop(WAITING, ())
+        if guards and not _is_answered_without_handler(app, request.url_rule):
+            if request.url_rule and _has_flask_cors(app, request):
+                return "", 204  # Flask-CORS adds all that a browser needs
+            for guard in guards:
+                if refusal := guard():
+                    return refusal
+        return dispatch(*context)
+
+    return guard_and_dispatch
+
+
+def _is_answered_without_handler(app, rule):
+    """By Flask, by a view that serves nothing else, or by a decorator that has taken OPTIONS over, as @cross_origin does."""
+    if rule is None:  # an error handler may serve it
+        return False
+    view = app.view_functions.get(rule.endpoint)
+    is_taken_over = getattr(view, "provide_automatic_options", None) is False and "OPTIONS" in getattr(view, "required_methods", ())
+    return getattr(rule, "provide_automatic_options", False) or rule.methods == {"OPTIONS"} or is_taken_over
+
+
+def _has_flask_cors(app, request):
+    return any(str(getattr(function, "__module__", "")).startswith("flask_cors.")
+               for name in (None, *request.blueprints) for function in app.after_request_funcs.get(name, ()))
 
 
 def _note_error(error):

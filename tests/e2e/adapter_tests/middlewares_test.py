@@ -12,11 +12,14 @@ import brigade.fastapi
 import brigade.flask
 import fastapi
 import flask
+import flask_cors
 from brigade import AsyncClient, Client, Limit
+from starlette.middleware.cors import CORSMiddleware
 from starlette.requests import ClientDisconnect
 
 NODE = os.environ["TEST_NODE"]
 PATIENT = {"timeout_ms": 60_000}
+PREFLIGHT = {"Origin": "https://app.example", "Access-Control-Request-Method": "GET"}
 
 
 def shop(client, **options):
@@ -46,7 +49,43 @@ async def post(app, *parts, ends=True):
     return [message.get("status") or message["body"] for message in sent]
 
 
+async def preflights(app, path):
+    """The statuses of three."""
+    sent, headers = [], [(name.lower().encode(), value.encode()) for name, value in PREFLIGHT.items()]
+
+    async def send(message):
+        sent.append(message)
+
+    for _ in range(3):
+        await app({"type": "http", "method": "OPTIONS", "path": path, "query_string": b"", "headers": headers}, asyncio.Event().wait, send)
+    return [message["status"] for message in sent if "status" in message]
+
+
 class FastApiTest(unittest.TestCase):
+    def test_a_preflight_is_counted_only_if_it_reaches_a_handler(self):
+        def rewriting(app):
+            async def rewrite(scope, receive, send):
+                await app({**scope, "path": "/any"}, receive, send)
+            rewrite.app = app
+            return rewrite
+
+        counted = [200, 200, 204]
+        for i, (path, layer, statuses) in enumerate([
+                ("/any", None, counted), ("/included/any", None, counted), ("/raw/", None, counted), ("/get", None, [405] * 3),
+                ("/options", None, [200] * 3), ("/get", rewriting, counted),
+                ("/any", lambda app: CORSMiddleware(app, allow_origins=["*"]), [200] * 3)]):
+            app, included = fastapi.FastAPI(), fastapi.APIRouter()
+            for router in (app, included):
+                router.add_api_route("/any", lambda: "paid", methods=["GET", "OPTIONS"])
+            app.include_router(included, prefix="/included")
+            app.mount("/raw", fastapi.Response("paid"))
+            app.get("/get")(lambda: "paid")
+            app.options("/options")(lambda: "")
+            if layer:
+                app.add_middleware(layer)
+            app.add_middleware(brigade.fastapi.RateLimit, client=AsyncClient(NODE, **PATIENT), limit="two", key=lambda _, i=i: f"asgi{i}")
+            self.assertEqual(asyncio.run(preflights(app, path)), statuses, path)
+
     def test_the_handler_gets_the_body_that_the_key_function_has_read(self):
         async def whole(request):
             return await request.body()
@@ -106,13 +145,20 @@ class ClientTest(unittest.TestCase):
         brigade.flask.RateLimit(app, client=client, limits=[Limit("two", lambda _: None)])
         self.assertEqual(app.test_client().get("/").text, "hello")
 
-    def test_flask_counts_no_preflight_that_it_answers_itself(self):
+    def test_flask_counts_a_preflight_only_if_it_reaches_a_handler(self):
         app = flask.Flask("shop")
-        app.get("/")(lambda: "hello")
-        preflight = {"Origin": "https://app.example", "Access-Control-Request-Method": "GET"}
+        app.add_url_rule("/get", "get", lambda: "paid")
+        app.add_url_rule("/options", "options", lambda: "", methods=["OPTIONS"])
+        app.add_url_rule("/decorated", "decorated", flask_cors.cross_origin()(lambda: "paid"))
+        for path in ("/any", "/hooked"):
+            app.add_url_rule(path, path, lambda: "paid", methods=["GET", "OPTIONS"])
         with Client(NODE, **PATIENT) as client:
-            brigade.flask.RateLimit(app, client=client, limit="two", key=lambda _: "preflights")
-            self.assertEqual([app.test_client().options("/", headers=preflight).status_code for _ in range(3)], [200] * 3)
+            brigade.flask.RateLimit(app, client=client, limit="two", key=lambda request: request.path)
+            app.before_request(lambda: "" if flask.request.path == "/hooked" else None)
+            for path in ("/get", "/options", "/decorated", "/hooked", "/any"):
+                answers = [app.test_client().options(path, headers=PREFLIGHT) for _ in range(3)]
+                self.assertEqual([(one.status_code, one.text) for one in answers],
+                                 [(200, "paid"), (200, "paid"), (204, "")] if path == "/any" else [(200, "")] * 3, path)
 
     def test_the_server_gets_its_file_wrapper_and_the_slot_lasts_until_it_closes_that(self):
         app = flask.Flask("shop")

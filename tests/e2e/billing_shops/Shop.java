@@ -67,12 +67,21 @@ public final class Shop extends HttpServlet {
             response.setContentLength(4);
             response.getWriter().write("paid");
         } else if (request.getRequestURI().startsWith("/chosen/")) {
+            System.err.println("ran " + request.getRequestURI());
             String body = Objects.toString(request.getParameter("body"), "");
             RateLimitFilter.setUsed(request, "shop-used", 0);
             response.setStatus(Integer.parseInt(request.getParameter("status")));
             response.setHeader(request.getParameter("header"), "Origin");
             response.setContentLength(body.length());
             response.getWriter().write(body);
+        } else if (request.getRequestURI().equals("/cors/paid")) { // a CORS layer that passes other origins on to its handler
+            response.setHeader("Vary", "Origin");
+            if ("https://app.example".equals(request.getHeader("Origin"))) {
+                response.setHeader("Access-Control-Allow-Origin", "https://app.example");
+                response.setHeader("Access-Control-Allow-Methods", "GET");
+            } else {
+                response.getWriter().write("paid");
+            }
         } else if (request.getServletPath().matches("/health|/static(/.*)?")) {
             response.getWriter().write("free");
         } else {

@@ -25,12 +25,24 @@ func answer(w http.ResponseWriter, r *http.Request) {
 }
 
 func chosen(w http.ResponseWriter, r *http.Request) {
+	log.Print("ran ", r.URL.Path)
 	brigadehttp.SetUsed(r, "shop-used", 0)
 	status, _ := strconv.Atoi(r.FormValue("status"))
 	w.Header().Set(r.FormValue("header"), "Origin")
 	w.Header().Set("Content-Length", strconv.Itoa(len(r.FormValue("body"))))
 	w.WriteHeader(status)
 	io.WriteString(w, r.FormValue("body"))
+}
+
+// cors passes other origins on to its handler.
+func cors(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Vary", "Origin")
+	if r.Header.Get("Origin") != "https://app.example" {
+		io.WriteString(w, "paid")
+		return
+	}
+	w.Header().Set("Access-Control-Allow-Origin", "https://app.example")
+	w.Header().Set("Access-Control-Allow-Methods", "GET")
 }
 
 func piped(w http.ResponseWriter, _ *http.Request) {
@@ -57,6 +69,7 @@ func main() {
 	}
 	http.HandleFunc("/answer", answer)
 	http.HandleFunc("/chosen/", chosen)
+	http.HandleFunc("/cors/paid", cors)
 	http.HandleFunc("/piped", piped)
 	http.HandleFunc("/stream", stream)
 	http.HandleFunc("/failing-stream", stream)

@@ -19,10 +19,24 @@ app.get('/answer', (request, reply) => {
   reply.status(Number(request.query.status)).send('paid');
 });
 
-app.all('/chosen/:any', (request, reply) => {
+function chosen(request, reply) {
+  console.error(`ran ${request.originalUrl.split('?')[0]}`);
   request.used = 0;
   reply.status(Number(request.query.status)).header(request.query.header, 'Origin').send(request.query.body ?? '');
-});
+}
+
+app.all('/chosen/:any', chosen);
+const origin = ['https://app.example'];
+const paid = (request, reply) => reply.send('paid');
+if (framework === 'fastify') {
+  app.register(async (shared) => {
+    await shared.register(require('@fastify/cors'), {origin});
+    shared.all('/paid', paid);
+  }, {prefix: '/cors'});
+} else {
+  app.use('/mounted', chosen);
+  app.all('/cors/paid', require('cors')({origin}), paid);
+}
 
 app.options('/piped', (request, reply) => {
   new Readable({read() { this.push('word'); }}).pipe(framework === 'fastify' ? reply.hijack().raw : reply);

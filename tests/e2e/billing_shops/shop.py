@@ -8,6 +8,7 @@ import uvicorn
 from brigade import AsyncClient, Client, Limit
 
 framework, port, nodes, timeout_ms = sys.argv[1:]
+ORIGINS, METHODS = ["https://app.example"], ["GET", "OPTIONS"]
 
 
 def options(kind, used):
@@ -25,8 +26,9 @@ def answer(state, query):
     return int(query["status"])
 
 
-def chosen(state, query):
+def chosen(state, path, query):
     """The body, status and headers of /chosen/*."""
+    sys.stderr.write(f"ran {path.removeprefix('/api')}\n")
     state.used = 0
     return query.get("body", ""), int(query["status"]), {query["header"]: "Origin"}
 
@@ -56,29 +58,39 @@ async def later_words(state, path):
 def with_fastapi():
     from brigade.fastapi import RateLimit
     from fastapi import FastAPI
+    from fastapi.middleware.cors import CORSMiddleware
     from fastapi.responses import Response, StreamingResponse
     app = FastAPI()
     app.add_middleware(RateLimit, **options(AsyncClient, lambda request: request.state.used))
     app.add_route("/answer", lambda request: Response("paid", answer(request.state, request.query_params)))
-    app.add_route("/chosen/{any}", lambda request: Response(*chosen(request.state, request.query_params)), ["OPTIONS"])
+    app.add_route("/chosen/{any}", lambda request: Response(*chosen(request.state, request.url.path, request.query_params)), METHODS)
+    shared = FastAPI()
+    shared.add_middleware(CORSMiddleware, allow_origins=ORIGINS)
+    shared.add_route("/paid", lambda _: Response("paid"), METHODS)
+    app.mount("/cors", shared)
     for path in ("/health", "/static", "/static/{file:path}"):
         app.add_route(path, lambda _: Response("free"))
     for path in ("/stream", "/failing-stream"):
-        app.add_route(path, lambda request: StreamingResponse(later_words(request.state, request.url.path)), ["GET", "OPTIONS"])
+        app.add_route(path, lambda request: StreamingResponse(later_words(request.state, request.url.path)))
     uvicorn.run(app, port=int(port), root_path="/api", log_level="critical")
 
 
 def with_flask():
     from brigade.flask import RateLimit
-    from flask import Flask, request
+    from flask import Blueprint, Flask, request
+    from flask_cors import CORS
     app = Flask(__name__, static_folder=None)
     RateLimit(app, **options(Client, lambda request: request.used))
     app.add_url_rule("/answer", "answer", lambda: ("paid", answer(request, request.args)))
-    app.add_url_rule("/chosen/<any>", "chosen", lambda **_: chosen(request, request.args), methods=["OPTIONS"])
+    app.add_url_rule("/chosen/<any>", "chosen", lambda **_: chosen(request, request.path, request.args), methods=METHODS)
+    shared = Blueprint("shared", __name__)
+    CORS(shared, origins=ORIGINS)
+    shared.add_url_rule("/paid", "paid", lambda: "paid", methods=METHODS)
+    app.register_blueprint(shared, url_prefix="/cors")
     for path in ("/health", "/static", "/static/<path:file>"):
         app.add_url_rule(path, path, lambda **_: "free")
     for path in ("/stream", "/failing-stream"):
-        app.add_url_rule(path, path, lambda: words(request._get_current_object(), request.path), methods=["GET", "OPTIONS"])
+        app.add_url_rule(path, path, lambda: words(request._get_current_object(), request.path))
     app.run(port=int(port))
 
 
@@ -89,16 +101,17 @@ def with_django():
     from django.core.wsgi import get_wsgi_application
     from django.http import HttpResponse, StreamingHttpResponse
     from django.urls import path, re_path
-    settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"], MIDDLEWARE=["brigade.django.RateLimit"],
+    settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"], CORS_ALLOWED_ORIGINS=ORIGINS, CORS_URLS_REGEX="^/cors/",
+                       MIDDLEWARE=["brigade.django.RateLimit", "corsheaders.middleware.CorsMiddleware"],
                        BRIGADE=options(Client, lambda request: request.used))
 
     def as_chosen(request):
-        body, status, headers = chosen(request, request.GET)
+        body, status, headers = chosen(request, request.path, request.GET)
         return HttpResponse(body, status=status, headers=headers)
 
     stream = words if framework == "django" else later_words
     urlpatterns.extend([path("answer", lambda request: HttpResponse("paid", status=answer(request, request.GET))),
-                        re_path("^chosen/", as_chosen),
+                        re_path("^chosen/", as_chosen), path("cors/paid", lambda _: HttpResponse("paid")),
                         re_path("^(?:health$|static$|static/)", lambda _: HttpResponse("free")),
                         re_path("stream", lambda request: StreamingHttpResponse(stream(request, request.path)))])
     if framework == "django":

@@ -13,41 +13,54 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Writer;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 
-/** Recognises CORS preflights, and learns at which paths one reaches a handler. There it is counted as any request. */
+/** Recognises CORS preflights, and learns which paths have a handler for them and no CORS layer. There they count as any request. */
 final class Preflights {
-    private static final int PATHS_MAX = 32; // once so many have served a preflight, all paths count theirs
+    private static final int PATHS_MAX = 4096; // that are known to have a handler for preflights
     private static final int PATH_KEPT = 256; // characters
     private static final int CORS_BODY_MAX = 2; // some CORS layers say "OK"
     private static final int DISCARDED_MAX = 64 << 10; // bytes of a withheld stream, before it is stopped
 
     private final Set<String> served = ConcurrentHashMap.newKeySet();
+    private final AtomicBoolean warned = new AtomicBoolean();
 
     boolean exempts(HttpServletRequest request) {
-        return isOne(request) && served.size() < PATHS_MAX && !served.contains(pathOf(request));
+        return isOne(request) && !served.contains(pathOf(request));
     }
 
-    /** Runs the chain for one that was exempt. */
-    void watch(HttpServletRequest request, HttpServletResponse response, FilterChain chain) throws IOException, ServletException {
+    /** Runs the chain for one that was exempt, and then {@code charge}, unless a CORS layer has approved it. */
+    void watch(HttpServletRequest request, HttpServletResponse response, FilterChain chain, Runnable charge)
+            throws IOException, ServletException {
         String path = pathOf(request);
         EmptyResponse empty = new EmptyResponse(response, () -> noteServed(path));
-        chain.doFilter(answeredBy(request, empty), empty);
-        if (request.isAsyncStarted() || empty.isServed()) { // no CORS layer is asynchronous
-            noteServed(path);
+        boolean isApproved = false;
+        try {
+            chain.doFilter(answeredBy(request, empty), empty);
+            isApproved = !request.isAsyncStarted() && empty.isApproval(); // no CORS layer is asynchronous
+        } finally {
+            if (!isApproved) {
+                charge.run();
+            }
         }
     }
 
     private void noteServed(String path) {
-        if (served.size() < PATHS_MAX && served.add(path)) {
-            System.getLogger("brigade").log(System.Logger.Level.WARNING, "a handler has served a preflight for " + path
-                    + ", so the next ones are counted: answer them before the limiter");
+        if (!warned.getAndSet(true)) {
+            System.getLogger("brigade").log(System.Logger.Level.WARNING, "a handler has served a preflight for "
+                    + path.replaceAll("\\p{Cntrl}", "?") + ": answer preflights before the limiter");
         }
+        if (served.size() >= PATHS_MAX) {
+            served.clear();
+        }
+        served.add(path);
     }
 
     private static String pathOf(HttpServletRequest request) {
-        String path = request.getRequestURI();
+        String path = request.getServletPath() + Objects.toString(request.getPathInfo(), ""); // it has only one spelling
         return path.substring(0, Math.min(path.length(), PATH_KEPT));
     }
 
@@ -79,17 +92,22 @@ final class Preflights {
             this.onServed = onServed;
         }
 
-        boolean isServed() {
-            boolean hasCors = containsHeader("Access-Control-Allow-Origin")
+        boolean isApproval() {
+            return getStatus() < SC_MULTIPLE_CHOICES && size == 0
+                    && (containsHeader("Access-Control-Allow-Methods") || containsHeader("Access-Control-Allow-Headers"));
+        }
+
+        /** False for all that a CORS layer may answer to an origin that it does not allow, or anybody could have browsers counted. */
+        private boolean provesHandler() {
+            boolean hasCors = getHeaderNames().stream().anyMatch(name -> name.toLowerCase(Locale.ROOT).startsWith("access-control-"))
                     || String.join(",", getHeaders("Vary")).toLowerCase(Locale.ROOT).contains("origin");
-            boolean isForOptions = getStatus() < SC_MULTIPLE_CHOICES && (hasCors && size <= CORS_BODY_MAX || containsHeader("Allow"));
-            return getStatus() < SC_BAD_REQUEST && !isForOptions;
+            return getStatus() < SC_BAD_REQUEST && size > CORS_BODY_MAX && !hasCors;
         }
 
         /** Fails once the visitor has the answer, because a stream stops for nothing else. */
         private void discard(int length) throws IOException {
             size += length;
-            if (size > CORS_BODY_MAX && isServed()) {
+            if (provesHandler()) {
                 onServed.run();
             }
             if (size > DISCARDED_MAX) {

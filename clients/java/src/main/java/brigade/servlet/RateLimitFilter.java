@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import brigade.Client;
 import brigade.Decisions;
+import brigade.Outcome;
 import brigade.Request;
 import brigade.RequestException;
 import brigade.Running;
@@ -115,9 +116,12 @@ public final class RateLimitFilter implements Filter {
 
     private void guard(HttpServletRequest request, HttpServletResponse response, FilterChain chain) throws IOException, ServletException {
         List<Request> requests = new ArrayList<>();
+        List<Limit> exempt = new ArrayList<>();
         for (Limit limit : limits) {
             String key = limit.keyOf(request);
-            if (!(Limit.NO_KEY.equals(key) && preflights.exempts(request))) {
+            if (Limit.NO_KEY.equals(key) && preflights.exempts(request)) {
+                exempt.add(limit);
+            } else {
                 requests.add(limit.requestFor(request, key));
             }
         }
@@ -137,8 +141,8 @@ public final class RateLimitFilter implements Filter {
         Ending ending = Ending.attach(request, response, running, client.options(), freeing);
         boolean endsLater = false;
         try {
-            if (requests.size() < limits.size()) {
-                preflights.watch(request, response, chain);
+            if (!exempt.isEmpty()) {
+                preflights.watch(request, response, chain, () -> exempt.forEach(limit -> charge(limit, request)));
             } else {
                 chain.doFilter(request, response);
             }
@@ -153,6 +157,19 @@ public final class RateLimitFilter implements Filter {
             if (!endsLater) {
                 ending.end();
             }
+        }
+    }
+
+    /** For a preflight that has been served. Each limit is asked by itself, so that one that refuses spares no other. */
+    private void charge(Limit limit, HttpServletRequest request) {
+        double cost = limit.cost().applyAsDouble(request);
+        try {
+            Decisions decisions = client.acquireAll(List.of(Request.of(limit.name()).key(Limit.NO_KEY).cost(Running.isCost(cost) ? cost : 1)));
+            if (decisions.admitted()) {
+                decisions.results().forEach(one -> client.begin(limit.name(), one).end(Outcome.IGNORE));
+            }
+        } catch (RequestException e) {
+            complain(e.getMessage());
         }
     }
 
