@@ -106,10 +106,10 @@ no preflights:
   - {headers: {X-Visitor: KEY, Cookie: session=secret}}
   - {headers: {X-Visitor: KEY, Content-Type: text/plain}, body: work}
 
-# How a handler that serves every method answers an imitated preflight. Each is billed. `proves`: no CORS layer answers like that.
+# How a handler that serves every method answers an imitated preflight. Each is billed.
 imitated preflights:
-  - {status: 200, header: X-Other, body: paid, proves: true}
-  - {status: 200, header: Allow, body: paid, proves: true}
+  - {status: 200, header: X-Other, body: paid}
+  - {status: 200, header: Allow, body: paid}
   - {status: 204, header: Allow}
   - {status: 204, header: X-Other}
   - {status: 204, header: Vary}

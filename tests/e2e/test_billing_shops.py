@@ -35,6 +35,7 @@ ENVIRONMENT = {**os.environ, "PYTHONPATH": f"{ROOT}/clients/python:{LIBRARIES}/p
 SHOPS = {"fastapi": "python", "flask": "python", "django": "python", "django-asgi": "python", "express": "node", "fastify": "node",
          "go": "go", "tomcat": "java"}
 PREFLIGHT = {"Origin": "https://app.example", "Access-Control-Request-Method": "GET"}
+TRIALS_MAX = 8  # preflights in a minute that may reach a handler and stay unbilled
 KEYS = (f"visitor{i}" for i in itertools.count())
 
 
@@ -68,19 +69,25 @@ def folder(request, tmp_path_factory):
     return folder
 
 
-@pytest.fixture(scope="module")
-def shop(folder, node, shared_nodes):
+@contextlib.contextmanager
+def open_shop(folder, nodes, timeout_ms):
     """Its port, and the relays through which it asks."""
     (port,) = free_ports(1)
     command = [*command_of(folder.name, folder), str(port)]
-    with contextlib.closing(Relays([one.redis for one in shared_nodes])) as relays, (folder / "log").open("w") as log, \
-            subprocess.Popen([*command, ",".join(relays.addresses), str(TIMEOUT_MS)], cwd=folder, env=ENVIRONMENT, stderr=log) as process:
+    with contextlib.closing(Relays([one.redis for one in nodes])) as relays, (folder / "log").open("w") as log, \
+            subprocess.Popen([*command, ",".join(relays.addresses), str(timeout_ms)], cwd=folder, env=ENVIRONMENT, stderr=log) as process:
         try:
             until(lambda: answers(port, "/health"), f"{folder.name} is up")
             yield port, relays
         finally:
             process.kill()
             print((folder / "log").read_text()[-2000:])
+
+
+@pytest.fixture(scope="module")
+def shop(folder, node, shared_nodes):
+    with open_shop(folder, shared_nodes, TIMEOUT_MS) as opened:
+        yield opened
 
 
 def visit(port, key, path, leaves=False):
@@ -197,11 +204,13 @@ def chosen_paths(folder, case):
 
 
 @contextlib.contextmanager
-def keyless_refused(node):
+def keyless_refused(nodes):
     """As if the shared quota were used up."""
+    node = nodes[0]
     node.cli("block", "--reason", "used up", "--", "-")
     try:
-        until(lambda: not would_admit(node, "shop-fixed", "-"), "the block holds")
+        for one, limit in itertools.product(nodes, ("shop-used", "shop-fixed")):
+            until(lambda one=one, limit=limit: not would_admit(one, limit, "-"), "the block holds")
         yield
     finally:
         node.cli("unblock", "--", "-")
@@ -216,40 +225,66 @@ def test_a_preflight_that_a_handler_serves_is_billed(shop, folder, node, case):
         until(lambda: bill_of(node, "-") == before + 1 and would_admit(node, "shop-busy", key), f"{path} is billed")  # noqa: B023
 
 
-def test_imitated_preflights_do_not_run_a_handler_beyond_the_quota(shop, folder, node):
-    """Only the first for a path can, where the middleware does not see the handler coming. It gets no body."""
-    for case in CASES["imitated preflights"]:
-        for path in chosen_paths(folder, case):
-            is_seen = SHOPS[folder.name] == "python" or (folder.name == "express" and path.startswith("/chosen"))
-            if not is_seen and not case.get("proves"):
-                continue
-
-            def is_bounded(path=path, is_seen=is_seen):
-                """Repeats if a busy machine has left one undecided."""
-                fresh = path.replace("?", f"-{next(KEYS)}?")
-                texts = [exchange(shop, "OPTIONS", fresh, {**PREFLIGHT, "Origin": f"https://{i}.example"})[2] for i in range(3)]
-                return "paid" not in texts and (folder / "log").read_text().count(f"ran {fresh.split('?')[0]}\n") <= (not is_seen)
-
-            with keyless_refused(node):
-                until(is_bounded, f"{path} is refused")
+def is_approved(reply):
+    return reply.status < 300 and reply.headers["Access-Control-Allow-Origin"] == PREFLIGHT["Origin"]
 
 
-def test_a_cors_layer_behind_the_limiter_answers_for_free_whatever_was_imitated(shop, folder, node):
-    def approves():
-        asked, reply, _ = exchange(shop, "OPTIONS", "/cors/paid", PREFLIGHT)
-        return not asked and reply.status < 300 and reply.headers["Access-Control-Allow-Origin"] == PREFLIGHT["Origin"]
+def test_a_cors_layer_behind_the_limiter_answers_for_free(shop, folder, node):
+    counts = itertools.count()
 
-    before = bill_of(node, "-")
-    assert all(approves() for _ in range(3))
-    if folder.name in ("express", "flask"):  # their routers answer for a handler of GET
-        assert "GET" in exchange(shop, "OPTIONS", "/answer", PREFLIGHT)[1].headers["Allow"]
-    exchange(shop, "GET", "/answer?status=200", {"X-Visitor": next(KEYS)})
-    until(lambda: bill_of(node, "-") == before + 1, "only the visit is billed")
-    with keyless_refused(node):
-        for _ in range(40):
-            exchange(shop, "OPTIONS", f"/chosen/{next(KEYS)}?status=200&header=X-Other&body=paid", PREFLIGHT)
-        assert "paid" not in exchange(shop, "OPTIONS", "/cors/paid", {**PREFLIGHT, "Origin": "https://other.example"})[2]
-        until(approves, "the preflight is answered")  # the last charge may still be on its way
+    def approves(_):
+        """Each is new to the middleware."""
+        headers = {**PREFLIGHT, "Access-Control-Request-Headers": "accept," * next(counts) + "accept", "X-Visitor": next(KEYS)}
+        return is_approved(exchange(shop, "OPTIONS", "/cors/paid", headers)[1])
+
+    def is_free():
+        """Repeats if a busy machine has kept some waiting for too long."""
+        before = bill_of(node, "-")
+        with concurrent.futures.ThreadPoolExecutor(3 * TRIALS_MAX) as pool:
+            assert all(pool.map(approves, range(3 * TRIALS_MAX)))
+        if folder.name in ("express", "flask"):  # their routers answer for a handler of GET
+            assert "GET" in exchange(shop, "OPTIONS", "/answer", PREFLIGHT)[1].headers["Allow"]
+        exchange(shop, "GET", "/answer?status=200", {"X-Visitor": next(KEYS)})
+        until(lambda: bill_of(node, "-") > before, "the visit is billed")
+        return bill_of(node, "-") == before + 1
+
+    until(is_free, "only the visit is billed")
+
+
+@pytest.fixture
+def refused_shop(folder, node, shared_nodes, tmp_path):
+    """A shop that is refused for the key `-`, and its log. It is a new one, because its trials stay used up for a minute."""
+    own = tmp_path / folder.name
+    own.mkdir()
+    with open_shop(own, shared_nodes, int(PATIENCE * 1000)) as shop, keyless_refused(shared_nodes):
+        yield shop, own / "log"
+
+
+def trials_since(begun):
+    return TRIALS_MAX * (1 + (time.monotonic() - begun) // 60)
+
+
+def test_imitated_preflights_run_few_handlers_beyond_the_quota_and_lock_no_browser_out(refused_shop, folder):
+    (shop, log), begun = refused_shop, time.monotonic()
+    paths = [path for case in CASES["imitated preflights"] * 20 for path in chosen_paths(folder, case)]
+    assert is_approved(exchange(shop, "OPTIONS", "/cors/paid", PREFLIGHT)[1])
+    assert "paid" not in exchange(shop, "OPTIONS", "/cors/paid", {**PREFLIGHT, "Origin": "https://other.example"})[2]
+    with concurrent.futures.ThreadPoolExecutor(3 * TRIALS_MAX) as pool:
+        assert "paid" not in list(pool.map(lambda path: exchange(shop, "OPTIONS", path, PREFLIGHT)[2], paths))
+    asked, reply, _ = exchange(shop, "OPTIONS", "/cors/paid", PREFLIGHT)
+    assert is_approved(reply) and not asked
+    runs = re.findall(r"ran (/\w+)", log.read_text())
+    assert len(runs) <= trials_since(begun)
+    if SHOPS[folder.name] == "python" or folder.name == "express":  # they see the handler coming
+        assert "/chosen" not in runs
+
+
+@pytest.mark.parametrize("folder", ["fastify", "go", "tomcat"], indirect=True)
+def test_approvals_between_imitated_preflights_buy_no_more_trials(refused_shop):
+    (shop, _), begun = refused_shop, time.monotonic()
+    queries = ["status=204&header=Access-Control-Allow-Methods", "status=201&header=X-Other&body=paid"] * 50
+    statuses = [exchange(shop, "OPTIONS", f"/chosen/any?{query}", PREFLIGHT)[1].status for query in queries]
+    assert 1 <= statuses.count(201) <= trials_since(begun) + 1  # the last charge may have been on its way
 
 
 def test_a_withheld_stream_ends(shop, folder, node):

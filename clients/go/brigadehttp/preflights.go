@@ -2,22 +2,23 @@ package brigadehttp
 
 import (
 	"context"
-	"hash/maphash"
 	"log"
 	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"brigade"
 )
 
 const (
-	pathsMax     = 4096     // that are known to have a handler for preflights
-	corsBodyMax  = 2        // some CORS layers say "OK"
-	discardedMax = 64 << 10 // bytes of a withheld stream, before it is stopped
+	trialsMax    = 8
+	trialLasts   = time.Minute
+	trialAwaited = 2 * time.Second // after the latest has begun
+	approvedMax  = 4096            // the first ones stay, so that no flood displaces them
+	questionMax  = 512             // bytes of one that is remembered
+	discardedMax = 64 << 10        // bytes of a withheld stream, before it is stopped
 )
-
-var pathSeed = maphash.MakeSeed()
 
 // isPreflight is whether r looks like a browser's CORS preflight, which anybody can imitate.
 func isPreflight(r *http.Request) bool {
@@ -25,61 +26,119 @@ func isPreflight(r *http.Request) bool {
 		r.ContentLength == 0 && r.Header.Get("Authorization") == "" && r.Header.Get("Cookie") == ""
 }
 
-// preflights learns which paths have a handler for preflights and no CORS layer. There they are counted as any request.
-type preflights struct {
-	mutex  sync.Mutex
-	served map[uint64]bool
-	warned sync.Once
+// questionOf is what a CORS layer decides by.
+func questionOf(r *http.Request) string {
+	lines := []string{r.Host, r.URL.EscapedPath()}
+	for _, name := range []string{"Origin", "Access-Control-Request-Method", "Access-Control-Request-Headers"} {
+		lines = append(lines, strings.Join(r.Header.Values(name), ","))
+	}
+	return strings.Join(lines, "\n")
 }
 
-func (p *preflights) exempts(r *http.Request) bool {
-	if !isPreflight(r) {
+// preflights bounds how many reach a handler unpaid. One that a CORS layer has not approved before needs one of a few trials,
+// which ends when it is approved or paid, and otherwise after a minute.
+type preflights struct {
+	trials   chan struct{} // has an element for each
+	mutex    sync.Mutex
+	begunAt  time.Time // of the latest trial
+	approved map[string]bool
+	warned   sync.Once
+}
+
+func newPreflights() *preflights {
+	return &preflights{trials: make(chan struct{}, trialsMax), approved: map[string]bool{}}
+}
+
+// beginTrial returns what ends it, or nil if there is none to be had.
+func (p *preflights) beginTrial() func() {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if !p.awaitTrial() {
+		return nil
+	}
+	p.begunAt = time.Now()
+	expiry := time.AfterFunc(trialLasts, func() { <-p.trials })
+	return func() {
+		if expiry.Stop() {
+			<-p.trials
+		}
+	}
+}
+
+// awaitTrial unlocks the mutex while it waits.
+func (p *preflights) awaitTrial() bool {
+	select {
+	case p.trials <- struct{}{}:
+		return true
+	default:
+	}
+	timer := time.NewTimer(time.Until(p.begunAt.Add(trialAwaited)))
+	defer timer.Stop()
+	p.mutex.Unlock()
+	defer p.mutex.Lock()
+	select {
+	case p.trials <- struct{}{}:
+		return true
+	case <-timer.C:
 		return false
 	}
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	return !p.served[maphash.String(pathSeed, r.URL.Path)]
 }
 
-func (p *preflights) noteServed(path string) {
-	p.warned.Do(func() {
-		log.Printf("brigade: a handler has served a preflight for %.256q: answer preflights before the limiter", path)
-	})
+func (p *preflights) wasApproved(question string) bool {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	if p.served == nil || len(p.served) == pathsMax {
-		p.served = map[uint64]bool{}
+	return p.approved[question]
+}
+
+func (p *preflights) note(question string, isApproved bool) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if !isApproved {
+		delete(p.approved, question)
+	} else if len(p.approved) < approvedMax && len(question) <= questionMax {
+		p.approved[question] = true
 	}
-	p.served[maphash.String(pathSeed, path)] = true
 }
 
 // onTrial passes on only the status and the headers of next's answer to a preflight that these limits have not counted. They
-// are charged unless a CORS layer has approved it.
+// are charged unless a CORS layer has approved it. Without a trial they decide it as any request.
 func (g *gate) onTrial(limits []Limit, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		path, returned := r.URL.Path, false
-		response := &emptyResponse{ResponseWriter: w, request: r}
-		var noted, charged sync.Once
-		charge := func() { charged.Do(func() { g.charge(limits, r) }) }
-		response.onBody = func() { // a stream may never return
-			if response.provesHandler() {
-				noted.Do(func() { g.preflights.noteServed(path) })
-			}
-			charge()
+		question := questionOf(r)
+		wasApproved, endTrial := g.preflights.wasApproved(question), func() {}
+		if !wasApproved {
+			endTrial = g.preflights.beginTrial()
 		}
-		defer func() {
-			if !returned || !response.isApproval() {
-				charge()
-			}
-		}()
+		if endTrial == nil {
+			g.guard(limits, false, next, w, r)
+			return
+		}
+		var once sync.Once
+		conclude := func(isApproved bool) {
+			once.Do(func() {
+				g.preflights.note(question, isApproved)
+				if isApproved || g.charge(limits, r) {
+					endTrial()
+					return
+				}
+				g.preflights.warned.Do(func() { log.Print("brigade: a preflight was neither approved nor paid: put CORS before the limiter") })
+				if wasApproved { // or approvals and free calls could alternate
+					g.preflights.beginTrial()
+				}
+			})
+		}
+		defer conclude(false) // after a panic
+		// A stream may never return.
+		response := &emptyResponse{ResponseWriter: w, request: r, onBody: func() { conclude(false) }}
 		next.ServeHTTP(response, r)
 		response.WriteHeader(http.StatusOK)
-		returned = true
+		conclude(response.isApproval())
 	})
 }
 
-// charge asks each limit by itself, so that one that refuses spares no other.
-func (g *gate) charge(limits []Limit, r *http.Request) {
+// charge returns whether all have admitted it. It asks each limit by itself, so that one that refuses spares no other.
+func (g *gate) charge(limits []Limit, r *http.Request) bool {
+	isPaid := true
 	for _, limit := range limits {
 		part := limit.partOf(r, noKey)
 		if !isCost(part.Cost) {
@@ -94,7 +153,9 @@ func (g *gate) charge(limits []Limit, r *http.Request) {
 				g.client.Begin(limit.Name, one).End(brigade.Ignore)
 			}
 		}
+		isPaid = isPaid && err == nil && decisions.Admitted
 	}
+	return isPaid
 }
 
 type emptyResponse struct {
@@ -117,17 +178,6 @@ func (w *emptyResponse) WriteHeader(status int) {
 func (w *emptyResponse) isApproval() bool {
 	return w.status < 300 && w.size == 0 &&
 		w.Header().Get("Access-Control-Allow-Methods")+w.Header().Get("Access-Control-Allow-Headers") != ""
-}
-
-// provesHandler is false for all that a CORS layer may answer to an origin that it does not allow. Otherwise anybody could have
-// browsers' preflights counted.
-func (w *emptyResponse) provesHandler() bool {
-	for name, values := range w.Header() {
-		if strings.HasPrefix(name, "Access-Control-") || name == "Vary" && strings.Contains(strings.ToLower(strings.Join(values, ",")), "origin") {
-			return false
-		}
-	}
-	return w.status < 400 && w.size > corsBodyMax
 }
 
 // Write fails in the end, because some streams stop for nothing else.

@@ -58,13 +58,13 @@ func New(client *brigade.Client, options Options) func(http.Handler) http.Handle
 	if len(options.Limits) == 0 {
 		panic("brigadehttp: expected at least one limit")
 	}
-	gate := &gate{client: client, Options: options}
+	gate := &gate{client: client, Options: options, preflights: newPreflights()}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if gate.skips(r) {
 				next.ServeHTTP(w, r)
 			} else {
-				gate.guard(next, w, r)
+				gate.guard(gate.Limits, isPreflight(r), next, w, r)
 			}
 		})
 	}
@@ -76,7 +76,7 @@ type gate struct {
 	said       atomic.Int64
 	warned     sync.Map // quotas that were asked without a key
 	freeing    freeing
-	preflights preflights
+	preflights *preflights
 }
 
 func (g *gate) skips(r *http.Request) bool {
@@ -110,12 +110,12 @@ func (l Limit) partOf(r *http.Request, key string) brigade.Part {
 	return part
 }
 
-func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) {
-	parts := make([]brigade.Part, 0, len(g.Limits))
+func (g *gate) guard(limits []Limit, exemptsKeyless bool, next http.Handler, w http.ResponseWriter, r *http.Request) {
+	parts := make([]brigade.Part, 0, len(limits))
 	var exempt []Limit
-	for _, limit := range g.Limits {
+	for _, limit := range limits {
 		key := limit.keyOf(r)
-		if key == noKey && g.preflights.exempts(r) {
+		if key == noKey && exemptsKeyless {
 			exempt = append(exempt, limit)
 			continue
 		}

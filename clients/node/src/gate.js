@@ -5,7 +5,7 @@ const {skips} = require('./exemptions');
 const {Freeing} = require('./freeing');
 const {forbidsKey, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
-const {Preflights} = require('./preflights');
+const {Preflights, isPreflight} = require('./preflights');
 const {watchResponse} = require('./responses');
 const {RareWarning, Warnings} = require('./warnings');
 
@@ -75,32 +75,38 @@ class Gate {
     const exempt = [];
     for (const limit of this.#limits) {
       const key = await keyOf(limit, request);
-      const isExempt = key === '-' && this.#preflights.exempts(request);
+      const isExempt = key === '-' && isPreflight(request);
       (isExempt ? exempt : counting).push(limit);
       if (!isExempt) wanted.push(await requestOf(limit, key, request));
     }
     const verdict = wanted.length > 0 ? await this.#count(counting, wanted, request, response, raw) : {headers: {}};
-    if (exempt.length > 0 && !verdict.refusal) {
-      this.#preflights.watch(request, raw, {
-        admit: async () => {
-          const late = await Promise.all(exempt.map((limit) => requestOf(limit, '-', request)));
-          return !(await this.#count(exempt, late, request, response, raw)).refusal;
-        },
-        charge: () => exempt.forEach((limit) => this.#charge(limit, request).catch((error) => this.#complain(String(error)))),
-      });
-    }
-    return verdict;
+    if (exempt.length === 0 || verdict.refusal) return verdict;
+    const countExempt = async () => {
+      const late = await Promise.all(exempt.map((limit) => requestOf(limit, '-', request)));
+      return this.#count(exempt, late, request, response, raw);
+    };
+    const hasTrial = await this.#preflights.tryOut(request, raw, {
+      admit: async () => !(await countExempt()).refusal,
+      charge: async () => (await Promise.all(exempt.map((limit) => this.#charge(limit, request)))).every(Boolean),
+    });
+    return hasTrial ? verdict : countExempt();
   }
 
   /**
-   * For a preflight that has been served. Each limit is asked by itself, so that one that refuses spares no other.
+   * Returns whether the limit admits a served preflight. Each is asked by itself, so that one that refuses spares no other.
    * @param {Limit} limit
    * @param {any} request
    */
   async #charge({name, cost}, request) {
-    const wanted = await requestOf({name, cost}, '-', request).catch(() => requestOf({name}, '-', request));
-    const {admitted, results} = await this.#acquire([wanted]);
-    if (admitted) await Promise.all(results.map((one) => this.#client.begin?.(name, one)?.('ignore')));
+    try {
+      const wanted = await requestOf({name, cost}, '-', request).catch(() => requestOf({name}, '-', request));
+      const {admitted, results} = await this.#acquire([wanted]);
+      if (admitted) await Promise.all(results.map((one) => this.#client.begin?.(name, one)?.('ignore')));
+      return admitted;
+    } catch (error) {
+      this.#complain(String(error));
+      return false;
+    }
   }
 
   /**

@@ -1,8 +1,12 @@
 'use strict';
 // Lets CORS preflights pass uncounted, and keeps them from being free calls.
+const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
 
-const PATHS_MAX = 4096; // that are known to have a handler for preflights
-const PATH_KEPT = 256; // characters
+const TRIALS_MAX = 8;
+const TRIAL_MS = 60_000;
+const TRIAL_AWAITED_MS = 2000; // after the latest has begun
+const APPROVED_MAX = 4096; // the first ones stay, so that no flood displaces them
+const QUESTION_MAX = 512; // characters of one that is remembered
 const BODY_KEPT = 256; // characters
 const CORS_BODY_MAX = 2; // some CORS layers say "OK"
 const DISCARDED_MAX = 64 * 1024; // bytes of a withheld stream, before it is stopped
@@ -20,10 +24,15 @@ function isPreflight({method, headers}) {
     && (headers['content-length'] ?? '0') === '0' && !headers['transfer-encoding'] && !headers.authorization && !headers.cookie;
 }
 
-// Learns which paths have a handler for preflights and no CORS layer. There they are counted as any request.
+// Bounds how many preflights reach a handler unpaid. One that a CORS layer has not approved before needs one of a few trials, which
+// ends when it is approved or paid, and otherwise after a minute.
 class Preflights {
   /** @type {Set<string>} */
-  #served = new Set();
+  #approved = new Set();
+  #trials = 0;
+  #begunAt = 0; // of the latest trial
+  /** @type {Set<(hasTrial: boolean) => void>} */
+  #queue = new Set();
   #warnings;
 
   /** @param {import('./warnings').Warnings} warnings */
@@ -31,46 +40,70 @@ class Preflights {
     this.#warnings = warnings;
   }
 
-  /** @param {any} request */
-  exempts(request) {
-    return isPreflight(request) && !this.#served.has(pathOf(request));
-  }
-
   /**
-   * For one that was exempt. It is counted once at most, and not at all if a CORS layer or the router answers it.
+   * Has it counted once at most, and not at all if a CORS layer or the router answers it. False if there is no trial to be had.
    * @param {any} request
    * @param {import('node:http').ServerResponse} res
-   * @param {{admit: () => Promise<boolean>, charge: () => void}} count before its handler, or afterwards
+   * @param {{admit: () => Promise<boolean>, charge: () => Promise<boolean>}} count before its handler, or afterwards
    */
-  watch(request, res, {admit, charge}) {
-    const path = pathOf(request);
-    let isCounted = false;
-    beforeHandlers(request, async () => {
-      isCounted = true;
+  async tryOut(request, res, {admit, charge}) {
+    const question = questionOf(request);
+    const wasApproved = this.#approved.has(question);
+    const endTrial = wasApproved ? () => {} : await this.#beginTrial();
+    if (!endTrial) return false;
+    let isConcluded = false;
+    beforeHandlers(request, () => {
+      isConcluded = true;
+      endTrial();
       return admit();
     });
-    withholdBody(res, (body) => {
-      if (isCounted || isFree(res, body)) return;
-      isCounted = true;
-      if (provesHandler(res, body)) this.#noteServed(path);
-      charge();
+    withholdBody(res, async (body) => {
+      if (isConcluded) return;
+      isConcluded = true;
+      const isApproved = body !== undefined && isFree(res, body);
+      if (!isApproved) this.#approved.delete(question);
+      else if (this.#approved.size < APPROVED_MAX && question.length <= QUESTION_MAX) this.#approved.add(question);
+      if (isApproved || await charge()) return endTrial();
+      this.#warnings.say('a preflight was neither approved nor paid: put CORS before the limiter');
+      if (wasApproved) await this.#beginTrial(); // or approvals and free calls could alternate
     });
+    return true;
   }
 
-  /** @param {string} path */
-  #noteServed(path) {
-    this.#warnings.say('a handler has served a preflight: answer preflights before the limiter');
-    if (this.#served.size === PATHS_MAX) this.#served.clear();
-    this.#served.add(path);
+  /** Returns what ends it. */
+  async #beginTrial() {
+    if (this.#trials < TRIALS_MAX) this.#trials++;
+    else if (!(await this.#awaitTrial())) return undefined;
+    this.#begunAt = performance.now();
+    let hasEnded = false;
+    const end = () => {
+      if (hasEnded) return;
+      hasEnded = true;
+      clearTimeout(expiry);
+      const [next] = this.#queue;
+      if (this.#queue.delete(next)) next(true);
+      else this.#trials--;
+    };
+    const expiry = setTimeout(end, TRIAL_MS).unref();
+    return end;
+  }
+
+  /** @returns {Promise<boolean>} */
+  #awaitTrial() {
+    return new Promise((resolve) => {
+      this.#queue.add(resolve);
+      setTimeout(() => this.#queue.delete(resolve) && resolve(false), Math.max(0, this.#begunAt + TRIAL_AWAITED_MS - performance.now()));
+    });
   }
 }
 
 /**
- * Fastify has found the route already, whose pattern stands for all its paths.
- * @param {{url: string, originalUrl?: string, routeOptions?: {url?: string}}} request
+ * What a CORS layer decides by.
+ * @param {{url: string, originalUrl?: string, headers: import('node:http').IncomingHttpHeaders}} request
  */
-function pathOf({url, originalUrl, routeOptions}) {
-  return routeOptions?.url ?? (originalUrl ?? url).split('?', 1)[0].slice(0, PATH_KEPT);
+function questionOf({url, originalUrl, headers}) {
+  return [headers.host ?? headers[':authority'], (originalUrl ?? url).split('?', 1)[0], headers.origin,
+    headers['access-control-request-method'], headers['access-control-request-headers']].join('\n');
 }
 
 /**
@@ -81,16 +114,6 @@ function pathOf({url, originalUrl, routeOptions}) {
 function isFree(res, body) {
   const approves = res.hasHeader('Access-Control-Allow-Methods') || res.hasHeader('Access-Control-Allow-Headers');
   return res.statusCode < 300 && (body === '' || body === 'OK' ? approves : body === res.getHeader('Allow'));
-}
-
-/**
- * False for all that a CORS layer may answer to an origin that it does not allow, or anybody could have browsers counted.
- * @param {import('node:http').ServerResponse} res
- * @param {string} body
- */
-function provesHandler(res, body) {
-  const hasCors = res.getHeaderNames().some((name) => name.startsWith('access-control-')) || /origin/i.test(String(res.getHeader('Vary')));
-  return res.statusCode < 400 && body.length > CORS_BODY_MAX && !hasCors;
 }
 
 /**
@@ -139,19 +162,17 @@ function guarded(handler) {
 
 /**
  * @param {any} res a ServerResponse, which then sends only its status and headers
- * @param {(body: string) => void} onAnswer is told how the body begins, once that is known
+ * @param {(body?: string) => void} onAnswer is told how the body begins, or nothing if it is a stream or never comes. It may be told again.
  */
 function withholdBody(res, onAnswer) {
   const {writeHead, end} = res;
   let [size, body] = [0, ''];
-  const discard = (/** @type {any} */ chunk, hasEnded = false) => {
-    if (typeof chunk !== 'function' && chunk?.length) {
-      size += chunk.length;
-      if (body.length < BODY_KEPT) body += Buffer.from(chunk.slice(0, BODY_KEPT)).toString();
-    }
-    if (hasEnded || size > CORS_BODY_MAX) onAnswer(body);
+  const discard = (/** @type {any} */ chunk) => {
+    if (typeof chunk === 'function' || !chunk?.length) return;
+    size += chunk.length;
+    if (body.length < BODY_KEPT) body += Buffer.from(chunk.slice(0, BODY_KEPT)).toString();
   };
-  res.once('close', () => onAnswer(body)); // a handler may never answer
+  res.once('close', () => onAnswer());
   const callbackIn = (/** @type {any[]} */ parts) => parts.find((part) => typeof part === 'function');
   res.writeHead = (/** @type {number} */ status, /** @type {any[]} */ ...rest) => {
     const given = rest.find((part) => typeof part === 'object') ?? {};
@@ -164,15 +185,17 @@ function withholdBody(res, onAnswer) {
   res.write = (/** @type {any[]} */ ...parts) => {
     if (!res.headersSent) res.flushHeaders();
     discard(parts[0]);
+    if (size > CORS_BODY_MAX) onAnswer();
     setImmediate(() => callbackIn(parts)?.());
     if (size > DISCARDED_MAX && !res.writableEnded) end.call(res);
     return size <= DISCARDED_MAX; // otherwise an endless source would block the event loop
   };
   res.end = (/** @type {any[]} */ ...parts) => {
     end.call(res, callbackIn(parts));
-    discard(parts[0], true);
+    discard(parts[0]);
+    onAnswer(body);
     return res;
   };
 }
 
-module.exports = {Preflights};
+module.exports = {Preflights, isPreflight};

@@ -12,60 +12,106 @@ import jakarta.servlet.http.HttpServletResponseWrapper;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Writer;
-import java.util.Locale;
-import java.util.Objects;
+import java.util.Collections;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 
-/** Recognises CORS preflights, and learns which paths have a handler for them and no CORS layer. There they count as any request. */
+/**
+ * Recognises CORS preflights, and bounds how many reach a handler unpaid. One that a CORS layer has not approved before needs one of a
+ * few trials, which ends when it is approved or paid, and otherwise after a minute.
+ */
 final class Preflights {
-    private static final int PATHS_MAX = 4096; // that are known to have a handler for preflights
-    private static final int PATH_KEPT = 256; // characters
-    private static final int CORS_BODY_MAX = 2; // some CORS layers say "OK"
+    private static final int TRIALS_MAX = 8;
+    private static final long TRIAL_AWAITED = TimeUnit.SECONDS.toNanos(2); // after the latest has begun
+    private static final int APPROVED_MAX = 4096; // the first ones stay, so that no flood displaces them
+    private static final int QUESTION_MAX = 512; // characters of one that is remembered
     private static final int DISCARDED_MAX = 64 << 10; // bytes of a withheld stream, before it is stopped
 
-    private final Set<String> served = ConcurrentHashMap.newKeySet();
+    private final Semaphore trials = new Semaphore(TRIALS_MAX, true);
+    private final Set<String> approved = ConcurrentHashMap.newKeySet();
     private final AtomicBoolean warned = new AtomicBoolean();
+    private volatile long begunAt = System.nanoTime(); // of the latest trial
 
-    boolean exempts(HttpServletRequest request) {
-        return isOne(request) && !served.contains(pathOf(request));
-    }
-
-    /** Runs the chain for one that was exempt, and then {@code charge}, unless a CORS layer has approved it. */
-    void watch(HttpServletRequest request, HttpServletResponse response, FilterChain chain, Runnable charge)
+    /**
+     * Runs the chain, and {@code charge} unless a CORS layer has approved the preflight. That tells whether it is paid.
+     *
+     * @return false if there is no trial to be had, so that nothing has run
+     */
+    boolean tryOut(HttpServletRequest request, HttpServletResponse response, FilterChain chain, BooleanSupplier charge)
             throws IOException, ServletException {
-        String path = pathOf(request);
-        EmptyResponse empty = new EmptyResponse(response, () -> noteServed(path));
-        boolean isApproved = false;
+        String question = questionOf(request);
+        CompletableFuture<Void> trial = new CompletableFuture<>();
+        boolean wasApproved = approved.contains(question);
+        if (!wasApproved && !begin(trial)) {
+            return false;
+        }
+        AtomicBoolean isConcluded = new AtomicBoolean();
+        Consumer<Boolean> conclude = isApproved -> {
+            if (isConcluded.getAndSet(true)) {
+                return;
+            }
+            note(question, isApproved);
+            if (isApproved || charge.getAsBoolean()) {
+                trial.complete(null);
+                return;
+            }
+            if (wasApproved) { // or approvals and free calls could alternate
+                begin(trial);
+            }
+            if (!warned.getAndSet(true)) {
+                System.getLogger("brigade").log(System.Logger.Level.WARNING,
+                        "a preflight was neither approved nor paid: put CORS before the limiter");
+            }
+        };
+        EmptyResponse empty = new EmptyResponse(response, () -> conclude.accept(false)); // a stream may never return
         try {
             chain.doFilter(answeredBy(request, empty), empty);
-            isApproved = !request.isAsyncStarted() && empty.isApproval(); // no CORS layer is asynchronous
+            conclude.accept(!request.isAsyncStarted() && empty.isApproval()); // no CORS layer is asynchronous
         } finally {
-            if (!isApproved) {
-                charge.run();
+            conclude.accept(false);
+        }
+        return true;
+    }
+
+    private boolean begin(CompletableFuture<Void> trial) {
+        try {
+            if (!trials.tryAcquire(begunAt + TRIAL_AWAITED - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+                return false;
             }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
+        begunAt = System.nanoTime();
+        trial.completeOnTimeout(null, 1, TimeUnit.MINUTES).thenRun(trials::release);
+        return true;
+    }
+
+    private void note(String question, boolean isApproved) {
+        if (!isApproved) {
+            approved.remove(question);
+        } else if (approved.size() < APPROVED_MAX && question.length() <= QUESTION_MAX) {
+            approved.add(question);
         }
     }
 
-    private void noteServed(String path) {
-        if (!warned.getAndSet(true)) {
-            System.getLogger("brigade").log(System.Logger.Level.WARNING, "a handler has served a preflight for "
-                    + path.replaceAll("\\p{Cntrl}", "?") + ": answer preflights before the limiter");
+    /** What a CORS layer decides by. */
+    private static String questionOf(HttpServletRequest request) {
+        StringBuilder question = new StringBuilder(request.getRequestURL());
+        for (String name : new String[] {"Origin", "Access-Control-Request-Method", "Access-Control-Request-Headers"}) {
+            question.append('\n').append(String.join(",", Collections.list(request.getHeaders(name))));
         }
-        if (served.size() >= PATHS_MAX) {
-            served.clear();
-        }
-        served.add(path);
-    }
-
-    private static String pathOf(HttpServletRequest request) {
-        String path = request.getServletPath() + Objects.toString(request.getPathInfo(), ""); // it has only one spelling
-        return path.substring(0, Math.min(path.length(), PATH_KEPT));
+        return question.toString();
     }
 
     /** Whether it looks like a browser's, which anybody can imitate. */
-    private static boolean isOne(HttpServletRequest request) {
+    static boolean isOne(HttpServletRequest request) {
         return "OPTIONS".equals(request.getMethod()) && request.getHeader("Origin") != null
                 && request.getHeader("Access-Control-Request-Method") != null
                 && request.getContentLengthLong() <= 0 && request.getHeader("Transfer-Encoding") == null
@@ -84,12 +130,12 @@ final class Preflights {
 
     /** Passes on only the status and the headers. */
     private static final class EmptyResponse extends HttpServletResponseWrapper {
-        private final Runnable onServed;
+        private final Runnable onBody;
         private long size; // of the body that it has discarded
 
-        EmptyResponse(HttpServletResponse response, Runnable onServed) {
+        EmptyResponse(HttpServletResponse response, Runnable onBody) {
             super(response);
-            this.onServed = onServed;
+            this.onBody = onBody;
         }
 
         boolean isApproval() {
@@ -97,23 +143,16 @@ final class Preflights {
                     && (containsHeader("Access-Control-Allow-Methods") || containsHeader("Access-Control-Allow-Headers"));
         }
 
-        /** False for all that a CORS layer may answer to an origin that it does not allow, or anybody could have browsers counted. */
-        private boolean provesHandler() {
-            boolean hasCors = getHeaderNames().stream().anyMatch(name -> name.toLowerCase(Locale.ROOT).startsWith("access-control-"))
-                    || String.join(",", getHeaders("Vary")).toLowerCase(Locale.ROOT).contains("origin");
-            return getStatus() < SC_BAD_REQUEST && size > CORS_BODY_MAX && !hasCors;
-        }
-
         /** Fails once the visitor has the answer, because a stream stops for nothing else. */
         private void discard(int length) throws IOException {
             size += length;
-            if (provesHandler()) {
-                onServed.run();
+            if (size > 0) {
+                onBody.run();
             }
             if (size > DISCARDED_MAX) {
                 flushBuffer();
             }
-            if (size > CORS_BODY_MAX && isCommitted()) {
+            if (size > 0 && isCommitted()) {
                 throw new IOException("brigade: the answer to a preflight has no body");
             }
         }

@@ -108,18 +108,19 @@ public final class RateLimitFilter implements Filter {
     public void doFilter(ServletRequest anyRequest, ServletResponse anyResponse, FilterChain chain) throws IOException, ServletException {
         if (anyRequest instanceof HttpServletRequest request && anyResponse instanceof HttpServletResponse response
                 && request.getDispatcherType() == DispatcherType.REQUEST && !skips.test(request)) {
-            guard(request, response, chain);
+            guard(limits, Preflights.isOne(request), request, response, chain);
         } else {
             chain.doFilter(anyRequest, anyResponse);
         }
     }
 
-    private void guard(HttpServletRequest request, HttpServletResponse response, FilterChain chain) throws IOException, ServletException {
+    private void guard(List<Limit> asked, boolean exemptsKeyless, HttpServletRequest request, HttpServletResponse response,
+            FilterChain chain) throws IOException, ServletException {
         List<Request> requests = new ArrayList<>();
         List<Limit> exempt = new ArrayList<>();
-        for (Limit limit : limits) {
+        for (Limit limit : asked) {
             String key = limit.keyOf(request);
-            if (Limit.NO_KEY.equals(key) && preflights.exempts(request)) {
+            if (Limit.NO_KEY.equals(key) && exemptsKeyless) {
                 exempt.add(limit);
             } else {
                 requests.add(limit.requestFor(request, key));
@@ -141,10 +142,10 @@ public final class RateLimitFilter implements Filter {
         Ending ending = Ending.attach(request, response, running, client.options(), freeing);
         boolean endsLater = false;
         try {
-            if (!exempt.isEmpty()) {
-                preflights.watch(request, response, chain, () -> exempt.forEach(limit -> charge(limit, request)));
-            } else {
+            if (exempt.isEmpty()) {
                 chain.doFilter(request, response);
+            } else if (!preflights.tryOut(request, response, chain, () -> charge(exempt, request))) {
+                guard(exempt, false, request, response, chain);
             }
             if (request.isAsyncStarted()) {
                 ending.follow(request);
@@ -160,17 +161,24 @@ public final class RateLimitFilter implements Filter {
         }
     }
 
-    /** For a preflight that has been served. Each limit is asked by itself, so that one that refuses spares no other. */
-    private void charge(Limit limit, HttpServletRequest request) {
-        double cost = limit.cost().applyAsDouble(request);
-        try {
-            Decisions decisions = client.acquireAll(List.of(Request.of(limit.name()).key(Limit.NO_KEY).cost(Running.isCost(cost) ? cost : 1)));
-            if (decisions.admitted()) {
-                decisions.results().forEach(one -> client.begin(limit.name(), one).end(Outcome.IGNORE));
+    /** Returns whether all have admitted a served preflight. Each is asked by itself, so that one that refuses spares no other. */
+    private boolean charge(List<Limit> exempt, HttpServletRequest request) {
+        boolean isPaid = true;
+        for (Limit limit : exempt) {
+            double cost = limit.cost().applyAsDouble(request);
+            Request wanted = Request.of(limit.name()).key(Limit.NO_KEY).cost(Running.isCost(cost) ? cost : 1);
+            try {
+                Decisions decisions = client.acquireAll(List.of(wanted));
+                if (decisions.admitted()) {
+                    decisions.results().forEach(one -> client.begin(limit.name(), one).end(Outcome.IGNORE));
+                }
+                isPaid &= decisions.admitted();
+            } catch (RequestException e) {
+                complain(e.getMessage());
+                isPaid = false;
             }
-        } catch (RequestException e) {
-            complain(e.getMessage());
         }
+        return isPaid;
     }
 
     /** A deleted limit must not take the site down. But what a visitor may have chosen must not get that visitor in. */
