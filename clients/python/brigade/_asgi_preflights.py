@@ -1,6 +1,7 @@
 """Lets a preflight pass Starlette's middlewares uncounted, and counts it if a router is about to give it to a handler."""
 
 import functools
+import sys
 from collections.abc import Awaitable, Callable
 from typing import Any
 
@@ -42,12 +43,16 @@ class _Dispatch:
         await app(scope, receive, send)
 
     def _runs_handler(self, scope: dict[str, Any]) -> bool:
-        """A route for OPTIONS alone is the application's CORS layer. An unknown path may have a handler for 404."""
+        """A function for OPTIONS alone is the application's CORS layer. An unknown path may have a handler for 404."""
         from starlette.routing import Host, Match, Mount
-        is_known = False
-        for route in self._router.routes:
+        flatten = getattr(sys.modules.get("fastapi.routing"), "iter_route_contexts", iter)  # newer versions nest included routers
+        routes, is_known = list(flatten(self._router.routes)), False
+        for route in routes:
             match, _ = route.matches(scope)
             if match == Match.FULL:
-                return not _watch(route.app) if isinstance(route, (Host, Mount)) else getattr(route, "methods", None) != {"OPTIONS"}
+                if isinstance(getattr(route, "original_route", route), (Host, Mount)):
+                    return not _watch(route.app)
+                endpoint = getattr(route, "endpoint", None)
+                return any(getattr(one, "methods", None) != {"OPTIONS"} for one in routes if getattr(one, "endpoint", None) == endpoint)
             is_known = is_known or match == Match.PARTIAL
         return not is_known

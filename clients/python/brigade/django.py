@@ -24,8 +24,9 @@ class RateLimit(HttpLimit):
     def __init__(self, get_response: Callable[[Any], Any]) -> None:
         settings = importlib.import_module("django.conf").settings
         super().__init__(**settings.BRIGADE)
-        # Django does not call process_view() of a middleware that another one wraps.
-        self._sees_views = type(self) in map(importlib.import_module("django.utils.module_loading").import_string, settings.MIDDLEWARE)
+        # Django does not call our process_view() if another middleware wraps this one, and a subclass may have its own.
+        listed = map(importlib.import_module("django.utils.module_loading").import_string, settings.MIDDLEWARE)
+        self._sees_views = type(self) in listed and type(self).process_view is RateLimit.process_view
         self._get_response = get_response
         self._response = importlib.import_module("django.http").HttpResponse
         importlib.import_module("django.core.signals").request_finished.connect(_end_dropped)

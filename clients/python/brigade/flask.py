@@ -64,7 +64,7 @@ def _guarding_views(app, dispatch):
     def guard_and_dispatch(*context):
         guards = request.environ.pop(WAITING, ())
         if guards and not _is_answered_without_handler(app, request.url_rule):
-            if request.url_rule and _has_flask_cors(app, request):
+            if request.url_rule and _flask_cors_approves(app, request):
                 return "", 204  # Flask-CORS adds all that a browser needs
             for guard in guards:
                 if refusal := guard():
@@ -80,12 +80,17 @@ def _is_answered_without_handler(app, rule):
         return False
     view = app.view_functions.get(rule.endpoint)
     is_taken_over = getattr(view, "provide_automatic_options", None) is False and "OPTIONS" in getattr(view, "required_methods", ())
-    return getattr(rule, "provide_automatic_options", False) or rule.methods == {"OPTIONS"} or is_taken_over
+    if getattr(rule, "provide_automatic_options", False) or is_taken_over:
+        return True
+    return rule.methods == {"OPTIONS"} and all(one.methods == {"OPTIONS"} for one in app.url_map.iter_rules()
+                                               if app.view_functions.get(one.endpoint) == view)
 
 
-def _has_flask_cors(app, request):
-    return any(str(getattr(function, "__module__", "")).startswith("flask_cors.")
-               for name in (None, *request.blueprints) for function in app.after_request_funcs.get(name, ()))
+def _flask_cors_approves(app, request):
+    """It may leave this path or origin to the view."""
+    return any("Access-Control-Allow-Origin" in function(app.response_class()).headers
+               for name in (None, *request.blueprints) for function in app.after_request_funcs.get(name, ())
+               if str(getattr(function, "__module__", "")).startswith("flask_cors."))
 
 
 def _note_error(error):

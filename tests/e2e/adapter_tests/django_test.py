@@ -16,6 +16,7 @@ import django.core.management
 import django.test
 from asgiref.sync import markcoroutinefunction
 from brigade import Client, Limit, _django_visits
+from brigade.django import RateLimit
 from django import http, urls
 
 NODE = os.environ["TEST_NODE"]
@@ -110,7 +111,13 @@ async def endless_view(request):
         raise
 
 
-urlpatterns = [urls.path("sync/<end>", sync_view), urls.path("async/<end>", async_view), urls.path("endless", endless_view)]
+class WithOwnHook(RateLimit):
+    def process_view(self, *_):
+        return None
+
+
+urlpatterns = [urls.path("sync/<end>", sync_view), urls.path("async/<end>", async_view), urls.path("endless", endless_view),
+               urls.path("paid", lambda _: http.HttpResponse("paid"))]
 CHAINS = ([f"{__name__}.AsyncMiddleware"], [f"{__name__}.SyncMiddleware"], [f"{__name__}.SyncMiddleware", OURS])
 
 
@@ -179,6 +186,12 @@ class DjangoTest(unittest.TestCase):
         gc.disable()
         self.addCleanup(gc.enable)
         self.assertEqual(self.visit([], "/sync/stream", "after the limiter")[0], ESTIMATE)
+
+    def test_a_subclass_with_its_own_process_view_counts_preflights(self):
+        key, headers = next(KEYS), {"Origin": "https://app.example", "Access-Control-Request-Method": "GET"}
+        with django.test.override_settings(MIDDLEWARE=[f"{__name__}.WithOwnHook"],
+                                           BRIGADE={"client": self.client, "limit": "two", "key": lambda _: key}):
+            self.assertEqual([django.test.Client().options("/paid", headers=headers).status_code for _ in range(3)], [200, 200, 204])
 
     def test_the_example_for_rest_framework_gives_each_user_a_bucket(self):
         from django.contrib.auth.models import User

@@ -72,15 +72,17 @@ class FastApiTest(unittest.TestCase):
         counted = [200, 200, 204]
         for i, (path, layer, statuses) in enumerate([
                 ("/any", None, counted), ("/included/any", None, counted), ("/raw/", None, counted), ("/get", None, [405] * 3),
-                ("/options", None, [200] * 3), ("/get", rewriting, counted),
+                ("/options", None, [200] * 3), ("/included/options", None, [200] * 3), ("/stacked", None, counted),
+                ("/get", rewriting, counted),
                 ("/any", lambda app: CORSMiddleware(app, allow_origins=["*"]), [200] * 3)]):
             app, included = fastapi.FastAPI(), fastapi.APIRouter()
             for router in (app, included):
                 router.add_api_route("/any", lambda: "paid", methods=["GET", "OPTIONS"])
+                router.options("/options")(lambda: "")
             app.include_router(included, prefix="/included")
             app.mount("/raw", fastapi.Response("paid"))
             app.get("/get")(lambda: "paid")
-            app.options("/options")(lambda: "")
+            app.options("/stacked")(app.get("/stacked")(lambda: "paid"))
             if layer:
                 app.add_middleware(layer)
             app.add_middleware(brigade.fastapi.RateLimit, client=AsyncClient(NODE, **PATIENT), limit="two", key=lambda _, i=i: f"asgi{i}")
@@ -150,15 +152,18 @@ class ClientTest(unittest.TestCase):
         app.add_url_rule("/get", "get", lambda: "paid")
         app.add_url_rule("/options", "options", lambda: "", methods=["OPTIONS"])
         app.add_url_rule("/decorated", "decorated", flask_cors.cross_origin()(lambda: "paid"))
-        for path in ("/any", "/hooked"):
+        app.get("/stacked")(app.route("/stacked", methods=["OPTIONS"])(lambda: "paid"))
+        flask_cors.CORS(app, resources="/shared")
+        for path in ("/any", "/hooked", "/shared"):
             app.add_url_rule(path, path, lambda: "paid", methods=["GET", "OPTIONS"])
         with Client(NODE, **PATIENT) as client:
             brigade.flask.RateLimit(app, client=client, limit="two", key=lambda request: request.path)
             app.before_request(lambda: "" if flask.request.path == "/hooked" else None)
-            for path in ("/get", "/options", "/decorated", "/hooked", "/any"):
+            for path in ("/get", "/options", "/decorated", "/hooked", "/shared", "/any", "/stacked"):
                 answers = [app.test_client().options(path, headers=PREFLIGHT) for _ in range(3)]
+                free = [(204 if path == "/shared" else 200, "")] * 3
                 self.assertEqual([(one.status_code, one.text) for one in answers],
-                                 [(200, "paid"), (200, "paid"), (204, "")] if path == "/any" else [(200, "")] * 3, path)
+                                 [(200, "paid"), (200, "paid"), (204, "")] if path in ("/any", "/stacked") else free, path)
 
     def test_the_server_gets_its_file_wrapper_and_the_slot_lasts_until_it_closes_that(self):
         app = flask.Flask("shop")
