@@ -284,7 +284,7 @@ def test_approvals_between_imitated_preflights_buy_no_more_trials(refused_shop):
     (shop, _), begun = refused_shop, time.monotonic()
     queries = ["status=204&header=Access-Control-Allow-Methods", "status=201&header=X-Other&body=paid"] * 50
     statuses = [exchange(shop, "OPTIONS", f"/chosen/any?{query}", PREFLIGHT)[1].status for query in queries]
-    assert 1 <= statuses.count(201) <= trials_since(begun) + 1  # the last charge may have been on its way
+    assert 1 <= statuses.count(201) <= trials_since(begun)
 
 
 def test_a_withheld_stream_ends(shop, folder, node):

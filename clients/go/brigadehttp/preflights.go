@@ -117,13 +117,13 @@ func (g *gate) onTrial(limits []Limit, next http.Handler) http.Handler {
 		conclude := func(isApproved bool) {
 			once.Do(func() {
 				g.preflights.note(question, isApproved)
-				if isApproved || g.charge(limits, r) {
-					endTrial()
-					return
+				if wasApproved && !isApproved { // or approvals and free calls could alternate
+					endTrial = g.preflights.beginTrial()
 				}
-				g.preflights.warned.Do(func() { log.Print("brigade: a preflight was neither approved nor paid: put CORS before the limiter") })
-				if wasApproved { // or approvals and free calls could alternate
-					g.preflights.beginTrial()
+				if !isApproved && !g.charge(limits, r) {
+					g.preflights.warned.Do(func() { log.Print("brigade: a preflight was neither approved nor paid: put CORS before the limiter") })
+				} else if endTrial != nil {
+					endTrial()
 				}
 			})
 		}

@@ -49,12 +49,12 @@ class Preflights {
   async tryOut(request, res, {admit, charge}) {
     const question = questionOf(request);
     const wasApproved = this.#approved.has(question);
-    const endTrial = wasApproved ? () => {} : await this.#beginTrial();
+    let endTrial = wasApproved ? () => {} : await this.#beginTrial();
     if (!endTrial) return false;
     let isConcluded = false;
     beforeHandlers(request, () => {
       isConcluded = true;
-      endTrial();
+      endTrial?.();
       return admit();
     });
     withholdBody(res, async (body) => {
@@ -63,9 +63,9 @@ class Preflights {
       const isApproved = body !== undefined && isFree(res, body);
       if (!isApproved) this.#approved.delete(question);
       else if (this.#approved.size < APPROVED_MAX && question.length <= QUESTION_MAX) this.#approved.add(question);
-      if (isApproved || await charge()) return endTrial();
-      this.#warnings.say('a preflight was neither approved nor paid: put CORS before the limiter');
-      if (wasApproved) await this.#beginTrial(); // or approvals and free calls could alternate
+      if (wasApproved && !isApproved) endTrial = await this.#beginTrial(); // or approvals and free calls could alternate
+      if (isApproved || await charge()) endTrial?.();
+      else this.#warnings.say('a preflight was neither approved nor paid: put CORS before the limiter');
     });
     return true;
   }

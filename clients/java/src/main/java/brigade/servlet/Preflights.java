@@ -57,14 +57,12 @@ final class Preflights {
                 return;
             }
             note(question, isApproved);
-            if (isApproved || charge.getAsBoolean()) {
-                trial.complete(null);
-                return;
-            }
-            if (wasApproved) { // or approvals and free calls could alternate
+            if (wasApproved && !isApproved) { // or approvals and free calls could alternate
                 begin(trial);
             }
-            if (!warned.getAndSet(true)) {
+            if (isApproved || charge.getAsBoolean()) {
+                trial.complete(null);
+            } else if (!warned.getAndSet(true)) {
                 System.getLogger("brigade").log(System.Logger.Level.WARNING,
                         "a preflight was neither approved nor paid: put CORS before the limiter");
             }
