@@ -109,7 +109,7 @@ constexpr std::array<std::uint64_t, 46> kMessages{
     4352373629925499990U,   // AdaptReports
     4124126637989255208U,   // AdaptNotices
     9993535957252083062U,   // BackupRequest
-    12252148669473925240U,   // BackupReply
+    12252148669473925240U,  // BackupReply
     15462920087915738276U,  // UsageRequest
     8578685534375589733U,   // UsageReply
     16081634100823369517U,  // SlotRenewRequest
