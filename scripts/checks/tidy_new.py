@@ -75,17 +75,17 @@ def tidy_together(names: list[str], version: str) -> list[str]:
     unit.write_text("".join(f'#include "{name}"\n' for name in names))
     lines = tidy(os.path.relpath(unit, ROOT), version)
     if any("[clang-diagnostic-error]" in line for line in lines):  # perhaps only because two files use the same private name
-        rooms = rooms_of(names)
-        if len(rooms) > 1:
-            return [line for room in rooms for line in tidy_together(room, version)]
+        for depth in (2, 3):
+            if len(rooms := rooms_of(names, depth)) > 1:
+                return [line for room in rooms for line in tidy_together(room, version)]
         return [line for name in names for line in tidy(name, version)]
     return lines
 
 
-def rooms_of(names: list[str]) -> list[list[str]]:
+def rooms_of(names: list[str], depth: int = 2) -> list[list[str]]:
     rooms: dict[tuple[str, ...], list[str]] = {}
     for name in names:
-        rooms.setdefault(Path(name).parent.parts[:2], []).append(name)
+        rooms.setdefault(Path(name).parent.parts[:depth], []).append(name)
     return sorted(rooms.values(), key=len, reverse=True)
 
 
