@@ -261,10 +261,13 @@ std::optional<std::string> read_use_report(std::span<const std::string_view> wor
     const auto option = option_named(words[i]);
     if (same(words[i], "UNCHARGED")) {
       uncharged = true;
-    } else if (++i == words.size()) {
+      continue;
+    }
+    if (++i == words.size()) {
       return kForm;
-    } else if (option == Option::kKey || option == Option::kCost || option == Option::kId ||
-               option == Option::kCall) {
+    }
+    if (option == Option::kKey || option == Option::kCost || option == Option::kId ||
+        option == Option::kCall) {
       of_call.insert(of_call.end(), {words[i - 1], words[i]});
     } else if (!same(words[i - 1], "AGE") || age_ms >= 0 || !to_integer(words[i], age_ms) ||
                age_ms < 0 || age_ms > kCallAgeMaxMs) {

@@ -146,6 +146,7 @@ Result<std::vector<Attempt>> plan_attempts(const Flags& flags, const Trace& trac
   }
   spec->node = name_of(target.nodes, spec->node);
   std::vector<std::string> names;
+  names.reserve(target.nodes.size());
   for (const NodeTarget& node : target.nodes) {
     names.push_back(node.name);
   }

@@ -17,7 +17,7 @@ constexpr base::Duration kStateWaits = base::milliseconds(250);
 
 Replica::Replica(ReplicaConfig config, const Codec& codec, base::Prng rng,
                  const ReplicaState& state, Instant now)
-    : config_(config),
+    : config_(std::move(config)),
       codec_(codec),
       core_(config_.raft, rng, state.raft, now.slow),
       store_(config_.shard, config_.shards, config_.rules.bug),

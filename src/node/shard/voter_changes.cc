@@ -230,13 +230,14 @@ std::optional<raft::ConfChange> VoterChanges::next(const PlacementOrder& order,
   }
   for (PlacementCandidate& candidate : view.candidates) {
     candidate.fresh = fresh_id(candidate.node);
+    const bool only_gossip_fails =
+        candidate.eligibility == Eligibility::kLost && heard.contains(candidate.node);
+    const bool cannot_read_log = candidate.eligibility == Eligibility::kEligible &&
+                                 candidate.version < store_.meta().version;
     if (store_.removed(candidate.node) || is_wrong(candidate.node)) {
       candidate.eligibility = Eligibility::kExcluded;
-    } else if (candidate.eligibility == Eligibility::kLost && heard.contains(candidate.node)) {
-      candidate.eligibility = Eligibility::kKept;  // only gossip cannot reach it
-    } else if (candidate.eligibility == Eligibility::kEligible &&
-               candidate.version < store_.meta().version) {
-      candidate.eligibility = Eligibility::kKept;  // it could not read the log
+    } else if (only_gossip_fails || cannot_read_log) {
+      candidate.eligibility = Eligibility::kKept;
     }
   }
   give_up_learners(view.candidates, now);
