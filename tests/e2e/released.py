@@ -101,7 +101,8 @@ def empty_root(image, machine, emulator=None):
             assert nodes.ask(node, {"limit": "nosuch"})[0] == 404
             reply = nodes.Redis(node.redis).ask("CL.THROTTLE", "user1", "15", "30", "60", lines=5)
             assert reply and reply[1:3] == [b":0\r\n", b":16\r\n"], reply
-            node.cli("limit", "apply", "-", stdin="limits: [{name: day, window: day, burst: 1, time_zone: Asia/Tokyo}]")
+            subprocess.run([*inside, "/brigade", "limit", "apply", "-", "--node", node.http], text=True, timeout=60, check=True,
+                           input="limits: [{name: day, window: day, burst: 1, time_zone: Asia/Tokyo}]")
             assert nodes.ask(node, {"limit": "day"})[0] == 200
             status, headers, _ = nodes.ask(node, {"limit": "day"})
             late = (time.time() + int(headers["Retry-After"]) + TOKYO_AHEAD + 60) % 86400 - 60
