@@ -51,8 +51,8 @@ class Outbox {
   void on(const ProposeReply& reply);
   void send(RaftSend message);
 
-  void answer(Answer answer) { answers_.push_back(std::move(answer)); }  // NOLINT(*-value-param)
-  void answer(SettleAnswer answer) { settled_.push_back(answer); }
+  void answer(Answer answer) { answers_.push_back(std::move(answer)); }
+  void answer(SettleAnswer answer) { settled_.push_back(std::move(answer)); }
   void answer(AdminAnswer answer);
 
   [[nodiscard]] RequestRoom& room() { return room_; }
