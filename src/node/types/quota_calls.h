@@ -20,7 +20,7 @@ struct QuotaKey {
   const KeyHash& key;
   bucket::Counter& counter;
   ClusterVersion version = kNewestVersion;
-  Bug bug = Bug::kNone;
+  Bug bug = {};
 
   [[nodiscard]] bucket::Bill bill(const Reservations& reservations) const;
   // Counts a request. With `keeps`, its cost stays open. Returns the part that nothing has taken.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "node/owner/allowances.h"
 
 namespace brigade::node {
 namespace {
