@@ -208,6 +208,7 @@ struct Override {
   expiresMs @12 :Int64;
   terms @13 :Common.KeyTerms;  # of a key; null: none
   layer @14 :Layer;
+  noBorrow @15 :Bool;
 
   enum Layer {
     none @0;

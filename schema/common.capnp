@@ -112,6 +112,7 @@ struct LimitSpec {
   regional @30 :Bool;
   predict @31 :Bool;  # not in Sizing, where it would make every stored limit longer
   protect @32 :Bool;
+  adaptPerNode @33 :Bool;  # not in Adapt, so that a limit has the same size with it
 
   struct Adapt {
     minSlots @0 :UInt32;

@@ -45,6 +45,11 @@ struct NodeDigest {
     overloaded @13 :Bool;
     slowDisk @14 :Bool;
     slowLoop @15 :Bool;
+    strained @16 :Bool;
+    serverCpuPermille @17 :UInt16;
+    serverMemoryPermille @18 :UInt16;
+    serverNetworkPermille @19 :UInt16;
+    serverStallsPermille @20 :UInt16;
   }
 
   struct Lead {

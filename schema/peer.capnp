@@ -153,6 +153,8 @@ struct DemandReport {
   classes @7 :List(Int64);
   hasForecast @8 :Bool;
   forecast @9 :Int64;
+  hasCeiling @10 :Bool;
+  ceiling @11 :Int64;
 }
 
 struct RenewReply {
@@ -174,6 +176,14 @@ struct RenewReply {
   closed @15 :List(Common.LedgerId);
   allLimits @16 :Bool;
   seed @17 :Records.KeySeed;  # null: the cluster was never restored
+  noBorrow @18 :List(Text);
+  levels @19 :List(ClusterLevel);
+
+  struct ClusterLevel {
+    limit @0 :Text;
+    level @1 :Int64;
+    demand @2 :Int64;
+  }
 }
 
 struct ConfigHint {
@@ -243,6 +253,7 @@ struct LeaseRequest {
   implicit @13 :Common.LimitSpec;  # null: the limit is a declared one
   seedGeneration @14 :UInt64;
   keyText @15 :Data;  # null: the limit has no patterns
+  served @16 :Int64;
 }
 
 struct LeaseReply {
@@ -296,6 +307,7 @@ enum Reason {
   tooManyKeys @6;
   queueFull @7;
   unavailable @8;
+  serverBusy @9;
 }
 
 struct DecisionReply {
@@ -529,6 +541,7 @@ struct SurveyReply {
     shadowed @9 :Int64;
     requests @10 :History.RequestCounts;  # null: none
     loans @11 :List(History.Loan);
+    ceiling @12 :Reports.Ceiling;  # null: the limit has none
   }
   struct Change {
     atMs @0 :Int64;

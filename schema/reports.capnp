@@ -77,3 +77,18 @@ struct WatchStatus {
   load @3 :ServiceLoad;
   watchers @4 :UInt32;
 }
+
+struct Ceiling {
+  hasRate @0 :Bool;
+  rate @1 :Float64;
+  cause @2 :UInt16;  # adapt::Reason
+  since @3 :Int64;
+  mostInFlight @4 :UInt32;
+  inFlight @5 :UInt32;
+  latency @6 :Int64;
+  usualLatency @7 :Int64;
+  allowedLatency @8 :Int64;
+  load @9 :ServiceLoad;
+  refused @10 :UInt64;
+  problem @11 :Text;
+}

@@ -191,6 +191,9 @@ std::string rule_text(const node::OverrideRule& rule, bucket::Window window) {
   if (rule.no_lend) {
     add("no-lend");
   }
+  if (rule.no_borrow) {
+    add("no-borrow");
+  }
   return text;
 }
 

@@ -62,12 +62,14 @@ struct QueueSpec {
 };
 
 // `adapt`: the limit follows the service's load, from its declared value down to a floor. It moves
-// the slots of a limit that has some, and else the rate.
+// the slots of a limit that has some, and else the rate. With `per: node` it moves neither, and
+// each node has a ceiling instead (protocol 10.4).
 struct AdaptSpec {
   std::uint32_t min_slots = 0;  // `min` with `in_flight`
   DeclaredRate min_rate;        // `min` without
   base::Duration latency{0};    // acceptable whatever the unloaded latency is; 0: not declared
   std::string watch;            // the name of a service that nodes sample; empty: none
+  bool per_node = false;        // `min_rate` is then each node's floor, and may be missing
   friend bool operator==(const AdaptSpec&, const AdaptSpec&) = default;
 };
 
@@ -132,7 +134,12 @@ struct LimitSpec {
   // Requests may have a key, which names the tenant that the slot counts for.
   [[nodiscard]] bool has_tenants() const { return has_slots() && !per_key && is_max_min(); }
   [[nodiscard]] bool adapts_slots() const { return adapt.min_slots > 0; }
-  [[nodiscard]] bool adapts_rate() const { return adapt.min_rate.period > base::Duration::zero(); }
+  [[nodiscard]] bool adapts_rate() const {
+    return adapt.min_rate.period > base::Duration::zero() && !adapt.per_node;
+  }
+  [[nodiscard]] bool has_ceilings() const { return adapt.per_node; }
+  // Whether clients should report how its requests end.
+  [[nodiscard]] bool takes_reports() const { return adapts_rate() || has_ceilings(); }
   [[nodiscard]] bool is_max_min() const { return fairness != Fairness::kProportional; }
   // Whether it sets `bucket`, `lend` or `fairness`, which are about the shares of nodes.
   [[nodiscard]] bool tunes_shares() const {

@@ -13,6 +13,14 @@ constexpr std::size_t kMaxWatchName = 128;
 
 Status validate_floor(const LimitSpec& spec) {
   const AdaptSpec& adapt = spec.adapt;
+  if (adapt.per_node && spec.has_slots()) {
+    return Error{
+        "adapt: per: expected only without `in_flight`: declare two limits, and acquire both in "
+        "one request"};
+  }
+  if (adapt.per_node && adapt.min_slots == 0 && adapt.min_rate == DeclaredRate()) {
+    return base::ok();
+  }
   if (spec.has_slots()) {
     if (adapt.min_slots < 1 || adapt.min_slots > spec.in_flight ||
         adapt.min_rate != DeclaredRate()) {
@@ -21,14 +29,19 @@ Status validate_floor(const LimitSpec& spec) {
     }
     return base::ok();
   }
-  if (spec.per_key) {
+  if (spec.per_key && !adapt.per_node) {
     return Error{"adapt: expected `in_flight` with `per: key`: the rate of a key does not adapt"};
   }
   if (adapt.min_slots != 0 || adapt.min_rate.period <= base::Duration::zero() ||
       adapt.min_rate.amount <= base::Tokens{}) {
-    return Error{"adapt: min: expected a rate above 0, such as 5/s, or `in_flight` for slots"};
+    return Error{
+        adapt.per_node
+            ? "adapt: min: expected a rate above 0, such as 5/s"
+            : "adapt: min: expected a rate above 0, such as 5/s, or `in_flight` for slots"};
   }
-  if (!spec.blocked() && base::Rate::of(adapt.min_rate.amount, adapt.min_rate.period) > spec.rate) {
+  // A node's floor is for all keys together.
+  if (!spec.blocked() && !spec.per_key &&
+      base::Rate::of(adapt.min_rate.amount, adapt.min_rate.period) > spec.rate) {
     return Error{"adapt: min: expected at most the limit's rate"};
   }
   return base::ok();
@@ -36,7 +49,10 @@ Status validate_floor(const LimitSpec& spec) {
 
 Status validate_adapt(const LimitSpec& spec) {
   if (spec.has_windows() || spec.mode == Mode::kStrict || spec.charges) {
-    return Error{"adapt: expected only without `window`, `mode: strict` and `overdraft: charge`"};
+    return Error{"adapt: expected only without `window`, `mode: strict` and `overdraft: charge`" +
+                 std::string(spec.adapt.per_node
+                                 ? ": declare two limits, and acquire both in one request"
+                                 : "")};
   }
   const base::Duration longest = spec.has_slots() ? spec.hold : kHoldMax;
   if (spec.adapt.latency < base::Duration::zero() || spec.adapt.latency > longest) {

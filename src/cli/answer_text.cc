@@ -74,6 +74,9 @@ std::string settings_text(const json& override_) {
   if (flag_at(override_, "no_lend")) {
     settings.emplace_back("no-lend");
   }
+  if (flag_at(override_, "no_borrow")) {
+    settings.emplace_back("no-borrow");
+  }
   return joined(settings);
 }
 

@@ -93,6 +93,7 @@ struct Override {
   std::string author = user_name();
   bool freeze = false;
   bool no_lend = false;
+  bool no_borrow = false;
 };
 
 json body_of(const Override& wanted) {
@@ -128,6 +129,9 @@ json body_of(const Override& wanted) {
   }
   if (wanted.no_lend) {
     body["no_lend"] = true;
+  }
+  if (wanted.no_borrow) {
+    body["no_borrow"] = true;
   }
   if (!wanted.author.empty()) {
     body["author"] = wanted.author;
@@ -166,6 +170,7 @@ void add_override_set(CLI::App& parent, int& exit_code) {
   settings->add_option("--max", wanted->max, "the share's largest size")->check(amount());
   settings->add_flag("--freeze", wanted->freeze, "keep the share as it is");
   settings->add_flag("--no-lend", wanted->no_lend, "lend nothing to other nodes");
+  settings->add_flag("--no-borrow", wanted->no_borrow, "borrow nothing from other nodes");
   settings->add_option("--rate", wanted->rate, "with --key: the key's rate, such as 1000/s")
       ->check(CLI::Validator(
           [](const std::string& text) {

@@ -138,6 +138,7 @@ void fields(auto io, Is<node::OverrideRule> auto& rule) {
   FLAGGED(Max, rule.max, tokens);
   FIELD(Freeze, rule.freeze);
   FIELD(NoLend, rule.no_lend);
+  FIELD(NoBorrow, rule.no_borrow);
   OPTIONAL(Terms, rule.terms);
   FIELD(Author, rule.author);
   FIELD(Reason, rule.reason);

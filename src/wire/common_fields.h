@@ -122,6 +122,7 @@ void fields(auto io, Is<bucket::LimitSpec> auto& spec) {
   FIELD(Hold, spec.hold, span);
   STRUCT_IF_ANY(Ban, spec.ban);
   STRUCT_IF_ANY(Adapt, spec.adapt);
+  FIELD(AdaptPerNode, spec.adapt.per_node);
   if constexpr (io.kWrites) {
     LIST_IF_ANY(Plans, spec.plans.list());
   } else {

@@ -30,7 +30,7 @@ void redirection_fields(auto io, auto& message) {
 void fields(auto io, Is<node::DecisionReply> auto& message) {
   redirection_fields(io, message);
   CHOICE(Verdict, message.verdict, node::Verdict::kTooManyWaiting, "verdict");
-  CHOICE(Reason, message.reason, node::Reason::kUnavailable, "reason");
+  CHOICE(Reason, message.reason, node::Reason::kServerBusy, "reason");
   FIELD(Remaining, message.remaining, tokens);
   FIELD(RetryAfter, message.retry_after, wait);
   FIELD(BannedFor, message.banned_for, span);
@@ -133,6 +133,20 @@ void fields(auto io, Is<node::SurveyRequest> auto& message) {
   FIELD(UsersSinceMs, message.users_since_ms);
 }
 
+void fields(auto io, Is<node::CeilingReport> auto& report) {
+  FLAGGED(Rate, report.status.rate, measured);
+  CHOICE(Cause, report.status.cause, adapt::kLastReason, "cause");
+  FIELD(Since, report.status.since, span);
+  FIELD(MostInFlight, report.status.most_in_flight);
+  FIELD(InFlight, report.status.in_flight);
+  FIELD(Latency, report.status.latency, span);
+  FIELD(UsualLatency, report.status.usual_latency, span);
+  FIELD(AllowedLatency, report.status.allowed_latency, span);
+  STRUCT(Load, report.status.load);
+  FIELD(Refused, report.refused);
+  FIELD(Problem, report.problem);
+}
+
 void fields(auto io, Is<node::BucketReport> auto& report) {
   STRUCT(Ledger, report.ledger);
   FIELD(Rate, report.rate, rate);
@@ -143,6 +157,7 @@ void fields(auto io, Is<node::BucketReport> auto& report) {
   FIELD(Shadowed, report.shadowed, tokens);
   STRUCT_IF_ANY(Requests, report.requests);
   LIST_IF_ANY(Loans, report.loans);
+  OPTIONAL(Ceiling, report.ceiling);
 }
 
 void fields(auto io, Is<node::ReplicaReport> auto& report) {

@@ -12,7 +12,7 @@ void fields(auto io, Is<node::PlannedShare> auto& share) {
   FIELD(Node, share.node);
   bool by_priority = share.cause == node::ShareCause::kPriority;
   node::ShareCause cause = by_priority ? node::ShareCause::kProportional : share.cause;
-  CHOICE(Cause, cause, node::ShareCause::kPressed, "cause");
+  CHOICE(Cause, cause, node::ShareCause::kCeiling, "cause");
   FIELD(ByPriority, by_priority);
   if constexpr (io.kReads) {
     share.cause = by_priority ? node::ShareCause::kPriority : cause;
@@ -26,7 +26,7 @@ void fields(auto io, Is<node::PlannedShare> auto& share) {
 void fields(auto io, Is<node::ShareResize> auto& resize) {
   FIELD(Node, resize.node);
   CHOICE(Trigger, resize.trigger, node::ResizeTrigger::kRoom, "trigger");
-  CHOICE(Cause, resize.cause, node::ShareCause::kPriority, "cause");
+  CHOICE(Cause, resize.cause, node::ShareCause::kCeiling, "cause");
   FIELD(From, resize.from, tokens);
   FIELD(To, resize.to, tokens);
   FIELD(Rate, resize.rate, rate);
@@ -57,7 +57,7 @@ void fields(auto io, Is<node::ExplainReport> auto& report) {
   if constexpr (io.kReads) {
     report.answered = true;
   }
-  CHOICE(Reason, report.last.reason, node::Reason::kUnavailable, "reason");
+  CHOICE(Reason, report.last.reason, node::Reason::kServerBusy, "reason");
   FIELD(Shadow, report.last.shadow);
   FIELD(Cost, report.last.cost, tokens);
   FIELD(Ago, report.last.ago, span);

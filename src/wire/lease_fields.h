@@ -36,6 +36,7 @@ void fields(auto io, Is<node::LeaseRequest> auto& message) {
   implicit_fields(io, message.implicit);
   FIELD(SeedGeneration, message.seed_generation);
   FIELD_IF_ANY(KeyText, message.key_text);
+  FIELD(Served, message.served, demand);
 }
 
 void fields(auto io, Is<node::LeaseReply> auto& message) {

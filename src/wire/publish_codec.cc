@@ -63,6 +63,11 @@ void fields(auto io, Is<node::LoadReport> auto& load) {
   FIELD(Overloaded, load.overloaded);
   FIELD(SlowDisk, load.slow_disk);
   FIELD(SlowLoop, load.slow_loop);
+  FIELD(Strained, load.strained);
+  THOUSANDTHS(ServerCpuPermille, load.server.cpu);
+  THOUSANDTHS(ServerMemoryPermille, load.server.memory);
+  THOUSANDTHS(ServerNetworkPermille, load.server.network);
+  THOUSANDTHS(ServerStallsPermille, load.server.stalls);
 }
 
 void fields(auto io, Is<node::NodeDigest> auto& digest) {

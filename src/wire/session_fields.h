@@ -44,6 +44,7 @@ void fields(auto io, Is<node::DemandReport> auto& report) {
     }
   }
   FLAGGED(Forecast, report.forecast, demand);
+  FLAGGED(Ceiling, report.ceiling, demand);
 }
 
 // Most renewals say nothing new. An empty list would still take 7 bytes.
@@ -55,6 +56,12 @@ void fields(auto io, Is<node::RenewRequest> auto& message) {
   FIELD(ConfigKnown, message.config_known);
   LIST_IF_ANY(Confirmed, message.confirmed);
   LIST_IF_ANY(Demands, message.demands);
+}
+
+void fields(auto io, Is<node::ClusterLevel> auto& level) {
+  FIELD(Limit, level.limit);
+  FIELD(Level, level.level, held);
+  FIELD(Demand, level.demand, demand);
 }
 
 void fields(auto io, Is<node::RenewReply> auto& message) {
@@ -74,6 +81,8 @@ void fields(auto io, Is<node::RenewReply> auto& message) {
   LIST_IF_ANY(NoLend, message.no_lend);
   LIST_IF_ANY(Closed, message.closed);
   STRUCT_IF_ANY(Seed, message.seed);
+  LIST_IF_ANY(NoBorrow, message.no_borrow);
+  LIST_IF_ANY(Levels, message.levels);
 }
 
 void fields(auto io, Is<node::ConfigHint> auto& message) {

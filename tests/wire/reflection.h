@@ -37,7 +37,9 @@ template <class T>
 inline constexpr std::size_t kFields = count_fields<T>();
 // A variant or an optional could be made from AnyField in many ways.
 template <>
-inline constexpr std::size_t kFields<node::OverrideRule> = 10;
+inline constexpr std::size_t kFields<node::OverrideRule> = 11;
+template <>
+inline constexpr std::size_t kFields<adapt::CeilingStatus> = 9;
 template <>
 inline constexpr std::size_t kFields<adapt::State> = 18;
 template <>

@@ -56,10 +56,10 @@ constexpr auto last(node::CallEnd::By) {
   return node::CallEnd::By::kDoubt;
 }
 constexpr auto last(node::Reason) {
-  return node::Reason::kUnavailable;
+  return node::Reason::kServerBusy;
 }
 constexpr auto last(node::ShareCause) {
-  return node::ShareCause::kPriority;
+  return node::ShareCause::kCeiling;
 }
 constexpr auto last(node::ResizeTrigger) {
   return node::ResizeTrigger::kRoom;
@@ -313,6 +313,10 @@ class Sampler {
   void fill(node::LoadReport& value) {
     fill_fields(value);
     value.offered_per_s = std::floor(value.offered_per_s);
+    adapt::ServiceLoad& server = value.server;
+    for (double* part : {&server.cpu, &server.memory, &server.network, &server.stalls}) {
+      *part = static_cast<double>(rng_.below(1001)) / 1000;
+    }
   }
   void fill(raft::Entry& value) {
     fill(value.id.term);

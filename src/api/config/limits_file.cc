@@ -128,10 +128,17 @@ Reader::Field adapt(Reader& reader, bucket::AdaptSpec& spec) {
                : reader.count(spec.min_slots, 1, bucket::kInFlightMax))(inner);
     };
     const auto watch = [&](const YamlNode& inner) { spec.watch = reader.text(inner, "a name"); };
+    const auto per = [&](const YamlNode& inner) {
+      spec.per_node = inner.is_text() && inner.text() == "node";
+      if (!spec.per_node) {
+        reader.fail(inner, "expected node; without `per`, the whole limit adapts");
+      }
+    };
     const std::size_t before = reader.mistakes().count();
-    reader.map(node, "min: 4",
-               {{"min", min}, {"latency", reader.duration(spec.latency)}, {"watch", watch}});
-    if (reader.mistakes().count() == before && spec.min_slots == 0 &&
+    reader.map(
+        node, "min: 4",
+        {{"min", min}, {"latency", reader.duration(spec.latency)}, {"watch", watch}, {"per", per}});
+    if (reader.mistakes().count() == before && !spec.per_node && spec.min_slots == 0 &&
         spec.min_rate == bucket::DeclaredRate()) {
       reader.fail(node, "expected min: the least number of slots, or the least rate");
     }

@@ -43,6 +43,9 @@ CauseWords words_of(node::ShareCause cause) {
       return {"limit_min", "the limit's bucket.min", "it was below bucket.min"};
     case ShareCause::kLimitMax:
       return {"limit_max", "the limit's bucket.max", "bucket.max bounded it"};
+    case ShareCause::kCeiling:
+      return {"ceiling", "The node's server is in trouble, so the share follows its ceiling.",
+              "the node's ceiling bounded it"};
     case ShareCause::kPressed:
       break;
   }
@@ -158,6 +161,8 @@ std::string_view refusal_clause(const node::Explanation& explanation) {
       return "the key is new, and the limit is at `max_keys` or its node at `--memory-max`";
     case node::Reason::kQueueFull:
       return "too many requests wait";
+    case node::Reason::kServerBusy:
+      return "the node's server is busy";
     case node::Reason::kUnavailable:
     case node::Reason::kNone:
       break;

@@ -139,9 +139,11 @@ void read_share(JsonFields& fields, node::OverrideRule& rule) {
   fields.tokens("max", rule.max);
   fields.flag("freeze", rule.freeze);
   fields.flag("no_lend", rule.no_lend);
-  const bool says_something = rule.pin || rule.min || rule.max || rule.freeze || rule.no_lend;
+  fields.flag("no_borrow", rule.no_borrow);
+  const bool says_something =
+      rule.pin || rule.min || rule.max || rule.freeze || rule.no_lend || rule.no_borrow;
   if (!says_something) {
-    fields.fail("expected pin, min, max, freeze or no_lend");
+    fields.fail("expected pin, min, max, freeze, no_lend or no_borrow");
   }
   if (rule.min && rule.max && *rule.min > *rule.max) {
     fields.fail("expected min <= max");

@@ -88,8 +88,14 @@ ordered_json ban_json(const bucket::BanSpec& ban) {
 
 ordered_json adapt_json(const LimitSpec& spec) {
   ordered_json adapt;
-  adapt["min"] = spec.adapts_rate() ? ordered_json(rate_text(spec.adapt.min_rate))
-                                    : ordered_json(spec.adapt.min_slots);
+  if (spec.has_ceilings()) {
+    adapt["per"] = "node";
+  }
+  if (spec.adapts_slots()) {
+    adapt["min"] = spec.adapt.min_slots;
+  } else if (spec.adapt.min_rate != bucket::DeclaredRate()) {
+    adapt["min"] = rate_text(spec.adapt.min_rate);
+  }
   if (spec.adapt.latency > Duration::zero()) {
     adapt["latency"] = duration_text(spec.adapt.latency);
   }

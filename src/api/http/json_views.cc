@@ -343,6 +343,7 @@ ordered_json override_json(const node::Override& override_) {
   out["max"] = amount(rule.max);
   out["freeze"] = rule.freeze;
   out["no_lend"] = rule.no_lend;
+  out["no_borrow"] = rule.no_borrow;
   out["author"] = rule.author;
   out["reason"] = rule.reason;
   out["expires_ms"] = rule.expires_ms;

@@ -89,12 +89,16 @@ std::optional<Refusal> mistake_in_pin(const Override& pin, const bucket::LimitSp
   if (spec == nullptr) {
     return no_limit(pin.limit);
   }
+  if (spec->has_ceilings()) {
+    return Refusal::bad_request(
+        pin.limit + " adapts at each node: expected a member (--node) or a key (--key)");
+  }
   if (!spec->adapts_slots() && !spec->adapts_rate()) {
     return Refusal::bad_request(
         pin.limit + " has no `adapt` to pin: expected a member (--node) or a key (--key)");
   }
   const OverrideRule& rule = pin.rule;
-  if (!rule.pin || rule.no_lend) {
+  if (!rule.pin || rule.no_lend || rule.no_borrow) {
     return Refusal::bad_request("expected only pin without a member or a key");
   }
   if (spec->adapts_rate()) {

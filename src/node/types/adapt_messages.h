@@ -19,7 +19,8 @@ namespace brigade::node {
 
 // Whether nodes report about this limit.
 [[nodiscard]] inline bool is_reported(const bucket::LimitSpec& spec) {
-  return !spec.blocked() && (spec.adapts_rate() || !spec.adapt.watch.empty());
+  return !spec.blocked() && !spec.has_ceilings() &&
+         (spec.adapts_rate() || !spec.adapt.watch.empty());
 }
 // Floor and ceiling in slots or in tokens per second. Requires: is_reported(spec).
 [[nodiscard]] adapt::Settings reported_settings(const bucket::LimitSpec& spec);

@@ -390,10 +390,15 @@ bool predicts(const Command& command);
 [[nodiscard]] bool needs_calls_version(const Command& command);
 // The same for kSupportVersion.
 [[nodiscard]] bool needs_support_version(const Command& command);
+// The same for kCeilingsVersion.
+[[nodiscard]] bool needs_ceilings_version(const Command& command);
 
 // The first version of the cluster in which this may be logged (protocol 8.5). RaiseVersion is
 // known to whoever knows what it raises to.
 inline ClusterVersion needed_version(const Command& command) {
+  if (needs_ceilings_version(command)) {
+    return kCeilingsVersion;
+  }
   if (predicts(command) || needs_calls_version(command) || needs_support_version(command)) {
     return std::max({kPredictVersion, kCallsVersion, kSupportVersion});
   }

@@ -103,6 +103,14 @@ bool needs_support_version(const Command& command) {
                                std::ranges::any_of(change->limits, of_limit));
 }
 
+bool needs_ceilings_version(const Command& command) {
+  if (const auto* set = std::get_if<SetOverride>(&command)) {
+    return set->rule.no_borrow;
+  }
+  const auto* change = std::get_if<Configure>(&command);
+  return change != nullptr && std::ranges::any_of(change->limits, &bucket::LimitSpec::has_ceilings);
+}
+
 bool needs_billing_version(const Command& command) {
   const auto of_key = [](const KeyChange& one) { return one.rule.terms && one.rule.terms->start; };
   const auto of_limit = [](const bucket::LimitSpec& spec) {

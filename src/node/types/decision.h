@@ -66,6 +66,7 @@ struct AcquireRequest {
   std::string_view slot_name = {};
   std::uint64_t user = 0;      // who alone may settle or report it (access::Caller::number)
   std::string_view call = {};  // a client's random name for this one request, to report it by
+  bool remote = false;         // it is not for this node's server, so no ceiling here applies
 };
 
 // A reservation's name, unique for the life of the cluster: "<node>-<boot>-<sequence>-<secret>" in
@@ -125,7 +126,7 @@ struct Decision {
 
   base::NodeId decided_by;  // zero: this node
 
-  bool wants_report = false;  // admitted by a limit whose rate adapts to the requests' outcomes
+  bool wants_report = false;  // admitted by a limit that follows the requests' outcomes
 
   // Of a limit with slots: how many it allows now, and how many of them are free. If it has no
   // rate, `burst` and `remaining` say the same.

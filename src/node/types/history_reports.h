@@ -42,6 +42,7 @@ enum class ShareCause : std::uint8_t {
   kLimitMax,
   kPressed,   // the node is too busy to get more
   kPriority,  // the limit is overloaded, and a higher class gets its demand first
+  kCeiling,   // the node admits no more than its ceiling
 };
 
 struct PlannedShare {

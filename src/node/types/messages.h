@@ -13,6 +13,7 @@
 #include <variant>
 #include <vector>
 
+#include "adapt/ceiling_status.h"
 #include "base/hashed_name.h"
 #include "base/time.h"
 #include "bucket/lease_policy.h"
@@ -59,6 +60,7 @@ struct DemandReport {
   bool pressed = false;               // too busy to be given more
   std::vector<Rate> classes = {};     // the demand of each, if the limit has reserves
   std::optional<Rate> forecast = {};  // the most that it expects soon (protocol 7.5)
+  std::optional<Rate> ceiling = {};   // the most that it admits (protocol 10.4)
 };
 // A bucket that the node has, and which of its rights were adopted; none: the epoch is 0.
 struct Confirmation {
@@ -76,6 +78,12 @@ struct RenewRequest {
   std::vector<Confirmation> confirmed;
   std::vector<DemandReport> demands;
 };
+// What all nodes together have of a spread limit that is not full.
+struct ClusterLevel {
+  std::string limit;
+  Tokens level;
+  Rate demand;  // at the other nodes
+};
 struct RenewReply {
   ShardId shard;
   Account account;
@@ -92,6 +100,8 @@ struct RenewReply {
   std::vector<std::string> no_lend;  // limits that an override keeps this node from lending
   std::vector<LedgerId> closed;  // confirmed, but not there (any more): deleted, or back at home
   KeySeed seed = {};
+  std::vector<std::string> no_borrow = {};  // like `no_lend`
+  std::vector<ClusterLevel> levels = {};
 };
 // A limit changed: ask again now instead of at the next renewal. Answered when it is served.
 struct ConfigHint {
@@ -147,6 +157,8 @@ struct LeaseRequest {
   std::shared_ptr<const bucket::LimitSpec> implicit;  // of a key: CL.THROTTLE's limit; else none
   std::uint64_t seed_generation = 0;                  // of the seed that hashed the key
   std::string key_text = {};                          // of a key whose limit has patterns
+  // What the borrower admits, if its requests come sooner than they are told to. Otherwise zero.
+  Rate served = {};
 };
 struct LeaseReply {
   LedgerId ledger;
@@ -430,6 +442,12 @@ struct SurveyRequest {
   bool only_overrides = false;  // keys without an override may be left out
   NoticesQuery notices = {};
 };
+// A node's ceiling of a limit with `adapt: {per: node}`.
+struct CeilingReport {
+  adapt::CeilingStatus status;
+  std::uint64_t refused = 0;  // requests, with `server_busy`, since the node started
+  std::string problem = {};   // why the node has no sample of the service in `watch`
+};
 struct BucketReport {
   LedgerId ledger;
   Rate rate;
@@ -440,6 +458,7 @@ struct BucketReport {
   Tokens shadowed;  // of totals.refused: let through, since the limit was in shadow
   RequestCounts requests = {};
   std::vector<Loan> loans = {};
+  std::optional<CeilingReport> ceiling = {};
 };
 // The tokens that clients have asked of one node with CL.THROTTLE since it started.
 struct ThrottleReport {

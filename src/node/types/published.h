@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "adapt/watch_rule.h"
 #include "bucket/lease_policy.h"
 #include "node/types/rights.h"
 #include "node/types/versions.h"
@@ -51,6 +52,8 @@ struct LoadReport {
   // It lags far behind the other voters, and so is given no leadership (protocol 8.8).
   bool slow_disk = false;
   bool slow_loop = false;
+  adapt::ServiceLoad server = {};  // of the machine or container: what is tightest
+  bool strained = false;           // a limit's ceiling finds its server in trouble
 
   [[nodiscard]] bool is_slow() const { return slow_disk || slow_loop; }
   [[nodiscard]] bool has_wrong_clock() const {

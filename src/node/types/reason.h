@@ -17,6 +17,7 @@ enum class Reason : std::uint8_t {
   kTooManyKeys,  // `max_keys` is reached
   kQueueFull,    // too many requests wait already
   kUnavailable,  // no node could decide
+  kServerBusy,   // the node's ceiling: its server is in trouble, and another may not be
 };
 
 // The name that clients see. Empty for kNone.
@@ -40,6 +41,8 @@ constexpr std::string_view to_text(Reason reason) {
       return "queue_full";
     case Reason::kUnavailable:
       return "unavailable";
+    case Reason::kServerBusy:
+      return "server_busy";
   }
   return {};
 }

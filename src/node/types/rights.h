@@ -68,6 +68,7 @@ struct OverrideRule {
   std::optional<Tokens> max;
   bool freeze = false;  // it keeps what it holds
   bool no_lend = false;
+  bool no_borrow = false;
   std::optional<bucket::KeyTerms> terms = {};  // of a key, and nothing else
   std::string author;
   std::string reason;

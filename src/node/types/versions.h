@@ -14,7 +14,7 @@ using ClusterVersion = std::uint16_t;
 constexpr ClusterVersion kOldestVersion = 1;
 // Raise it with whatever an older program could not read, and let needed_version() (commands.h)
 // say which commands need it.
-constexpr ClusterVersion kNewestVersion = 11;
+constexpr ClusterVersion kNewestVersion = 12;
 // From this one on nodes pack what they send to each other.
 constexpr ClusterVersion kPackedVersion = 4;
 // From this one on nothing is owed in a new calendar window, also of a key that gets terms of its
@@ -89,5 +89,7 @@ constexpr ClusterVersion kBreakersVersion = 11;
 constexpr ClusterVersion kCallsVersion = 11;
 // From this one on limits may have `protect`, and keys may have a next plan or be forgotten.
 constexpr ClusterVersion kSupportVersion = 11;
+// From this one on limits may have `adapt.per`, and an override may forbid borrowing.
+constexpr ClusterVersion kCeilingsVersion = 12;
 
 }  // namespace brigade::node
