@@ -9,13 +9,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view text = fuzz::text(data, size);
   const auto cores = host::parse_cpu_max(text);
   fuzz::require(!cores || *cores >= 0);
-  const auto pressure = host::parse_pressure(text);
-  fuzz::require(!pressure || (*pressure >= 0 && *pressure <= 1));
   const host::CgroupPaths paths = host::parse_cgroup_paths(text);
   fuzz::require(paths.unified.size() <= size && paths.memory.size() <= size);
   (void)host::parse_count(text);
   (void)host::parse_field(text, "MemTotal:");
   (void)host::parse_machine_ticks(text);
+  (void)host::parse_core_ticks(text, text);
   (void)host::parse_anonymous_pages(text);
   (void)host::parse_net_dev(text);
   (void)host::parse_stall_total(text, "some");

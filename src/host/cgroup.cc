@@ -45,6 +45,15 @@ std::optional<double> quota_cores(const fs::path& folder) {
   return static_cast<double>(*quota) / static_cast<double>(*period);
 }
 
+// Without a limit v2 writes "max", which is no count, and v1 a number above any machine's memory.
+std::optional<std::uint64_t> memory_limit(const fs::path& folder) {
+  std::optional<std::uint64_t> lowest;
+  for (const char* file : {"memory.max", "memory.high", "memory.limit_in_bytes"}) {
+    keep_lower(lowest, read_with(folder / file, parse_count));
+  }
+  return lowest;
+}
+
 std::optional<std::uint64_t> first_process(const fs::path& folder) {
   return read_with(folder / "cgroup.procs", parse_count);
 }
@@ -74,6 +83,9 @@ fs::path group_of(const fs::path& process, const fs::path& mount, const char* hi
   }
   if (is_group(root / below)) {
     return root / below;
+  }
+  if (process.filename() == "self" && is_group(root)) {
+    return root;
   }
   for (const fs::path& folder : {root, process / "root/sys/fs/cgroup" / hierarchy}) {
     if (lists_process(folder, process)) {
@@ -132,6 +144,30 @@ fs::path Cgroup::folder_with(std::string_view file) const {
   return found == folders_.end() ? fs::path() : *found;
 }
 
+std::vector<Cgroup> Cgroup::levels() const {
+  std::vector<Cgroup> levels;
+  for (const fs::path& folder : folders_) {
+    for (const fs::path& level : with_parents(folder)) {
+      levels.push_back(at(level));
+    }
+  }
+  return levels;
+}
+
+std::optional<double> Cgroup::own_quota_cores() const {
+  return folders_.empty() ? std::nullopt : quota_cores(folders_.front());
+}
+
+std::optional<std::uint64_t> Cgroup::own_memory_limit_bytes() const {
+  return folders_.empty() ? std::nullopt : memory_limit(folders_.front());
+}
+
+std::optional<std::uint64_t> Cgroup::throttled_periods() const {
+  return folders_.empty()
+             ? std::nullopt
+             : parse_field(read_text(folders_.front() / "cpu.stat").value_or(""), "nr_throttled");
+}
+
 std::optional<double> Cgroup::cpu_seconds() const {
   for (const fs::path& folder : folders_) {
     const std::string stat = read_text(folder / "cpu.stat").value_or("");
@@ -172,14 +208,11 @@ std::optional<std::uint64_t> Cgroup::memory_bytes() const {
   return std::nullopt;
 }
 
-// Without a limit v2 writes "max", which is no count, and v1 a number above any machine's memory.
 std::optional<std::uint64_t> Cgroup::memory_limit_bytes() const {
   std::optional<std::uint64_t> lowest;
   for (const fs::path& folder : folders_) {
     for (const fs::path& level : with_parents(folder)) {
-      for (const char* file : {"memory.max", "memory.high", "memory.limit_in_bytes"}) {
-        keep_lower(lowest, read_with(level / file, parse_count));
-      }
+      keep_lower(lowest, memory_limit(level));
     }
   }
   return lowest;

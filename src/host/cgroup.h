@@ -16,7 +16,7 @@ class Cgroup {
  public:
   // `folder`: the group in any one hierarchy.
   static Cgroup at(const std::filesystem::path& folder);
-  // The group of a process. `process`: its /proc/PID. `mount`: /sys/fs/cgroup.
+  // The group of a process. `process`: its /proc/PID, or /proc/self. `mount`: /sys/fs/cgroup.
   static Cgroup of_process(const std::filesystem::path& process,
                            const std::filesystem::path& mount);
   static bool is_at(const std::filesystem::path& folder);
@@ -24,12 +24,21 @@ class Cgroup {
   // Whether the process is in a group that this one cannot read, such as another container's.
   [[nodiscard]] bool is_hidden() const { return is_hidden_; }
 
+  // The group and its parents in each hierarchy, from the inside out.
+  [[nodiscard]] std::vector<Cgroup> levels() const;
+  // The limits that are set on the very folder that at() was given.
+  [[nodiscard]] std::optional<double> own_quota_cores() const;
+  [[nodiscard]] std::optional<std::uint64_t> own_memory_limit_bytes() const;
+
   [[nodiscard]] std::optional<double> cpu_seconds() const;
+  // In how many periods it has used up its own quota.
+  [[nodiscard]] std::optional<std::uint64_t> throttled_periods() const;
   // The lowest of its quotas and its cpuset; nothing if it has neither.
   [[nodiscard]] std::optional<double> cores() const;
   // Without the file cache.
   [[nodiscard]] std::optional<std::uint64_t> memory_bytes() const;
   [[nodiscard]] std::optional<std::uint64_t> memory_limit_bytes() const;
+  [[nodiscard]] bool has_pressure() const { return !folder_with("memory.pressure").empty(); }
   // `resource`: cpu, memory or io. `kind`: see parse_stall_total(). 0 without pressure files.
   [[nodiscard]] double stalled_seconds(std::string_view resource, std::string_view kind) const;
   // Some process of the group or of a group below it; 0 if it is in another pid namespace.

@@ -1,6 +1,8 @@
 #include "host/load.h"
 
 #include <algorithm>
+#include <limits>
+#include <utility>
 
 #include <sched.h>
 #include <unistd.h>
@@ -11,18 +13,22 @@ namespace brigade::host {
 
 namespace {
 
-namespace fs = std::filesystem;
+// The kernel counts CPU time in ticks of 10 ms, and a few of them say nothing.
+constexpr base::Duration kShortestSample = std::chrono::milliseconds(100);
+constexpr double kLongestQuotaPeriod = 1;  // seconds
 
-// A process in a container sees its own path from the host's root; the mount shows only its
-// subtree.
-fs::path existing(const fs::path& mount, const std::string& path) {
-  std::error_code error;
-  const fs::path full = mount / fs::path(path).relative_path();
-  if (!path.empty() && fs::is_directory(full, error)) {
-    return full;
-  }
-  return fs::is_directory(mount, error) ? mount : fs::path();
-}
+// Stalls of 0.1 cut a server's traffic. A whole server does more than serve requests, so its stalls
+// weigh less than a watched service's:
+// * Waiting for a core does not count. A few busy threads on a small machine wait all the time, and
+//   a full machine shows in its CPU use. Only the time in which a quota stops a group counts.
+// * Reclaiming file cache is a wait for memory too, but takes a few percent. Thrashing takes tens.
+// * On an idle machine, one task that waits for the disk is "all tasks". So only a standstill
+//   counts, 80 % of the time. A node that syncs without a pause gets there, so each page that it
+//   writes excuses a sync. A disk that hangs takes no more pages.
+constexpr double kThrottledWeight = 0.5;
+constexpr double kMemoryWaitWeight = 0.5;
+constexpr double kDiskWaitWeight = 0.125;
+constexpr double kSyncSeconds = 0.02;
 
 double allowed_cores() {
   cpu_set_t set;
@@ -33,138 +39,174 @@ double allowed_cores() {
   return std::max(1, CPU_COUNT(&set));
 }
 
-std::uint64_t per_second(std::uint64_t bytes, base::Duration elapsed) {
-  const double seconds = std::chrono::duration<double>(elapsed).count();
-  return seconds <= 0 ? 0 : static_cast<std::uint64_t>(static_cast<double>(bytes) * 8 / seconds);
+double busy_part(const MachineTicks& before, const MachineTicks& after) {
+  return part_of(static_cast<double>(after.busy) - static_cast<double>(before.busy),
+                 static_cast<double>(after.total) - static_cast<double>(before.total));
 }
 
-std::uint64_t since(std::uint64_t before, std::uint64_t after) {
-  return after >= before ? after - before : 0;  // an interface went away or a counter was reset
-}
+// Finds the level that has least left. The fullest one may be another: the last twentieth of a
+// large machine is more than a small container can use.
+class Tightest {
+ public:
+  void add(double part, double size) {
+    if (const double left = (1 - part) * size; left < left_) {
+      left_ = left;
+      part_ = part;
+    }
+  }
+  [[nodiscard]] double part() const { return part_; }
+
+ private:
+  double left_ = std::numeric_limits<double>::infinity();
+  double part_ = 0;
+};
 
 }  // namespace
 
-LoadSampler::LoadSampler(Roots roots) : roots_(std::move(roots)) {
+LoadSampler::LoadSampler(Roots roots)
+    : roots_(std::move(roots)), network_(roots_.net, roots_.bandwidth_bps) {
   if (roots_.cores <= 0) {
     roots_.cores = allowed_cores();
   }
   if (roots_.page_size == 0) {
     roots_.page_size = static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
   }
-  find_cgroup();
-}
-
-void LoadSampler::find_cgroup() {
-  const auto text = read_text(roots_.proc / "self" / "cgroup");
-  if (!text) {
-    return;
+  for (const Cgroup& group : Cgroup::of_process(roots_.proc / "self", roots_.cgroup).levels()) {
+    levels_.push_back({.group = group, .has_pressure = group.has_pressure()});
   }
-  const CgroupPaths paths = parse_cgroup_paths(*text);
-  std::error_code error;
-  if (fs::exists(roots_.cgroup / "cgroup.controllers", error)) {
-    unified_ = existing(roots_.cgroup, paths.unified);
-    return;
-  }
-  cpu_ = existing(roots_.cgroup / "cpu", paths.cpu);
-  cpuacct_ = existing(roots_.cgroup / "cpuacct", paths.cpuacct);
-  memory_ = existing(roots_.cgroup / "memory", paths.memory);
 }
 
 LoadReading LoadSampler::sample(base::TimePoint now) {
+  if (sampled_ && now - *sampled_ < kShortestSample) {
+    return last_;
+  }
+  const double seconds = sampled_ ? std::chrono::duration<double>(now - *sampled_).count() : 0.0;
   LoadReading reading;
-  reading.cpu = cpu_share(now, reading);
+  read_cpu(seconds, reading);
   read_memory(reading);
-  read_net(now, reading);
-  read_pressure(reading);
+  reading.server.stalls = std::max(read_throttling(seconds), read_waits(seconds));
+  const auto interfaces = read_with(roots_.proc / "net" / "dev", parse_interfaces);
+  const auto traffic = network_.measure(interfaces.value_or(InterfaceBytes()), seconds);
+  reading.net_in_bps = static_cast<std::uint64_t>(traffic.in_bps);
+  reading.net_out_bps = static_cast<std::uint64_t>(traffic.out_bps);
+  reading.server.network = traffic.busiest;
   sampled_ = now;
+  last_ = reading;
   return reading;
 }
 
 // Only a group with a quota is measured by its own clock: without one, its neighbours on the
 // machine slow this process down as much as its own work does.
-std::optional<LoadSampler::CpuUse> LoadSampler::cgroup_cpu() const {
-  if (!unified_.empty()) {
-    const auto cores = read_with(unified_ / "cpu.max", parse_cpu_max);
-    const auto used = read_with(unified_ / "cpu.stat", [](std::string_view text) {
-      return parse_field(text, "usage_usec");
-    });
-    if (cores && used) {
-      return CpuUse{static_cast<double>(*used) / 1e6, std::min(*cores, roots_.cores)};
-    }
-    return std::nullopt;
-  }
-  if (cpu_.empty() || cpuacct_.empty()) {
-    return std::nullopt;
-  }
-  const auto quota = read_with(cpu_ / "cpu.cfs_quota_us", parse_count);  // -1 is no count: no quota
-  const auto period = read_with(cpu_ / "cpu.cfs_period_us", parse_count);
-  const auto used = read_with(cpuacct_ / "cpuacct.usage", parse_count);
-  if (!quota || !period || !used || *quota == 0 || *period == 0) {
-    return std::nullopt;
-  }
-  const double cores = static_cast<double>(*quota) / static_cast<double>(*period);
-  return CpuUse{static_cast<double>(*used) / 1e9, std::min(cores, roots_.cores)};
-}
-
-double LoadSampler::cpu_share(base::TimePoint now, LoadReading& reading) {
-  double share = 0;
-  const auto ticks = read_with(roots_.proc / "stat", parse_machine_ticks);
-  const auto group = cgroup_cpu();
-  reading.cores = group ? group->cores : roots_.cores;
-  if (group) {
-    const double elapsed = sampled_ ? std::chrono::duration<double>(now - *sampled_).count() : 0.0;
-    if (cgroup_seconds_ && elapsed > 0) {
-      share = (group->used_seconds - *cgroup_seconds_) / (elapsed * group->cores);
-    }
-  } else if (ticks && ticks_ && ticks->total > ticks_->total) {
-    share = static_cast<double>(since(ticks_->busy, ticks->busy)) /
-            static_cast<double>(ticks->total - ticks_->total);
-  }
+void LoadSampler::read_cpu(double seconds, LoadReading& reading) {
+  const std::string stat = read_text(roots_.proc / "stat").value_or("");
+  const auto ticks = parse_machine_ticks(stat);
+  auto own = parse_core_ticks(stat, read_text(roots_.proc / "self" / "status").value_or(""));
+  const double cores = own ? static_cast<double>(own->cores.size()) : roots_.cores;
+  Tightest tightest;
+  reading.cpu = ticks && ticks_ ? busy_part(*ticks_, *ticks) : 0;
+  const bool same_cores = own && core_ticks_ && own->cores == core_ticks_->cores;
+  tightest.add(same_cores ? busy_part(core_ticks_->sum, own->sum) : reading.cpu, cores);
   ticks_ = ticks;
-  cgroup_seconds_ = group ? std::optional(group->used_seconds) : std::nullopt;
-  return std::clamp(share, 0.0, 1.0);
+  core_ticks_ = std::move(own);
+
+  double lowest = std::numeric_limits<double>::infinity();
+  for (Level& level : levels_) {
+    level.quota = level.group.own_quota_cores();
+    const auto before =
+        std::exchange(level.cpu_seconds, level.quota ? level.group.cpu_seconds() : std::nullopt);
+    if (!before || !level.cpu_seconds) {
+      continue;
+    }
+    const double used = *level.cpu_seconds - *before;
+    // A quota is granted in periods, so a group that uses it up is above it in one sample and below
+    // it in the next. The excess counts for the next sample.
+    *level.cpu_seconds -=
+        std::clamp(used - seconds * *level.quota, 0.0, kLongestQuotaPeriod * *level.quota);
+    tightest.add(part_of(used, seconds * *level.quota), *level.quota);
+    if (*level.quota <= lowest) {
+      lowest = *level.quota;
+      reading.cpu = part_of(used, seconds * std::min(lowest, cores));
+    }
+  }
+  reading.server.cpu = tightest.part();
 }
 
-void LoadSampler::read_memory(LoadReading& reading) const {
-  const std::uint64_t machine = machine_memory_bytes(roots_.proc);
-  const bool v2 = !unified_.empty();
-  const fs::path& folder = v2 ? unified_ : memory_;
-  std::optional<std::uint64_t> limit;
-  std::optional<std::uint64_t> used;
-  if (!folder.empty()) {
-    // No limit: v2 writes "max", which is no count; v1 the largest page-aligned number.
-    limit = read_with(folder / (v2 ? "memory.max" : "memory.limit_in_bytes"), parse_count);
-    used = read_with(folder / (v2 ? "memory.current" : "memory.usage_in_bytes"), parse_count);
+void LoadSampler::read_memory(LoadReading& reading) {
+  const std::string meminfo = read_text(roots_.proc / "meminfo").value_or("");
+  const std::uint64_t machine = parse_field(meminfo, "MemTotal").value_or(0) * 1024;
+  Tightest tightest;
+  if (const auto available = parse_field(meminfo, "MemAvailable"); available && machine > 0) {
+    const auto size = static_cast<double>(machine);
+    tightest.add(part_of(size - 1024 * static_cast<double>(*available), size), size);
   }
-  if (limit && used && (machine == 0 || *limit < machine)) {
-    reading.memory_bytes = *used - std::min(*used, file_cache_bytes(folder, v2));
-    reading.memory_limit_bytes = *limit;
-    return;
+  std::optional<std::uint64_t> lowest;
+  for (Level& level : levels_) {
+    const auto limit = level.group.own_memory_limit_bytes();
+    level.memory_limit = limit && (machine == 0 || *limit < machine) ? limit : std::nullopt;
+    const auto used = level.memory_limit ? level.group.memory_bytes() : std::nullopt;
+    if (!used) {
+      continue;
+    }
+    const auto size = static_cast<double>(*limit);
+    tightest.add(part_of(static_cast<double>(*used), size), size);
+    if (!lowest || *limit <= *lowest) {
+      lowest = limit;
+      reading.memory_bytes = *used;
+    }
   }
-  reading.memory_bytes =
-      read_with(roots_.proc / "self" / "statm", parse_anonymous_pages).value_or(0) *
-      roots_.page_size;
-  reading.memory_limit_bytes = machine;
+  if (!lowest) {
+    reading.memory_bytes =
+        read_with(roots_.proc / "self" / "statm", parse_anonymous_pages).value_or(0) *
+        roots_.page_size;
+  }
+  reading.memory_limit_bytes = lowest.value_or(machine);
+  reading.server.memory = tightest.part();
 }
 
-void LoadSampler::read_net(base::TimePoint now, LoadReading& reading) {
-  const auto net = read_with(roots_.proc / "net" / "dev", parse_net_dev);
-  if (net && net_ && sampled_) {
-    reading.net_in_bps = per_second(since(net_->in, net->in), now - *sampled_);
-    reading.net_out_bps = per_second(since(net_->out, net->out), now - *sampled_);
+double LoadSampler::read_throttling(double seconds) {
+  double most = 0;
+  for (Level& level : levels_) {
+    if (!level.quota || !level.has_pressure) {
+      level.stopped_seconds.reset();
+      continue;
+    }
+    const auto stopped =
+        std::exchange(level.stopped_seconds, level.group.stalled_seconds("cpu", "full"));
+    const auto periods = std::exchange(level.throttled_periods, level.group.throttled_periods());
+    const bool kept_quota = periods && periods == level.throttled_periods;
+    if (stopped && !kept_quota) {
+      most = std::max(most, part_of(*level.stopped_seconds - *stopped, seconds));
+    }
   }
-  net_ = net;
+  return kThrottledWeight * most;
 }
 
-void LoadSampler::read_pressure(LoadReading& reading) const {
-  const fs::path folder = unified_.empty() ? roots_.proc / "pressure" : unified_;
-  const char* suffix = unified_.empty() ? "" : ".pressure";
-  const auto share = [&](const char* resource) {
-    return read_with(folder / (std::string(resource) + suffix), parse_pressure).value_or(0);
+// The innermost group with a limit is the server. Further out, the waits include those of other
+// containers at their own limits.
+double LoadSampler::read_waits(double seconds) {
+  const auto server = std::ranges::find_if(levels_, [](const Level& level) {
+    return level.has_pressure && (level.quota || level.memory_limit);
+  });
+  const auto stalled = [&](const char* resource, const char* kind) {
+    if (server != levels_.end()) {
+      return server->group.stalled_seconds(resource, kind);
+    }
+    const std::string text = read_text(roots_.proc / "pressure" / resource).value_or("");
+    return static_cast<double>(parse_stall_total(text, kind).value_or(0)) / 1e6;
   };
-  reading.cpu_pressure = share("cpu");
-  reading.memory_pressure = share("memory");
-  reading.io_pressure = share("io");
+  const std::string io = read_text(roots_.proc / "self" / "io").value_or("");
+  const std::uint64_t pages = parse_field(io, "write_bytes").value_or(0) / roots_.page_size;
+  const Waits after{.level = static_cast<std::size_t>(server - levels_.begin()),
+                    .memory = stalled("memory", "some"),
+                    .disk = stalled("io", "full"),
+                    .own_writes = kSyncSeconds * static_cast<double>(pages)};
+  const Waits before = std::exchange(waits_, after);
+  if (before.level != after.level) {
+    return 0;
+  }
+  const double disk = after.disk - before.disk - (after.own_writes - before.own_writes);
+  return std::max(kMemoryWaitWeight * part_of(after.memory - before.memory, seconds),
+                  kDiskWaitWeight * part_of(disk, seconds));
 }
 
 }  // namespace brigade::host

@@ -1,30 +1,34 @@
 // The load monitoring agent's eyes: what this machine, or the container around this process, is
 // busy with. Reads the kernel's files when asked and keeps only the last counters for differences.
 //
-// Single-threaded. Each sample reads about ten small files (some 100 us): once a second is plenty.
+// Single-threaded. Each sample reads some dozens of small files (some 100 us).
 #pragma once
 
 #include <cstdint>
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/time.h"
+#include "host/cgroup.h"
+#include "host/network_meter.h"
 #include "host/proc_text.h"
+#include "host/service_sampler.h"
 
 namespace brigade::host {
 
 struct LoadReading {
-  double cpu = 0;    // 0..1 of the cores allowed, since the sample before; 0 on the first
-  double cores = 1;  // cores allowed
-  // Of the container if it is limited, else of this process; without the file cache.
+  // 0..1 of the lowest quota, else of the machine, since the sample before; 0 on the first.
+  double cpu = 0;
+  // Of the cgroup with the lowest limit, else of this process; without the file cache.
   std::uint64_t memory_bytes = 0;
-  std::uint64_t memory_limit_bytes = 0;  // of the container, else of the machine; 0: unknown
+  std::uint64_t memory_limit_bytes = 0;  // of that cgroup, else of the machine; 0: unknown
   std::uint64_t net_in_bps = 0;          // bits per second, loopback not counted
   std::uint64_t net_out_bps = 0;
-  double cpu_pressure = 0;  // 0..1 of the last 10 s in which some task waited; 0 when unknown
-  double memory_pressure = 0;
-  double io_pressure = 0;
+  // CPU and memory are those of the level that has least left: the machine, or a cgroup around this
+  // process. Stalls are weighed so that a healthy server stays below 0.1.
+  ServiceLoad server = {};
 };
 
 class LoadSampler {
@@ -33,42 +37,52 @@ class LoadSampler {
   struct Roots {
     std::filesystem::path proc = "/proc";
     std::filesystem::path cgroup = "/sys/fs/cgroup";
-    double cores = 0;             // 0: ask the kernel which this process may run on
-    std::uint64_t page_size = 0;  // bytes; 0: ask the kernel
+    std::filesystem::path net = "/sys/class/net";
+    double cores = 0;                 // 0: ask the kernel which this process may run on
+    std::uint64_t page_size = 0;      // bytes; 0: ask the kernel
+    std::uint64_t bandwidth_bps = 0;  // bits per second in each direction; 0: ask the kernel
   };
 
   LoadSampler() : LoadSampler(Roots{}) {}
   explicit LoadSampler(Roots roots);
 
   // What happened since the sample before. `now` must not go back. Files that are missing leave
-  // their fields at zero.
+  // their fields at zero. Within 100 ms of a sample, that one is returned again.
   LoadReading sample(base::TimePoint now);
 
  private:
-  // CPU time counted somewhere, in units that only its own limit is measured in.
-  struct CpuUse {
-    double used_seconds = 0;
-    double cores = 1;
+  // This process's cgroup or a parent. The totals are the last sample's, if it had a quota then.
+  struct Level {
+    Cgroup group;
+    bool has_pressure = false;
+    std::optional<double> quota = {};  // cores
+    std::optional<std::uint64_t> memory_limit = {};
+    std::optional<double> cpu_seconds = {};
+    std::optional<double> stopped_seconds = {};
+    std::optional<std::uint64_t> throttled_periods = {};
+  };
+  // Totals in seconds.
+  struct Waits {
+    std::size_t level = 0;  // whose they are; past the last level: the machine's
+    double memory = 0;
+    double disk = 0;
+    double own_writes = 0;  // how much of `disk` this process's writes can explain
   };
 
-  void find_cgroup();
-  [[nodiscard]] std::optional<CpuUse> cgroup_cpu() const;
-  double cpu_share(base::TimePoint now, LoadReading& reading);
-  void read_memory(LoadReading& reading) const;
-  void read_net(base::TimePoint now, LoadReading& reading);
-  void read_pressure(LoadReading& reading) const;
+  void read_cpu(double seconds, LoadReading& reading);
+  void read_memory(LoadReading& reading);
+  double read_throttling(double seconds);
+  double read_waits(double seconds);
 
   Roots roots_;
-  // The folders of this process's cgroup; empty when that hierarchy does not exist.
-  std::filesystem::path unified_;
-  std::filesystem::path cpu_;
-  std::filesystem::path cpuacct_;
-  std::filesystem::path memory_;
+  std::vector<Level> levels_;  // from the inside out
+  NetworkMeter network_;
 
   std::optional<base::TimePoint> sampled_;
-  std::optional<double> cgroup_seconds_;  // at the last sample
+  LoadReading last_;
   std::optional<MachineTicks> ticks_;
-  std::optional<NetBytes> net_;
+  std::optional<CoreTicks> core_ticks_;
+  Waits waits_;
 };
 
 }  // namespace brigade::host

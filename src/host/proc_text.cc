@@ -41,6 +41,45 @@ std::optional<Number> number(std::string_view word) {
   return value;
 }
 
+// user nice system idle iowait irq softirq steal; guest times are inside user and nice.
+bool add_ticks(std::string_view line, MachineTicks& sum) {
+  for (int i = 0; i < 8; ++i) {
+    const auto ticks = number<std::uint64_t>(take_word(line));
+    if (!ticks) {
+      return false;
+    }
+    sum.total += *ticks;
+    sum.busy += i == 3 || i == 4 ? 0 : *ticks;
+  }
+  return true;
+}
+
+// The first and last CPU of each range of a list. Empty if the list is damaged.
+std::vector<std::pair<std::uint32_t, std::uint32_t>> cpu_ranges(std::string_view list) {
+  std::string_view line = take_line(list);
+  line = take_word(line);
+  std::vector<std::pair<std::uint32_t, std::uint32_t>> ranges;
+  while (!line.empty()) {
+    const std::string_view range = line.substr(0, line.find(','));
+    line.remove_prefix(std::min(line.size(), range.size() + 1));
+    const std::size_t dash = range.find('-');
+    const auto first = number<std::uint32_t>(range.substr(0, dash));
+    const auto last =
+        dash == std::string_view::npos ? first : number<std::uint32_t>(range.substr(dash + 1));
+    if (!first || !last || *last < *first) {
+      return {};
+    }
+    ranges.emplace_back(*first, *last);
+  }
+  return ranges;
+}
+
+std::string_view allowed_cpu_list(std::string_view status) {
+  constexpr std::string_view kKey = "\nCpus_allowed_list:";
+  const std::size_t key = status.find(kKey);
+  return key == std::string_view::npos ? std::string_view() : status.substr(key + kKey.size());
+}
+
 }  // namespace
 
 std::optional<std::uint64_t> parse_count(std::string_view text) {
@@ -67,23 +106,24 @@ std::optional<MachineTicks> parse_machine_ticks(std::string_view proc_stat) {
     if (take_word(line) != "cpu") {
       continue;
     }
-    // user nice system idle iowait irq softirq steal; guest times are inside user and nice.
-    std::array<std::uint64_t, 8> ticks{};
-    for (std::uint64_t& each : ticks) {
-      const auto value = number<std::uint64_t>(take_word(line));
-      if (!value) {
-        return std::nullopt;
-      }
-      each = *value;
-    }
     MachineTicks sum;
-    for (std::size_t i = 0; i < ticks.size(); ++i) {
-      sum.total += ticks[i];
-      sum.busy += i == 3 || i == 4 ? 0 : ticks[i];
-    }
-    return sum;
+    return add_ticks(line, sum) ? std::optional(sum) : std::nullopt;
   }
   return std::nullopt;
+}
+
+std::optional<CoreTicks> parse_core_ticks(std::string_view proc_stat, std::string_view status) {
+  const auto allowed = cpu_ranges(allowed_cpu_list(status));
+  CoreTicks ticks;
+  while (proc_stat.starts_with("cpu")) {
+    std::string_view line = take_line(proc_stat);
+    const auto core = number<std::uint32_t>(take_word(line).substr(3));
+    const auto has_core = [&](auto range) { return range.first <= *core && *core <= range.second; };
+    if (core && std::ranges::any_of(allowed, has_core) && add_ticks(line, ticks.sum)) {
+      ticks.cores.push_back(*core);
+    }
+  }
+  return ticks.cores.empty() ? std::nullopt : std::optional(std::move(ticks));
 }
 
 std::optional<double> parse_cpu_max(std::string_view cpu_max) {
@@ -107,13 +147,13 @@ std::optional<std::uint64_t> parse_anonymous_pages(std::string_view statm) {
   return *resident - *of_files;
 }
 
-std::optional<NetBytes> parse_net_dev(std::string_view net_dev) {
+std::optional<InterfaceBytes> parse_interfaces(std::string_view net_dev) {
   take_line(net_dev);  // two lines of headings
   if (net_dev.empty()) {
     return std::nullopt;
   }
   take_line(net_dev);
-  NetBytes sum;
+  InterfaceBytes interfaces;
   while (!net_dev.empty()) {
     std::string_view line = take_line(net_dev);
     const std::size_t colon = line.find(':');
@@ -132,32 +172,23 @@ std::optional<NetBytes> parse_net_dev(std::string_view net_dev) {
       return std::nullopt;
     }
     if (name != "lo") {
-      sum.in += *in;
-      sum.out += *out;
+      interfaces.emplace_back(name, NetBytes{.in = *in, .out = *out});
     }
   }
-  return sum;
+  return interfaces;
 }
 
-std::optional<double> parse_pressure(std::string_view pressure) {
-  constexpr std::string_view kAvg10 = "avg10=";
-  while (!pressure.empty()) {
-    std::string_view line = take_line(pressure);
-    if (take_word(line) != "some") {
-      continue;
-    }
-    const std::string_view word = take_word(line);
-    if (!word.starts_with(kAvg10)) {
-      return std::nullopt;
-    }
-    const auto percent = number<double>(word.substr(kAvg10.size()));
-    // Written so that NaN, which from_chars accepts, fails too.
-    if (!percent || !(*percent >= 0 && *percent <= 100)) {
-      return std::nullopt;
-    }
-    return *percent / 100;
+std::optional<NetBytes> parse_net_dev(std::string_view net_dev) {
+  const auto interfaces = parse_interfaces(net_dev);
+  if (!interfaces) {
+    return std::nullopt;
   }
-  return std::nullopt;
+  NetBytes sum;
+  for (const auto& [name, bytes] : *interfaces) {
+    sum.in += bytes.in;
+    sum.out += bytes.out;
+  }
+  return sum;
 }
 
 std::optional<std::uint64_t> parse_stall_total(std::string_view pressure, std::string_view kind) {
@@ -205,29 +236,15 @@ std::optional<std::uint64_t> parse_run_delay(std::string_view schedstat) {
 }
 
 std::optional<std::uint64_t> parse_cpu_list(std::string_view list) {
-  std::string_view line = take_line(list);
-  line = take_word(line);
   std::uint64_t count = 0;
-  while (!line.empty()) {
-    const std::string_view range = line.substr(0, line.find(','));
-    line.remove_prefix(std::min(line.size(), range.size() + 1));
-    const std::size_t dash = range.find('-');
-    const auto first = number<std::uint32_t>(range.substr(0, dash));
-    const auto last =
-        dash == std::string_view::npos ? first : number<std::uint32_t>(range.substr(dash + 1));
-    if (!first || !last || *last < *first) {
-      return std::nullopt;
-    }
-    count += std::uint64_t{*last} - *first + 1;
+  for (const auto& [first, last] : cpu_ranges(list)) {
+    count += std::uint64_t{last} - first + 1;
   }
   return count > 0 ? std::optional(count) : std::nullopt;
 }
 
 std::optional<std::uint64_t> parse_allowed_cpus(std::string_view status) {
-  constexpr std::string_view kKey = "\nCpus_allowed_list:";
-  const std::size_t key = status.find(kKey);
-  return key == std::string_view::npos ? std::nullopt
-                                       : parse_cpu_list(status.substr(key + kKey.size()));
+  return parse_cpu_list(allowed_cpu_list(status));
 }
 
 CgroupPaths parse_cgroup_paths(std::string_view self_cgroup) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/time.h"
@@ -25,6 +26,13 @@ struct MachineTicks {
 };
 std::optional<MachineTicks> parse_machine_ticks(std::string_view proc_stat);
 
+// The lines of /proc/stat for the cores that a process may run on. `status`: its /proc/PID/status.
+struct CoreTicks {
+  std::vector<std::uint32_t> cores;
+  MachineTicks sum;
+};
+std::optional<CoreTicks> parse_core_ticks(std::string_view proc_stat, std::string_view status);
+
 // cpu.max of cgroup v2 ("50000 100000" or "max 100000"): cores allowed; nullopt: no limit or bad.
 std::optional<double> parse_cpu_max(std::string_view cpu_max);
 
@@ -38,11 +46,12 @@ struct NetBytes {
 };
 std::optional<NetBytes> parse_net_dev(std::string_view net_dev);
 
-// A /proc/pressure file: share of the last 10 s in which some task waited, 0..1.
-std::optional<double> parse_pressure(std::string_view pressure);
+// The same for each interface, by its name.
+using InterfaceBytes = std::vector<std::pair<std::string, NetBytes>>;
+std::optional<InterfaceBytes> parse_interfaces(std::string_view net_dev);
 
-// The same file: the microseconds in which tasks have stalled so far. `kind` is "some" (at least
-// one task) or "full" (all that had work).
+// A /proc/pressure file: the microseconds in which tasks have stalled so far. `kind` is "some" (at
+// least one task) or "full" (all that had work).
 std::optional<std::uint64_t> parse_stall_total(std::string_view pressure, std::string_view kind);
 
 // /proc/PID/stat.

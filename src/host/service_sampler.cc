@@ -21,11 +21,11 @@ std::optional<std::uint64_t> parse_pid(std::string_view text) {
   return parse_count(text.substr(0, text.find_first_of(" \t\r\n")));
 }
 
+}  // namespace
+
 double part_of(double used, double available) {
   return available > 0 ? std::clamp(used / available, 0.0, 1.0) : 0;
 }
-
-}  // namespace
 
 ServiceSampler::ServiceSampler(WatchedService service, Roots roots)
     : service_(std::move(service)), roots_(std::move(roots)) {

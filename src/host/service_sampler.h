@@ -35,9 +35,13 @@ struct ServiceLoad {
   double memory = 0;  // without the file cache
   double network = 0;
   // The part of the time in which the service waited for memory, for the disk, or for a CPU that
-  // others had. Time in which only some of its threads waited for a CPU counts a fifth.
+  // others had. Time in which only some of its threads waited for a CPU counts a fifth. A whole
+  // server has other weights (load.cc).
   double stalls = 0;
 };
+
+// From 0 to 1, and 0 if nothing is available.
+double part_of(double used, double available);
 
 class ServiceSampler {
  public:

@@ -1,13 +1,16 @@
 #include "host/load.h"
 
 #include <fstream>
+#include <map>
 
 #include <doctest/doctest.h>
+#include <fmt/format.h>
 #include <unistd.h>
 
 namespace brigade::load_test {
 
 using namespace brigade;
+using doctest::Approx;
 using host::LoadReading;
 using host::LoadSampler;
 
@@ -35,6 +38,9 @@ class FakeKernel {
   void write(const std::string& path, const std::string& text) {
     fs::create_directories((root_ / path).parent_path());
     std::ofstream(root_ / path) << text;
+    if (path.starts_with("cgroup/")) {
+      std::ofstream((root_ / path).parent_path() / "cgroup.procs") << "1\n";
+    }
   }
   void machine(int busy, int idle) {
     write("proc/stat",
@@ -44,13 +50,72 @@ class FakeKernel {
     write("proc/net/dev", "h\nh\neth0: " + std::to_string(in) + " 0 0 0 0 0 0 0 " +
                               std::to_string(out) + " 0 0 0 0 0 0 0\n");
   }
-  [[nodiscard]] LoadSampler sampler() const {
-    return LoadSampler(
-        {.proc = root_ / "proc", .cgroup = root_ / "cgroup", .cores = 4, .page_size = 4096});
+  // Busy and idle ticks of each core.
+  void cores(const std::vector<std::pair<int, int>>& ticks) {
+    std::string lines;
+    std::pair<int, int> sum;
+    for (std::size_t i = 0; i < ticks.size(); ++i) {
+      const auto [busy, idle] = ticks[i];
+      lines += fmt::format("cpu{} {} 0 0 {} 0 0 0 0\n", i, busy, idle);
+      sum = {sum.first + busy, sum.second + idle};
+    }
+    write("proc/stat", fmt::format("cpu  {} 0 0 {} 0 0 0 0\n{}", sum.first, sum.second, lines));
+  }
+  // Megabits that each interface has sent. It has received half as many.
+  void sent(const std::map<std::string, std::int64_t>& megabits) {
+    std::string text = "h\nh\n";
+    for (const auto& [name, sum] : megabits) {
+      text += fmt::format("{}: {} 0 0 0 0 0 0 0 {} 0\n", name, sum * 62'500, sum * 125'000);
+    }
+    write("proc/net/dev", text);
+  }
+  void link(const std::string& name, int speed, bool has_device) {
+    write("net/" + name + "/speed", fmt::format("{}\n", speed));
+    if (has_device) {
+      write("net/" + name + "/device/uevent", "");
+    }
+  }
+  void pressure(const std::string& path, int some_ms, int full_ms) {
+    write(path, fmt::format("some avg10=0.00 total={}\nfull avg10=0.00 total={}\n", some_ms * 1000,
+                            full_ms * 1000));
+  }
+  // Puts the process into the cgroup /slice/node of v2.
+  void join_slice() {
+    write("proc/self/cgroup", "0::/slice/node\n");
+    write("cgroup/cgroup.controllers", "cpu memory\n");
+    for (const std::string group : {"cgroup/slice/", "cgroup/slice/node/"}) {
+      write(group + "cpu.max", "max 100000\n");
+      write(group + "cpu.stat", "usage_usec 0\nnr_throttled 0\n");
+      write(group + "memory.max", "max\n");
+      write(group + "memory.high", "max\n");
+      write(group + "memory.current", "100\n");
+      for (const char* file : {"cpu.pressure", "memory.pressure", "io.pressure"}) {
+        pressure(group + file, 0, 0);
+      }
+    }
+  }
+  [[nodiscard]] LoadSampler sampler(std::uint64_t bandwidth_bps = 0) const {
+    return LoadSampler({.proc = root_ / "proc",
+                        .cgroup = root_ / "cgroup",
+                        .net = root_ / "net",
+                        .cores = 4,
+                        .page_size = 4096,
+                        .bandwidth_bps = bandwidth_bps});
+  }
+  // Takes a first sample. Each next() is a quarter of a second later.
+  void start(std::uint64_t bandwidth_bps = 0) {
+    sampler_ = sampler(bandwidth_bps);
+    sampler_->sample(now_);
+  }
+  LoadReading next(base::Duration after = std::chrono::milliseconds(250)) {
+    now_ += after;
+    return sampler_->sample(now_);
   }
 
  private:
   fs::path root_;
+  std::optional<LoadSampler> sampler_;
+  base::TimePoint now_;
 };
 
 base::TimePoint at(int seconds) {
@@ -68,14 +133,13 @@ TEST_SUITE("host/load") {
     kernel.net(1000, 500);
     const LoadReading reading = sampler.sample(at(12));
     CHECK(reading.cpu == 0.25);
-    CHECK(reading.cores == 4);
     CHECK(reading.memory_bytes == 5 * 4096);
     CHECK(reading.memory_limit_bytes == 1000 * 1024);
     CHECK(reading.net_in_bps == 4000);
     CHECK(reading.net_out_bps == 2000);
   }
 
-  TEST_CASE("a limited cgroup v2 is measured by its own quota, memory and pressure") {
+  TEST_CASE("a limited cgroup v2 is measured by its own quota and memory") {
     FakeKernel kernel;
     kernel.write("proc/self/cgroup", "0::/box\n");
     kernel.write("cgroup/cgroup.controllers", "cpu memory\n");
@@ -83,22 +147,20 @@ TEST_SUITE("host/load") {
     kernel.write("cgroup/box/cpu.stat", "usage_usec 1000000\n");
     kernel.write("cgroup/box/memory.max", "500000\n");
     kernel.write("cgroup/box/memory.current", "123456\n");
-    kernel.write("cgroup/box/cpu.pressure", "some avg10=50.00 avg60=0 avg300=0 total=0\n");
     LoadSampler sampler = kernel.sampler();
     sampler.sample(at(10));
     kernel.machine(1000, 0);
     kernel.write("cgroup/box/cpu.stat", "usage_usec 2000000\n");
     const LoadReading reading = sampler.sample(at(11));
     CHECK(reading.cpu == 0.5);
-    CHECK(reading.cores == 2);
     CHECK(reading.memory_bytes == 123456);
     CHECK(reading.memory_limit_bytes == 500000);
-    CHECK(reading.cpu_pressure == 0.5);
   }
 
   TEST_CASE("a limited cgroup v1 is measured by its own quota and memory") {
     FakeKernel kernel;
     kernel.write("proc/self/cgroup", "2:cpuacct:/box\n1:cpu:/box\n4:memory:/gone\n");
+    kernel.write("cgroup/cpu/cpu.cfs_quota_us", "-1\n");
     kernel.write("cgroup/cpu/box/cpu.cfs_quota_us", "50000\n");
     kernel.write("cgroup/cpu/box/cpu.cfs_period_us", "100000\n");
     kernel.write("cgroup/cpuacct/box/cpuacct.usage", "0\n");
@@ -110,7 +172,6 @@ TEST_SUITE("host/load") {
     kernel.write("cgroup/cpuacct/box/cpuacct.usage", "500000000\n");
     const LoadReading reading = sampler.sample(at(2));
     CHECK(reading.cpu == 0.5);
-    CHECK(reading.cores == 0.5);
     CHECK(reading.memory_bytes == 99);
   }
 
@@ -173,10 +234,259 @@ TEST_SUITE("host/load") {
     CHECK(blind.sample(at(1)).memory_bytes == 0);
   }
 
+  TEST_CASE("a machine is as full as its available memory says") {
+    FakeKernel kernel;
+    kernel.write("proc/meminfo", "MemTotal: 1000 kB\nMemFree: 5 kB\nMemAvailable: 20 kB\n");
+    const LoadReading reading = kernel.sampler().sample(at(0));
+    CHECK(reading.server.memory == Approx(0.98));
+    CHECK(reading.memory_bytes == 5 * 4096);
+  }
+
+  TEST_CASE("a memory limit counts at any level, with the use of that level") {
+    FakeKernel kernel;
+    kernel.join_slice();
+    kernel.write("cgroup/slice/memory.current", "900\n");
+    std::uint64_t used = 900;
+    SUBCASE("of a parent") {
+      kernel.write("cgroup/slice/memory.max", "1000\n");
+      kernel.write("cgroup/slice/node/memory.max", "2000\n");
+    }
+    SUBCASE("memory.high") {
+      kernel.write("cgroup/slice/node/memory.high", "1000\n");
+      kernel.write("cgroup/slice/node/memory.max", "2000\n");
+      used = 100;
+    }
+    SUBCASE("of a parent in v1") {
+      kernel.write("proc/self/cgroup", "4:memory:/pod/node\n");
+      kernel.write("cgroup/memory/pod/memory.limit_in_bytes", "1000\n");
+      kernel.write("cgroup/memory/pod/memory.usage_in_bytes", "900\n");
+      kernel.write("cgroup/memory/pod/node/memory.limit_in_bytes", "9223372036854771712\n");
+      kernel.write("cgroup/memory/pod/node/memory.usage_in_bytes", "100\n");
+    }
+    const LoadReading reading = kernel.sampler().sample(at(0));
+    CHECK(reading.memory_limit_bytes == 1000);
+    CHECK(reading.memory_bytes == used);
+    CHECK(reading.server.memory == Approx(static_cast<double>(used) / 1000));
+  }
+
+  TEST_CASE("the level with the least memory left is the server's") {
+    FakeKernel kernel;
+    kernel.join_slice();
+    kernel.write("cgroup/slice/node/memory.max", "20000\n");
+    kernel.write("cgroup/slice/node/memory.current", "6000\n");
+    kernel.write("proc/meminfo", "MemTotal: 1000 kB\nMemAvailable: 50 kB\n");
+    kernel.start();
+    CHECK(kernel.next().server.memory == Approx(0.3));
+    kernel.write("proc/meminfo", "MemTotal: 1000 kB\nMemAvailable: 10 kB\n");
+    CHECK(kernel.next().server.memory == Approx(0.99));
+    kernel.write("cgroup/slice/memory.max", "100000\n");
+    kernel.write("cgroup/slice/memory.current", "100100\n");
+    const LoadReading reading = kernel.next();
+    CHECK(reading.server.memory == 1);
+    CHECK(reading.memory_bytes == 6000);
+    CHECK(reading.memory_limit_bytes == 20000);
+  }
+
+  TEST_CASE("a parent's quota is measured by the parent's use") {
+    FakeKernel kernel;
+    SUBCASE("v2") {
+      kernel.join_slice();
+      kernel.write("cgroup/slice/cpu.max", "100000 100000\n");
+      kernel.start();
+      kernel.write("cgroup/slice/cpu.stat", "usage_usec 225000\n");
+    }
+    SUBCASE("v1") {
+      kernel.write("proc/self/cgroup", "2:cpuacct:/pod/node\n1:cpu:/pod/node\n");
+      kernel.write("cgroup/cpu/cpu.cfs_quota_us", "-1\n");
+      kernel.write("cgroup/cpu/pod/cpu.cfs_quota_us", "100000\n");
+      kernel.write("cgroup/cpu/pod/cpu.cfs_period_us", "100000\n");
+      kernel.write("cgroup/cpu/pod/node/cpu.cfs_quota_us", "-1\n");
+      kernel.write("cgroup/cpuacct/pod/cpuacct.usage", "0\n");
+      kernel.write("cgroup/cpuacct/pod/node/cpuacct.usage", "0\n");
+      kernel.start();
+      kernel.write("cgroup/cpuacct/pod/cpuacct.usage", "225000000\n");
+    }
+    kernel.machine(25, 75);
+    const LoadReading reading = kernel.next();
+    CHECK(reading.cpu == Approx(0.9));
+    CHECK(reading.server.cpu == Approx(0.9));
+  }
+
+  TEST_CASE("a container within its quota is short of CPU on a full machine") {
+    FakeKernel kernel;
+    kernel.join_slice();
+    kernel.write("cgroup/slice/node/cpu.max", "100000 100000\n");
+    kernel.start();
+    kernel.write("cgroup/slice/node/cpu.stat", "usage_usec 50000\n");
+    kernel.machine(70, 30);
+    CHECK(kernel.next().server.cpu == Approx(0.2));
+    kernel.write("cgroup/slice/node/cpu.stat", "usage_usec 100000\n");
+    kernel.machine(169, 31);
+    const LoadReading reading = kernel.next();
+    CHECK(reading.server.cpu == Approx(0.99));
+    CHECK(reading.cpu == Approx(0.2));
+  }
+
+  TEST_CASE("a used-up quota reads as full, whether a sample has two of its periods or three") {
+    FakeKernel kernel;
+    kernel.join_slice();
+    kernel.write("cgroup/slice/cpu.max", "50000 100000\n");
+    kernel.start();
+    for (const int periods : {3, 5, 8, 10}) {
+      kernel.write("cgroup/slice/cpu.stat", fmt::format("usage_usec {}\n", periods * 50'000));
+      CHECK(kernel.next().server.cpu == Approx(1));
+    }
+    CHECK(kernel.next().server.cpu == Approx(0));
+  }
+
+  TEST_CASE("a pinned node is judged by its own cores") {
+    FakeKernel kernel;
+    kernel.write("proc/self/status", "Name:\ta\nCpus_allowed_list:\t1\n");
+    kernel.cores({{0, 0}, {0, 0}});
+    kernel.start();
+    kernel.cores({{0, 25}, {25, 0}});
+    const LoadReading reading = kernel.next();
+    CHECK(reading.server.cpu == 1);
+    CHECK(reading.cpu == 0.5);
+    // The ticks of other cores cannot be compared, so the machine stands in once.
+    kernel.write("proc/self/status", "Name:\ta\nCpus_allowed_list:\t0\n");
+    kernel.cores({{0, 50}, {50, 0}});
+    CHECK(kernel.next().server.cpu == 0.5);
+    kernel.cores({{0, 75}, {75, 0}});
+    CHECK(kernel.next().server.cpu == 0);
+  }
+
+  TEST_CASE("a single tick is no measurement") {
+    FakeKernel kernel;
+    kernel.start();
+    kernel.machine(5, 20);
+    CHECK(kernel.next().server.cpu == Approx(0.2));
+    kernel.machine(6, 20);
+    CHECK(kernel.next(std::chrono::milliseconds(10)).server.cpu == Approx(0.2));
+    kernel.machine(15, 35);
+    CHECK(kernel.next().server.cpu == Approx(0.4));
+  }
+
+  TEST_CASE("the network is the busiest real link, or what leaves through the given bandwidth") {
+    FakeKernel kernel;
+    kernel.link("eth0", 1000, true);
+    kernel.link("eth1", 400, true);
+    kernel.link("bond0", 1400, false);
+    kernel.write("net/bond0/bonding/mode", "802.3ad 4\n");
+    kernel.link("veth1", 10000, false);
+    kernel.sent({{"eth0", 0}, {"eth1", 0}, {"bond0", 0}, {"veth1", 0}, {"lo", 0}});
+    double expected = 0.8;
+    SUBCASE("by the kernel") {
+      kernel.start();
+    }
+    SUBCASE("given") {
+      kernel.start(2'000'000'000);
+      expected = 0.36;
+    }
+    kernel.sent({{"eth0", 100}, {"eth1", 80}, {"bond0", 180}, {"veth1", 2500}, {"lo", 9000}});
+    CHECK(kernel.next().server.network == Approx(expected));
+  }
+
+  TEST_CASE("a link without a believable speed needs a given bandwidth") {
+    FakeKernel kernel;
+    SUBCASE("a container's veth") {
+      kernel.link("eth0", 10000, false);
+    }
+    SUBCASE("a virtual machine's card") {
+      kernel.link("eth0", -1, true);
+    }
+    SUBCASE("an emulated card that is faster than it says") {
+      kernel.link("eth0", 100, true);
+    }
+    for (const std::uint64_t bandwidth : {0U, 1'000'000'000U}) {
+      kernel.sent({{"eth0", 0}});
+      kernel.start(bandwidth);
+      kernel.sent({{"eth0", 200}});
+      CHECK(kernel.next().server.network == Approx(bandwidth == 0 ? 0 : 0.8));
+      kernel.sent({{"eth0", 225}});
+      CHECK(kernel.next().server.network == Approx(bandwidth == 0 ? 0 : 0.1));
+    }
+  }
+
+  TEST_CASE("a link that comes up later is measured, without the bytes of its past") {
+    FakeKernel kernel;
+    kernel.link("eth1", -1, true);
+    kernel.start();
+    kernel.sent({{"eth1", 900'000}});
+    CHECK(kernel.next().net_out_bps == 0);
+    kernel.link("eth1", 1000, true);
+    kernel.sent({{"eth1", 930'000}});
+    CHECK(kernel.next(base::seconds(60)).server.network == Approx(0.5));
+  }
+
+  TEST_CASE("what a healthy server does stays below a tenth of stalls") {
+    FakeKernel kernel;
+    kernel.join_slice();
+    kernel.write("proc/self/io", "write_bytes: 0\n");
+    for (const char* file : {"cpu", "memory", "io"}) {
+      kernel.pressure(std::string("proc/pressure/") + file, 0, 0);
+    }
+    SUBCASE("the node syncs without a pause, on a slow disk") {
+      kernel.start();
+      kernel.write("proc/self/io", "write_bytes: 20480\n");
+      kernel.pressure("proc/pressure/io", 250, 249);
+    }
+    SUBCASE("some thread always waits for the disk or a core") {
+      kernel.start();
+      kernel.pressure("proc/pressure/io", 250, 100);
+      kernel.pressure("proc/pressure/cpu", 250, 0);
+      kernel.pressure("cgroup/slice/node/cpu.pressure", 250, 125);
+    }
+    SUBCASE("a group within its quota waits for its neighbours") {
+      kernel.write("cgroup/slice/node/cpu.max", "100000 100000\n");
+      kernel.start();
+      kernel.pressure("cgroup/slice/node/cpu.pressure", 250, 125);
+    }
+    SUBCASE("another container thrashes") {
+      kernel.write("cgroup/slice/node/memory.max", "1000\n");
+      kernel.start();
+      kernel.pressure("proc/pressure/memory", 250, 200);
+    }
+    SUBCASE("a new limit brings other totals") {
+      kernel.pressure("cgroup/slice/memory.pressure", 9000, 9000);
+      kernel.start();
+      kernel.write("cgroup/slice/memory.max", "1000\n");
+    }
+    CHECK(kernel.next().server.stalls < 0.1);
+  }
+
+  TEST_CASE("thrashing, a hung disk and throttling reach a tenth of stalls while they last") {
+    FakeKernel kernel;
+    kernel.join_slice();
+    kernel.pressure("proc/pressure/memory", 0, 0);
+    kernel.pressure("proc/pressure/io", 0, 0);
+    SUBCASE("the machine thrashes") {
+      kernel.start();
+      kernel.pressure("proc/pressure/memory", 75, 50);
+    }
+    SUBCASE("the slice thrashes") {
+      kernel.write("cgroup/slice/memory.high", "1000\n");
+      kernel.start();
+      kernel.pressure("cgroup/slice/memory.pressure", 75, 50);
+    }
+    SUBCASE("a disk hangs") {
+      kernel.start();
+      kernel.pressure("proc/pressure/io", 250, 225);
+    }
+    SUBCASE("the slice is throttled") {
+      kernel.write("cgroup/slice/cpu.max", "100000 100000\n");
+      kernel.start();
+      kernel.write("cgroup/slice/cpu.stat", "usage_usec 250000\nnr_throttled 2\n");
+      kernel.pressure("cgroup/slice/cpu.pressure", 100, 75);
+    }
+    CHECK(kernel.next().server.stalls >= 0.1);
+    CHECK(kernel.next().server.stalls == 0);
+  }
+
   TEST_CASE("this machine can be sampled") {
     LoadSampler sampler;
     const LoadReading reading = sampler.sample(at(1));
-    CHECK(reading.cores >= 0.01);
+    CHECK(reading.server.memory > 0);
     CHECK(reading.memory_bytes > 0);
   }
 }

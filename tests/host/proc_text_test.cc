@@ -56,12 +56,17 @@ TEST_SUITE("host/proc_text") {
     CHECK_FALSE(parse_net_dev("a\nb\neth0: 1 2\n"));
   }
 
-  TEST_CASE("pressure is the share of the last ten seconds") {
-    CHECK(parse_pressure("some avg10=12.50 avg60=0.01 avg300=0.01 total=12762732\n"
-                         "full avg10=0.00 avg60=0.00 avg300=0.00 total=0\n") == 0.125);
-    CHECK_FALSE(parse_pressure("some avg10=nan avg60=0 avg300=0 total=0\n"));
-    CHECK_FALSE(parse_pressure("some avg10=101 avg60=0 avg300=0 total=0\n"));
-    CHECK_FALSE(parse_pressure("full avg10=1.00\n"));
+  TEST_CASE("the ticks of the allowed cores that are online are summed") {
+    const char* const stat =
+        "cpu  7 0 0 70 0 0 0 0\ncpu0 1 0 0 10 0 0 0 0\ncpu1 2 0 0 20 0 0 0 0\n"
+        "cpu3 4 0 0 40 0 0 0 0\nintr 1\n";
+    const auto ticks = parse_core_ticks(stat, "Name:\ta\nCpus_allowed_list:\t0,2-127\n");
+    REQUIRE(ticks);
+    CHECK(ticks->cores == std::vector<std::uint32_t>{0, 3});
+    CHECK(ticks->sum.busy == 5);
+    CHECK(ticks->sum.total == 55);
+    CHECK_FALSE(parse_core_ticks(stat, "Name:\ta\nCpus_allowed_list:\t4-5\n"));
+    CHECK_FALSE(parse_core_ticks(stat, ""));
   }
 
   TEST_CASE("resident pages are the second number") {
