@@ -1,6 +1,7 @@
 """An admitted request from its start to its end, and the scopes that Client.call() and AsyncClient.call() return."""
 
 import asyncio
+import inspect
 import time
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -24,13 +25,14 @@ class Refused(Exception):
 
 class Call:
     """Set `status` to the HTTP status of the answer, or `outcome` to "ok", "overload" or "ignore". Set `cost` if a call that
-    holds a slot or a reservation used fewer tokens than it asked for."""
+    holds a slot or a reservation used fewer tokens than it asked for. `used` tells the cost when the call ends; it is given the
+    status if it needs an argument."""
 
     def __init__(self, client: Any, limit: str, decision: Decision, *, outgoing: bool,
-                 used: Callable[[int | None], object] | None = None, bucket: Callable[[], Bucket] | None = None) -> None:
+                 used: Callable[..., object] | None = None, bucket: Callable[[], Bucket] | None = None) -> None:
         self._find_bucket = bucket  # for a middleware that must know when the slot is settled
         self._bucket: Bucket | None = None
-        self._used = used  # is given the status, and tells the cost when the call ends
+        self._used = used and _taking_status(used)
         self.decision = decision
         self.status: int | None = None
         self.outcome: str | None = None
@@ -75,6 +77,16 @@ class Call:
         if error is None or by_status == "overload":
             return by_status
         return outcome_of_error(error, outgoing=outgoing, overloaded=overloaded)
+
+
+def _taking_status(used: Callable[..., object]) -> Callable[[int | None], object]:
+    try:
+        inspect.signature(used).bind()
+    except TypeError:
+        return used
+    except ValueError:  # a built-in function may have no signature
+        pass
+    return lambda _status: used()
 
 
 def end_calls(calls: Sequence[Call], error: BaseException | None = None) -> None:

@@ -181,9 +181,10 @@ class HttpLimit:
         return answer if isinstance(answer, Decisions) else _as_decisions(answer, self.limit)
 
     def _call_of(self, limit, key, decision, request):
-        used = limit.used and functools.partial(self._used, limit, request)
         bucket = functools.partial(self._freeing.of, limit.name, key) if key and decision.reservation else None
-        return Call(self.client, limit.name, decision, outgoing=False, used=used, bucket=bucket)
+        call = Call(self.client, limit.name, decision, outgoing=False, bucket=bucket)
+        call._used = limit.used and functools.partial(self._used, limit, request)  # Call() would inspect it for each request
+        return call
 
     def _used(self, limit, request, status):
         """Raises nothing: the slot must be freed, also if a handler that failed has left no cost."""
