@@ -31,6 +31,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		if asked.parts != nil { // any limit may have got slots since the last call
 			tried = &attempt{parts: asked.parts, name: newName(), sent: time.Now(), isNamed: node.takesNames(),
 				namesSlot: asked.once && !asked.parts[0].charge && !node.isOld()}
+			tried.isServed.Store(c.surelyServes(asked))
 		}
 		told := c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
 		silent, _ := told.(silence)
@@ -121,7 +122,7 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 		if tried.isNamed {
 			words = append(words, "CALL", tried.name)
 		}
-		late = &lateAnswer{asked.holds, c.serves(asked), func(answer any) {
+		late = &lateAnswer{asked.holds, c.serves(asked), &tried.isServed, func(answer any) {
 			c.courier.change(func(b *backlog, now time.Time) {
 				n.learnRelease(tried, answer)
 				b.hear(tried, answer, now)
@@ -189,14 +190,19 @@ func (c *Client) shareHasCrashed(ctx context.Context, limit string, n, other *no
 	return len(peeked) > 3 && peeked[3] == "local"
 }
 
-// serves is whether the call of an acquire is served if no node decides.
+// serves is whether the call of an acquire is let in if no node decides.
 func (c *Client) serves(asked *command) bool {
-	return asked.parts != nil && (c.options.Undecided == Admit || asked.parts[0].charge)
+	return asked.parts != nil && (c.admits() || asked.parts[0].charge)
+}
+
+func (c *Client) surelyServes(asked *command) bool {
+	return c.options.Undecided == Admit || asked.parts[0].charge
 }
 
 // unsentAttempt stands for an acquire that no node has got.
-func (c *Client) unsentAttempt(parts []taking, begun time.Time) *attempt {
+func (c *Client) unsentAttempt(parts []taking, begun time.Time, isServed bool) *attempt {
 	a := &attempt{parts: parts, name: newName(), sent: begun, answer: failure("UNAVAILABLE")}
+	a.isServed.Store(isServed)
 	for _, n := range c.nodes {
 		a.isNamed = a.isNamed || n.takesNames()
 	}

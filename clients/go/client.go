@@ -65,12 +65,13 @@ type Counts struct {
 	Unsettled int64 `json:"unsettled"` // settlements, and reports of undecided calls, that no node took
 }
 
-// Undecided says what to answer when no node decides.
+// Undecided says what to answer when no node decides. The zero value admits, but bills a call only once it is seen to be served:
+// by Call, Begin or a settlement.
 type Undecided int
 
 const (
-	Admit Undecided = iota
-	Refuse
+	Refuse Undecided = iota + 1
+	Admit            // and the program serves every such call
 )
 
 // Options of a client; the zero value is fine.
@@ -264,7 +265,11 @@ func (c *Client) settle(ctx context.Context, decision Decision, cost string, out
 // NoDecision is the answer when no node decides.
 func (c *Client) NoDecision() Decision {
 	c.undecided.Add(1)
-	return Decision{Admitted: c.options.Undecided == Admit, RetryAfterMs: -1, ResetAfterMs: -1, Source: "none"}
+	return Decision{Admitted: c.admits(), RetryAfterMs: -1, ResetAfterMs: -1, Source: "none"}
+}
+
+func (c *Client) admits() bool {
+	return c.options.Undecided == 0 || c.options.Undecided == Admit
 }
 
 func (c *Client) Counts() Counts {
@@ -335,12 +340,12 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, []
 		c.routes.decided(asked.limit)
 	}
 	if answer == nil && err == nil {
-		fate := map[Undecided]string{Admit: "admitted", Refuse: "refused"}[c.options.Undecided]
+		fate := map[bool]string{true: "admitted", false: "refused"}[c.admits()]
 		c.warning.say(false, "no node decided, so calls are %s: %s", fate, troubles(c.nodes))
 	}
 	served := answer == nil && c.serves(asked) && (err == nil || err == ctx.Err() && asked.parts[0].charge)
 	if served && asked.attempts == nil {
-		asked.attempts = []*attempt{c.unsentAttempt(asked.parts, now)}
+		asked.attempts = []*attempt{c.unsentAttempt(asked.parts, now, c.surelyServes(asked))}
 	}
 	return node, answer, c.giveUp(asked.attempts, served), err
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -18,6 +19,8 @@ const (
 	trusted   = time.Second      // after its last answer, a connection gets a request without a PING first
 	opening   = 5 * time.Second  // a connection goes on opening for so long, for later calls
 	listening = 10 * time.Minute // a connection is kept for a late answer as long as a reservation can be settled
+	// For so long, a program can show that it serves an undecided call, before its request is withdrawn.
+	claiming = 50 * time.Millisecond
 )
 
 // unsent is the answer of a connection that had ended.
@@ -33,9 +36,10 @@ type silence struct {
 
 // lateAnswer says what becomes of the answer to an acquire if nobody waits for it any more.
 type lateAnswer struct {
-	holds  bool      // it may call for a settlement
-	serves bool      // its call is served if no answer comes
-	hear   func(any) // gets it, or a silence if it is lost; called with the connection's mutex
+	holds    bool         // it may call for a settlement
+	serves   bool         // its call is let in if no answer comes
+	isServed *atomic.Bool // the program goes on with it
+	hear     func(any)    // gets it, or a silence if it is lost; called with the connection's mutex
 }
 
 type request struct {
@@ -268,10 +272,28 @@ func (c *connection) giveUp(r *request) {
 		c.closeLocked(nil)
 		return
 	}
-	if !serves && (!holds || c.alone) {
+	if mayWithdraw := !holds || c.alone; mayWithdraw && !serves {
 		_ = sender.CloseWrite()
+	} else if mayWithdraw {
+		time.AfterFunc(claiming, func() {
+			if !c.isServed() {
+				_ = sender.CloseWrite()
+			}
+		})
 	}
 	c.leaves, c.expiry = true, time.AfterFunc(listening, func() { c.close(nil) })
+}
+
+// isServed is whether a program goes on with a call whose answer is still to come.
+func (c *connection) isServed() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	for _, r := range c.pending {
+		if r.late != nil && r.late.serves && r.late.isServed.Load() {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *connection) close(byNode error) {

@@ -72,10 +72,10 @@ func takings(parts []Part) []taking {
 
 // NoDecisions is for a middleware: the answer for parts that AcquireAll has rejected. If it admits them, they are reported as served.
 func (c *Client) NoDecisions(parts []Part) Decisions {
-	if c.options.Undecided != Admit {
+	if !c.admits() {
 		return c.undecidedAll(nil)
 	}
-	return c.undecidedAll(c.giveUp([]*attempt{c.unsentAttempt(takings(parts), time.Now())}, true))
+	return c.undecidedAll(c.giveUp([]*attempt{c.unsentAttempt(takings(parts), time.Now(), true)}, true))
 }
 
 func (c *Client) undecidedAll(calls []string) Decisions {

@@ -3,7 +3,7 @@
 # One call with a new key meets a fault of faulty_relay.py, or is cancelled while its answer is late. It costs 100 of 1,000 tokens.
 # `with` has more arguments of the call, and `answer` what it must return, by default no decision.
 # With `fallback`, the client prefers one node, and has the others as its fallback. `undecided` is the client's option.
-# `settle` is the real cost, which the caller tells after the fault has passed.
+# `settle` is the real cost, which the caller tells after the fault has passed, or with `given_back` once all tokens are back.
 # `left` names the limits that it asks, and the tokens that each must have in the end. "" stands for a throttle.
 faults:
   # A request that may have arrived is not sent again.
@@ -26,25 +26,35 @@ faults:
   - {fault: uncertain, with: {id: order 2}, answer: {decided: true, remaining: 900}, left: {once-strict: 900}}
   - {fault: lost, with: {id: order 4}, answer: {decided: true, repeated: true}, left: {once-bill: 900}}
   - {fault: late, with: {id: order 5, reserve: true}, settle: 30, answer: {admitted: true}, left: {once-bill: 970}}
-  # A call that is served counts once, wherever its request got to.
-  - {fault: late, left: {once-bill: 900}}
-  - {fault: stalled, left: {once-bill: 900}}
-  - {fault: lost, left: {once-bill: 900}}
-  - {fault: uncertain, left: {once-bill: 900}}
-  - {fault: dropped, left: {once-bill: 900}}
-  - {fault: dropped, left: {once-slow: 1000, once-bill: 900}}
-  - {fault: unavailable, left: {once-bill: 900, once-quota: 900}}
+  # A program that says it serves undecided calls is billed once for each, wherever its request got to.
+  - {fault: late, undecided: admit, left: {once-bill: 900}}
+  - {fault: stalled, undecided: admit, left: {once-bill: 900}}
+  - {fault: lost, undecided: admit, left: {once-bill: 900}}
+  - {fault: uncertain, undecided: admit, left: {once-bill: 900}}
+  - {fault: dropped, undecided: admit, left: {once-bill: 900}}
+  - {fault: dropped, undecided: admit, left: {once-slow: 1000, once-bill: 900}}
+  - {fault: unavailable, undecided: admit, left: {once-bill: 900, once-quota: 900}}
+  - {fault: dropped, with: {charge: true}, left: {once-bill: 900}}
   - {fault: dropped, undecided: refuse, with: {charge: true}, left: {once-bill: 900}}
   # It counts with the cost that is settled, or else with its estimate.
+  - {fault: late, undecided: admit, with: {reserve: true}, settle: 30, left: {once-slots: 970, once-bill: 970}}
+  - {fault: late, undecided: admit, with: {reserve: true}, left: {once-quota: 900}}
+  - {fault: late, undecided: admit, left: {once-slots: 900}}
+  # Any other program may ask again, so nothing is reported for it.
+  - {fault: dropped, left: {once-bill: 1000}}
+  - {fault: dropped, with: {reserve: true}, left: {once-bill: 1000}}
+  - {fault: unavailable, left: {once-bill: 1000, once-quota: 1000}}
+  - {fault: lost, left: {once-bill: 900}}
+  # Its settlement shows that it has served the call, also after the reservation was given back.
   - {fault: late, with: {reserve: true}, settle: 30, left: {once-bill: 970}}
   - {fault: late, with: {reserve: true}, settle: 30, left: {once-quota: 970}}
-  - {fault: late, with: {reserve: true}, settle: 30, left: {once-slots: 970, once-bill: 970}}
+  - {fault: late, with: {reserve: true}, given_back: true, settle: 30, left: {once-bill: 970, once-quota: 970}}
   - {fault: lost, with: {reserve: true}, settle: 30, left: {once-bill: 970}}
   - {fault: lost, with: {reserve: true}, settle: 130, left: {once-bill: 870}}
   - {fault: dropped, with: {reserve: true}, settle: 30, left: {once-bill: 970}}
   - {fault: unavailable, with: {reserve: true}, settle: 30, left: {once-quota: 970}}
-  - {fault: late, with: {reserve: true}, left: {once-quota: 900}}
   - {fault: dropped, settle: 30, left: {once-bill: 900}}
+  - {fault: lost, settle: 30, left: {once-bill: 900}}
   # A call that is not served does not count.
   - {fault: late, undecided: refuse, left: {once-bill: 1000}}
   - {fault: stalled, undecided: refuse, left: {once-bill: 1000}}
@@ -52,8 +62,11 @@ faults:
   - {fault: uncertain, undecided: refuse, with: {reserve: true}, left: {once-bill: 1000}}
   - {fault: late, undecided: refuse, with: {reserve: true}, left: {once-quota: 1000}}
   - {fault: cancelled, answer: {cancelled: true}, left: {once-bill: 1000}}
-  # A slot that nobody heard of is given back.
-  - {fault: late, left: {once-slots: 900}}
+  # A slot or reservation that nobody heard of is given back.
+  - {fault: late, left: {once-slots: 1000}}
+  - {fault: stalled, left: {once-slots: 1000}}
+  - {fault: late, with: {reserve: true}, left: {once-quota: 1000}}
+  - {fault: late, left: {once-slots: 1000, once-strict: 900}}
   - {fault: late, undecided: refuse, left: {once-slots: 1000}}
   - {fault: stalled, undecided: refuse, left: {once-slots: 1000}}
   - {fault: lost, left: {once-slots: 1000}}

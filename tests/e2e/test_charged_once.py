@@ -5,6 +5,7 @@ import re
 import shutil
 import socket
 import subprocess
+import sys
 
 import language_drivers
 import pytest
@@ -92,7 +93,7 @@ def test_a_call_that_meets_a_fault(client, relays, nodes, case):
 
     def struck():
         """Repeats if a busy machine kept the request from being decided."""
-        client.do("open", **where, undecided=case.get("undecided", "admit"),
+        client.do("open", **where, **{name: case[name] for name in case.keys() & {"undecided"}},
                   timeout_ms=IMPATIENT_MS if kind in ("late", "stalled") else PATIENT_MS)
         fault, key = relays.arm("late" if kind == "cancelled" else kind), next(KEYS)
         if kind == "cancelled":
@@ -105,6 +106,8 @@ def test_a_call_that_meets_a_fault(client, relays, nodes, case):
 
     key, answer = until(struck, "the request is decided")
     assert answer.items() >= (case.get("answer") or {"decided": False}).items()
+    if case.get("given_back"):
+        until(lambda: all(left(nodes[0], limit, key) == BURST for limit in limits), "the reservations are given back")
     if "settle" in case:
         client.do("settle", cost=case["settle"])
     for step in ("counts", "close"):  # closing sends whatever the client still has to tell
@@ -119,10 +122,10 @@ def opened(client, relays, timeout_ms=PATIENT_MS, **options):
     return next(KEYS)
 
 
-@pytest.mark.parametrize("undecided", ["admit", "refuse"])
-def test_only_a_call_that_is_refused_is_withdrawn(client, relays, undecided):
+@pytest.mark.parametrize("undecided", ["admit", "refuse", None])
+def test_a_call_is_withdrawn_unless_it_is_known_to_be_served(client, relays, undecided):
     def struck():
-        key = opened(client, relays, IMPATIENT_MS, undecided=undecided)
+        key = opened(client, relays, IMPATIENT_MS, **({"undecided": undecided} if undecided else {}))
         if call(client, "once-bill", key)["decided"]:  # the client now knows that the limit has no slots
             fault = relays.arm("late")
             call(client, "once-bill", key)
@@ -130,12 +133,51 @@ def test_only_a_call_that_is_refused_is_withdrawn(client, relays, undecided):
         return None
 
     fault = until(struck, "the request is sent")
-    if undecided == "refuse":
+    if undecided != "admit":
         until(fault.is_withdrawn, "the client ends its sending side")
     else:
         until(lambda: any(b"BRIGADE.USED" in command for command in relays.commands), "the client stops waiting")
         assert not fault.is_withdrawn()
     fault.release()
+
+
+def test_the_scope_of_a_call_shows_that_it_is_served(client, relays, nodes):
+    def is_kept():
+        """Repeats if a busy machine kept the request from its fault, or the scope from beginning in time."""
+        key = opened(client, relays, IMPATIENT_MS)
+        if not call(client, "once-quota", next(KEYS))["decided"]:  # the client now knows that the limit has no slots
+            return False
+        fault = relays.arm("stalled")
+        client.do("call", limit="once-quota", key=key, cost=COST, seconds=0.2)
+        is_open = fault.struck.is_set() and not fault.is_withdrawn()
+        return fault.release() and is_open and left(nodes[0], "once-quota", key) == BURST - COST
+
+    until(is_kept, "the request is not withdrawn")
+    key, relays.is_down = opened(client, relays), True
+    client.do("call", limit="once-bill", key=key, cost=COST)
+    relays.is_down = False
+    until(lambda: left(nodes[0], "once-bill", key) == BURST - COST, "the call is billed")
+
+
+def test_a_program_that_asks_again_is_billed_once(client, relays, nodes):
+    key, relays.is_down = opened(client, relays), True
+    client.do("each", limit="once-bill", keys=[key] * 20)
+    relays.is_down = False
+    assert call(client, "once-bill", key)["decided"]
+    client.do("close")
+    assert (left(nodes[0], "once-bill", key), client.do("counts")["unsettled"]) == (BURST - COST, 0)
+
+
+@pytest.mark.parametrize("used", ["lambda: 30", "lambda cost=30: cost", "[30].pop", "lambda status: status - 170"])
+def test_a_python_call_takes_its_cost_from_a_function_with_or_without_the_status(nodes, used):
+    key = next(KEYS)
+    program = f"""import brigade
+client = brigade.Client("{HOST}:{nodes[0].ports['redis']}", timeout_ms={PATIENT_MS})
+call = brigade.Call(client, "once-bill", client.acquire("once-bill", "{key}", cost={COST}, reserve=True), outgoing=False, used={used})
+call.status = 200
+call.end()"""
+    subprocess.run([sys.executable, "-B", "-c", program], cwd=ROOT / "clients/python", check=True, timeout=PATIENCE)
+    until(lambda: left(nodes[0], "once-bill", key) == BURST - 30, "it is settled")
 
 
 def test_each_request_has_a_new_name(client, relays):
@@ -148,7 +190,7 @@ def test_each_request_has_a_new_name(client, relays):
 
 def test_a_node_of_an_earlier_release_gets_no_name_and_no_report(client, relays, nodes):
     relays.rejects_call, key = True, next(KEYS)
-    client.do("open", nodes=relays.addresses[:1], timeout_ms=PATIENT_MS)
+    client.do("open", nodes=relays.addresses[:1], timeout_ms=PATIENT_MS, undecided="admit")
     assert call(client, "once-bill", key)["decided"]
     for kind in ("lost", "unavailable"):
         relays.arm(kind)
@@ -159,7 +201,7 @@ def test_a_node_of_an_earlier_release_gets_no_name_and_no_report(client, relays,
 
 
 def test_settlements_and_reports_outlast_an_outage(client, relays, nodes):
-    key = opened(client, relays)
+    key = opened(client, relays, undecided="admit")
     assert call(client, "once-bill", key, reserve=True)["reservation"]
     relays.is_down = True
     assert not client.do("settle", cost=30)["settled"]
@@ -172,7 +214,7 @@ def test_settlements_and_reports_outlast_an_outage(client, relays, nodes):
 
 
 def test_what_a_closed_client_could_not_tell_is_counted(client, relays):
-    key, relays.is_down = opened(client, relays), True
+    key, relays.is_down = opened(client, relays, undecided="admit"), True
     call(client, "once-bill", key)
     client.do("close")
     assert client.do("counts")["unsettled"] == 1
@@ -221,14 +263,14 @@ def test_a_slot_is_freed_whose_answer_comes_long_after_its_call(client, relays, 
 
 
 def test_a_report_that_an_earlier_release_rejects_is_counted(client, relays):
-    key, relays.is_down = opened(client, relays), True
+    key, relays.is_down = opened(client, relays, undecided="admit"), True
     call(client, "once-bill", key)
     relays.rejects_call, relays.is_down = True, False
     until(lambda: client.do("counts")["unsettled"] == 1, "the report is dropped")
 
 
 def test_a_flood_of_one_limit_does_not_crowd_out_the_reports_of_another(client, relays, nodes):
-    key, relays.is_down = opened(client, relays), True
+    key, relays.is_down = opened(client, relays, undecided="admit"), True
     call(client, "once-bill", key)
     client.do("each", limit="once-slow", keys=["k" * 60_000] * 600)  # more than the backlog holds
     assert client.do("counts")["unsettled"] > 0
@@ -237,7 +279,7 @@ def test_a_flood_of_one_limit_does_not_crowd_out_the_reports_of_another(client, 
 
 
 def test_a_full_backlog_keeps_the_reports_of_a_strict_limit(client, relays, nodes):
-    key = opened(client, relays)
+    key = opened(client, relays, undecided="admit")
     assert call(client, "once-bill", key)["decided"]
     relays.is_down = True
     call(client, "once-bill", key)
@@ -256,7 +298,7 @@ def test_a_program_that_ends_reports_its_calls(drivers, relays, nodes, name):
     def billed():
         """Repeats if a busy machine made the report late."""
         program, key = language_drivers.start(name), next(KEYS)
-        opened(program, relays)
+        opened(program, relays, undecided="admit")
         relays.arm("dropped")
         call(program, "once-bill", key, reserve=True)
         if name == "java":  # its program may go on after the end has begun

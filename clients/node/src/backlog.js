@@ -21,6 +21,7 @@ const JOB_BYTES = 512; // besides a key and an id
 // An acquire as it is sent to one node. Its random name is its CALL if `isNamed`, and its SLOT if `namesSlot`.
 class Attempt {
   name = randomUUID();
+  isClaimed = false; // the program has shown that it serves the call
   /** @type {any} undefined: it may still come */
   answer;
   /** @type {Call[]} one for each part, once nobody waits for the answer */
@@ -48,6 +49,7 @@ class Job {
   size = JOB_BYTES;
   isGuess = false; // there may be nothing to settle
   isHeld = false; // a call that still runs
+  isUnclaimed = false; // a call that was let in, but that the program may drop or ask for again
   due = 0; // infinite while it is under way
   copies = 0; // that may have arrived
 
@@ -91,22 +93,43 @@ class Call extends Job {
     this.cost = served ? part.cost : 0;
   }
 
+  claim() {
+    this.isUnclaimed = false;
+    this.attempt.isClaimed = true;
+  }
+
+  // The command that frees what an unclaimed call holds. If it is claimed after all, it is one that no node has got.
+  giveBack() {
+    const [part, reservation] = [this.attempt.parts[this.index], this.#reservation()];
+    if (!this.isUnclaimed || !reservation || part.id.length > 0) return undefined;
+    this.attempt = Object.assign(new Attempt([part], this.since, this.attempt.isNamed, false), {answer: new Failure('UNAVAILABLE')});
+    this.index = 0;
+    return ['BRIGADE.SETTLE', reservation, 0, 'OUTCOME', 'ignore'];
+  }
+
+  #reservation() {
+    const {answer, parts} = this.attempt;
+    const isTaken = Array.isArray(answer) && (answer[0] === 1 || parts[this.index].charge);
+    return isTaken && (Array.isArray(answer[4]) ? answer[4][this.index] : answer)[4];
+  }
+
   /** @param {number} now */
   dueAfter(now) {
     const needsEnd = this.attempt.parts[this.index].reserve || this.words(now)[0] === 'BRIGADE.SETTLE'; // a fixed cost does not
-    if (this.isHeld && needsEnd) return this.since + HELD_MS;
+    if (this.isUnclaimed || (this.isHeld && needsEnd)) return this.since + HELD_MS;
     return this.attempt.answer === undefined ? this.awaitedUntil : Math.max(now, this.claimedUntil);
   }
 
   /** @param {number} now */
   words(now) {
+    if (this.isUnclaimed) return [];
     const {answer, isNamed, name, parts} = this.attempt;
     const {limit, key, cost, id, reserve, charge} = parts[this.index];
     const stands = this.served && (reserve || this.cost !== 0); // a fixed cost can only be taken back in full
     const used = stands && !reserve ? cost : this.cost;
     const isDecided = Array.isArray(answer);
     const isTaken = isDecided && (answer[0] === 1 || charge);
-    const reservation = isTaken && (Array.isArray(answer[4]) ? answer[4][this.index] : answer)[4];
+    const reservation = this.#reservation();
     if (reservation && (this.served || id.length === 0)) { // an id's reservation may be that of a repeat, too
       return ['BRIGADE.SETTLE', reservation, costWord(this.cost), 'OUTCOME', this.outcome];
     }
@@ -150,10 +173,11 @@ class Backlog {
    * @param {Attempt} attempt
    * @param {number} now
    * @param {boolean} served
+   * @param {boolean} known otherwise only hold() and end() make the calls count
    */
-  giveUp(attempt, now, served) {
-    attempt.calls = attempt.parts.map((_, index) => new Call(attempt, index, now, served));
-    for (const call of attempt.calls) this.#add(call, call.dueAfter(now));
+  giveUp(attempt, now, served, known = true) {
+    attempt.calls = attempt.parts.map((_, index) => Object.assign(new Call(attempt, index, now, served), {isUnclaimed: served && !known}));
+    for (const call of attempt.calls) this.#addCall(call, now);
     return attempt.calls.map(({name}) => name);
   }
 
@@ -171,7 +195,7 @@ class Backlog {
     }
     for (const call of attempt.calls) {
       // A second report would add to a plain quota's error.
-      if (call.copies === 0 || call.words(now)[0] === 'BRIGADE.SETTLE') this.#add(call, call.dueAfter(now));
+      if (call.copies === 0 || call.words(now)[0] === 'BRIGADE.SETTLE') this.#addCall(call, now);
     }
   }
 
@@ -183,6 +207,7 @@ class Backlog {
   hold(name, now) {
     const call = this.#jobs.get(name);
     if (!(call instanceof Call) || call.copies > 0) return;
+    call.claim();
     call.isHeld = true;
     call.due = call.dueAfter(now);
   }
@@ -196,13 +221,17 @@ class Backlog {
   end(name, cost, outcome, now) {
     const call = this.#jobs.get(name);
     if (!(call instanceof Call) || !(call.isHeld || (call.claimedUntil > 0 && call.copies === 0))) return;
+    call.claim();
     Object.assign(call, {isHeld: false, claimedUntil: 0, outcome, cost: cost ?? call.cost});
     call.due = call.dueAfter(now);
   }
 
   /** @param {number} now */
   endAll(now) {
-    for (const name of this.#jobs.keys()) this.end(name, undefined, 'ignore', now);
+    for (const job of this.#jobs.values()) {
+      if (job.isUnclaimed) this.#remove(job);
+      else this.end(job.name, undefined, 'ignore', now);
+    }
   }
 
   /**
@@ -266,6 +295,16 @@ class Backlog {
   }
 
   /**
+   * @param {Call} call
+   * @param {number} now
+   */
+  #addCall(call, now) {
+    const words = call.giveBack();
+    if (words) this.settle(words, now);
+    this.#add(call, call.dueAfter(now));
+  }
+
+  /**
    * @param {Job} job
    * @param {number} due
    */
@@ -274,18 +313,21 @@ class Backlog {
     this.#jobs.set(job.name, job);
     job.due = due;
     this.#bytes += job.size;
-    if (this.#bytes > BYTES_MAX) this.#makeRoom(due);
+    if (this.#bytes > BYTES_MAX) this.#makeRoom(due, job.since - CLAIMED_MS);
   }
 
   /**
-   * Drops a tenth: first of limits without a quota, last of strict ones and settlements, else of the limit that has most.
+   * Drops a tenth: first calls that are unclaimed since before `stale`, then those of limits without a quota, last of strict ones and
+   * settlements, else of the limit that has most.
    * @param {number} now
+   * @param {number} stale
    */
-  #makeRoom(now) {
+  #makeRoom(now, stale) {
     const sizes = new Map();
     for (const {limit, size} of this.#jobs.values()) sizes.set(limit, (sizes.get(limit) ?? 0) + size);
     for (const [limit, size] of sizes) if (limit === '' || this.#limits.isStrict(limit)) sizes.set(limit, size - 2 * BYTES_MAX);
-    const rank = (/** @type {Job} */ {limit}) => (this.#noQuota.has(limit) ? 2 * BYTES_MAX : sizes.get(limit));
+    const rank = (/** @type {Job} */ {limit, isUnclaimed, since}) =>
+      (isUnclaimed && since < stale ? 3 * BYTES_MAX : this.#noQuota.has(limit) ? 2 * BYTES_MAX : sizes.get(limit));
     for (const job of [...this.#jobs.values()].sort((a, b) => rank(b) - rank(a))) {
       if (this.#bytes <= 0.9 * BYTES_MAX) return;
       this.#drop(job, 'the backlog is full', now);

@@ -35,19 +35,21 @@ class Client {
   #courier = new Courier(this, this.#limits);
   #warning = new RareWarning();
   #charges = new Set(); // under way: a caller who does not await one may close at once
+  #servesAll; // the program has said that it serves undecided calls
   #toldOfCost = false;
   #lacksAllUntil = 0; // a node does not know BRIGADE.ACQUIREALL
   #reports = new Reports((words) => this.#report(words));
 
   // `nodes`: the addresses that the nodes have for --redis, as an array or with commas; the order is each client's own,
   // so that they spread. `timeoutMs`: for a decision, however many nodes are asked for it. `undecided`: 'admit' or
-  // 'refuse' when no node decides. `token`: sent as AUTH. `tls`: what tls.connect() needs, such as {ca}.
+  // 'refuse' when no node decides; without it, the client admits too, but bills a call only once it is seen to be served.
+  // `token`: sent as AUTH. `tls`: what tls.connect() needs, such as {ca}.
   // `routeKeys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek() ask why a
   // request was refused; nodes of earlier releases reject that. `overloadStatuses`: the HTTP statuses that tell an adaptive
   // limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed.
-  constructor(nodes, {timeoutMs = 80, undecided = 'admit', token, tls, routeKeys = true, reasons = false,
+  constructor(nodes, {timeoutMs = 80, undecided, token, tls, routeKeys = true, reasons = false,
     overloadStatuses = OVERLOADED, fallback} = {}) {
-    if (!['admit', 'refuse'].includes(undecided)) {
+    if (![undefined, 'admit', 'refuse'].includes(undecided)) {
       throw new TypeError(`undecided: expected 'admit' or 'refuse': ${undecided}`);
     }
     const listed = (addresses) => (Array.isArray(addresses) ? addresses : addresses.split(','));
@@ -57,7 +59,8 @@ class Client {
     this.#reason = reasons ? ['REASON'] : [];
     this.timeoutMs = timeoutMs;
     this.overloadStatuses = [...overloadStatuses];
-    this.admitUndecided = undecided === 'admit';
+    this.admitUndecided = undecided !== 'refuse';
+    this.#servesAll = undecided === 'admit';
     this.connecting = {token, tls};
     // Decisions that no node took; requests that one node did not answer, or could not decide; settlements, and
     // reports of undecided calls, that no node took.
@@ -250,7 +253,7 @@ class Client {
       }
       if (!found && request.parts && this.#serves(request)) {
         if (attempts.length === 0) attempts.push(this.#unsent(request.parts, now));
-        return {calls: this.#giveUp(attempts.splice(-1), true)};
+        return {calls: this.#giveUp(attempts.splice(-1), true, this.#surelyServes(request))};
       }
     } finally {
       if (attempts.length > 0) this.#giveUp(attempts, false);
@@ -263,13 +266,17 @@ class Client {
     return this.admitUndecided || Boolean(parts[0].charge);
   }
 
+  #surelyServes({parts}) {
+    return this.#servesAll || Boolean(parts[0].charge);
+  }
+
   #unsent(parts, now = performance.now()) {
     const attempt = new Attempt(parts, now, this.nodes.some((node) => node.unnamedUntil <= now), false);
     return Object.assign(attempt, {answer: new Failure('UNAVAILABLE')});
   }
 
-  #giveUp(attempts, served) {
-    return attempts.flatMap((attempt) => this.#courier.change((backlog, now) => backlog.giveUp(attempt, now, served)));
+  #giveUp(attempts, served, known = true) {
+    return attempts.flatMap((attempt) => this.#courier.change((backlog, now) => backlog.giveUp(attempt, now, served, known)));
   }
 
   // The first node that answers, and its answer. Each but the last may take half of the time that is left, beside what
@@ -348,7 +355,8 @@ class Client {
         .then((reply) => reply instanceof Silence || this.#routes.learn(limit, node, reply));
     }
     const ms = once ? budget.left : waiting + patience;
-    const late = attempt && {holds, serves: this.#serves(request), hear: (answer) => this.#hear(node, attempt, answer)};
+    const late = attempt && {holds, serves: this.#serves(request), isServed: () => this.#surelyServes(request) || attempt.isClaimed,
+      hear: (answer) => this.#hear(node, attempt, answer)};
     const answer = await connection.ask(bytes, ms, late);
     budget.left -= Math.min(performance.now() - begun, ms); // more is the time of a program that was busy
     return answer;

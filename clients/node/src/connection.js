@@ -12,6 +12,7 @@ const KEEPALIVE_MS = 30_000; // after which TCP probes an idle connection, so th
 const OPENING_MS = 5000; // for which a connection goes on opening, for later calls
 const LISTENING_MS = 600_000; // for which a connection is kept for a late answer: as long as a reservation can be settled
 const SETTLING_MS = 2000; // for which such an answer may delay the end of the program
+const CLAIMING_MS = 50; // in which a program can show that it serves an undecided call, before its request is withdrawn
 const OLD_NODE_MS = 60_000; // for which a node that rejected the option CALL or SLOT, or BRIGADE.ACQUIREALL, is asked without it
 const PING = encode(['PING']);
 
@@ -84,8 +85,8 @@ class Connection {
   }
 
   // The answer, or a Silence. All requests of one turn of the event loop are written together. An acquire has `late`:
-  // {hear, holds, serves}. hear() gets the answer if nobody waits for it any more, or a Silence if it is lost. `holds`: that
-  // answer may call for a settlement. `serves`: the call is served if no answer comes.
+  // {hear, holds, serves, isServed}. hear() gets the answer if nobody waits for it any more, or a Silence if it is lost. `holds`: that
+  // answer may call for a settlement. `serves`: the call is let in if no answer comes. isServed(): the program goes on with it.
   ask(bytes, ms, late) {
     return new Promise((resolve) => {
       if (this.closed) return resolve(new Silence(false, false));
@@ -175,7 +176,11 @@ class Connection {
     const holds = acquires.some(({late}) => late.holds);
     this.leaves = true;
     this.#flush();
-    if ((!holds || this.alone) && !acquires.some(({late}) => late.serves)) this.socket.end();
+    if (!holds || this.alone) {
+      const withdraw = () => this.closed || acquires.some(({late}) => late.isServed()) || this.socket.end();
+      if (acquires.some(({late}) => late.serves)) setTimeout(withdraw, CLAIMING_MS).unref();
+      else withdraw();
+    }
     this.#timer = setTimeout(() => {
       this.socket.unref();
       this.#timer = setTimeout(() => this.close(), LISTENING_MS).unref();

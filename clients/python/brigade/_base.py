@@ -130,14 +130,15 @@ class Request(typing.NamedTuple):
 class BaseClient:
     """`nodes`: the addresses that the nodes have for --redis, as a list or with commas; the order is each client's own,
     so that they spread. `timeout_ms`: for a decision, however many nodes are asked for it. `undecided`: "admit" or
-    "refuse" when no node decides. `token`: sent as AUTH. `tls`: an ssl.SSLContext that trusts the nodes' certificates; None:
+    "refuse" when no node decides; None admits too, but bills a call only once it is seen to be served.
+    `token`: sent as AUTH. `tls`: an ssl.SSLContext that trusts the nodes' certificates; None:
     in the clear. `route_keys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek()
     ask why a request was refused; nodes of earlier releases reject that. `overload_statuses`: the HTTP statuses that
     tell an adaptive limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed."""
 
-    def __init__(self, nodes, *, timeout_ms=80, undecided="admit", token=None, tls=None, route_keys=True, reasons=False,
+    def __init__(self, nodes, *, timeout_ms=80, undecided=None, token=None, tls=None, route_keys=True, reasons=False,
                  overload_statuses=OVERLOADED, fallback=None):
-        if undecided not in ("admit", "refuse"):
+        if undecided not in (None, "admit", "refuse"):
             raise ValueError(f'undecided: expected "admit" or "refuse": {undecided!r}')
         preferred = [Node(address) for address in _listed(nodes)]
         random.shuffle(preferred)
@@ -146,7 +147,8 @@ class BaseClient:
         self._limits = Limits()
         self._reports = Reports()
         self._timeout = timeout_ms / 1000
-        self._admit_undecided = undecided == "admit"
+        self._admit_undecided = undecided != "refuse"
+        self._serves_all = undecided == "admit"  # the program has said that it serves undecided calls
         self.overload_statuses = frozenset(overload_statuses)
         self._token = token
         self._tls = tls
@@ -317,7 +319,7 @@ class BaseClient:
             causes = "; ".join(f"{one.address}: {one.trouble}" for one in self._nodes if one.trouble)
             self._warning.say(f"no node decided, so calls are {'admitted' if self._admit_undecided else 'refused'}: {causes}")
             if request.parts and self._serves(request):
-                return None, self._give_up(attempts or [self._unsent(request.parts, now)], True)
+                return None, self._give_up(attempts or [self._unsent(request.parts, now)], True, self._surely_serves(request))
             return None, self._give_up(attempts, False)
         self._give_up(attempts, False)
         if self._routes:
@@ -326,6 +328,9 @@ class BaseClient:
 
     def _serves(self, request):
         return self._admit_undecided or request.parts[0].charge
+
+    def _surely_serves(self, request):
+        return self._serves_all or request.parts[0].charge
 
     def _unsent(self, parts, now):
         attempt = Attempt(parts, now, is_named=any(node.unnamed_until <= now for node in self._nodes))
@@ -337,12 +342,12 @@ class BaseClient:
         parts = [_part(**request) for request in requests]
         return _undecided_all(decision, self._give_up([self._unsent(parts, time.monotonic())], True))
 
-    def _give_up(self, attempts, served):
+    def _give_up(self, attempts, served, known=True):
         """If the call is served, the last attempt bears its cost, and the names of its calls are returned."""
         if not attempts:
             return []
         with self._backlog() as backlog:
-            names = [backlog.give_up(one, time.monotonic(), served and one is attempts[-1]) for one in attempts]
+            names = [backlog.give_up(one, time.monotonic(), served and one is attempts[-1], known=known) for one in attempts]
         return names[-1] if served else []
 
     def _hear(self, node, attempt, answer):
@@ -459,7 +464,7 @@ class BaseClient:
         if attempt:
             words = words + ["SLOT", attempt.name] * attempt.names_slot + ["CALL", attempt.name] * attempt.is_named
             charge = Charge(has_next or node.failed_until > 0, functools.partial(self._hear, node, attempt), request.holds,
-                            self._serves(request))
+                            self._serves(request), lambda: self._surely_serves(request) or attempt.is_claimed)
         elif request.once:
             charge = Charge(has_next or node.failed_until > 0, None, False, False)
         return Ask(node, words, patience, left if request.once else waiting + patience, request.wait > 0, route, batch, charge,

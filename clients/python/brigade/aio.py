@@ -9,7 +9,7 @@ from ._base import SETTLING, BaseClient
 from ._calls import AsyncScope
 from ._connection import keep_alive
 from ._reports import COLLECTING
-from ._requests import LISTENING, OPENING, TRUSTED, Silence
+from ._requests import CLAIMING, LISTENING, OPENING, TRUSTED, Silence
 from ._resp import Failure, decode, encode
 
 # To one node. Requests share them when there are more: a thousand at once must not open a thousand.
@@ -275,12 +275,17 @@ class _Connection(asyncio.Protocol):
         if not acquires:
             self.close()
             return
-        if not any(acquire.stays_open(cancelled=cancelled) for acquire, cancelled in acquires):
+        self._withdraw(acquires)
+        self.leaves = True
+        self.expiry = self.loop.call_later(LISTENING, self.close)
+
+    def _withdraw(self, acquires, waited=False):
+        if not (self.closed or any(acquire.stays_open(cancelled=cancelled, waited=waited) for acquire, cancelled in acquires)):
             # A transport with TLS has no write_eof(), and uvloop's sockets have no shutdown().
             with contextlib.suppress(OSError), socket.socket(fileno=socket.dup(self.socket.fileno())) as copy:
                 copy.shutdown(socket.SHUT_WR)
-        self.leaves = True
-        self.expiry = self.loop.call_later(LISTENING, self.close)
+        elif not waited:
+            self.loop.call_later(CLAIMING, self._withdraw, acquires, True)
 
     def _tick(self):
         """A step counts as one however late it comes: a program that is busy itself must not take its nodes for dead."""

@@ -3,13 +3,14 @@
 import contextlib
 import os
 import threading
+import time
 
 from ._base import BaseClient
 from ._calls import Scope
 from ._connection import Clock, Connection
 from ._renewals import Watcher
 from ._reports import COLLECTING
-from ._requests import LISTENING, Silence
+from ._requests import CLAIMING, LISTENING, Silence
 from ._resp import Failure, encode
 
 IDLE_MAX = 64  # connections to a node that are kept while nobody needs them
@@ -140,9 +141,13 @@ class Client(BaseClient):
         if not ask.stays_open(cancelled=cancelled):
             connection.stop_sending()
         with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
-            threading.Thread(target=self._listen, args=(connection, ask), daemon=True).start()
+            threading.Thread(target=self._listen, args=(connection, ask, cancelled), daemon=True).start()
 
-    def _listen(self, connection, ask):
+    def _listen(self, connection, ask, cancelled):
+        if ask.stays_open(cancelled=cancelled) and not ask.stays_open(cancelled=cancelled, waited=True):
+            time.sleep(CLAIMING)
+            if not ask.stays_open(cancelled=cancelled, waited=True):
+                connection.stop_sending()
         answer = lost = Silence(sent=True, closed=True)
         clock = Clock()
         try:

@@ -143,8 +143,10 @@ final class Driver {
     private Object open(Told told) throws Exception {
         Options options = Options.DEFAULT.timeoutMs(told.whole("timeout_ms", 80)).token(told.text("token")).reasons(told.flag("reasons"))
                 .fallback(told.text("fallback"))
-                .routeKeys(!told.has("route_keys") || told.flag("route_keys"))
-                .undecided("refuse".equals(told.text("undecided")) ? Options.Undecided.REFUSE : Options.Undecided.ADMIT);
+                .routeKeys(!told.has("route_keys") || told.flag("route_keys"));
+        if (told.has("undecided")) {
+            options = options.undecided(Options.Undecided.valueOf(told.text("undecided").toUpperCase(Locale.ROOT)));
+        }
         client = new Client(String.join(",", told.texts("nodes")), told.has("tls_ca") ? options.tls(trusting(told.text("tls_ca"))) : options);
         return Map.of();
     }

@@ -89,9 +89,7 @@ func open(c call) (any, error) {
 		nodes = strings.Join(addresses, ",")
 	}
 	options := brigade.Options{TimeoutMs: c.TimeoutMs, Token: c.Token, Reasons: c.Reasons, Fallback: c.Fallback}
-	if c.Undecided == "refuse" {
-		options.Undecided = brigade.Refuse
-	}
+	options.Undecided = map[string]brigade.Undecided{"admit": brigade.Admit, "refuse": brigade.Refuse}[c.Undecided]
 	if c.TLSCA != "" {
 		text, err := os.ReadFile(c.TLSCA)
 		if err != nil {

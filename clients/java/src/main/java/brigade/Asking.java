@@ -61,7 +61,8 @@ final class Asking<T> {
         Node node = nodes.get(at);
         List<Request> parts = command.effect().parts();
         Attempt attempt = parts.isEmpty() ? null // any limit may have got slots since the last call
-                : new Attempt(parts, now(), node.takesNames(), command.effect().once() && !parts.get(0).charge() && !node.isOld());
+                : new Attempt(parts, now(), node.takesNames(), command.effect().once() && !parts.get(0).charge() && !node.isOld())
+                        .served(cluster.surelyServes(parts));
         long left = ends - now();
         long waiting = Math.max(0, Math.min(left - command.timeout(), command.effect().waiting()));
         Turn turn = new Turn(node, attempt, waiting, (left - waiting) / (hasNext() ? 2 : 1));
@@ -120,7 +121,8 @@ final class Asking<T> {
             Collections.addAll(words, "CALL", attempt.name());
         }
         Connection.Late late = attempt == null ? null
-                : new Connection.Late(effect.holds(), cluster.serves(effect.parts()), told -> cluster.hear(turn.node(), attempt, told));
+                : new Connection.Late(effect.holds(), cluster.serves(effect.parts()), attempt::isServed,
+                        told -> cluster.hear(turn.node(), attempt, told));
         cluster.fetchRoute(connection, turn.node(), command.target().limit(), turn.patience());
         Connection.Sent sent = connection.send(words, late);
         if (effect.waiting() > 0) {
@@ -217,7 +219,7 @@ final class Asking<T> {
         boolean isCancelled = answer == null && result.isDone();
         boolean served = isCancelled ? isCharge : answer == null && cluster.serves(parts);
         if (served && undecided == null) {
-            undecided = cluster.unsent(parts, begun);
+            undecided = cluster.unsent(parts, begun).served(cluster.surelyServes(parts));
         }
         if (isCancelled) {
             giveUp(served);

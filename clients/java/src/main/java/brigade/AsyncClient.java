@@ -123,7 +123,8 @@ public final class AsyncClient implements AutoCloseable {
 
     public Decisions undecidedAll(List<Request> requests) {
         List<Request> parts = List.copyOf(requests);
-        return commands.undecidedAll(parts, cluster.serves(parts) ? cluster.giveUp(cluster.unsent(parts, Background.now()), true) : null);
+        Attempt attempt = cluster.unsent(parts, Background.now()).served(true);
+        return commands.undecidedAll(parts, cluster.serves(parts) ? cluster.giveUp(attempt, true) : null);
     }
 
     public Options options() {

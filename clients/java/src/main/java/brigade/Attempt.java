@@ -16,6 +16,7 @@ final class Attempt {
     private final long sent;
     private final boolean namesSlot;
     private volatile boolean isNamed;
+    private volatile boolean isServed;
     private volatile Object answer;
     private List<Job> calls = List.of();
 
@@ -54,6 +55,16 @@ final class Attempt {
 
     void setUnnamed() {
         isNamed = false;
+    }
+
+    /** Whether the program goes on with the call if no node decides, and the client knows it. */
+    boolean isServed() {
+        return isServed;
+    }
+
+    Attempt served(boolean value) {
+        isServed = value;
+        return this;
     }
 
     /** Null while it may still come. */

@@ -172,9 +172,13 @@ final class Cluster {
         }));
     }
 
-    /** Whether the call of an acquire is served if no node decides. */
+    /** Whether the call of an acquire is let in if no node decides. */
     boolean serves(List<Request> parts) {
         return !parts.isEmpty() && (options.undecided() == Options.Undecided.ADMIT || parts.get(0).charge());
+    }
+
+    boolean surelyServes(List<Request> parts) {
+        return options.servesUndecided() || parts.get(0).charge();
     }
 
     /** Stands for an acquire that no node has got. */

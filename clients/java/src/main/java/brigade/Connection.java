@@ -14,6 +14,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /** One connection, shared by requests: answers keep their order. Futures are completed outside its lock. */
@@ -31,6 +32,8 @@ final class Connection {
     private static final long UNDER_WAY = 20 * MILLISECOND;
     // For so long after an answer, a request is sent without a PING first.
     private static final long TRUSTED = SECOND;
+    // For so long, a program can show that it serves an undecided call, before its request is withdrawn.
+    private static final long CLAIMING = 50 * MILLISECOND;
     // A late answer is awaited for as long as a reservation can be settled.
     private static final long LISTENING = 600 * SECOND;
 
@@ -43,9 +46,9 @@ final class Connection {
 
     /**
      * Hears an acquire's answer, or its silence, when nobody waits for it. {@code holds}: it may call for a settlement.
-     * {@code serves}: its call is served if no answer comes.
+     * {@code serves}: its call is let in if no answer comes. {@code isServed}: the program goes on with it.
      */
-    record Late(boolean holds, boolean serves, Consumer<Object> hear) {
+    record Late(boolean holds, boolean serves, BooleanSupplier isServed, Consumer<Object> hear) {
     }
 
     /** A request on this connection. */
@@ -245,7 +248,10 @@ final class Connection {
                 leaves = true;
                 expiry = Background.after(LISTENING, () -> close(false));
                 boolean serves = pending.stream().anyMatch(other -> other.late != null && other.late.serves() && !other.isCancelled);
-                if (!closes && !serves && (isAlone || !expectsHolding())) {
+                boolean mayWithdraw = !closes && (isAlone || !expectsHolding());
+                if (mayWithdraw && serves) {
+                    Background.after(CLAIMING, this::withdrawUnlessServed);
+                } else if (mayWithdraw) {
                     link.endSending();
                 }
             }
@@ -255,6 +261,12 @@ final class Connection {
         }
         if (silence != null) {
             sent.tell(silence);
+        }
+    }
+
+    private synchronized void withdrawUnlessServed() {
+        if (!isClosed && pending.stream().noneMatch(sent -> sent.late != null && !sent.isCancelled && sent.late.isServed().getAsBoolean())) {
+            link.endSending();
         }
     }
 

@@ -17,7 +17,7 @@ final class Job {
     // A report waits so long for the late answer, which may make it needless.
     private static final long AWAITED = 2 * SECOND;
     // For so long, the caller may hold a call that was just let in, or take it back.
-    private static final long CLAIMED = SECOND;
+    static final long CLAIMED = SECOND;
     private static final long UNDER_WAY = Long.MAX_VALUE;
     private static final int BYTES = 512; // besides a key and an id
 
@@ -31,6 +31,7 @@ final class Job {
     private long awaitedUntil;
     private long claimedUntil; // 0: it has ended
     private boolean isHeld;
+    private boolean isUnclaimed;
     private double cost;
     private Outcome outcome = Outcome.IGNORE;
     private long due;
@@ -51,6 +52,7 @@ final class Job {
         this.attempt = attempt;
         this.index = index;
         this.served = served;
+        this.isUnclaimed = served && !attempt.isServed();
         this.awaitedUntil = now + AWAITED;
         this.claimedUntil = served ? now + CLAIMED : 0;
         this.isHeld = served && part.reserve();
@@ -79,6 +81,36 @@ final class Job {
         return command != null && command.get(1).equals("SLOT");
     }
 
+    /** Whether it is a call that was let in, but that the program may drop or ask for again. */
+    boolean isUnclaimed() {
+        return isUnclaimed;
+    }
+
+    void claim() {
+        isUnclaimed = false;
+        attempt.served(true);
+    }
+
+    /** The command that frees what an unclaimed call holds, or none. If it is claimed after all, it is one that no node has got. */
+    List<String> giveBack() {
+        Request part = attempt.parts().get(index);
+        String reservation = reservation();
+        if (!isUnclaimed || reservation == null || !part.id().isEmpty()) {
+            return List.of();
+        }
+        attempt = new Attempt(List.of(part), since, attempt.isNamed(), false).answered(new Failure("UNAVAILABLE"));
+        index = 0;
+        return List.of("BRIGADE.SETTLE", reservation, "0", "OUTCOME", Outcome.IGNORE.word());
+    }
+
+    private String reservation() {
+        if (attempt.answer() instanceof List<?> fields && fields.size() > 4
+                && ((Long) fields.get(0) == 1 || attempt.parts().get(index).charge())) {
+            return (String) (fields.get(4) instanceof List<?> each ? ((List<?>) each.get(index)).get(4) : fields.get(4));
+        }
+        return null;
+    }
+
     boolean isDue(long now) {
         return due <= now;
     }
@@ -96,7 +128,7 @@ final class Job {
         boolean awaits = attempt != null && attempt.answer() == null && copies == 0;
         // A fixed cost need not wait.
         boolean needsEnd = isHeld && (attempt.parts().get(index).reserve() || words(earliest).indexOf("BRIGADE.SETTLE") == 0);
-        due = Math.max(earliest, needsEnd ? since + HELD : awaits ? awaitedUntil : claimedUntil);
+        due = Math.max(earliest, isUnclaimed || needsEnd ? since + HELD : awaits ? awaitedUntil : claimedUntil);
     }
 
     void hold(long now) {
@@ -131,16 +163,18 @@ final class Job {
     List<String> words(long now) {
         if (attempt == null) {
             return command;
+        } else if (isUnclaimed) {
+            return List.of();
         }
         Request part = attempt.parts().get(index);
         Object answer = attempt.answer();
         boolean isUncharged = answer instanceof Failure failure && !failure.code().equals("UNCERTAIN");
         if (answer instanceof List<?> fields && fields.size() > 4) {
             isUncharged = (Long) fields.get(0) == 0 && !part.charge();
-            Object reservation = fields.get(4) instanceof List<?> each ? ((List<?>) each.get(index)).get(4) : fields.get(4);
+            String reservation = reservation();
             // An id's reservation may be that of a repeat, too.
-            if (!isUncharged && reservation != null && (served || part.id().isEmpty())) {
-                return List.of("BRIGADE.SETTLE", (String) reservation, Words.cost(cost), "OUTCOME", outcome.word());
+            if (reservation != null && (served || part.id().isEmpty())) {
+                return List.of("BRIGADE.SETTLE", reservation, Words.cost(cost), "OUTCOME", outcome.word());
             } else if (!isUncharged && stands(part)) {
                 return List.of();
             }

@@ -11,7 +11,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /** The properties that begin with {@code brigade}. A misspelt one stops the application, since it might turn a limit off. */
 @ConfigurationProperties(prefix = "brigade", ignoreUnknownFields = false)
-record BrigadeProperties(List<String> nodes, Long timeoutMs, @DefaultValue("admit") Options.Undecided undecided, String token,
+record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided undecided, String token,
         String sslBundle, @DefaultValue("true") boolean routeKeys, boolean reasons, Set<Integer> overloadStatuses,
         @DefaultValue List<String> fallback, @DefaultValue Filter filter) {
     record Filter(@DefaultValue List<OneLimit> limits, @DefaultValue List<String> skip, @DefaultValue("true") boolean headers,
@@ -66,8 +66,9 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, @DefaultValue("admi
 
     Options options() {
         Options usual = Options.DEFAULT;
-        return new Options(timeoutMs != null ? timeoutMs : usual.timeoutMs(), undecided, token, null, routeKeys, reasons,
-                overloadStatuses != null ? overloadStatuses : usual.overloadStatuses(), String.join(",", fallback));
+        return new Options(timeoutMs != null ? timeoutMs : usual.timeoutMs(), undecided != null ? undecided : usual.undecided(), token, null,
+                routeKeys, reasons, overloadStatuses != null ? overloadStatuses : usual.overloadStatuses(), String.join(",", fallback),
+                undecided != null);
     }
 
     /** Leaves out the token. */
