@@ -185,6 +185,15 @@ LimitSpec with_billing(LimitSpec spec, base::Prng& rng) {
   return spec;
 }
 
+LimitSpec with_support(LimitSpec spec, base::Prng& rng) {
+  spec.protect = rng.chance(1, 3);
+  spec.sizing.predict = !spec.per_key && rng.chance(1, 3);
+  if (spec.has_windows() && !bucket::notifies_of_credit(spec)) {
+    spec.notify_at.insert(spec.notify_at.begin(), bucket::kCreditThreshold);
+  }
+  return spec;
+}
+
 bucket::KeyTerms some_terms(base::Prng& rng) {
   if (rng.chance(1, 2)) {
     return {.rate = {}, .burst = {}, .plan = one_of<std::string>(rng, {"free", "gold"})};

@@ -64,7 +64,7 @@ void RandomLog::step() {
     } else if (roll < 34 && limit.ban.enabled()) {
       change_bans(limit);
     } else if (roll >= 34 && roll < 64 && store_.has_counters(limit.name)) {
-      roll < 42 ? sell(limit) : count(limit);
+      roll < 42 ? sell(key_of(limit)) : count(limit, key_of(limit));
     } else if (roll >= 34 && roll < 44 && limit.has_windows()) {
       begin_window(limit);
     } else if (roll >= 44 && roll < 54 && lacks_counters(limit)) {
@@ -89,11 +89,11 @@ bool RandomLog::add(const node::Command& command) {
 }
 
 void RandomLog::add_entry(const std::string& command) {
-  Records changes = apply_entry(store_, log_.size() + 1, command, pages_).value();
-  std::erase_if(changes, [&](const auto& one) {
+  Entry entry = apply_entry(store_, log_.size() + 1, command, pages_).value();
+  std::erase_if(entry.changes, [&](const auto& one) {
     return std::exchange(stored_[one.first], one.second) == one.second;
   });
-  log_.push_back({.command = command, .changes = std::move(changes)});
+  log_.push_back(std::move(entry));
 }
 
 node::ShardTime RandomLog::later() {
@@ -162,6 +162,9 @@ void RandomLog::change_limit(const LimitSpec& usual) {
     }
     if (knows(node::kBillingVersion) && rng_.chance(2, 3)) {
       spec = with_billing(spec, rng_);
+    }
+    if (knows(node::kSupportVersion) && rng_.chance(1, 2)) {
+      spec = with_support(spec, rng_);
     }
     Configure command{.prune = rng_.chance(1, 100)};
     if (known != nullptr) {
@@ -239,10 +242,12 @@ void RandomLog::use(const LimitSpec& limit) {
     change_shares(limit);
   } else if (limit.has_slots() && rng_.chance(1, 2)) {
     mark_slots(limit);
+  } else if (keeps_calls(limit) && rng_.chance(3, 4)) {
+    follow_call(limit);
   } else if ((limit.mode == bucket::Mode::kStrict) != rng_.chance(1, 30)) {
     take_strictly(limit);
   } else if (store_.has_counters(limit.name) && rng_.chance(9, 10)) {
-    count(limit);
+    count(limit, key_of(limit));
   } else if (bucket::kind_of(limit) == bucket::LimitKind::kInMemory && rng_.chance(1, 2)) {
     Configure command{.stamp = later()};
     add_leaders_memory(limit, command);

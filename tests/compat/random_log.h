@@ -55,8 +55,11 @@ class RandomLog {
   [[nodiscard]] bool lacks_counters(const bucket::LimitSpec& limit) const;
   void convert(const bucket::LimitSpec& limit);
   void begin_window(const bucket::LimitSpec& limit);
-  void sell(const bucket::LimitSpec& limit);
-  void count(const bucket::LimitSpec& limit);
+  void sell(const Key& key);
+  void count(const bucket::LimitSpec& limit, const Key& key);
+  [[nodiscard]] bool keeps_calls(const bucket::LimitSpec& limit) const;
+  void follow_call(const bucket::LimitSpec& limit);
+  void add_to_call(node::StrictTake take, node::StrictBatch& batch);
   void change_bans(const bucket::LimitSpec& limit);
   void change_leader(const bucket::LimitSpec& limit);
   void change_override(const bucket::LimitSpec& limit);

@@ -9,6 +9,7 @@
 
 #include "base/packed_pairs.h"
 #include "base/printable.h"
+#include "wire/peer_codec.h"
 #include "wire/store_codec.h"
 
 namespace brigade::compat {
@@ -16,6 +17,8 @@ namespace {
 
 const wire::StoreCodec kCodec;
 constexpr std::string_view kEntry = "entry";
+constexpr std::string_view kOutcome = "outcome";
+constexpr std::string_view kCalls = "calls";
 
 // `written` is this program's encoding, and `recorded` may be an older one.
 bool same_record(const std::optional<std::string>& recorded,
@@ -25,6 +28,30 @@ bool same_record(const std::optional<std::string>& recorded,
   }
   const auto record = wire::decode_record(*recorded);
   return record && kCodec.encode(*record) == *written;
+}
+
+Answer answer_of(node::Outcome outcome) {
+  Answer answer;
+  for (const node::StrictAnswer& one : outcome.answers) {
+    answer.calls += std::to_string(one.call) + (one.costlier ? " costlier;" : ";");
+  }
+  if (!outcome.reason.empty()) {
+    outcome.reason = outcome.is_premature() ? node::Outcome::kPasses : std::string_view("refused");
+  }
+  node::ProposeReply reply;
+  reply.outcome = std::move(outcome);
+  answer.outcome = wire::encode(node::PeerMessage(std::move(reply)));
+  return answer;
+}
+
+// `given` has this program's encoding, and `recorded` may have an older one.
+bool same_answer(const Answer& recorded, const Answer& given) {
+  if (recorded.outcome.empty()) {
+    return true;
+  }
+  const auto frame = wire::decode_frame(recorded.outcome);
+  return frame && wire::encode(std::get<node::PeerMessage>(*frame)) == given.outcome &&
+         recorded.calls == given.calls;
 }
 
 bool is_page(const std::string& key) {
@@ -52,8 +79,9 @@ bool restart(node::TokenStore& store, Records stored, const Records& pages) {
   return store.restore(records);
 }
 
-// Brings `stored` up to date with the entry, and says how what was written differs from it.
-std::string compare(const Entry& entry, const Records& written, Records& stored) {
+// Brings `stored` up to date with the entry, and says how what was applied differs from it.
+std::string compare(const Entry& entry, const Entry& applied, Records& stored) {
+  const Records& written = applied.changes;
   for (const auto& [key, value] : entry.changes) {
     if (!written.contains(key)) {
       return "no longer changes the record " + base::escaped(key);
@@ -66,7 +94,7 @@ std::string compare(const Entry& entry, const Records& written, Records& stored)
       return std::string(act) + " the record " + base::escaped(key);
     }
   }
-  return {};
+  return same_answer(entry.answer, applied.answer) ? "" : "gets another answer";
 }
 
 }  // namespace
@@ -79,9 +107,13 @@ base::Result<Log> read_log(const std::string& path) {
   Log log;
   const auto add = [&](std::string_view name, std::string_view value) {
     if (name == kEntry) {
-      log.push_back({.command = std::string(value), .changes = {}});
+      log.push_back({.command = std::string(value)});
     } else if (log.empty() || name.empty()) {
       return false;
+    } else if (name == kOutcome) {
+      log.back().answer.outcome = value;
+    } else if (name == kCalls) {
+      log.back().answer.calls = value;
     } else {
       log.back().changes[std::string(name.substr(1))] =
           name[0] == '+' ? std::optional(std::string(value)) : std::nullopt;
@@ -107,6 +139,8 @@ bool write_log(const Log& log, const std::string& path) {
     for (const auto& [key, value] : entry.changes) {
       base::append_pair(bytes, (value ? "+" : "-") + key, value.value_or(""));
     }
+    base::append_pair(bytes, kOutcome, entry.answer.outcome);
+    base::append_pair(bytes, kCalls, entry.answer.calls);
   }
   gzFile file = gzopen(path.c_str(), "wb9x");
   if (file == nullptr) {
@@ -116,23 +150,23 @@ bool write_log(const Log& log, const std::string& path) {
   return gzclose(file) == Z_OK && written;
 }
 
-std::optional<Records> apply_entry(node::TokenStore& store, std::uint64_t index,
-                                   const std::string& command, Records& pages) {
+std::optional<Entry> apply_entry(node::TokenStore& store, std::uint64_t index,
+                                 const std::string& command, Records& pages) {
+  Entry entry{.command = command};
   if (command.empty()) {
     store.begin_term();
   } else if (const auto decoded = wire::decode_command(command)) {
-    store.apply(index, *decoded);
+    entry.answer = answer_of(store.apply(index, *decoded));
   } else {
     return std::nullopt;
   }
-  Records written;
   for (node::RecordWrite& write : store.take_writes(kCodec)) {
     if (is_page(write.key) && write.value) {
-      split_page(*write.value, written);
+      split_page(*write.value, entry.changes);
     }
-    (is_page(write.key) ? pages : written)[write.key] = std::move(write.value);
+    (is_page(write.key) ? pages : entry.changes)[write.key] = std::move(write.value);
   }
-  return written;
+  return entry;
 }
 
 std::string first_difference(const Log& log, const Replay& replay) {
@@ -142,11 +176,11 @@ std::string first_difference(const Log& log, const Replay& replay) {
   for (std::size_t index = 1; index <= log.size(); ++index) {
     const Entry& entry = log[index - 1];
     const std::string name = "entry " + std::to_string(index);
-    const auto written = apply_entry(store, index, entry.command, pages);
-    if (!written) {
+    const auto applied = apply_entry(store, index, entry.command, pages);
+    if (!applied) {
       return name + " cannot be decoded";
     }
-    if (const std::string how = compare(entry, *written, stored); !how.empty()) {
+    if (const std::string how = compare(entry, *applied, stored); !how.empty()) {
       const std::size_t type =
           entry.command.empty() ? 0 : wire::decode_command(entry.command)->index();
       std::string text = name;
