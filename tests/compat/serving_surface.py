@@ -1,9 +1,12 @@
 """Finds what running nodes offer: routes, JSON fields, Redis replies, metrics, and the commands' output and exit codes."""
 
+import base64
+import http.server
 import json
 import re
 import signal
 import string
+import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
@@ -120,6 +123,7 @@ def commands_surface(cluster: Cluster) -> Iterator[str]:
     (cluster.folder / "one.yaml").write_text(limits_file([f"name: one, {RATE}"]))
     (cluster.folder / "trace.csv").write_text("t_s,key,cost\n0,a,1\n0.1,b,2\n")
     (cluster.folder / "series.csv").write_text("t_s,value\n" + "".join(f"{i},{10 + i % 4}\n" for i in range(300)))
+    (cluster.folder / "plans.csv").write_text("key,plan,starts_on,time_zone\ni,pro,17,UTC\n")
     variables = reserve(cluster)
     for line, code in COMMAND_LINES:
         if "transfer" in line:
@@ -134,6 +138,27 @@ def commands_surface(cluster: Cluster) -> Iterator[str]:
                 yield from (f"run `{line}`: column {i} is {name}" for i, name in enumerate(columns, 1))
         else:
             yield f"run `{line}`{NOT_OFFERED}exit code {done.returncode} {done.stderr.strip()[:100]!r}"
+
+
+def webhook_surface(cluster: Cluster) -> Iterator[str]:
+    lines: list[str] = []
+
+    class Receiver(http.server.BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            notice = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+            lines.extend([*shape(notice), *(f"header {name.lower()}" for name in self.headers if name != "Connection")])
+            self.send_response_only(204)
+            self.end_headers()
+
+    (cluster.folder / "secret").write_text("whsec_" + base64.b64encode(bytes(range(32))).decode())
+    with http.server.HTTPServer((cluster.host, 0), Receiver) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        done = cluster.run("notices", "--post", f"http://{cluster.host}:{server.server_port}/", "--cursor-file", "cursor",
+                           "--post-secret-file", "secret")
+        server.shutdown()
+    if done.returncode:
+        yield f"webhook{NOT_OFFERED}exit code {done.returncode} {done.stderr.strip()[:100]!r}"
+    yield from (f"webhook: {line}" for line in lines)
 
 
 def leaving_surface(cluster: Cluster) -> Iterator[str]:
@@ -162,5 +187,6 @@ def serving_surface(cluster: Cluster, expected: set[str]) -> Iterator[str]:
     yield from http_surface(cluster, watcher)
     yield from redis_surface(cluster)
     yield from commands_surface(cluster)
+    yield from webhook_surface(cluster)
     yield from watcher.watch("metric ", partial(metrics_surface, cluster))
     yield from leaving_surface(cluster)

@@ -56,6 +56,9 @@ STORED_LIMITS = [
     f"name: regional, per: key, regional: true, {SLOW}",
     f"name: growing, per: key, {SLOW}, ban: {{after: 1, within: 1m, for: 30m, grow: 4, max: 30d}}",
     "name: jobs, per: key, in_flight: 1, hold: 10m",
+    "name: predicted, rate: 100/s, burst: 100, bucket: {predict: true}",
+    ("name: metered, per: key, mode: strict, window: month, burst: 1000, protect: true, notify_at: [credit],"
+     " plans: {basic: {burst: 2000}, pro: {burst: 6000}}"),
     DELETED,
 ]
 STORED_OVERRIDES: list[tuple[str, dict[str, object]]] = [
@@ -74,6 +77,15 @@ STORED_OVERRIDES: list[tuple[str, dict[str, object]]] = [
     ("sold?key=layered", {"plan": "gold", "starts_on": 17}),
     ("sold?key=layered", {"burst": 7000, "for_ms": YEAR_MS}),
     ("sold?key=layered", {"block": True}),
+]
+SUPPORT_REQUESTS: list[tuple[str, dict[str, object]]] = [
+    ("PUT /v1/plan?key=trying", {"plan": "basic"}),
+    ("PUT /v1/plan?key=trying", {"plan": "pro", "for_ms": 30 * 86_400_000}),
+    ("PUT /v1/plan?key=leaving", {"plan": "pro"}),
+    ("PUT /v1/plan?key=leaving", {"plan": "basic", "at_period_end": True}),
+    ("POST /v1/plans", {"plans": [{"key": "imported", "plan": "basic", "starts_on": 20}, {"key": "former", "plan": "pro"}]}),
+    ("PUT /v1/block?key=unpaid", {"reason": "an open invoice"}),
+    ("POST /v1/credit", {"limit": "metered", "key": "drained", "add": 50, "id": "order-4"}),
 ]
 KEYS = [f"k{i}" for i in range(24)] + ["Zoë 東京", "x" * 2000]
 TOP_UP = {"limit": "sold", "key": "prepaid", "add": 300, "id": "order-3"}
@@ -166,6 +178,32 @@ def after_settling(cluster: Cluster) -> int:
     return level("reserved")(cluster)
 
 
+def after_settling_quota(cluster: Cluster) -> int:
+    """The id is one that the release gave out."""
+    cluster.answered("POST", "/v1/settle", {"reservation": (cluster.folder / "reservation").read_text(), "cost": 120})
+    return level("metered", "open")(cluster)
+
+
+def report(cluster: Cluster, call: str, used: int) -> None:
+    """The call's key is its name, and it has cost 100."""
+    cluster.answered("POST", "/v1/used", {"limit": "metered", "key": call, "call": call, "cost": 100, "used": used, "age_ms": 0})
+
+
+def after_report(call: str, used: int) -> Callable[[Cluster], int]:
+    def read(cluster: Cluster) -> int:
+        report(cluster, call, used)
+        return level("metered", call)(cluster)
+    return read
+
+
+def use_without_text(cluster: Cluster) -> int:
+    return sum(row["used"] for row in cluster.get("/v1/usage/metered")["keys"] if not row["key"])
+
+
+def credit_notices(cluster: Cluster) -> int:
+    return sum(1 for one in cluster.get("/v1/notices")["notices"] if one["key"] == "drained" and one.get("credit"))
+
+
 def after_declaring_again(cluster: Cluster) -> int:
     cluster.declare([DELETED])
     return level("deleted", "a")(cluster)
@@ -224,11 +262,23 @@ READINGS = [
     Reading("layers below a block", after_unblocking, 7000, later=5000),
     Reading("key of a regional limit", level("regional", "a"), 570, CHUNK),
     Reading("ban that follows an ended one", hours_of_next_ban, 2),
+    Reading("key on a trial", level("metered", "trying"), 5890, later=2000),
+    Reading("key with a next plan", level("metered", "leaving"), 5780, later=2000),
+    Reading("key with an imported plan", level("metered", "imported"), 1670, later=2000),
+    Reading("key blocked in all limits", field(2, "BRIGADE.PEEK", "metered", "KEY", "unpaid"), -2),
+    Reading("use of a forgotten key", use_without_text, 440),
+    Reading("notice of the end of credit", credit_notices, 1),
+    Reading("protected limit", lambda cluster: cluster.answered("DELETE", "/v1/limits/metered").status, 409),
+    Reading("error of a quota's open reservation", usage("metered", "open", "error"), 300),
+    Reading("quota's reservation, settled now", after_settling_quota, 880),
+    Reading("named call, reported now", after_report("undecided", 30), 970),
+    Reading("named call, reported again", after_report("reported", 40), 960),
     Reading("open slot", is_refused_as("no_slot", "jobs", "a"), 1),
     Reading("key with slots admits", serves("slots", "KEY", "acme"), 1),
     Reading("adaptive slots admit", serves("adapting"), 1),
     Reading("adaptive rate admits", serves("adapting-rate"), 1),
     Reading("shared limit admits", serves("shared"), 1),
+    Reading("limit with predict admits", serves("predicted"), 1),
     Reading("hot key admits", serves("quick", "KEY", "hot"), 1),
     Reading("limit with karma admits", serves("karma"), 1),
     Reading("limit with on_isolated admits", serves("isolated"), 1),
@@ -245,6 +295,10 @@ def fill(cluster: Cluster) -> list[str]:
     for target, terms in STORED_OVERRIDES:
         if cluster.http("PUT", f"/v1/overrides/{target}", terms | {"author": "ann", "reason": "a sale"}).status != 200:
             unsupported.append(f"override {target}")
+    unsupported += [request for request, body in SUPPORT_REQUESTS if cluster.answered(*request.split(), body).status != 200]
+    for key, cost in [("trying", 110), ("leaving", 220), ("imported", 330), ("former", 440), ("drained", 1050)]:
+        spend("metered", key, cost)
+    cluster.http("POST", "/v1/forget?key=former", {"force": True})
     for i, key in enumerate(KEYS):
         spend("slow", key, 100 + 10 * i)
         spend("strict-keys", key, 100 + 10 * i)
@@ -283,6 +337,10 @@ def fill(cluster: Cluster) -> list[str]:
     cluster.redis("BRIGADE.SETTLE", spend("slow", "settled", 500, "RESERVE")[4], 120)
     spend("ids", "", 40, "ID", "order-1")
     spend("reserved", "", 100, "RESERVE", "ID", "order-2")
+    (cluster.folder / "reservation").write_text(spend("metered", "open", 300, "RESERVE")[4])
+    for call in ("undecided", "reported"):
+        spend("metered", call, 100, "CALL", call)
+    report(cluster, "reported", 40)
     busy_until = time.monotonic() + 4  # shares, loans, slots and a hot key at every node
     while time.monotonic() < busy_until:
         for node in NODES:

@@ -29,6 +29,7 @@ LIMIT_FORMS = [
     f"{RATE}, per: key, regional: true", f"{RATE}, per: key, ban: {{after: 2, within: 1m, for: 15m, grow: 2, max: 1d}}",
     "window: month, burst: 10, overage: 5, notify_at: [80%, 100%], count_all: true",
     "per: key, window: month, burst: 10, plans: {gold: {burst: 50, overage: 5}}, keys: {a: {plan: gold, starts_on: 17, time_zone: UTC}}",
+    f"{RATE}, bucket: {{predict: true}}", f"{RATE}, protect: true", "window: month, burst: 10, notify_at: [80%, credit]",
     "rate: 1/s, burst: 1.1e12", "rate: 1/s, burst: 1.5",
 ]
 LIMIT_NAMES = ["a.b_c:d/e-f", "cl.throttle/own", "x" * 128]
@@ -47,6 +48,9 @@ SURFACE_LIMITS = [
     "name: adapting, rate: 1000/s, burst: 1000, adapt: {min: 500/s}",
     ("name: sold, per: key, mode: strict, window: month, burst: 100, overage: 50, notify_at: [50%], count_all: true,"
      " plans: {paid: {burst: 200, overage: 100}}"),
+    ("name: metered, per: key, mode: strict, window: month, burst: 100, protect: true, notify_at: [credit],"
+     " plans: {basic: {burst: 200}, pro: {burst: 600}}"),
+    "name: predicted, rate: 100/s, burst: 100, bucket: {predict: true}",
 ]
 NEVER = 10 ** 6  # a cost that no limit above admits
 WHY = {"author": "ann", "reason": "why"}
@@ -113,6 +117,18 @@ CALLS = [
     Call("POST /v1/credit", {"limit": "sold", "key": "p", "remove": 5, "id": "b", "this_window": False}),
     Call("POST /v1/acquire", {"limit": "sold", "key": "p", "cost": 250, "id": "a"}),
     Call("PUT /v1/overrides/sold?key=p", {"burst": 300, "layer": "timed", "for_ms": 3_600_000} | WHY),
+    Call("POST /v1/plans", {"plans": [{"key": "m", "plan": "pro", "starts_on": 17, "time_zone": "UTC"}], "check": True}),
+    Call("POST /v1/plans", {"plans": [{"key": "m", "plan": "pro", "starts_on": 17, "time_zone": "UTC"}]} | WHY),
+    Call("PUT /v1/plan?key=m", {"plan": "basic", "at_period_end": True} | WHY),
+    Call("PUT /v1/plan?key=t", {"plan": "pro", "for_ms": 3_600_000} | WHY),
+    Call("POST /v1/credit", {"limit": "metered", "key": "u", "add": 10, "id": "a"}),
+    Call("POST /v1/acquire", {"limit": "metered", "key": "u", "cost": 110, "id": "u", "call": "first"}),
+    Call("POST /v1/acquire", {"limit": "metered", "key": "u", "cost": 110, "id": "u", "call": "second"}),
+    Call("POST /v1/acquire", {"limit": "metered", "key": "u", "cost": 111, "id": "u"}, 400),
+    Call("POST /v1/used", {"limit": "metered", "key": "m", "call": "lost", "cost": 5, "used": 3, "age_ms": 9, "uncharged": True}),
+    Call("PUT /v1/block?key=m", {"for_ms": 3_600_000} | WHY),
+    Call("POST /v1/forget?key=m", {}, 409),
+    Call("DELETE /v1/limits/metered", status=409),
     Call("POST /v1/renew", {"reservation": "$SLOT"}),
     Call("POST /v1/unban", {"limit": "tiers", "key": "nobody"}, 404),
     *(Call(f"GET {path}") for path in (
@@ -121,7 +137,12 @@ CALLS = [
         "/v1/events", "/v1/keys", "/v1/user", "/metrics", "/healthz", "/readyz", "/", "/v1/bans?limit=tiers&max=10",
         "/v1/usage/billed", "/v1/usage/billed?top=1", "/v1/explain/tiers?key=e", "/v1/explain/tiers?key=mallory",
         "/v1/explain/tiers?key=trial-1", "/v1/explain/billed?key=a", "/v1/backup", "/v1/overrides/sold?key=p",
-        "/v1/usage/sold?over=50", "/v1/notices?limit=sold", "/v1/explain/sold?key=p")),
+        "/v1/usage/sold?over=50", "/v1/notices?limit=sold", "/v1/explain/sold?key=p", "/v1/plans", "/v1/plans?limit=metered",
+        "/v1/usage/metered?key=m", "/v1/notices?limit=metered", "/v1/overrides/metered?key=m", "/v1/explain/metered?key=m",
+        "/v1/limits/metered", "/v1/limits/predicted")),
+    Call("DELETE /v1/block?key=m"),
+    Call("DELETE /v1/plan?key=m&at_period_end=true"),
+    Call("POST /v1/forget?key=m", {"force": True, "reason": "why"}),
     Call("GET /v1/explain?key=p", depth=1),
     Call("DELETE /v1/overrides/sold?key=p&layer=timed"),
     Call("DELETE /v1/plan?key=p"),
@@ -151,6 +172,8 @@ REDIS_COMMANDS = [
     "CL.THROTTLE other 15 30 60 1 BAN 2 1000 1000", "CL.THROTTLE other 15 30 60 1 BLOCK 1000",
     "BRIGADE.ACQUIREALL keyed AND sold COST 2 RESERVE EACH KEY r", f"BRIGADE.ACQUIREALL keyed KEY r AND sold KEY r COST {NEVER}",
     "BRIGADE.RENEW $SLOT", "BRIGADE.ACQUIRE slots SLOT mine", "BRIGADE.SETTLE SLOT mine slots",
+    "BRIGADE.ACQUIRE metered KEY r COST 5 ID r CALL r", "BRIGADE.USED metered 3 CALL r AGE 9 KEY r COST 5 ID r",
+    "BRIGADE.USED metered 1 CALL lost AGE 9 KEY r UNCHARGED",
 ]
 # Command lines, and the exit code by which a program shows that it offers them.
 COMMAND_LINES = [
@@ -168,11 +191,15 @@ COMMAND_LINES = [
         "simulate trace.csv --refuse-at-most 1% --json", "simulate trace.csv --limits one.yaml",
         "plan set q paid --starts-on 17 --json", "plan clear q", "credit sold --key q --add 5 --id c --this-window --json",
         "usage sold --over 50%", "usage sold billed --period current --csv", "usage sold --period previous --csv", "notices --json",
-        "explain --key p", "explain tiers --address ::1", "renew $SLOT --json", "unban tiers --key mallory --json")),
+        "explain --key p", "explain tiers --address ::1", "renew $SLOT --json", "unban tiers --key mallory --json",
+        "status --all", "plan import plans.csv --reason why --json", "plan list --json", "plan list --csv",
+        "plan set i basic --at-period-end --json", "plan set j pro --for 1d --json", "plan clear i --at-period-end --json",
+        "block i --reason why --for 1h --json", "unblock i --json", "usage metered --key u --json", "forget i --force --json")),
     *((line, 1) for line in (
         f"acquire api --cost {NEVER}", "settle $RESERVATION 2", "buckets nosuch", "limit delete nosuch",
         "limit apply one.yaml --diff --json", "remove nosuch", "remove nosuch --certify-stopped", "restore saved",
-        "backup trace.csv --check", "unban tiers --key nobody")),
+        "backup trace.csv --check", "unban tiers --key nobody", "plan import plans.csv --diff", "forget u",
+        "limit delete metered --yes")),
     *((line, 2) for line in ("acquire nosuch", "acquire", "nosuch", "limit apply trace.csv --check")),
 ]
 OWN_LABELS = ("limit", "peer", "shard", "version")  # their values are not the program's words
