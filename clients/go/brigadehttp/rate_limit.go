@@ -26,6 +26,8 @@ const (
 	asksMax        = 4    // for a request whose key keeps getting slots back
 	noKey          = "-"  // shared by all without one: the limit could not count them otherwise
 	quotaSeconds   = 3590 // a limit that takes about an hour or more to refill is a quota
+	// The reason of a refusal by the node's ceiling: this server is full, not the visitor's quota.
+	serverBusy = "server_busy"
 )
 
 // Limit is one limit of a middleware. Its functions are given the request.
@@ -168,7 +170,7 @@ func (g *gate) decide(parts []brigade.Part, next http.Handler, w http.ResponseWr
 		mustEnd = mustEnd || running[i] != nil
 	}
 	for name, value := range decisions.Headers {
-		if !g.NoHeaders {
+		if !g.NoHeaders && decisions.Reason != serverBusy {
 			w.Header().Add(name, value)
 		}
 	}
@@ -225,6 +227,9 @@ func (g *gate) refuse(w http.ResponseWriter, r *http.Request, decisions brigade.
 	status, body := http.StatusTooManyRequests, any("too many requests\n")
 	if !decisions.Decided {
 		status, body = http.StatusServiceUnavailable, "no decision\n"
+	} else if decisions.Reason == serverBusy {
+		status, body = http.StatusServiceUnavailable, "server busy\n"
+		w.Header().Set("Retry-After", "1") // also after a wait of 0
 	}
 	if wait := decisions.RetryAfterMs; wait > 0 {
 		w.Header().Set("Retry-After", strconv.Itoa((wait+999)/1000))

@@ -18,6 +18,10 @@ func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http
 	defer func() {
 		r.MultipartForm = inner.MultipartForm // the server deletes the files of its own request
 		outcome := outcomeOf(r.Context(), g.client, response.status, returned)
+		// The 503 of a later limiter is no outcome.
+		if response.status == http.StatusServiceUnavailable && w.Header().Get("Brigade-Reason") == serverBusy {
+			outcome = brigade.Ignore
+		}
 		for i, one := range running {
 			if cost, told := costs.of(parts[i].Limit); told {
 				one.Used(cost)

@@ -8,6 +8,7 @@
 
 const OUTCOMES = ['ok', 'overload', 'ignore', 'left'];
 const OVERLOADED = [502, 503, 504, 529];
+const BUSY = 'server_busy'; // the reason of a refusal by the node's ceiling
 const TIMEOUT = /timeout|ETIMEDOUT|ECONNABORTED/i; // in the name or code of an error; the last one is axios's
 
 class RefusedError extends Error {
@@ -96,4 +97,4 @@ class Call {
   }
 }
 
-module.exports = {Call, OVERLOADED, RefusedError, outcomeOfStatus};
+module.exports = {BUSY, Call, OVERLOADED, RefusedError, outcomeOfStatus};

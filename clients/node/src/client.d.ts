@@ -26,7 +26,7 @@ export interface Decision {
   call?: string;
   wantsReport?: boolean;
   reserved?: number;
-  reason?: 'empty' | 'blocked' | 'banned' | 'too_costly' | 'no_slot' | 'too_many_keys' | 'queue_full' | 'unavailable';
+  reason?: 'empty' | 'blocked' | 'banned' | 'too_costly' | 'no_slot' | 'too_many_keys' | 'queue_full' | 'unavailable' | 'server_busy';
 }
 
 export interface Decisions {

@@ -1,5 +1,6 @@
 'use strict';
 // What the middlewares of all frameworks do with a request and its decision.
+const {BUSY} = require('./calls');
 const {RequestError} = require('./client');
 const {skips} = require('./exemptions');
 const {Freeing} = require('./freeing');
@@ -86,7 +87,7 @@ class Gate {
       return this.#count(exempt, late, request, response, raw);
     };
     const hasTrial = await this.#preflights.tryOut(request, raw, {
-      admit: async () => !(await countExempt()).refusal,
+      admit: countExempt,
       charge: async () => (await Promise.all(exempt.map((limit) => this.#charge(limit, request)))).every(Boolean),
     });
     return hasTrial ? verdict : countExempt();
@@ -122,13 +123,15 @@ class Gate {
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
     for (const {limit, key} of wanted) if (key === '-') this.#warnIfQuota(limit, decisions.headers?.['RateLimit-Policy']);
-    const headers = this.#headers ? {...decisions.headers} : {};
+    const isBusy = !decisions.admitted && decisions.reason === BUSY; // this server is full, not the visitor's quota
+    const headers = this.#headers && !isBusy ? {...decisions.headers} : {};
     if (!decisions.admitted) return this.#refuse(request, decisions, headers);
     const ends = decisions.results.map((one, i) => this.#client.begin?.(counting[i].name, one));
     if (ends.some(Boolean)) {
       const watchers = ends.map((end, i) => ({
         needsCost: counting[i].used !== undefined,
-        end: async (/** @type {import('./calls').Outcome} */ outcome) => {
+        end: async (/** @type {import('./calls').Outcome} */ seen) => {
+          const outcome = response.getHeader?.('Brigade-Reason') === BUSY ? 'ignore' : seen; // the 503 of a later limiter
           const settlement = this.#used(counting[i], request, response, raw.statusCode).then((used) => end?.(outcome, used));
           if (wanted[i].key && decisions.results[i].reservation) this.#freeing.note(wanted[i], settlement);
         },
@@ -163,8 +166,9 @@ class Gate {
     if (retryAfterMs >= 0) headers['Retry-After'] = String(Math.max(1, Math.ceil(retryAfterMs / 1000)));
     if (refusedBy) headers['Brigade-Limit'] = refusedBy;
     if (reason) headers['Brigade-Reason'] = reason;
-    const status = decided ? 429 : 503;
-    const body = (await this.#refusal?.(request, decisions)) ?? (decided ? 'too many requests\n' : 'no decision\n');
+    const status = decided && reason !== BUSY ? 429 : 503;
+    const usual = reason === BUSY ? 'server busy\n' : decided ? 'too many requests\n' : 'no decision\n';
+    const body = (await this.#refusal?.(request, decisions)) ?? usual;
     if (typeof body === 'string' || Buffer.isBuffer(body)) return {headers, refusal: {status, type: 'text/plain; charset=utf-8', body}};
     return {headers, refusal: {status, type: 'application/json', body: JSON.stringify(body)}};
   }

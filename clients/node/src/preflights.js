@@ -1,6 +1,9 @@
 'use strict';
 // Lets CORS preflights pass uncounted, and keeps them from being free calls.
 const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
+const {BUSY} = require('./calls');
+
+/** @typedef {() => Promise<import('./gate').Verdict>} Admit */
 
 const TRIALS_MAX = 8;
 const TRIAL_MS = 60_000;
@@ -11,7 +14,7 @@ const BODY_KEPT = 256; // characters
 const CORS_BODY_MAX = 2; // some CORS layers say "OK"
 const DISCARDED_MAX = 64 * 1024; // bytes of a withheld stream, before it is stopped
 
-/** @type {WeakMap<object, (() => Promise<boolean>)[]>} for each preflight in Express, what admits it to a handler */
+/** @type {WeakMap<object, Admit[]>} for each preflight in Express, what admits it to a handler */
 const waiting = new WeakMap();
 const guardedRoutes = new WeakSet();
 
@@ -44,7 +47,7 @@ class Preflights {
    * Has it counted once at most, and not at all if a CORS layer or the router answers it. False if there is no trial to be had.
    * @param {any} request
    * @param {import('node:http').ServerResponse} res
-   * @param {{admit: () => Promise<boolean>, charge: () => Promise<boolean>}} count before its handler, or afterwards
+   * @param {{admit: Admit, charge: () => Promise<boolean>}} count before its handler, or afterwards
    */
   async tryOut(request, res, {admit, charge}) {
     const question = questionOf(request);
@@ -119,7 +122,7 @@ function isFree(res, body) {
 /**
  * Express sets `route` just before it runs that route's functions.
  * @param {any} request
- * @param {() => Promise<boolean>} admit
+ * @param {Admit} admit
  */
 function beforeHandlers(request, admit) {
   if (request.baseUrl === undefined) return; // Fastify
@@ -153,7 +156,9 @@ function guarded(handler) {
     waiting.delete(req);
     return (async () => {
       for (const admit of admits) {
-        if (!(await admit())) return res.status(204).end(); // a CORS layer that only adds headers can still approve it
+        const {headers, refusal} = await admit();
+        if (headers['Brigade-Reason'] === BUSY) return res.status(503).set(headers).end();
+        if (refusal) return res.status(204).end(); // a CORS layer that only adds headers can still approve it
       }
       return handler(req, res, next);
     })().catch(next);

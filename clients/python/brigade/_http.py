@@ -15,6 +15,7 @@ from ._calls import Call
 from ._exemptions import is_preflight, skips
 from ._freeing import Freeing
 from ._keys import is_pending, key_bytes, wait_for
+from ._outcomes import BUSY
 
 SAID_AGAIN_AFTER = 60.0  # seconds
 COST_MAX = 1e12
@@ -135,7 +136,8 @@ class HttpLimit:
         for one in wanted:
             if one["key"] == b"-" and one["limit"] not in self._warned:
                 self._warn_if_quota(one["limit"], str(decisions.headers.get("RateLimit-Policy")))  # it may be a mock's
-        headers = dict(decisions.headers) if self._headers else {}
+        is_busy = not decisions.admitted and decisions.reason == BUSY  # this server is full, not the visitor's quota
+        headers = dict(decisions.headers) if self._headers and not is_busy else {}
         if decisions.admitted:
             return Verdict(headers, [self._call_of(limit, asked["key"], one, request)
                                      for limit, asked, one in zip(self.limits, wanted, decisions.results)
@@ -144,9 +146,11 @@ class HttpLimit:
             headers["Retry-After"] = str(max(1, -(-decisions.retry_after_ms // 1000)))
         named = {"Brigade-Limit": decisions.refused_by, "Brigade-Reason": decisions.reason}
         headers.update((name, str(value)) for name, value in named.items() if value)
-        if is_preflight(request):  # a CORS layer that only adds headers can still approve it
+        if is_preflight(request) and not is_busy:  # a CORS layer that only adds headers can still approve it
             return Verdict(headers, (), 204)
         status, body = (429, "too many requests\n") if decisions.decided else (503, "no decision\n")
+        if is_busy:
+            status, body = 503, "server busy\n"
         if self._refusal and (own := (yield self._refusal(request, decisions))) is not None:
             body = own
         if isinstance(body, (str, bytes)):

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from ._calls import Call, end_calls
+from ._outcomes import BUSY
 
 CALLS = "brigade.calls"  # in a request's environ: a list with a Call for each limit that wants to know the end
 
@@ -20,10 +21,12 @@ class EndsCalls:
         calls: list[Call] = []
         environ[CALLS] = calls
 
-        def note_status(status: str, *rest: Any) -> Any:
+        def note_status(status: str, headers: list[tuple[str, str]], *rest: Any) -> Any:
             for call in calls:
                 call.status = int(status[:3])
-            return start_response(status, *rest)
+                if ("Brigade-Reason", BUSY) in headers:
+                    call.outcome = "ignore"
+            return start_response(status, headers, *rest)
 
         try:
             body = self._application(environ, note_status)

@@ -15,7 +15,7 @@ from ._calls import Call, end_calls
 from ._django_visits import Visit
 from ._exemptions import is_preflight
 from ._http import HttpLimit, Verdict
-from ._outcomes import outcome_of_error
+from ._outcomes import BUSY, outcome_of_error
 
 _streaming = threading.local()  # under ASGI, each request has a thread
 
@@ -44,6 +44,8 @@ class RateLimit(HttpLimit):
             response = visit.respond(self._get_response, request)
             for call in verdict.calls:
                 call.status = response.status_code
+                if response.headers.get("Brigade-Reason") == BUSY:
+                    call.outcome = "ignore"
             if visit.has_left:
                 raise asyncio.CancelledError
         except BaseException as error:

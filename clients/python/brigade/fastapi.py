@@ -12,6 +12,7 @@ from ._base import BaseClient
 from ._asgi_preflights import defer
 from ._exemptions import is_preflight
 from ._http import HttpLimit
+from ._outcomes import BUSY
 
 
 class _Replayed:
@@ -91,6 +92,8 @@ class RateLimit(HttpLimit):
             if message["type"] == "http.response.start":
                 has_begun = True
                 tell("status", message["status"])
+                if message["status"] == 503 and (b"brigade-reason", BUSY.encode()) in message.get("headers", ()):
+                    tell("outcome", "ignore")
             try:
                 await send(message)
             except OSError:

@@ -106,7 +106,11 @@ final class Ending implements AsyncListener {
     }
 
     void end() {
-        end(response.getStatus());
+        int status = response.getStatus();
+        if (status == HttpServletResponse.SC_SERVICE_UNAVAILABLE && RateLimitFilter.SERVER_BUSY.equals(response.getHeader("Brigade-Reason"))) {
+            failure = Outcome.IGNORE; // the answer of a later limiter
+        }
+        end(status);
     }
 
     private void end(int status) {

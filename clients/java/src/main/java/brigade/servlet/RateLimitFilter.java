@@ -31,6 +31,9 @@ import java.util.regex.Pattern;
 
 /** Asks all its limits together before each request. Either all admit it, or none is charged. Each setting returns a changed copy. */
 public final class RateLimitFilter implements Filter {
+    /** The reason of a refusal by the node's ceiling: this server is full, not the visitor's quota. */
+    static final String SERVER_BUSY = "server_busy";
+
     private static final int TOO_MANY_REQUESTS = 429;
     private static final int HASHED_FROM = 64 << 10; // a longer key is sent as its hash
     private static final int KEYS_MAX = 200 << 10; // bytes of all keys, so that they fit into one command
@@ -128,7 +131,7 @@ public final class RateLimitFilter implements Filter {
         }
         Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(requests);
         requests.stream().filter(one -> one.key().equals(Limit.NO_KEY)).forEach(one -> warnIfQuota(one.limit(), decisions));
-        if (headers) {
+        if (headers && !SERVER_BUSY.equals(decisions.reason())) {
             decisions.headers().forEach(response::addHeader);
         }
         if (!decisions.admitted()) {
@@ -217,7 +220,8 @@ public final class RateLimitFilter implements Filter {
     }
 
     private void refuse(HttpServletRequest request, HttpServletResponse response, Decisions decisions) throws IOException {
-        response.setStatus(decisions.decided() ? TOO_MANY_REQUESTS : HttpServletResponse.SC_SERVICE_UNAVAILABLE);
+        boolean isLimited = decisions.decided() && !SERVER_BUSY.equals(decisions.reason());
+        response.setStatus(isLimited ? TOO_MANY_REQUESTS : HttpServletResponse.SC_SERVICE_UNAVAILABLE);
         if (decisions.retryAfterMs() >= 0) {
             response.setHeader("Retry-After", Long.toString(Math.max(1, (decisions.retryAfterMs() + 999) / 1000)));
         }

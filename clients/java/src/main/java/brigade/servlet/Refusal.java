@@ -10,7 +10,8 @@ import java.io.IOException;
 public interface Refusal {
     Refusal PLAIN = (request, response, decisions) -> {
         response.setContentType("text/plain; charset=utf-8");
-        response.getWriter().write(decisions.decided() ? "too many requests\n" : "no decision\n");
+        String refused = RateLimitFilter.SERVER_BUSY.equals(decisions.reason()) ? "server busy\n" : "too many requests\n";
+        response.getWriter().write(decisions.decided() ? refused : "no decision\n");
     };
 
     void write(HttpServletRequest request, HttpServletResponse response, Decisions decisions) throws IOException;
