@@ -131,7 +131,7 @@ def test_a_connection_goes_on_opening_for_later_calls(client, node, keys, token)
 
 
 def test_a_report_gets_through_a_connection_that_is_slow_to_open(client, node, keys):
-    client.do("open", nodes=Gateway(node.redis, delay=1.5).address, timeout_ms=TIMEOUT_MS, tls_ca=str(keys / "own.pem"))
+    client.do("open", nodes=Gateway(node.redis, delay=1.5).address, timeout_ms=TIMEOUT_MS, tls_ca=str(keys / "own.pem"), undecided="admit")
     until(lambda: would_admit(node, limit="bill", key=client.name), "the quota is served")
     assert not client.do("acquire", limit="bill", key=client.name)["decided"]
     until(lambda: not would_admit(node, limit="bill", key=client.name), "the call is billed")
@@ -140,7 +140,7 @@ def test_a_report_gets_through_a_connection_that_is_slow_to_open(client, node, k
 def test_closing_does_not_wait_for_nodes_that_refuse_connections(client):
     def is_quick():
         """Repeats if a busy machine held the client up."""
-        client.do("open", nodes=[f"{HOST}:{port}" for port in free_ports(2)], timeout_ms=60_000)
+        client.do("open", nodes=[f"{HOST}:{port}" for port in free_ports(2)], timeout_ms=60_000, undecided="admit")
         client.do("acquire", **CALL)
         took = client.do("close")["ms"]
         assert client.do("counts")["unsettled"] == 1
