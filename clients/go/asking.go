@@ -47,7 +47,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			node.setFailed(time.Time{})
 			return node, answer, nil
 		case int: // of BRIGADE.REPORT or BRIGADE.RENEW
-			node.setFailed(time.Time{})
+			if !asked.once { // a node that takes a report may still be too slow to decide
+				node.setFailed(time.Time{})
+			}
 			return node, []any{answer}, nil
 		case failure:
 			switch code := answer.code(); {
@@ -123,6 +125,7 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 			words = append(words, "CALL", tried.name)
 		}
 		late = &lateAnswer{asked.holds, c.serves(asked), &tried.isServed, func(answer any) {
+			c.reportUnheard(n, tried.parts, answer)
 			c.courier.change(func(b *backlog, now time.Time) {
 				n.learnRelease(tried, answer)
 				b.hear(tried, answer, now)

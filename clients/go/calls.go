@@ -132,6 +132,13 @@ func (c *Client) Begin(limit string, decision Decision) *Running {
 	return &Running{c, limit, decision, time.Now()}
 }
 
+// Backdate says that the request was admitted so long before Begin. Call it before End.
+func (r *Running) Backdate(span time.Duration) {
+	if r != nil {
+		r.begun = r.begun.Add(-span)
+	}
+}
+
 // Used tells the real cost of a request that holds a slot or a reservation. Call it before End.
 func (r *Running) Used(cost float64) {
 	if r != nil {
@@ -145,8 +152,8 @@ func (r *Running) End(outcome Outcome) <-chan struct{} {
 	if r != nil && (r.decision.Reservation != "" || r.decision.call != "") {
 		return r.client.ending.start(func() { r.release(outcome) })
 	}
-	if r != nil && r.client.reports.add(r.limit, outcome, time.Since(r.begun)) {
-		time.AfterFunc(collecting, func() { r.client.report(r.limit) })
+	if r != nil {
+		r.client.addOutcome(reportTarget{r.limit, r.decision.Node}, outcome, time.Since(r.begun))
 	}
 	done := make(chan struct{})
 	close(done)

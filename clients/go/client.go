@@ -136,8 +136,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 			if err != nil {
 				return nil, err
 			}
-			node.isFallback = true
-			c.nodes = append(c.nodes, node)
+			c.nodes = append(c.nodes, node.remote)
 		}
 	}
 	return c, nil
@@ -278,8 +277,8 @@ func (c *Client) Counts() Counts {
 
 // Close waits for a few seconds at most, until settlements and reports have reached the nodes. Call it before the program ends.
 func (c *Client) Close() {
-	for _, limit := range c.reports.limits() {
-		c.report(limit)
+	for _, target := range c.reports.targets() {
+		c.report(target)
 	}
 	ends := time.Now().Add(settling)
 	for _, node := range c.nodes {
@@ -290,6 +289,7 @@ func (c *Client) Close() {
 	c.ending.wait()
 	for _, node := range c.nodes {
 		node.close()
+		node.remote.close()
 	}
 	c.courier.drain()
 }

@@ -105,11 +105,12 @@ func (c *connection) run(n *node, options Options, patience time.Duration) {
 	if c.closed {
 		conn.Close()
 	}
+	if n.isFallback { // this server is not the one beside the node; the error of an earlier release does no harm
+		c.putFirst("CLIENT", "REMOTE")
+	}
 	var login *request
 	if options.Token != "" {
-		login = &request{answer: make(chan any, 1), bytes: encode([]string{"AUTH", options.Token})}
-		c.pending = append([]*request{login}, c.pending...)
-		time.AfterFunc(trusted, func() { c.giveUp(login) })
+		login = c.putFirst("AUTH", options.Token)
 	}
 	var waiting []byte
 	for _, r := range c.pending {
@@ -124,6 +125,14 @@ func (c *connection) run(n *node, options Options, patience time.Duration) {
 			return
 		}
 	}
+}
+
+// putFirst needs the mutex, and a connection that has sent nothing.
+func (c *connection) putFirst(words ...string) *request {
+	r := &request{answer: make(chan any, 1), bytes: encode(words)}
+	c.pending = append([]*request{r}, c.pending...)
+	time.AfterFunc(trusted, func() { c.giveUp(r) })
+	return r
 }
 
 // receive is false when the connection is of no use any more: nobody asked, or the token is wrong.

@@ -14,7 +14,8 @@ const connectionsMax = 16
 
 type node struct {
 	address     string
-	isFallback  bool
+	isFallback  bool  // its connections say CLIENT REMOTE
+	remote      *node // the same address as a fallback, for the outcomes of another node's requests
 	mutex       sync.Mutex
 	failedUntil time.Time // zero: it answered last time
 	trouble     string    // why it last gave no decision
@@ -31,7 +32,9 @@ func newNode(address string) (*node, error) {
 	if err != nil || host == "" || port == "" {
 		return nil, fmt.Errorf("expected HOST:PORT, such as 10.0.0.1:7421: %q", address)
 	}
-	return &node{address: address}, nil
+	remote := &node{address: address, isFallback: true}
+	remote.remote = remote
+	return &node{address: address, remote: remote}, nil
 }
 
 func (n *node) failed() time.Time {

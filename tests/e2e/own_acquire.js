@@ -45,6 +45,8 @@ async function stubs() {
       assert.equal(await status(stub), expected);
     }
   }
+  const busy = await visit({acquire: async () => ({decided: true, admitted: false, retryAfterMs: 20, reason: 'server_busy'})});
+  assert.deepEqual([busy.refusal.status, busy.headers], [503, {'Retry-After': '1', 'Brigade-Limit': 'web', 'Brigade-Reason': 'server_busy'}]);
   const outcomes = [];
   const raw = Object.assign(new EventEmitter(), {req: {socket: new EventEmitter()}, end() {}, writableFinished: true, statusCode: 503});
   await visit({acquire: async () => ({admitted: true, reservation: 'slot'}), begin: () => (outcome) => outcomes.push(outcome)}, 'a', raw);

@@ -100,5 +100,11 @@ def test_a_stub_needs_only_one_method(method, answer, decided, admitted, status)
         assert asyncio.run(HttpLimit(stub, "web")._judge_async(None, "/")).status == status
 
 
+def test_an_own_acquire_can_say_that_the_server_is_busy():
+    stub = SimpleNamespace(acquire=lambda *_: Decision(True, False, retry_after_ms=20, reason="server_busy"))
+    verdict = HttpLimit(stub, "web")._judge(SimpleNamespace(method="GET"), "/")
+    assert (verdict.status, verdict.headers) == (503, {"Retry-After": "1", "Brigade-Limit": "web", "Brigade-Reason": "server_busy"})
+
+
 def test_the_node_package(node):
     subprocess.run(["node", pathlib.Path(__file__).with_name("own_acquire.js"), "{}:{}".format(*node.redis)], check=True, timeout=PATIENCE)

@@ -143,7 +143,9 @@ func (g *gate) decide(parts []brigade.Part, next http.Handler, w http.ResponseWr
 		g.refuse(w, r, brigade.Decisions{Decided: true, RetryAfterMs: -2})
 		return
 	}
+	asked := time.Now()
 	decisions, err := g.acquire(r.Context(), parts)
+	waited := sinceAdmission(asked, decisions)
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) { // the visitor is gone, or a deadline has passed: an empty answer would be a 200
 		http.Error(w, "no decision", http.StatusServiceUnavailable)
 		return
@@ -167,6 +169,7 @@ func (g *gate) decide(parts []brigade.Part, next http.Handler, w http.ResponseWr
 	running, mustEnd := make([]*brigade.Running, len(decisions.Results)), false
 	for i, one := range decisions.Results {
 		running[i] = g.client.Begin(parts[i].Limit, one)
+		running[i].Backdate(waited)
 		mustEnd = mustEnd || running[i] != nil
 	}
 	for name, value := range decisions.Headers {
@@ -182,6 +185,17 @@ func (g *gate) decide(parts []brigade.Part, next http.Handler, w http.ResponseWr
 	default:
 		next.ServeHTTP(w, r)
 	}
+}
+
+// sinceAdmission is how long the answer has waited for this process. A node admits from its share at once, but other decisions take
+// time of their own.
+func sinceAdmission(asked time.Time, decisions brigade.Decisions) time.Duration {
+	for _, one := range decisions.Results {
+		if one.Source != "local" {
+			return 0
+		}
+	}
+	return time.Since(asked)
 }
 
 // acquire goes on if the visitor leaves, because only a strict quota could take back what it has counted. It asks again after

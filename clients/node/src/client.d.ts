@@ -95,7 +95,7 @@ export class Client {
   renew(decision: Decision): Promise<number>;
   call<T>(limit: string, work: (call: Call) => T | Promise<T>): Promise<T>;
   call<T>(limit: string, options: Asked & {waitMs?: number; reserve?: boolean}, work: (call: Call) => T | Promise<T>): Promise<T>;
-  begin(limit: string, decision: Decision): ((outcome: Outcome, cost?: number) => Promise<void>) | undefined;
+  begin(limit: string, decision: Decision, begun?: number): ((outcome: Outcome, cost?: number) => Promise<void>) | undefined;
   undecided(): Decision;
   undecidedAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[]): Decisions;
   close(): Promise<void>;

@@ -38,7 +38,7 @@ class Client {
   #servesAll; // the program has said that it serves undecided calls
   #toldOfCost = false;
   #lacksAllUntil = 0; // a node does not know BRIGADE.ACQUIREALL
-  #reports = new Reports((words) => this.#report(words));
+  #reports = new Reports((address, words) => this.#report(address, words));
 
   // `nodes`: the addresses that the nodes have for --redis, as an array or with commas; the order is each client's own,
   // so that they spread. `timeoutMs`: for a decision, however many nodes are asked for it. `undecided`: 'admit' or
@@ -169,8 +169,8 @@ class Client {
   }
 
   // For a middleware: returns a function to call with the outcome when the admitted request ends, or undefined if the limit
-  // need not know. That function never rejects.
-  begin(limit, decision) {
+  // need not know. That function never rejects. `begun`: the time of the admission, by performance.now().
+  begin(limit, decision, begun = performance.now()) {
     if (decision.call) this.#courier.change((backlog, now) => backlog.hold(decision.call, now));
     if (decision.reservation || decision.call) {
       return (outcome, cost) => this.settle(decision, cost, {outcome}).then(() => {}, (error) => {
@@ -179,8 +179,7 @@ class Client {
       });
     }
     if (!decision.wantsReport) return undefined;
-    const begun = performance.now();
-    return async (outcome) => this.#reports.add(limit, outcome, performance.now() - begun);
+    return async (outcome) => this.#reports.add(decision.node, limit, outcome, performance.now() - begun);
   }
 
   // The answer when no node decides.
@@ -205,10 +204,12 @@ class Client {
     await this.#courier.drain();
   }
 
-  // Only one node is asked, so that no outcome counts twice. An error means that the limit has changed.
-  #report(words) {
-    const node = this.nodes.reduce((a, b) => (b.failedUntil < a.failedUntil ? b : a));
-    this.#ask([node], {words, timeoutMs: SETTLING_MS, once: true}).catch(() => {});
+  // To the node that has admitted the requests. What has not reached it goes to another, which must not take it as its own.
+  // An error means that the limit has changed.
+  #report(address, words) {
+    const rank = (node) => (node.address === address ? -1 : node.failedUntil);
+    const [giver, other] = [...this.nodes].sort((a, b) => rank(a) - rank(b));
+    this.#ask(other ? [giver, other.remote] : [giver], {words, timeoutMs: SETTLING_MS, once: true}).catch(() => {});
   }
 
   // `request`: `words`, and `timeoutMs` for all nodes that are asked. A decision has `limit`, `key` and perhaps `waitMs`.
@@ -302,8 +303,8 @@ class Client {
         if (!(answer instanceof Silence && node.isFallback && i > 0)) node.failedUntil = performance.now() + LEFT_ALONE_MS;
         if (answer.moves && nodes.filter((one) => one.isFallback === node.isFallback).length === 1) nodes.splice(i + 1, 0, node);
       } else if (!(answer instanceof Failure)) {
-        node.failedUntil = 0;
-        node.trouble = '';
+        // A node that takes a report may still be too slow to decide.
+        if (request.words[0] !== 'BRIGADE.REPORT') Object.assign(node, {failedUntil: 0, trouble: ''});
         return {node, answer};
       } else if (attempt && node.learnRelease(attempt, answer)) {
         budget.left = left;
@@ -375,6 +376,12 @@ class Client {
 
   #hear(node, attempt, answer) {
     node.learnRelease(attempt, answer);
+    if (Array.isArray(answer) && answer[0] === 1) {
+      for (const [i, one] of (Array.isArray(answer[4]) ? answer[4] : [answer]).entries()) {
+        // A reservation's settlement has the outcome.
+        if (one[6] === 'report' && !one[4]) this.#reports.add(node.address, attempt.parts[i].limit, 'ignore', 0);
+      }
+    }
     this.#courier.change((backlog, now) => backlog.hear(attempt, answer, now));
   }
 

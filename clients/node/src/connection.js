@@ -15,6 +15,7 @@ const SETTLING_MS = 2000; // for which such an answer may delay the end of the p
 const CLAIMING_MS = 50; // in which a program can show that it serves an undecided call, before its request is withdrawn
 const OLD_NODE_MS = 60_000; // for which a node that rejected the option CALL or SLOT, or BRIGADE.ACQUIREALL, is asked without it
 const PING = encode(['PING']);
+const REMOTE = encode(['CLIENT', 'REMOTE']); // this server is not the one beside the node; the error of an earlier release does no harm
 
 const LEFT = new Silence(true, false, 'the client was closed');
 
@@ -42,7 +43,7 @@ class Connection {
     this.#opening = setTimeout(() => this.close(), Math.max(OPENING_MS, connectingMs)).unref();
     this.socket.unref().on(trust ? 'secureConnect' : 'connect', () => {
       node.openingMs = performance.now() - begun;
-      this.#open(token);
+      this.#open(token, node.isFallback);
     });
     this.socket.on('data', (part) => this.#receive(part));
     let cause = 'closed by the node';
@@ -50,7 +51,7 @@ class Connection {
     this.socket.on('close', () => this.close(cause));
   }
 
-  #open(token) {
+  #open(token, isRemote) {
     clearTimeout(this.#opening);
     this.isOpen = true;
     this.#openedAt = performance.now();
@@ -58,6 +59,7 @@ class Connection {
     const waiting = this.pending.splice(0);
     if (token) this.ask(encode(['AUTH', token]), TRUSTED_MS);
     this.login = this.pending[0];
+    if (isRemote) this.ask(REMOTE, TRUSTED_MS);
     this.pending = this.pending.concat(waiting);
     this.#unsent = this.#unsent.concat(waiting.map(({bytes}) => bytes));
     this.#flush();
@@ -222,6 +224,8 @@ class Connection {
 }
 
 class Node {
+  #remote;
+
   constructor(address, isFallback = false) {
     const parts = /^\s*(.+):(\d+)\s*$/.exec(address);
     if (!parts) throw new TypeError(`expected HOST:PORT, such as 10.0.0.1:7421: ${address}`);
@@ -229,6 +233,7 @@ class Node {
     this.host = parts[1].replace(/^\[(.*)\]$/, '$1');
     this.port = Number(parts[2]);
     this.isFallback = isFallback;
+    this.#remote = isFallback ? undefined : new Node(address, true);
     this.failedUntil = 0; // 0: it answered last time
     this.trouble = ''; // why it last gave no decision
     this.id = ''; // this and idExpires are kept by Routes
@@ -237,6 +242,11 @@ class Node {
     this.unnamedUntil = 0; // nor CALL
     this.openingMs = 0; // that its latest connection took
     this.connections = [];
+  }
+
+  // The same node, for the outcomes of another node's requests.
+  get remote() {
+    return this.#remote ?? this;
   }
 
   // Returns whether it has rejected an option of the attempt that its release does not know.
@@ -276,6 +286,7 @@ class Node {
 
   close() {
     for (const connection of this.connections.splice(0)) connection.leave();
+    this.#remote?.close();
   }
 }
 

@@ -121,12 +121,15 @@ class Gate {
   async #count(counting, wanted, request, response, raw) {
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
+    const asked = performance.now();
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
     for (const {limit, key} of wanted) if (key === '-') this.#warnIfQuota(limit, decisions.headers?.['RateLimit-Policy']);
     const isBusy = !decisions.admitted && decisions.reason === BUSY; // this server is full, not the visitor's quota
     const headers = this.#headers && !isBusy ? {...decisions.headers} : {};
     if (!decisions.admitted) return this.#refuse(request, decisions, headers);
-    const ends = decisions.results.map((one, i) => this.#client.begin?.(counting[i].name, one));
+    // A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
+    const begun = decisions.results.every(({source}) => source === 'local') ? asked : undefined;
+    const ends = decisions.results.map((one, i) => this.#client.begin?.(counting[i].name, one, begun));
     if (ends.some(Boolean)) {
       const watchers = ends.map((end, i) => ({
         needsCost: counting[i].used !== undefined,

@@ -88,7 +88,8 @@ class Node:
             raise ValueError(f"expected HOST:PORT, such as 10.0.0.1:7421: {address!r}")
         self.address = address.strip()
         self.host, self.port = host.strip("[]"), int(port)
-        self.is_fallback = is_fallback
+        self.is_fallback = is_fallback  # its connections say CLIENT REMOTE
+        self.remote = self if is_fallback else Node(address, is_fallback=True)  # for the outcomes of another node's requests
         self.failed_until = 0.0  # 0: it answered last time
         self.trouble = ""  # why it last gave no decision
         self.id, self.id_expires = "", 0.0  # kept by Routes
@@ -113,6 +114,8 @@ class Node:
         connections, self.connections = self.connections, []
         for connection in connections:
             connection.close()
+        if not self.is_fallback:
+            self.remote.close()
 
 
 class Request(typing.NamedTuple):
@@ -234,9 +237,13 @@ class BaseClient:
         if cost is not None and decision.decided and not self._told_of_cost:
             self._told_of_cost = True
             logging.getLogger("brigade").warning("limit %s: call.cost has no effect: pass reserve=True to call()", limit)
-        if decision.wants_report and self._reports.add(limit, outcome, seconds):
-            self._report_later(limit)
+        if decision.wants_report:
+            self._add_outcome((limit, decision.node), outcome, seconds)
         return None
+
+    def _add_outcome(self, target, outcome, seconds):
+        if self._reports.add(target, outcome, seconds):
+            self._report_later(target)
 
     # Generators: they yield an Ask and are sent the node's answer, or a Silence. _run() does what they ask.
 
@@ -352,6 +359,10 @@ class BaseClient:
 
     def _hear(self, node, attempt, answer):
         node.learn_release(attempt, answer)
+        if isinstance(answer, list) and len(answer) > 4 and answer[0] == 1:
+            for part, one in zip(attempt.parts, answer[4] if isinstance(answer[4], list) else [answer]):
+                if one[6:7] == ["report"] and one[4] is None:  # a reservation's settlement has the outcome
+                    self._add_outcome((part.limit, node.address), "ignore", 0)
         with self._backlog() as backlog:
             backlog.hear(attempt, answer, time.monotonic())
 
@@ -363,12 +374,13 @@ class BaseClient:
             logging.getLogger("brigade").error("a slot was not settled: %s", error)
             self._count("unsettled")
 
-    def _report(self, limit):
-        """Only one node is asked, so that no outcome counts twice."""
+    def _report(self, target):
+        """To the node that has admitted the requests. What has not reached it goes to another, which must not take it as its own."""
+        giver, *others = sorted(self._nodes, key=lambda node: (node.address != target[1], node.failed_until))
+        nodes = [giver, *(node.remote for node in others[:1])]
         with contextlib.suppress(RequestError):  # the limit has changed, and the next decisions will say so
-            for words in self._reports.commands(limit):
-                node, _ = yield from self._ask([min(self._nodes, key=lambda node: node.failed_until)],
-                                               Request(words, SETTLING, once=True))
+            for words in self._reports.commands(target):
+                node, _ = yield from self._ask(nodes, Request(words, SETTLING, once=True))
                 if node is None:
                     return
 
@@ -426,7 +438,8 @@ class BaseClient:
             elif attempt and not (isinstance(answer, Silence) and answer.sent):
                 attempts.pop()
             if not isinstance(answer, (Silence, Failure)):
-                node.failed_until, node.trouble = 0.0, ""
+                if request.words[0] != "BRIGADE.REPORT":  # a node that takes a report may still be too slow to decide
+                    node.failed_until, node.trouble = 0.0, ""
                 return node, answer
             if attempt and node.learn_release(attempt, answer):
                 nodes.insert(i + 1, node)

@@ -12,7 +12,7 @@ from typing import Any
 
 from ._backlog import Backlog, Job
 from ._connection import Clock, Connection
-from ._requests import OPENING, Silence
+from ._requests import OPENING, REMOTE, Silence
 from ._resp import Failure, encode
 from ._warnings import RareWarning
 
@@ -105,7 +105,7 @@ class Courier:
                 connection.open(clock, greeted)
             except OSError as error:
                 return 0 if isinstance(error, TimeoutError) else REFUSED
-            greeting = [["AUTH", self._token], ["PING"]] if self._token else [["PING"]]
+            greeting = [["AUTH", self._token]] * bool(self._token) + [REMOTE] * node.is_fallback + [["PING"]]
             connection.send(b"".join(map(encode, greeting)), len(greeting), clock, greeted)
             if isinstance([connection.receive(clock, greeted) for _ in greeting][-1], Failure):
                 return 0

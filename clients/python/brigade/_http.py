@@ -130,6 +130,7 @@ class HttpLimit:
             wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
                            "reserve": limit.used is not None})
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
+        begun = time.monotonic()
         decisions = (yield from self._decide_patiently(wanted)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
         if len(wanted) > 1 and isinstance(decisions, _Rejected) and isinstance(self.client, BaseClient):
             decisions = self.client._let_in(Decision(decided=False, admitted=True), wanted)  # the other limits still count it
@@ -139,9 +140,13 @@ class HttpLimit:
         is_busy = not decisions.admitted and decisions.reason == BUSY  # this server is full, not the visitor's quota
         headers = dict(decisions.headers) if self._headers and not is_busy else {}
         if decisions.admitted:
-            return Verdict(headers, [self._call_of(limit, asked["key"], one, request)
-                                     for limit, asked, one in zip(self.limits, wanted, decisions.results)
-                                     if one.reservation is not None or one.wants_report or getattr(one, "call", None)])
+            calls = [self._call_of(limit, asked["key"], one, request) for limit, asked, one in zip(self.limits, wanted, decisions.results)
+                     if one.reservation is not None or one.wants_report or getattr(one, "call", None)]
+            # A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
+            if calls and all(getattr(one, "source", None) == "local" for one in decisions.results):
+                for call in calls:
+                    call._begun = begun
+            return Verdict(headers, calls)
         if decisions.retry_after_ms >= 0:
             headers["Retry-After"] = str(max(1, -(-decisions.retry_after_ms // 1000)))
         named = {"Brigade-Limit": decisions.refused_by, "Brigade-Reason": decisions.reason}

@@ -1,36 +1,57 @@
-"""Collects the outcomes of requests for BRIGADE.REPORT, which a limit with an adaptive rate needs. Does no I/O."""
+"""Collects the outcomes of requests for BRIGADE.REPORT, which a limit with `adapt` needs. Does no I/O."""
 
+import collections
+import contextlib
+import math
+import os
 import time
 from collections.abc import Iterator
 
 COLLECTING = 0.1  # seconds from a batch's first outcome until it is sent
-STALE = 5.0  # seconds after which an unsent batch has lost its timer, as it does in a forked process
+STALE = 5.0  # seconds after which an unsent batch has lost its timer, as it does when its event loop ends
 OUTCOMES_MAX = 1000  # in one command
+
+Target = tuple[str, str | None]  # a limit, and the address of the node that has admitted the requests
+
+
+class _Batch:
+    def __init__(self) -> None:
+        self.begun = -math.inf
+        self.outcomes: collections.deque[tuple[str, int]] = collections.deque()
 
 
 class Reports:
-    """Threads share this without a lock. A race loses an outcome at worst."""
+    """Threads share this without a lock. A race starts a second timer at worst."""
 
     def __init__(self) -> None:
-        self._batches: dict[str, tuple[float, list[tuple[str, int]]]] = {}
+        self._process = os.getpid()
+        self._batches: dict[Target, _Batch] = {}
 
-    def add(self, limit: str, outcome: str, seconds: float) -> bool:
+    def add(self, target: Target, outcome: str, seconds: float) -> bool:
         """Returns whether this began a batch. The caller then sends commands() after COLLECTING."""
-        now = time.monotonic()
-        entry = (outcome, round(seconds * 1e6))
-        batch = self._batches.get(limit)
-        if batch is not None and now - batch[0] < STALE:
-            batch[1].append(entry)
+        batches, now = self._own(), time.monotonic()
+        batch = batches.get(target) or batches.setdefault(target, _Batch())
+        batch.outcomes.append((outcome, round(seconds * 1e6)))
+        if now - batch.begun < STALE:
             return False
-        self._batches[limit] = (now, [entry])
+        batch.begun = now
         return True
 
-    def limits(self) -> list[str]:
+    def targets(self) -> list[Target]:
         """Those with unsent outcomes."""
-        return list(self._batches)
+        return [target for target, batch in self._own().copy().items() if batch.outcomes]
 
-    def commands(self, limit: str) -> Iterator[list[object]]:
-        """Takes the limit's batch."""
-        _, entries = self._batches.pop(limit, (0.0, []))
-        for at in range(0, len(entries), OUTCOMES_MAX):
-            yield ["BRIGADE.REPORT", limit, *(word for entry in entries[at:at + OUTCOMES_MAX] for word in entry)]
+    def commands(self, target: Target) -> Iterator[list[object]]:
+        """Takes the target's batch."""
+        batch, taken = self._own().get(target, _Batch()), []
+        batch.begun = -math.inf
+        with contextlib.suppress(IndexError):
+            while True:
+                taken.append(batch.outcomes.popleft())
+        for at in range(0, len(taken), OUTCOMES_MAX):
+            yield ["BRIGADE.REPORT", target[0], *(word for entry in taken[at:at + OUTCOMES_MAX] for word in entry)]
+
+    def _own(self) -> dict[Target, _Batch]:
+        if self._process != os.getpid():  # the parent sends what it has collected
+            self._batches, self._process = {}, os.getpid()
+        return self._batches

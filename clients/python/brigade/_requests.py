@@ -8,6 +8,7 @@ OPENING = 5.0  # seconds for which a connection goes on opening, for later calls
 TRUSTED = 1.0  # seconds after its last answer in which a connection gets a request without a PING first
 CLAIMING = 0.05  # seconds in which a program can show that it serves an undecided call, before its request is withdrawn
 KEEPALIVE = 30  # seconds after which TCP probes an idle connection, so that gateways remember it
+REMOTE = ["CLIENT", "REMOTE"]  # this server is not the one beside the node; the error of an earlier release does no harm
 
 Steps = Generator["Ask", object, typing.Any]
 

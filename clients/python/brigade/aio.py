@@ -9,7 +9,7 @@ from ._base import SETTLING, BaseClient
 from ._calls import AsyncScope
 from ._connection import keep_alive
 from ._reports import COLLECTING
-from ._requests import CLAIMING, LISTENING, OPENING, TRUSTED, Silence
+from ._requests import CLAIMING, LISTENING, OPENING, REMOTE, TRUSTED, Silence
 from ._resp import Failure, decode, encode
 
 # To one node. Requests share them when there are more: a thousand at once must not open a thousand.
@@ -33,8 +33,8 @@ class AsyncClient(BaseClient):
 
     async def _close_pool(self):
         pool = self._pool()
-        for limit in self._reports.limits():
-            self._start(self._report(limit))
+        for target in self._reports.targets():
+            self._start(self._report(target))
         await pool.close()
 
     async def __aenter__(self):
@@ -69,8 +69,8 @@ class AsyncClient(BaseClient):
         task.add_done_callback(tasks.discard)
         return task
 
-    def _report_later(self, limit):
-        asyncio.get_running_loop().call_later(COLLECTING, self._start, self._report(limit))
+    def _report_later(self, target):
+        asyncio.get_running_loop().call_later(COLLECTING, self._start, self._report(target))
 
     async def _run(self, steps):
         with contextlib.closing(steps):  # they must learn of a cancellation
@@ -321,6 +321,8 @@ class _Connection(asyncio.Protocol):
         self._forget_ended()
         held, self.pending = self.pending, collections.deque()
         self.login = self.ask(encode(["AUTH", self.token]), TRUSTED) if self.token else None
+        if self.node.is_fallback:
+            self.ask(encode(REMOTE), TRUSTED)
         self.pending += held
         self.unsent += b"".join(self.held.values())
         self.held = {}

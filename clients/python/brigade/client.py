@@ -10,7 +10,7 @@ from ._calls import Scope
 from ._connection import Clock, Connection
 from ._renewals import Watcher
 from ._reports import COLLECTING
-from ._requests import CLAIMING, LISTENING, Silence
+from ._requests import CLAIMING, LISTENING, REMOTE, Silence
 from ._resp import Failure, encode
 
 IDLE_MAX = 64  # connections to a node that are kept while nobody needs them
@@ -26,8 +26,8 @@ class Client(BaseClient):
         self._calls = Watcher()
 
     def close(self):
-        for limit in self._reports.limits():
-            self._run(self._report(limit))
+        for target in self._reports.targets():
+            self._run(self._report(target))
         self._own_courier().drain()
         for node in self._nodes:
             node.close()
@@ -46,8 +46,8 @@ class Client(BaseClient):
     def _start(self, steps):
         self._run(steps)
 
-    def _report_later(self, limit):
-        timer = threading.Timer(COLLECTING, self._run, [self._report(limit)])
+    def _report_later(self, target):
+        timer = threading.Timer(COLLECTING, self._run, [self._report(target)])
         timer.daemon = True
         with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
             timer.start()
@@ -87,12 +87,15 @@ class Client(BaseClient):
     def _on(self, connection, ask, request, clock):
         """A connection is used again only after all answers: what comes late must not answer the next request."""
         sent, is_idle = False, ask.pinging > 0 and connection.is_idle()
+        marks = connection.is_new and ask.node.is_fallback
         try:
             connection.open(clock, ask.pinging if is_idle else ask.connecting)
             answer = self._greet(connection, ask, clock, is_idle)
             if answer is None:
                 sent = True
-                connection.send(request, 1 if ask.route is None else 2, clock, ask.answering)
+                connection.send(encode(REMOTE) + request if marks else request, 1 + marks + (ask.route is not None), clock, ask.answering)
+                if marks:
+                    connection.receive(clock, ask.answering)
                 if ask.route is not None:
                     self._routes.learn(ask.route, ask.node, connection.receive(clock, ask.answering))
                 answer = connection.receive(clock, ask.answering)

@@ -60,6 +60,8 @@ class RateLimit(HttpLimit):
                 watch = _watch_async if getattr(response, "is_async", False) else _watch
                 response.streaming_content = watch(response.streaming_content, verdict.calls)
                 _streaming.calls = verdict.calls
+            elif not (getattr(response, "is_async", False) or getattr(response, "file_to_stream", None)):  # a file keeps sendfile
+                response.streaming_content = _watch(response.streaming_content, verdict.calls)
         else:  # a middleware before this one may replace the response, and never close it
             end_calls(verdict.calls)
         return response
@@ -93,6 +95,10 @@ def _end_dropped(**_: object) -> None:
 def _watch(content: Iterator[bytes], calls: Sequence[Call]) -> Iterator[bytes]:
     try:
         yield from content
+    except GeneratorExit:  # the calls end when the response is closed
+        for call in calls:
+            call.outcome = "left"
+        raise
     except Exception as error:
         end_calls(calls, error)
         raise

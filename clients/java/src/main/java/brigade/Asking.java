@@ -149,8 +149,10 @@ final class Asking<T> {
             node.setTrouble(failure.text());
             judgeFailure(turn, failure);
         } else if (!(told instanceof Silence silence)) {
-            node.setFailed(false);
-            node.setTrouble(null);
+            if (!command.words().get(0).equals("BRIGADE.REPORT")) { // a node that takes a report may still be too slow to decide
+                node.setFailed(false);
+                node.setTrouble(null);
+            }
             finish(node, told);
         } else if (result.isDone()) { // a cancellation is not the node's fault
             finish(null, null);
@@ -236,6 +238,7 @@ final class Asking<T> {
         executor.execute(() -> {
             if (!result.complete(value) && last != null && !isCharge) { // it was cancelled just now
                 cluster.giveUp(last, false);
+                cluster.reports().addUnheard(node, parts, answer);
             }
         });
     }

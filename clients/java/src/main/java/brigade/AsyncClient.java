@@ -12,7 +12,6 @@ import java.util.function.Function;
  */
 public final class AsyncClient implements AutoCloseable {
     private final Cluster cluster;
-    private final Reports reports;
     private final Commands commands;
     private final Executor executor;
 
@@ -23,7 +22,6 @@ public final class AsyncClient implements AutoCloseable {
     /** Takes the nodes' {@code --redis} addresses, with commas. It connects at the first request. */
     public AsyncClient(String nodes, Options options) {
         cluster = new Cluster(nodes, options);
-        reports = new Reports(cluster);
         commands = new Commands(options, cluster.limits(), cluster::undecided);
         executor = Background.THREADS;
     }
@@ -31,7 +29,6 @@ public final class AsyncClient implements AutoCloseable {
     /** The same client, whose futures another executor completes. */
     AsyncClient(AsyncClient other, Executor executor) {
         cluster = other.cluster;
-        reports = other.reports;
         commands = other.commands;
         this.executor = executor;
     }
@@ -114,7 +111,7 @@ public final class AsyncClient implements AutoCloseable {
     }
 
     public Running begin(String limit, Decision decision) {
-        return new Running(cluster, reports, limit, decision);
+        return new Running(cluster, limit, decision);
     }
 
     public Decision undecided() {
@@ -138,7 +135,6 @@ public final class AsyncClient implements AutoCloseable {
     /** Blocks for a few seconds at most, until reports and settlements have reached the nodes. */
     @Override
     public void close() {
-        reports.send();
         cluster.close();
     }
 }

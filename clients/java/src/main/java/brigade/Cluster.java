@@ -15,6 +15,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /** A client's nodes: in which order they are asked, and what must reach them before the client is closed. */
 final class Cluster {
@@ -27,6 +28,7 @@ final class Cluster {
     private final AtomicLong failovers = new AtomicLong();
     private final AtomicLong unsettled = new AtomicLong();
     private final Courier courier;
+    private final Reports reports = new Reports(this);
     private final RareWarning warning = new RareWarning();
     private volatile long lacksAcquireAllUntil;
 
@@ -55,6 +57,10 @@ final class Cluster {
 
     Courier courier() {
         return courier;
+    }
+
+    Reports reports() {
+        return reports;
     }
 
     Counts counts() {
@@ -105,6 +111,13 @@ final class Cluster {
             ranks.get(0).node().setFailed(true);
         }
         return ranks.stream().map(Ranked::node).toList();
+    }
+
+    /** The node that has admitted the requests. What has not reached it goes to another, which must not take it as its own. */
+    List<Node> forReports(String address) {
+        Comparator<Node> giverFirst = Comparator.comparing(node -> !node.address().equals(address));
+        List<Node> order = nodes.stream().sorted(giverFirst.thenComparing(node -> node.failedUntil() > now())).toList();
+        return order.size() == 1 ? order : List.of(order.get(0), order.get(1).remote());
     }
 
     void decided(String limit) {
@@ -194,6 +207,7 @@ final class Cluster {
 
     void hear(Node node, Attempt attempt, Object answer) {
         node.learnRelease(attempt, answer);
+        reports.addUnheard(node, attempt.parts(), answer);
         courier.change(backlog -> backlog.hear(attempt, answer, now()));
     }
 
@@ -209,6 +223,7 @@ final class Cluster {
     }
 
     void close() {
+        reports.send();
         long ends = now() + Command.SETTLING;
         while (connections().stream().anyMatch(Connection::expectsHolding) && now() < ends) {
             LockSupport.parkNanos(Connection.LATE);
@@ -224,6 +239,6 @@ final class Cluster {
     }
 
     private List<Connection> connections() {
-        return nodes.stream().flatMap(node -> node.connections().stream()).toList();
+        return nodes.stream().flatMap(node -> Stream.of(node, node.remote())).distinct().flatMap(node -> node.connections().stream()).toList();
     }
 }

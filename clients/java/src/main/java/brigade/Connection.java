@@ -136,15 +136,15 @@ final class Connection {
                 node.setOpeningTook(now() - begun);
             }
         });
-        node.lookUp().thenAcceptAsync(address -> connection.read(address, options, opening), Background.THREADS);
+        node.lookUp().thenAcceptAsync(address -> connection.read(address, node.isFallback(), options, opening), Background.THREADS);
         return connection;
     }
 
-    private void read(InetSocketAddress address, Options options, long patience) {
+    private void read(InetSocketAddress address, boolean isRemote, Options options, long patience) {
         boolean byNode = false;
         try {
             InputStream in = link.open(address, options.tls(), patience);
-            sendWhatWaits(options.token());
+            sendWhatWaits(options.token(), isRemote);
             for (boolean isUseful = true; isUseful;) {
                 isUseful = receive(Resp.decode(in));
             }
@@ -156,20 +156,28 @@ final class Connection {
         }
     }
 
-    private void sendWhatWaits(String token) {
+    private void sendWhatWaits(String token, boolean isRemote) {
         opened.complete(true);
         synchronized (this) {
             isOpen = true;
             openedAt = now();
+            if (isRemote) { // this server is not the one beside the node; the error of an earlier release does no harm
+                putFirst(List.of("CLIENT", "REMOTE"));
+            }
             if (token != null) {
-                login = new Sent(null, Resp.encode(List.of("AUTH", Words.of(token))));
-                login.within(TRUSTED);
-                pending.addFirst(login);
-                pendingBytes += login.bytes.length;
+                login = putFirst(List.of("AUTH", Words.of(token)));
             }
             pending.forEach(sent -> link.queue(sent.bytes));
         }
         link.flush(false);
+    }
+
+    private Sent putFirst(List<String> words) {
+        Sent sent = new Sent(null, Resp.encode(words));
+        sent.within(TRUSTED);
+        pending.addFirst(sent);
+        pendingBytes += sent.bytes.length;
+        return sent;
     }
 
     /** Returns what to tell the caller, or null if none waited. A request that has not been sent never is. */

@@ -27,6 +27,7 @@ final class Node {
     private final int port;
     private final boolean isFallback;
     private final Options options;
+    private final Node remote;
     private final List<Connection> connections = new ArrayList<>();
     private CompletableFuture<InetSocketAddress> lookup;
     private volatile long failedUntil; // 0: it answered last time
@@ -45,6 +46,12 @@ final class Node {
         this.port = Integer.parseInt(parts.group(3));
         this.isFallback = isFallback;
         this.options = options;
+        this.remote = isFallback ? this : new Node(address, true, options);
+    }
+
+    /** The same address as a fallback, whose connections say CLIENT REMOTE. It is for the outcomes of another node's requests. */
+    Node remote() {
+        return remote;
     }
 
     String address() {

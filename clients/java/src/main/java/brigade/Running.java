@@ -1,5 +1,6 @@
 package brigade;
 
+import java.time.Duration;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -10,18 +11,16 @@ public final class Running {
     private static final int CAUSES_MAX = 20; // a chain of causes may be a cycle
 
     private final Cluster cluster;
-    private final Reports reports;
     private final String limit;
     private final Decision decision;
-    private final long begun = Background.now();
     private final AtomicBoolean ended = new AtomicBoolean();
+    private volatile long begun = Background.now();
     private volatile double cost;
     private volatile int status;
     private volatile Renewal renewal;
 
-    Running(Cluster cluster, Reports reports, String limit, Decision decision) {
+    Running(Cluster cluster, String limit, Decision decision) {
         this.cluster = cluster;
-        this.reports = reports;
         this.limit = limit;
         this.decision = decision;
         this.cost = decision.cost();
@@ -37,6 +36,11 @@ public final class Running {
     /** Whether a node takes this as a cost. */
     public static boolean isCost(double tokens) {
         return tokens >= 0 && tokens <= 1e12;
+    }
+
+    /** Says that the request was admitted so long ago. */
+    public void backdate(Duration span) {
+        begun = Background.now() - span.toNanos();
     }
 
     /** Tells the real cost of a request that holds a slot or a reservation. */
@@ -72,7 +76,7 @@ public final class Running {
             return CompletableFuture.completedFuture(null);
         }
         if (decision.reservation() == null && decision.wantsReport()) {
-            reports.add(limit, outcome, Background.now() - begun);
+            cluster.reports().add(limit, decision.node(), outcome, Background.now() - begun);
         }
         CompletableFuture<?> replaced = renewal == null ? CompletableFuture.completedFuture(null) : renewal.end();
         return CompletableFuture.allOf(cluster.settle(decision, cost, outcome), replaced).exceptionally(error -> {

@@ -129,6 +129,7 @@ public final class RateLimitFilter implements Filter {
                 requests.add(limit.requestFor(request, key));
             }
         }
+        long begun = System.nanoTime();
         Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(requests);
         requests.stream().filter(one -> one.key().equals(Limit.NO_KEY)).forEach(one -> warnIfQuota(one.limit(), decisions));
         if (headers && !SERVER_BUSY.equals(decisions.reason())) {
@@ -141,6 +142,10 @@ public final class RateLimitFilter implements Filter {
         List<Map.Entry<Request, Running>> running = new ArrayList<>();
         for (int i = 0; i < decisions.results().size(); i++) {
             running.add(Map.entry(requests.get(i), client.begin(requests.get(i).limit(), decisions.results().get(i))));
+        }
+        // A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
+        if (decisions.results().stream().allMatch(one -> "local".equals(one.source()))) {
+            running.forEach(one -> one.getValue().backdate(Duration.ofNanos(System.nanoTime() - begun)));
         }
         Ending ending = Ending.attach(request, response, running, client.options(), freeing);
         boolean endsLater = false;
