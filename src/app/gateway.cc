@@ -345,8 +345,10 @@ std::optional<api::KeyRoute> Gateway::route(std::string_view limit) const {
   const node::KeySpace keys(limit, config.key_seed);
   api::KeyRoute route{.node = config.id, .seed = keys.seed(), .placement = keys.placement()};
   const bucket::LimitSpec* const spec = declared_limit(std::string(limit));
-  const bool has_owner = spec != nullptr ? !bucket::has_shares(bucket::kind_of(*spec))
-                                         : limit.starts_with(bucket::kImplicitNames);
+  // A ceiling must judge its own server's requests, so those go to the client's own node.
+  const bool has_owner = spec != nullptr
+                             ? !bucket::has_shares(bucket::kind_of(*spec)) && !spec->has_ceilings()
+                             : limit.starts_with(bucket::kImplicitNames);
   if (const node::RegionMap& regions = node_->regions();
       has_owner && regions.is_active() &&
       (spec != nullptr ? spec->regional : config.regional_throttle)) {

@@ -283,6 +283,9 @@ base::Status check_values(const NodeOptions& options) {
   if (const auto watched = read_watched(options.watch); !watched) {
     return watched.error();
   }
+  if (const auto bits = parse_bandwidth(options.bandwidth); !bits && !options.bandwidth.empty()) {
+    return base::Error{"--bandwidth: " + bits.error().message};
+  }
   return check_listeners(options);
 }
 
@@ -427,6 +430,9 @@ void add_watch_flag(CLI::App& node, NodeOptions& options) {
                   "`adapt: {watch: NAME}`; cores=N, memory=SIZE and bandwidth=100Mbit may follow; "
                   "repeatable or a comma list")
       ->delimiter(',');
+  node.add_option("--bandwidth", options.bandwidth,
+                  "what this server's network carries in each direction, such as 1Gbit; by default "
+                  "the link's speed, where the kernel tells it");
 }
 
 void add_log_flags(CLI::App& node, NodeOptions& options) {

@@ -117,6 +117,7 @@ struct NodeOptions {
   std::optional<std::chrono::nanoseconds> breaker_open_max;
   std::uint64_t memory_max = 0;    // bytes, 0: no bound of our own
   std::vector<std::string> watch;  // see read_watched()
+  std::string bandwidth;           // see parse_bandwidth(); empty: ask the kernel
   std::string log_level = "info";
   LogFormat log_format = LogFormat::kText;
   bool check_only = false;

@@ -33,6 +33,8 @@ constexpr base::Duration kTurnEveryUnderLoad = base::milliseconds(1);
 constexpr base::Duration kTrailing = base::milliseconds(10);
 // How often a node measures its load and publishes its digest.
 constexpr base::Duration kPublishEvery = base::seconds(1);
+// How often it measures its server for ceilings.
+constexpr base::Duration kServerSampleEvery = base::milliseconds(250);
 
 // Longer than net::MeshLimits::silence: by then nobody takes this node's last process for alive.
 constexpr base::Duration kDuplicateFor = base::seconds(4);
@@ -43,10 +45,21 @@ double in_ms(base::Duration duration) {
   return std::chrono::duration<double, std::milli>(duration).count();
 }
 
+host::LoadSampler::Roots load_roots(const NodeOptions& options) {
+  const auto bits = parse_bandwidth(options.bandwidth);
+  return {.bandwidth_bps = bits ? *bits : 0};
+}
+
+adapt::ServiceLoad server_of(const host::LoadReading& reading) {
+  const host::ServiceLoad& load = reading.server;
+  return {.cpu = load.cpu, .memory = load.memory, .network = load.network, .stalls = load.stalls};
+}
+
 }  // namespace
 
 Runtime::Runtime(NodeOptions options)
     : options_(std::move(options)),
+      load_(load_roots(options_)),
       keys_file_(io_, options_.keys),
       gateway_(clock_, {.touch = [this] { touch(); },
                         .schedule_turn = [this](base::TimePoint now) { schedule_turn(now); },
@@ -414,6 +427,7 @@ void Runtime::turn() {
   turned_at_ = now.slow;
   if (node_) {
     publish(now);
+    sample_server(now);
     actions_.clear();
     node_->settle(now, actions_);
     perform();
@@ -450,7 +464,7 @@ base::TimePoint Runtime::next_deadline(base::Instant now) const {
     next = std::min({next, membership_->next_deadline(), publish_at_});
   }
   if (node_) {
-    next = std::min(next, node_->next_deadline(now));
+    next = std::min({next, node_->next_deadline(now), sample_at_});
   }
   return announced_ ? next : std::min(next, explain_at_);
 }
@@ -478,7 +492,8 @@ void Runtime::publish(base::Instant now) {
                  .http_ms_p99 = in_ms(time.http),
                  .queue_ms = in_ms(std::exchange(waited_, base::Duration::zero())),
                  .sync_ms = in_ms(storage_->take_sync_time()),
-                 .overloaded = client_listeners_.intake().take_overloaded()},
+                 .overloaded = client_listeners_.intake().take_overloaded(),
+                 .server = server_of(load)},
                 now);
   // After loaded(), so that a jump of all clocks is agreed before it can show as an offset.
   node_->wall_clock(wall_ms, now);
@@ -491,6 +506,19 @@ void Runtime::publish(base::Instant now) {
   node::NodeDigest digest = node_->digest(now);
   digest.takes_hash_slots = gateway_.is_redis_cluster() && gateway_.ready();
   membership_->publish(digest);
+}
+
+void Runtime::sample_server(base::Instant now) {
+  if (!node_->has_ceilings()) {
+    server_load_.reset();
+    sample_at_ = base::kNever;
+  } else if (!server_load_) {
+    server_load_.emplace(load_roots(options_)).sample(now.slow);  // the first has no differences
+    sample_at_ = now.slow + kServerSampleEvery;
+  } else if (now.slow >= sample_at_) {
+    node_->sampled(server_of(server_load_->sample(now.slow)), now);
+    sample_at_ = now.slow + kServerSampleEvery;
+  }
 }
 
 void Runtime::perform() {

@@ -100,6 +100,7 @@ class Runtime final : public PeerInbox {
   void turn();
   void wake_parts();
   void publish(base::Instant now);
+  void sample_server(base::Instant now);
   void perform();
   [[nodiscard]] base::TimePoint next_deadline(base::Instant now) const;
   void watch_signals();
@@ -123,6 +124,7 @@ class Runtime final : public PeerInbox {
   host::Clock clock_;
   wire::StoreCodec codec_;
   host::LoadSampler load_;
+  std::optional<host::LoadSampler> server_load_;  // while a limit has ceilings
   base::Boot boot_;
   NodeFacts facts_;
   std::map<base::ShardId, node::ReplicaSlot> slots_;  // as found at the start
@@ -161,7 +163,8 @@ class Runtime final : public PeerInbox {
   base::TimePoint due_ = base::kNever;     // when the next turn is due at the latest
   base::Duration waited_{0};               // how late a turn began, at worst since the last publish
   base::TimePoint publish_at_;             // when load and digest are taken next
-  base::TimePoint explain_at_;             // when what is waited for is logged next
+  base::TimePoint sample_at_ = base::kNever;    // of `server_load_`
+  base::TimePoint explain_at_;                  // when what is waited for is logged next
   base::TimePoint grace_ends_ = base::kNever;   // and the stop begins
   base::TimePoint vacate_ends_ = base::kNever;  // the stop waits for replicas to move until then
   bool stopping_ = false;

@@ -9,24 +9,6 @@
 namespace brigade::app {
 namespace {
 
-// "100Mbit" or "2.5Gbit/s", in bits per second. A bare number could be bits or bytes.
-base::Result<std::uint64_t> parse_bandwidth(std::string_view text) {
-  const std::string lower = base::ascii_lower(base::trim_blanks(text));
-  for (const auto& [prefix, bits] : {std::pair("k", 1e3), {"m", 1e6}, {"g", 1e9}}) {
-    for (const char* unit : {"bit", "bit/s"}) {
-      const std::string suffix = std::string(prefix) + unit;
-      if (!lower.ends_with(suffix)) {
-        continue;
-      }
-      const auto number = base::parse_number(lower.substr(0, lower.size() - suffix.size()));
-      if (number && *number * bits >= 1 && *number * bits <= 1e15) {
-        return static_cast<std::uint64_t>(*number * bits);
-      }
-    }
-  }
-  return base::expected_error("bits per second, such as 100Mbit or 2.5Gbit", text);
-}
-
 base::Status set_capacity(std::string_view name, std::string_view value,
                           host::WatchedService& service) {
   if (name == "cores") {
@@ -75,6 +57,23 @@ base::Status add_watched(std::string_view item, std::vector<host::WatchedService
 }
 
 }  // namespace
+
+base::Result<std::uint64_t> parse_bandwidth(std::string_view text) {
+  const std::string lower = base::ascii_lower(base::trim_blanks(text));
+  for (const auto& [prefix, bits] : {std::pair("k", 1e3), {"m", 1e6}, {"g", 1e9}}) {
+    for (const char* unit : {"bit", "bit/s"}) {
+      const std::string suffix = std::string(prefix) + unit;
+      if (!lower.ends_with(suffix)) {
+        continue;
+      }
+      const auto number = base::parse_number(lower.substr(0, lower.size() - suffix.size()));
+      if (number && *number * bits >= 1 && *number * bits <= 1e15) {
+        return static_cast<std::uint64_t>(*number * bits);
+      }
+    }
+  }
+  return base::expected_error("bits per second, such as 100Mbit or 2.5Gbit", text);
+}
 
 base::Result<std::vector<host::WatchedService>> read_watched(
     const std::vector<std::string>& items) {

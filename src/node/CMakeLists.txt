@@ -54,6 +54,7 @@ brigade_room(node
     decide/held_slots.cc
     decide/price.cc
     decide/priced_requests.cc
+    decide/server_ceilings.cc
     decide/quota_limits.cc
     decide/refused_keys.cc
     decide/reservation_client.cc

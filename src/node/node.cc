@@ -52,7 +52,13 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
                          .reporter = reporter_,
                          .multi_acquires = multi_acquires_,
                          .reservations = reservations_,
-                         .take = std::bind_front(&Node::take, this)}),
+                         .take = std::bind_front(&Node::take, this),
+                         .report = std::bind_front(&Node::report, this)}),
+      ceilings_(context_, {.limits = limits_,
+                           .quotas = quotas_,
+                           .reservations = reservations_,
+                           .decide = std::bind_front(&Node::take_passed, this),
+                           .end_wait = std::bind_front(&Node::end_wait, this)}),
       replica_host_(context_, replicas_, codec),
       lifecycle_(context_, replica_host_, sessions_, limits_, decisions_, regions_),
       history_(context_, limits_, wall_clock_),
@@ -89,8 +95,9 @@ void Node::admin(AdminRequest request, Ticket ticket, Instant now) {
   ServedLimit* const served = limits_.find(request.limit);
   if (const auto refusal = limits_.refusal(served, request)) {
     decision->verdict = *refusal;
-  } else if (!(served->costs ? priced_.acquire(*served, request, ticket, now, *decision)
-                             : take(*served, request, ticket, now, *decision))) {
+  } else if (!(served->costs     ? priced_.acquire(*served, request, ticket, now, *decision)
+               : served->ceiling ? take_under_ceiling(request, ticket, now, *decision)
+                                 : take(*served, request, ticket, now, *decision))) {
     decision.reset();
     history_.await(ticket, {&request, 1});
     return decision;
@@ -103,9 +110,41 @@ void Node::admin(AdminRequest request, Ticket ticket, Instant now) {
 
 std::optional<Decision> Node::acquire_all(std::span<const AcquireRequest> requests, Ticket ticket,
                                           Instant now) {
-  std::optional<Decision> decision = priced_.acquire_all(requests, ticket, now);
+  std::optional<Decision> decision = ceilings_.empty()
+                                         ? priced_.acquire_all(requests, ticket, now)
+                                         : ceilings_.acquire(requests, true, ticket, now);
   decision ? history_.note(requests, *decision, now) : history_.await(ticket, requests);
   return decision;
+}
+
+[[gnu::noinline]] bool Node::take_under_ceiling(const AcquireRequest& request, Ticket ticket,
+                                                Instant now, Decision& out) {
+  std::optional<Decision> decision = ceilings_.acquire({&request, 1}, false, ticket, now);
+  if (!decision) {
+    return false;
+  }
+  out = *std::move(decision);
+  return true;
+}
+
+std::optional<Decision> Node::take_passed(std::span<const AcquireRequest> requests, bool several,
+                                          Ticket ticket, Instant now) {
+  if (several) {
+    return priced_.acquire_all(requests, ticket, now);
+  }
+  std::optional<Decision> decision(std::in_place);
+  if (!take(*limits_.find(requests.front().limit), requests.front(), ticket, now, *decision)) {
+    decision.reset();
+  }
+  return decision;
+}
+
+void Node::end_wait(Ticket ticket, Instant now) {
+  if (limits_.end_wait(ticket)) {
+    outbox_.answer(Answer{.ticket = ticket, .decision = {}});
+  } else if (!multi_acquires_.end_wait(ticket, now)) {
+    decisions_.end_wait_of(ticket, now);
+  }
 }
 
 bool Node::take(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
@@ -160,6 +199,7 @@ std::optional<SettleReply> Node::settle_reservation(const SettleRequest& request
 
 void Node::abandon(Ticket ticket, Instant now) {
   history_.abandon(ticket);
+  ceilings_.abandon(ticket);
   priced_.abandon(ticket);
   limits_.abandon(ticket);
   decisions_.abandon(ticket, now);
@@ -206,7 +246,8 @@ void Node::heard(NodeId peer, const NodeDigest& digest, Instant now) {
 void Node::loaded(const LoadReport& load, Instant now) {
   load_ = load;
   overload_.observe(load);
-  load_.pressed = overload_.pressed();
+  load_.strained = ceilings_.follow_peers();
+  load_.pressed = overload_.pressed() || load_.strained;
   limits_.set_pressed(load_.pressed);
   load_.offered_per_s = limits_.offered(now).as_double();
   load_.clock_offset_ms = agreed_clock_.offset_ms(now);
@@ -463,6 +504,7 @@ void Node::on(NodeId from, const RenewReply& reply, Instant now) {
     return quotas_.on(from, reply, now);
   }
   reporter_.follow(reply, now);
+  ceilings_.follow(reply, now);
   if (!reply.limits.empty()) {
     key_borrower_.doubt_all();
   }
@@ -581,6 +623,7 @@ void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
   deputies_.collect(out.answers, now);
   std::ranges::move(outbox_.take_sends(), std::back_inserter(out.sends));
   priced_.finish(out.answers, now);
+  ceilings_.finish(out.answers);
   history_.note(out.answers, now);
   admin_.collect_peeks(out.answers);
   for (const NodeId removed : admin_.take_removed()) {

@@ -8,7 +8,7 @@
 //   ReservationClient  what may be given back          AdminOperations
 //   QuotaLimits        parts that proxies use alone    LimitReporter  outcomes and samples
 //   PricedRequests     of limits whose rate adapts      SlotClient     slots that it holds
-//   DecisionHistory    last refusals and largest users
+//   DecisionHistory    last refusals and largest users  ServerCeilings what its own server can take
 //
 // Threads: single-threaded. Order: inputs, then settle(); every turn of the driver ends with one.
 #pragma once
@@ -30,6 +30,7 @@
 #include "node/decide/multi_acquires.h"
 #include "node/decide/priced_requests.h"
 #include "node/decide/quota_limits.h"
+#include "node/decide/server_ceilings.h"
 
 namespace brigade::node {
 
@@ -56,9 +57,9 @@ class Node {
   // The same, also for a slot by its name and with an outcome.
   std::optional<SettleReply> settle_reservation(const SettleRequest& request, Ticket ticket,
                                                 Instant now);
-  // How admitted requests ended. Returns false unless the limit's rate adapts.
+  // How admitted requests ended. Returns false unless the limit takes reports.
   bool report(std::string_view limit, std::span<const Completion> ended, Instant now) {
-    return reporter_.report(limit, ended, now);
+    return ceilings_.report(limit, ended, now) || reporter_.report(limit, ended, now);
   }
   // A proxy wants a part of a limit to use by itself, or tells how it goes.
   AssignmentReply assign(const AssignmentRequest& request, Instant now) {
@@ -97,7 +98,13 @@ class Node {
   // A sample of a service that this node watches.
   void watched(std::string_view service, const WatchSample& sample, Instant now) {
     reporter_.watched(service, sample, now);
+    ceilings_.sampled(service, sample, now);
   }
+  // A sample of this node's machine or container. Call four times a second while has_ceilings().
+  void sampled(const adapt::ServiceLoad& server, Instant now) {
+    ceilings_.sampled({}, {.problem = {}, .load = server}, now);
+  }
+  [[nodiscard]] bool has_ceilings() const { return !ceilings_.empty(); }
   // What this machine's wall clock shows. The agreed time ends overrides and begins calendar
   // windows. No limit with windows is decided here before the first call.
   void wall_clock(std::int64_t wall_ms, Instant now);
@@ -183,6 +190,12 @@ class Node {
   // Decides for the tokens that the request names, into `out`. False: the answer comes later.
   bool take(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
             Decision& out);
+  // The same, if this node's ceiling has room for it.
+  bool take_under_ceiling(const AcquireRequest& request, Ticket ticket, Instant now, Decision& out);
+  // Decides what has passed the ceilings.
+  std::optional<Decision> take_passed(std::span<const AcquireRequest> requests, bool several,
+                                      Ticket ticket, Instant now);
+  void end_wait(Ticket ticket, Instant now);
   // For the leader of a shard: if it is not here, who may lead is told.
   template <class Message>
   void to_leader(NodeId from, ShardId shard, const Message& message, Instant now);
@@ -224,6 +237,7 @@ class Node {
   MultiAcquires multi_acquires_;
   LimitReporter reporter_;
   PricedRequests priced_;
+  ServerCeilings ceilings_;
   ReplicaHost replica_host_;
   Lifecycle lifecycle_;
   AgreedClock agreed_clock_;

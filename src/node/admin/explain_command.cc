@@ -193,7 +193,8 @@ class ExplainCommand final : public SurveyingCommand {
   }
 
   void start_peek(Tokens cost, Instant now) {
-    peek_ = context_.peeks.start({.limit = request_.limit, .key = request_.key, .cost = cost}, now);
+    peek_ = context_.peeks.start(
+        {.limit = request_.limit, .key = request_.key, .cost = cost, .remote = true}, now);
     peek_has_cost_ = cost > Tokens{};
     timer_.wake_at = now.slow;
   }

@@ -1,5 +1,5 @@
-// Whether this node is too busy to be given more: by its CPU, its memory, or the time that work
-// waits for its loop (protocol 7.4).
+// Whether this node is too busy to be given more: by its server's CPU, memory, network or stalls,
+// or by the time that work waits for its loop (protocol 7.4).
 //
 // Each sign counts after two samples in a row and ends well below where it began, so that a node
 // does not change its word with every sample.
@@ -15,7 +15,9 @@ class OverloadDetector {
  public:
   // A sample of the last second or so.
   void observe(const LoadReport& load);
-  [[nodiscard]] bool pressed() const { return cpu_.on || memory_.on || queue_.on; }
+  [[nodiscard]] bool pressed() const {
+    return cpu_.on || memory_.on || network_.on || stalls_.on || queue_.on;
+  }
 
  private:
   struct HysteresisThreshold {
@@ -26,6 +28,8 @@ class OverloadDetector {
 
   HysteresisThreshold cpu_;
   HysteresisThreshold memory_;
+  HysteresisThreshold network_;
+  HysteresisThreshold stalls_;
   HysteresisThreshold queue_;
 };
 

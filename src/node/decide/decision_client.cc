@@ -569,6 +569,19 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
   node_.outbox.answer(Answer{.ticket = pending.client, .decision = std::move(decision)});
 }
 
+void DecisionClient::end_wait_of(Ticket ticket, Instant now) {
+  const auto of_client = pending_of_.find(ticket);
+  const auto found = pending_.find(of_client != pending_of_.end() ? of_client->second : ticket);
+  if (found == pending_.end()) {
+    return;
+  }
+  PendingDecision& pending = found->second;
+  pending.wait_until = std::min(pending.wait_until, now.slow);
+  if (pending.is(State::kAwaitingTokens)) {
+    ask_at(pending, now.slow);
+  }
+}
+
 void DecisionClient::end_waits(Instant now) {
   std::vector<Ticket> over;
   for (auto& [ticket, pending] : pending_) {

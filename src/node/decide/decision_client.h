@@ -80,6 +80,8 @@ class DecisionClient {
   using PartDone = std::function<void(const PendingDecision&, Decision, bool ours, Instant)>;
   void on_part(PartDone done) { part_done_ = std::move(done); }
   void abandon(Ticket ticket, Instant now);
+  // The next refusal of this client's request, or of this part, is its last.
+  void end_wait_of(Ticket ticket, Instant now);
 
   // ---- messages and turns ----
 

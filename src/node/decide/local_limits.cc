@@ -61,10 +61,11 @@ Rate ServedLimit::offered(Instant now) const {
   if (costs) {
     return costs->demand.rate(now.slow);
   }
+  const Rate turned_away = ceiling ? LocalCeiling::as_rate(ceiling->rule.refused_rate()) : Rate{};
   if (has_owner) {
-    return demand ? demand->rate(now.slow) : Rate{};
+    return capped_sum(demand ? demand->rate(now.slow) : Rate{}, turned_away);
   }
-  return shared ? shared->offered(now) : Rate{};
+  return capped_sum(shared ? shared->offered(now) : Rate{}, turned_away);
 }
 
 LocalLimits::LocalLimits(const NodeContext& node, Sessions& sessions)
@@ -129,6 +130,18 @@ void LocalLimits::abandon(Ticket ticket) {
   if (const auto parked = unpark(ticket)) {
     bucket(parked->ledger)->cancel(ticket);
   }
+}
+
+bool LocalLimits::end_wait(Ticket ticket) {
+  const auto parked = parked_.find(ticket);
+  return parked != parked_.end() && bucket(parked->second.ledger)->cancel(ticket);
+}
+
+std::optional<Rate> LocalLimits::ceiling_of(std::string_view limit) const {
+  const auto found = served_.find(limit);
+  const bool holds =
+      found != served_.end() && found->second.ceiling && !found->second.config.spec.shadow;
+  return holds ? found->second.ceiling->rate() : std::nullopt;
 }
 
 SharedLimit* LocalLimits::bucket(const LedgerId& id) const {
@@ -286,6 +299,7 @@ void LocalLimits::follow_prices(ServedLimit& served, Instant now) {
                                                            .admitted = seen.totals.admitted,
                                                            .refused = seen.totals.refused,
                                                            .shadowed = seen.shadowed});
+    served.busy = served.busy_shadowed = Tokens{};  // they are in those totals now
   } else if (!served.config.spec.adapts_rate() && served.costs) {
     const std::unique_ptr<CostTotals> costs = std::move(served.costs);
     served.admitted = costs->admitted;
@@ -395,6 +409,7 @@ void LocalLimits::run(Instant now, Actions& out) {
   for (Send& send : out.sends) {
     if (auto* load = std::get_if<LoadNotice>(&send.message)) {
       load->report.pressed = pressed_;
+      load->report.ceiling = ceiling_of(load->report.ledger.limit);
     }
   }
 }
@@ -471,6 +486,7 @@ std::vector<DemandReport> LocalLimits::demands(ShardId shard, Instant now) {
     one.report_due = false;
     reports.push_back(one.limit->report(now));
     reports.back().pressed = pressed_;
+    reports.back().ceiling = ceiling_of(one.limit->ledger().limit);
   }
   return reports;
 }
@@ -490,8 +506,14 @@ std::optional<BucketReport> LocalLimits::bucket_report(std::string_view limit, I
   if (const CostTotals* const costs = served->costs.get()) {
     report.totals.admitted = costs->admitted;
     report.totals.refused = costs->refused;
-    report.offered = served->offered(now);
     report.shadowed = costs->shadowed;
+  }
+  report.offered = served->costs || served->ceiling ? served->offered(now) : report.offered;
+  report.totals.refused += served->busy;
+  report.shadowed += served->busy_shadowed;
+  if (const LocalCeiling* const ceiling = served->ceiling.get()) {
+    report.ceiling = {
+        .status = ceiling->rule.status(), .refused = ceiling->refused, .problem = ceiling->problem};
   }
   report.requests = served->history.requests;
   report.loans = largest_loans(*served);

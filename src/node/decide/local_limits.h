@@ -15,6 +15,7 @@
 #include "base/hashed_name.h"
 #include "node/decide/cost_totals.h"
 #include "node/decide/limit_history.h"
+#include "node/decide/local_ceiling.h"
 #include "node/decide/refused_keys.h"
 #include "node/decide/sessions.h"
 #include "node/decide/throttle_traffic.h"
@@ -29,6 +30,7 @@ struct ServedLimit {
   KeySpace keys;
   std::unique_ptr<SharedLimit> shared;
   std::unique_ptr<CostTotals> costs;          // exactly while its rate adapts
+  std::unique_ptr<LocalCeiling> ceiling;      // exactly while it has `adapt: {per: node}`
   std::size_t position = 0;                   // of `shared` among the node's buckets
   bool has_owner = false;                     // not spread: the leader of a shard decides it
   bool dropped = false;                       // deleted: refuses, until its ledgers are closed
@@ -36,6 +38,8 @@ struct ServedLimit {
   Tokens admitted;                            // the same, in total, as asked of this node
   Tokens refused;
   Tokens shadowed;  // of these, let through in shadow
+  Tokens busy;      // refused by the ceiling, and in no other total
+  Tokens busy_shadowed;
   LimitHistory history;
   std::map<NodeId, Tokens> lent_to;  // by live peer, less what came back
 
@@ -47,6 +51,11 @@ struct ServedLimit {
     if (decision.source == Source::kShadow) {
       shadowed += rest;
     }
+  }
+  void count_busy(Tokens cost) {
+    ++ceiling->refused;
+    busy = std::min(busy + cost, Tokens::micro(Tokens::kMaxMicro));
+    busy_shadowed = std::min(busy_shadowed + (config.spec.shadow ? cost : Tokens{}), busy);
   }
   // What is asked for, per second.
   [[nodiscard]] Rate offered(Instant now) const;
@@ -77,6 +86,10 @@ class LocalLimits {
   };
   std::optional<QueuedRequest> unpark(Ticket ticket);
   void abandon(Ticket ticket);
+  // Returns whether it was parked and had no answer yet. The caller then owes it one.
+  bool end_wait(Ticket ticket);
+  // The most that this node admits of the limit now. Nullopt: no ceiling holds it back.
+  [[nodiscard]] std::optional<Rate> ceiling_of(std::string_view limit) const;
 
   // The bucket of this ledger here; null: there is none.
   [[nodiscard]] SharedLimit* bucket(const LedgerId& id) const;

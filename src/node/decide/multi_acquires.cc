@@ -602,6 +602,21 @@ void MultiAcquires::abandon(Ticket ticket, Instant now) {
   }
 }
 
+bool MultiAcquires::end_wait(Ticket ticket, Instant now) {
+  const auto found = acquires_.find(ticket);
+  if (found == acquires_.end()) {
+    return false;
+  }
+  Acquire& multi = found->second;
+  for (std::size_t i = 0; i < multi.requests.size(); ++i) {
+    multi.requests[i].wait = Duration::zero();
+    if (multi.tickets[i] != 0) {
+      decisions_.end_wait_of(multi.tickets[i], now);
+    }
+  }
+  return true;
+}
+
 void MultiAcquires::prove(Acquire& multi, Instant now) {
   for (Decision& one : multi.decisions) {
     if (now.fast > multi.taken && now.fast < one.valid_until) {

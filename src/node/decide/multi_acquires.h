@@ -39,6 +39,8 @@ class MultiAcquires {
                                   Instant now);
   // Also call it in the turn in which an admission is withdrawn (protocol 3.5).
   void abandon(Ticket ticket, Instant now);
+  // It waits for tokens no longer. Returns false if the ticket is of no such acquire.
+  bool end_wait(Ticket ticket, Instant now);
   void run(Instant now);
   [[nodiscard]] TimePoint next_deadline(Instant now) const;
   // For checkers: what is kept here while other parts are asked for, by part; empty when nothing

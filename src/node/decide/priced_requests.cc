@@ -47,7 +47,7 @@ PricedRequests::PricedRequests(const NodeContext& node, Parts parts)
     : node_(node), parts_(std::move(parts)) {
   parts_.reservations.on_priced(
       {.ended = [this](std::string_view limit, const Completion& ended,
-                       Instant now) { parts_.reporter.report(limit, {&ended, 1}, now); },
+                       Instant now) { parts_.report(limit, {&ended, 1}, now); },
        .factor_of =
            [this](std::string_view limit) {
              const LimitReporter::Local* const local = parts_.reporter.find(limit);

@@ -26,6 +26,8 @@ class PricedRequests {
     MultiAcquires& multi_acquires;
     ReservationClient& reservations;
     Take take;
+    // A reservation that stands for a report has ended.
+    std::function<void(std::string_view, std::span<const Completion>, Instant)> report;
   };
 
   PricedRequests(const NodeContext& node, Parts parts);

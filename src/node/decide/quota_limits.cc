@@ -62,6 +62,7 @@ AssignmentReply QuotaLimits::assign(const AssignmentRequest& request, Instant no
     return {.kind = Kind::kNotOffered};
   }
   QuotaShare& share = share_of(request.limit, now);
+  share.set_ceiling(limits_.ceiling_of(request.limit));
   share.set_predicts(config->second.spec.sizing.predict);
   if (const auto factor = factors_.find(request.limit); factor != factors_.end()) {
     share.set_factor(factor->second);
@@ -143,6 +144,7 @@ void QuotaLimits::on(NodeId from, const RightsNotice& notice, Instant now) {
 std::vector<DemandReport> QuotaLimits::demands(Session& session, Instant now) {
   std::vector<DemandReport> reports;
   for (const auto& [limit, share] : session.shares) {
+    share->set_ceiling(limits_.ceiling_of(limit));
     reports.push_back(share->demand_report(now));
     session.used_at = share->empty() ? session.used_at : now.slow;
   }

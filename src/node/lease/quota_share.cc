@@ -195,7 +195,11 @@ Rate QuotaShare::lacking(Instant now) const {
 }
 
 Assignment QuotaShare::target(const Proxy& proxy, Instant now) const {
-  const Rate all = adapted(share_.told_rate());
+  const Rate whole = std::max(share_.told_rate(), Rate::nano_per_second(1));
+  const Rate all = std::min(adapted(share_.told_rate()), ceiling_.value_or(whole));
+  const Tokens room =
+      ceiling_ ? share_.told_size().scaled(all.nano_per_second(), whole.nano_per_second())
+               : share_.told_size().scaled(factor_, kWholeFactor);
   const auto proxies = static_cast<std::int64_t>(proxies_.size());
   const Rate evenly = all.scaled(kEvenly, 1000 * proxies) + Rate::nano_per_second(1);
   const Rate asked = lacking(now) + (has_enough(proxy, now) ? demand_of(proxy) : Rate{});
@@ -203,8 +207,7 @@ Assignment QuotaShare::target(const Proxy& proxy, Instant now) const {
   const std::int64_t part = 1000 - (busy ? kSpareBusy : kSpare);
   const std::int64_t weight = (demand_of(proxy) + evenly).nano_per_second();
   const std::int64_t weights = (asked + evenly.scaled(proxies, 1)).nano_per_second();
-  const Tokens size =
-      share_.told_size().scaled(factor_, kWholeFactor).scaled(part, 1000).scaled(weight, weights);
+  const Tokens size = room.scaled(part, 1000).scaled(weight, weights);
   Assignment wanted{.rate = all.scaled(part, 1000).scaled(weight, weights),
                     .size = Tokens::whole(size.floor())};
   if (wanted.size == Tokens{} && share_.told_size() >= share_.bucket().size()) {
@@ -263,7 +266,7 @@ std::optional<Assignment> QuotaShare::assign(ProxyId id, bool prolongs, Instant 
   }
   const Rate told = Rate::nano_per_second(next.rate.derated(rules_.drift).nano_per_second() /
                                           kToldGrain * kToldGrain);
-  const bool worse = next.rate < proxy.keeps && now.slow < proxy.keeps_until;
+  const bool worse = !ceiling_ && next.rate < proxy.keeps && now.slow < proxy.keeps_until;
   if (next.size <= Tokens{} || told <= Rate{} || worse || (as_before && !prolongs)) {
     return std::nullopt;
   }
@@ -330,7 +333,8 @@ DemandReport QuotaShare::demand_report(Instant now) {
                   .rate = valid ? share_.rate() : Rate{},
                   .demand = priced(lacking(now))},
           .totals = share_.totals(),
-          .forecast = expected_ ? std::optional(priced(*expected_)) : std::nullopt};
+          .forecast = expected_ ? std::optional(priced(*expected_)) : std::nullopt,
+          .ceiling = ceiling_};
 }
 
 void QuotaShare::check_invariants() const {

@@ -37,6 +37,8 @@ class QuotaShare {
   // While the limit's rate adapts, proxies are assigned only this part of the share, and the share
   // is asked for accordingly more (protocol 10.1). Requires: 0 < factor <= 1.
   void set_factor(double factor);
+  // Its proxies together are assigned no more than this (protocol 10.4).
+  void set_ceiling(std::optional<Rate> ceiling) { ceiling_ = ceiling; }
   // Whether it forecasts the demand of all its proxies together.
   void set_predicts(bool predicts);
 
@@ -101,6 +103,7 @@ class QuotaShare {
   Rate guess_;               // the demand of a proxy that has reported once
   Assignment all_;           // that counts, of all
   std::int64_t factor_ = kWholeFactor;
+  std::optional<Rate> ceiling_;
   TimePoint next_end_ = base::kNever;
   std::unique_ptr<DemandForecast> forecast_;
   std::optional<Rate> expected_;  // as last reported

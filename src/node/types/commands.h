@@ -448,11 +448,8 @@ inline ClusterVersion needed_version(const Command& command) {
   if (change != nullptr && std::any_of(change->limits.begin(), change->limits.end(), retired)) {
     return kRetiredSettingsVersion;
   }
-  const bool charges =
-      change != nullptr &&
-      std::any_of(change->limits.begin(), change->limits.end(), [](const bucket::LimitSpec& limit) {
-        return limit.charges || limit.has_windows();
-      });
+  const auto owes = [](const bucket::LimitSpec& one) { return one.charges || one.has_windows(); };
+  const bool charges = change != nullptr && std::ranges::any_of(change->limits, owes);
   const auto keeps_rate = [](const ShareChange& one) {
     const auto* ack = std::get_if<AckShrink>(&one);
     return ack != nullptr && ack->rate > Rate{};

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "adapt/ceiling_status.h"
 #include "bucket/purse.h"
 #include "node/types/advances.h"
 #include "node/types/reason.h"
@@ -89,6 +90,24 @@ struct ExplainReport {
   bucket::Purse purse = {};                // from the leader of the key's shard
   std::vector<OpenAdvance> advances = {};  // likewise
   std::vector<ShareResize> resizes = {};   // that this node made as a leader, now or earlier
+};
+
+// A node's ceiling of a limit with `adapt: {per: node}`.
+struct CeilingReport {
+  adapt::CeilingStatus status;
+  std::uint64_t refused = 0;  // requests, with `server_busy`, since the node started
+  std::string problem = {};   // why the node has no sample of the service in `watch`
+};
+
+// A key was refused so often at most, and at least so often less `over`.
+struct RefusedKey {
+  std::string key;
+  std::uint64_t refused = 0;
+  std::uint64_t over = 0;
+};
+struct RefusedReport {
+  std::vector<RefusedKey> keys;
+  std::uint64_t others = 0;  // so often at most any other key
 };
 
 // The tokens that one key was admitted with, apart from the error of sampling.

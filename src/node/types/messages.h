@@ -13,7 +13,6 @@
 #include <variant>
 #include <vector>
 
-#include "adapt/ceiling_status.h"
 #include "base/hashed_name.h"
 #include "base/time.h"
 #include "bucket/lease_policy.h"
@@ -411,16 +410,6 @@ struct TransferReply {
   Tokens amount;
   std::string reason;  // why less than asked
 };
-// A key was refused so often at most, and at least so often less `over`.
-struct RefusedKey {
-  std::string key;
-  std::uint64_t refused = 0;
-  std::uint64_t over = 0;
-};
-struct RefusedReport {
-  std::vector<RefusedKey> keys;
-  std::uint64_t others = 0;  // so often at most any other key
-};
 struct SurveyRequest {
   Ticket ticket = 0;
   bool keys = false;         // also which keys have terms of their own
@@ -441,12 +430,6 @@ struct SurveyRequest {
   LedgerId keys_from = {};
   bool only_overrides = false;  // keys without an override may be left out
   NoticesQuery notices = {};
-};
-// A node's ceiling of a limit with `adapt: {per: node}`.
-struct CeilingReport {
-  adapt::CeilingStatus status;
-  std::uint64_t refused = 0;  // requests, with `server_busy`, since the node started
-  std::string problem = {};   // why the node has no sample of the service in `watch`
 };
 struct BucketReport {
   LedgerId ledger;

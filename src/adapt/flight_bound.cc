@@ -1,0 +1,277 @@
+#include "adapt/flight_bound.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "adapt/round.h"
+
+namespace brigade::adapt {
+namespace {
+
+// A request is late above this multiple of the usual latency, plus kJitter.
+constexpr double kLate = 1.5;
+constexpr double kJitter = 0.02;
+// Slow routes beside quick ones make only some requests late. A queue makes nearly all late.
+constexpr double kMostly = 0.5;  // of those that are usually in time
+constexpr double kDeviations = 3;
+constexpr double kNearlyAllLate = 0.95;
+// The allowed latency: multiples of the usual one, of the one without a queue, and of the timeout.
+constexpr double kOfUsual = 4.5;
+constexpr double kOfUnqueued = 1.5;
+constexpr double kOfUnqueuedAtLeast = 1.2;
+constexpr double kOfTimeout = 0.65;
+// Clients report in batches, so a request seems to be in flight for up to this much longer.
+constexpr double kBatchDelay = 0.1;
+// A latency is clearly above another from this factor on.
+constexpr double kClearly = 1.25;
+
+constexpr double kAveraged = 8;  // outcomes
+constexpr double kUsualSpan = 60;
+constexpr double kCoverageSpan = 30;
+constexpr double kTimeoutsLearnedFrom = 0.15;
+constexpr double kTimeoutRemembered = 60;
+constexpr double kLately = 2;
+
+// Silence counts once so many requests have no report, at a node where nearly all had one.
+constexpr double kUnansweredLeast = 8;
+constexpr double kReliable = 0.8;
+constexpr double kStallLasts = 10;
+constexpr double kSilenceLasts = 30;
+
+constexpr double kSlackGrowth = 0.5;  // per second
+constexpr double kSlackMost = 16;
+
+constexpr double kProbeEvery = 30;
+// A usual latency that was measured for less than this may include a queue, so a probe comes soon.
+constexpr double kUsualTrustedAfter = 5;
+
+void approach(double& value, double sample, double gain) {
+  value += (sample - value) * std::min(gain, 1.0);
+}
+
+}  // namespace
+
+void FlightBound::accept_latency(base::Duration latency) {
+  acceptable_ = to_seconds(latency);
+}
+
+bool FlightBound::has_room(double part, base::TimePoint now) const {
+  const double unreported = throughput_ * std::min(to_seconds(now - reported_at_), kBatchDelay);
+  return bound_ == 0 || open_.count() < std::max(1.0, std::round(bound_ * part + unreported));
+}
+
+// ---- outcomes ----
+
+bool FlightBound::is_late(base::Duration latency) const {
+  return usual_ > 0 && to_seconds(latency) > kLate * usual_ + kJitter;
+}
+
+void FlightBound::add(base::Duration latency) {
+  open_.end_oldest();
+  ++batch_.timed;
+  batch_.latency += to_seconds(latency);
+}
+
+void FlightBound::served(base::Duration latency) {
+  add(latency);
+  batch_.late += is_late(latency) ? 1 : 0;
+}
+
+void FlightBound::failed(base::Duration latency) {
+  add(latency);
+  ++batch_.failed;
+  ++batch_.late;
+  if (is_late(latency)) {
+    ++batch_.timeouts;
+    batch_.timeout_latency += to_seconds(latency);
+  }
+}
+
+void FlightBound::left(base::Duration latency) {
+  is_late(latency) ? served(latency) : ignored();
+}
+
+void FlightBound::ignored() {
+  open_.end_oldest();
+  ++batch_.ignored;
+}
+
+// ---- estimates ----
+
+void FlightBound::advance(double seconds, base::TimePoint now) {
+  const Batch batch = std::exchange(batch_, {});
+  since_refusal_ += seconds;
+  since_timeouts_ += seconds;
+  reported_at_ = batch.timed + batch.ignored > 0 ? now : reported_at_;
+  follow_reports(batch, seconds);
+  follow_latency(batch);
+  if (probe_) {
+    run_probe(batch, seconds);
+  } else {
+    follow_throughput(batch, seconds);
+    move_bound(seconds);
+  }
+  const double longest =
+      std::max({latency_, 2 * usual_, batch.latency / std::max(batch.timed, 1.0)});
+  open_.forget_older(to_duration(kLate * longest + 2 * kBatchDelay), now);
+}
+
+void FlightBound::follow_reports(const Batch& batch, double seconds) {
+  since_report_ += seconds;
+  if (const double reports = batch.timed + batch.ignored; reports > 0) {
+    const double kept = std::max(0.0, 1 - std::min(since_report_, seconds * 10) / kCoverageSpan);
+    expected_ = expected_ * kept + std::exchange(unanswered_, 0);
+    received_ = received_ * kept + reports;
+    since_report_ = silent_for_ = 0;
+  } else if (unanswered_ >= kUnansweredLeast) {
+    silent_for_ += seconds;
+  }
+  if (silent_for_ > kSilenceLasts + tolerated()) {
+    expected_ = received_ = unanswered_ = silent_for_ = 0;  // the clients do not report any more
+    late_ = failing_ = latency_ = bound_ = 0;
+    probe_.reset();
+  }
+}
+
+void FlightBound::follow_latency(const Batch& batch) {
+  if (batch.timed == 0) {
+    return;
+  }
+  const double mean = batch.latency / batch.timed;
+  const double gain = batch.timed / (batch.timed + kAveraged);
+  approach(latency_, mean, latency_ == 0 ? 1 : gain);
+  approach(late_, batch.late / batch.timed, gain);
+  approach(failing_, batch.failed / batch.timed, gain);
+  approach(timing_out_, batch.timeouts / batch.timed, gain);
+  if (batch.timeouts > 0 && timing_out_ > kTimeoutsLearnedFrom) {
+    approach(timeout_, batch.timeout_latency / batch.timeouts,
+             since_timeouts_ > kTimeoutRemembered ? 1 : gain);
+    since_timeouts_ = 0;
+  }
+  unqueued_ = std::min(unqueued_, kClearly * latency_);
+  // A server that stays slower is taken as normal after some minutes. A queue never is.
+  if (const double count = batch.timed - batch.failed; count > 0 && !throttles()) {
+    usual_weight_ = std::min(usual_weight_, kUsualSpan * std::max(throughput_, 1.0)) + count;
+    approach(usual_, is_slow() ? std::min(mean, kClearly * usual_) : mean, count / usual_weight_);
+    approach(usually_late_, is_slow() ? usually_late_ : batch.late / batch.timed,
+             count / usual_weight_);
+  }
+}
+
+void FlightBound::follow_throughput(const Batch& batch, double seconds) {
+  const double span = std::max(3 * kBatchDelay, tolerated() / 2);
+  const double done = batch.timed - batch.failed + batch.ignored;
+  approach(throughput_, done / seconds, seconds / (span + seconds));
+  measured_for_ += usual_ > 0 && !is_slow() ? seconds : 0;
+}
+
+bool FlightBound::is_slow() const {
+  const double noise = std::sqrt(usually_late_ * (1 - usually_late_) / (2 * kAveraged + 1));
+  const double margin = std::max(kMostly * (1 - usually_late_), kDeviations * noise);
+  return late_ > std::min(usually_late_ + margin, kNearlyAllLate);
+}
+
+double FlightBound::tolerated() const {
+  return std::max({acceptable_, kOfUsual * usual_, kLate * kBatchDelay});
+}
+
+double FlightBound::allowed_latency() const {
+  const double wanted = std::max(tolerated(), kOfUnqueued * unqueued_);
+  const double least = std::max(kOfUnqueuedAtLeast * unqueued_, kLate * usual_ + kJitter);
+  return since_timeouts_ < kTimeoutRemembered
+             ? std::min(wanted, std::max(kOfTimeout * timeout_, least))
+             : wanted;
+}
+
+// ---- the bound ----
+
+void FlightBound::move_bound(double seconds) {
+  const double allowed = allowed_latency();
+  const bool troubled = is_slow() && (latency_ > kClearly * tolerated() || failing_ > 0.5);
+  troubled_for_ = troubled ? troubled_for_ + seconds : 0;
+  if (since_report_ > 2 * std::max(allowed, latency_) + kLately || !(is_slow() || throttles())) {
+    bound_ = 0;
+    slack_ = 1;
+  } else {
+    // Requests that nobody reports seem to be in flight, and are missing from the throughput.
+    const double change = !is_slow() ? kSlackGrowth : latency_ > allowed ? -kSlackGrowth : 0;
+    slack_ = std::clamp(slack_ * (1 + change * std::min(seconds, 0.5)), 1.0, kSlackMost);
+    const double unseen = received_ < kReliable * expected_ ? expected_ / received_ : 1;
+    bound_ = throughput_ * unseen * slack_ * allowed + 1;
+  }
+  const bool binds = is_slow() && throttles();
+  too_slow_for_ = binds && latency_ > kClearly * allowed ? too_slow_for_ + seconds : 0;
+  unprobed_for_ += binds ? seconds * (measured_for_ < kUsualTrustedAfter ? 10 : 1) : 0;
+  // A backlog has drained within two latencies.
+  if (binds && failing_ < 0.5 && (unprobed_for_ > kProbeEvery || too_slow_for_ > 2 * latency_)) {
+    probe_ = {.before = latency_, .restored = bound_};
+    bound_ = std::max(1.0, bound_ / 2);
+  }
+}
+
+void FlightBound::run_probe(const Batch& batch, double seconds) {
+  Probe& probe = *probe_;
+  probe.age += seconds;
+  const double step = probe.before + kBatchDelay;
+  if (probe.age > step) {  // earlier outcomes are of the longer queue
+    probe.count += batch.timed;
+    probe.latency += batch.latency;
+  }
+  if (probe.age < (probe.count >= kAveraged ? 1.5 : 3) * step) {
+    return;
+  }
+  const double found = probe.count > 0 ? probe.latency / probe.count : probe.before;
+  if (found * kClearly < probe.before && bound_ > 1) {
+    probe = {.before = found, .restored = probe.restored};
+    bound_ = std::max(1.0, bound_ / 2);
+    return;
+  }
+  unqueued_ = std::min(found, probe.before);
+  usual_ = std::min(usual_, kClearly * unqueued_);
+  bound_ = probe.restored;
+  measured_for_ = kUsualTrustedAfter;
+  unprobed_for_ = too_slow_for_ = 0;
+  probe_.reset();
+}
+
+// ---- state ----
+
+bool FlightBound::informed() const {
+  return received_ > 0 && 4 * received_ >= expected_;
+}
+
+bool FlightBound::throttles() const {
+  return since_refusal_ < kLately;
+}
+
+std::optional<Reason> FlightBound::trouble() const {
+  // Requests in flight are expected, but are not missing.
+  const bool reliable = received_ > 0 && received_ >= kReliable * expected_;
+  if (reliable && silent_for_ > std::max(tolerated(), 2 * latency_) + 5 * kBatchDelay) {
+    return Reason::kSilence;
+  }
+  if (troubled_for_ > 1 && since_report_ < 2 * latency_ + kLately) {
+    return failing_ > 0.5 ? Reason::kOverload : Reason::kLatency;
+  }
+  return std::nullopt;
+}
+
+bool FlightBound::stalled() const {
+  return trouble() == Reason::kSilence && silent_for_ < kStallLasts + tolerated();
+}
+
+void FlightBound::describe(CeilingStatus& status) const {
+  if (throttles()) {
+    status.cause = failing_ > 0.5 ? Reason::kOverload : Reason::kLatency;
+    status.most_in_flight = static_cast<std::uint32_t>(std::min(std::round(bound_), 1e9));
+  }
+  if (received_ > 0) {
+    status.in_flight = open_.count();
+    status.latency = to_duration(latency_);
+    status.usual_latency = to_duration(usual_);
+    status.allowed_latency = to_duration(allowed_latency());
+  }
+}
+
+}  // namespace brigade::adapt

@@ -1,0 +1,312 @@
+#include "node/decide/server_ceilings.h"
+
+#include <algorithm>
+#include <array>
+
+#include "adapt/round.h"
+#include "base/coverage.h"
+
+namespace brigade::node {
+namespace {
+
+constexpr double kDefaultFloor = 1;  // tokens per second
+// What a request is told whose wait was ended.
+constexpr Duration kWaiterRetry = base::milliseconds(100);
+
+double floor_of(const bucket::AdaptSpec& adapt) {
+  const bucket::DeclaredRate& min = adapt.min_rate;
+  return min.amount > Tokens{} ? min.amount.as_double() / adapt::to_seconds(min.period)
+                               : kDefaultFloor;
+}
+
+// A lower class leaves the same part of a ceiling to higher ones as it does of a bucket.
+double usable_part(const bucket::LimitSpec& spec, const AcquireRequest& request) {
+  return 1 - static_cast<double>(spec.reserved(request.priority)) / bucket::kOne;
+}
+
+void add_outcome(adapt::FlightBound& flight, const Completion& ended) {
+  switch (ended.outcome) {
+    case bucket::Outcome::kOk:
+      return flight.served(std::max<Duration>(ended.latency, std::chrono::microseconds(1)));
+    case bucket::Outcome::kOverload:
+      return flight.failed(ended.latency);
+    case bucket::Outcome::kLeft:
+      return flight.left(ended.latency);
+    case bucket::Outcome::kIgnore:
+      return flight.ignored();
+  }
+}
+
+}  // namespace
+
+// ---- limits that come and go ----
+
+void ServerCeilings::follow(const RenewReply& reply, Instant now) {
+  if (reply.limits.empty() && !reply.all_limits) {
+    return;
+  }
+  const auto is_wanted = [](const ServedLimit* served) {
+    return served != nullptr && !served->dropped && served->config.spec.has_ceilings();
+  };
+  std::erase_if(names_, [&](const std::string& name) {
+    ServedLimit* const served = parts_.limits.find(name);
+    if (served != nullptr && !is_wanted(served)) {
+      served->ceiling.reset();
+    }
+    return !is_wanted(served);
+  });
+  for (const ConfigRecord& told : reply.limits) {
+    ServedLimit* const served = parts_.limits.find(told.spec.name);
+    if (!is_wanted(served)) {
+      continue;
+    }
+    const bucket::AdaptSpec& adapt = served->config.spec.adapt;
+    if (!served->ceiling) {
+      served->ceiling = std::make_unique<LocalCeiling>(LocalCeiling{adapt::Ceiling(now.slow)});
+    }
+    served->ceiling->rule.configure(floor_of(adapt), adapt.latency);
+    served->ceiling->problem = adapt.watch.empty() ? "" : "this node has no --watch " + adapt.watch;
+    names_.insert(told.spec.name);
+  }
+}
+
+// ---- requests ----
+
+ServedLimit* ServerCeilings::under_ceiling(const AcquireRequest& request) const {
+  ServedLimit* const served = request.remote ? nullptr : parts_.limits.find(request.limit);
+  if (served == nullptr || !served->ceiling) {
+    return nullptr;
+  }
+  // No other server would admit these either, so the limit gives its own answer.
+  const bucket::LimitSpec& spec = served->config.spec;
+  const bool hopeless =
+      !spec.per_key && (spec.blocked() || request.cost > spec.largest_cost(request.priority));
+  return hopeless ? nullptr : served;
+}
+
+Decision ServerCeilings::busy(const bucket::LimitSpec& spec, Duration wait) const {
+  return {.verdict = Verdict::kRefused,
+          .reason = Reason::kServerBusy,
+          .retry_after = wait_to_tell(wait, node_.config.rules.drift),
+          .burst = spec.burst,
+          .rate = spec.rate};
+}
+
+std::optional<Decision> ServerCeilings::acquire(Requests requests, bool several, Ticket ticket,
+                                                Instant now) {
+  const auto is_mistake = [&](const AcquireRequest& one) {
+    return parts_.limits.refusal(parts_.limits.find(one.limit), one).has_value();
+  };
+  if (requests.size() > kRequestLimitsMax ||
+      (several && std::ranges::any_of(requests, is_mistake))) {
+    return parts_.decide(requests, several, ticket, now);
+  }
+  std::array<Passed, kRequestLimitsMax> room;
+  std::size_t count = 0;
+  std::vector<AcquireRequest> in_shadow;  // the requests, if some are to take nothing
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    const AcquireRequest& request = requests[i];
+    ServedLimit* const served = under_ceiling(request);
+    if (served == nullptr) {
+      continue;
+    }
+    const bucket::LimitSpec& spec = served->config.spec;
+    const Duration wait = served->ceiling->rule.wait_for(request.cost.as_double(),
+                                                         usable_part(spec, request), now.slow);
+    const bool is_full = wait > Duration::zero();
+    if (is_full) {
+      count_refusal(*served, request, now);
+    }
+    if (is_full && !spec.shadow) {
+      COVERED("a node's ceiling refuses a request");
+      Decision refusal = busy(spec, wait);
+      if (several) {
+        std::vector<Decision> each(requests.size());
+        each[i] = refusal;
+        refusal.each = std::move(each);
+        refusal.refused_by = static_cast<std::uint32_t>(i);
+      }
+      return refusal;
+    }
+    if (is_full) {
+      if (in_shadow.empty()) {
+        in_shadow.assign(requests.begin(), requests.end());
+      }
+      in_shadow[i].cost = Tokens{};
+    }
+    room.at(count++) = {
+        .index = i, .cost = request.cost, .shadowed = is_full, .peek = request.peek};
+  }
+  const std::span passed = std::span(room).first(count);
+  for (const Passed& part : passed) {
+    if (!part.peek) {
+      parts_.limits.find(requests[part.index].limit)
+          ->ceiling->rule.enter(part.shadowed ? 0 : part.cost.as_double(), now.slow);
+    }
+  }
+  std::optional<Decision> decision =
+      parts_.decide(in_shadow.empty() ? requests : in_shadow, several, ticket, now);
+  if (!decision) {
+    await(ticket, requests, passed);
+    return decision;
+  }
+  for (const Passed& part : passed) {
+    conclude(requests[part.index].limit, part, *decision, false);
+  }
+  return decision;
+}
+
+void ServerCeilings::count_refusal(ServedLimit& served, const AcquireRequest& request,
+                                   Instant now) {
+  const bucket::LimitSpec& spec = served.config.spec;
+  if (request.peek) {
+    return;
+  }
+  served.ceiling->rule.refuse(request.cost.as_double(), usable_part(spec, request));
+  served.count_busy(request.cost);
+  // Those who wait for tokens would get them at the limit's rate, far above the ceiling.
+  auto waiter = waiters_.lower_bound({spec.name, 0});
+  while (!spec.shadow && waiter != waiters_.end() && waiter->first == spec.name) {
+    const Ticket ticket = waiter->second;
+    waiter = waiters_.erase(waiter);
+    if (!std::exchange(pending_.at(ticket).sent_away, true)) {
+      COVERED("a ceiling ends the wait of a request");
+      parts_.end_wait(ticket, now);
+    }
+  }
+}
+
+void ServerCeilings::await(Ticket ticket, Requests requests, std::span<const Passed> passed) {
+  const auto waits = [](const AcquireRequest& one) { return one.wait > Duration::zero(); };
+  // The refusal that ends a wait would count towards a ban.
+  const auto may_ban = [&](const AcquireRequest& one) {
+    return parts_.limits.find(one.limit)->config.spec.ban.enabled();
+  };
+  for (const Passed& part : passed) {
+    const std::string_view limit = requests[part.index].limit;
+    pending_[ticket].parts.emplace_back(limit, part);
+    if (std::ranges::any_of(requests, waits) && std::ranges::none_of(requests, may_ban)) {
+      waiters_.emplace(limit, ticket);
+    }
+  }
+}
+
+void ServerCeilings::forget_waiter(Ticket ticket, const Pending& pending) {
+  for (const auto& [limit, part] : pending.parts) {
+    waiters_.erase({limit, ticket});
+  }
+}
+
+void ServerCeilings::abandon(Ticket ticket) {
+  if (const auto pending = pending_.extract(ticket)) {
+    forget_waiter(ticket, pending.mapped());
+    Decision none;
+    for (const auto& [limit, part] : pending.mapped().parts) {
+      conclude(limit, part, none, false);
+    }
+  }
+}
+
+void ServerCeilings::finish(std::vector<Answer>& answers) {
+  for (std::size_t i = 0; i < answers.size() && !pending_.empty(); ++i) {
+    if (const auto pending = pending_.extract(answers[i].ticket)) {
+      forget_waiter(pending.key(), pending.mapped());
+      for (const auto& [limit, part] : pending.mapped().parts) {
+        conclude(limit, part, answers[i].decision, pending.mapped().sent_away);
+      }
+    }
+  }
+}
+
+void ServerCeilings::conclude(std::string_view limit, const Passed& part, Decision& decision,
+                              bool sent_away) {
+  ServedLimit* const served = parts_.limits.find(limit);
+  if (served == nullptr || !served->ceiling) {
+    return;
+  }
+  Decision& own = decision.each.empty() ? decision : decision.each[part.index];
+  adapt::Ceiling& rule = served->ceiling->rule;
+  const double paced = part.shadowed ? 0 : part.cost.as_double();
+  if (decision.admitted() && part.shadowed) {
+    own.source = decision.source = Source::kShadow;
+    own.reason = Reason::kServerBusy;
+  }
+  if (part.peek) {
+    return;
+  }
+  if (decision.admitted()) {
+    rule.admitted(paced);
+    own.wants_report = decision.wants_report = true;
+    if (own.reservation.sequence != 0 && !part.shadowed) {
+      parts_.reservations.set_cost(own.reservation, limit, part.cost);  // its settlement reports
+    }
+    return;
+  }
+  rule.withdraw(paced);
+  if (sent_away && decision.why() == Reason::kEmpty) {
+    ++served->ceiling->refused;
+    const Decision refusal = busy(served->config.spec, kWaiterRetry);
+    std::vector<Decision> each(decision.each.size());
+    if (!each.empty()) {
+      each[part.index] = refusal;
+    }
+    decision = refusal;
+    decision.each = std::move(each);
+    decision.refused_by = static_cast<std::uint32_t>(part.index);
+  }
+}
+
+// ---- the server ----
+
+bool ServerCeilings::report(std::string_view limit, std::span<const Completion> ended,
+                            Instant now) {
+  const ServedLimit* const served = empty() ? nullptr : parts_.limits.find(limit);
+  if (served == nullptr || !served->ceiling) {
+    return false;
+  }
+  for (const Completion& one : ended) {
+    add_outcome(served->ceiling->rule.flight(), one);
+  }
+  served->ceiling->rule.advance(now.slow);
+  return true;
+}
+
+void ServerCeilings::sampled(std::string_view service, const WatchSample& sample, Instant now) {
+  const Duration span =
+      service.empty() ? now.slow - std::exchange(machine_sampled_at_, now.slow) : Duration::zero();
+  for (const std::string& name : names_) {
+    const ServedLimit& served = *parts_.limits.find(name);
+    LocalCeiling& ceiling = *served.ceiling;
+    QuotaShare* const proxies = service.empty() ? parts_.quotas.find(name) : nullptr;
+    if (proxies != nullptr) {
+      const ProxyUsage usage = proxies->usage_over(std::min<Duration>(span, base::seconds(1)));
+      ceiling.rule.count(usage.admitted.as_double(), usage.refused.as_double());
+    }
+    if (served.config.spec.adapt.watch == service) {
+      ceiling.problem = sample.problem;
+      ceiling.rule.sampled(sample.load, now.slow);
+    }
+    ceiling.rule.advance(now.slow);
+  }
+}
+
+bool ServerCeilings::follow_peers() {
+  // A peer without traffic has no server behind it, or none that the balancer uses.
+  bool any_troubled = false;
+  bool any_with_room = false;
+  for (const auto& [id, peer] : node_.members.peers()) {
+    if (const NodeDigest* const digest = peer.live ? node_.members.digest(id) : nullptr) {
+      any_troubled = any_troubled || digest->load.pressed;
+      any_with_room = any_with_room || (!digest->load.pressed && digest->load.offered_per_s > 0);
+    }
+  }
+  bool strained = false;
+  for (const std::string& name : names_) {
+    const ServedLimit& served = *parts_.limits.find(name);
+    served.ceiling->rule.set_all_troubled(any_troubled && !any_with_room);
+    strained = strained || (served.ceiling->rule.strained() && !served.config.spec.shadow);
+  }
+  return strained;
+}
+
+}  // namespace brigade::node
