@@ -57,7 +57,7 @@ void FlightBound::accept_latency(base::Duration latency) {
 }
 
 bool FlightBound::has_room(double part, base::TimePoint now) const {
-  const double unreported = throughput_ * std::min(to_seconds(now - reported_at_), kBatchDelay);
+  const double unreported = throughput_ * std::min(to_seconds(now - reported_at_), report_delay());
   return bound_ == 0 || open_.count() < std::max(1.0, std::round(bound_ * part + unreported));
 }
 
@@ -114,13 +114,14 @@ void FlightBound::advance(double seconds, base::TimePoint now) {
   }
   const double longest =
       std::max({latency_, 2 * usual_, batch.latency / std::max(batch.timed, 1.0)});
-  open_.forget_older(to_duration(kLate * longest + 2 * kBatchDelay), now);
+  open_.forget_older(to_duration(kLate * longest + 2 * report_delay()), now);
 }
 
 void FlightBound::follow_reports(const Batch& batch, double seconds) {
   since_report_ += seconds;
   if (const double reports = batch.timed + batch.ignored; reports > 0) {
     const double kept = std::max(0.0, 1 - std::min(since_report_, seconds * 10) / kCoverageSpan);
+    approach(usual_silence_, silent_for_, received_ > 0 ? 1 / kAveraged : 1);
     expected_ = expected_ * kept + std::exchange(unanswered_, 0);
     received_ = received_ * kept + reports;
     since_report_ = silent_for_ = 0;
@@ -160,10 +161,17 @@ void FlightBound::follow_latency(const Batch& batch) {
 }
 
 void FlightBound::follow_throughput(const Batch& batch, double seconds) {
-  const double span = std::max(3 * kBatchDelay, tolerated() / 2);
+  if (batch.timed + batch.ignored == 0 && open_.count() == 0) {
+    return;  // an idle server shows nothing of what it can do
+  }
+  const double span = std::max(3 * report_delay(), tolerated() / 2);
   const double done = batch.timed - batch.failed + batch.ignored;
   approach(throughput_, done / seconds, seconds / (span + seconds));
   measured_for_ += usual_ > 0 && !is_slow() ? seconds : 0;
+}
+
+double FlightBound::report_delay() const {
+  return std::max(kBatchDelay, usual_silence_ - usual_);
 }
 
 bool FlightBound::is_slow() const {
@@ -248,7 +256,8 @@ bool FlightBound::throttles() const {
 std::optional<Reason> FlightBound::trouble() const {
   // Requests in flight are expected, but are not missing.
   const bool reliable = received_ > 0 && received_ >= kReliable * expected_;
-  if (reliable && silent_for_ > std::max(tolerated(), 2 * latency_) + 5 * kBatchDelay) {
+  if (reliable &&
+      silent_for_ > std::max(tolerated(), 2 * latency_) + 3 * kBatchDelay + 2 * report_delay()) {
     return Reason::kSilence;
   }
   if (troubled_for_ > 1 && since_report_ < 2 * latency_ + kLately) {

@@ -79,6 +79,8 @@ class FlightBound {
   void follow_throughput(const Batch& batch, double seconds);
   void move_bound(double seconds);
   void run_probe(const Batch& batch, double seconds);
+  // How long clients keep an outcome before they report it, at most.
+  [[nodiscard]] double report_delay() const;
   [[nodiscard]] bool is_slow() const;
   // The allowed latency, if the server itself is as fast as usual.
   [[nodiscard]] double tolerated() const;
@@ -100,8 +102,9 @@ class FlightBound {
   double usual_ = 0;  // latency; 0: not known
   double usually_late_ = 0;
   double usual_weight_ = 0;
-  double unqueued_ = 0;  // the latency that the last probe found
-  double timeout_ = 0;   // after which clients give up; 0: not known
+  double usual_silence_ = 0;  // before a report
+  double unqueued_ = 0;       // the latency that the last probe found
+  double timeout_ = 0;        // after which clients give up; 0: not known
 
   double expected_ = 0;  // reports, and how many came; both fade
   double received_ = 0;

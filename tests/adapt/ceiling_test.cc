@@ -23,6 +23,8 @@ struct Server {
   double work = 0.1;
   double deadline = 1;
   double reported = 1;  // the part of the requests
+  int report_every_ms = 100;
+  int burst = 1;  // requests that arrive together
   bool hangs = false;
   bool counts_cpu = true;  // its busy workers show as CPU
   ServiceLoad load = {};
@@ -47,12 +49,14 @@ class Trial {
     free_at_.resize(server.workers);
     for (int left = static_cast<int>(seconds * 1000); left > 0; --left) {
       now_ = ++ms_ / 1000.0;
-      for (; next_ <= now_; next_ -= std::log(1 - chance()) / server.demand) {
-        request(seen);
+      for (; next_ <= now_; next_ -= std::log(1 - chance()) / server.demand * server.burst) {
+        for (int i = 0; i < server.burst; ++i) {
+          request(seen);
+        }
       }
       busy_ += static_cast<double>(
           std::ranges::count_if(free_at_, [&](double at) { return at > now_; }));
-      if (ms_ % 100 == 0) {
+      if (ms_ % server.report_every_ms == 0) {
         report();
       }
       if (ms_ % 250 == 0) {
@@ -132,6 +136,15 @@ TEST_CASE("a healthy server is never throttled, however its requests vary and ar
       CHECK(trial.refuses_nothing(10));
       CHECK_FALSE(trial.ceiling.rate());
     }
+  }
+}
+
+TEST_CASE("a healthy server is not throttled for bursts, nor for reports that come seldom") {
+  Trial bursty({.demand = 5, .deadline = 10, .burst = 30});
+  CHECK(bursty.refuses_nothing(300));
+  for (const int every_ms : {1000, 5000}) {
+    Trial seldom({.report_every_ms = every_ms});
+    CHECK(seldom.refuses_nothing(60));
   }
 }
 
