@@ -3,7 +3,16 @@ What the page says about those numbers is in CLAIMS. tests/e2e/readme checks the
 
 import re
 
-from walkthrough import ROOT, by_node, column, n1_has_borrowed_from_both, sections, shares_are_equal_and_full, terminal
+from walkthrough import (
+    ROOT,
+    by_node,
+    column,
+    n1_has_borrowed_from_both,
+    relieves_the_slow_server,
+    sections,
+    shares_are_equal_and_full,
+    terminal,
+)
 
 TOUR = "docs/tour.md"
 ELSEWHERE = ("The demo", "The simulator")
@@ -44,7 +53,7 @@ CLAIMS = {
     "Weighted tokens": [("scripts/batch_flood", lambda text: column(text, "class", "passed")["important"] > 90)],
     "Queue and refill": [("for ", has_waited)],
     "Predictive scaling": [("brigade explain", lambda text: by_node(text, "FORECAST/S")["n1"] > 100)],
-    "Sizing by a server's load": [("scripts/slow_service", follows_the_workers)],
+    "Sizing by a server's load": [("scripts/slow_server", relieves_the_slow_server), ("scripts/slow_service", follows_the_workers)],
     "Management service and token store": [("brigade shards", has_leaders_at_several_nodes),
                                            ("brigade acquire", lambda text: "remaining 600," in text),
                                            ("brigade status", lambda text: "2 of 3 nodes" in text and "n2 is dead" in text),

@@ -108,6 +108,11 @@ def n1_has_borrowed_from_both(text):
     return by_node(text, "BORROWED")["n1"] >= 150 and min(lent["n2"], lent["n3"]) >= 50
 
 
+def relieves_the_slow_server(text):
+    admitted = column(text, "second", "admitted by server 2")
+    return admitted["9"] + admitted["10"] < 0.6 * min(admitted["3"] + admitted["4"], admitted["14"] + admitted["15"])
+
+
 @contextlib.contextmanager
 def terminal():
     """In a folder that looks like the root of the repository after a build. No node outlives it."""
