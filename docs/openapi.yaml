@@ -131,7 +131,7 @@ paths:
     post:
       operationId: report
       tags: [decisions]
-      summary: Report how requests of a limit whose rate adapts ended
+      summary: Report how requests of a limit with `adapt` ended
       x-permission: decide
       requestBody:
         required: true
@@ -168,6 +168,7 @@ paths:
         - {$ref: "#/components/parameters/refuse"}
         - {$ref: "#/components/parameters/undecided"}
         - {$ref: "#/components/parameters/requestId"}
+        - {$ref: "#/components/parameters/remote"}
       responses:
         "200":
           description: Admitted, with an empty body. With `Brigade-Decision` set to `none`, there was no decision and the body says why.
@@ -179,7 +180,7 @@ paths:
             RateLimit-Policy: {$ref: "#/components/headers/RateLimit-Policy"}
             Brigade-Decision: {$ref: "#/components/headers/Brigade-Decision"}
         "403":
-          description: Refused, if `refuse=403`. A JSON error if a browser sent the request directly.
+          description: Refused, also with `server_busy`, if `refuse=403`. A JSON error if a browser sent the request directly.
           content:
             text/plain:
               schema: {type: string}
@@ -203,11 +204,14 @@ paths:
             Brigade-Limit: {$ref: "#/components/headers/Brigade-Limit"}
             Brigade-Reason: {$ref: "#/components/headers/Brigade-Reason"}
         "503":
-          description: No decision, if `undecided=503`.
+          description: Refused with the reason `server_busy`. With `Brigade-Decision`, there was no decision and the URL has `undecided=503`.
           content:
             text/plain:
               schema: {type: string}
           headers:
+            Retry-After: {$ref: "#/components/headers/Retry-After"}
+            Brigade-Limit: {$ref: "#/components/headers/Brigade-Limit"}
+            Brigade-Reason: {$ref: "#/components/headers/Brigade-Reason"}
             Brigade-Decision: {$ref: "#/components/headers/Brigade-Decision"}
         default: {$ref: "#/components/responses/OtherError"}
   /v1/done/{limit}:
@@ -224,6 +228,7 @@ paths:
         - {$ref: "#/components/parameters/by"}
         - {$ref: "#/components/parameters/checkedKey"}
         - {$ref: "#/components/parameters/requestId"}
+        - {$ref: "#/components/parameters/remote"}
         - {name: status, in: query, description: The HTTP status of the response., schema: {type: string, default: "200"}}
         - {name: outcome, in: query, description: Wins over the status., schema: {$ref: "#/components/schemas/Outcome"}}
         - {name: seconds, in: query, description: How long the request took., schema: {type: number, minimum: 0}}
@@ -1363,6 +1368,11 @@ components:
       in: query
       description: The proxy's own id of the request. Limits with `in_flight` need it.
       schema: {type: string}
+    remote:
+      name: remote
+      in: query
+      description: The request is for another server than this node's, so this node's ceilings do not apply.
+      schema: {type: boolean, default: false}
     undecided:
       name: undecided
       in: query
@@ -1482,6 +1492,7 @@ components:
         reserve: {type: boolean, default: false, description: The cost is an estimate and will be settled.}
         id: {type: string, maxLength: 128, description: An idempotency key. Only strict limits accept it.}
         call: {type: string, maxLength: 128, description: A new random name for this request. Only quotas read it.}
+        remote: {type: boolean, default: false, description: "The request is for another server than this node's, so this node's ceiling does not apply."}
         charge:
           description: Take the cost even if the bucket goes negative. Excludes `reserve`, `wait_ms` and `all`.
           type: boolean
@@ -1502,7 +1513,7 @@ components:
     Reason:
       description: Why a limit refused, or would have refused if it were not in shadow mode.
       type: string
-      enum: [empty, blocked, banned, too_costly, no_slot, too_many_keys, queue_full, unavailable]
+      enum: [empty, blocked, banned, too_costly, no_slot, too_many_keys, queue_full, unavailable, server_busy]
     Decision:
       type: object
       required: [admitted, remaining, retry_after_ms, source, reservation]
@@ -1514,7 +1525,7 @@ components:
         reservation: {type: string, nullable: true, description: The id to settle.}
         reason: {$ref: "#/components/schemas/Reason"}
         overdraft: {type: number, minimum: 0, description: Only with `charge`. The tokens that were not charged.}
-        report: {type: boolean, description: Only in an admission by a limit whose rate adapts. Report how the request ends.}
+        report: {type: boolean, description: Only in an admission by a limit with `adapt` and no `in_flight`. Report how the request ends.}
         repeated: {type: boolean, description: Only if the `id` was counted before.}
         refused_by: {type: string, nullable: true, description: Only with `all`. The refusing limit with the longest wait.}
         results:
@@ -1558,6 +1569,7 @@ components:
       required: [limit, outcomes]
       properties:
         limit: {type: string, maxLength: 128}
+        remote: {type: boolean, default: false, description: "Another server than this node's served the requests, so this node's ceiling ignores them."}
         outcomes:
           type: array
           maxItems: 4096
@@ -1649,10 +1661,10 @@ components:
             max: {type: string, description: The longest that a ban grows to.}
         adapt:
           type: object
-          required: [min]
           properties:
+            per: {type: string, enum: [node], description: Gives each node a ceiling that follows its own server.}
             min:
-              description: A number of slots with `in_flight`, and otherwise a rate.
+              description: A number of slots with `in_flight`, and otherwise a rate. Required without `per`.
               oneOf:
                 - {type: integer, minimum: 1}
                 - {$ref: "#/components/schemas/Rate"}
@@ -1763,7 +1775,7 @@ components:
         expires_ms: {$ref: "#/components/schemas/UnixMs"}
     NodeOverrideRequest:
       description: >-
-        Send one of `pin`, `freeze`, or `min` and `max`; or `no_lend`; or both. Send at most one of `for_ms` and `expires_ms`.
+        Send one of `pin`, `freeze`, or `min` and `max`; or none. `no_lend` and `no_borrow` go with any of these, or alone. Send at most one of `for_ms` and `expires_ms`.
       type: object
       additionalProperties: false
       required: [reason]
@@ -1773,6 +1785,7 @@ components:
         max: {$ref: "#/components/schemas/Tokens"}
         freeze: {type: boolean}
         no_lend: {type: boolean}
+        no_borrow: {type: boolean}
         reason: {type: string, minLength: 1, maxLength: 1024}
         author: {type: string, maxLength: 128, description: Replaced by the token's user if there is one.}
         for_ms: {type: integer, format: int64, minimum: 1, maximum: 31622400000}
@@ -1837,7 +1850,7 @@ components:
         expires_ms: {type: integer, format: int64}
     NodeOverride:
       type: object
-      required: [limit, node, pin, min, max, freeze, no_lend, author, reason, expires_ms]
+      required: [limit, node, pin, min, max, freeze, no_lend, no_borrow, author, reason, expires_ms]
       properties:
         limit: {type: string}
         node: {type: string, nullable: true, description: Null for the pin of an adaptive limit.}
@@ -1846,6 +1859,7 @@ components:
         max: {type: number, nullable: true}
         freeze: {type: boolean}
         no_lend: {type: boolean}
+        no_borrow: {type: boolean}
         author: {type: string}
         reason: {type: string}
         expires_ms: {type: integer, format: int64, description: Unix time in milliseconds. 0 means never.}

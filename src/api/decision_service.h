@@ -89,7 +89,7 @@ class DecisionService {
   virtual std::optional<node::SettleReply> settle(const node::SettleRequest& request,
                                                   DecisionReceiver& receiver,
                                                   std::uint64_t token) = 0;
-  // How admitted requests ended. Returns false unless the limit exists and its rate adapts.
+  // How admitted requests ended. Returns false unless the limit exists and takes reports.
   virtual bool report(std::string_view /*limit*/, std::span<const node::Completion> /*ended*/) {
     return false;
   }

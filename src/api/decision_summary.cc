@@ -42,7 +42,9 @@ void append_headers(LimitHeaders& told, const std::string& limit, const Decision
       service != nullptr ? service->declared_limit(limit) : nullptr;
   const bool is_shadow =
       decision.source == node::Source::kShadow || (spec != nullptr && spec->shadow);
-  if (is_shadow && !with_shadow) {
+  // A ceiling refuses without asking the bucket, which may well be full.
+  const bool is_busy = decision.refused() && decision.reason == node::Reason::kServerBusy;
+  if (is_busy || (is_shadow && !with_shadow)) {
     return;
   }
   auto& [policy, state] = told;

@@ -1,6 +1,7 @@
 #include "api/request_end.h"
 
 #include <array>
+#include <string>
 
 #include "api/redis/redis_arguments.h"
 
@@ -21,16 +22,24 @@ std::optional<bucket::Outcome> outcome_of_status(std::string_view status) {
   return code >= 200 && code < 400 ? Outcome::kOk : Outcome::kIgnore;
 }
 
+bool report_outcomes(DecisionService& service, std::string_view limit,
+                     std::span<const node::Completion> ended, bool remote) {
+  const bucket::LimitSpec* const spec =
+      remote ? service.declared_limit(std::string(limit)) : nullptr;
+  return (spec != nullptr && spec->has_ceilings()) || service.report(limit, ended);
+}
+
 node::SettleRequest RequestEnd::settlement(std::string_view limit, std::string_view key) const {
   return {.id = {.user = user}, .limit = limit, .key = key, .slot_name = id, .outcome = outcome};
 }
 
-bool RequestEnd::report(DecisionService& service, std::string_view limit) const {
-  if (outcome == bucket::Outcome::kIgnore || !latency) {
+bool RequestEnd::report(DecisionService& service, const bucket::LimitSpec& limit) const {
+  const bool counts_ignored = limit.has_ceilings() && !may_be_refused;
+  if (!latency || (outcome == bucket::Outcome::kIgnore && !counts_ignored)) {
     return false;
   }
   const std::array<node::Completion, 1> ended{{{.outcome = outcome, .latency = *latency}}};
-  return service.report(limit, ended);
+  return report_outcomes(service, limit.name, ended, remote);
 }
 
 }  // namespace brigade::api

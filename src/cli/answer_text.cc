@@ -89,7 +89,7 @@ std::string utc_text(double ms, const char* format) {
 }
 
 std::string reason_text(const std::string& reason) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 8> kTexts{{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kTexts{{
       {"empty", "too few tokens"},
       {"blocked", "blocked (its rate is 0)"},
       {"banned", "banned (it was refused too often)"},
@@ -98,6 +98,7 @@ std::string reason_text(const std::string& reason) {
       {"too_many_keys", "too many keys (max_keys or --memory-max is reached)"},
       {"queue_full", "too many requests wait"},
       {"unavailable", "no node could decide"},
+      {"server_busy", "the node's server is busy"},
   }};
   for (const auto& [name, text] : kTexts) {
     if (name == reason) {
@@ -129,7 +130,9 @@ Outcome acquire_outcome(const json& answer) {
   if (const std::string limit = text_at(answer, "refused_by"); !limit.empty()) {
     outcome.out += ", by " + printable(limit);
   }
-  outcome.out += ", remaining " + number_text(number_at(answer, "remaining"));
+  if (admitted || reason != "server_busy") {  // a ceiling does not look at the bucket
+    outcome.out += ", remaining " + number_text(number_at(answer, "remaining"));
+  }
   if (const std::string source = text_at(answer, "source"); !source.empty()) {
     outcome.out +=
         ", source " + printable(source) + (source == "shadow" ? ": it would refuse" : "");

@@ -180,14 +180,15 @@ void CallDecider::tell_end(std::size_t index) {
   const api::RequestEnd end{.id = part.facts.id,
                             .user = part.user,
                             .outcome = part.facts.outcome,
-                            .latency = part.facts.latency};
+                            .latency = part.facts.latency,
+                            .may_be_refused = part.facts.may_be_refused};
   std::optional<node::SettleRequest> settlement;
   if (part.facts.saved && part.facts.saved->slot.is_slot()) {
     // By its id, whatever the rules have become since.
     settlement = {.id = part.facts.saved->slot, .outcome = end.outcome};
     settlement->id.user = part.user;
   } else if (spec != nullptr && !spec->has_slots()) {
-    end.report(decisions_, spec->name);
+    end.report(decisions_, *spec);
   } else if (spec != nullptr && !part.facts.saved) {
     settlement = end.settlement(spec->name, part.key);
   }

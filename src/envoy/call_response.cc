@@ -36,6 +36,12 @@ std::int64_t reset_of(const node::Decision& decision, base::Duration period) {
   return api::seconds_up(decision.verdict == node::Verdict::kNever ? std::max(full, period) : full);
 }
 
+// A ceiling refuses without asking the bucket, so nothing is known of the quota.
+bool is_server_busy(const CallPart& part) {
+  return part.decision && part.decision->refused() &&
+         part.decision->why() == node::Reason::kServerBusy;
+}
+
 DescriptorStatus status_of(const CallPart& part) {
   if (part.kind == CallPart::Kind::kUnlimited) {
     return {.remaining = kNoBound};
@@ -60,6 +66,9 @@ DescriptorStatus status_of(const CallPart& part) {
   if (part.kind == CallPart::Kind::kRule && !part.limit->spec->has_only_slots() &&
       decision.burst != part.limit->spec->burst) {
     status.limit->requests_per_unit = as_count(decision.burst);  // the key has its own
+  }
+  if (is_server_busy(part)) {
+    status.limit.reset();
   }
   status.remaining = over && shadow ? 0 : as_count(decision.remaining);
   status.reset_s = std::max<std::int64_t>(1, reset_of(decision, period));
@@ -141,12 +150,14 @@ RateLimitResponse response_of(std::span<const CallPart> parts, const RateLimitOp
   }
   const DescriptorStatus* const told =
       refusing != nullptr ? refusing : tightest_status(response.statuses);
-  if (told != nullptr && !options.headers[0].empty()) {
+  const auto part_of = [&](const DescriptorStatus* status) -> const CallPart& {
+    return parts[static_cast<std::size_t>(status - response.statuses.data())];
+  };
+  if (told != nullptr && !options.headers[0].empty() && !is_server_busy(part_of(told))) {
     response.headers = headers_of(*told, options);
   }
   if (response.code == Code::kOverLimit) {
-    add_reason(parts[static_cast<std::size_t>(refusing - response.statuses.data())],
-               response.headers);
+    add_reason(part_of(refusing), response.headers);
   }
   return response;
 }

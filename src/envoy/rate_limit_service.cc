@@ -76,7 +76,7 @@ std::optional<std::string> missing_fact(std::span<const CallPart> parts) {
              (ended ? "brigade.saved" : "brigade.save") +
              ", since its rule has `in_flight`: " + part.limit->full_name();
     }
-    if (ended && part.limit->spec->adapts_rate() && !part.facts.latency) {
+    if (ended && part.limit->spec->takes_reports() && !part.facts.latency) {
       return "a descriptor with brigade.done needs brigade.duration, since its rule's rate "
              "adapts: " +
              part.limit->full_name();

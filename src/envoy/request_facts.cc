@@ -77,7 +77,9 @@ RequestFacts RequestFacts::take_from(std::vector<Entry>& entries) {
     facts.done = facts.done || entry.key == kDoneEntry;
   }
   // These are "request_rate_limited", "local_rate_limited" and the like, with any status.
-  if (details.ends_with("rate_limited")) {
+  const bool limited = details.ends_with("rate_limited");
+  facts.may_be_refused = !facts.saved && (limited || details.empty());
+  if (limited) {
     facts.outcome = bucket::Outcome::kIgnore;
   } else if (facts.outcome == bucket::Outcome::kOk) {
     facts.outcome = outcome_despite_ok(details, grpc_status);

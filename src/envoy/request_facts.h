@@ -18,6 +18,7 @@ struct RequestFacts {
   bool done = false;                                 // the request has ended
   bucket::Outcome outcome = bucket::Outcome::kLeft;  // Envoy has no status if the visitor left
   std::optional<base::Duration> latency;
+  bool may_be_refused = false;           // nothing shows that the request was admitted
   std::string save_as;                   // the field of Envoy's metadata to save the descriptor in
   std::optional<SavedDescriptor> saved;  // replaces the descriptor's own entries
   bool unreadable = false;               // what was sent as `saved`

@@ -42,6 +42,10 @@ base::Status RuleSlots::read(std::string_view name, std::string_view text) {
     adapt.watch = text;
     return base::ok();
   }
+  if (name == "adapt.per") {
+    adapt.per_node = text == "node";
+    return adapt.per_node ? base::ok() : base::expected_error("node", text);
+  }
   if (name == "fairness") {
     tenants = text == "maxmin";
     return tenants ? base::ok() : base::expected_error("maxmin", text);
@@ -55,7 +59,8 @@ base::Status RuleSlots::read(std::string_view name, std::string_view text) {
 }
 
 base::Status RuleSlots::apply_to(bucket::LimitSpec& spec) const {
-  if (adapts && adapt.min_slots == 0 && adapt.min_rate == bucket::DeclaredRate()) {
+  if (adapts && !adapt.per_node && adapt.min_slots == 0 &&
+      adapt.min_rate == bucket::DeclaredRate()) {
     return base::Error{"adapt: expected min: the least number of slots, or the least rate"};
   }
   if (tenants && (in_flight == 0 || !spec.per_key)) {

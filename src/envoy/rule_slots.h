@@ -19,7 +19,7 @@ struct RuleSlots {
   bool tenants = false;  // the rule's values share its slots, instead of having their own
 
   [[nodiscard]] bool any() const { return in_flight > 0 || hold || adapts || tenants; }
-  // `name`: that of a setting, or "adapt.min", "adapt.latency" or "adapt.watch".
+  // `name`: that of a setting, or of one within `adapt`, such as "adapt.min".
   base::Status read(std::string_view name, std::string_view text);
   // Fails if the settings do not fit the rule. Requires: the rest of `spec` is set.
   base::Status apply_to(bucket::LimitSpec& spec) const;

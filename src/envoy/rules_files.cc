@@ -221,7 +221,7 @@ bucket::Window window_of(const CurrentLimit& limit) {
 
 // Reads one setting of RuleSlots. The fields within `adapt` have names such as "adapt.min".
 void read_slots(FieldReader& in, const std::string& name, const YamlNode& value, RuleSlots& slots) {
-  static const std::vector<std::string> kOfAdapt{"min", "latency", "watch"};
+  static const std::vector<std::string> kOfAdapt{"min", "latency", "watch", "per"};
   if (name == "adapt") {
     slots.adapts = true;
     in.fields(value, kOfAdapt, [&](const std::string& inner, const YamlNode& setting) {

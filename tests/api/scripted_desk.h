@@ -28,6 +28,7 @@ class ScriptedService : public DecisionService, public AdminService {
     bool peek = false;
     std::string slot_name;
     std::uint64_t user = 0;
+    bool remote = false;
     Protocol protocol = Protocol::kRedis;
   };
   struct Waiting {
@@ -140,6 +141,7 @@ class ScriptedService : public DecisionService, public AdminService {
                      .peek = request.peek,
                      .slot_name = std::string(request.slot_name),
                      .user = request.user,
+                     .remote = request.remote,
                      .protocol = protocol});
   }
   std::optional<node::Decision> decide(DecisionReceiver& receiver, std::uint64_t token) {

@@ -30,6 +30,9 @@ constexpr const char* kRules = R"(
     metadata: {brigade: {adapt: {min: 1/s, latency: 2s, watch: db}}}
   - {key: llm, rate_limit: {unit: day, requests_per_unit: 9}, metadata: {brigade: {charge: after}}}
   - {key: soft, value: x, quota_mode: true, rate_limit: {unit: day, requests_per_unit: 0}}
+  - key: near
+    rate_limit: {unit: day, requests_per_unit: 9}
+    metadata: {brigade: {adapt: {per: node}}}
 )";
 constexpr node::ReservationId kSlot{
     .node = 1, .boot = 2, .sequence = node::ReservationId::kSlot | 3, .secret = 4};
@@ -60,6 +63,7 @@ struct Calling {
                   if (response != nullptr && response->dynamic_metadata) {
                     saved = response->dynamic_metadata->at("field").get<std::string>();
                   }
+                  last = response != nullptr ? *response : RateLimitResponse();
                   told = response == nullptr           ? std::get<RateLimitFailure>(reply).message
                          : response->code == Code::kOk ? "OK"
                                                        : "OVER";
@@ -71,18 +75,20 @@ struct Calling {
   RateLimitService service{decisions, {}, [] {}};
   std::string authorization;
   std::string told;
+  RateLimitResponse last;
   std::string saved;  // in the last answer's metadata, as `field`
 };
 
 TEST_CASE("a rule's metadata declares slots, tenants and adapt") {
   const std::vector<bucket::LimitSpec> specs = rules_of(kRules)->specs();
-  REQUIRE(specs.size() == 5);
+  REQUIRE(specs.size() == 6);
   CHECK(specs[0].has_only_slots());
   CHECK(specs[0].hold == base::seconds(60));
   CHECK(specs[0].adapt.min_slots == 4);
   CHECK((specs[1].per_key && specs[1].in_flight == 2 && !specs[1].has_only_slots()));
   CHECK(specs[2].has_tenants());
   CHECK((specs[3].adapts_rate() && !specs[3].has_windows() && specs[3].adapt.watch == "db"));
+  CHECK((specs[5].has_ceilings() && specs[5].per_key && !specs[5].has_windows()));
 }
 
 TEST_CASE("wrong settings for slots are refused with file and line") {
@@ -92,7 +98,7 @@ TEST_CASE("wrong settings for slots are refused with file and line") {
         "in_flight: 4, adapt: {min: 1/s}", "in_flight: 4, adapt: {}",
         "in_flight: 4, adapt: {mni: 1}", "adapt: {min: 1/s}", "in_flight: 4, burst: 4",
         "in_flight: 4, charge: after", "in_flight: 4, fairness: maxmin",
-        "in_flight: 4, fairness: even"}) {
+        "in_flight: 4, fairness: even", "adapt: {per: key}", "in_flight: 4, adapt: {per: node}"}) {
     const auto rules =
         rules_of(std::string("  - {key: k, value: v, metadata: {brigade: {") + settings + "}}}\n");
     REQUIRE_MESSAGE(!rules, settings);
@@ -136,6 +142,34 @@ TEST_CASE("the second call reports to a rate that adapts") {
                     {"brigade.duration", "1m2.5s"}}) == "OK");
   REQUIRE(envoy.decisions.completions.size() == 1);
   CHECK(envoy.decisions.completions[0].latency == base::milliseconds(62'500));
+}
+
+TEST_CASE("a ceiling's refusal has its reason, and tells of no quota") {
+  Calling envoy;
+  envoy.decisions.next = node::Decision{.verdict = node::Verdict::kRefused,
+                                        .reason = node::Reason::kServerBusy,
+                                        .retry_after = base::milliseconds(50),
+                                        .burst = node::Tokens::whole(9)};
+  CHECK(envoy.call({{"near", "a"}}) == "OVER");
+  REQUIRE(envoy.last.headers.size() == 1);
+  CHECK(envoy.last.headers[0].value == "server_busy");
+  CHECK_FALSE(envoy.last.statuses.at(0).limit);
+}
+
+TEST_CASE("the second call tells a ceiling of every request that it admitted, and of no other") {
+  Calling envoy;
+  const auto end = [&](Entry rule, const char* status, const char* details) {
+    CHECK(envoy.call({std::move(rule),
+                      {"brigade.done", "true"},
+                      {"brigade.status", status},
+                      {"brigade.details", details},
+                      {"brigade.duration", "1s"}}) == "OK");
+    return envoy.decisions.completions.size();
+  };
+  CHECK(end({"near", "a"}, "404", "via_upstream") == 1);
+  CHECK(end({"near", "a"}, "503", "request_rate_limited") == 1);
+  CHECK(envoy.call({{"near", "a"}, {"brigade.save", "field"}}) == "OK");
+  CHECK(end({"brigade.saved", envoy.saved}, "429", "local_rate_limited") == 2);
 }
 
 TEST_CASE("a descriptor that lacks what its rule needs gets an error, which is logged") {

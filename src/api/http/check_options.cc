@@ -72,12 +72,17 @@ bool read_check_option(std::string_view name, std::string_view value, CheckOptio
     options.statuses.undecided = value == "503" ? 503 : 200;
     return true;
   }
+  if (name == "remote" && (value == "true" || value == "false")) {
+    options.remote = value == "true";
+    return true;
+  }
   return read_address_option(name, value, options);
 }
 
 bool read_done_option(std::string_view name, std::string_view value, CheckOptions& options) {
   if (name == "status") {
     options.by_status = outcome_of_status(value);
+    options.has_other_status = value != "200";
     return options.by_status.has_value();
   }
   if (name == "outcome") {
@@ -115,6 +120,7 @@ std::optional<std::string> CheckOptions::read(std::string_view text, bool done) 
   id.clear();
   proxies = {};
   prefixes = {};
+  remote = has_other_status = false;
   by_status = outcome = std::nullopt;
   latency.reset();
   std::optional<std::string> wrong;
@@ -126,7 +132,7 @@ std::optional<std::string> CheckOptions::read(std::string_view text, bool done) 
       wrong = std::string("expected by=HEADER[,HEADER...] or key=KEY, ") +
               (done ? "id=ID, status=CODE, outcome=ok|overload|ignore, seconds=SECONDS"
                     : "cost=TOKENS, refuse=403, undecided=503, id=ID") +
-              ", proxies=COUNT|RANGES, ipv4_prefix=BITS, ipv6_prefix=BITS; got '" +
+              ", proxies=COUNT|RANGES, ipv4_prefix=BITS, ipv6_prefix=BITS, remote=true; got '" +
               std::string(option) + "'";
     }
   }

@@ -46,7 +46,9 @@ struct CheckOptions {
   std::string id;  // the proxy's name for the request, and so for its slots
   bucket::TrustedProxies proxies;
   bucket::VisitorPrefixes prefixes;
+  bool remote = false;  // the request is for another server than this node's
   // Only for /v1/done.
+  bool has_other_status = false;  // a `status` but 200
   std::optional<bucket::Outcome> by_status;
   std::optional<bucket::Outcome> outcome;  // wins over `by_status`
   std::optional<base::Duration> latency;

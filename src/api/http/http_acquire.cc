@@ -34,6 +34,7 @@ base::Result<AcquireItem> read_item(const nlohmann::json& object) {
   fields.text("id", item.id, kNameMax);
   fields.flag("charge", item.charge);
   fields.text("call", item.call, kCallNameMax);
+  fields.flag("remote", item.remote);
   if (item.charge && (item.reserve || wait_ms > 0)) {
     fields.fail(std::string("charge: ") + kChargeAlone);
   }
@@ -143,7 +144,8 @@ node::AcquireRequest AcquireItem::request() const {
           .reserve = reserve,
           .id = id,
           .charge = charge,
-          .call = call};
+          .call = call,
+          .remote = remote};
 }
 
 base::Result<AcquireBody> read_acquire(std::string_view body) {
@@ -163,7 +165,7 @@ base::Result<AcquireBody> read_acquire(std::string_view body) {
   }
   acquire.all = true;
   for (const char* field :
-       {"id", "key", "cost", "wait_ms", "priority", "reserve", "call", "limit"}) {
+       {"id", "key", "cost", "wait_ms", "priority", "reserve", "call", "remote", "limit"}) {
     if (object->contains(field)) {
       return Error{std::string(field) +
                    ": expected inside each acquire of `all` that it is for, not beside the list"};

@@ -25,6 +25,7 @@ struct AcquireItem {
   base::Duration wait{0};
   bool reserve = false;
   bool charge = false;
+  bool remote = false;
 
   // A view of this item; valid as long as the item is neither moved nor changed.
   [[nodiscard]] node::AcquireRequest request() const;

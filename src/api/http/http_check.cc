@@ -192,7 +192,8 @@ std::optional<std::string> read_check(std::string_view rest, const HttpRequest& 
     return wrong;
   }
   if (ambiguous && !check.refused) {
-    check.options.id.clear();  // a visitor must not name a slot
+    check.options.id.clear();  // a visitor must not name a slot, nor get past a ceiling
+    check.options.remote = false;
     std::vector<CheckPart> with_options = std::exchange(check.charged, {});
     PartsReader(request, service, check.charged).read(address.limits, {});
     const AskedAs asked = asked_as(request);
@@ -231,9 +232,11 @@ HttpResponse check_response(std::span<const std::string> limits, const node::Dec
                             int refused, const DecisionService* service) {
   HttpResponse response{.content_type = ""};
   if (!decision.admitted()) {
-    response.status = refused;
+    // A proxy that asks for 403 can take no 503 either. It has Brigade-Reason to go by.
+    const bool is_busy = reason_of(decision) == node::Reason::kServerBusy;
+    response.status = is_busy && refused == 429 ? 503 : refused;
     response.content_type = "text/plain; charset=utf-8";
-    response.body = "too many requests\n";
+    response.body = is_busy ? "server busy\n" : "too many requests\n";
   }
   const auto in_shadow = [](const node::Decision& one) {
     return one.source == node::Source::kShadow;

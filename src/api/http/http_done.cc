@@ -14,7 +14,7 @@ std::optional<HttpResponse> refuse_done(const CheckRequest& done, const Decision
     if (spec->has_slots() && done.options.id.empty()) {
       return bad_request(limit + ": expected id=ID, the same as in the check");
     }
-    if (spec->adapts_rate() && !done.options.latency) {
+    if (spec->takes_reports() && !done.options.latency) {
       return bad_request(limit + ": expected seconds=SECONDS, the time that the request took");
     }
   }

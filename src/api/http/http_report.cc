@@ -43,6 +43,7 @@ base::Result<ReportBody> read_report(std::string_view body) {
   ReportBody report;
   JsonFields fields(*object, "report");
   fields.name("limit", report.limit, kNameMax);
+  fields.flag("remote", report.remote);
   const nlohmann::json* const outcomes = fields.has("outcomes") ? &(*object)["outcomes"] : nullptr;
   if (outcomes == nullptr || !outcomes->is_array() ||
       outcomes->size() > node::Completion::kBatchMax) {

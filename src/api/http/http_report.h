@@ -15,10 +15,11 @@ namespace brigade::api {
 struct ReportBody {
   std::string limit;
   std::vector<node::Completion> ended;
+  bool remote = false;
 };
 base::Result<ReportBody> read_report(std::string_view body);
 
-// `declared`: whether the limit exists. `accepted`: whether its rate adapts.
+// `declared`: whether the limit exists. `accepted`: whether it takes reports.
 HttpResponse report_response(const ReportBody& report, bool declared, bool accepted);
 
 }  // namespace brigade::api

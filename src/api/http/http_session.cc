@@ -250,9 +250,10 @@ void HttpSession::run_check(CheckRequest& check, std::string_view client, Answer
     const CheckPart part = std::move(check.peeked.back());
     check.peeked.pop_back();
     const std::uint64_t token = next_token_++;
-    const auto decision = service_.acquire(
-        Protocol::kHttp, {.limit = part.limit, .key = part.key, .cost = part.cost, .peek = true},
-        *this, token);
+    node::AcquireRequest peek{
+        .limit = part.limit, .key = part.key, .cost = part.cost, .peek = true};
+    peek.remote = check.options.remote;
+    const auto decision = service_.acquire(Protocol::kHttp, peek, *this, token);
     if (!decision) {
       parked_.emplace(token, Parked{.limits = {part.limit},
                                     .check = statuses,
@@ -284,7 +285,8 @@ std::optional<node::Decision> HttpSession::charge(const CheckRequest& check, std
             .key = part.key,
             .cost = part.cost,
             .slot_name = check.options.id,
-            .user = check.user};
+            .user = check.user,
+            .remote = check.options.remote};
   };
   if (parts.size() == 1) {
     return service_.acquire(Protocol::kHttp, request_of(parts.front()), *this, token);
@@ -367,14 +369,17 @@ void HttpSession::done(const Routed& routed, const HttpRequest& request, Answer 
       .id = options.id,
       .user = caller_.number(),
       .outcome = options.outcome.value_or(options.by_status.value_or(bucket::Outcome::kOk)),
-      .latency = options.latency};
+      .latency = options.latency,
+      .remote = options.remote,
+      .may_be_refused = options.outcome && options.has_other_status};
   const auto all = std::make_shared<DoneAnswer>(std::move(answer));
   for (const CheckPart& part : check_.charged) {
-    if (service_.declared_limit(part.limit)->has_slots()) {
+    const bucket::LimitSpec& limit = *service_.declared_limit(part.limit);
+    if (limit.has_slots()) {
       all->await_settlement();
       run_settle(end.settlement(part.limit, part.key),
                  [all](HttpResponse one) { all->take_settlement(std::move(one)); });
-    } else if (end.report(service_, part.limit)) {
+    } else if (end.report(service_, limit)) {
       all->count_report();
     }
   }
@@ -435,7 +440,7 @@ HttpResponse HttpSession::report(const HttpRequest& request) {
     return std::move(*refused);
   }
   return report_response(*body, service_.declared_limit(body->limit) != nullptr,
-                         service_.report(body->limit, body->ended));
+                         report_outcomes(service_, body->limit, body->ended, body->remote));
 }
 
 // ---- what this node saw ----

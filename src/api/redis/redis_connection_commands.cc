@@ -108,7 +108,7 @@ void RedisSession::execute_common(std::string_view name) {
     auth();
   } else if (same(name, "RESET")) {
     caller_.logout();
-    resp3_ = false;
+    resp3_ = remote_ = false;
     name_.clear();
     add("+RESET\r\n");
   } else if (same(name, "CLIENT")) {
@@ -180,6 +180,9 @@ void RedisSession::client() {
              (resp3_ ? "3\n" : "2\n"));
   } else if (is_what("ROUTE") && args_.size() == 3) {
     route(args_[2]);
+  } else if (is_what("REMOTE") && args_.size() == 2) {
+    remote_ = true;
+    add("+OK\r\n");
   } else if (is_what("GETREDIR")) {
     add_number(-1);
   } else if (std::any_of(kIdleSettings.begin(), kIdleSettings.end(), is_what) ||
@@ -188,7 +191,7 @@ void RedisSession::client() {
   } else {
     add_error("ERR unknown subcommand or wrong number of arguments for 'CLIENT " +
               std::string(what.substr(0, 64)) +
-              "'; expected ID, GETNAME, SETNAME name, INFO or ROUTE limit");
+              "'; expected ID, GETNAME, SETNAME name, INFO, REMOTE or ROUTE limit");
   }
 }
 

@@ -142,7 +142,7 @@ bool RedisSession::claim(node::AcquireRequest& request, std::string& id) {
 }
 
 void RedisSession::acquire(bool peek) {
-  node::AcquireRequest request{.peek = peek};
+  node::AcquireRequest request{.peek = peek, .remote = remote_};
   if (args_.size() < 2) {
     add_error(std::string("ERR expected ") + acquire_form(peek));
     return;
@@ -180,6 +180,7 @@ void RedisSession::acquire_all() {
     if (caller_.restricted() && !claim(requests[i], ids[i])) {
       return;
     }
+    requests[i].remote = remote_;
     command.limits.emplace_back(requests[i].limit);
     command.named |= requests[i].call.empty() ? 0U : 1U << i;
   }

@@ -5,6 +5,7 @@
 #include "api/outcome_text.h"
 #include "api/redis/redis_arguments.h"
 #include "api/redis/redis_session.h"
+#include "api/request_end.h"
 
 namespace brigade::api {
 
@@ -33,7 +34,7 @@ void RedisSession::report() {
   if (caller_.restricted() && !may_use(limit, {})) {
     return;
   }
-  if (service_.report(limit, ended)) {
+  if (report_outcomes(service_, limit, ended, remote_)) {
     add_number(std::ssize(ended));
   } else if (service_.declared_limit(std::string(limit)) != nullptr) {
     add_error(std::string("ERR ") + kRateDoesNotAdapt);

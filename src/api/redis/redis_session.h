@@ -189,6 +189,7 @@ class RedisSession final : public DecisionReceiver {
   bool met_http_ = false;
   bool met_unknown_ = false;
   bool resp3_ = false;
+  bool remote_ = false;          // CLIENT REMOTE: its requests are for another server
   bool follows_moves_ = false;   // it may be a client of Redis Cluster
   bool in_transaction_ = false;  // MULTI was refused: nothing is run until EXEC or DISCARD
   std::uint64_t next_token_ = 1;

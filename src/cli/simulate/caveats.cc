@@ -56,6 +56,8 @@ std::vector<std::string> caveats_of(const bucket::LimitSpec& spec, const Traffic
          "a key's own `starts_on` and `time_zone` are not simulated: all have the limit's windows");
   add_if(spec.adapts_rate(),
          "`adapt` is not simulated: the rate stays at its declared value, which is its highest");
+  add_if(spec.has_ceilings(),
+         "`adapt` is not simulated: no server is busy, so no node's ceiling refuses a request");
   add_if(spec.queue.max_wait > Duration::zero(),
          "`queue` is not simulated: a request that could wait counts as refused");
   add_if(spec.charges,

@@ -25,16 +25,21 @@ struct Limits final : ScriptedService {
     specs["partner"].adapt.min_rate = {.amount = node::Tokens::whole(1),
                                        .period = base::seconds(1)};
     specs["plain"] = {};
+    specs["near"].adapt.per_node = true;
+    for (auto& [name, spec] : specs) {
+      spec.name = name;
+    }
   }
   [[nodiscard]] const bucket::LimitSpec* declared_limit(const std::string& name) const override {
     const auto found = specs.find(name);
     return found == specs.end() ? nullptr : &found->second;
   }
   bool report(std::string_view limit, std::span<const node::Completion> ended) override {
-    if (limit == "partner") {
+    const bool takes = specs.at(std::string(limit)).takes_reports();
+    if (takes) {
       completions.insert(completions.end(), ended.begin(), ended.end());
     }
-    return limit == "partner";
+    return takes;
   }
 
   std::map<std::string, bucket::LimitSpec> specs;
@@ -124,6 +129,34 @@ TEST_CASE("done reports to a rate that adapts, but not a request that was refuse
   REQUIRE(proxy.service.completions.size() == 2);
   CHECK(proxy.service.completions[0].latency == base::milliseconds(125));
   CHECK(proxy.service.completions[1].outcome == bucket::Outcome::kOverload);
+}
+
+TEST_CASE("done tells a ceiling of every request that it admitted, and of no other") {
+  Proxy proxy;
+  for (const char* options :
+       {"status=404", "outcome=ignore", "status=200&outcome=ignore", "status=503&outcome="}) {
+    proxy.ask(std::string("/v1/done/near&seconds=1&") + options);
+  }
+  CHECK(proxy.service.completions.size() == 4);
+  for (const char* options : {"status=429&outcome=ignore", "status=503&outcome=ignore",
+                              "status=204&outcome=ignore", "status=200&remote=true"}) {
+    CHECK(proxy.ask(std::string("/v1/done/near&seconds=1&") + options).starts_with("200 "));
+  }
+  CHECK(proxy.ask("/v1/done/near").starts_with("400 "));
+  CHECK(proxy.service.completions.size() == 4);
+  proxy.ask("/v1/done/partner&seconds=1&remote=true");
+  CHECK(proxy.service.completions.size() == 5);
+}
+
+TEST_CASE("only the proxy can mark a check as remote") {
+  Proxy proxy;
+  proxy.ask("/v1/check/near&remote=true");
+  proxy.ask("/v1/check/near?remote=true");
+  proxy.ask("/v1/check/near?remote=true", "X-Forwarded-Uri: /?remote=true\r\n");
+  proxy.ask("/v1/check/near");
+  const auto& asked = proxy.service.asked;
+  REQUIRE(asked.size() == 4);
+  CHECK((asked[0].remote && asked[1].remote && !asked[2].remote && !asked[3].remote));
 }
 
 TEST_CASE("a wrong done does nothing, and is logged") {
