@@ -94,6 +94,23 @@ visits:
   - {path: /nosuch, fault: lost, billed: 0}
   - {path: /stream, leaves: true, fault: late, billed: 30}
 
+# A visit to a shop with a limit that wants reports. Its node must get one of these `outcomes`, once.
+endings:
+  - {path: "/answer?status=200", outcomes: [ok]}
+  - {path: "/answer?status=503", outcomes: [overload]}
+  - {path: "/answer?status=500", outcomes: [ignore]}
+  - {path: /nosuch, outcomes: [ignore]}
+  - {path: /stream, leaves: true, outcomes: [left]}
+  - {path: /failing-stream, outcomes: [ignore, left]}
+  - {path: "/chosen/any?status=503&header=Brigade-Reason&value=server_busy", outcomes: [ignore]}
+  - {path: "/answer?status=200", fault: late, outcomes: [ignore]}
+
+# A visit to a shop whose node refuses with `server_busy`, and the body of its 503.
+busy visits:
+  - {method: GET, headers: {X-Api-Key: ann}, body: "server busy\n"}
+  - {method: GET, headers: {X-Api-Key: ann, X-Own-Refusal: "1"}, body: own server_busy}
+  - {method: OPTIONS, headers: {X-Api-Key: ann, Origin: "https://app.example", Access-Control-Request-Method: GET}, body: "server busy\n"}
+
 # With `skip: [/health, /static/**]`: a path, and the shops that must skip it. No shop may skip one that it routes elsewhere.
 skips:
   /health: all

@@ -4,6 +4,7 @@ import contextlib
 import select
 import socket
 import threading
+import typing
 from collections.abc import Iterator
 
 from nodes import HOST, PATIENCE
@@ -39,16 +40,25 @@ class Fault:
         return self.struck.wait(1) and self.answered.wait(PATIENCE) and self.answer.startswith(b"*")
 
 
+class Exchange(typing.NamedTuple):
+    address: str  # of the relay
+    is_remote: bool  # its connection has said CLIENT REMOTE
+    command: bytes
+    answer: bytes
+
+
 class Relays:
     def __init__(self, targets: list[tuple[str, int]]) -> None:
         self.faults: list[Fault] = []
         self.decisions: list[bytes] = []  # of the nodes, about the acquires and throttles since arm()
         self.commands: list[bytes] = []  # all that clients have sent
+        self.exchanges: list[Exchange] = []  # all that nodes have answered
         self.settles = threading.Event()  # while it is clear, settlements are held
         self.settles.set()
         self.greets = threading.Event()  # while it is clear, PINGs are held
         self.greets.set()
         self.is_down = False  # connections are closed at their next command
+        self.unreachable: set[str] = set()  # the same, for the relays with these addresses
         self.rejects_call = self.rejects_slot = self.rejects_several = False  # as a node of an earlier release does
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
         self._servers = [socket.create_server((HOST, 0)) for _ in targets]
@@ -73,9 +83,9 @@ class Relays:
         """One command at a time: the tests do not pipeline acquires."""
         with contextlib.suppress(OSError), client, socket.create_connection(target) as node:
             client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            answers = node.makefile("rb")
+            answers, address, is_remote = node.makefile("rb"), f"{HOST}:{client.getsockname()[1]}", False
             for command in _values(client.makefile("rb")):
-                if self.is_down:
+                if self.is_down or address in self.unreachable:
                     break
                 self.commands.append(command)
                 if b"BRIGADE.SETTLE" in command:
@@ -114,6 +124,8 @@ class Relays:
                     continue
                 node.sendall(command)
                 answer = next(_values(answers), b"")
+                self.exchanges.append(Exchange(address, is_remote, command, answer))
+                is_remote = is_remote or b"\r\nREMOTE\r\n" in command
                 if answer.startswith(b"*"):
                     decisions.append(answer)
                 if fault:

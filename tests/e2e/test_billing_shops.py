@@ -70,12 +70,13 @@ def folder(request, tmp_path_factory):
 
 
 @contextlib.contextmanager
-def open_shop(folder, nodes, timeout_ms):
-    """Its port, and the relays through which it asks."""
+def open_shop(folder, nodes, timeout_ms, only=""):
+    """Its port, and the relays through which it asks. `only` names a limit without keys that replaces the others."""
     (port,) = free_ports(1)
     command = [*command_of(folder.name, folder), str(port)]
     with contextlib.closing(Relays([one.redis for one in nodes])) as relays, (folder / "log").open("w") as log, \
-            subprocess.Popen([*command, ",".join(relays.addresses), str(timeout_ms)], cwd=folder, env=ENVIRONMENT, stderr=log) as process:
+            subprocess.Popen([*command, ",".join(relays.addresses), str(timeout_ms)], cwd=folder, env={**ENVIRONMENT, "ONLY": only},
+                             stderr=log) as process:
         try:
             until(lambda: answers(port, "/health"), f"{folder.name} is up")
             yield port, relays

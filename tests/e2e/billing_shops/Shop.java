@@ -2,6 +2,7 @@ import brigade.Client;
 import brigade.Options;
 import brigade.servlet.Limit;
 import brigade.servlet.RateLimitFilter;
+import brigade.servlet.Refusal;
 import jakarta.servlet.RequestDispatcher;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServlet;
@@ -33,7 +34,15 @@ public final class Shop extends HttpServlet {
                 Limit.of("shop-busy").key(request -> Objects.toString(request.getHeader("X-Visitor"), key.apply(request))));
         FilterDef filter = new FilterDef();
         filter.setFilterName("brigade");
-        filter.setFilter(new RateLimitFilter(client, limits).skip(List.of("/health", "/static/**")));
+        String only = System.getenv("ONLY");
+        filter.setFilter(new RateLimitFilter(client, only.isEmpty() ? limits : List.of(Limit.of(only))).skip(List.of("/health", "/static/**"))
+                .refusal((request, response, told) -> {
+                    if (request.getHeader("X-Own-Refusal") == null) {
+                        Refusal.PLAIN.write(request, response, told);
+                    } else {
+                        response.getWriter().write("own " + told.reason());
+                    }
+                }));
         filter.setAsyncSupported("true");
         FilterMap everywhere = new FilterMap();
         everywhere.setFilterName("brigade");
@@ -71,7 +80,7 @@ public final class Shop extends HttpServlet {
             String body = Objects.toString(request.getParameter("body"), "");
             RateLimitFilter.setUsed(request, "shop-used", 0);
             response.setStatus(Integer.parseInt(request.getParameter("status")));
-            response.setHeader(request.getParameter("header"), "Origin");
+            response.setHeader(request.getParameter("header"), Objects.toString(request.getParameter("value"), "Origin"));
             response.setContentLength(body.length());
             response.getWriter().write(body);
         } else if (request.getRequestURI().equals("/cors/paid")) { // a CORS layer that passes other origins on to its handler

@@ -29,6 +29,9 @@ func chosen(w http.ResponseWriter, r *http.Request) {
 	brigadehttp.SetUsed(r, "shop-used", 0)
 	status, _ := strconv.Atoi(r.FormValue("status"))
 	w.Header().Set(r.FormValue("header"), "Origin")
+	if value := r.FormValue("value"); value != "" {
+		w.Header().Set(r.FormValue("header"), value)
+	}
 	w.Header().Set("Content-Length", strconv.Itoa(len(r.FormValue("body"))))
 	w.WriteHeader(status)
 	io.WriteString(w, r.FormValue("body"))
@@ -61,6 +64,13 @@ func stream(w http.ResponseWriter, r *http.Request) {
 	<-r.Context().Done()
 }
 
+func refusal(r *http.Request, told brigade.Decisions) any {
+	if r.Header.Get("X-Own-Refusal") == "" {
+		return nil
+	}
+	return "own " + told.Reason
+}
+
 func main() {
 	timeoutMs, _ := strconv.Atoi(os.Args[3])
 	client, err := brigade.NewClient(os.Args[2], brigade.Options{TimeoutMs: timeoutMs})
@@ -78,8 +88,12 @@ func main() {
 	}
 	key := func(r *http.Request) string { return r.Header.Get("X-Api-Key") }
 	visitor := func(r *http.Request) string { return r.Header.Get("X-Visitor") + key(r) }
-	limited := brigadehttp.New(client, brigadehttp.Options{Skip: []string{"/health", "/static/**"}, Limits: []brigadehttp.Limit{
+	limits := []brigadehttp.Limit{
 		{Name: "shop-used", Key: key, Cost: func(*http.Request) float64 { return 100 }, Reserve: true},
-		{Name: "shop-fixed", Key: key}, {Name: "shop-busy", Key: visitor}}})
+		{Name: "shop-fixed", Key: key}, {Name: "shop-busy", Key: visitor}}
+	if only := os.Getenv("ONLY"); only != "" {
+		limits = []brigadehttp.Limit{{Name: only}}
+	}
+	limited := brigadehttp.New(client, brigadehttp.Options{Skip: []string{"/health", "/static/**"}, Limits: limits, Refusal: refusal})
 	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Args[1], limited(http.DefaultServeMux)))
 }

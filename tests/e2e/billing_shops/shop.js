@@ -7,9 +7,11 @@ const {Client} = require('../../../clients/node');
 const [framework, port, nodes, timeoutMs] = process.argv.slice(2);
 const {rateLimit} = require(`../../../clients/node/src/${framework}`);
 const key = (request) => request.headers['x-api-key'];
+const limits = [{name: 'shop-used', key, cost: 100, used: (request) => request.used}, {name: 'shop-fixed', key},
+  {name: 'shop-busy', key: (request) => request.headers['x-visitor'] ?? key(request)}];
 const limited = rateLimit({client: new Client(nodes, {timeoutMs: Number(timeoutMs)}), skip: ['/health', '/static/**'], graceMs: 600_000,
-  limits: [{name: 'shop-used', key, cost: 100, used: (request) => request.used}, {name: 'shop-fixed', key},
-    {name: 'shop-busy', key: (request) => request.headers['x-visitor'] ?? key(request)}]});
+  refusal: (request, {reason}) => request.headers['x-own-refusal'] && `own ${reason}`,
+  ...(process.env.ONLY ? {limit: process.env.ONLY} : {limits})});
 const app = require(framework)();
 if (framework === 'fastify') app.addHook('onRequest', limited);
 else app.use(limited);
@@ -22,7 +24,7 @@ app.get('/answer', (request, reply) => {
 function chosen(request, reply) {
   console.error(`ran ${request.originalUrl.split('?')[0]}`);
   request.used = 0;
-  reply.status(Number(request.query.status)).header(request.query.header, 'Origin').send(request.query.body ?? '');
+  reply.status(Number(request.query.status)).header(request.query.header, request.query.value ?? 'Origin').send(request.query.body ?? '');
 }
 
 app.all('/chosen/:any', chosen);

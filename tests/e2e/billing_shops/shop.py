@@ -1,6 +1,7 @@
 """The shops of test_billing_shops.py in Python: shop.py FRAMEWORK PORT NODES TIMEOUT_MS"""
 
 import asyncio
+import os
 import sys
 import time
 
@@ -15,9 +16,11 @@ def options(kind, used):
     def customer(request):
         return request.headers.get("x-api-key")
 
+    limits = [Limit("shop-used", customer, cost=100, used=used), Limit("shop-fixed", customer),
+              Limit("shop-busy", lambda request: request.headers.get("x-visitor") or customer(request))]
     return {"client": kind(nodes, timeout_ms=int(timeout_ms)), "skip": ["/health", "/static/**"],
-            "limits": [Limit("shop-used", customer, cost=100, used=used), Limit("shop-fixed", customer),
-                       Limit("shop-busy", lambda request: request.headers.get("x-visitor") or customer(request))]}
+            "refusal": lambda request, told: request.headers.get("x-own-refusal") and f"own {told.reason}",
+            **({"limit": os.environ["ONLY"]} if os.environ["ONLY"] else {"limits": limits})}
 
 
 def answer(state, query):
@@ -30,7 +33,7 @@ def chosen(state, path, query):
     """The body, status and headers of /chosen/*."""
     sys.stderr.write(f"ran {path.removeprefix('/api')}\n")
     state.used = 0
-    return query.get("body", ""), int(query["status"]), {query["header"]: "Origin"}
+    return query.get("body", ""), int(query["status"]), {query["header"]: query.get("value", "Origin")}
 
 
 def words(state, path):
