@@ -130,18 +130,22 @@ class Request(typing.NamedTuple):
     hurried: bool = False  # it may have too little time to judge a node by
 
 
+class _Default(str):
+    """Equals the text, but tells that the program did not pass it."""
+
+
 class BaseClient:
     """`nodes`: the addresses that the nodes have for --redis, as a list or with commas; the order is each client's own,
     so that they spread. `timeout_ms`: for a decision, however many nodes are asked for it. `undecided`: "admit" or
-    "refuse" when no node decides; None admits too, but bills a call only once it is seen to be served.
+    "refuse" when no node decides. Unless you pass "admit" yourself, such a call is billed only once it is seen to be served.
     `token`: sent as AUTH. `tls`: an ssl.SSLContext that trusts the nodes' certificates; None:
     in the clear. `route_keys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek()
     ask why a request was refused; nodes of earlier releases reject that. `overload_statuses`: the HTTP statuses that
     tell an adaptive limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed."""
 
-    def __init__(self, nodes, *, timeout_ms=80, undecided=None, token=None, tls=None, route_keys=True, reasons=False,
+    def __init__(self, nodes, *, timeout_ms=80, undecided="admit", token=None, tls=None, route_keys=True, reasons=False,
                  overload_statuses=OVERLOADED, fallback=None):
-        if undecided not in (None, "admit", "refuse"):
+        if undecided not in ("admit", "refuse"):
             raise ValueError(f'undecided: expected "admit" or "refuse": {undecided!r}')
         preferred = [Node(address) for address in _listed(nodes)]
         random.shuffle(preferred)
@@ -151,7 +155,8 @@ class BaseClient:
         self._reports = Reports()
         self._timeout = timeout_ms / 1000
         self._admit_undecided = undecided != "refuse"
-        self._serves_all = undecided == "admit"  # the program has said that it serves undecided calls
+        # The program has said that it serves undecided calls.
+        self._serves_all = self._admit_undecided and not isinstance(undecided, _Default)
         self.overload_statuses = frozenset(overload_statuses)
         self._token = token
         self._tls = tls
@@ -162,6 +167,8 @@ class BaseClient:
         self._warning = RareWarning()
         self._told_of_cost = False
         self._lacks_all_until = 0.0  # a node does not know BRIGADE.ACQUIREALL
+
+    __init__.__kwdefaults__["undecided"] = _Default("admit")
 
     def acquire(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False, id=None, charge=False):
         """Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were
