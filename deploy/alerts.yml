@@ -97,6 +97,11 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "limit {{ $labels.limit }} is at its floor and refuses requests"}
+      - alert: BrigadeServerThrottled
+        expr: max_over_time(brigade_ceiling_rate[1m]) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: "the server of {{ $labels.instance }} stays busy, so that node throttles limit {{ $labels.limit }}"}
       - alert: BrigadeNoOutcomes
         expr: >-
           sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total{result="admitted"}[5m])) > 0
@@ -154,7 +159,7 @@ groups:
         expr: brigade_load_pressed == 1
         for: 5m
         labels: {severity: ticket}
-        annotations: {summary: "{{ $labels.instance }} is short of CPU, memory or time"}
+        annotations: {summary: "{{ $labels.instance }} is short of CPU, memory, network or time"}
       - alert: BrigadeOverloaded
         expr: brigade_overloaded == 1
         for: 1m

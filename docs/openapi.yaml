@@ -2165,6 +2165,17 @@ components:
         pressed: {type: boolean}
         sync_ms: {type: number}
         clock_offset_ms: {type: integer, format: int64}
+        server: {$ref: "#/components/schemas/ServerLoad"}
+        why_pressed: {type: string, nullable: true, description: What makes the node busy. Its wording may change.}
+    ServerLoad:
+      description: The use of a server's resources, from 0 to 1. A user with `limits` or `keys` gets zeros.
+      type: object
+      required: [cpu, memory, network, stalls]
+      properties:
+        cpu: {type: number}
+        memory: {type: number}
+        network: {type: number}
+        stalls: {type: number}
     Shards:
       type: object
       required: [shards]
@@ -2237,6 +2248,7 @@ components:
         breakers: {$ref: "#/components/schemas/Breakers"}
         slots: {$ref: "#/components/schemas/SlotsState"}
         adapt: {$ref: "#/components/schemas/AdaptState"}
+        ceilings: {$ref: "#/components/schemas/Ceilings"}
     SlotsState:
       description: Only for a limit with `in_flight`. With keys, the counts are sums over the keys in use.
       type: object
@@ -2256,7 +2268,7 @@ components:
         overloaded_total: {type: integer, format: int64}
         expired_total: {type: integer, format: int64}
     AdaptState:
-      description: Only for a limit with `adapt`. Amounts are slots, or tokens per second.
+      description: Only for a limit with `adapt` and no `adapt.per`. Amounts are slots, or tokens per second.
       type: object
       required: [unit, min, max, now, watch]
       properties:
@@ -2296,6 +2308,27 @@ components:
             memory: {type: number}
             network: {type: number}
             stalls: {type: number}
+    Ceilings:
+      description: "Only for a limit with `adapt: {per: node}`. It has an entry for each node that answered. Latencies and `in_flight` are null without reports."
+      type: array
+      items:
+        type: object
+        required: [node, rate_per_s, cause, why, since_s, in_flight, most_in_flight, latency_ms, usual_latency_ms,
+                   allowed_latency_ms, server, refused_total, problem]
+        properties:
+          node: {type: string}
+          rate_per_s: {type: number, nullable: true, description: The most tokens that the node admits. Null while it has no ceiling.}
+          cause: {type: string, nullable: true, example: cpu, description: monitoring.md lists the causes. Null without trouble.}
+          why: {type: string, description: "The cause in words, with its figure. Its wording may change."}
+          since_s: {type: number, nullable: true, description: For how long the node has had a ceiling.}
+          in_flight: {type: integer, nullable: true, description: Requests that were admitted and are not reported yet.}
+          most_in_flight: {type: integer, nullable: true, description: Null while their number is not bounded.}
+          latency_ms: {type: number, nullable: true}
+          usual_latency_ms: {type: number, nullable: true}
+          allowed_latency_ms: {type: number, nullable: true}
+          server: {$ref: "#/components/schemas/ServerLoad"}
+          refused_total: {type: integer, format: int64, description: "Requests that got `server_busy` since the node started, or would have in shadow mode."}
+          problem: {type: string, nullable: true, description: What keeps the node from sampling the service in `adapt.watch`.}
     Bucket:
       description: One node's share, which is 0 unless the limit is spread. The totals count tokens since the node started.
       type: object
@@ -2592,6 +2625,7 @@ components:
                   why: {type: string}
         slots: {$ref: "#/components/schemas/SlotsState"}
         adapt: {$ref: "#/components/schemas/AdaptState"}
+        ceilings: {$ref: "#/components/schemas/Ceilings"}
     ExplainedOverride:
       type: object
       nullable: true

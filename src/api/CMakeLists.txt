@@ -72,6 +72,7 @@ brigade_room(api
     adapt_events.cc
     differing_terms.cc
     limit_changes.cc
+    load_text.cc
     plan_rows.cc
     metrics/limit_levels.cc
     metrics/limit_shares.cc

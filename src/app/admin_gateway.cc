@@ -169,6 +169,9 @@ void AdminGateway::follow_adaptive_limits() {
   if (auto events = adapt_events_.follow(statuses, now.slow); !events.empty()) {
     record(std::move(events), "brigade");
   }
+  if (node_->has_ceilings()) {
+    ceiling_warnings_.follow(node_->buckets(now), now.slow);
+  }
 }
 
 void AdminGateway::follow_cluster() {

@@ -16,6 +16,7 @@
 
 #include "api/adapt_events.h"
 #include "api/admin_service.h"
+#include "app/ceiling_warnings.h"
 #include "host/clock.h"
 #include "node/node.h"
 
@@ -73,7 +74,7 @@ class AdminGateway final : public api::AdminService {
                       const std::string& who, AdminDone done);
   // Logs the events and tells them to all members.
   void record(std::vector<node::ChangeEvent> events, const std::string& who);
-  // Records what has become of the adaptive limits that this node leads.
+  // Records what has become of the adaptive limits that this node leads, and logs its ceilings.
   void follow_adaptive_limits();
 
   host::Clock& clock_;
@@ -82,6 +83,7 @@ class AdminGateway final : public api::AdminService {
   ProcessFacts facts_;
   api::ClusterHistory history_;
   api::AdaptEvents adapt_events_;
+  CeilingWarnings ceiling_warnings_;
   node::Ticket next_ticket_ = 1;
   std::map<node::Ticket, AdminDone> admins_;
   std::vector<node::AdminAnswer> early_;

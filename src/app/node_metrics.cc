@@ -224,6 +224,33 @@ api::SampledFamily offered(const BucketReports& buckets) {
   return family;
 }
 
+void add_ceilings(const BucketReports& buckets, std::vector<api::SampledFamily>& families) {
+  api::SampledFamily rate = gauge(
+      "brigade_ceiling_rate",
+      "The most tokens per second that this node admits; absent while it has no ceiling.", {});
+  api::SampledFamily cause =
+      gauge("brigade_ceiling_cause", "1 for why this node has a ceiling.", {});
+  api::SampledFamily refused{
+      .name = "brigade_ceiling_refused_total",
+      .help = "Requests that this node's ceiling refused, or would have refused in shadow mode.",
+      .counter = true,
+      .samples = {}};
+  for (const node::BucketReport& bucket : buckets) {
+    if (!bucket.ceiling) {
+      continue;
+    }
+    const std::string& limit = bucket.ledger.limit;
+    add_of_limit(refused, limit, static_cast<double>(bucket.ceiling->refused));
+    if (const adapt::CeilingStatus& status = bucket.ceiling->status; status.rate) {
+      add_of_limit(rate, limit, *status.rate);
+      add_of_limit(cause, limit, 1, "cause", std::string(adapt::to_text(status.cause)).c_str());
+    }
+  }
+  families.push_back(std::move(rate));
+  families.push_back(std::move(cause));
+  families.push_back(std::move(refused));
+}
+
 // A learner never stands for election, so it does not notice that its leader is gone.
 api::SampledFamily has_leader(const node::Node& node) {
   api::SampledFamily family = gauge(
@@ -267,9 +294,15 @@ void add_load(const node::LoadReport& load, std::vector<api::SampledFamily>& fam
   families.push_back(gauge("brigade_load_queue_seconds",
                            "How long work waited for the node's loop in the last second, at worst.",
                            {{.labels = {}, .value = load.queue_ms / 1000}}));
+  families.push_back(gauge("brigade_load_server",
+                           "The use of each resource of the server around this node, from 0 to 1.",
+                           {{.labels = {{"resource", "cpu"}}, .value = load.server.cpu},
+                            {.labels = {{"resource", "memory"}}, .value = load.server.memory},
+                            {.labels = {{"resource", "network"}}, .value = load.server.network},
+                            {.labels = {{"resource", "stalls"}}, .value = load.server.stalls}}));
   families.push_back(
       gauge("brigade_load_pressed",
-            "1 while the node is busy: its shares do not grow and others borrow from it first.",
+            "1 while the node is busy: when a limit is used up, nodes with room come first.",
             {{.labels = {}, .value = load.pressed ? 1.0 : 0.0}}));
   families.push_back(gauge("brigade_overloaded",
                            "1 while requests wait at their connections, or are turned away.",
@@ -304,6 +337,7 @@ std::vector<api::SampledFamily> sample(node::Node& node, base::Instant now) {
   const BucketReports buckets = node.buckets(now);
   families.push_back(tokens(buckets));
   families.push_back(offered(buckets));
+  add_ceilings(buckets, families);
   families.push_back(borrows(node));
   families.push_back(lend_balance(buckets));
   families.push_back(lend_peers(node));

@@ -1,6 +1,9 @@
 #include "cli/adaptation_table.h"
 
+#include <algorithm>
 #include <cmath>
+#include <cstddef>
+#include <iterator>
 #include <string>
 #include <utility>
 
@@ -94,13 +97,77 @@ std::string why_text(const json& limit) {
   return or_dash(joined(parts));
 }
 
+std::string ceiling_rate_text(const json& ceiling) {
+  return at(ceiling, "rate_per_s").is_number() ? rough_text(number_at(ceiling, "rate_per_s")) + "/s"
+                                               : "none";
+}
+
+std::string ceiling_why_text(const json& ceiling) {
+  std::string text = text_at(ceiling, "why");
+  if (at(ceiling, "since_s").is_number()) {
+    text += " (for " + span_text(number_at(ceiling, "since_s")) + ")";
+  }
+  const std::string problem = text_at(ceiling, "problem");
+  return problem.empty() || !at(ceiling, "cause").is_null()
+             ? text + (problem.empty() ? "" : "; " + problem)
+             : problem;
+}
+
+void add_ceiling_rows(Table& table, const json& limit) {
+  constexpr std::size_t kNamed = 5;
+  const std::string name = text_at(limit, "name");
+  std::vector<json> noted;
+  std::ranges::copy_if(list_at(limit, "ceilings"), std::back_inserter(noted), [](const json& one) {
+    return at(one, "cause").is_string() || at(one, "problem").is_string();
+  });
+  std::ranges::stable_partition(noted,
+                                [](const json& one) { return at(one, "rate_per_s").is_number(); });
+  if (noted.empty()) {
+    table.row({name, "adapts at each node",
+               list_at(limit, "ceilings").empty() ? "-" : "no node has a ceiling"});
+  }
+  for (std::size_t i = 0; i < std::min(noted.size(), kNamed); ++i) {
+    table.row({name, "ceiling of " + text_at(noted[i], "node") + ": " + ceiling_rate_text(noted[i]),
+               ceiling_why_text(noted[i])});
+  }
+  if (noted.size() > kNamed) {
+    table.row({name, "and " + std::to_string(noted.size() - kNamed) + " more",
+               "see `brigade buckets " + name + "`"});
+  }
+}
+
 }  // namespace
+
+std::string ceilings_text(const json& limit) {
+  std::vector<Column> columns{{"NODE"}};
+  for (const char* title :
+       {"CEILING", "REFUSED REQUESTS", "CPU", "MEMORY", "NETWORK", "STALLS", "LATENCY"}) {
+    columns.push_back({title, Align::kRight});
+  }
+  columns.push_back({"WHY", Align::kProse});
+  Table table(std::move(columns));
+  for (const json& ceiling : list_at(limit, "ceilings")) {
+    std::vector<std::string> cells{text_at(ceiling, "node"), ceiling_rate_text(ceiling),
+                                   whole_text(ceiling, "refused_total")};
+    for (const char* resource : {"cpu", "memory", "network", "stalls"}) {
+      cells.push_back(
+          percent_text(std::round(100 * number_at(at(ceiling, "server"), resource)) / 100));
+    }
+    const double ms = number_at(ceiling, "latency_ms");
+    cells.push_back(ms > 0 ? rough_text(ms) + " ms" : "-");
+    cells.push_back(ceiling_why_text(ceiling));
+    table.row(std::move(cells));
+  }
+  return table.empty() ? "" : '\n' + table.text();
+}
 
 Table adaptation_table(const std::vector<json>& limits) {
   Table table({{"LIMIT"}, {"NOW", Align::kProse}, {"WHY", Align::kProse}});
   for (const json& limit : limits) {
     if (at(limit, "slots").is_object() || at(limit, "adapt").is_object()) {
       table.row({text_at(limit, "name"), present_text(limit), why_text(limit)});
+    } else if (at(limit, "ceilings").is_array()) {
+      add_ceiling_rows(table, limit);
     }
   }
   return table;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/adaptation_table.h"
 #include "cli/answer_text.h"
 #include "cli/table.h"
 
@@ -297,7 +298,8 @@ Outcome explain_outcome(const json& answer) {
     line(std::exchange(label, ""), layer);
   }
   line("mode", flag_at(answer, "shadow") ? "shadow: refusals are only counted" : "");
-  line("adapts", explained_adaptation(at(answer, "adapt")));
+  line("adapts", at(answer, "ceilings").is_array() ? "at each node, to its own server"
+                                                   : explained_adaptation(at(answer, "adapt")));
   if (pin.is_object()) {
     line("pinned", "at " + number_text(number_at(pin, "pin")) + " by " + explained_override(pin));
   }
@@ -326,7 +328,7 @@ Outcome explain_outcome(const json& answer) {
     line("not known", "refusals at " + joined(silent) + " (no answer, or an earlier release)");
   }
   line("decided by", explained_owner(answer));
-  outcome.out += explained_shares(answer);
+  outcome.out += ceilings_text(answer) + explained_shares(answer);
   const bool unread =
       text_at(answer, "state") == "unknown" && at(at(answer, "decided_by"), "shard").is_number();
   outcome.exit_code = unread ? kFailed : kOk;

@@ -168,7 +168,7 @@ std::string buckets_text(const json& limit) {
                           : "pool: rate " + rate(pool, limit_unit(limit)) + ", size " +
                                 number(pool, "size") + ", level " + number(pool, "level") + "\n\n";
   return limits_text({limit}) + "\n" + held + (table.empty() ? "no buckets\n" : table.text()) +
-         loans_text(limit);
+         ceilings_text(limit) + loans_text(limit);
 }
 
 std::string all_buckets_text(const std::vector<json>& limits) {

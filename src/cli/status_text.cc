@@ -45,6 +45,11 @@ std::string state_text(const json& member) {
   return state == "alive" && flag_at(member, "draining") ? "draining" : state;
 }
 
+std::string busy_text(const json& load) {
+  const std::string why = text_at(load, "why_pressed");
+  return !flag_at(load, "pressed") ? "-" : why.empty() ? "yes" : "yes: " + why;
+}
+
 Table members_table(const std::vector<json>& members) {
   Table table({{"MEMBER"},
                {"STATE"},
@@ -69,8 +74,7 @@ Table members_table(const std::vector<json>& members) {
          or_dash(text_at(addresses, "http")), place(member),
          at(load, "cpu").is_number() ? percent_text(number_at(load, "cpu")) : "-",
          at(load, "memory_bytes").is_number() ? bytes_text(number_at(load, "memory_bytes")) : "-",
-         number_cell(load, "request_ms_p99"), number_cell(load, "offered_per_s"),
-         flag_at(load, "pressed") ? "yes" : "-"});
+         number_cell(load, "request_ms_p99"), number_cell(load, "offered_per_s"), busy_text(load)});
   }
   return table;
 }

@@ -64,8 +64,8 @@ Pressed measured_limit(const json& before, const json& now, double seconds, cons
   for (const char* key : {"name", "mode", "per", "shadow", "rate"}) {
     limit[key] = at(now, key);
   }
-  for (const char* key : {"slots", "adapt"}) {
-    if (at(now, key).is_object()) {
+  for (const char* key : {"slots", "adapt", "ceilings"}) {
+    if (at(now, key).is_structured()) {
       limit[key] = at(now, key);
     }
   }

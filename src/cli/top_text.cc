@@ -310,7 +310,7 @@ std::string left_out_text(const json& figures, std::size_t below) {
 // Those of the first limits, with an empty line above.
 std::vector<TopLine> adaptation_lines(const std::vector<json>& limits, const TopScreen& screen) {
   std::vector<TopLine> lines;
-  const std::size_t most = screen.rows == 0 ? limits.size() : screen.rows / 6;
+  const std::size_t most = screen.rows == 0 ? static_cast<std::size_t>(-1) : screen.rows / 6;
   if (const Table table = adaptation_table(limits); !table.empty() && most > 0) {
     lines.emplace_back();
     add_table(lines, table, screen.columns, 0, most);

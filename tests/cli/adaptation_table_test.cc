@@ -34,4 +34,17 @@ TEST_CASE("without a leader the present limit is not known, and other limits hav
   CHECK(adaptation_table({json{{"name", "plain"}}}).empty());
 }
 
+TEST_CASE("of many nodes in trouble, those with a ceiling are named first") {
+  json limit{{"name", "a"}, {"ceilings", json::array()}};
+  for (int i = 1; i <= 7; ++i) {
+    limit["ceilings"].push_back({{"node", "n" + std::to_string(i)}, {"problem", "no db"}});
+  }
+  limit["ceilings"][6].update(
+      {{"rate_per_s", 45.2}, {"cause", "cpu"}, {"why", "CPU"}, {"since_s", 3}});
+  const std::string text = adaptation_table({limit}).text();
+  CHECK(text.find("WHY\na      ceiling of n7: 45/s  CPU (for 3s); no db\n"
+                  "a      ceiling of n1: none  no db\n") != std::string::npos);
+  CHECK(text.ends_with("a      and 2 more           see `brigade buckets a`\n"));
+}
+
 }  // namespace brigade::cli::adaptation_table_test

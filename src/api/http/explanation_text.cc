@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "api/load_text.h"
 #include "api/rounded_text.h"
 
 namespace brigade::api {
@@ -49,8 +50,8 @@ CauseWords words_of(node::ShareCause cause) {
     case ShareCause::kPressed:
       break;
   }
-  return {"pressed", "The node is overloaded, so its share does not grow.",
-          "an overloaded node keeps only enough to go on"};
+  return {"pressed", "While the limit is used up, nodes with room get its tokens first.",
+          "the node was busy, and nodes with room came first"};
 }
 
 struct ResizeWords {
@@ -170,6 +171,30 @@ std::string_view refusal_clause(const node::Explanation& explanation) {
   return {};
 }
 
+// What the nodes' ceilings add to the limit's own answer. It names one of them, the lowest.
+std::string ceilings_sentence(const node::Explanation& explanation) {
+  if (!explanation.view) {
+    return {};
+  }
+  std::string lowest;
+  double least = 0;
+  int throttled = 0;
+  for (const auto& [node, report, lent_to] : explanation.view->buckets) {
+    const adapt::CeilingStatus status = report.ceiling.value_or(node::CeilingReport()).status;
+    if (status.rate && (throttled++ == 0 || *status.rate < least)) {
+      least = *status.rate;
+      lowest = node + " is busy (" + ceiling_clause(status) + ")";
+    }
+  }
+  if (throttled == 0) {
+    return {};
+  }
+  return (explanation.shard ? " But the server of " : " The server of ") + lowest +
+         ", so that node " + (explanation.view->spec.shadow ? "would refuse" : "refuses") +
+         " what exceeds " + rounded_text(least) + "/s." +
+         (throttled > 1 ? " In all, " + std::to_string(throttled) + " nodes have a ceiling." : "");
+}
+
 }  // namespace
 
 std::string summary_sentence(const node::Explanation& explanation) {
@@ -188,11 +213,11 @@ std::string summary_sentence(const node::Explanation& explanation) {
     return (policy.shadow ? "Only shadow mode admits requests: " : "Requests are refused: ") +
            std::string(clause) + ".";
   }
-  if (policy.exempt) {
-    return "The key is exempt: all its requests are admitted.";
-  }
-  return explanation.shard ? "A request of cost 1 is admitted now."
-                           : "Each key has its own bucket. Name a key to see what it has left.";
+  const char* const own = policy.exempt ? "The key is exempt: all its requests are admitted."
+                          : explanation.shard
+                              ? "A request of cost 1 is admitted now."
+                              : "Each key has its own bucket. Name a key to see what it has left.";
+  return own + ceilings_sentence(explanation);
 }
 
 std::string share_sentence(const node::ExplainedShare& share, const bucket::SizingSpec& sizing) {
@@ -203,6 +228,10 @@ std::string share_sentence(const node::ExplainedShare& share, const bucket::Sizi
     return bound_sentence(share, *bound);
   }
   std::string text = words_of(share.planned->cause).text;
+  if (share.planned->cause == node::ShareCause::kPressed) {
+    const std::string why = share.load ? pressed_clause(*share.load) : "";
+    text = "The node is busy" + (why.empty() ? "" : ": " + why) + ". " + text;
+  }
   if (share.planned->has_rest && share.planned->cause == node::ShareCause::kDemand) {
     text += " It also holds what no node needs, and lends it.";
   }

@@ -299,6 +299,11 @@ struct ReplyFilter {
     std::erase_if(limit.spec.keys,
                   [&](const bucket::NamedKeyTerms& one) { return !sees_key(one.key); });
     limit.spec.match = patterns_seen_by(user, limit.spec.match);
+    for (node::BucketView& bucket : limit.buckets) {
+      if (bucket.report.ceiling) {
+        bucket.report.ceiling->status.load = {};  // as the load of members
+      }
+    }
     if (!user.keys.empty()) {
       limit = without_traffic(std::move(limit));
     }

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "adapt/round.h"
+#include "api/load_text.h"
 #include "api/metrics/limit_levels.h"
 
 namespace brigade::api {
@@ -93,7 +94,34 @@ ordered_json watch_json(const node::LimitView& limit) {
           {"stalls", watch.load.stalls}};
 }
 
+ordered_json ceiling_json(const std::string& node, const node::CeilingReport& report) {
+  const adapt::CeilingStatus& status = report.status;
+  const auto only_if = [](bool known, const auto& value) {
+    return known ? ordered_json(value) : ordered_json();
+  };
+  return {{"node", node},
+          {"rate_per_s", only_if(status.rate.has_value(), status.rate.value_or(0))},
+          {"cause", only_if(status.cause != adapt::Reason::kStart, adapt::to_text(status.cause))},
+          {"why", ceiling_clause(status)},
+          {"since_s", only_if(status.rate.has_value(), adapt::to_seconds(status.since))},
+          {"in_flight", only_if(status.latency > base::Duration::zero(), status.in_flight)},
+          {"most_in_flight", only_if(status.most_in_flight > 0, status.most_in_flight)},
+          {"latency_ms", latency_json(status.latency)},
+          {"usual_latency_ms", latency_json(status.usual_latency)},
+          {"allowed_latency_ms", latency_json(status.allowed_latency)},
+          {"server", server_json(status.load)},
+          {"refused_total", report.refused},
+          {"problem", only_if(!report.problem.empty(), report.problem)}};
+}
+
 }  // namespace
+
+ordered_json server_json(const adapt::ServiceLoad& load) {
+  return {{"cpu", load.cpu},
+          {"memory", load.memory},
+          {"network", load.network},
+          {"stalls", load.stalls}};
+}
 
 ordered_json latency_json(base::Duration latency) {
   return latency > base::Duration::zero() ? ordered_json(1000 * adapt::to_seconds(latency))
@@ -104,6 +132,14 @@ void add_adaptation(ordered_json& out, const node::LimitView& limit) {
   const bucket::LimitSpec& spec = limit.spec;
   if (spec.has_slots()) {
     out["slots"] = slots_json(limit);
+  }
+  if (spec.has_ceilings()) {
+    ordered_json& ceilings = out["ceilings"] = ordered_json::array();
+    for (const node::BucketView& bucket : limit.buckets) {
+      if (bucket.report.ceiling) {
+        ceilings.push_back(ceiling_json(bucket.node, *bucket.report.ceiling));
+      }
+    }
   }
   if (!spec.adapts_slots() && !spec.adapts_rate()) {
     return;

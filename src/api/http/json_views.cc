@@ -7,6 +7,7 @@
 
 #include "api/http/json_adaptation.h"
 #include "api/http/json_limits.h"
+#include "api/load_text.h"
 #include "base/hex.h"
 #include "base/printable.h"
 #include "bucket/heavy_hitters.h"
@@ -174,6 +175,7 @@ ordered_json throttle_json(const node::ThrottleView& throttle) {
 }  // namespace
 
 ordered_json load_json(const node::LoadReport& load) {
+  const std::string why = load.pressed ? pressed_clause(load) : "";
   return {{"cpu", load.cpu},
           {"memory_bytes", load.memory_bytes},
           {"net_in_bps", load.net_in_bps},
@@ -185,7 +187,9 @@ ordered_json load_json(const node::LoadReport& load) {
           {"queue_ms", load.queue_ms},
           {"pressed", load.pressed},
           {"sync_ms", load.sync_ms},
-          {"clock_offset_ms", load.clock_offset_ms}};
+          {"clock_offset_ms", load.clock_offset_ms},
+          {"server", server_json(load.server)},
+          {"why_pressed", why.empty() ? ordered_json() : ordered_json(why)}};
 }
 
 ordered_json members_json(const node::StatusView& status) {

@@ -58,6 +58,42 @@ TEST_CASE("an explanation has absolute times, and null for what is not known") {
   CHECK(json["last_refusal"]["at_ms"] == 6000);
 }
 
+TEST_CASE("an explanation names a busy server, but hides its load from a user of some limits") {
+  Explanation explanation = of_key();
+  explanation.view = node::LimitView{.spec = explanation.terms->policy};
+  explanation.view->spec.adapt.per_node = true;
+  const auto add = [&](const char* name, std::optional<double> rate) {
+    const node::CeilingReport ceiling{
+        .status = {.rate = rate, .cause = adapt::Reason::kMemory, .load = {.memory = 0.95}}};
+    explanation.view->buckets.push_back({.node = name, .report = {.ceiling = ceiling}});
+  };
+  add("n1", 80);
+  add("n2", 45);
+  add("n3", std::nullopt);
+  auto json = explanation_json(explanation);
+  CHECK(json["summary"] ==
+        "A request of cost 1 is admitted now. But the server of n2 is busy (memory at 95%), so "
+        "that node refuses what exceeds 45/s. In all, 2 nodes have a ceiling.");
+  CHECK(json["ceilings"][2]["why"] == "memory at 95%, but no other server has room");
+
+  access::User user;
+  user.limits = {"api"};
+  json = explanation_json(std::get<Explanation>(seen_by(user, explanation)));
+  CHECK(json["ceilings"][1]["why"] == "memory too high");
+  CHECK(json["ceilings"][1]["server"]["memory"] == 0);
+}
+
+TEST_CASE("the share of a busy node says what makes it busy") {
+  Explanation explanation = of_key();
+  explanation.shares.push_back(
+      {.node = "n1",
+       .planned = node::PlannedShare{.cause = node::ShareCause::kPressed},
+       .load = node::LoadReport{.cpu = 0.2, .server = {.cpu = 0.3, .network = 0.97}}});
+  CHECK(explanation_json(explanation)["shares"][0]["why"] ==
+        "The node is busy: network at 97%. While the limit is used up, nodes with room get its "
+        "tokens first.");
+}
+
 TEST_CASE("without a leader, an explanation says so and claims no terms") {
   Explanation explanation = of_key();
   explanation.terms.reset();

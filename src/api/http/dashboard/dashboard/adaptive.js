@@ -1,10 +1,21 @@
 // Describes limits with slots or `adapt`, in the words of `brigade limits`.
-/** @import {Limit} from './types.js' */
+/** @import {Ceiling, Limit} from './types.js' */
 import {element, separated} from './dom.js';
 import {count, joined, number, span} from './format.js';
 
+/** The nodes that have a ceiling now. @param {Ceiling[]} [ceilings] */
+export function throttled(ceilings = []) {
+  return ceilings.filter((ceiling) => ceiling.rate_per_s !== null);
+}
+
+/** @param {Ceiling | undefined} ceiling */
+export function ceilingCell(ceiling) {
+  return ceiling?.rate_per_s ? element('span', 'alarm', number(ceiling.rate_per_s)) : element('span', 'faint', 'none');
+}
+
 /** "41/44 slots (4..400), 132 ms, unloaded 101". @param {Limit} limit */
-export function presentText({slots, adapt, per}) {
+export function presentText({slots, adapt, ceilings, per}) {
+  if (ceilings) return joined(['adapts at each node', throttled(ceilings).length && count(throttled(ceilings).length, 'ceiling', 'ceilings')]);
   const now = adapt?.now;
   const range = adapt ? ` (${number(adapt.min)}..${number(adapt.max)})` : '';
   const each = now ? `lowest ${Math.floor(now.limit)} slots` : `${slots?.in_flight} slots each`;

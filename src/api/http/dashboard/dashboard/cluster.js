@@ -1,6 +1,7 @@
 // The state of the cluster: the health marks, the nodes and the shards.
 /** @import {Checked, ClusterHistory, MeasuredLimit, Member, Shard, Status} from './types.js' */
 /** @import {Child} from './dom.js' */
+import {throttled} from './adaptive.js';
 import {fragment} from './address.js';
 import {by, element, link, separated, table, update} from './dom.js';
 import {clock, count, exact, joined, stateText} from './format.js';
@@ -71,6 +72,14 @@ function troublesMark(members) {
       ...someOf(told)) : '';
 }
 
+/** Names the first limit for which each server is busy. @param {Status} status */
+function ceilingsMark({limits}) {
+  const all = limits.flatMap(({name, ceilings}) => throttled(ceilings).map((ceiling) => ({name, ...ceiling})));
+  const told = all.filter((one) => all.find(({node}) => node === one.node) === one)
+      .map(({name, node, why}) => element('span', '', `${node} for `, limitLink(name), ` (${why})`));
+  return told.length ? healthMark('warn', count(told.length, 'server is busy', 'servers are busy'), ...someOf(told)) : '';
+}
+
 /** @param {Shard[]} shards */
 function answersMark(shards) {
   const lost = shards.filter((shard) => !shard.leader).length;
@@ -123,7 +132,7 @@ function quotasMark({names, withheld, unchecked, unlisted, at, fresh}) {
  */
 export function drawHealth(status, history, checked, limits) {
   update(by('health'), nodesMark(status.cluster.members, history), answersMark(status.shards),
-      limits ? refusalsMark(limits) : '', quotasMark(checked), troublesMark(status.cluster.members));
+      limits ? refusalsMark(limits) : '', quotasMark(checked), troublesMark(status.cluster.members), ceilingsMark(status));
 }
 
 /** A link to the same view at another member. @param {Member} member */

@@ -5,7 +5,7 @@ import {fragment} from './address.js';
 import {Cached, pathOf} from './api.js';
 import {levelChart, trafficChart} from './charts.js';
 import {element, link, note, update} from './dom.js';
-import {ROWS, bansPanel, declaredPanels, indexOf, nodesPanel, overridesPanel, refusedPanel, usagePanel} from './panels.js';
+import {ROWS, bansPanel, ceilingsPanel, declaredPanels, indexOf, nodesPanel, overridesPanel, refusedPanel, usagePanel} from './panels.js';
 import {isThrottle} from './rates.js';
 
 const LEVELS_MS = 1000;
@@ -66,7 +66,7 @@ export class LimitDetails {
     update(this.#levels, whyLine(limit), charted ? levelChart(levels, limit, this.#wholeHour.checked) : '');
     const panels = isThrottle(limit) ? this.#throttlePanels() : this.#limitPanels(limit, status);
     update(this.#rest, element('div', '', trafficChart(points, 'Tokens')),
-        element('div', 'panels', ...panels, nodesPanel(limit)),
+        element('div', 'panels', ceilingsPanel(limit), ...panels, nodesPanel(limit)),
         note(link(fragment({limits: [id]}), 'Link to this limit')));
   }
 

@@ -17,7 +17,7 @@ function titleOf(limit) {
   const declared = isThrottle(limit) ? 'all calls of CL.THROTTLE' :
       limit.rate === 'none' ? '' : termsText({rate: limit.rate, burst: limit.configured?.burst}, limit.window);
   return element('span', '', element('b', '', limit.name), ' ', ...marks.flatMap((mark) => mark ? [element('span', 'mark', mark), ' '] : []),
-      limit.slots || limit.adapt ? `${presentText(limit)} ` : '',
+      limit.slots || limit.adapt || limit.ceilings ? `${presentText(limit)} ` : '',
       element('span', 'faint', declared),
       limit.shadow ? ` would refuse ${exact(limit.now.would_refuse)}/s` : '');
 }

@@ -3,9 +3,10 @@
 /** @import {Checked, KeyUse, Nearest} from './types.js' */
 /** @import {Authored, Bans, Declaration, Limit, MeasuredBucket, MeasuredLimit, Override, Refused, Reply, Usage} from './types.js' */
 /** @import {Child, Column} from './dom.js' */
+import {ceilingCell} from './adaptive.js';
 import {keyCell, keyLink} from './address.js';
 import {by, element, note, prose, table, update} from './dom.js';
-import {clock, count, exact, joined, number, termsText} from './format.js';
+import {clock, count, exact, joined, number, span, termsText} from './format.js';
 import {partUsed} from './quotas.js';
 
 export const ROWS = 10;
@@ -62,6 +63,23 @@ export function nodesPanel(limit) {
       table(columns.map(([title, className]) => [title, className]), limit.buckets.map((bucket) => columns.map(([, , cell]) => cell(bucket)))),
       limit.uncounted?.length ? note(`Not counted on ${limit.uncounted.join(', ')} (older program).`) : '');
   made.classList.toggle('whole', Boolean(limit.spread));
+  return made;
+}
+
+/** @param {Limit} limit */
+export function ceilingsPanel({ceilings}) {
+  if (!ceilings?.length) return '';
+  const rows = ceilings.map((ceiling) => {
+    const {node, server, latency_ms: latency, since_s: since, cause, why, problem} = ceiling;
+    return [node, ceilingCell(ceiling), ...[server.cpu, server.memory, server.network, server.stalls].map((part) => (100 * part).toFixed(0)),
+            latency ? number(latency) : '',
+            element('span', problem ? 'alarm' : cause ? '' : 'faint',
+                joined([(cause || !problem) && why + (since === null ? '' : ` (for ${span(since)})`), problem], '; '))];
+  });
+  const made = panel('Ceilings', table(
+      [['node'], ['ceiling', '', 'tokens/s'], ['CPU', 'wide', '%'], ['memory', 'wide', '%'], ['network', 'wide', '%'],
+       ['stalls', 'wide', '%'], ['latency', 'wide', 'ms'], ['why', 'long']], rows));
+  made.classList.add('whole');
   return made;
 }
 

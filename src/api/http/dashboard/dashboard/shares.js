@@ -1,5 +1,7 @@
 // One spread limit: its shares over time, and who lends to whom.
 /** @import {Breaker, LimitHistory, Loan, MeasuredLimit, Status} from './types.js' */
+/** @import {Column} from './dom.js' */
+import {ceilingCell} from './adaptive.js';
 import {address} from './address.js';
 import {Cached, get, pathOf} from './api.js';
 import {sharesChart} from './charts.js';
@@ -24,13 +26,16 @@ function moreNote(total, limit) {
 }
 
 /** Of many nodes, those with the largest shares. @param {MeasuredLimit} limit @param {StyleOf} styleOf */
-function sharesTable({name, buckets, effective}, styleOf) {
+function sharesTable({name, buckets, effective, ceilings}, styleOf) {
   const largest = [...buckets].sort((a, b) => (b.size ?? 0) - (a.size ?? 0)).slice(0, ROWS);
   const rows = buckets.filter((bucket) => largest.includes(bucket)).map((bucket) => [
     nodeName(bucket.node, styleOf), (100 * (bucket.size ?? 0) / (effective?.burst || 1)).toFixed(0),
-    number(bucket.offered_per_s), number(bucket.admitted), number(bucket.borrowed)]);
+    number(bucket.offered_per_s), number(bucket.admitted), number(bucket.borrowed),
+    ...ceilings ? [ceilingCell(ceilings.find(({node}) => node === bucket.node))] : []]);
+  /** @type {Column[]} */
+  const ofCeilings = ceilings ? [['ceiling', '', 'tokens/s']] : [];
   return [table([['node', 'wraps'], ['share', '', '%'], ['asked', '', 'tokens/s'],
-                 ['admitted', '', 'tokens/s'], ['borrowed', '', 'tokens/s']], rows),
+                 ['admitted', '', 'tokens/s'], ['borrowed', '', 'tokens/s'], ...ofCeilings], rows),
           moreNote(buckets.length, name)];
 }
 

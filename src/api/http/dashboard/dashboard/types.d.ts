@@ -3,6 +3,9 @@
 export type Kind = 'admitted' | 'refused' | 'would_refuse';
 export type Amounts = Record<Kind, number>;
 
+/** The use of a server's resources, from 0 to 1. */
+export type Server = Record<'cpu' | 'memory' | 'network' | 'stalls', number>;
+
 export interface Member {
   id: string;
   name: string;
@@ -13,7 +16,7 @@ export interface Member {
   zone: string;
   addresses: {http: string};
   load: {cpu: number, memory_bytes: number, request_ms_p99: number, offered_per_s: number,
-         sync_ms: number, clock_offset_ms: number};
+         sync_ms: number, clock_offset_ms: number, server: Server};
   troubles: ('overloaded' | 'slow_disk' | 'slow_loop' | 'wrong_clock')[];
 }
 
@@ -61,6 +64,17 @@ export interface Adapt {
   watch: null | {name: string, state: string, problem: string | null, cpu: number, memory: number, network: number, stalls: number};
 }
 
+export interface Ceiling {
+  node: string;
+  rate_per_s: number | null;
+  cause: string | null;
+  why: string;
+  since_s: number | null;
+  latency_ms: number | null;
+  server: Server;
+  problem: string | null;
+}
+
 export interface Limit {
   name: string;
   buckets: Bucket[];
@@ -75,6 +89,7 @@ export interface Limit {
   effective?: {burst: number};
   slots?: Slots;
   adapt?: Adapt;
+  ceilings?: Ceiling[];
   /** Only CL.THROTTLE has this field. */
   uncounted?: string[];
 }

@@ -1,0 +1,83 @@
+#include "api/load_text.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include "adapt/round.h"
+#include "api/rounded_text.h"
+
+namespace brigade::api {
+namespace {
+
+// A user with only some limits is not told the server's load, which then reads as 0.
+std::string use_clause(const std::string& resource, double part) {
+  return resource + (part > 0 ? " at " + rounded_text(std::round(100 * part)) + "%" : " too high");
+}
+
+std::string latency_text(base::Duration latency) {
+  return rounded_text(1000 * adapt::to_seconds(latency)) + " ms";
+}
+
+// Empty: there is no trouble.
+std::string trouble_clause(const adapt::CeilingStatus& status) {
+  using adapt::Reason;
+  switch (status.cause) {
+    case Reason::kCpu:
+      return use_clause("CPU", status.load.cpu);
+    case Reason::kMemory:
+      return use_clause("memory", status.load.memory);
+    case Reason::kNetwork:
+      return use_clause("network", status.load.network);
+    case Reason::kPressure:
+      return use_clause("stalls", status.load.stalls);
+    case Reason::kLatency:
+      return "latency " + latency_text(status.latency) +
+             (status.usual_latency > base::Duration::zero()
+                  ? ", where " + latency_text(status.usual_latency) + " is usual"
+                  : "");
+    case Reason::kOverload:
+      return "requests end with overload";
+    case Reason::kSilence:
+      return "admitted requests do not end";
+    default:
+      return {};
+  }
+}
+
+}  // namespace
+
+std::string ceiling_clause(const adapt::CeilingStatus& status) {
+  const std::string trouble = trouble_clause(status);
+  if (!status.rate) {
+    return trouble.empty() ? "no sign of trouble" : trouble + ", but no other server has room";
+  }
+  const std::string bound =
+      status.most_in_flight > 0
+          ? "; at most " + std::to_string(status.most_in_flight) + " in flight"
+          : "";
+  return (trouble.empty() ? "rising, since the server has recovered" : trouble) + bound;
+}
+
+// Names each figure that is high enough to keep node::OverloadDetector pressed.
+std::string pressed_clause(const node::LoadReport& load) {
+  const double own_memory =
+      load.memory_limit_bytes == 0
+          ? 0
+          : static_cast<double>(load.memory_bytes) / static_cast<double>(load.memory_limit_bytes);
+  std::string text;
+  const auto add_if = [&text](bool applies, const std::string& clause) {
+    text += !applies ? "" : text.empty() ? clause : ", " + clause;
+  };
+  const auto add_use = [&](const char* resource, double part, double least) {
+    add_if(part >= least, use_clause(resource, part));
+  };
+  add_use("CPU", std::max(load.cpu, load.server.cpu), 0.8);
+  add_use("memory", std::max(own_memory, load.server.memory), 0.9);
+  add_use("network", load.server.network, 0.8);
+  add_use("stalls", load.server.stalls, 0.05);
+  add_if(load.queue_ms >= 5, "work waits for " + rounded_text(load.queue_ms) + " ms");
+  add_if(load.strained, "a ceiling finds its server in trouble");
+  return text;
+}
+
+}  // namespace brigade::api
