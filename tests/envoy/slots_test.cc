@@ -169,7 +169,8 @@ TEST_CASE("the second call tells a ceiling of every request that it admitted, an
   CHECK(end({"near", "a"}, "404", "via_upstream") == 1);
   CHECK(end({"near", "a"}, "503", "request_rate_limited") == 1);
   CHECK(envoy.call({{"near", "a"}, {"brigade.save", "field"}}) == "OK");
-  CHECK(end({"brigade.saved", envoy.saved}, "429", "local_rate_limited") == 2);
+  const std::string saved = envoy.saved;
+  CHECK(end({"brigade.saved", saved}, "429", "local_rate_limited") == 2);
 }
 
 TEST_CASE("a descriptor that lacks what its rule needs gets an error, which is logged") {

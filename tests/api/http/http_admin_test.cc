@@ -163,7 +163,7 @@ TEST_CASE("an override says what, why and until when") {
   CHECK(one.rule.expires_ms == kNow + 60'000);
   CHECK(refused("PUT", "/v1/overrides/a/n2", R"({"pin":1})") == "override: reason is missing");
   CHECK(refused("PUT", "/v1/overrides/a/n2", R"({"reason":"x"})") ==
-        "override: expected pin, min, max, freeze or no_lend");
+        "override: expected pin, min, max, freeze, no_lend or no_borrow");
   CHECK(refused("PUT", "/v1/overrides/a/n2", R"({"min":2,"max":1,"reason":"x"})") ==
         "override: expected min <= max");
   for (const char* twice : {R"("pin":5,"min":3)", R"("pin":5,"max":9)", R"("pin":5,"freeze":true)",
