@@ -95,9 +95,18 @@ brigade_room(sim_adaptive
     adaptive/trial.cc
     adaptive/yardsticks.cc
   DEPS brigade_sim_cluster)
-add_executable(brigade-sim main.cc adaptive/command.cc traffic_command.cc cluster/loads_command.cc policies/policies_command.cc
+# Servers behind a balancer, each with its node.
+brigade_room(sim_servers
+  SOURCES
+    servers/contenders.cc
+    servers/farm.cc
+    servers/plot.cc
+    servers/promises.cc
+    servers/traffic.cc
+  DEPS brigade_sim_adaptive)
+add_executable(brigade-sim main.cc adaptive/command.cc servers/command.cc traffic_command.cc cluster/loads_command.cc policies/policies_command.cc
   cluster/prediction_command.cc raft/command.cc)
-target_link_libraries(brigade-sim PRIVATE brigade_recording brigade_sim_adaptive brigade_sim_cluster brigade_sim_gossip brigade_sim_mix brigade_sim_raft CLI11::CLI11 brigade_warnings)
+target_link_libraries(brigade-sim PRIVATE brigade_recording brigade_sim_adaptive brigade_sim_cluster brigade_sim_gossip brigade_sim_mix brigade_sim_raft brigade_sim_servers CLI11::CLI11 brigade_warnings)
 # Command lines: optimising CLI11 takes longer than anything that they do.
 target_compile_options(brigade-sim PRIVATE -O0)
 brigade_together(brigade-sim)

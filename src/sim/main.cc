@@ -19,6 +19,7 @@
 #include "sim/mix/command.h"
 #include "sim/policies/policies_command.h"
 #include "sim/raft/command.h"
+#include "sim/servers/command.h"
 #include "sim/traffic_command.h"
 
 namespace {
@@ -338,6 +339,8 @@ int main(int argc, char** argv) {
   brigade::sim::declare(*app.add_subcommand("policies", others), policies);
   brigade::sim::adaptive::Options adaptive;
   declare(*app.add_subcommand("adaptive", "limits that adapt to a service's capacity"), adaptive);
+  brigade::sim::servers::Options servers;
+  declare(*app.add_subcommand("servers", "troubled servers behind a balancer"), servers);
   brigade::sim::PredictionOptions prediction;
   const char* const forecasts = "recorded series with and without load forecasts";
   brigade::sim::declare(*app.add_subcommand("prediction", forecasts), prediction);
@@ -362,6 +365,7 @@ int main(int argc, char** argv) {
                    : loads_command->parsed()          ? brigade::sim::run(loads)
                    : app.got_subcommand("policies")   ? brigade::sim::run(policies)
                    : app.got_subcommand("adaptive")   ? run(adaptive)
+                   : app.got_subcommand("servers")    ? run(servers)
                    : app.got_subcommand("prediction") ? brigade::sim::run(prediction)
                    : app.got_subcommand("bugs")       ? print_bugs()
                    : traffic_command->parsed()        ? brigade::sim::run(traffic)

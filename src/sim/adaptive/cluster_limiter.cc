@@ -11,6 +11,7 @@ namespace {
 
 constexpr node::ShardId kOnlyShard(0);
 constexpr Duration kFormingCluster = base::seconds(5);
+constexpr double kBatchEvery = 0.1;  // as the client packages do
 
 WorldConfig cluster_for(const Scenario& scenario, std::uint64_t seed) {
   WorldConfig config;
@@ -26,9 +27,10 @@ WorldConfig cluster_for(const Scenario& scenario, std::uint64_t seed) {
 
 }  // namespace
 
-ClusterLimiter::ClusterLimiter(const Scenario& scenario, adapt::Unit unit, std::uint64_t seed)
+ClusterLimiter::ClusterLimiter(const Scenario& scenario, bucket::LimitSpec limit,
+                               std::uint64_t seed)
     : scenario_(scenario),
-      unit_(unit),
+      limit_(std::move(limit)),
       dice_(~seed),
       world_(cluster_for(scenario, seed), codec_),
       start_(world_.now() + 2 * kFormingCluster) {
@@ -44,8 +46,7 @@ ClusterLimiter::ClusterLimiter(const Scenario& scenario, adapt::Unit unit, std::
   });
   world_.at(start_ - kFormingCluster, [this] {
     world_.at_node(0, [this](node::Node& node, Instant time) {
-      node.admin(node::PutLimits{.limits = {limit_for(scenario_, unit_)}}, world_.new_ticket(),
-                 time);
+      node.admin(node::PutLimits{.limits = {limit_}}, world_.new_ticket(), time);
     });
   });
   world_.at(start_, [] {});  // so that the world's time stops exactly there
@@ -70,8 +71,8 @@ std::size_t ClusterLimiter::living(std::size_t machine) const {
 }
 
 void ClusterLimiter::ask(const Server& server, Answer answer) {
-  Asked asked{
-      .machine = living(dice_.index(scenario_.nodes)), .at = now(), .answer = std::move(answer)};
+  const std::size_t wanted = limit_.has_ceilings() ? server.number() : dice_.index(scenario_.nodes);
+  Asked asked{.machine = living(wanted), .at = now(), .answer = std::move(answer)};
   const std::string key = scenario_.per_key ? std::to_string(server.number()) : "";
   std::optional<node::Decision> decision;
   world_.at_node(asked.machine, [&](node::Node& node, Instant time) {
@@ -108,13 +109,31 @@ void ClusterLimiter::decided(const Asked& asked, const node::Decision& decision)
 
 void ClusterLimiter::finish(std::size_t machine, const node::ReservationId& slot,
                             node::Completion ended) {
+  if (limit_.has_ceilings()) {
+    return report_in_batch(machine, ended);
+  }
   world_.at_node(living(machine), [&](node::Node& node, Instant time) {
-    if (unit_ == adapt::Unit::kSlots) {
+    if (limit_.has_slots()) {
       node.settle_reservation({.id = slot, .outcome = ended.outcome}, world_.new_ticket(), time);
     } else {
       node.report(kLimit, {&ended, 1}, time);
     }
   });
+}
+
+void ClusterLimiter::report_in_batch(std::size_t machine, node::Completion ended) {
+  if (batches_[machine].empty()) {
+    after(kBatchEvery, [this, machine] {
+      const std::vector<node::Completion> batch = std::exchange(batches_[machine], {});
+      world_.at_node(machine,
+                     [&](node::Node& node, Instant time) { node.report(kLimit, batch, time); });
+    });
+  }
+  batches_[machine].push_back(ended);
+}
+
+void ClusterLimiter::sampled(const Server& server, const adapt::ServiceLoad& load) {
+  world_.sample_server(server.number(), load);
 }
 
 void ClusterLimiter::crash_leader() {

@@ -7,8 +7,8 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
-#include "adapt/settings.h"
 #include "sim/adaptive/dice.h"
 #include "sim/adaptive/limiter.h"
 #include "sim/adaptive/scenario.h"
@@ -19,14 +19,15 @@ namespace brigade::sim::adaptive {
 
 class ClusterLimiter final : public Limiter {
  public:
-  // Returns when the cluster serves the limit. The scenario must outlive this. Requires: with a
-  // rate, the scenario is not `per_key`.
-  ClusterLimiter(const Scenario& scenario, adapt::Unit unit, std::uint64_t seed);
+  // Returns when the cluster serves the limit. The scenario must outlive this. With ceilings,
+  // each server asks the node of its own number. Requires: the limit's name is kLimit.
+  ClusterLimiter(const Scenario& scenario, bucket::LimitSpec limit, std::uint64_t seed);
 
   [[nodiscard]] double now() const override;
   void after(double delay, std::function<void()> action) override;
   std::string run_until(double end) override;
   void ask(const Server& server, Answer answer) override;
+  void sampled(const Server& server, const adapt::ServiceLoad& load) override;
   void crash_leader() override;
   [[nodiscard]] std::optional<adapt::Status> status() override;
 
@@ -41,14 +42,16 @@ class ClusterLimiter final : public Limiter {
   [[nodiscard]] std::size_t living(std::size_t machine) const;
   void decided(const Asked& asked, const node::Decision& decision);
   void finish(std::size_t machine, const node::ReservationId& slot, node::Completion ended);
+  void report_in_batch(std::size_t machine, node::Completion ended);
 
   const Scenario& scenario_;
-  adapt::Unit unit_;
+  bucket::LimitSpec limit_;
   Dice dice_;
   wire::StoreCodec codec_;
   World world_;
   TimePoint start_;
   std::map<node::Ticket, Asked> undecided_;
+  std::map<std::size_t, std::vector<node::Completion>> batches_;  // by machine
 };
 
 }  // namespace brigade::sim::adaptive

@@ -18,10 +18,12 @@ Score run_trial(const Scenario& scenario, Contender contender, std::uint64_t see
       limiter = std::make_unique<FixedRate>(scenario);
       break;
     case Contender::kSlots:
-      limiter = std::make_unique<ClusterLimiter>(scenario, adapt::Unit::kSlots, seed);
+      limiter = std::make_unique<ClusterLimiter>(scenario, limit_for(scenario, adapt::Unit::kSlots),
+                                                 seed);
       break;
     case Contender::kRate:
-      limiter = std::make_unique<ClusterLimiter>(scenario, adapt::Unit::kRate, seed);
+      limiter =
+          std::make_unique<ClusterLimiter>(scenario, limit_for(scenario, adapt::Unit::kRate), seed);
       break;
     case Contender::kQuickSlots:
       limiter = std::make_unique<QuickSlots>(scenario);

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "adapt/status.h"
+#include "adapt/watch_rule.h"
 
 namespace brigade::sim::adaptive {
 
@@ -31,6 +32,8 @@ class Limiter : public Agenda {
   using Answer = std::function<void(Report)>;
 
   virtual void ask(const Server& server, Answer answer) = 0;
+  // The load of this server's machine since the last call.
+  virtual void sampled(const Server& /*server*/, const adapt::ServiceLoad& /*load*/) {}
   virtual void crash_leader() {}
   // Empty unless the limit adapts and has a leader.
   [[nodiscard]] virtual std::optional<adapt::Status> status() { return std::nullopt; }

@@ -19,6 +19,7 @@ struct Phase {
   double delay = 0;    // times `work`: latency that occupies no worker
   double quota = 0;    // times the first capacity: above it the server answers 429. 0: none
   bool down = false;   // every request fails at once
+  bool hung = false;   // no request begins
   bool mute = false;   // clients report no outcomes
   double hanging = 0;  // the part of requests that never ends, and that nobody reports
 };

@@ -25,8 +25,12 @@ std::size_t Server::workers() const {
   return static_cast<std::size_t>(std::max(1.0, std::round(exact)));
 }
 
+double Server::worked() const {
+  return worked_ + static_cast<double>(working_) * agenda_.now();
+}
+
 double Server::capacity() const {
-  if (phase_.down) {
+  if (phase_.down || phase_.hung) {
     return 0;
   }
   return quota() > 0 ? quota() : static_cast<double>(workers()) / (scenario_.work * phase_.work);
@@ -48,12 +52,14 @@ void Server::serve(Reply reply) {
 }
 
 void Server::start_work() {
-  for (; !queue_.empty() && working_ < workers(); ++working_) {
+  for (; !queue_.empty() && working_ < workers() && !phase_.hung; ++working_) {
+    worked_ -= agenda_.now();
     const double crowding = static_cast<double>(requests()) / static_cast<double>(workers()) - 1;
     const double slowdown = 1 + scenario_.thrashing * std::clamp(crowding, 0.0, 8.0);
     const double takes = scenario_.work * phase_.work * slowdown * dice_.lognormal(scenario_.sigma);
     agenda_.after(takes, [this, reply = std::move(queue_.front())]() mutable {
       --working_;
+      worked_ += agenda_.now();
       start_work();
       agenda_.after(scenario_.work * phase_.delay, [reply = std::move(reply)] { reply(true); });
     });

@@ -34,6 +34,8 @@ class Server {
   [[nodiscard]] std::size_t number() const { return number_; }
   [[nodiscard]] std::size_t workers() const;
   [[nodiscard]] std::size_t requests() const { return working_ + queue_.size(); }
+  // The seconds for which workers have been busy, added up.
+  [[nodiscard]] double worked() const;
   // These two are in requests per second. A quota of 0 is none.
   [[nodiscard]] double quota() const { return phase_.quota * scenario_.capacity(); }
   [[nodiscard]] double capacity() const;
@@ -52,6 +54,7 @@ class Server {
   Pace within_quota_;
   std::deque<Reply> queue_;
   std::size_t working_ = 0;
+  double worked_ = 0;  // the times at which work ended, less those at which it began
 };
 
 }  // namespace brigade::sim::adaptive

@@ -124,9 +124,10 @@ struct Machine {
   std::int64_t fast_ppm = 0;
   TimePoint paused_until{};
   TimePoint disk_hangs_until{};
-  Duration slow_disk{0};   // each commit takes so much longer
-  TimePoint busy_until{};  // with messages
-  TimePoint sampled_at{};  // its load
+  Duration slow_disk{0};                         // each commit takes so much longer
+  TimePoint busy_until{};                        // with messages
+  TimePoint sampled_at{};                        // its load
+  std::vector<adapt::ServiceLoad> server_loads;  // since then
   bool cut = false;
   Duration late{0};                               // what is sent to it takes so much longer
   std::string outcome;                            // why it never comes back; empty: it does

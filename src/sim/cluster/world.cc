@@ -22,6 +22,18 @@ std::uint64_t mix(std::uint64_t hash, std::uint64_t value) {
   return (hash ^ value) * 0x100000001b3ULL;
 }
 
+adapt::ServiceLoad mean_of(const std::vector<adapt::ServiceLoad>& loads) {
+  const auto count = static_cast<double>(loads.size());
+  adapt::ServiceLoad mean;
+  for (const adapt::ServiceLoad& load : loads) {
+    mean = {.cpu = mean.cpu + load.cpu / count,
+            .memory = load.memory,
+            .network = mean.network + load.network / count,
+            .stalls = mean.stalls + load.stalls / count};
+  }
+  return mean;
+}
+
 }  // namespace
 
 World::World(const WorldConfig& config, const node::Codec& codec)
@@ -353,7 +365,9 @@ void World::gossip() {
       machine->sampled_at = now_;
       const std::chrono::duration<double, std::milli> sync =
           machine->slow_disk + config_.faults.disk_max / 2;
-      machine->node->loaded({.sync_ms = sync.count()}, clock(*machine));
+      machine->node->loaded(
+          {.sync_ms = sync.count(), .server = mean_of(std::exchange(machine->server_loads, {}))},
+          clock(*machine));
     }
     const node::NodeDigest digest = machine->node->digest(clock(*machine));
     for (const auto& other : machines_) {
@@ -366,6 +380,17 @@ void World::gossip() {
     }
   }
   at(now_ + config_.gossip_every, [this] { gossip(); });
+}
+
+void World::sample_server(std::size_t number, const adapt::ServiceLoad& load) {
+  Machine& machine = *machines_[number];
+  if (!machine.node) {
+    return;
+  }
+  machine.server_loads.push_back(load);
+  if (std::as_const(machine).node->has_ceilings()) {
+    at_node(number, [&](node::Node& node, Instant now) { node.sampled(load, now); });
+  }
 }
 
 // ---- clients ----

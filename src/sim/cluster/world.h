@@ -175,6 +175,8 @@ class World {
   // Gives the machine's node an input, unless the machine is down or paused.
   // Returns whether it did.
   bool at_node(std::size_t machine, const std::function<void(node::Node&, Instant)>& input);
+  // The load of the server beside this node. Call it four times a second, as a process samples it.
+  void sample_server(std::size_t machine, const adapt::ServiceLoad& load);
   // For clients that are not the world's own: their timers, their tickets, and what nodes answer.
   void at(TimePoint when, std::function<void()> act);
   node::Ticket new_ticket() { return next_ticket_++; }

@@ -1,0 +1,18 @@
+// What a limit with ceilings must do for a farm, as far as its clients can see.
+#pragma once
+
+#include <string>
+
+#include "sim/servers/farm.h"
+#include "sim/servers/traffic.h"
+
+namespace brigade::sim::servers {
+
+// Says which of these was broken first, or nothing:
+// * all servers together admit no more than the limit;
+// * from 5 s after its trouble began, a server admits no more than it can do;
+// * a server that has been healthy and has had room for 15 s, or always, loses no requests.
+// The last two allow for chance.
+std::string broken_promise(const Farm& farm, const Record& record);
+
+}  // namespace brigade::sim::servers

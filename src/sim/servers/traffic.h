@@ -1,0 +1,37 @@
+// Sends a farm's requests through its balancer and one limiter, and counts what becomes of them.
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "sim/adaptive/limiter.h"
+#include "sim/servers/farm.h"
+
+namespace brigade::sim::servers {
+
+// Of the requests that arrived in one second.
+struct Second {
+  struct AtServer {
+    double offered = 0;  // also those that another server has refused
+    double admitted = 0;
+  };
+  double arrived = 0;
+  double in_time = 0;
+  std::vector<AtServer> servers;
+};
+
+struct Record {
+  std::vector<std::vector<Second>> phases;
+  std::vector<double> admissions;  // when each was, in order
+  std::string broken;              // an invariant of the cluster, or empty
+};
+
+// Every limiter gets the same arrivals.
+Record send_traffic(const Farm& farm, adaptive::Limiter& limiter);
+
+// Answers in time, as a part of the requests.
+double goodput(std::span<const Second> seconds);
+
+}  // namespace brigade::sim::servers
