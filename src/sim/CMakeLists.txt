@@ -67,7 +67,7 @@ brigade_room(sim_model
 # The cluster with all features, judged by that model.
 brigade_room(sim_mix
   SOURCES
-    mix/additions.cc mix/census.cc
+    mix/additions.cc mix/ceilings.cc mix/census.cc
     mix/changes.cc
     mix/clients.cc
     mix/command.cc
@@ -78,6 +78,7 @@ brigade_room(sim_mix
     mix/inquiries.cc
     mix/mishaps.cc
     mix/play.cc mix/reports.cc
+    mix/servers.cc
     mix/shrink.cc
     mix/stage.cc
     mix/story.cc

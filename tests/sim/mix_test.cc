@@ -24,6 +24,9 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
   CHECK_FALSE((exempt || plan != 0));  // only a key's policy has these
   const bucket::LimitSpec plain;
   std::set<std::string> names;
+  if (all || spec.has_ceilings()) {
+    names.insert("adapt.per");
+  }
 #define FIELD(field)                   \
   if (all || (field) != plain.field) { \
     names.insert(#field);              \

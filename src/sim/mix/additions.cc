@@ -14,6 +14,10 @@
 namespace brigade::sim::mix {
 namespace {
 
+bool begins_below_version_11(const Story& story) {
+  return story.front().fields.number("version", 11) < 11;
+}
+
 // A key gets an advance in one region, perhaps beside a refund. Later two regions empty it at once,
 // which alone shows whether advance and bucket add up to more than the burst.
 void add_rush(Story& story, const Step& apply, Dice& dice) {
@@ -92,7 +96,7 @@ void add_calls(Story& story, Dice dice, Features& used) {
   }
   std::map<std::string, Fields> limits;
   Story more;
-  bool is_old = story.front().fields.has("version");
+  bool is_old = begins_below_version_11(story);
   for (Step& step : story) {
     is_old = is_old && step.verb != "upgrade";
     Fields& limit = limits[step.fields.text("limit")];
@@ -116,8 +120,7 @@ void add_calls(Story& story, Dice dice, Features& used) {
 }
 
 void add_support(Story& story, Dice dice, Features& used) {
-  if (story.front().fields.has("version") ||
-      !(dice.allowed.contains("support") || dice.chance(25))) {
+  if (begins_below_version_11(story) || !(dice.allowed.contains("support") || dice.chance(25))) {
     return;
   }
   used.emplace("support");
@@ -166,7 +169,7 @@ void spread_over_regions(Story& story, Dice dice, Features& used) {
   }
   std::optional<Step> first;  // regional limit
   bool is_regional = true;
-  bool is_old = cluster.has("version");
+  bool is_old = begins_below_version_11(story);
   for (Step& step : story) {
     is_old = is_old && step.verb != "upgrade";
     if (step.verb == "cut" && !step.fields.has("from") && dice.chance(60)) {
@@ -244,8 +247,7 @@ void add_bad_parts(Story& story, Dice dice, Features& used) {
 }
 
 void add_forecasts(Story& story, Dice dice, Features& used) {
-  if (story.front().fields.has("version") ||
-      !(dice.allowed.contains("predict") || dice.chance(40))) {
+  if (begins_below_version_11(story) || !(dice.allowed.contains("predict") || dice.chance(40))) {
     return;
   }
   std::optional<Step> first;

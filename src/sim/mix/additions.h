@@ -12,11 +12,15 @@ void spread_over_regions(Story& story, Dice dice, Features& used);
 void vary_clients(Story& story, Dice dice);
 // Any story can have one slow disk and one wrong clock.
 void add_bad_parts(Story& story, Dice dice, Features& used);
-// Any spread limit of a new cluster can predict. The first one gets a job at two nodes in turn.
+// Any spread limit can predict, from cluster version 11 on. The first gets a job at two nodes in
+// turn.
 void add_forecasts(Story& story, Dice dice, Features& used);
 // The calls of quotas overlap, time out, are reported and repeat their ids. Credit gets notices.
 void add_calls(Story& story, Dice dice, Features& used);
-// In a new cluster, limits are protected, and keys are imported, get a next plan or are forgotten.
+// From version 11 on, limits are protected, and keys are imported, get a next plan or are
+// forgotten.
 void add_support(Story& story, Dice dice, Features& used);
+// From cluster version 12 on, limits get and lose ceilings. Servers get into trouble and recover.
+void add_ceilings(Story& story, Dice dice, Features& used);
 
 }  // namespace brigade::sim::mix

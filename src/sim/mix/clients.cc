@@ -137,6 +137,7 @@ void Clients::begin(Call call) {
   call.ask.cost = static_cast<double>(step.number("cost", 1));
   call.ask.peek = step.has("peek") && alone;
   call.ask.charge = step.has("charge") && limit.has("charge") && alone && !call.ask.peek;
+  call.ask.remote = step.has("remote");
   call.ask.reserves = step.has("used");
   call.ask.returnable = !alone || step.has("used") || limit.has("in_flight") || limit.has("strict");
   stage_.has_refunded = stage_.has_refunded || call.ask.returnable;
@@ -202,6 +203,7 @@ void Clients::send(Call call) {
         stop_waiting(ticket, !stays);
       });
     }
+    call.at_once = false;
     calls_.emplace(ticket, std::move(call));
   });
 }
@@ -231,7 +233,8 @@ std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& cal
                         .id = part.has_id ? call.id : std::string_view(),
                         .charge = ask.charge,
                         .slot_name = call.step.has("named") ? call.name : std::string_view(),
-                        .call = call.name});
+                        .call = call.name,
+                        .remote = ask.remote});
   }
   return requests.size() == 1 ? node.acquire(requests.front(), ticket, now)
                               : node.acquire_all(requests, ticket, now);
@@ -253,7 +256,8 @@ void Clients::crowd(const Fields& step) {
       stage_.world.at_node(stage_.running(0).value_or(0), [&](node::Node& node, Instant now) {
         for (std::int64_t i = 0; i < count; ++i) {
           const std::string key = "crowd" + std::to_string(crowd_keys_++);
-          node.acquire({.limit = limit, .key = key}, stage_.world.new_ticket(), now);
+          node.acquire({.limit = limit, .key = key, .remote = true}, stage_.world.new_ticket(),
+                       now);
         }
       });
     });
@@ -364,6 +368,10 @@ void Clients::decided(const Call& call, node::Ticket ticket, const node::Decisio
   if (expired) {
     withdraw(call, ticket, decision);
   }
+  for (std::size_t i = 0; i < call.parts.size() && decision.admitted(); ++i) {
+    servers_.serve(call.machine, call.parts[i].bucket.limit, call.step,
+                   i < decision.each.size() ? decision.each[i] : decision);
+  }
   // An id that was counted in shadow is told that it is admitted when it is repeated.
   const Part& first = call.parts.front();
   const bool may_act_yet =
@@ -379,18 +387,7 @@ void Clients::decided(const Call& call, node::Ticket ticket, const node::Decisio
   for (std::size_t i = 0; i < call.parts.size(); ++i) {
     const node::Decision& own = i < decision.each.size() ? decision.each[i] : decision;
     const Part& part = call.parts[i];
-    model::Told told = told_of(own);
-    told.nearly_waited = call.step.has("wait") && own.why() == node::Reason::kEmpty &&
-                         in_seconds(own.retry_after) <= call.step.seconds("wait");
-    if (call.parts.size() > 1 && !decision.admitted() &&
-        (i >= decision.each.size() || own.had_enough())) {
-      // A refusal does not wait long for the other limits.
-      const bool has_asked = whole.outcome == "empty" && part.has_id &&
-                             stage_.conditions.now < call.sent + kOtherPartsTake;
-      told = {.outcome = "returned",
-              .repeated = has_asked ? std::optional(decision.repeated) : std::nullopt};
-    }
-    judge(call, part, told);
+    judge(call, part, told_of_part(call, i, decision));
     if (!own.admitted() || !decision.admitted() || own.reservation.sequence == 0) {
       continue;
     }
@@ -404,6 +401,26 @@ void Clients::decided(const Call& call, node::Ticket ticket, const node::Decisio
   }
   follow_up(call, decision);
   repeat(admitted, decision);
+}
+
+model::Told Clients::told_of_part(const Call& call, std::size_t index,
+                                  const node::Decision& decision) const {
+  const node::Decision& own = index < decision.each.size() ? decision.each[index] : decision;
+  const std::string whole = told_of(decision).outcome;
+  model::Told told = told_of(own);
+  told.nearly_waited = call.step.has("wait") && own.why() == node::Reason::kEmpty &&
+                       in_seconds(own.retry_after) <= call.step.seconds("wait");
+  if (call.parts.size() > 1 && !decision.admitted() &&
+      (index >= decision.each.size() || own.had_enough())) {
+    // A refusal does not wait long for the other limits.
+    const bool has_asked = whole == "empty" && call.parts[index].has_id &&
+                           stage_.conditions.now < call.sent + kOtherPartsTake;
+    told = {.outcome = whole == "server_busy" && call.at_once ? "unasked" : "returned",
+            .repeated = has_asked ? std::optional(decision.repeated) : std::nullopt};
+  }
+  told.at_once = call.at_once;
+  told.healthy_for = servers_.healthy_for(call.machine);
+  return told;
 }
 
 void Clients::plan_settlement(const Call& call, const Part& part,

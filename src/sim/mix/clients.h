@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "sim/mix/reports.h"
+#include "sim/mix/servers.h"
 #include "sim/mix/stage.h"
 
 namespace brigade::sim::mix {
@@ -20,8 +21,8 @@ model::Told told_of(const node::Decision& decision);
 
 class Clients {
  public:
-  // `stage` must outlive this.
-  explicit Clients(Stage& stage) : stage_(stage) {}
+  // Both must outlive this.
+  Clients(Stage& stage, Servers& servers) : stage_(stage), servers_(servers) {}
 
   void ask(const Fields& step);
   // Many keys that the model does not follow ask once each.
@@ -54,6 +55,7 @@ class Clients {
     std::uint64_t life = 0;
     double sent = 0;
     int tries = 0;
+    bool at_once = true;  // its node has not put the answer off
     bool overlaps_restore = false;
     bool alone = false;  // nothing was under way for its key when it began
     // It has waited as told, and nothing has happened to its key since it was refused.
@@ -87,6 +89,9 @@ class Clients {
   void plan_settlement(const Call& call, const Part& part,
                        const std::shared_ptr<node::ReservationId>& id);
   void repeat(const Call& call, const node::Decision& decision);
+  // What the answer says of one of the call's limits.
+  [[nodiscard]] model::Told told_of_part(const Call& call, std::size_t index,
+                                         const node::Decision& decision) const;
   void judge(const Call& call, const Part& part, const model::Told& told);
   void follow_up(const Call& call, const node::Decision& decision);
   // Sends a settlement that must free no slot and cost nothing. Nobody reads its reply.
@@ -98,6 +103,7 @@ class Clients {
   void later(double seconds, std::function<void()> act);
 
   Stage& stage_;
+  Servers& servers_;
   Reports reports_{stage_};
   std::map<node::Ticket, Call> calls_;
   std::map<node::Ticket, Settlement> settlements_;

@@ -162,11 +162,17 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
     spec.adapt.min_rate = {.amount = spec.declared.amount.scaled(1, 2),
                            .period = spec.declared.period};
   }
+  spec.adapt.per_node = limit.has("ceilings");
+  if (limit.number("ceilings") > 0) {
+    spec.adapt.min_rate = {.amount = Tokens::whole(limit.number("ceilings")),
+                           .period = base::seconds(1)};
+  }
   // A story may lose the field that another one needs, when it is shrunk.
   const bool amounts_fit = std::ranges::all_of(limit.all, [&](const auto& field) {
     return field.second.find(',') == std::string::npos || fits(field.second, spec.window);
   });
-  if (!amounts_fit || !bucket::validate(spec) || !bucket::meaningful(spec)) {
+  if (!amounts_fit || (limit.has("adapt") && limit.has("ceilings")) || !bucket::validate(spec) ||
+      !bucket::meaningful(spec)) {
     return std::nullopt;
   }
   return spec;

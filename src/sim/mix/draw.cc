@@ -19,7 +19,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 63> kFeatures{{
+constexpr std::array<Feature, 65> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -92,6 +92,9 @@ constexpr std::array<Feature, 63> kFeatures{{
     {"calls", 0},
     // see add_support()
     {"support", 0},
+    // see add_ceilings()
+    {"ceilings", 0},
+    {"outcomes", 0},
 }};
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
@@ -155,6 +158,8 @@ class Author {
     add_calls(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed}, dice_.used);
     add_support(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
                 dice_.used);
+    add_ceilings(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
+                 dice_.used);
     return {.story = std::move(story_), .features = std::move(dice_.used)};
   }
 
@@ -241,7 +246,7 @@ class Author {
     maybe(cluster, "disk", dice_.chance(40), {12});
     maybe(cluster, "spare", dice_.allowed.contains("members"));
     maybe(cluster, "memory_max", dice_.uses("memory_cap"), {30'000, 200'000});
-    maybe(cluster, "version", dice_.uses("upgrades"), {5, 9, 10});
+    maybe(cluster, "version", dice_.uses("upgrades"), {5, 9, 10, 11});
     if (changes_around_crashes_ && dice_.chance(40)) {  // the released rules stay in the program
       dice_.used.emplace("upgrades");
       cluster.set("version", 9);

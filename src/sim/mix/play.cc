@@ -12,6 +12,7 @@
 #include "sim/mix/clients.h"
 #include "sim/mix/inquiries.h"
 #include "sim/mix/mishaps.h"
+#include "sim/mix/servers.h"
 #include "sim/mix/upkeep.h"
 
 namespace brigade::sim::mix {
@@ -19,6 +20,7 @@ namespace {
 
 constexpr double kTick = 0.05;
 constexpr int kTicksPerClockReading = 20;
+constexpr int kTicksPerSample = 5;
 constexpr double kLongest = 300;  // seconds that a story may run beyond its last step
 // Of one kind. An entry has up to 1,024 spends, and sweeps about twice as many keys.
 constexpr std::size_t kRecordsPerTurn = 3200;
@@ -97,6 +99,9 @@ class Play {
     if (ticks_++ % kTicksPerClockReading == 0) {
       mishaps_.show_wall_clocks();
     }
+    if (ticks_ % kTicksPerSample == 0) {
+      servers_.sample();
+    }
     mishaps_.watch_leaders();
     clients_.look_after_calls();
     console_.look_after_calls();
@@ -152,6 +157,8 @@ class Play {
       clients_.ask(step.fields);
     } else if (step.verb == "crowd") {
       clients_.crowd(step.fields);
+    } else if (step.verb == "server") {
+      servers_.begin_trouble(step.fields);
     } else if (step.verb == "explain") {
       inquiries_.explain(step.fields);
     } else if (step.verb == "usage") {
@@ -204,7 +211,8 @@ class Play {
   const Story& story_;
   Stage stage_;
   Console console_{stage_};
-  Clients clients_{stage_};
+  Servers servers_{stage_, story_.front().fields.has("outcomes")};
+  Clients clients_{stage_, servers_};
   Inquiries inquiries_{stage_, console_};
   Changes changes_{stage_, console_};
   Upkeep upkeep_{stage_, console_};

@@ -44,7 +44,9 @@ bool Upkeep::perform(const Step& step, const Done& done) {
     console_.when_calm([=, this] { all.size() < kVoters ? done() : recover(step.fields, done); });
   } else if (step.verb == "upgrade") {
     stage_.conditions.upgrading = stage_.conditions.below_version_11;
-    stage_.conditions.upgrading ? upgrade(0, done) : done();
+    const bool is_due = stage_.config.version < node::kNewestVersion && !upgraded_;
+    upgraded_ = true;
+    is_due ? upgrade(0, done) : done();
   } else if (step.verb == "join") {
     stage_.trouble(0);
     world.join();

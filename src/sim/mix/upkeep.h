@@ -44,6 +44,7 @@ class Upkeep {
   Console& console_;
   std::vector<std::string> pages_;
   std::map<std::string, Fields, std::less<>> saved_limits_;
+  bool upgraded_ = false;
 };
 
 }  // namespace brigade::sim::mix

@@ -275,6 +275,9 @@ std::string Key::answer(RequestId id, const Told& told) {
     return {};
   }
   const Open open = open_.at(id);
+  if (told.outcome == "unasked" || (told.outcome == "server_busy" && !told.shadow)) {
+    return turn_away(id, told);
+  }
   std::string wrong = judge(open.ask, open.outlook, told);
   wrong = wrong.empty() ? judge_ban(open, told) : wrong;
   wrong = wrong.empty() ? judge_window(open, told) : wrong;
@@ -313,6 +316,23 @@ std::string Key::answer(RequestId id, const Told& told) {
         [&](Balance& balance) { balance.observe(*told.remaining, conditions_->now - open.asked); });
   }
   update();
+  return wrong;
+}
+
+// A ceiling's refusal takes nothing and counts for no ban. But it may end the wait of a request
+// that holds tokens of some of its limits, or whose limit has changed since it began.
+std::string Key::turn_away(RequestId id, const Told& told) {
+  Open& open = open_.at(id);
+  const std::string wrong = told.outcome == "unasked" ? "" : judge(open.ask, open.outlook, told);
+  if (!told.at_once && open.outlook.may_be(Outlook::kChange)) {
+    bans_.may_count(ban_rule_);
+  }
+  if (!told.at_once && open.ask.with_others) {
+    open.returned = true;
+    give_up(id);
+  } else {
+    open_.erase(id);
+  }
   return wrong;
 }
 

@@ -162,6 +162,7 @@ class Key {
   void may_have_taken(RequestId id, const Open& open);
   // Takes `drawn` from the purse, and returns the part of `taken` that the quota is left with.
   static Range draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Range taken);
+  [[nodiscard]] std::string turn_away(RequestId id, const Told& told);
   [[nodiscard]] std::string take(RequestId id, const Open& open, const Told& told);
   [[nodiscard]] std::string take_slot(RequestId id, const Open& open);
   // key_advances.cc

@@ -9,6 +9,8 @@ namespace {
 
 // A node can collect this much of what a spread limit has left, for any request (protocol 6.6).
 constexpr double kCollectable = 0.5;
+// A server is back within so many seconds of its recovery (protocol 10.4).
+constexpr double kCeilingLifted = 15;
 
 // Where there may be debt, even a cost of 0 needs something left.
 double needed(const Ask& ask, const Outlook& outlook) {
@@ -70,6 +72,24 @@ std::string judge_refusal(const Ask& ask, const Outlook& outlook, const std::str
   return unless(reason != "unavailable" || unsettled, "nothing is wrong with the cluster");
 }
 
+std::string judge_busy(const Ask& ask, const Outlook& outlook, const Told& told) {
+  if (ask.remote) {
+    return "the request is remote";
+  }
+  if (told.healthy_for >= kCeilingLifted) {
+    return told.healthy_for == kEndless
+               ? "the server has always been healthy"
+               : "the server has been healthy for " + to_text(told.healthy_for) + " s";
+  }
+  if (outlook.may_be(Outlook::kTrouble) || outlook.may_be(Outlook::kChange)) {
+    return {};  // the node goes by its own copy of the limit
+  }
+  if (!outlook.may_be(told.shadow ? Outlook::kShadow : Outlook::kEnforced)) {
+    return told.shadow ? "the limit is not in shadow mode" : "the limit is in shadow mode";
+  }
+  return outlook.ceilings ? "" : "the limit has no ceilings";
+}
+
 // A repeat is told so, and a larger cost under its id is an error.
 std::string judge_id(const Ask& ask, const Outlook& outlook, const Told& told) {
   if (!outlook.keeps_calls || outlook.may_be(Outlook::kChange) || told.outcome == "unavailable") {
@@ -111,6 +131,7 @@ void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
   keeps_calls = keeps_calls && has("window");
   strict = strict && has("strict");
   counts_all = counts_all && has("count_all");
+  ceilings = ceilings || has("ceilings");
   if (!balance.settings().limit) {
     return;
   }
@@ -198,6 +219,9 @@ std::string judge_level(const Ask& ask, const Outlook& outlook, const Told& told
 }
 
 std::string judge(const Ask& ask, const Outlook& outlook, const Told& told) {
+  if (told.outcome == "server_busy") {
+    return judge_busy(ask, outlook, told);
+  }
   if (std::string wrong = judge_id(ask, outlook, told);
       !wrong.empty() || told.outcome == "costlier") {
     return wrong;

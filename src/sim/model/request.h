@@ -23,12 +23,13 @@ struct Ask {
   bool costlier = false;     // than that one
   bool retries = false;      // an earlier attempt with its id may have been admitted
   bool stays_open = false;   // a quota keeps it as a reservation until its client has the answer
+  bool remote = false;       // it is not for the server of the node that is asked
 };
 
 struct Told {
   // "admitted", "exempt", a reason for a refusal as clients see it, "unknown_limit", "rejected" for
-  // a request that does not fit its limit, "costlier" for one that does not fit its id, or
-  // "returned" if another limit of the request refused.
+  // a request that does not fit its limit, "costlier" for one that does not fit its id,
+  // "returned" if another limit of the request refused, and "unasked" if a ceiling did so at once.
   std::string outcome = "unavailable";
   bool shadow = false;  // it was let through in spite of its outcome
   std::optional<double> remaining = {};
@@ -39,6 +40,8 @@ struct Told {
   bool nearly_waited = false;            // its owner may have expected it to wait
   std::optional<double> overdraft = {};  // of a charge that was decided: what was not taken
   std::optional<bool> repeated = {};     // its id was counted before
+  bool at_once = false;                  // its node answered without any wait
+  double healthy_for = kEndless;         // seconds: the server beside that node
 };
 
 // Everything that may have held at some moment between a request and its answer.
@@ -86,6 +89,7 @@ struct Outlook {
   bool reaches_back = false;
   bool strict = true;       // throughout
   bool priced = false;      // it may have taken more than its cost
+  bool ceilings = false;    // its limit may have had them
   bool new_leader = false;  // that may repeat a slot's grant, with the level as it is then
   Era first{.window = INT32_MAX};
   Era last;
