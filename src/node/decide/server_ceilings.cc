@@ -5,6 +5,7 @@
 
 #include "adapt/round.h"
 #include "base/coverage.h"
+#include "node/types/injected_bugs.h"
 
 namespace brigade::node {
 namespace {
@@ -50,6 +51,10 @@ void ServerCeilings::follow(const RenewReply& reply, Instant now) {
   };
   std::erase_if(names_, [&](const std::string& name) {
     ServedLimit* const served = parts_.limits.find(name);
+    if (served != nullptr && !served->dropped &&
+        node_.config.rules.bug == Bug::kCeilingOutlivesField) {
+      return false;
+    }
     if (served != nullptr && !is_wanted(served)) {
       served->ceiling.reset();
     }
@@ -73,7 +78,8 @@ void ServerCeilings::follow(const RenewReply& reply, Instant now) {
 // ---- requests ----
 
 ServedLimit* ServerCeilings::under_ceiling(const AcquireRequest& request) const {
-  ServedLimit* const served = request.remote ? nullptr : parts_.limits.find(request.limit);
+  const bool remote = request.remote && node_.config.rules.bug != Bug::kRemoteThrottled;
+  ServedLimit* const served = remote ? nullptr : parts_.limits.find(request.limit);
   if (served == nullptr || !served->ceiling) {
     return nullptr;
   }
@@ -120,6 +126,9 @@ std::optional<Decision> ServerCeilings::acquire(Requests requests, bool several,
     if (is_full && !spec.shadow) {
       COVERED("a node's ceiling refuses a request");
       Decision refusal = busy(spec, wait);
+      if (node_.config.rules.bug == Bug::kBusyTakesTokens) {
+        parts_.decide(requests, several, ticket, now);
+      }
       if (several) {
         std::vector<Decision> each(requests.size());
         each[i] = refusal;
@@ -128,7 +137,7 @@ std::optional<Decision> ServerCeilings::acquire(Requests requests, bool several,
       }
       return refusal;
     }
-    if (is_full) {
+    if (is_full || node_.config.rules.bug == Bug::kCeilingAdmits) {
       if (in_shadow.empty()) {
         in_shadow.assign(requests.begin(), requests.end());
       }
@@ -180,7 +189,8 @@ void ServerCeilings::await(Ticket ticket, Requests requests, std::span<const Pas
   const auto waits = [](const AcquireRequest& one) { return one.wait > Duration::zero(); };
   // The refusal that ends a wait would count towards a ban.
   const auto may_ban = [&](const AcquireRequest& one) {
-    return parts_.limits.find(one.limit)->config.spec.ban.enabled();
+    return parts_.limits.find(one.limit)->config.spec.ban.enabled() &&
+           node_.config.rules.bug != Bug::kBusyCountsForBan;
   };
   for (const Passed& part : passed) {
     const std::string_view limit = requests[part.index].limit;
@@ -284,7 +294,9 @@ void ServerCeilings::sampled(std::string_view service, const WatchSample& sample
     }
     if (served.config.spec.adapt.watch == service) {
       ceiling.problem = sample.problem;
-      ceiling.rule.sampled(sample.load, now.slow);
+      const bool keeps = node_.config.rules.bug == Bug::kCeilingNeverLifted;
+      ceiling.rule.sampled(
+          keeps ? adapt::busier(sample.load, ceiling.rule.status().load) : sample.load, now.slow);
     }
     ceiling.rule.advance(now.slow);
   }

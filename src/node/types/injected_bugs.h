@@ -246,7 +246,14 @@ namespace brigade::node {
   BUG(kRoomUnlimited, kDirected, "O1: a node begins every request at once") \
   BUG(kSlowNodeLeads, kSlowDisk, "a node keeps its shards, however slow it is") \
   BUG(kOwnClockTrusted, kWrongClock, "a node follows its own wall clock") \
-  BUG(kOtherKeysRate, kPlans, "keys of a blocked limit all drain at the first one's rate")
+  BUG(kOtherKeysRate, kPlans, "keys of a blocked limit all drain at the first one's rate") \
+  /* Ceilings */ \
+  BUG(kCeilingAdmits, kCeilings, "a request that passes a ceiling takes no tokens") \
+  BUG(kBusyTakesTokens, kCeilings, "a request that a ceiling refuses takes its tokens") \
+  BUG(kBusyCountsForBan, kCeilingBans, "a ceiling ends a wait whose refusal counts towards a ban") \
+  BUG(kCeilingOutlivesField, kCeilings, "a limit that loses `adapt` keeps its ceilings") \
+  BUG(kRemoteThrottled, kCeilings, "a ceiling refuses the requests of other servers") \
+  BUG(kCeilingNeverLifted, kCeilings, "a ceiling follows the highest load that it has seen")
 // clang-format on
 
 enum class Bug : std::uint8_t {
