@@ -11,7 +11,7 @@ namespace {
 
 using base::LineChart;
 
-constexpr std::array kServerColours{"#c2255c", "#7048e8", "#8c8c8c", "#2b8a3e", "#1098ad"};
+constexpr std::array kServerColours{"#c2255c", "#7048e8", "#a5adb5", "#2b8a3e", "#c9bfa5"};
 
 LineChart::Line line_of(std::string name, const char* colour, const Record& record,
                         const std::function<double(const Second&)>& figure) {
@@ -60,7 +60,7 @@ std::string plot(const Farm& farm, const Contest& contest) {
   }
   const auto in_time = [](const Second& second) { return 100 * goodput({&second, 1}); };
   chart.panels = {admitted,
-                  {"Requests that are answered in time, in percent",
+                  {"Answers in time, in percent (the buckets do equally badly at first)",
                    100,
                    {line_of("one central bucket", "#8c8c8c", contest.central, in_time),
                     line_of("a fixed bucket for each server", "#d1600a", contest.fixed, in_time),
