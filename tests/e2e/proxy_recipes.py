@@ -16,8 +16,8 @@ from skips import skip_part
 PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs/proxies.md").read_text()
 
 
-def blocks(title):
-    section = PAGE.split(f"\n## {title}\n", 1)[1].split("\n## ", 1)[0]
+def blocks(title, page=PAGE):
+    section = page.split(f"\n## {title}\n", 1)[1].split("\n## ", 1)[0]
     return re.findall(r"^```\w+\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
 
 
@@ -32,6 +32,11 @@ def nginx(folder, changes, port):
     # A slow answer on a busy machine must not count as none.
     text = filled(blocks("nginx")[0], {**changes, "listen 80;": f"listen {HOST}:{port};", "timeout 300ms": "timeout 30s",
                                        "timeout 100ms": "timeout 30s", "  location / {": "  location / {\nclient_max_body_size 10m;"})
+    return nginx_arguments(folder, text)
+
+
+def nginx_arguments(folder, text):
+    """`text` goes into `http {}`."""
     temporary = "".join(f"{kind}_temp_path {folder}/{kind};\n"
                         for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     file = pathlib.Path(folder, "nginx.conf")

@@ -1,0 +1,200 @@
+"""Three servers, each with its own node, that a test can make busy. The recipes of docs/proxies.md and docs/envoy.md, or the
+Flask middleware, guard their application."""
+
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import textwrap
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+import proxy_recipes
+import pytest
+from decisions import envoy_address
+from envoy_recipe import DEPLOY, ENVOY
+from held_service import answers
+from nodes import HOST, PATIENCE, Node, free_ports, running, until
+from proxy_recipes import blocks, filled, listens
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients/python"))
+
+import brigade
+from brigade.flask import RateLimit
+
+flask = pytest.importorskip("flask")
+serving = pytest.importorskip("werkzeug.serving")
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+ENVOY_PAGE = (ROOT / "docs/envoy.md").read_text()
+# Only memory makes a server busy here, and not the speed of the machine.
+ADAPT = "per: node, watch: app, min: 1/h, latency: 60s"
+BLOCKED = "keys: {mallory: {rate: 0}}"
+LIMITS = f"limits: [{{name: web, per: key, rate: 1000/s, burst: 1000, adapt: {{{ADAPT}}}, {BLOCKED}}}]"
+CLIENT_RULE = f"- {{key: client, rate_limit: {{unit: second, requests_per_unit: 1000}}, metadata: {{brigade: {{{BLOCKED}}}}}}}\n"
+ENVOY_LIMIT = "envoy/edge/service:orders"
+CHECK = "/v1/check/web&by=X-Customer"
+
+
+def indented(text: str, columns: int) -> str:
+    return textwrap.indent(text, " " * columns)
+
+
+class Server:
+    """Its node watches a folder that has the files of a cgroup."""
+
+    def __init__(self, folder: pathlib.Path, name: str, seeds: str, ports: Sequence[int]) -> None:
+        self.cgroup = folder / f"{name}-cgroup"
+        self.cgroup.mkdir()
+        for file, text in {"cpu.stat": "usage_usec 0", "memory.max": "100", "memory.current": "10"}.items():
+            (self.cgroup / file).write_text(text)
+        self.node = Node(folder, name, seeds, ports, "--watch", f"app={self.cgroup}", "--envoy", f"{HOST}:0",
+                         "--envoy-config", folder / "rules", "--bms-term", "0s")
+        self.served: list[bytes] = []  # the bodies of the requests that reached the application
+
+    def use_memory(self, percent: int) -> None:
+        (self.cgroup / "next").write_text(str(percent))
+        (self.cgroup / "next").replace(self.cgroup / "memory.current")
+
+    def ceiling(self, limit: str) -> dict[str, Any]:
+        ceilings = self.node.get(f"/v1/buckets/{limit.replace('/', '%2F')}")["ceilings"]
+        return next(one for one in ceilings if one["node"] == self.node.name)
+
+    def refusals(self) -> int:
+        """By its ceilings and its limits."""
+        found = re.findall(r'^brigade_decisions_total.*result="(?:refused|never)".* (\S+)$', self.node.get("/metrics"), re.MULTILINE)
+        return round(sum(map(float, found)))
+
+    def refuses(self, limit: str) -> bool:
+        """It ends what it was admitted, so that the bound on requests in flight is not what refuses."""
+        port, asked = self.node.ports["http"], f"{limit.replace('/', '~')}&key=probe"
+        status = answers(port, f"/v1/check/{asked}")
+        if status == 200:
+            answers(port, f"/v1/done/{asked}&outcome=ignore&seconds=0")
+        return status == 503
+
+    def set_busy(self, limit: str, busy: bool) -> None:
+        """Memory that is nearly full and then runs out lowers the ceiling to its floor."""
+        if not busy:
+            self.use_memory(10)
+            until(lambda: self.ceiling(limit)["rate_per_s"] is None, f"{self.node.name} has no ceiling")
+        elif not self._is_at_floor(limit):
+            self.use_memory(91)
+            until(lambda: self.ceiling(limit)["cause"] == "memory", f"{self.node.name} is short of memory")
+            self.use_memory(100)
+            until(lambda: self._is_at_floor(limit), f"{self.node.name} refuses all")
+
+    def _is_at_floor(self, limit: str) -> bool:
+        ceiling = self.ceiling(limit)
+        return (ceiling["rate_per_s"] or 1) < 0.001 and ceiling["most_in_flight"] is None and self.refuses(limit)
+
+    @contextlib.contextmanager
+    def application(self, limited: bool) -> Iterator[int]:
+        """Yields its port. It answers /N with the status N."""
+        app = flask.Flask(__name__)
+        client = brigade.Client([f"{HOST}:{self.node.ports['redis']}"], timeout_ms=1000 * PATIENCE)
+        if limited:
+            RateLimit(app, client, "web", lambda request: request.headers.get("X-Customer"))
+
+        @app.route("/<int:status>", methods=["GET", "POST", "PATCH", "PUT"])
+        def serve(status: int) -> tuple[str, int]:
+            self.served.append(flask.request.get_data())
+            return "served", status
+
+        server = serving.make_server(HOST, 0, app, threaded=True)
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        with contextlib.closing(client):
+            yield server.server_port
+            server.shutdown()
+
+
+@contextlib.contextmanager
+def three_servers(folder: pathlib.Path) -> Iterator[list[Server]]:
+    rule = filled(blocks("Beside each server", ENVOY_PAGE)[0], {"per: node": ADAPT})
+    (folder / "rules").mkdir()
+    (folder / "rules/edge.yaml").write_text(f"domain: edge\ndescriptors:\n{rule}{CLIENT_RULE}")
+    ports = free_ports(9)
+    seeds = ",".join(f"{HOST}:{port}" for port in ports[:3])
+    servers = [Server(folder, f"n{i + 1}", seeds, ports[i::3]) for i in range(3)]
+    with running([server.node for server in servers]) as nodes:
+        nodes[0].cli("limit", "apply", "-", stdin=LIMITS)
+        for node in nodes:
+            envoy_address(node)  # waits for the rules
+        yield servers
+
+
+@contextlib.contextmanager
+def proxy(name: str, folder: pathlib.Path, arguments: Callable[[pathlib.Path, int], Sequence[Any]]) -> Iterator[int]:
+    """Yields its port. `arguments` is given a new folder and that port."""
+    program = ENVOY if name == "envoy" else shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin")
+    if not program:
+        pytest.skip(f"{name} is not installed")
+    (port,) = free_ports(1)
+    own = folder / f"{name}-{port}"
+    own.mkdir()
+    homes = dict.fromkeys(("HOME", "XDG_DATA_HOME", "XDG_CONFIG_HOME"), str(own))
+    process = subprocess.Popen([program, *arguments(own, port)], stdout=sys.stderr, env=os.environ | homes)
+    try:
+        until(lambda: process.poll() is not None or listens(port), f"{name} listens")
+        assert process.poll() is None, f"{name} ended"
+        yield port
+    finally:
+        process.kill()
+        process.wait()
+
+
+def envoy_arguments(folder: pathlib.Path, text: str) -> list[Any]:
+    (folder / "envoy.yaml").write_text(text)
+    return ["-c", folder / "envoy.yaml", "--concurrency", "1", "--disable-hot-restart", "-l", "error"]
+
+
+def own_envoy(folder: pathlib.Path, port: int, node: Node, application: int) -> list[Any]:
+    _, replies, no_header = blocks("Beside each server", ENVOY_PAGE)
+    by_key = "      - actions: [{request_headers: {header_name: x-customer, descriptor_key: client}}]\n"
+    route = "- match: {prefix: /}\n  route: {cluster: upstream}\n" + indented(blocks("Requests in flight", ENVOY_PAGE)[1] + by_key, 2)
+    text = re.sub(r" +- match: .*?(?= +http_filters:)", lambda _: indented(route, 24) + indented(replies, 16),
+                  (DEPLOY / "envoy.yaml").read_text(), flags=re.DOTALL)
+    text = re.sub(r".*127\.0\.0\.[23].*\n", "", text)
+    return envoy_arguments(folder, filled(text, {
+        "port_value: 10000": f"port_value: {port}", "port_value: 9000": f"port_value: {application}",
+        "port_value: 7423": f"port_value: {envoy_address(node).rpartition(':')[2]}",
+        "domain: edge\n": "domain: edge\n" + indented(no_header, 22),
+        "timeout: 0.1s": "timeout: 30s", "timeout: 0.25s": "timeout: 30s", "timeout: 1s": "timeout: 30s"}))
+
+
+def own_proxy(name: str, folder: pathlib.Path, port: int, nodes: Sequence[str], application: int) -> Sequence[Any]:
+    """`nodes` has HTTP addresses, and first that of the server's own node."""
+    for_nginx, for_haproxy = blocks("Beside each server")
+    if name == "nginx":
+        _, check, action, done = blocks("Requests in flight")
+        changes = {blocks("nginx")[0].partition("server {")[0]: for_nginx.replace("7429", str(free_ports(1)[0])),
+                   "proxy_pass http://brigade/v1/check/web&refuse=403;": check, "  location @limited {": f"{done}  location @limited {{\n{action}",
+                   "auth_request /_brigade;": f"auth_request /_brigade;\n{action}", "/orders&": "/web&by=X-Customer&",
+                   "proxy_pass_request_headers off;": "proxy_pass_request_headers off; proxy_set_header X-Customer $http_x_customer;"}
+    elif name == "haproxy":
+        changes = {"".join(re.findall(r"  server n\d.*\n", blocks("HAProxy")[1])): for_haproxy, "connect 100ms": "connect 30s",
+                   "inter 1s": "inter 30s", "http-request lua.brigade web":
+                   "http-request set-var(txn.customer) hdr(x-customer)\n  http-request lua.brigade web&by=X-Customer"}
+    elif name == "caddy":
+        changes = {" 10.0.0.2:7422 10.0.0.3:7422": "", "/v1/check/web": CHECK}
+    else:
+        changes = {"/v1/check/web": CHECK}
+    changes |= {f"10.0.0.{i}:7422": node for i, node in enumerate(nodes[:1] if name == "caddy" else nodes, 1)}
+    return getattr(proxy_recipes, name)(folder, changes | {"127.0.0.1:8000": f"{HOST}:{application}"}, port)
+
+
+@contextlib.contextmanager
+def guarded(server: Server, guard: str, folder: pathlib.Path, nodes: Sequence[str]) -> Iterator[int]:
+    """Yields the port for the balancer. `guard` is "middleware" or the name of a proxy, which asks `nodes`."""
+    with server.application(limited=guard == "middleware") as application:
+        if guard == "middleware":
+            yield application
+            return
+        with proxy(guard, folder, lambda own, port: own_envoy(own, port, server.node, application) if guard == "envoy"
+                   else own_proxy(guard, own, port, nodes, application)) as port:
+            until(lambda: guard != "traefik" or answers(port, "/200") not in (None, 404), "traefik has read its routes")
+            yield port
