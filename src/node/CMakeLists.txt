@@ -42,6 +42,7 @@ brigade_room(node
     allocator/session_server.cc
     allocator/share_allocator.cc
     allocator/share_division.cc
+    allocator/share_steps.cc
     cluster/agreed_clock.cc
     cluster/lag_detector.cc
     cluster/members.cc

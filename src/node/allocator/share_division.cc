@@ -7,6 +7,7 @@
 #include "base/water_fill.h"
 #include "bucket/sizing.h"
 #include "node/allocator/planned_loads.h"
+#include "node/allocator/share_measures.h"
 
 namespace brigade::node {
 namespace {
@@ -19,39 +20,8 @@ constexpr std::int64_t kKept = 5;  // of 1000
 constexpr base::Duration kDeep = base::seconds(10);
 // A load that jumped so lately is followed closely.
 constexpr base::Duration kJustJumped = base::milliseconds(100);
-// At most this part of a limit is on its way between nodes.
-constexpr std::int64_t kMoves = 300;  // of 1000
 // A change of load below this part of the rate is noise.
 constexpr std::int64_t kNoise = 2;  // of 1000
-// Less than this part of the rate is not worth a step.
-constexpr std::int64_t kDust = 3;  // of 1000
-
-// Sizes and rates of one limit are proportional.
-Rate rate_of(Tokens size, const Ledger& ledger) {
-  return ledger.burst() <= Tokens{} ? Rate{}
-                                    : ledger.rate().scaled(size.micro(), ledger.burst().micro());
-}
-Tokens size_of(Rate rate, const Ledger& ledger) {
-  return ledger.rate() <= Rate{}
-             ? Tokens{}
-             : ledger.burst().scaled(rate.nano_per_second(), ledger.rate().nano_per_second());
-}
-
-// What the pool can give, or lacks while the limit is being lowered.
-Rate in_pool(const Ledger& ledger) {
-  return std::min(ledger.pool().rate, rate_of(ledger.pool().size, ledger));
-}
-
-// What an account holds, or will when the shrink that is under way is acknowledged.
-Share held(const Ledger& ledger, Account account) {
-  const auto found = ledger.shares().find(account);
-  Share share = found == ledger.shares().end() ? Share{} : found->second;
-  if (share.shrinking) {
-    share.rate = share.shrinking->rate;
-    share.size = share.shrinking->size;
-  }
-  return share;
-}
 
 bucket::RateBounds bounds_of(const PlanInput& in, const Reported& reported) {
   const auto as_rate = [&](Tokens size) {
@@ -75,7 +45,7 @@ std::map<Account, Target> fixed_targets(const PlanInput& in) {
   Rate left_rate = in.ledger.rate();
   for (const auto& [account, reported] : in.reports) {
     const OverrideRule* rule = reported.rule;
-    const Share share = held(in.ledger, account);
+    const Share share = held_share(in.ledger, account);
     // A node that comes back gets a share as others do, and that is frozen.
     const bool freezes = rule != nullptr && rule->freeze && share.epoch && !reported.begins;
     if (!freezes && (rule == nullptr || !rule->pin)) {
@@ -148,7 +118,7 @@ struct AccountDemand {
 };
 AccountDemand wish_of(const PlanInput& in, const Load& load, Account account,
                       const Reported& reported, bool all_pressed) {
-  const Share share = held(in.ledger, account);
+  const Share share = held_share(in.ledger, account);
   bucket::RateBounds bounds = bounds_of(in, reported);
   if (reported.pressed && !all_pressed) {
     // It does not grow while others could take the load, but for what keeps it alive.
@@ -187,7 +157,7 @@ AccountDemand wish_of(const PlanInput& in, const Load& load, Account account,
 
 // Whether it is worth a step: shares that follow every tremor of the load cost log entries.
 void judge(Target& target, const PlanInput& in, const Load& load, Account account) {
-  const Share share = held(in.ledger, account);
+  const Share share = held_share(in.ledger, account);
   const Rate as_size = rate_of(share.size, in.ledger);
   const Rate least = std::min(share.rate, as_size);
   const Rate most = std::max(share.rate, as_size);
@@ -258,18 +228,12 @@ bool note_details(Reported& reported, const DemandReport& report, Rate rate) {
 
 namespace {
 
-// An operator's word is to be met, and is not yet.
-bool lacks_exactly(const SharePlan& plan) {
-  return std::any_of(plan.targets.begin(), plan.targets.end(),
-                     [](const auto& one) { return one.second.exact && one.second.lacks; });
-}
-
 // Accounts that have less than three quarters of what they should lack a noticeable part of the
 // limit.
 bool lacks_badly(const SharePlan& plan, const Ledger& ledger) {
   Rate sum;
   for (const auto& [account, target] : plan.targets) {
-    const Rate rate = held(ledger, account).rate;
+    const Rate rate = held_share(ledger, account).rate;
     sum += target.lacks && rate < target.rate.scaled(750, 1000) ? target.rate - rate : Rate{};
   }
   return sum > ledger.rate().scaled(kDust, 1000);
@@ -305,16 +269,16 @@ std::vector<std::int64_t> fit(const std::vector<AccountDemand>& wishes, const Lo
 void keep_tokens(SharePlan& plan, const PlanInput& in) {
   Tokens excess = -in.ledger.pool().size;
   for (const auto& [account, share] : in.ledger.shares()) {
-    excess -= share.size - held(in.ledger, account).size;  // comes back already
+    excess -= share.size - held_share(in.ledger, account).size;  // comes back already
   }
   Tokens all;
   Tokens empty;
   const auto room = [&](Account account) {
-    const Tokens size = held(in.ledger, account).size;
+    const Tokens size = held_share(in.ledger, account).size;
     return size - std::clamp(in.reports.at(account).own.level, Tokens{}, size);
   };
   for (const auto& [account, target] : plan.targets) {
-    all += target.exact ? Tokens{} : held(in.ledger, account).size;
+    all += target.exact ? Tokens{} : held_share(in.ledger, account).size;
     empty += target.exact ? Tokens{} : room(account);
   }
   excess = std::min(excess, all);
@@ -323,7 +287,7 @@ void keep_tokens(SharePlan& plan, const PlanInput& in) {
   }
   for (auto& [account, target] : plan.targets) {
     if (!target.exact) {
-      const Tokens size = held(in.ledger, account).size;
+      const Tokens size = held_share(in.ledger, account).size;
       const Tokens cut =
           excess <= empty
               ? room(account).scaled(excess.micro(), empty.micro())
@@ -373,11 +337,11 @@ SharePlan divide_rest(const PlanInput& in, SharePlan plan) {
   for (auto& [account, target] : plan.targets) {
     judge(target, in, load, account);
   }
-  const bool exact = lacks_exactly(plan);
+  const bool exact = plan.lacks_exactly();
   const bool badly = lacks_badly(plan, in.ledger);
   for (auto& [account, target] : plan.targets) {
     // An operator's word is met to the last token, however little others have above their targets.
-    const Share share = held(in.ledger, account);
+    const Share share = held_share(in.ledger, account);
     const bool above = share.rate > target.rate || share.size > target.size;
     const bool well = share.rate > target.rate.scaled(1050, 1000);
     target.spares = target.spares || (!target.lacks && ((exact && above) || (badly && well)));
@@ -420,179 +384,6 @@ SharePlan plan_return(const Ledger& ledger) {
     plan.targets[account] = {.exact = true, .spares = share.rate > Rate{} || share.size > Tokens{}};
   }
   return plan;
-}
-
-// ---- steps ----
-
-namespace {
-
-struct Step {
-  Account account;
-  Target target;
-  Share share;
-  [[nodiscard]] Rate surplus(const Ledger& ledger) const {
-    return std::max(share.rate - target.rate, rate_of(share.size - target.size, ledger));
-  }
-  [[nodiscard]] Rate more_rate() const { return std::max(Rate{}, target.rate - share.rate); }
-  [[nodiscard]] Tokens more_size() const { return std::max(Tokens{}, target.size - share.size); }
-  [[nodiscard]] Rate lacking(const Ledger& ledger) const {
-    return std::max(more_rate(), rate_of(more_size(), ledger));
-  }
-};
-
-void add_shrinks(const LedgerId& id, const Ledger& ledger, const SharePlan& plan,
-                 std::vector<Step> rich, Rate lacking, std::vector<ShareChange>& steps) {
-  std::sort(rich.begin(), rich.end(), [&](const Step& a, const Step& b) {
-    const Rate more = a.surplus(ledger);
-    const Rate less = b.surplus(ledger);
-    return more != less ? more > less : a.account < b.account;
-  });
-  // A limit that is being lowered wants all of it back.
-  const bool lowered = in_pool(ledger) < Rate{};
-  const Rate dust = ledger.rate().scaled(kDust, 1000);
-  const Rate enough = lowered || plan.silent || lacks_exactly(plan) ? Rate{} : dust;
-  // Nobody mints or spends what moves, so that only a part of the limit does at a time.
-  Rate most = ledger.rate().scaled(kMoves, 1000);
-  for (const auto& [account, share] : ledger.shares()) {
-    most -= share.shrinking ? share.rate - share.shrinking->rate : Rate{};
-  }
-  for (const Step& one : rich) {
-    const bool needed = lacking > enough || one.target.exact;
-    const bool at_once = lowered || plan.silent || one.target.exact;
-    if (!needed || (!at_once && most <= dust)) {
-      continue;
-    }
-    ShrinkShare shrink{.ledger = id,
-                       .account = one.account,
-                       .rate = std::min(one.share.rate, one.target.rate),
-                       .size = std::min(one.share.size, one.target.size)};
-    Rate part = one.surplus(ledger);
-    if (!at_once && part > most) {
-      part = most;
-      shrink.rate = std::max(shrink.rate, one.share.rate - part);
-      shrink.size = std::max(shrink.size, one.share.size - size_of(part, ledger));
-    }
-    lacking -= part;
-    most -= part;
-    steps.emplace_back(std::move(shrink));
-  }
-}
-
-// The pool, as far as it was not handed out in this plan.
-struct Capacity {
-  Rate rate;
-  Tokens size;
-  Tokens level;
-};
-
-// Tokens go along in proportion to the room.
-void add_grow(const LedgerId& id, Account account, Rate rate, Tokens size, Capacity& left,
-              std::vector<ShareChange>& steps) {
-  GrowShare grow{.ledger = id,
-                 .account = account,
-                 .more_rate = std::clamp(rate, Rate{}, std::max(Rate{}, left.rate)),
-                 .more_size = std::clamp(size, Tokens{}, std::max(Tokens{}, left.size))};
-  if (grow.more_rate == Rate{} && grow.more_size == Tokens{}) {
-    return;
-  }
-  if (grow.more_size > Tokens{}) {
-    grow.tokens =
-        std::min(grow.more_size, left.level.scaled(grow.more_size.micro(), left.size.micro()));
-  }
-  left.rate -= grow.more_rate;
-  left.size -= grow.more_size;
-  left.level -= grow.tokens;
-  steps.emplace_back(std::move(grow));
-}
-
-// Who lacks most of what it should have comes first, and gets it whole: a little for everybody
-// would cost a message and an answer each.
-void add_grows(const LedgerId& id, const Ledger& ledger, std::vector<Step> poor, Capacity& left,
-               std::vector<ShareChange>& steps) {
-  const auto rank = [](const Step& one) {
-    const base::Wide has = one.share.rate.nano_per_second();
-    const std::int64_t target = std::max<std::int64_t>(1, one.target.rate.nano_per_second());
-    return std::tuple(!one.target.exact, has * 1000 / target, one.account);
-  };
-  std::sort(poor.begin(), poor.end(),
-            [&](const Step& a, const Step& b) { return rank(a) < rank(b); });
-  const Rate little = ledger.rate().scaled(10, 1000);
-  for (std::size_t i = 0; i < poor.size(); ++i) {
-    const Step& one = poor[i];
-    Rate rate = std::min(one.more_rate(), left.rate);
-    Tokens size = std::min(one.more_size(), left.size);
-    const Rate gets = std::max(rate, rate_of(size, ledger));
-    if (!one.target.exact && gets < little && gets < one.lacking(ledger).scaled(1, 2)) {
-      continue;
-    }
-    if (i + 1 == poor.size() && !one.target.exact && left.rate - rate < little &&
-        rate_of(left.size - size, ledger) < little) {
-      // What would be left is worth no step of its own.
-      rate = left.rate;
-      size = left.size;
-    }
-    add_grow(id, one.account, rate, size, left, steps);
-  }
-}
-
-// A share that shrank while its tokens were on leases gave up its rate but kept room (L11). Nobody
-// would ever fill that room, so it follows the rate.
-void match_rooms(const LedgerId& id, const Ledger& ledger, const std::vector<Step>& others,
-                 Capacity& left, std::vector<ShareChange>& steps) {
-  for (const Step& one : others) {
-    const Tokens due = size_of(one.share.rate, ledger);
-    if (one.share.size > due.scaled(1100, 1000) + ledger.burst().scaled(1, 100'000)) {
-      steps.emplace_back(
-          ShrinkShare{.ledger = id, .account = one.account, .rate = one.share.rate, .size = due});
-    } else if (left.rate == Rate{} && one.share.size < due) {
-      add_grow(id, one.account, Rate{}, due - one.share.size, left, steps);
-    }
-  }
-}
-
-}  // namespace
-
-std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, ShardTime now,
-                                    const SharePlan& plan, const std::vector<Account>& busy) {
-  std::vector<ShareChange> steps;
-  std::vector<Step> rich;
-  std::vector<Step> poor;
-  std::vector<Step> settled;
-  // What is on its way back already is not asked for again.
-  Rate lacking = -in_pool(ledger);
-  for (const auto& [account, share] : ledger.shares()) {
-    if (share.shrinking) {
-      lacking -= share.rate - share.shrinking->rate;
-    }
-  }
-  for (const auto& [account, target] : plan.targets) {
-    const bool moves = std::find(busy.begin(), busy.end(), account) == busy.end();
-    const Step one{.account = account, .target = target, .share = held(ledger, account)};
-    if (target.lacks) {
-      lacking += one.lacking(ledger);
-    }
-    if (moves && target.spares) {
-      rich.push_back(one);
-    } else if (moves && target.lacks) {
-      poor.push_back(one);
-    }
-    if (moves && !target.exact) {
-      settled.push_back(one);
-    }
-  }
-  add_shrinks(id, ledger, plan, rich, lacking, steps);
-  Capacity left{
-      .rate = ledger.pool().rate, .size = ledger.pool().size, .level = ledger.level_at(now)};
-  add_grows(id, ledger, poor, left, steps);
-  if (steps.empty() && busy.empty() && in_pool(ledger) >= Rate{}) {
-    match_rooms(id, ledger, settled, left, steps);
-  }
-  const bool free = std::find(busy.begin(), busy.end(), plan.rest) == busy.end();
-  if (steps.empty() && plan.rest && free) {
-    // Nobody needs it: it is lent from where everybody asks.
-    add_grow(id, plan.rest, left.rate, left.size, left, steps);
-  }
-  return steps;
 }
 
 }  // namespace brigade::node

@@ -6,6 +6,7 @@
 // that every bucket takes as long to fill as the limit.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <optional>
@@ -50,6 +51,12 @@ struct SharePlan {
   bool overloaded = false;  // more is asked for than the limit's rate
   bool silent = false;      // hardly anything is asked for
   bool by_class = false;    // overloaded, and higher classes got their loads first
+
+  // An operator's word is to be met, and is not yet.
+  [[nodiscard]] bool lacks_exactly() const {
+    return std::ranges::any_of(
+        targets, [](const auto& one) { return one.second.exact && one.second.lacks; });
+  }
 };
 
 struct PlanInput {
