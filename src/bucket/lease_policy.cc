@@ -1,6 +1,8 @@
 #include "bucket/lease_policy.h"
 
 #include <algorithm>
+#include <tuple>
+#include <utility>
 
 namespace brigade::bucket {
 namespace {
@@ -68,11 +70,16 @@ std::vector<LenderChoice> whom_to_ask(std::span<const Candidate> candidates, con
   std::vector<Candidate> order;
   const Tokens useful = std::max(
       {wanted.unit, wanted.want.scaled(1, 2 * std::int64_t{kLendersMost}), Tokens::micro(1)});
+  int farthest = 0;
+  for (const Candidate& one : candidates) {
+    farthest = std::max(farthest, one.ring());
+  }
   const auto pick = [&](Tokens least) {
     order.clear();
     Tokens sum;
     for (const Candidate& one : candidates) {
-      if (one.expected >= least) {
+      // A part of a request from nearby is so much less from afar.
+      if (one.expected >= least || (one.ring() < farthest && one.expected > least.scaled(1, 8))) {
         order.push_back(one);
         sum += one.expected;
       }
@@ -87,32 +94,52 @@ std::vector<LenderChoice> whom_to_ask(std::span<const Candidate> candidates, con
   }
   std::sort(order.begin(), order.end(), [](const Candidate& a, const Candidate& b) {
     const auto rank = [](const Candidate& one) {
-      return std::tuple(!one.same_region, !one.overloaded, -one.expected, one.id);
+      return std::tuple(one.ring(), !one.overloaded, -one.expected, one.id);
     };
     return rank(a) < rank(b);
   });
   std::vector<LenderChoice> chosen;
   Tokens sum;
+  // The peers of the nearer rings give all that they have, and those of the last one the rest.
+  int ring = 0;
+  std::size_t nearer = 0;
+  Tokens from_nearer;
   for (const Candidate& one : order) {
-    const bool covered = sum >= wanted.want.scaled(11, 10);
+    const bool covered = sum >= wanted.want.scaled(one.ring() > ring ? 10 : 11, 10);
     if (covered || (chosen.size() >= kLendersMost && !all && sum >= wanted.first)) {
       break;
+    }
+    if (std::exchange(ring, one.ring()) != one.ring()) {
+      nearer = chosen.size();
+      from_nearer = sum;
     }
     chosen.push_back({.id = one.id, .want = one.expected, .part = one.expected < wanted.first});
     sum += one.expected;
   }
-  for (LenderChoice& one : chosen) {
+  for (std::size_t i = 0; i < chosen.size(); ++i) {
     // In proportion when they have enough; else more than is expected of them, which may be old.
-    one.want =
-        sum >= wanted.want
-            ? wanted.want.scaled(one.want.micro(), sum.micro()) + Tokens::micro(1)
-            : std::min(wanted.want, std::max(one.want.scaled(2, 1), wanted.want.scaled(1, 4)));
+    Tokens& want = chosen[i].want;
+    if (sum < wanted.want) {
+      want = std::min(wanted.want, std::max(want.scaled(2, 1), wanted.want.scaled(1, 4)));
+    } else if (i >= nearer) {
+      want = (wanted.want - from_nearer).scaled(want.micro(), (sum - from_nearer).micro()) +
+             Tokens::micro(1);
+    }
   }
   return chosen;
 }
 
 std::vector<LenderChoice> collect_from(std::span<const Candidate> candidates, Tokens want) {
-  std::vector<Candidate> order(candidates.begin(), candidates.end());
+  std::vector<Candidate> order;
+  Tokens expected;
+  for (int ring = 0; ring <= 2 && (order.empty() || expected < want); ++ring) {
+    for (const Candidate& one : candidates) {
+      if (one.ring() == ring) {
+        order.push_back(one);
+        expected += one.expected;
+      }
+    }
+  }
   std::sort(order.begin(), order.end(), [](const Candidate& a, const Candidate& b) {
     return std::pair(-a.expected, a.id) < std::pair(-b.expected, b.id);
   });

@@ -60,8 +60,12 @@ base::Tokens borrow_want(const BorrowInput& borrower);
 struct Candidate {
   base::NodeId id;
   base::Tokens expected;    // its level by now
-  bool same_region = true;  // others are asked only if these do not suffice
+  bool same_zone = true;    // others are asked only for what these lack,
+  bool same_region = true;  // and other regions last
   bool overloaded = false;  // it should lend before others: its tokens are served sooner elsewhere
+
+  // Nearer peers have a lower one.
+  [[nodiscard]] int ring() const { return !same_region ? 2 : same_zone ? 0 : 1; }
 };
 struct LenderChoice {
   base::NodeId id;
@@ -70,9 +74,9 @@ struct LenderChoice {
   // any part of it is of use.
   bool part = false;
 };
-// The peers to ask at once, richest first, until they cover what is wanted: at most kLendersMost of
-// them, or as many as it takes for a request that costs `first`. Peers that are likely to be of no
-// use, with less than `unit`, are left out.
+// The peers to ask at once, nearest and then richest first, until they cover what is wanted: at
+// most kLendersMost of them, or as many as it takes for a request that costs `first`. Peers that
+// are likely to be of no use, with less than `unit`, are left out.
 constexpr std::size_t kLendersMost = 16;
 struct Wanted {
   base::Tokens want;
@@ -82,7 +86,8 @@ struct Wanted {
 std::vector<LenderChoice> whom_to_ask(std::span<const Candidate> candidates, const Wanted& wanted);
 
 // The kLendersMost richest peers, each for all of `want` or any part of it, however little they are
-// expected to have. What they lend too much goes back.
+// expected to have. What they lend too much goes back. Farther ones are left out if nearer ones are
+// expected to have enough.
 std::vector<LenderChoice> collect_from(std::span<const Candidate> candidates, base::Tokens want);
 
 // A node is quiet when it has admitted nothing for so long. Only a quiet node collects from all its

@@ -91,6 +91,21 @@ TEST_CASE("other regions are asked only when this one does not suffice") {
   CHECK(whom_to_ask(list, {.want = whole(100), .first = {}, .unit = whole(1)}).size() == 2);
 }
 
+TEST_CASE("a farther peer is asked only for what the nearer ones lack, however rich it is") {
+  auto list = peers(3, 20);
+  list[0].same_zone = list[1].same_zone = list[0].same_region = false;
+  list[0].expected = whole(500);
+  CHECK(whom_to_ask(list, {.want = whole(20), .first = {}, .unit = whole(1)}).size() == 1);
+  const auto chosen = whom_to_ask(list, {.want = whole(50), .first = {}, .unit = whole(1)});
+  REQUIRE(chosen.size() == 3);
+  CHECK(chosen[0].id == NodeId(3));
+  CHECK(chosen[1].want == whole(20));
+  CHECK(chosen[2].want.floor() == 10);
+  CHECK(collect_from(list, whole(20)).size() == 1);
+  CHECK(collect_from(list, whole(30)).size() == 2);
+  CHECK(collect_from(list, whole(5000)).size() == 3);
+}
+
 TEST_CASE("a cost that takes everybody's tokens is collected from everybody") {
   const auto list = peers(100, 1);
   const Wanted ahead{.want = whole(100), .first = {}, .unit = whole(2)};

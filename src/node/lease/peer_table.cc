@@ -22,6 +22,7 @@ void PeerTable::joined(NodeId peer, const Location& where) {
     it->second.rtt = far ? kRttFar : it->second.rtt;
     update_rtt_p99();
   }
+  it->second.same_zone = !far && where.zone == home_.zone;
 }
 
 void PeerTable::left(NodeId peer) {
@@ -34,6 +35,11 @@ void PeerTable::pressed(NodeId peer, bool is) {
   if (const auto found = peers_.find(peer); found != peers_.end()) {
     found->second.pressed = is;
   }
+}
+
+bool PeerTable::is_pressed(NodeId peer) const {
+  const auto found = peers_.find(peer);
+  return found != peers_.end() && found->second.pressed;
 }
 
 void PeerTable::lent(NodeId peer, Tokens amount) {
@@ -112,6 +118,7 @@ std::optional<bucket::Candidate> PeerTable::candidate(NodeId peer, base::TimePoi
   }
   return bucket::Candidate{.id = peer,
                            .expected = {},
+                           .same_zone = found->second.same_zone,
                            .same_region = !found->second.far,
                            .overloaded = found->second.pressed};
 }

@@ -21,6 +21,8 @@ namespace brigade::node {
 // An answer is awaited for so long, and so long a request waits for tokens that others have.
 // The round trip to other regions comes on top.
 constexpr base::Duration kBorrowTimeout = base::milliseconds(50);
+// So long it waits instead if the limit is believed to have its tokens.
+constexpr base::Duration kPatientWait = 4 * kBorrowTimeout;
 
 class PeerTable {
  public:
@@ -40,11 +42,14 @@ class PeerTable {
   void borrowed(NodeId peer, Tokens amount);
   // A busy peer lends before others: what it holds is served sooner elsewhere.
   void pressed(NodeId peer, bool is);
+  void pressed_here(bool is) { pressed_here_ = is; }
 
   // ---- what is asked ----
   // This peer as a lender, without what it may have. nullopt: it is not there, or fails too often.
   [[nodiscard]] std::optional<bucket::Candidate> candidate(NodeId peer, base::TimePoint now) const;
   [[nodiscard]] std::vector<bucket::Candidate> candidates(base::TimePoint now) const;
+  [[nodiscard]] bool is_pressed(NodeId peer) const;
+  [[nodiscard]] bool is_pressed_here() const { return pressed_here_; }
   // The slowest believable round trip to any live peer; at least 200 us.
   [[nodiscard]] base::Duration rtt_p99() const { return rtt_p99_; }
   // The round trip to this peer if it is in another region, and otherwise zero.
@@ -78,6 +83,7 @@ class PeerTable {
   static constexpr base::Duration kRttFar = base::milliseconds(250);
   struct Peer {
     bool far = false;  // it is in another region
+    bool same_zone = true;
     bool measured = false;
     base::Duration rtt = base::milliseconds(1);        // moving average
     base::Duration deviation = base::milliseconds(1);  // moving mean deviation
@@ -105,6 +111,7 @@ class PeerTable {
   std::map<NodeId, Trips> trips_;  // outlasts a peer's absence
   base::Duration rtt_p99_ = kRttMin;
   base::Duration farthest_{0};
+  bool pressed_here_ = false;
 };
 
 }  // namespace brigade::node
