@@ -5,7 +5,6 @@
 #include <map>
 #include <vector>
 
-#include "base/water_fill.h"
 #include "bucket/lease_policy.h"
 
 namespace brigade::node {
@@ -27,20 +26,24 @@ Rate sum_of(const std::vector<Rate>& rates) {
 }
 
 // Nobody gets more than it wants. The parts are equal, or else in proportion to the wants.
-std::vector<Rate> fit_wants(std::vector<Rate> wants, Rate supply, bool equally) {
+// `assured`: one for each want, as in LoadPart, or none.
+std::vector<Rate> fit_wants(std::vector<Rate> wants, Rate supply, bool equally,
+                            std::span<const std::optional<std::int64_t>> assured = {}) {
   const Rate all = sum_of(wants);
   if (all <= supply) {
     return wants;
   }
-  std::vector<base::FillPart> parts;
+  std::vector<LoadPart> parts;
   parts.reserve(wants.size());
   for (const Rate want : wants) {
     constexpr std::int64_t kWhole = std::int64_t{1} << 20U;
     const base::Wide weight = base::Wide{kWhole} * want.nano_per_second() / all.nano_per_second();
-    parts.push_back({.want = want.nano_per_second(),
-                     .weight = equally ? 1 : std::max<std::int64_t>(1, std::int64_t(weight))});
+    parts.push_back(
+        {.part = {.want = want.nano_per_second(),
+                  .weight = equally ? 1 : std::max<std::int64_t>(1, std::int64_t(weight))},
+         .assured = assured.empty() ? std::nullopt : assured[parts.size()]});
   }
-  std::ranges::transform(base::water_fill(parts, supply.nano_per_second()), wants.begin(),
+  std::ranges::transform(fill_by_load(parts, supply.nano_per_second()), wants.begin(),
                          [](std::int64_t nano) { return Rate::nano_per_second(nano); });
   return wants;
 }
@@ -72,8 +75,37 @@ std::map<bucket::Permille, std::vector<Rate>> loads_by_reserve(std::span<Reporte
 
 }  // namespace
 
+std::vector<std::int64_t> fill_by_load(std::span<const LoadPart> parts, std::int64_t supply) {
+  base::Wide above_floors = supply;
+  std::int64_t pressed = 0;
+  std::vector<base::FillPart> turn;
+  turn.reserve(parts.size());
+  for (const LoadPart& one : parts) {
+    above_floors -= one.part.floor;
+    pressed += one.assured ? 1 : 0;
+    turn.push_back(one.part);
+  }
+  if (pressed == 0) {
+    return base::water_fill(turn, supply);
+  }
+  // First the pressed nodes stand still, then the others.
+  const auto each = static_cast<std::int64_t>(std::max<base::Wide>(0, above_floors) / pressed);
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    if (const auto& [part, assured] = parts[i]; assured) {
+      turn[i].floor = turn[i].want =
+          std::clamp(std::min(*assured, part.floor + each), part.floor, part.want);
+    }
+  }
+  const std::vector<std::int64_t> first = base::water_fill(turn, supply);
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    turn[i].floor = first[i];
+    turn[i].want = parts[i].assured ? parts[i].part.want : first[i];
+  }
+  return base::water_fill(turn, supply);
+}
+
 bool cut_lower_classes(std::span<Reported* const> reports, const bucket::LimitSpec& spec,
-                       Rate supply) {
+                       Rate supply, std::optional<Rate> assured) {
   Rate asked;
   for (const Reported* one : reports) {
     // A node of an earlier release, or one that has the limit's former classes, tells none.
@@ -91,7 +123,13 @@ bool cut_lower_classes(std::span<Reported* const> reports, const bucket::LimitSp
     one->predicted = Rate{};
   }
   for (const auto& [reserve, wants] : loads) {
-    const std::vector<Rate> parts = fit_wants(wants, supply, spec.is_max_min());
+    std::vector<std::optional<std::int64_t>> still(reports.size());
+    for (std::size_t i = 0; assured && i < reports.size(); ++i) {
+      if (reports[i]->pressed) {
+        still[i] = (*assured - reports[i]->predicted).nano_per_second();
+      }
+    }
+    const std::vector<Rate> parts = fit_wants(wants, supply, spec.is_max_min(), still);
     for (std::size_t i = 0; i < reports.size(); ++i) {
       reports[i]->predicted += parts[i];
       supply -= parts[i];

@@ -11,12 +11,12 @@ struct ShareFacts {
   const SharePlan& plan;
   const OverrideRule& rule;
   const Target& target;
-  bool held_back = false;  // it is pressed, and some other node is not
+  std::optional<Rate> ceiling;
 };
 
 // Follows the order in which plan_shares() applies its rules.
 ShareCause cause_of(const ShareFacts& facts) {
-  const auto& [spec, plan, rule, target, held_back] = facts;
+  const auto& [spec, plan, rule, target, ceiling] = facts;
   if (rule.freeze && target.exact) {
     return ShareCause::kFrozen;
   }
@@ -33,10 +33,13 @@ ShareCause cause_of(const ShareFacts& facts) {
   if (min > Tokens{} && target.size <= min + slack) {
     return min > spec.sizing.min ? ShareCause::kOverrideMin : ShareCause::kLimitMin;
   }
+  if (ceiling && (target.held_back || target.sheds || target.rate >= *ceiling)) {
+    return ShareCause::kCeiling;
+  }
   if (plan.silent) {
     return ShareCause::kIdle;
   }
-  if (held_back) {
+  if (target.held_back) {
     return ShareCause::kPressed;
   }
   if (plan.by_class) {
@@ -60,7 +63,6 @@ std::optional<PlannedShare> ShareAllocator::planned(const std::string& name, con
       session == store_.sessions().end() || report == limit.reports.end() || lingers(account)) {
     return std::nullopt;
   }
-  const auto is_pressed = [](const auto& one) { return one.second.pressed; };
   const NodeId node = session->second.node;
   const auto by_hand = store_.overrides().find({name, node});
   const OverrideRule no_rule;
@@ -69,7 +71,7 @@ std::optional<PlannedShare> ShareAllocator::planned(const std::string& name, con
       .plan = limit.plan,
       .rule = by_hand == store_.overrides().end() ? no_rule : by_hand->second.rule,
       .target = target->second,
-      .held_back = is_pressed(*report) && !std::ranges::all_of(limit.reports, is_pressed)};
+      .ceiling = report->second.ceiling};
   return PlannedShare{.node = node,
                       .cause = cause_of(facts),
                       .has_rest = account == limit.plan.rest,

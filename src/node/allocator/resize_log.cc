@@ -34,7 +34,7 @@ void add_growth_trigger(ShareResize& resize, const ResizeFacts& facts) {
 
 void add_shrink_trigger(ShareResize& resize, const ResizeFacts& facts) {
   const Rate low = resize.rate.scaled(facts.sizing.threshold_low, 1000);
-  if (dictates_share(facts) || resize.cause == ShareCause::kLimitMax) {
+  if (dictates_share(facts) || facts.target.sheds || resize.cause == ShareCause::kLimitMax) {
     resize.trigger = ResizeTrigger::kPlan;
   } else if (resize.demand < low && resize.cause != ShareCause::kIdle) {
     resize.trigger = ResizeTrigger::kBelowLow;

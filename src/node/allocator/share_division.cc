@@ -4,7 +4,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/water_fill.h"
 #include "bucket/sizing.h"
 #include "node/allocator/planned_loads.h"
 #include "node/allocator/share_measures.h"
@@ -20,6 +19,12 @@ constexpr std::int64_t kKept = 5;  // of 1000
 constexpr base::Duration kDeep = base::seconds(10);
 // A load that jumped so lately is followed closely.
 constexpr base::Duration kJustJumped = base::milliseconds(100);
+// In overload, a load that is to be served in full gets so much, since it is noisy. Where nothing
+// is lent, nobody else can use what it leaves.
+constexpr std::int64_t kHeadroom = 1250;              // of 1000
+constexpr std::int64_t kHeadroomWithoutLoans = 1100;  // of 1000
+// Its bucket also holds so many of its requests.
+constexpr std::int64_t kRequestsHeld = 8;
 // A change of load below this part of the rate is noise.
 constexpr std::int64_t kNoise = 2;  // of 1000
 
@@ -35,6 +40,7 @@ bucket::RateBounds bounds_of(const PlanInput& in, const Reported& reported) {
     bounds.min = std::max(bounds.min, as_rate(rule->min.value_or(Tokens{})));
   }
   bounds.min = std::min(bounds.min, bounds.max);
+  bounds.max = std::clamp(reported.ceiling.value_or(bounds.max), bounds.min, bounds.max);
   return bounds;
 }
 
@@ -74,12 +80,23 @@ Rate divisible(const PlanInput& in, const std::map<Account, Target>& fixed) {
   return std::max(Rate{}, rate);
 }
 
+// Half of an equal part keeps a pressed node alive.
+Rate assured_part(Rate supply, std::int64_t nodes) {
+  return supply.scaled(1, 2 * nodes);
+}
+
 // The loads of all accounts beside what there is for them.
 struct Load {
   Rate total;
   Rate sum;
   std::int64_t nodes = 1;
   Rate foothold;  // no share shrinks below this
+  bool some_have_room = false;
+  // Whatever the policy, shares in overload follow the loads themselves, not their proportions.
+  bool follows_loads = false;
+  bool by_class = false;
+  [[nodiscard]] bool holds_back(const Reported& one) const { return one.pressed && some_have_room; }
+  [[nodiscard]] Rate pressed_part() const { return assured_part(total, nodes); }
   [[nodiscard]] bool silent() const { return sum < total.scaled(kSilent, 1000); }
   [[nodiscard]] bool overloaded() const { return sum >= total.scaled(1000 - kKept, 1000); }
 };
@@ -96,11 +113,26 @@ Rate foothold_of(const PlanInput& in, const Load& load) {
   return deep && !minimums && size_of(part, in.ledger) >= Tokens::whole(1) ? part : Rate{};
 }
 
-Load load_of(const PlanInput& in, const std::map<Account, Target>& fixed) {
-  Load load{.total = divisible(in, fixed),
-            .nodes = static_cast<std::int64_t>(std::max(in.nodes, in.reports.size()))};
+std::int64_t nodes_of(const PlanInput& in) {
+  return static_cast<std::int64_t>(std::max(in.nodes, in.reports.size()));
+}
+
+bool some_have_room(const PlanInput& in) {
+  return std::ranges::any_of(
+      in.reports, [](const auto& one) { return !one.second.pressed && !one.second.for_proxies; });
+}
+
+// `plan` has only the fixed targets yet.
+Load load_of(const PlanInput& in, const SharePlan& plan) {
+  Load load{.total = divisible(in, plan.targets),
+            .nodes = nodes_of(in),
+            .some_have_room = some_have_room(in),
+            .follows_loads = in.spec.is_max_min(),
+            .by_class = plan.by_class};
   for (const auto& [account, reported] : in.reports) {
-    if (!fixed.contains(account)) {
+    if (!plan.targets.contains(account)) {
+      load.follows_loads =
+          load.follows_loads || (load.holds_back(reported) && reported.predicted > Rate{});
       load.sum =
           capped_sum(load.sum, std::clamp(reported.predicted, Rate{}, load.total.scaled(4, 1)));
     }
@@ -115,15 +147,25 @@ struct AccountDemand {
   std::int64_t asked = 0;  // what it is asked for, or has while nobody asks
   std::int64_t want = 0;
   std::int64_t weight = 1;
+  std::optional<std::int64_t> assured = {};  // as in LoadPart
 };
+
+// The share that serves a load in full while others take all that it leaves.
+Rate with_headroom(const PlanInput& in, const Reported& reported, Rate asked) {
+  if (!in.spec.lend.enabled || reported.for_proxies) {
+    return asked.scaled(kHeadroomWithoutLoans, 1000);
+  }
+  const Tokens unit = asked > Rate{} ? std::min(reported.unit, in.ledger.burst()) : Tokens{};
+  return std::max(asked.scaled(kHeadroom, 1000), rate_of(unit, in.ledger).scaled(kRequestsHeld, 1));
+}
+
 AccountDemand wish_of(const PlanInput& in, const Load& load, Account account,
-                      const Reported& reported, bool all_pressed) {
+                      const Reported& reported) {
   const Share share = held_share(in.ledger, account);
   bucket::RateBounds bounds = bounds_of(in, reported);
-  if (reported.pressed && !all_pressed) {
+  if (load.holds_back(reported)) {
     // It does not grow while others could take the load, but for what keeps it alive.
-    const Rate alive = load.total.scaled(1, 2 * load.nodes);
-    bounds.max = std::max(bounds.min, std::min(bounds.max, std::max(share.rate, alive)));
+    bounds.max = std::clamp(std::max(share.rate, load.pressed_part()), bounds.min, bounds.max);
   }
   bounds.min = std::max(bounds.min, std::min({load.foothold, share.rate, bounds.max}));
   const auto within = [&](Rate rate) {
@@ -145,10 +187,16 @@ AccountDemand wish_of(const PlanInput& in, const Load& load, Account account,
     const auto weight =
         static_cast<std::int64_t>(static_cast<base::Wide>(kWhole) * weighed.nano_per_second() /
                                   std::max<std::int64_t>(1, load.total.nano_per_second()));
+    // Loads that were cut by class fit already.
+    const Rate full = load.by_class ? asked : with_headroom(in, reported, asked);
+    const Rate assured = load.by_class ? asked : std::min(asked, load.pressed_part());
     return {.min = least,
             .asked = least,
-            .want = within(proportional && weight > 0 ? load.total : asked),
-            .weight = proportional ? std::max<std::int64_t>(1, weight) : 1};
+            .want = within(load.follows_loads ? full
+                           : weight > 0       ? load.total
+                                              : asked),
+            .weight = proportional ? std::max<std::int64_t>(1, weight) : 1,
+            .assured = load.holds_back(reported) ? std::optional(within(assured)) : std::nullopt};
   }
   const Rate want =
       bucket::want(in.spec.sizing, bounds, {.predicted = asked, .wanted = share.rate});
@@ -180,14 +228,21 @@ void judge(Target& target, const PlanInput& in, const Load& load, Account accoun
     target.spares = most > target.rate.scaled(1050, 1000) + grain;
   } else if (load.overloaded()) {
     const bool lately = in.now < reported.jumped + kJustJumped;
+    const bool refuses = load.follows_loads && reported.predicted > least;
     target.lacks = target.rate > least + load.total.scaled(50, 1000) ||
-                   target.rate > least.scaled(lately ? 1200 : 1400, 1000) + much;
+                   target.rate > least.scaled(lately || refuses ? 1200 : 1400, 1000) + much;
     target.spares = most > target.rate.scaled(lately ? 1100 : 1250, 1000) + grain;
+    // Among many nodes, none lacks much of what one gives up.
+    target.sheds = target.spares && target.held_back && load.follows_loads;
   } else {
     const bucket::SizingSpec& sizing = in.spec.sizing;
     target.lacks = target.rate > least.scaled(1100, 1000) + grain &&
                    reported.predicted > least.scaled(sizing.threshold_high, 1000) + much;
     target.spares = most > target.rate.scaled(1250, 1000) + grain;
+  }
+  if (reported.ceiling && !target.exact &&
+      most > bounds_of(in, reported).max.scaled(1250, 1000) + grain) {
+    target.spares = target.sheds = true;
   }
 }
 
@@ -219,6 +274,10 @@ bool note(Reported& reported, const bucket::BucketState& own, Rate rate, base::T
 
 bool note_details(Reported& reported, const DemandReport& report, Rate rate) {
   bool moved = std::exchange(reported.forecast, report.forecast) != report.forecast;
+  // A ceiling that creeps is followed with the next sample.
+  const std::optional<Rate> before = std::exchange(reported.ceiling, report.ceiling);
+  moved = moved || before.has_value() != report.ceiling.has_value() ||
+          (before && report.ceiling && *report.ceiling < *before);
   reported.classes.resize(report.classes.size());
   for (std::size_t i = 0; i < report.classes.size(); ++i) {
     moved = follow(reported.classes[i], report.classes[i], rate.scaled(kNoise, 1000)) || moved;
@@ -246,14 +305,16 @@ std::vector<std::int64_t> fit(const std::vector<AccountDemand>& wishes, const Lo
   const std::int64_t supply = load.total.scaled(1000 - kept, 1000).nano_per_second();
   base::Wide asked = 0;
   base::Wide more = 0;
-  std::vector<base::FillPart> parts;
+  std::vector<LoadPart> parts;
   for (const AccountDemand& one : wishes) {
     asked += one.asked;
     more += one.want - one.asked;
-    parts.push_back({.floor = one.min, .want = std::max(one.min, one.want), .weight = one.weight});
+    parts.push_back(
+        {.part = {.floor = one.min, .want = std::max(one.min, one.want), .weight = one.weight},
+         .assured = one.assured});
   }
   if (load.overloaded() || asked > supply) {
-    return base::water_fill(parts, supply);
+    return fill_by_load(parts, supply);
   }
   const base::Wide spare = std::min<base::Wide>(supply - asked, more);
   std::vector<std::int64_t> rates;
@@ -298,38 +359,52 @@ void keep_tokens(SharePlan& plan, const PlanInput& in) {
   }
 }
 
+// Who gets what nobody needs: a node that can lend it, that has room, and at best the leader's,
+// where everybody asks. Requires: the `free` accounts have their targets.
+void give_rest(SharePlan& plan, const PlanInput& in, const std::vector<Account>& free, Rate rest) {
+  const auto rank = [&](Account account) {
+    const Reported& one = in.reports.at(account);
+    const bool lends = !one.for_proxies && (one.rule == nullptr || !one.rule->no_lend);
+    return std::tuple(lends, !one.pressed, !one.ceiling, account == in.leader);
+  };
+  for (const Account account : free) {
+    const Rate max = bounds_of(in, in.reports.at(account)).max;
+    if (plan.targets.at(account).rate + rest <= max &&
+        (!plan.rest || rank(account) > rank(plan.rest))) {
+      plan.rest = account;
+      plan.rest_max = max < in.ledger.rate() ? std::optional(max) : std::nullopt;
+    }
+  }
+  if (plan.rest) {
+    plan.targets.at(plan.rest).rate += rest;
+  }
+}
+
 SharePlan divide_rest(const PlanInput& in, SharePlan plan) {
-  const Load load = load_of(in, plan.targets);
+  const Load load = load_of(in, plan);
   plan.overloaded = load.overloaded();
   plan.silent = load.silent();
-  const bool all_pressed = std::all_of(in.reports.begin(), in.reports.end(),
-                                       [](const auto& one) { return one.second.pressed; });
   std::vector<AccountDemand> wishes;
   std::vector<Account> free;
   for (const auto& [account, reported] : in.reports) {
     if (!plan.targets.contains(account)) {
       free.push_back(account);
-      wishes.push_back(wish_of(in, load, account, reported, all_pressed));
+      wishes.push_back(wish_of(in, load, account, reported));
     }
   }
   const auto rates = fit(wishes, load);
   Rate rest = load.total;
-  for (const std::int64_t rate : rates) {
-    rest -= Rate::nano_per_second(rate);
-  }
-  // The leader's node, where everybody asks; another one if it may not have so much.
-  for (std::size_t i = 0; in.leader && i < free.size(); ++i) {
-    const Rate all = Rate::nano_per_second(rates[i]) + rest;
-    const bool may = all <= bounds_of(in, in.reports.at(free[i])).max;
-    if (may && (!plan.rest || free[i] == in.leader)) {
-      plan.rest = free[i];
-    }
-  }
   for (std::size_t i = 0; i < free.size(); ++i) {
-    Target target{.rate = Rate::nano_per_second(rates[i])};
-    target.rate += free[i] == plan.rest ? rest : Rate{};
+    const Rate rate = Rate::nano_per_second(rates[i]);
+    plan.targets[free[i]] = {.rate = rate, .held_back = load.holds_back(in.reports.at(free[i]))};
+    rest -= rate;
+  }
+  if (in.leader) {
+    give_rest(plan, in, free, rest);
+  }
+  for (const Account account : free) {
+    Target& target = plan.targets.at(account);
     target.size = size_of(target.rate, in.ledger);
-    plan.targets.emplace(free[i], target);
   }
   if (in.ledger.pool().size < Tokens{}) {
     keep_tokens(plan, in);
@@ -367,7 +442,9 @@ SharePlan plan_shares(const PlanInput& in) {
     }
   }
   const Rate supply = divisible(in, plan.targets);
-  plan.by_class = cut_lower_classes(free, in.spec, supply);
+  const Rate assured = assured_part(supply, nodes_of(in));
+  plan.by_class = cut_lower_classes(free, in.spec, supply,
+                                    some_have_room(in) ? std::optional(assured) : std::nullopt);
   add_forecasts(free, supply);
   return divide_rest({.spec = in.spec,
                       .ledger = in.ledger,

@@ -29,28 +29,34 @@ struct Reported {
   Rate predicted;                                   // what to plan for
   std::vector<Rate> classes = {};     // the load of each priority class; empty: not told
   std::optional<Rate> forecast = {};  // the node's own
+  std::optional<Rate> ceiling = {};   // the most that the node admits
+  Tokens unit = {};                   // what its requests cost when it last borrowed
   const OverrideRule* rule = nullptr;
-  bool begins = false;  // its first share comes in parts, and lacks some
+  bool for_proxies = false;  // a quota session, which neither lends nor borrows
+  bool begins = false;       // its first share comes in parts, and lacks some
 };
 // Takes over what an account says of its bucket. `rate`: the limit's, beside which small changes
 // are no jump. True: its load has changed noticeably, or this is its first report.
 bool note(Reported& reported, const bucket::BucketState& own, Rate rate, base::TimePoint now);
-// The same for the classes and the forecast of a report.
+// The same for the classes, the forecast and the ceiling of a report.
 bool note_details(Reported& reported, const DemandReport& report, Rate rate);
 
 struct Target {
   Rate rate;
   Tokens size;
-  bool exact = false;   // an operator's word, or nothing: met to the last token
-  bool lacks = false;   // its share is too small for its load
-  bool spares = false;  // others may have what is above the target
+  bool exact = false;      // an operator's word, or nothing: met to the last token
+  bool lacks = false;      // its share is too small for its load
+  bool spares = false;     // others may have what is above the target
+  bool sheds = false;      // it gives that up although nobody lacks it
+  bool held_back = false;  // it is pressed, and some other node is not
 };
 struct SharePlan {
   std::map<Account, Target> targets;
-  Account rest;             // gets what nobody needs, and lends it. Zero: the pool keeps it
-  bool overloaded = false;  // more is asked for than the limit's rate
-  bool silent = false;      // hardly anything is asked for
-  bool by_class = false;    // overloaded, and higher classes got their loads first
+  Account rest;  // gets what nobody needs, and lends it. Zero: the pool keeps it
+  std::optional<Rate> rest_max = {};  // its share does not grow beyond this
+  bool overloaded = false;            // more is asked for than the limit's rate
+  bool silent = false;                // hardly anything is asked for
+  bool by_class = false;              // overloaded, and higher classes got their loads first
 
   // An operator's word is to be met, and is not yet.
   [[nodiscard]] bool lacks_exactly() const {

@@ -43,7 +43,7 @@ void add_shrinks(const LedgerId& id, const Ledger& ledger, const SharePlan& plan
     most -= share.shrinking ? share.rate - share.shrinking->rate : Rate{};
   }
   for (const Step& one : rich) {
-    const bool needed = lacking > enough || one.target.exact;
+    const bool needed = lacking > enough || one.target.exact || one.target.sheds;
     const bool at_once = lowered || plan.silent || one.target.exact;
     if (!needed || (!at_once && most <= dust)) {
       continue;
@@ -176,7 +176,9 @@ std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, Sh
   const bool free = std::find(busy.begin(), busy.end(), plan.rest) == busy.end();
   if (steps.empty() && plan.rest && free) {
     // Nobody needs it: it is lent from where everybody asks.
-    add_grow(id, plan.rest, left.rate, left.size, left, steps);
+    const Share share = held_share(ledger, plan.rest);
+    add_grow(id, plan.rest, plan.rest_max ? *plan.rest_max - share.rate : left.rate,
+             plan.rest_max ? size_of(*plan.rest_max, ledger) - share.size : left.size, left, steps);
   }
   return steps;
 }

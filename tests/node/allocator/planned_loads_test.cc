@@ -55,6 +55,13 @@ TEST_CASE("higher classes get their loads first, and the class that does not fit
   CHECK(crowded.planned() == Numbers{220, 0, 780});
 }
 
+TEST_CASE("classes come before load, which decides within the class that does not fit") {
+  Nodes nodes({{200, 2000, 0}, {0, 2000, 0}, {0, 2000, 0}});
+  nodes.reports[0].pressed = nodes.reports[1].pressed = true;
+  CHECK(cut_lower_classes(nodes.all(), nodes.spec, kSupply, Rate::per_second(100)));
+  CHECK(nodes.planned() == Numbers{220, 100, 680});
+}
+
 TEST_CASE("within a class the limit's fairness divides") {
   Nodes nodes({{500, 0, 0}, {0, 3000, 0}, {0, 100, 0}});
   nodes.spec.fairness = bucket::Fairness::kMaxMin;

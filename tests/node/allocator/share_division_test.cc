@@ -283,6 +283,61 @@ TEST_CASE("a node under pressure does not grow while another could") {
         Rate::per_second(kRate / 4));
 }
 
+TEST_CASE("in overload nodes with room get their loads first, and a pressed one the rest") {
+  const Ledger ledger = ledger_of({{kA, 800, 800}, {kB, 100, 100}, {kC, 100, 100}});
+  const auto pressed_gets = [&](std::int64_t load, std::int64_t others) {
+    const Reports reports{{kA, asks(load, true)}, {kB, asks(others)}, {kC, asks(others)}};
+    return plan(ledger, reports, kA).targets.at(kA).rate.as_double();
+  };
+  CHECK(pressed_gets(4000, 200) == doctest::Approx(495));
+  CHECK(pressed_gets(4000, 600) == doctest::Approx(kRate / 6.0));
+  CHECK(pressed_gets(50, 3000) == doctest::Approx(50));
+}
+
+TEST_CASE("what is assured to a pressed node does not cut an operator's minimum") {
+  const OverrideRule rule{.min = Tokens::whole(950)};
+  Reports reports{{kA, asks(2000, true)}, {kB, asks(2000)}};
+  reports.at(kB).rule = &rule;
+  CHECK(plan(ledger_of({{kA, 500, 500}, {kB, 500, 500}}), reports).targets.at(kB).size >=
+        Tokens::whole(950));
+}
+
+TEST_CASE("what nobody needs goes to a pressed node only if no other can lend it") {
+  const Ledger ledger = ledger_of({{kA, 300, 300}, {kB, 300, 300}});
+  Reports reports{{kA, asks(100, true)}, {kB, asks(100)}};
+  CHECK(plan(ledger, reports, kA).rest == kB);
+  reports.at(kB).for_proxies = true;
+  CHECK(plan(ledger, reports, kA).rest == kA);
+  CHECK(plan(ledger, {{kA, asks(100, true)}, {kB, asks(100, true)}}, kB).rest == kB);
+}
+
+TEST_CASE("a share well above its ceiling shrinks although nobody lacks it") {
+  const Ledger ledger = ledger_of({{kA, 500, 500}, {kB, 500, 500}});
+  const auto size_under = [&](std::int64_t ceiling, std::int64_t load, const OverrideRule& rule) {
+    Reports reports{{kA, asks(load, true)}, {kB, asks(load)}};
+    reports.at(kA).ceiling = Rate::per_second(ceiling);
+    reports.at(kA).rule = &rule;
+    const SharePlan one = plan(ledger, reports, kA);
+    CHECK(one.rest == kB);
+    return after(ledger, plan_steps({}, ledger, ShardTime(0), one, {}), kA);
+  };
+  CHECK(size_under(250, 0, {}) == Tokens::whole(250));
+  CHECK(size_under(250, 250, {}) == Tokens::whole(250));
+  CHECK(size_under(450, 250, {}) == Tokens::whole(500));
+  CHECK(size_under(50, 50, {.min = Tokens::whole(300)}) == Tokens::whole(300));
+  CHECK(size_under(50, 50, {.pin = Tokens::whole(500)}) == Tokens::whole(500));
+}
+
+TEST_CASE("what nobody needs does not lift a share above its ceiling") {
+  const Ledger ledger = ledger_of({{kA, 100, 100}, {kB, 100, 100}});
+  Reports reports{{kA, asks(90)}, {kB, asks(90)}};
+  for (const std::int64_t ceiling : {200, 880}) {
+    reports.at(kA).ceiling = reports.at(kB).ceiling = Rate::per_second(ceiling);
+    const auto steps = plan_steps({}, ledger, ShardTime(0), plan(ledger, reports, kA), {});
+    CHECK(after(ledger, steps, kA) <= Tokens::whole(ceiling));
+  }
+}
+
 TEST_CASE("everything comes back of a limit that has no shares any more") {
   const Ledger ledger = ledger_of({{kA, 500, 500}, {kB, 0, 1}});
   const auto steps = plan_steps({}, ledger, ShardTime(0), plan_return(ledger), {});
