@@ -1519,7 +1519,7 @@ components:
       required: [admitted, remaining, retry_after_ms, source, reservation]
       properties:
         admitted: {type: boolean}
-        remaining: {type: integer, format: int64, minimum: 0, description: Whole tokens left in the bucket that decided.}
+        remaining: {type: integer, format: int64, minimum: 0, description: Whole tokens left in the bucket that decided. For a spread limit it is an estimate for the cluster.}
         retry_after_ms: {$ref: "#/components/schemas/RetryAfterMs"}
         source: {$ref: "#/components/schemas/Source"}
         reservation: {type: string, nullable: true, description: The id to settle.}

@@ -43,6 +43,7 @@ brigade_room(node
     allocator/share_allocator.cc
     allocator/share_division.cc
     allocator/share_steps.cc
+    allocator/whole_level.cc
     cluster/agreed_clock.cc
     cluster/lag_detector.cc
     cluster/members.cc
@@ -77,7 +78,9 @@ brigade_room(node
     leader/leader_memory.cc
     leader/service_watchers.cc
     lease/demand_forecast.cc
+    lease/level_estimate.cc
     lease/limit_demand.cc
+    lease/loan_claims.cc
     lease/peer_table.cc
     lease/quota_share.cc
     lease/session_client.cc

@@ -79,6 +79,9 @@ std::string TransferReceiver::advance(TransferJob& job, Instant now) {
   if (limits_.draining()) {
     return self + " is drained, and takes no tokens";
   }
+  if (limit->borrowing_forbidden()) {
+    return self + " has an override with --no-borrow for " + request.limit;
+  }
   if (now.slow < job.due) {
     return {};
   }

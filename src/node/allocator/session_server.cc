@@ -107,7 +107,11 @@ void SessionServer::answer(const Asked& asked, base::TimePoint now, SessionWork&
       if (one.rule.no_lend && one.node == asked.from) {
         reply.no_lend.push_back(one.limit);
       }
+      if (one.rule.no_borrow && one.node == asked.from) {
+        reply.no_borrow.push_back(one.limit);
+      }
     }
+    reply.levels = shares_.levels(renew, now, stamp(now));
     for (const Confirmation& one : renew.confirmed) {
       if (store_.ledger(one.ledger) == nullptr) {
         reply.closed.push_back(one.ledger);

@@ -53,6 +53,7 @@ void ShareAllocator::look_soon(const LedgerId& id, Limit& limit, base::TimePoint
 void ShareAllocator::look_anew(const LedgerId& id, base::TimePoint now) {
   Limit& limit = limits_[id];
   limit.active = true;
+  limit.whole = {};
   limit.sized_at = base::TimePoint::min();
   look_soon(id, limit, now);
 }
@@ -102,6 +103,7 @@ void ShareAllocator::heard(NodeId from, Account account, const LedgerId& id,
   if (!store_.sessions().contains(account)) {
     return;
   }
+  limit.whole.heard(own);
   const Ledger& ledger = *store_.ledger(id);
   const bool moved = note(limit.reports[account], own, ledger.rate(), now);
   limit.active = limit.active || moved || limit.reports[account].load > Rate{};
@@ -144,6 +146,10 @@ void ShareAllocator::asked(NodeId from, const LeaseRequest& request, base::TimeP
   }
   heard(from, request.account, request.ledger, request.own, now);
   Limit& limit = limits_[request.ledger];
+  if (const auto report = limit.reports.find(request.account);
+      report != limit.reports.end() && request.wants.unit > Tokens{}) {
+    report->second.unit = std::max(request.wants.unit, request.wants.least);
+  }
   if (from != self_) {
     limit.index.heard(self_, reply.own, now);
   }
@@ -225,6 +231,9 @@ void ShareAllocator::applied(const ChangeShares& command, const Outcome& outcome
     if (const auto* grow = std::get_if<GrowShare>(&command.changes[i]);
         grow != nullptr && session != store_.sessions().end() && !lingers(account)) {
       limit.index.granted(session->second.node, *grow, now);
+      if (const auto report = limit.reports.find(account); report != limit.reports.end()) {
+        report->second.own.level += grow->tokens;
+      }
     }
     if (const auto share = ledger->shares().find(account); share != ledger->shares().end()) {
       told[account].push_back(share->second.rights(id));
@@ -339,6 +348,15 @@ Account ShareAllocator::own_account() const {
   return newest;
 }
 
+const OverrideRule* ShareAllocator::rule_of(const std::string& limit, Account account) const {
+  const auto session = store_.sessions().find(account);
+  if (store_.overrides().empty() || session == store_.sessions().end() || lingers(account)) {
+    return nullptr;
+  }
+  const auto found = store_.overrides().find({limit, session->second.node});
+  return found == store_.overrides().end() ? nullptr : &found->second.rule;
+}
+
 SharePlan ShareAllocator::plan(const LedgerId& id, Limit& limit, const Ledger& ledger,
                                base::TimePoint now) {
   const ConfigRecord* config = store_.limit(id.limit);
@@ -352,10 +370,8 @@ SharePlan ShareAllocator::plan(const LedgerId& id, Limit& limit, const Ledger& l
     if (idle || now - reported.at <= kReportAgeMax) {
       Reported& one = fresh.emplace(account, reported).first->second;
       one.predicted = reported.load;
-      const NodeId node = store_.sessions().at(account).node;
-      const auto found = store_.overrides().find({id.limit, node});
-      const bool none = found == store_.overrides().end() || lingers(account);
-      one.rule = none ? nullptr : &found->second.rule;
+      one.rule = rule_of(id.limit, account);
+      one.for_proxies = lingers(account);
     }
   }
   SharePlan plan = plan_shares({.spec = config->spec,
@@ -485,6 +501,33 @@ base::TimePoint ShareAllocator::next_deadline() const {
   const base::TimePoint due =
       due_.empty() ? base::kNever : std::max(due_.begin()->first, next_slice_);
   return changed_ ? base::TimePoint::min() : std::min(next_sample_, due);
+}
+
+std::vector<ClusterLevel> ShareAllocator::levels(const RenewRequest& renew, base::TimePoint now,
+                                                 ShardTime stamp) {
+  std::vector<ClusterLevel> levels;
+  for (const DemandReport& report : renew.demands) {
+    const auto found = limits_.find(report.ledger);
+    if (found == limits_.end() || !found->second.whole.is_news(now) || lingers(renew.account)) {
+      continue;
+    }
+    Limit& limit = found->second;
+    const Ledger* const ledger = store_.ledger(report.ledger);
+    const auto own = limit.reports.find(renew.account);
+    if (ledger == nullptr || own == limit.reports.end()) {
+      continue;
+    }
+    const auto lends = [&](Account account) {
+      const OverrideRule* const rule = rule_of(report.ledger.limit, account);
+      return !lingers(account) && (rule == nullptr || !rule->no_lend);
+    };
+    limit.whole.update(
+        {.ledger = *ledger, .reports = limit.reports, .lends = lends, .stamp = stamp}, now);
+    levels.push_back({.limit = report.ledger.limit,
+                      .level = limit.whole.level(),
+                      .demand = std::max(Rate{}, limit.whole.demand() - own->second.load)});
+  }
+  return levels;
 }
 
 FairnessMeter::Figures ShareAllocator::fairness(const LedgerId& id) const {

@@ -21,6 +21,7 @@
 #include "node/allocator/resize_log.h"
 #include "node/allocator/session_expiry.h"
 #include "node/allocator/share_division.h"
+#include "node/allocator/whole_level.h"
 #include "node/store/token_store.h"
 #include "node/types/actions.h"
 #include "node/types/rules.h"
@@ -64,6 +65,9 @@ class ShareAllocator {
 
   // The shares of this account that its node has not confirmed, or has to shrink.
   [[nodiscard]] std::vector<Rights> unconfirmed(Account account);
+  // What the cluster has of the limits that this renewal reports on. Full ones are left out.
+  [[nodiscard]] std::vector<ClusterLevel> levels(const RenewRequest& renew, base::TimePoint now,
+                                                 ShardTime stamp);
   [[nodiscard]] FairnessMeter::Figures fairness(const LedgerId& id) const;
   // What the last plan gives each node of this limit, and why.
   [[nodiscard]] std::vector<PlannedShare> planned(const std::string& name) const;
@@ -83,6 +87,7 @@ class ShareAllocator {
     base::TimePoint lowered_at;
     SharePlan plan;
     LenderIndex index;
+    WholeLevel whole;
     FairnessMeter fairness;
     base::TimePoint sized_at = base::TimePoint::min();
     base::TimePoint due = base::kNever;  // when it is planned next
@@ -115,6 +120,8 @@ class ShareAllocator {
   [[nodiscard]] bool lingers(Account account) const {
     return store_.linger_of(account) > base::Duration::zero();
   }
+  // Nullptr: the account has no override of this limit.
+  [[nodiscard]] const OverrideRule* rule_of(const std::string& limit, Account account) const;
   void observe_load(base::TimePoint now, SessionExpiry& sessions, std::vector<Send>& sends);
   void follow_store(base::TimePoint now);
   void forget_the_gone();

@@ -115,7 +115,9 @@ bool LocalLimits::acquire(ServedLimit& served, const AcquireRequest& request, Ti
   SharedLimit& limit = *served.shared;
   if (limit.acquire(request, now, out) == SharedLimit::Status::kShort &&
       limit.park(request, ticket, peers_, now, out)) {
-    parked_[ticket] = {.ledger = limit.ledger(), .cost = request.cost, .reserve = request.reserve};
+    parked_[ticket] = {.ledger = limit.ledger(),
+                       .cost = request.cost,
+                       .reserve = request.reserve && !request.peek};
     return false;
   }
   return true;
@@ -182,11 +184,20 @@ void LocalLimits::follow_leader(NodeId leader, const RenewReply& answer, Instant
   const std::pair listener(leader, answer.account);
   const bool is_new = std::exchange(reported_to_[answer.shard], listener) != listener;
   const std::set<std::string_view> no_lend(answer.no_lend.begin(), answer.no_lend.end());
+  const std::set<std::string_view> no_borrow(answer.no_borrow.begin(), answer.no_borrow.end());
+  std::map<std::string_view, const ClusterLevel*> levels;
+  for (const ClusterLevel& level : answer.levels) {
+    levels.emplace(level.limit, &level);
+  }
   std::size_t count = 0;
   bool due = false;
   for (Bucket& one : buckets_) {
     if (one.shard == answer.shard) {
-      one.limit->forbid_lending(!no_lend.empty() && no_lend.contains(one.limit->ledger().limit));
+      const std::string& name = one.limit->ledger().limit;
+      one.limit->forbid_lending(no_lend.contains(name));
+      one.limit->forbid_borrowing(no_borrow.contains(name));
+      const auto level = levels.find(name);
+      one.limit->told(level == levels.end() ? nullptr : level->second, peers_, now);
       one.report_due = one.report_due || is_new;
       due = due || one.report_due;
       ++count;
@@ -408,7 +419,7 @@ void LocalLimits::run(Instant now, Actions& out) {
   }
   for (Send& send : out.sends) {
     if (auto* load = std::get_if<LoadNotice>(&send.message)) {
-      load->report.pressed = pressed_;
+      load->report.pressed = peers_.is_pressed_here();
       load->report.ceiling = ceiling_of(load->report.ledger.limit);
     }
   }
@@ -485,7 +496,7 @@ std::vector<DemandReport> LocalLimits::demands(ShardId shard, Instant now) {
     Bucket& one = buckets_[std::get<std::size_t>(chosen.turn)];
     one.report_due = false;
     reports.push_back(one.limit->report(now));
-    reports.back().pressed = pressed_;
+    reports.back().pressed = peers_.is_pressed_here();
     reports.back().ceiling = ceiling_of(one.limit->ledger().limit);
   }
   return reports;

@@ -123,7 +123,7 @@ class LocalLimits {
   // Tokens of this shard's limits are out on leases.
   [[nodiscard]] bool lends(ShardId shard) const;
   // This node is too busy to be given more.
-  void set_pressed(bool pressed) { pressed_ = pressed; }
+  void set_pressed(bool pressed) { peers_.pressed_here(pressed); }
 
   // ---- state ----
 
@@ -179,7 +179,6 @@ class LocalLimits {
   std::map<Ticket, QueuedRequest> parked_;
   Actions changes_;  // answers of a changed configuration
   bool draining_ = false;
-  bool pressed_ = false;
   bool seen_slots_ = false;
   RefusedKeys refused_keys_;
   ThrottleTraffic throttled_{refused_keys_, node_.started};

@@ -353,7 +353,7 @@ std::optional<Decision> MultiAcquires::wait_or_refuse(Ticket ticket, Acquire& mu
     multi.decisions[at] = {.verdict = *refusal};
   } else if (limit != nullptr && multi.decisions[at].verdict != Verdict::kNever) {
     // As long as it would wait alone, but not while the `hold` of a slot runs.
-    const Duration loan_wait = limits_.peers().loan_wait();
+    const Duration loan_wait = limit->loan_wait(request, limits_.peers());
     const bool holds_slot = std::ranges::any_of(
         multi.decisions, [](const Decision& one) { return one.reservation.is_slot(); });
     const TimePoint patience = multi.begun + (holds_slot ? Duration::zero() : request.wait);

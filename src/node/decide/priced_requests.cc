@@ -16,7 +16,8 @@ Tokens price_cap(const ServedLimit& served, std::string_view priority, std::size
   Tokens size = spec.burst;
   if (!served.has_owner) {
     size = size.scaled(1, static_cast<std::int64_t>(peers) + 1);
-    if (!spec.lend.enabled || spec.lend.reserve > Tokens{}) {
+    if (!spec.lend.enabled || spec.lend.reserve > Tokens{} ||
+        served.shared->borrowing_forbidden()) {
       size = std::min(size, served.shared->share().bucket().size());
     }
   }

@@ -34,6 +34,7 @@ SharedLimit::SharedLimit(const ConfigRecord& config, NodeId self, const Rules& r
       held_(lease_bug(rules.bug)),
       borrower_(ledger_, rng.next() >> 1U, rules.bug),
       demand_(config.spec, now.slow),
+      estimate_(config.spec, now.slow),
       queue_(queue_of(config.spec)) {
   divide_by_classes();
 }
@@ -60,10 +61,16 @@ void SharedLimit::fill(Decision& out, Tokens cost, std::size_t index, Instant no
   out.remaining = available(0, now);
   out.burst = config_.spec.burst;
   out.rate = config_.spec.rate;
-  out.own_burst = share_.bucket().size();
+  Tokens most = config_.spec.burst;
   if (out.verdict == Verdict::kRefused) {
     out.retry_after = retry_after(cost, index, now);
+    most = std::min(most, cost + most.scaled(reserve_of(index), 1000) - Tokens::micro(1));
   }
+  if (borrows()) {
+    out.remaining =
+        std::max(out.remaining, std::min(most, estimate_.level(share_.totals().admitted)));
+  }
+  out.own_burst = borrows() ? Tokens{} : share_.bucket().size();
 }
 
 Tokens SharedLimit::comes_first(std::size_t index, Instant now) const {
@@ -80,9 +87,9 @@ base::Duration SharedLimit::refill_time(Tokens cost, std::size_t index, Instant 
 [[gnu::noinline]] base::Duration SharedLimit::retry_after(Tokens cost, std::size_t index,
                                                           Instant now) const {
   const bucket::LimitSpec& spec = config_.spec;
-  if (!spec.lend.enabled || peer_count_ == 0) {
+  if (!borrows()) {
     base::Duration minting = refill_time(cost, index, now);
-    if (!spec.lend.enabled) {
+    if (!may_borrow()) {
       // Nothing comes from other nodes. A share that is too small for the cost must grow first.
       const base::Duration here = share_.bucket().wait_for(cost, floor_of(index));
       minting = here > base::Duration::max() / 2 ? minting : std::max(minting, here);
@@ -201,7 +208,9 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
                   : share_.valid(now)              ? Verdict::kRefused
                                                    : Verdict::kNoRights;
     fill(out, request.cost, index, now);
-    return Status::kDecided;
+    // It finds out as a request would, if that seems likely to succeed.
+    const bool asks = out.verdict == Verdict::kRefused && has_plenty(request.cost, index);
+    return asks ? Status::kShort : Status::kDecided;
   }
   if (may_pass(index) && take(request.cost, index, now, out)) {
     fill(out, request.cost, index, now);
@@ -221,13 +230,25 @@ bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
   if (awaits_share(now)) {
     return true;
   }
-  if (!config_.spec.lend.enabled || peers.empty() || stopped_) {
+  if (!may_borrow() || peers.empty() || stopped_) {
     return false;
   }
-  const auto lacking = shortage(request.cost, config_.spec.class_of(request.priority), now);
-  return borrower_.outranks_last(lacking.reserve) ||
+  const std::size_t index = config_.spec.class_of(request.priority);
+  const auto lacking = shortage(request.cost, index, now);
+  return has_plenty(request.cost + waiting_within(lacking.reserve), index) ||
+         borrower_.outranks_last(lacking.reserve) ||
          borrower_.hopeful(request.cost - lacking.has, demand_.rate(now.slow), now.slow) ||
          now.slow >= borrower_.collection().due(lacking);
+}
+
+base::Duration SharedLimit::loan_wait(const AcquireRequest& request, const PeerTable& peers) const {
+  const std::size_t index = config_.spec.class_of(request.priority);
+  const bool plenty = has_plenty(request.cost + waiting_within(reserve_of(index)), index);
+  return peers.loan_wait() + (plenty ? kPatientWait - kBorrowTimeout : base::Duration::zero());
+}
+
+void SharedLimit::count_refused(const AcquireRequest& request) {
+  share_.totals().refused += request.peek ? Tokens{} : request.cost;
 }
 
 [[gnu::noinline]] bool SharedLimit::park(const AcquireRequest& request, Ticket ticket,
@@ -237,9 +258,10 @@ bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
     fill(out, request.cost, index, now);  // peers came or left while the limit was asleep
   }
   const base::Duration wait =
-      std::clamp(request.wait, base::Duration::zero(), config_.spec.queue.max_wait);
+      request.peek ? base::Duration::zero()
+                   : std::clamp(request.wait, base::Duration::zero(), config_.spec.queue.max_wait);
   // What peers mint is lent to who waits: it comes at the limit's rate, not at this node's share.
-  const bool lends = config_.spec.lend.enabled && !peers.empty() && !stopped_;
+  const bool lends = borrows() && !stopped_;
   // A first share takes two entries of the log, longer than a loan where the disk is slow.
   if (share_.valid(now) && !share_.epoch() && first_share_by_ == base::kNever) {
     first_share_by_ = now.slow + 4 * (kBorrowTimeout + peers.farthest());
@@ -253,10 +275,10 @@ bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
   const bool minted_in_time = !first && wait > base::Duration::zero() && minted() <= wait;
   const bool lent = hopeful(request, peers, now);
   if (!minted_in_time && !lent) {
-    share_.totals().refused += request.cost;
+    count_refused(request);
     return false;
   }
-  TimePoint deadline = now.slow + std::max(wait, peers.loan_wait());
+  TimePoint deadline = now.slow + std::max(wait, loan_wait(request, peers));
   if (first && share_.valid(now)) {
     deadline = std::max(deadline, first_share_by_);
   }
@@ -265,6 +287,9 @@ bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
                                 .priority = index,
                                 .deadline = deadline,
                                 .for_loan = !first && !minted_in_time};
+  if (queue_.full() && request.peek) {
+    return false;
+  }
   if (queue_.full()) {
     displace_below(index);
   }
@@ -272,6 +297,9 @@ bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
     share_.totals().refused += request.cost;
     out.verdict = Verdict::kTooManyWaiting;
     return false;
+  }
+  if (request.peek) {
+    peeks_.insert(ticket);
   }
   wake();
   return true;
@@ -330,6 +358,7 @@ void SharedLimit::undo(const Decision& decision, Account account, Tokens cost) {
 }
 
 bool SharedLimit::cancel(Ticket ticket) {
+  peeks_.erase(ticket);
   const auto is_it = [&](const bucket::Waiting& one) { return one.ticket.value() == ticket; };
   return queue_.cancel(bucket::Ticket(ticket)) || std::erase_if(displaced_, is_it) > 0;
 }
@@ -380,7 +409,9 @@ void SharedLimit::serve(Instant now, Actions& out) {
   }
   while (const auto next = queue_.pop_ready(available(0, now))) {
     Answer answer{.ticket = next->ticket.value(), .decision = {}};
-    if (!take(next->cost, next->priority, now, answer.decision)) {
+    if (peeks_.erase(answer.ticket) > 0) {
+      answer.decision.verdict = Verdict::kAdmitted;
+    } else if (!take(next->cost, next->priority, now, answer.decision)) {
       answer.decision.verdict = Verdict::kNoRights;  // it costs nothing, and there is no session
     }
     fill(answer.decision, next->cost, next->priority, now);
@@ -395,11 +426,12 @@ void SharedLimit::refuse(const std::vector<bucket::Waiting>& parked, Instant now
     answer.decision.verdict = stopped_            ? Verdict::kDraining
                               : share_.valid(now) ? Verdict::kRefused
                                                   : Verdict::kNoRights;
-    share_.totals().refused += one.cost;
+    const Tokens counted = peeks_.erase(answer.ticket) > 0 ? Tokens{} : one.cost;
+    share_.totals().refused += counted;
     fill(answer.decision, one.cost, one.priority, now);
     borrower_.collection().told(answer.decision.retry_after, now.slow);
     if (config_.spec.shadow && cast_shadow(answer.decision)) {
-      shadowed_ += one.cost;
+      shadowed_ += counted;
     }
     out.answers.push_back(std::move(answer));
   }
@@ -456,7 +488,9 @@ TokenBorrower::Needs SharedLimit::needs(NodeId leader, Instant now) const {
           .version = config_.version,
           .ahead = bucket::borrow_ahead(config_.spec.rate, config_.spec.burst),
           .idle = idle(now),
-          .shortage = shortage(first, index, now)};
+          .shortage = shortage(first, index, now),
+          .plenty = has_plenty(first, index),
+          .served = served(now)};
 }
 
 std::vector<const bucket::Waiting*> SharedLimit::next_served() const {
@@ -485,6 +519,7 @@ void SharedLimit::give_up_loans(Instant now, Actions& out) {
 }
 
 void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& out) {
+  follow_admissions(now);
   turned_at_ = now.slow;
   borrower_.expire(peers, now);
   peer_count_ = peers.size();
@@ -495,15 +530,24 @@ void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& ou
   queue_.expire(stopped_ ? base::kNever : now.slow, expired_);
   refuse(expired_, now, out);
   if (!expired_.empty()) {
+    if (queue_.empty()) {
+      note_failure(expired_.back().cost, expired_.back().priority, now);
+    }
     heard_ = true;
     serve(now, out);  // those who waited behind them
   }
-  if (config_.spec.lend.enabled && !stopped_ && !peers.empty()) {
-    borrower_.consider(needs(leader, now), held_, peers, now, out.sends);
+  TokenBorrower::Needs needed;
+  if (borrows() && !stopped_) {
+    needed = needs(leader, now);
+    borrower_.consider(needed, held_, peers, now, out.sends);
   } else {
     borrower_.stop_collecting();
   }
-  if (borrower_.take_gave_up() && queue_.for_loan() > 0) {
+  const bool gave_up = borrower_.take_gave_up();
+  if (gave_up && needed.first > Tokens{} && needed.reserve >= borrower_.given_up_reserve()) {
+    note_failure(needed.shortage.cost, needed.priority, now);
+  }
+  if (gave_up && queue_.for_loan() > 0) {
     give_up_loans(now, out);
   }
   if (now.slow >= next_look_) {
@@ -593,6 +637,7 @@ void SharedLimit::configure(const ConfigRecord& config, Instant now, Actions& ou
   }
   config_ = config;
   demand_.configure(config.spec);
+  estimate_.configure(config.spec);
   divide_by_classes();
 }
 

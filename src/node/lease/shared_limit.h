@@ -7,11 +7,14 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <vector>
 
 #include "base/prng.h"
 #include "bucket/waiting_queue.h"
+#include "node/lease/level_estimate.h"
 #include "node/lease/limit_demand.h"
+#include "node/lease/loan_claims.h"
 #include "node/lease/peer_table.h"
 #include "node/lease/share_bucket.h"
 #include "node/lease/token_borrower.h"
@@ -53,6 +56,10 @@ class SharedLimit {
   [[nodiscard]] bool hopeful(const AcquireRequest& request, const PeerTable& peers,
                              Instant now) const;
 
+  // How long a request that is short may wait for a loan.
+  [[nodiscard]] base::Duration loan_wait(const AcquireRequest& request,
+                                         const PeerTable& peers) const;
+
   // Whenever it gets something to do in a turn, its number goes onto this list: now, and when it
   // is asked for after it fell asleep.
   void report_to(std::vector<std::size_t>& awake, std::size_t number);
@@ -73,13 +80,20 @@ class SharedLimit {
   void heard(NodeId peer, const bucket::BucketState& state, Instant now) {
     borrower_.heard(peer, state, base::Duration::zero(), now.slow);
   }
-  void left(NodeId peer) { borrower_.forget(peer); }
+  void left(NodeId peer) {
+    borrower_.forget(peer);
+    claims_.forget(peer);
+  }
+  // A renewal is answered. Nullptr: it tells no level of this limit.
+  void told(const ClusterLevel* whole, const PeerTable& peers, Instant now);
   // Answers a peer's request, the same each time.
   LeaseReply lend(NodeId borrower, const LeaseRequest& request, PeerTable& peers, Instant now);
   // An operator's transfer: borrows from this lender. False while another round is under way.
   bool pull(NodeId lender, Tokens amount, const PeerTable& peers, Instant now, Actions& out);
   void forbid_lending(bool forbidden) { no_lend_ = forbidden; }
   [[nodiscard]] bool lending_forbidden() const { return no_lend_; }
+  void forbid_borrowing(bool forbidden) { no_borrow_ = forbidden; }
+  [[nodiscard]] bool borrowing_forbidden() const { return no_borrow_; }
   // The node drains: what it holds of others goes back, it lends no more, and nobody waits here.
   void stop_leasing(bool stop);
 
@@ -92,6 +106,8 @@ class SharedLimit {
   [[nodiscard]] FreeReport free_report(Instant now);
   [[nodiscard]] BucketReport bucket_report(Instant now);
   void set_totals(Tokens admitted, Tokens refused, Tokens shadowed) {
+    estimate_.shift(admitted - share_.totals().admitted);
+    faded_ += admitted - share_.totals().admitted;
     share_.totals().admitted = admitted;
     share_.totals().refused = refused;
     shadowed_ = shadowed;
@@ -109,6 +125,17 @@ class SharedLimit {
   void check_invariants() const;
 
  private:
+  [[nodiscard]] bool may_borrow() const { return config_.spec.lend.enabled && !no_borrow_; }
+  [[nodiscard]] bool borrows() const { return peer_count_ > 0 && may_borrow(); }
+  // The estimate has this cost for this class, and has not just proved wrong.
+  [[nodiscard]] bool has_plenty(Tokens cost, std::size_t index) const;
+  // Refills the estimate, and lets admissions fade. Requires: `turned_at_` is of the last turn.
+  void follow_admissions(Instant now);
+  // As in LeaseRequest.
+  [[nodiscard]] Rate served(Instant now) const;
+  // Borrowing has not brought this cost.
+  void note_failure(Tokens cost, std::size_t index, Instant now);
+  void count_refused(const AcquireRequest& request);
   // The part of a bucket that is kept from this class, and how much that is here.
   [[nodiscard]] bucket::Permille reserve_of(std::size_t index) const {
     return index == 0 ? 0 : config_.spec.priorities[index - 1].reserved;
@@ -171,8 +198,12 @@ class SharedLimit {
   void divide_by_classes();
   void give_back(Instant now, Actions& out);
   void tell_load(NodeId leader, Instant now, Actions& out);
-  [[nodiscard]] Tokens spare(NodeId borrower, const LeaseRequest& request, const PeerTable& peers,
-                             Instant now);
+  [[nodiscard]] bucket::Permille reserve_of(const LeaseRequest& request) const;
+  // Notes the borrower's claim, and returns what is kept from it for those that rank higher.
+  [[nodiscard]] Tokens withheld(NodeId borrower, const LeaseRequest& request,
+                                const PeerTable& peers, Instant now);
+  [[nodiscard]] Tokens spare(NodeId borrower, const LeaseRequest& request, Tokens claimed,
+                             const PeerTable& peers, Instant now);
 
   ConfigRecord config_;
   LedgerId ledger_;
@@ -182,9 +213,13 @@ class SharedLimit {
   bucket::HeldLeases held_;
   TokenBorrower borrower_;
   LimitDemand demand_;
+  LevelEstimate estimate_;
+  LoanClaims claims_;
+  Tokens faded_;     // trails the total of admissions: what lies between them was admitted lately
   Tokens shadowed_;  // refused in shadow only, in total
   Tokens unit_;      // the usual cost of a request
   bucket::WaitingQueue queue_;
+  std::set<Ticket> peeks_;  // of the parked
   Tokens wished_;
   std::size_t wished_class_ = 0;
   TimePoint wished_until_{};
@@ -194,8 +229,10 @@ class SharedLimit {
   TimePoint pulled_until_ = TimePoint::min();  // an operator wants the leases here, slow line
   TimePoint asked_at_ = TimePoint::min();      // the last request, slow line
   TimePoint admitted_at_ = TimePoint::min();   // the last admission, slow line
+  TimePoint failed_at_ = TimePoint::min();     // of borrowing for a request, slow line
   std::size_t peer_count_ = 0;                 // when it last saw the table of peers
   bool no_lend_ = false;
+  bool no_borrow_ = false;
   bool stopped_ = false;
   bool heard_ = false;  // an answer, or tokens, since requests that wait for a loan were looked at
   std::vector<std::size_t>* waking_ = nullptr;  // where to report

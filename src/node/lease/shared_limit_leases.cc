@@ -7,8 +7,13 @@
 namespace brigade::node {
 namespace {
 
-// With `fairness: maxmin` a lender keeps what it needs for so long.
-constexpr base::Duration kSpared = base::milliseconds(50);
+// A node counts as being refused for so long after borrowing has failed.
+constexpr base::Duration kRefusedFor = base::seconds(2);
+// What a node admits is averaged over about this time. Over fixed windows, two floods would take
+// turns at being served less.
+constexpr base::Duration kServedOver = base::seconds(2);
+// Claims take at most this part of a bucket, so that what would overflow is still lent.
+constexpr bucket::Permille kClaimedMost = 750;
 
 }  // namespace
 
@@ -29,16 +34,99 @@ void SharedLimit::on(const TokensFound& found, Instant now) {
   borrower_.on(found, now);
 }
 
+void SharedLimit::told(const ClusterLevel* whole, const PeerTable& peers, Instant now) {
+  peer_count_ = peers.size();
+  const LevelEstimate::News news =
+      whole == nullptr ? LevelEstimate::News{}
+                       : LevelEstimate::News{.level = whole->level, .others = whole->demand};
+  estimate_.told(whole == nullptr ? nullptr : &news, share_.totals().admitted, now.slow);
+}
+
+bool SharedLimit::has_plenty(Tokens cost, std::size_t index) const {
+  const bucket::LimitSpec& spec = config_.spec;
+  if (!borrows() || !estimate_.is_trusted()) {
+    return false;
+  }
+  const Tokens level = estimate_.level(share_.totals().admitted);
+  const auto peers = static_cast<std::int64_t>(peer_count_);
+  // Lenders keep the larger of the two reserves.
+  return level - cost >= spec.burst.scaled(reserve_of(index), 1000) &&
+         (level - cost).scaled(1, peers) >= spec.lend.reserve;
+}
+
+void SharedLimit::note_failure(Tokens cost, std::size_t index, Instant now) {
+  failed_at_ = now.slow;
+  estimate_.drop(cost + config_.spec.burst.scaled(reserve_of(index), 1000),
+                 share_.totals().admitted, now.slow);
+}
+
+void SharedLimit::follow_admissions(Instant now) {
+  const Tokens admitted = share_.totals().admitted;
+  const base::Duration passed = now.slow - std::max(turned_at_, now.slow - kServedOver);
+  faded_ += (admitted - faded_).scaled(passed.count(), kServedOver.count());
+  estimate_.refill(admitted, now.slow);
+}
+
+Rate SharedLimit::served(Instant now) const {
+  // One timely retry does not entitle a flood to borrow ahead.
+  const bool ahead = queue_.empty() && now.slow >= wished_until_;
+  const bool held_back =
+      now.slow < failed_at_ + kRefusedFor && (ahead || borrower_.collection().is_flooded(now.slow));
+  const Tokens lately = std::max(Tokens::micro(1), share_.totals().admitted - faded_);
+  return held_back ? Rate::of(lately, kServedOver) : Rate{};
+}
+
+bucket::Permille SharedLimit::reserve_of(const LeaseRequest& request) const {
+  return rules_.bug == Bug::kReserveLent || request.priority > config_.spec.priorities.size()
+             ? 0
+             : reserve_of(request.priority);
+}
+
+Tokens SharedLimit::withheld(NodeId borrower, const LeaseRequest& request, const PeerTable& peers,
+                             Instant now) {
+  if (request.by_hand || borrower == self_) {
+    return {};
+  }
+  const bucket::Permille kept = reserve_of(request);
+  const bool flooded = request.served > Rate{};
+  // A collection names no unit, and asks for what one request lacks.
+  const Tokens unit = request.wants.unit > Tokens{}
+                          ? std::max(request.wants.unit, request.wants.least)
+                          : request.wants.want;
+  claims_.note(borrower,
+               {.served = flooded ? request.served : request.own.demand,
+                .unit = unit,
+                .reserve = kept,
+                .pressed = peers.is_pressed(borrower)},
+               now.slow);
+  if (!flooded) {
+    return {};
+  }
+  const Rate demand = demand_.rate_within(kept, now.slow);
+  const Rate own = served(now);
+  Tokens claimed = claims_.kept_from(borrower,
+                                     {.served = own > Rate{} ? std::min(own, demand) : demand,
+                                      .unit = unit_,
+                                      .reserve = kept,
+                                      .pressed = peers.is_pressed_here()},
+                                     config_.spec.is_max_min(), now.slow);
+  if (peers.is_pressed_here() && own > Rate{}) {
+    // Its share is all that is assured to it. Floods would take it in crumbs, before a request
+    // fits.
+    claimed = std::max(claimed, unit_.scaled(2, 1));
+  }
+  const Tokens size = share_.bucket().size();
+  const Tokens lendable = size - std::max(config_.spec.lend.reserve, size.scaled(kept, 1000));
+  return std::min(claimed, std::max(Tokens{}, lendable).scaled(kClaimedMost, 1000));
+}
+
 // All but what its own requests need first. Of two nodes that both lack more than they have, the
 // one with the higher id lets the other collect it: else each would keep half.
-Tokens SharedLimit::spare(NodeId borrower, const LeaseRequest& request, const PeerTable& peers,
-                          Instant now) {
-  const bucket::Permille kept =
-      rules_.bug == Bug::kReserveLent || request.priority > config_.spec.priorities.size()
-          ? 0
-          : reserve_of(request.priority);
+Tokens SharedLimit::spare(NodeId borrower, const LeaseRequest& request, Tokens claimed,
+                          const PeerTable& peers, Instant now) {
+  const bucket::Permille kept = reserve_of(request);
   bucket::LendInput lender{
-      .level = share_.bucket().level(),
+      .level = share_.bucket().level() - claimed,
       .waiting = {},
       .reserve = std::max(config_.spec.lend.reserve, share_.bucket().size().scaled(kept, 1000)),
       .demand = {},
@@ -48,10 +136,6 @@ Tokens SharedLimit::spare(NodeId borrower, const LeaseRequest& request, const Pe
     // Demand fades slowly. What an idle node kept for it would be missing for a client's retry.
     const bool collected = request.waits && request.wants.least == Tokens{};
     lender.demand = collected && idle(now) ? Rate{} : demand_.rate_within(kept, now.slow);
-    if (config_.spec.is_max_min()) {
-      // Who asks for little is not to lack it for those who ask for much.
-      lender.reserve = std::max(lender.reserve, lender.demand.over(kSpared));
-    }
     // Its own requests come first, but not those of a lower class than the borrower's.
     lender.waiting = waiting_within(kept);
     const bool lacks = lender.waiting > available(0, now);
@@ -76,11 +160,12 @@ LeaseReply SharedLimit::lend(NodeId borrower, const LeaseRequest& request, PeerT
                                                : bucket::kLeaseLasts + peers.distance(borrower);
   const auto* lease = share_.given().answer_to(borrower, request.number);
   const bool lends = config_.spec.lend.enabled && !no_lend_ && !stopped_ && borrower != self_;
+  const Tokens claimed = withheld(borrower, request, peers, now);
   if (lease == nullptr && lends && request.version == config_.version && share_.valid(now)) {
     const bucket::Reserves reserves = bucket::reserves_of(config_.spec, request.priority);
     lease = share_.lend({.holder = borrower,
                          .request = request.number,
-                         .amount = spare(borrower, request, peers, now),
+                         .amount = spare(borrower, request, claimed, peers, now),
                          .lasts = lasts,
                          .outranks = reserves.own < reserves.largest},
                         now);
@@ -95,6 +180,9 @@ LeaseReply SharedLimit::lend(NodeId borrower, const LeaseRequest& request, PeerT
     reply.urgent = used > share_.bucket().size().scaled(1, 2);
   }
   reply.own = lends ? state(now) : bucket::BucketState{};
+  // The borrower would ask in vain for what is kept from it.
+  reply.own.level = std::max(Tokens{}, reply.own.level - claimed);
+  reply.own.most = std::max(Tokens{}, reply.own.most - claimed);
   return reply;
 }
 

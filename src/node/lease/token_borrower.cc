@@ -11,6 +11,8 @@ namespace {
 
 // Rounds in a row that bring little before requests stop waiting for loans.
 constexpr int kTries = 3;
+// After so many of them, a node that believes the limit to have tokens collects.
+constexpr int kLeanRounds = 2;
 // A higher class goes on while peers say that they have tokens: they may be about to shrink (L19).
 constexpr int kTriesOfHigherClass = 12;
 // After the leader has said that nobody has tokens: doubled each time.
@@ -27,6 +29,10 @@ constexpr base::Duration kLongAgo = base::milliseconds(250);
 
 bool is_little(Tokens got, Tokens want) {
   return got <= Tokens{} || got < want.scaled(1, 4);
+}
+
+int ring_of(NodeId peer, const PeerTable& peers, TimePoint now) {
+  return peers.candidate(peer, now).value_or(bucket::Candidate{}).ring();
 }
 
 int most_tries(bucket::Reserves reserves) {
@@ -90,6 +96,7 @@ std::vector<bucket::Candidate> TokenBorrower::candidates(const PeerTable& peers,
 void TokenBorrower::begin(const Needs& needs, Tokens want, TimePoint now) {
   const bool moved = needs.own.demand > demand_.scaled(2, 1) || now > next_round_ + kLongAgo;
   load_moved_ = moved ? now : load_moved_;
+  lean_ = collection_.active() || now > next_round_ + kLongAgo ? 0 : lean_;
   // What is answered so late is over when it comes.
   while (!open_.empty() && open_.begin()->second.sent.slow + kLongestLease < now) {
     open_.erase(open_.begin());
@@ -131,7 +138,8 @@ void TokenBorrower::ask(const bucket::LenderChoice& choice, const Needs& needs,
                                            .waits = needs.first > Tokens{},
                                            .load_moved = now.slow < load_moved_ + kDoubtful,
                                            .own = needs.own,
-                                           .reports = held.take_reports(choice.id)}});
+                                           .reports = held.take_reports(choice.id),
+                                           .served = needs.served}});
 }
 
 void TokenBorrower::consider(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers,
@@ -146,29 +154,48 @@ void TokenBorrower::consider(const Needs& needs, bucket::HeldLeases& held, PeerT
     collection_.stop();
     end_pause(now.slow);
   }
-  const TokenCollection::Shortage& shortage = needs.shortage;
-  const bool lacks = needs.first > Tokens{};
-  if (!lacks || now.slow < shortage.admitted_at + shortage.quiet) {
-    collection_.stop();
-  }
-  if (!collection_.active()) {
-    const bool due = lacks && now.slow >= collection_.due(shortage);
-    // An ordinary round needs fewer messages, so it has one try if peers seem to have enough.
-    const bool failed = now.slow < fell_short_at_ + shortage.quiet;
-    if (!due || (!failed && promised(needs.first, now.slow))) {
-      borrow(needs, held, peers, now, sends);
-    }
-    if (due && awaited_ == 0) {
-      COVERED("a quiet node collects tokens from all its peers");
-      collection_.begin(shortage, now.slow);
-    }
-  }
+  choose_way(needs, held, peers, now, sends);
   if (collection_.active()) {
     collect(needs, held, peers, now, sends);
   }
-  collects_at_ = collection_.active() ? collection_.resumes_at()
-                 : lacks              ? collection_.due(shortage)
-                                      : base::kNever;
+  collects_at_ = collection_.active()     ? collection_.resumes_at()
+                 : needs.first > Tokens{} ? collection_.due(needs.shortage)
+                                          : base::kNever;
+}
+
+void TokenBorrower::choose_way(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers,
+                               Instant now, std::vector<Send>& sends) {
+  const TokenCollection::Shortage& shortage = needs.shortage;
+  const bool lacks = needs.first > Tokens{};
+  const bool plenty = lacks && needs.plenty;
+  const Tokens all_lack = std::max(needs.first, needs.waiting - needs.has);
+  // An admission does not end a patient collection. If it did, the trickle of a limit that is used
+  // up would keep it from ever failing.
+  owed_ = std::min(owed_, all_lack);
+  if (collection_.is_patient() ? !plenty || owed_ <= Tokens{}
+                               : !lacks || now.slow < shortage.admitted_at + shortage.quiet) {
+    collection_.stop();
+  }
+  if (collection_.active()) {
+    return;
+  }
+  const bool due = lacks && now.slow >= collection_.due(shortage);
+  // An ordinary round needs fewer messages, so it has one try if peers seem to have enough.
+  const bool failed = now.slow < fell_short_at_ + shortage.quiet;
+  const bool lean = plenty && lean_ >= kLeanRounds && now.slow < next_round_ + kLongAgo;
+  if (!lean && (!due || (!failed && promised(needs.first, now.slow)))) {
+    borrow(needs, held, peers, now, sends);
+  }
+  // Only the collection can prove the belief wrong.
+  gave_up_ = gave_up_ && !plenty;
+  if (awaited_ == 0 && plenty) {
+    COVERED("a node collects tokens that the limit is believed to have");
+    collection_.begin_patiently(now.slow);
+    owed_ = all_lack;
+  } else if (awaited_ == 0 && due) {
+    COVERED("a quiet node collects tokens from all its peers");
+    collection_.begin(shortage, now.slow);
+  }
 }
 
 void TokenBorrower::collect(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers,
@@ -183,8 +210,9 @@ void TokenBorrower::collect(const Needs& needs, bucket::HeldLeases& held, PeerTa
       one.expected = bucket::expected_level(known->second.state, now.slow - known->second.at, true);
     }
   }
+  const Tokens want = collection_.is_patient() ? std::max(owed_, needs.first) : needs.first;
   while (awaited_ == 0) {
-    std::vector<bucket::LenderChoice> chosen = collection_.next(list, needs.first);
+    std::vector<bucket::LenderChoice> chosen = collection_.next(list, want);
     if (chosen.empty()) {
       collection_.end_pass(needs.shortage, needs.own.rate, now.slow);
       if (!collection_.active()) {
@@ -193,7 +221,7 @@ void TokenBorrower::collect(const Needs& needs, bucket::HeldLeases& held, PeerTa
       }
       return;
     }
-    begin(needs, needs.first, now.slow);
+    begin(needs, want, now.slow);
     for (const bucket::LenderChoice& one : chosen) {
       if (peers.admit(one.id, now.slow)) {
         ask(one, needs, held, peers, now, sends);
@@ -227,16 +255,21 @@ void TokenBorrower::borrow(const Needs& needs, bucket::HeldLeases& held, PeerTab
   }
   Tokens sum;
   bool leader = false;
+  int ring = 0;
   for (const bucket::LenderChoice& one : chosen) {
     if (peers.admit(one.id, now.slow)) {
       ask(one, needs, held, peers, now, sends);
       sum += one.want;
       leader = leader || one.id == needs.leader;
+      ring = std::max(ring, ring_of(one.id, peers, now.slow));
     }
   }
   const bool unsure = sum < want || now.slow == load_moved_;
   if (needs.leader && !leader && (index || unsure)) {
-    ask({.id = needs.leader, .want = want}, needs, held, peers, now, sends);
+    // Beside nearer peers it lends only what they lack. It still says who has tokens.
+    const bool farther = ring_of(needs.leader, peers, now.slow) > ring;
+    ask({.id = needs.leader, .want = farther ? std::max(Tokens{}, want - sum) : want}, needs, held,
+        peers, now, sends);
   }
   if (awaited_ == 0) {
     pause(now.slow);
@@ -294,7 +327,10 @@ Tokens TokenBorrower::on(NodeId from, const LeaseReply& reply, bucket::HeldLease
               .urgent = reply.urgent});
     peers.borrowed(from, got);
   }
-  ++(got >= open.want ? counts_.granted : got > Tokens{} ? counts_.partly : counts_.refused);
+  if (open.want > Tokens{}) {
+    ++(got >= open.want ? counts_.granted : got > Tokens{} ? counts_.partly : counts_.refused);
+  }
+  owed_ = std::max(Tokens{}, owed_ - got);
   if (open.round == round_ && awaited_ > 0) {
     got_ += got;
     dry_ = dry_ || reply.dry;
@@ -319,6 +355,7 @@ void TokenBorrower::end_pause(TimePoint now) {
 }
 
 void TokenBorrower::end_round(TimePoint now) {
+  lean_ = first_ > Tokens{} && is_little(got_, want_) ? lean_ + 1 : 0;
   if (got_ < first_) {
     fell_short_at_ = now;
   }

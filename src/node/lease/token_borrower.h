@@ -4,7 +4,8 @@
 // A round asks several peers at once and ends with the last answer or after borrow_timeout. A round
 // that brings little is repeated a few times; then requests that wait for a loan are refused until
 // the pause is over, demand doubles, or the shard's leader says who has tokens. A quiet node
-// first collects from all its peers (TokenCollection). A pause does not hold a higher class back.
+// first collects from all its peers (TokenCollection). So does any node that believes the limit
+// to have the tokens. A pause does not hold a higher class back.
 //
 // Threads: single-threaded (owner: node). Limits: kOpenMost requests whose answers are accepted.
 #pragma once
@@ -56,6 +57,8 @@ class TokenBorrower {
     base::Duration ahead{0};             // bucket::borrow_ahead()
     bool idle = false;                   // no request has come for the quiet time
     TokenCollection::Shortage shortage;  // of the one in front, if `first` is above zero
+    bool plenty = false;                 // the limit is believed to have its cost
+    Rate served = {};                    // as in LeaseRequest
   };
   // Begins a round if one is worth it. Reports to the lenders travel along.
   void consider(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers, Instant now,
@@ -122,6 +125,9 @@ class TokenBorrower {
 
   void borrow(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers, Instant now,
               std::vector<Send>& sends);
+  // Begins or stops a collection, or an ordinary round in its place.
+  void choose_way(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers, Instant now,
+                  std::vector<Send>& sends);
   // Begins the next round of the active collection, or ends its pass.
   void collect(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers, Instant now,
                std::vector<Send>& sends);
@@ -155,6 +161,8 @@ class TokenBorrower {
   bool dry_ = false;  // the leader said that nobody has tokens
 
   int tries_ = 0;  // rounds in a row that brought little
+  int lean_ = 0;   // the same, also if they served the request in front
+  Tokens owed_;    // what a patient collection has still to bring
   bool gave_up_ = false;
   bucket::Permille given_up_reserve_ = 0;
   base::Duration pause_{0};

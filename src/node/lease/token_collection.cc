@@ -12,6 +12,9 @@ namespace {
 // The pause before the second pass. It doubles, and all passes fit into kBorrowTimeout.
 constexpr base::Duration kFirstPassPause = base::milliseconds(2);
 constexpr int kPassesMost = 5;
+// The pause stops doubling, and these fit into kPatientWait.
+constexpr int kPatientPassesMost = 9;
+constexpr base::Duration kFloodLasts = base::seconds(2);
 // Refunds and raised limits bring tokens sooner than the rate does.
 constexpr base::Duration kFailureLasts = base::seconds(1);
 // Three collections after competition make a node crowded, and three without any end that.
@@ -47,17 +50,25 @@ void TokenCollection::begin(const Shortage& shortage, base::TimePoint now) {
   const int before = now < began_ + kSlotsRemembered * slot_ ? contested_ : 0;
   const int change = std::exchange(early_, false) ? kContestedStep : -1;
   contested_ = std::clamp(before + change, 0, kContestedMost);
-  active_ = true;
+  begin_patiently(now);
+  patient_ = false;
+  began_ = now;
+}
+
+void TokenCollection::begin_patiently(base::TimePoint now) {
+  active_ = patient_ = true;
   passes_ = 0;
   failure_.reset();
-  began_ = now;
   begin_pass(now);
 }
 
 void TokenCollection::note_short(base::TimePoint admitted_at, base::TimePoint now) {
   // A client's clock may be a little faster than this node's.
   const bool early = now < told_until_ - (told_until_ - told_at_) / 100;
-  early_ = early_ || (early && admitted_at < told_at_);
+  const bool was_refused = admitted_at < told_at_;
+  early_ = early_ || (early && was_refused);
+  early_at_ = early && was_refused ? now : early_at_;
+  obeyed_ = !early && was_refused;
   // A refund may have brought tokens since the failure, and a client was told to come back now.
   if (failure_ && !early && told_at_ > failure_->at) {
     failure_.reset();
@@ -70,6 +81,10 @@ void TokenCollection::told(base::Duration wait, base::TimePoint now) {
   if (!crowded(now)) {
     unrounded_until_ = std::max(unrounded_until_, told_until_);
   }
+}
+
+bool TokenCollection::is_flooded(base::TimePoint now) const {
+  return !obeyed_ && now < early_at_ + kFloodLasts;
 }
 
 bool TokenCollection::crowded(base::TimePoint now) const {
@@ -102,9 +117,9 @@ std::vector<bucket::LenderChoice> TokenCollection::next(std::span<const bucket::
 void TokenCollection::end_pass(const Shortage& shortage, base::Rate own, base::TimePoint now) {
   const base::Rate absent = std::max(base::Rate{}, shortage.rate - capped_sum(seen_, own));
   const bool moving = absent > unreachable_ + shortage.rate.scaled(1, 1000);
-  if (moving && ++passes_ < kPassesMost) {
+  if (moving && ++passes_ < (patient_ ? kPatientPassesMost : kPassesMost)) {
     COVERED("a collection waits for a share that is moving");
-    begin_pass(now + kFirstPassPause * (1 << (passes_ - 1)));
+    begin_pass(now + kFirstPassPause * (1 << (std::min(passes_, kPassesMost) - 1)));
     return;
   }
   active_ = false;

@@ -8,6 +8,9 @@
 // Where clients compete for the limit, collections would cost many messages and gain nothing. Such
 // a crowded node collects once in each time slot, and tells its clients to come when a slot begins.
 //
+// A node that believes the limit to have the tokens collects also when it is not quiet, and waits
+// longer for shares that move.
+//
 // Threads: single-threaded (owner: node).
 #pragma once
 
@@ -39,6 +42,10 @@ class TokenCollection {
   // not before the tokens that the last collection missed can exist.
   [[nodiscard]] base::TimePoint due(const Shortage& shortage) const;
   void begin(const Shortage& shortage, base::TimePoint now);
+  // For requests whose tokens the limit is believed to have, whenever other rounds do not bring
+  // them.
+  void begin_patiently(base::TimePoint now);
+  [[nodiscard]] bool is_patient() const { return active_ && patient_; }
   // The request was served, or waits no longer.
   void stop() { active_ = false; }
   [[nodiscard]] bool active() const { return active_; }
@@ -49,6 +56,8 @@ class TokenCollection {
   void note_short(base::TimePoint admitted_at, base::TimePoint now);
   // A client is told to wait so long.
   void told(base::Duration wait, base::TimePoint now);
+  // Requests have lately come sooner than they were told to, and the last one was no timely retry.
+  [[nodiscard]] bool is_flooded(base::TimePoint now) const;
   [[nodiscard]] bool crowded(base::TimePoint now) const;
   // The wait, or on a crowded node the time until the first slot after it begins.
   [[nodiscard]] base::Duration round_up(base::Duration wait, base::TimePoint now) const;
@@ -73,6 +82,7 @@ class TokenCollection {
   void begin_pass(base::TimePoint at);
 
   bool active_ = false;
+  bool patient_ = false;
   int passes_ = 0;  // that have ended
   base::TimePoint resumes_at_{};
   std::set<base::NodeId> asked_;  // in this pass
@@ -83,8 +93,10 @@ class TokenCollection {
   base::TimePoint began_ = base::TimePoint::min();
 
   base::Duration slot_{0};
-  int contested_ = 0;   // rises with each collection before which clients competed, else falls
-  bool early_ = false;  // they have competed since the last one
+  int contested_ = 0;    // rises with each collection before which clients competed, else falls
+  bool early_ = false;   // they have competed since the last one
+  bool obeyed_ = false;  // the last request that lacked tokens came when it was told to
+  base::TimePoint early_at_ = base::TimePoint::min();
   base::TimePoint told_at_ = base::TimePoint::min();
   base::TimePoint told_until_ = base::TimePoint::min();
   base::TimePoint unrounded_until_ = base::TimePoint::min();  // of all waits that ignore the slots

@@ -349,9 +349,10 @@ Changes::Change Changes::change_shares(const Step& step) {
                 .command = {.edit = [](Settings& settings) { settings.shares_by_hand = true; }},
                 .key = ""};
   if (step.verb == "share") {
-    change.request = node::PutOverride{{.limit = fields.text("limit"),
-                                        .node = member(stage_, fields.number("of")),
-                                        .rule = {.pin = amount}}};
+    change.request =
+        node::PutOverride{{.limit = fields.text("limit"),
+                           .node = member(stage_, fields.number("of")),
+                           .rule = {.pin = amount, .no_borrow = fields.has("no_borrow")}}};
   }
   stage_.shares_by_hand = true;
   return change;

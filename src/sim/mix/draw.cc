@@ -376,6 +376,7 @@ class Author {
       Fields& fields = add_for_limit(dice_.pick({"share", "transfer"}), false);
       maybe(fields, "of", true, {0, 1, 2});
       maybe(fields, "amount", true, {5, 20});
+      maybe(fields, "no_borrow", story_.back().verb == "share" && dice_.chance(40));
     } else if (dice_.uses("changes", 70)) {
       limit = draw_change(dice_, limit, key_);
       add("apply").fields = limit;

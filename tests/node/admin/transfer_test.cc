@@ -108,6 +108,14 @@ TEST_CASE("loans are counted by borrower, less what comes back, and stop at the 
   CHECK(lent().amount == Tokens::whole(18));
 }
 
+TEST_CASE("a node that may not borrow takes no transfer, and says why") {
+  WithPeer receiver;
+  receiver.set({.no_borrow = true});
+  receiver.is_to_borrow();
+  CHECK(receiver.sends<TransferReply>().value().reason.ends_with(
+      "has an override with --no-borrow for api"));
+}
+
 TEST_CASE("the receiver of a transfer tells what arrived, or the one cause why nothing did") {
   WithPeer receiver;
   receiver.is_to_borrow();
