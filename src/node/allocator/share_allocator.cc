@@ -374,6 +374,13 @@ SharePlan ShareAllocator::plan(const LedgerId& id, Limit& limit, const Ledger& l
       one.for_proxies = lingers(account);
     }
   }
+  // What no share may hold would lie in the pool, out of reach for requests that no ceiling stops.
+  if (std::ranges::all_of(
+          fresh, [](const auto& one) { return one.second.ceiling || one.second.for_proxies; })) {
+    for (auto& [account, reported] : fresh) {
+      reported.ceiling.reset();
+    }
+  }
   SharePlan plan = plan_shares({.spec = config->spec,
                                 .ledger = ledger,
                                 .reports = fresh,
