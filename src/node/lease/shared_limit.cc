@@ -469,6 +469,12 @@ TokenBorrower::Needs SharedLimit::needs(NodeId leader, Instant now) const {
   } else if (now.slow < wished_until_) {
     index = wished_class_;
     first = waiting = wished_;
+    if (has_plenty(first, index)) {
+      // Only the last wish is known. Of a burst, all wait that were just asked and not admitted.
+      const Tokens admitted = share_.totals().admitted;
+      const Tokens asked = demand_.average().surge(now.slow).over(bucket::DemandMeter::kWindow);
+      waiting = std::max(first, std::min(asked - (admitted - faded_), estimate_.level(admitted)));
+    }
   } else {
     index = class_ahead(now);
   }

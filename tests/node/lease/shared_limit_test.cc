@@ -71,9 +71,15 @@ struct Limit {
     }
     return found;
   }
-  // A peer that has so much.
+  // The leader says that the limit has so much, and that others ask for all of its rate.
+  void hears_of(std::int64_t level, Instant now) {
+    const ClusterLevel all{.limit = "api", .level = whole(level), .demand = Rate::per_second(1000)};
+    limit.told(&all, peers, now);
+  }
+  // A peer that has so much, of a limit that is used up otherwise.
   void knows(std::int64_t level, Instant now) {
     peers.joined(kPeer, {});
+    hears_of(0, now);
     limit.heard(kPeer, {.level = whole(level), .most = whole(level)}, now);
   }
   void answer(const LeaseRequest& request, std::int64_t amount, Instant now) {
@@ -459,6 +465,47 @@ TEST_CASE("who can only hope for loans is refused when nobody has anything to le
   CHECK(refused[0].ticket == 2);
   CHECK(refused[0].decision.verdict == Verdict::kRefused);
   CHECK(one.limit.busy());
+}
+
+TEST_CASE("what is left is the cluster's, at least the node's, and in a refusal below the cost") {
+  Limit one(50);
+  one.knows(0, at(0));
+  CHECK(one.acquire(10, at(0)).remaining == whole(40));
+  one.hears_of(600, at(0));
+  CHECK(one.acquire(10, at(0)).remaining == whole(580));  // the first ten may be in the 600
+  CHECK(one.lacks(100, at(0)).remaining.floor() == 99);
+  one.limit.forbid_borrowing(true);
+  CHECK(one.acquire(10, at(0)).remaining == whole(20));
+}
+
+TEST_CASE("a peek borrows what the limit is believed to have, and takes nothing") {
+  Limit one(0);
+  one.knows(500, at(0));
+  one.hears_of(500, at(0));
+  const AcquireRequest peek{.limit = "api", .cost = whole(20), .peek = true};
+  Decision decision;
+  REQUIRE(one.limit.acquire(peek, at(0), decision) == SharedLimit::Status::kShort);
+  REQUIRE(one.limit.park(peek, 1, one.peers, at(0), decision));
+  one.turn(at(0));
+  one.answer(one.requests().at(0), 20, at(1));
+  const Decision answer = one.turn(at(1)).at(0).decision;
+  CHECK(answer.admitted());
+  CHECK(answer.remaining == whole(500));
+  CHECK(one.limit.share().totals().admitted == Tokens{});
+}
+
+TEST_CASE("a request waits longer for tokens that the limit is believed to have, but only once") {
+  Limit one(0);
+  one.knows(500, at(0));
+  one.hears_of(500, at(0));
+  REQUIRE(one.park(200, 1, Duration::zero(), at(0)));
+  std::int64_t ms = 0;
+  while (ms < 300 && one.turn(at(ms)).empty()) {
+    ++ms;  // the peer is silent
+  }
+  CHECK(ms > 100);
+  CHECK(ms <= 200);
+  CHECK(one.limit.loan_wait({.limit = "api"}, one.peers) == kBorrowTimeout);
 }
 
 TEST_CASE("an acquire of several limits borrows what it lacks here") {
