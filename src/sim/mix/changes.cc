@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <utility>
 #include <variant>
@@ -280,10 +281,14 @@ Changes::Change Changes::forget(const std::string& limit, const std::string& key
     fields.all.erase("keys_start." + key);
     return fields;
   };
-  const auto edit = [without_key](Settings& settings) {
+  // The model joins possibilities whose declarations are the same object, so each is made once.
+  using Declared = std::shared_ptr<const Fields>;
+  const auto made = std::make_shared<std::map<Declared, Declared>>();
+  const auto edit = [without_key, made](Settings& settings) {
     settings.clear(std::nullopt);
     if (settings.limit && without_key(*settings.limit) != *settings.limit) {
-      settings.limit = std::make_shared<const Fields>(without_key(*settings.limit));
+      const auto next = std::make_shared<const Fields>(without_key(*settings.limit));
+      settings.limit = made->try_emplace(settings.limit, next).first->second;
     }
   };
   stage_.repeats_windows = true;
