@@ -27,6 +27,7 @@ FLAGS = {
     "rate-memory": "--keys 5000000",
     "quota-memory": "--keys 500000 --runs 1",
     "utilisation": "",
+    "servers": "",
     "adaptive": "--services overload slower",
     "random-services": "",
     "failover": "",

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 import backup_rows
+import balancer_rows
 import client_rows
 import cluster_rows
 import envoy_rows
@@ -73,6 +74,7 @@ ROWS = {row.name: row for row in (
     Row(41, "utilisation", replay_rows.row_41, "recorded traffic, beside one central bucket; needs `BRIGADE_TRACES`"),
     Row(42, "random-services", simulated_rows.row_42, "adaptive limits in front of 200 simulated services"),
     Row(43, "traffic", simulated_rows.row_43, "simulated traffic between up to 490 nodes"),
+    Row(44, "servers", balancer_rows.row_44, "five servers behind nginx, one short of CPU and one slow; needs the right to create cgroups"),
 )}
 
 

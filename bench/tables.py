@@ -1,7 +1,8 @@
 """The tables and charts of docs/performance.md."""
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 import charts
+from balancer_rows import LIMITERS
 from figures import Figures, amount, baseline, table
 from goodput_rows import LOADS
 from measure import Line
@@ -148,6 +149,14 @@ def by_case(row: str, head: str, columns: list[str]) -> Callable[[Figures], str]
                                                     for case in figures.cases(row, "(.*):")))
 
 
+def servers(figures: Figures) -> str:
+    def of_phases(head: str, columns: Sequence[str]) -> str:
+        return table([head, *columns], ([phase, *(figures.ours("servers", f"{phase}: {column}") for column in columns)]
+                                        for phase in figures.cases("servers", f"(.*): {columns[0]}")))
+
+    return f"{of_phases('answered in time', LIMITERS)}\n\n{of_phases('with ceilings', ['relieved after', 'back after', 'lost at healthy servers'])}"
+
+
 def regions(figures: Figures) -> str:
     return table(["limit", "with `regional: true`", "without"], (
         [limit, figures.ours("regions", f"* {limit} *"), figures.theirs("regions", f"* {limit} *")]
@@ -170,6 +179,7 @@ TABLES: dict[str, tuple[list[str], Callable[[Figures], str]]] = {
     "memory": (["idle", "rate-memory", "quota-memory", "tls"], memory),
     "commands": (["import", "backup"], commands),
     "utilisation": (["utilisation"], utilisation),
+    "servers": (["servers"], servers),
     "adaptive": (["adaptive"], adaptive),
     "random-services": (["random-services"], by_case("random-services", "200 random services", ["mean", "tenth percentile", "worst"])),
     "regions": (["regions"], regions),
