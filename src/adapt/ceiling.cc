@@ -67,11 +67,9 @@ base::Duration Ceiling::wait_for(double cost, double part, base::TimePoint now) 
   const double passed = to_seconds(now - std::exchange(paced_at_, now));
   ahead_ = std::max(0.0, ahead_ - rate_ * passed);
   floor_ahead_ = std::max(-kBurst * floor_, floor_ahead_ - floor_ * passed);
-  if (below_floor()) {
-    return base::Duration::zero();
-  }
-  const double for_flight =
-      flight_.has_room(part, now) ? 0 : 1 / std::clamp(flight_.throughput(), 1.0, 1 / kStep);
+  // The rate is never below the floor, but the bound on requests in flight may be.
+  const bool has_room = floor_ahead_ <= 0 || flight_.has_room(part, now);
+  const double for_flight = has_room ? 0 : 1 / std::clamp(flight_.throughput(), 1.0, 1 / kStep);
   return to_duration(std::max(rate_wait(cost, part), for_flight));
 }
 

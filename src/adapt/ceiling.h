@@ -53,7 +53,6 @@ class Ceiling {
   static constexpr double kLongAgo = 1e9;
 
   [[nodiscard]] double rate_wait(double cost, double part) const;
-  [[nodiscard]] bool below_floor() const { return floor_ahead_ <= 0; }
   void follow_use(double seconds);
   void follow_load(double seconds);
   // The CPU or the network, by the last sample.

@@ -118,7 +118,7 @@ TEST_CASE("a lower class leaves a part of the ceiling to a higher one") {
   load(alone, kFull, 3);
   AcquireRequest batch = of("api", 1);
   batch.priority = "batch";
-  CHECK(fill(alone, batch) < 40);
+  CHECK(fill(alone, batch) < 15);
   CHECK(fill(alone, of("api", 1)) >= 5);
 }
 
@@ -166,7 +166,7 @@ TEST_CASE("those who wait for tokens are sent away once the ceiling refuses") {
 
 TEST_CASE("a settlement counts as a report") {
   Alone alone;
-  alone.declare({with_ceilings("api", bucket::Spread::kYes)});
+  alone.declare({with_ceilings("api", bucket::Spread::kYes, 1)});
   const Decision decision = alone.acquire(reserving(of("api", 10)));
   alone.run(200);
   CHECK(alone.settle(decision.reservation, 4).refunded == Tokens::whole(6));
