@@ -392,7 +392,7 @@ TEST_CASE("a full limit admits a burst at one node of many, also where nodes and
   }
 }
 
-TEST_CASE("a full limit admits nearly all of a burst of requests that also name another limit") {
+TEST_CASE("a full limit admits a burst of requests that also name another limit") {
   bucket::LimitSpec large = limit(100'000);
   large.name = "large";
   WorldConfig config = nodes(30);
@@ -409,7 +409,7 @@ TEST_CASE("a full limit admits nearly all of a burst of requests that also name 
                 .with = {{.limit = "large"}}});
   }
   cluster.sleep(milliseconds(300));
-  CHECK(world.totals().limits.at("api").admitted.floor() >= 85);
+  CHECK(world.totals().limits.at("api").admitted.floor() == 90);
 }
 
 TEST_CASE("300 full limits admit a large request each, all at once") {

@@ -362,7 +362,7 @@ std::optional<Decision> MultiAcquires::wait_or_refuse(Ticket ticket, Acquire& mu
                          limit->minted_after(request) <= patience - now.slow;
     if (now.slow < until && hopeful) {
       // A wish outlasts its request, and other nodes lack what is borrowed for it.
-      limit->wish(request, std::min(until, now.slow + loan_wait));
+      limit->wish(request, std::min(until, now.slow + loan_wait), round_);
       return std::nullopt;
     }
     limit->share().totals().refused += request.cost;
@@ -626,6 +626,7 @@ void MultiAcquires::prove(Acquire& multi, Instant now) {
 }
 
 void MultiAcquires::run(Instant now) {
+  ++round_;
   for (auto it = unclosed_.begin(); it != unclosed_.end();) {
     if (now.slow > it->second.admitted) {
       std::ranges::for_each(it->second.parts, [&](Acquire::Part& part) { close(part, now); });

@@ -143,6 +143,7 @@ class MultiAcquires {
   RecentRefusals refusals_;
   std::map<Ticket, Unclosed> unclosed_;
   std::map<Ticket, Acquire> acquires_;  // under way
+  std::uint64_t round_ = 0;             // counts the calls of run()
 };
 
 }  // namespace brigade::node

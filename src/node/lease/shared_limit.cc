@@ -329,7 +329,9 @@ bool SharedLimit::outranks_waiting(std::size_t index) const {
   return waiting_within(reserve_of(index)) == Tokens{} && queue_.cost() > Tokens{};
 }
 
-void SharedLimit::wish(const AcquireRequest& request, TimePoint until) {
+void SharedLimit::wish(const AcquireRequest& request, TimePoint until, std::uint64_t round) {
+  const Tokens others = std::exchange(wish_round_, round) == round ? all_wished_ : Tokens{};
+  all_wished_ = std::min(others + request.cost, Tokens::micro(Tokens::kMaxMicro));
   wished_ = request.cost;
   wished_class_ = config_.spec.class_of(request.priority);
   wished_until_ = until;
@@ -470,10 +472,7 @@ TokenBorrower::Needs SharedLimit::needs(NodeId leader, Instant now) const {
     index = wished_class_;
     first = waiting = wished_;
     if (has_plenty(first, index)) {
-      // Only the last wish is known. Of a burst, all wait that were just asked and not admitted.
-      const Tokens admitted = share_.totals().admitted;
-      const Tokens asked = demand_.average().surge(now.slow).over(bucket::DemandMeter::kWindow);
-      waiting = std::max(first, std::min(asked - (admitted - faded_), estimate_.level(admitted)));
+      waiting = std::max(first, std::min(all_wished_, estimate_.level(share_.totals().admitted)));
     }
   } else {
     index = class_ahead(now);

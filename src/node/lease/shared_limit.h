@@ -45,8 +45,9 @@ class SharedLimit {
   // Gives back what an admitted request took, into the same account (all-or-nothing acquires).
   void undo(const Decision& decision, Account account, Tokens cost);
   bool cancel(Ticket ticket);
-  // An acquire of several limits lacks this much here: worth borrowing for until then.
-  void wish(const AcquireRequest& request, TimePoint until);
+  // An acquire of several limits lacks this much here: worth borrowing for until then. All
+  // that wait say so once in each `round`, so that they add up.
+  void wish(const AcquireRequest& request, TimePoint until, std::uint64_t round = 0);
   // Until this node alone has minted it; Duration::max() if never.
   [[nodiscard]] base::Duration minted_after(const AcquireRequest& request) const {
     return share_.bucket().wait_for(request.cost,
@@ -220,7 +221,9 @@ class SharedLimit {
   Tokens unit_;      // the usual cost of a request
   bucket::WaitingQueue queue_;
   std::set<Ticket> peeks_;  // of the parked
-  Tokens wished_;
+  Tokens wished_;           // the last wish, and all of its round
+  Tokens all_wished_;
+  std::uint64_t wish_round_ = 0;
   std::size_t wished_class_ = 0;
   TimePoint wished_until_{};
   TimePoint turned_at_ = TimePoint::min();   // slow line
