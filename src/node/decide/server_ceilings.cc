@@ -25,6 +25,20 @@ double usable_part(const bucket::LimitSpec& spec, const AcquireRequest& request)
   return 1 - static_cast<double>(spec.reserved(request.priority)) / bucket::kOne;
 }
 
+// A peer without traffic has no server behind it, or none that the balancer uses.
+bool are_all_troubled(const Members& members, bool LoadReport::* troubled) {
+  bool any = false;
+  for (const auto& [id, peer] : members.peers()) {
+    if (const NodeDigest* const digest = peer.live ? members.digest(id) : nullptr) {
+      if (!(digest->load.*troubled) && digest->load.offered_per_s > 0) {
+        return false;
+      }
+      any = any || digest->load.*troubled;
+    }
+  }
+  return any;
+}
+
 void add_outcome(adapt::FlightBound& flight, const Completion& ended) {
   switch (ended.outcome) {
     case bucket::Outcome::kOk:
@@ -303,19 +317,14 @@ void ServerCeilings::sampled(std::string_view service, const WatchSample& sample
 }
 
 bool ServerCeilings::follow_peers() {
-  // A peer without traffic has no server behind it, or none that the balancer uses.
-  bool any_troubled = false;
-  bool any_with_room = false;
-  for (const auto& [id, peer] : node_.members.peers()) {
-    if (const NodeDigest* const digest = peer.live ? node_.members.digest(id) : nullptr) {
-      any_troubled = any_troubled || digest->load.pressed;
-      any_with_room = any_with_room || (!digest->load.pressed && digest->load.offered_per_s > 0);
-    }
-  }
+  const bool machines = are_all_troubled(node_.members, &LoadReport::pressed);
+  // A full machine says nothing about a watched service on it.
+  const bool services = are_all_troubled(node_.members, &LoadReport::strained);
   bool strained = false;
   for (const std::string& name : names_) {
     const ServedLimit& served = *parts_.limits.find(name);
-    served.ceiling->rule.set_all_troubled(any_troubled && !any_with_room);
+    served.ceiling->rule.set_all_troubled(served.config.spec.adapt.watch.empty() ? machines
+                                                                                 : services);
     strained = strained || (served.ceiling->rule.strained() && !served.config.spec.shadow);
   }
   return strained;
