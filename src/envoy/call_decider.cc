@@ -10,8 +10,9 @@
 namespace brigade::envoy {
 namespace {
 
-// Other tokens are the indexes of parts. That of a screen has kScreenToken added.
+// Other tokens are the indexes of parts. That of a screen has one of the first two added.
 constexpr std::uint64_t kScreenToken = std::uint64_t{1} << 32U;
+constexpr std::uint64_t kCeilingToken = 2 * kScreenToken;
 constexpr std::uint64_t kGroupToken = std::numeric_limits<std::uint64_t>::max();
 
 bool is_decided(const node::Decision& decision) {
@@ -94,6 +95,7 @@ bool CallDecider::advance() {
         stage_ = Stage::kSent;
         for (std::size_t i = 0; i < parts_.size(); ++i) {
           screen(i);
+          screen_ceiling(i);
         }
         break;
       case Stage::kSent:
@@ -131,7 +133,8 @@ bool CallDecider::ask_sent() {
 bool CallDecider::ask_rules() {
   group_.clear();
   for (; next_ < parts_.size() && group_.size() < node::kRequestLimitsMax; ++next_) {
-    if (parts_[next_].kind == CallPart::Kind::kRule && !parts_[next_].charges()) {
+    if (parts_[next_].kind == CallPart::Kind::kRule && !parts_[next_].charges() &&
+        !parts_[next_].decision) {
       group_.push_back(next_);
     }
   }
@@ -168,10 +171,23 @@ void CallDecider::screen(std::size_t index) {
   if (part.kind == CallPart::Kind::kSent && rule->spec->per_key && !rule->shadow &&
       !part.facts.saved) {
     const node::AcquireRequest look{
-        .limit = rule->name, .key = part.replaced.key, .cost = {}, .peek = true};
+        .limit = rule->name, .key = part.replaced.key, .cost = {}, .peek = true, .remote = true};
     const std::uint64_t token = kScreenToken + index;
     take_or_wait(token, decisions_.acquire(api::Protocol::kEnvoy, look, *this, token));
   }
+}
+
+// Sent limits are charged before any rule, and a busy server's refusal must cost nothing.
+void CallDecider::screen_ceiling(std::size_t index) {
+  const auto is_sent = [](const CallPart& one) { return one.kind == CallPart::Kind::kSent; };
+  const CallPart& part = parts_[index];
+  if (part.kind != CallPart::Kind::kRule || !part.limit->spec->has_ceilings() || part.looks ||
+      part.charges() || refused_ || std::ranges::none_of(parts_, is_sent)) {
+    return;
+  }
+  const std::uint64_t token = kCeilingToken + index;
+  take_or_wait(token,
+               decisions_.acquire(api::Protocol::kEnvoy, part.rule_request(true), *this, token));
 }
 
 void CallDecider::tell_end(std::size_t index) {
@@ -218,6 +234,10 @@ void CallDecider::take_or_wait(std::uint64_t token, const std::optional<node::De
 void CallDecider::take(std::uint64_t token, const node::Decision& decision) {
   if (token == kGroupToken) {
     take_group(decision);
+  } else if (token >= kCeilingToken) {
+    if (decision.refused() && decision.why() == node::Reason::kServerBusy) {
+      ask(token - kCeilingToken, false);  // so that the ceiling counts it
+    }
   } else if (token >= kScreenToken) {
     take_screen(parts_[token - kScreenToken], decision);
   } else {

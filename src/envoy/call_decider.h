@@ -58,6 +58,7 @@ class CallDecider final : private api::DecisionReceiver {
   bool ask_rules();
   void look_at_others();
   void screen(std::size_t index);
+  void screen_ceiling(std::size_t index);
   void take_screen(CallPart& part, const node::Decision& decision);
   void tell_end(std::size_t index);
   void ask(std::size_t index, bool peek);

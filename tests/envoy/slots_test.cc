@@ -42,7 +42,15 @@ struct Reported final : api::ScriptedService {
     completions.insert(completions.end(), ended.begin(), ended.end());
     return true;
   }
+  std::optional<node::Decision> throttle(api::Protocol protocol,
+                                         const node::ThrottleRequest& request,
+                                         api::DecisionReceiver& receiver,
+                                         std::uint64_t token) override {
+    charged_throttles += request.peek ? 0 : 1;
+    return ScriptedService::throttle(protocol, request, receiver, token);
+  }
   std::vector<node::Completion> completions;
+  int charged_throttles = 0;
 };
 
 struct Calling {
@@ -154,6 +162,21 @@ TEST_CASE("a ceiling's refusal has its reason, and tells of no quota") {
   REQUIRE(envoy.last.headers.size() == 1);
   CHECK(envoy.last.headers[0].value == "server_busy");
   CHECK_FALSE(envoy.last.statuses.at(0).limit);
+}
+
+TEST_CASE("a ceiling's refusal takes nothing of a limit that Envoy sends along") {
+  Calling envoy;
+  const std::vector<Descriptor> both{
+      {.entries = {{"other", "a"}},
+       .limit = LimitOverride{.requests_per_unit = 5, .unit = Unit::kSecond}},
+      {.entries = {{"near", "a"}}}};
+  CHECK(envoy.call_all(both) == "OK");
+  CHECK(envoy.decisions.charged_throttles == 1);
+  envoy.decisions.next = node::Decision{.verdict = node::Verdict::kRefused,
+                                        .reason = node::Reason::kServerBusy,
+                                        .retry_after = base::milliseconds(50)};
+  CHECK(envoy.call_all(both) == "OVER");
+  CHECK(envoy.decisions.charged_throttles == 1);
 }
 
 TEST_CASE("the second call tells a ceiling of every request that it admitted, and of no other") {
