@@ -11,6 +11,7 @@ namespace {
 constexpr double kStep = 0.05;
 constexpr double kSmoothing = 0.75;
 constexpr double kWorkSpan = 2;
+constexpr double kWorkMeasured = 0.1;
 constexpr double kCalmSpan = 10;
 constexpr double kSampleLasts = 3;
 
@@ -32,6 +33,8 @@ constexpr double kRelieved = 0.45;
 constexpr double kFirstCut = 0.5;
 constexpr double kDeepestCut = 2;
 constexpr double kGrowth = 1.5;
+constexpr double kCarefulGrowth = 0.3;
+constexpr double kCarefulFall = 0.1;
 constexpr double kLiftedAfter = 2;
 constexpr double kNeedless = 3;  // times the demand
 // So many seconds of the rate may pass at once, and at least two requests.
@@ -213,7 +216,12 @@ std::optional<double> Ceiling::least_for(Reason trouble) const {
 
 void Ceiling::move_rate(double seconds) {
   const std::optional<double> least = trouble_ ? least_for(*trouble_) : std::nullopt;
+  const bool was_cut = cut_for_ > 0;
   cut_for_ = least ? cut_for_ + seconds : 0;
+  if (was_cut && !least && calm_work_ > kWorkMeasured) {
+    // Requests that a full server has dropped made its capacity look larger.
+    use_sum_ = std::min(use_sum_, work_sum_ * calm_use_ / calm_work_);
+  }
   const double at_aim = kAimedWork * use_sum_ / std::max(work_sum_, 0.001);
   if (least) {
     const double from =
@@ -224,7 +232,11 @@ void Ceiling::move_rate(double seconds) {
   } else if (trouble_ || since_refusal_ > kLiftedAfter || rate_ > kNeedless * (use_ + refusing_)) {
     rate_ = ahead_ = 0;
   } else if (rate_ > 0 && is_work(cause_) && !flight_.informed()) {
-    rate_ = is_full() ? rate_ : std::max(at_aim, floor_);
+    // The last sample lags behind admissions, so a raise would seem to call for another.
+    const double growth = work_of(load_) < kAimedWork / 2 ? kGrowth : kCarefulGrowth;
+    const double most =
+        was_cut ? at_aim : rate_ * (1 + (is_full() ? -kCarefulFall : growth) * seconds);
+    rate_ = std::max(std::min(at_aim, most), floor_);
   } else if (rate_ > 0) {
     rate_ += (kGrowth * rate_ + refusing_ / 10) * seconds;
     cause_ = Reason::kGrowth;
