@@ -89,7 +89,11 @@ void FlightBound::failed(base::Duration latency) {
 }
 
 void FlightBound::left(base::Duration latency) {
-  is_late(latency) ? served(latency) : ignored();
+  if (!is_late(latency)) {
+    return ignored();
+  }
+  // A few visitors who hang up must not throttle a server that answers the others in time.
+  is_slow() ? failed(latency) : served(latency);
 }
 
 void FlightBound::ignored() {
@@ -203,7 +207,8 @@ void FlightBound::move_bound(double seconds) {
     slack_ = 1;
   } else {
     // Requests that nobody reports seem to be in flight, and are missing from the throughput.
-    const double change = !is_slow() ? kSlackGrowth : latency_ > allowed ? -kSlackGrowth : 0;
+    const bool has_no_queue = !is_slow() && latency_ < kClearly * usual_ + kJitter;
+    const double change = has_no_queue ? kSlackGrowth : latency_ > allowed ? -2 * kSlackGrowth : 0;
     slack_ = std::clamp(slack_ * (1 + change * std::min(seconds, 0.5)), 1.0, kSlackMost);
     const double unseen = received_ < kReliable * expected_ ? expected_ / received_ : 1;
     bound_ = throughput_ * unseen * slack_ * allowed + 1;

@@ -24,7 +24,9 @@ struct Server {
   double deadline = 1;
   double reported = 1;  // the part of the requests
   int report_every_ms = 100;
-  int burst = 1;  // requests that arrive together
+  int burst = 1;                // requests that arrive together
+  double backlog = 1000;        // seconds of work; it drops what is beyond that
+  bool visitors_leave = false;  // at the deadline, and their work is dropped
   bool hangs = false;
   bool counts_cpu = true;  // its busy workers show as CPU
   ServiceLoad load = {};
@@ -92,8 +94,10 @@ class Trial {
       return;
     }
     double& free_at = *std::ranges::min_element(free_at_);
-    free_at = std::max(free_at, now_) + server.work * server.size(chance());
-    const double took = free_at - now_;
+    const double ends = std::max(free_at, now_) + server.work * server.size(chance());
+    const double took = ends - now_;
+    free_at = free_at - now_ > (server.visitors_leave ? server.deadline : server.backlog) ? free_at
+                                                                                          : ends;
     seen.in_time += took <= server.deadline ? 1 : 0;
     if (chance() < server.reported) {
       ends_.emplace(now_ + std::min(took, server.deadline), took);
@@ -103,8 +107,13 @@ class Trial {
   void report() {
     for (; !ends_.empty() && ends_.begin()->first <= now_; ends_.erase(ends_.begin())) {
       const double took = ends_.begin()->second;
-      took <= server.deadline ? ceiling.flight().served(to_duration(took))
-                              : ceiling.flight().failed(to_duration(server.deadline));
+      if (took <= server.deadline) {
+        ceiling.flight().served(to_duration(took));
+      } else if (server.visitors_leave) {
+        ceiling.flight().left(to_duration(server.deadline));
+      } else {
+        ceiling.flight().failed(to_duration(server.deadline));
+      }
     }
     ceiling.advance(now());
   }
@@ -194,6 +203,28 @@ TEST_CASE("without reports, the rate finds the capacity from the CPU") {
   trial.run(8);
   CHECK(trial.run(30).in_time > 80);
   CHECK(trial.ceiling.status().cause == Reason::kCpu);
+}
+
+TEST_CASE("requests that a full server drops are not taken for its capacity") {
+  Trial trial({.workers = 2, .work = 0.02, .deadline = 0.2, .reported = 0, .backlog = 0.3});
+  trial.run(10);
+  trial.server.demand = 300;
+  trial.run(5);
+  CHECK(trial.run(30).in_time > 70);
+}
+
+TEST_CASE("visitors who leave a slow server count as timeouts") {
+  for (const double deadline : {0.6, 1.5}) {
+    CAPTURE(deadline);
+    Trial trial(
+        {.demand = 9, .workers = 3, .work = 0.2, .deadline = deadline, .visitors_leave = true});
+    trial.run(10);
+    deadline > 1 ? trial.server.work = 0.8 : trial.server.demand = 40;
+    trial.run(6);
+    const Seen seen = trial.run(60);
+    CHECK(seen.in_time > 0.7 * 3 / trial.server.work);
+    CHECK(seen.in_time > 0.75 * seen.admitted);
+  }
 }
 
 TEST_CASE("a queue that was there from the start is not taken as usual") {
