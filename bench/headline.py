@@ -35,8 +35,8 @@ def adaptive(figures: Figures) -> str:
 def utilisation(figures: Figures) -> str:
     calm, crashes = (min(figures.line("utilisation", f"{case}: util*").ours for case in figures.cases("utilisation", f"(.*{faults}):"))
                      for faults in ("no faults", "crashes"))
-    return (f"On recorded production traffic, five unevenly loaded nodes admit at least {calm:.1f} % of what one ideal central bucket would, "
-            f"and {crashes:.1f} % when\n  nodes crash.")
+    return (f"On two recorded production traces, five unevenly loaded nodes admit at least {calm:.1f} % of what one ideal central bucket would, "
+            f"and {crashes:.1f} % when\n  nodes crash. [Burstier traffic gets less](docs/performance.md#utilisation).")
 
 
 def regions(figures: Figures) -> str:
