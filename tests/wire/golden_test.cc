@@ -336,7 +336,7 @@ TEST_SUITE("wire/golden") {
     digest.leading = 9;
     digest.free = {{.limit = 6, .own = {.level = base::Tokens::micro(7)}}};
     CHECK(base::hex(encode(digest).view()) ==
-          "101e5002041101080109110c0c11391711410d11411711010101020009110402"
+          "101f5002041101080109110c0d113d1711450d1145171101010102000a110402"
           "010301040105510401010106100401070002");
     // As version 10 sent it.
     const auto before =

@@ -34,9 +34,9 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     2059715324497455624U,   // ReturnSession
     14105109729952029675U,  // ReclaimSession
     4946776405984661898U,   // ChangeShares
-    4761376710542125287U,   // Configure
+    4206091762975802544U,   // Configure
     11231036827314885635U,  // StrictBatch
-    16279427831275866326U,  // SetOverride
+    16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
     13830474964359174357U,  // Handover
     8559808986481509504U,   // CancelHandover
@@ -51,18 +51,18 @@ constexpr std::array<std::uint64_t, 18> kCommands{
 };
 constexpr std::array<std::uint64_t, 21> kRecords{
     16198133095817024063U,  // MetaRecord
-    2628096324964034978U,   // ConfigRecord
+    17266194958797846247U,  // ConfigRecord
     6584520858109390695U,   // std::monostate
     13984658934448326273U,  // SessionRecord
     15709176582016918973U,  // LedgerRecord
     12458579940992821539U,  // StrictRefundsRecord
     1269143438533561050U,   // StrictIdRecord
-    17961548075866139394U,  // SetOverride
+    1637698510500206728U,   // SetOverride
     14950090396423364976U,  // NodeRecord
     4422238459014547124U,   // Reservation
     15818692642416747852U,  // BucketsRecord
     3376461199904887284U,   // BucketRecord
-    16486734006618507250U,  // KeyRecord
+    6563111322994765964U,   // KeyRecord
     6590382397174682645U,   // SlotMark
     12944982457398587190U,  // LearnedSlots
     3203471265035925775U,   // BanRecord
@@ -75,29 +75,29 @@ constexpr std::array<std::uint64_t, 21> kRecords{
 constexpr std::array<std::uint64_t, 46> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
-    9364764789880291510U,   // RenewRequest
-    997258589784278884U,    // RenewReply
+    12254810049820526176U,  // RenewRequest
+    11881169807656148794U,  // RenewReply
     17107092078656223574U,  // ConfigHint
     8852528140388048291U,   // LeaderHint
     11191927458964968470U,  // RightsNotice
     14257526156055647890U,  // ShrunkNotice
-    14545164155806708182U,  // LeaseRequest
+    14334672329128485253U,  // LeaseRequest
     13846697379202387686U,  // LeaseReply
-    9537122543909188906U,   // DecisionRequests
-    17182996778657369597U,  // DecisionReplies
-    664349266580151711U,    // ProposeRequest
-    1660164526148467743U,   // ProposeReply
+    10531400918331945502U,  // DecisionRequests
+    9899985903901931882U,   // DecisionReplies
+    8797354293143933674U,   // ProposeRequest
+    17786174930743200800U,  // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
     17464958563921681070U,  // SurveyRequest
-    10993772675189993376U,  // SurveyReply
+    9181178975363320180U,   // SurveyReply
     50066641168889973U,     // ReplicaGone
     14313447198215912095U,  // SnapshotPart
     18243687866992169539U,  // SnapshotHave
     11343246819654684608U,  // SettlementRequest
     18011314373854787216U,  // SettlementReply
     2650967279215334581U,   // LeaseReturn
-    290566549585276891U,    // LoadNotice
+    9034251397910690690U,   // LoadNotice
     2893306872178072299U,   // TokensFound
     11257812325565517051U,  // ForwardedSettleRequest
     10730151909895294206U,  // ForwardedSettleReply
@@ -109,14 +109,14 @@ constexpr std::array<std::uint64_t, 46> kMessages{
     4352373629925499990U,   // AdaptReports
     4124126637989255208U,   // AdaptNotices
     9993535957252083062U,   // BackupRequest
-    12252148669473925240U,  // BackupReply
+    6505663565417671255U,   // BackupReply
     15462920087915738276U,  // UsageRequest
     8578685534375589733U,   // UsageReply
     16081634100823369517U,  // SlotRenewRequest
     10289109422040559096U,  // SlotRenewed
     8678908347639069495U,   // AdvanceRecall
     1882367828436247617U,   // DeputyRequests
-    17534654711647907073U,  // DeputyReplies
+    6106805774884991147U,   // DeputyReplies
     15102666149910297130U,  // ClockQuery
     205622614327085308U,    // ClockReply
 };
@@ -223,7 +223,7 @@ TEST_SUITE("wire/pinned") {
     CHECK(hash_of<gossip::Vote>(decode_vote) == 4006705658039948651U);
     CHECK(hash_of<gossip::Ballot>(decode_ballot) == 8254326230421419855U);
     CHECK(hash_of<node::MemberMeta>(decode_meta) == 9008732890770817589U);
-    CHECK(hash_of<node::NodeDigest>(decode_digest) == 6371639015039379845U);
+    CHECK(hash_of<node::NodeDigest>(decode_digest) == 3017546344102585054U);
   }
 }
 

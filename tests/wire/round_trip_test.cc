@@ -42,8 +42,8 @@ void check_alternatives(const Encode& encoded, const Decode& decoded) {
 
 TEST_SUITE("wire/round_trip") {
   TEST_CASE("fields are counted right") {
-    CHECK(kFields<node::LeaseRequest> == 14);
-    CHECK(kFields<node::DemandReport> == 6);
+    CHECK(kFields<node::LeaseRequest> == 15);
+    CHECK(kFields<node::DemandReport> == 7);
     CHECK(kFields<node::LedgerId> == 2);
     CHECK(kFields<bucket::LimitSpec> == 33);
     CHECK(kFields<raft::TimeoutNow> == 1);
