@@ -11,6 +11,7 @@ namespace brigade::node {
 namespace {
 
 constexpr double kDefaultFloor = 1;  // tokens per second
+constexpr double kFullServer = 0.88;
 // What a request is told whose wait was ended.
 constexpr Duration kWaiterRetry = base::milliseconds(100);
 
@@ -26,14 +27,14 @@ double usable_part(const bucket::LimitSpec& spec, const AcquireRequest& request)
 }
 
 // A peer without traffic has no server behind it, or none that the balancer uses.
-bool are_all_troubled(const Members& members, bool LoadReport::* troubled) {
+bool are_all_troubled(const Members& members, bool (*is_troubled)(const LoadReport&)) {
   bool any = false;
   for (const auto& [id, peer] : members.peers()) {
     if (const NodeDigest* const digest = peer.live ? members.digest(id) : nullptr) {
-      if (!(digest->load.*troubled) && digest->load.offered_per_s > 0) {
+      if (!is_troubled(digest->load) && digest->load.offered_per_s > 0) {
         return false;
       }
-      any = any || digest->load.*troubled;
+      any = any || is_troubled(digest->load);
     }
   }
   return any;
@@ -317,14 +318,23 @@ void ServerCeilings::sampled(std::string_view service, const WatchSample& sample
 }
 
 bool ServerCeilings::follow_peers() {
-  const bool machines = are_all_troubled(node_.members, &LoadReport::pressed);
+  const bool machines =
+      are_all_troubled(node_.members, [](const LoadReport& load) { return load.pressed; });
   // A full machine says nothing about a watched service on it.
-  const bool services = are_all_troubled(node_.members, &LoadReport::strained);
+  const bool services =
+      are_all_troubled(node_.members, [](const LoadReport& load) { return load.strained; });
+  // A server that is merely full is still better than one whose requests fail.
+  const bool failures = are_all_troubled(node_.members, [](const LoadReport& load) {
+    const adapt::ServiceLoad& server = load.server;
+    return load.strained && std::max({server.cpu, server.memory, server.network}) < kFullServer;
+  });
   bool strained = false;
   for (const std::string& name : names_) {
     const ServedLimit& served = *parts_.limits.find(name);
-    served.ceiling->rule.set_all_troubled(served.config.spec.adapt.watch.empty() ? machines
-                                                                                 : services);
+    const adapt::Reason cause = served.ceiling->rule.status().cause;
+    const bool fails = cause == adapt::Reason::kSilence || cause == adapt::Reason::kOverload;
+    const bool watches = !served.config.spec.adapt.watch.empty();
+    served.ceiling->rule.set_all_troubled(fails ? failures : watches ? services : machines);
     strained = strained || (served.ceiling->rule.strained() && !served.config.spec.shadow);
   }
   return strained;
