@@ -179,8 +179,9 @@ bool Ceiling::is_full() const {
 }
 
 std::optional<Reason> Ceiling::find_trouble() const {
-  if (flight_.stalled()) {
-    return Reason::kSilence;
+  // Requests that fail say more than any resource.
+  if (const auto trouble = flight_.trouble(); trouble && trouble != Reason::kLatency) {
+    return trouble;
   }
   const bool informed = flight_.informed();
   const bool full = full_for_ >= (informed ? kFullForWithReports : kFullFor) && is_full();
@@ -249,7 +250,7 @@ std::optional<double> Ceiling::rate() const {
   if (!flight_.throttles()) {
     return rate_ > 0 ? std::optional(rate_) : std::nullopt;
   }
-  const double passed = std::max(floor_, flight_.throughput() * mean_cost_);
+  const double passed = std::max({floor_, use_, flight_.throughput() * mean_cost_});
   return rate_ > 0 ? std::min(rate_, passed) : passed;
 }
 

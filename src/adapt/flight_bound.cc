@@ -16,11 +16,14 @@ constexpr double kJitter = 0.02;
 constexpr double kMostly = 0.5;  // of those that are usually in time
 constexpr double kDeviations = 3;
 constexpr double kNearlyAllLate = 0.95;
-// The allowed latency: multiples of the usual one, of the one without a queue, and of the timeout.
+// The allowed latency: its least, and multiples of the usual one, of the one without a queue, and
+// of the timeout.
+constexpr double kAlwaysTolerated = 0.15;
 constexpr double kOfUsual = 4.5;
 constexpr double kOfUnqueued = 1.5;
 constexpr double kOfUnqueuedAtLeast = 1.2;
 constexpr double kOfTimeout = 0.65;
+constexpr double kOfTimeoutAtMost = 0.7;
 // Clients report in batches, so a request seems to be in flight for up to this much longer.
 constexpr double kBatchDelay = 0.1;
 // A latency is clearly above another from this factor on.
@@ -28,6 +31,9 @@ constexpr double kClearly = 1.25;
 
 constexpr double kAveraged = 8;  // outcomes
 constexpr double kUsualSpan = 60;
+// The mix of quick and slow routes is followed sooner: over so many seconds, plus outcomes.
+constexpr double kMixSpan = 2;
+constexpr double kMixLeast = 30;
 constexpr double kCoverageSpan = 30;
 constexpr double kTimeoutsLearnedFrom = 0.15;
 constexpr double kTimeoutRemembered = 60;
@@ -82,18 +88,16 @@ void FlightBound::failed(base::Duration latency) {
   add(latency);
   ++batch_.failed;
   ++batch_.late;
-  if (is_late(latency)) {
+  if (is_late(latency) || to_seconds(latency) > std::max(usual_, kAlwaysTolerated)) {
     ++batch_.timeouts;
     batch_.timeout_latency += to_seconds(latency);
   }
 }
 
+// The usual latency may be unknown, or that of a queue, when a node starts beside a slow server.
 void FlightBound::left(base::Duration latency) {
-  if (!is_late(latency)) {
-    return ignored();
-  }
-  // A few visitors who hang up must not throttle a server that answers the others in time.
-  is_slow() ? failed(latency) : served(latency);
+  to_seconds(latency) > std::max({usual_, acceptable_, kAlwaysTolerated}) ? failed(latency)
+                                                                          : ignored();
 }
 
 void FlightBound::ignored() {
@@ -116,9 +120,16 @@ void FlightBound::advance(double seconds, base::TimePoint now) {
     follow_throughput(batch, seconds);
     move_bound(seconds);
   }
-  const double longest =
-      std::max({latency_, 2 * usual_, batch.latency / std::max(batch.timed, 1.0)});
-  open_.forget_older(to_duration(kLate * longest + 2 * report_delay()), now);
+  // Where reports are reliable, only an outcome shows that older requests are lost. If one were
+  // forgotten that is still in flight, its report would end another, and the count would stay too
+  // low.
+  if (batch.timed > 0 || (usual_ > 0 && received_ < kReliable * expected_)) {
+    const double longest =
+        std::max({latency_, 2 * usual_, batch.latency / std::max(batch.timed, 1.0)});
+    open_.forget_older(to_duration(kLate * longest + 2 * report_delay()), now);
+  } else if (since_report_ > kStallLasts) {
+    open_.forget_older(to_duration(std::max(kSilenceLasts, kLate * latency_)), now);
+  }
 }
 
 void FlightBound::follow_reports(const Batch& batch, double seconds) {
@@ -155,12 +166,19 @@ void FlightBound::follow_latency(const Batch& batch) {
     since_timeouts_ = 0;
   }
   unqueued_ = std::min(unqueued_, kClearly * latency_);
-  // A server that stays slower is taken as normal after some minutes. A queue never is.
-  if (const double count = batch.timed - batch.failed; count > 0 && !throttles()) {
-    usual_weight_ = std::min(usual_weight_, kUsualSpan * std::max(throughput_, 1.0)) + count;
-    approach(usual_, is_slow() ? std::min(mean, kClearly * usual_) : mean, count / usual_weight_);
-    approach(usually_late_, is_slow() ? usually_late_ : batch.late / batch.timed,
+  const double count = batch.timed - batch.failed;
+  const double per_second = std::max(throughput_, 1.0);
+  // Under a short timeout, the bound keeps a queue that makes few requests late.
+  const bool may_queue = probe_ || (throttles() && since_timeouts_ < kTimeoutRemembered);
+  if (count > 0 && (usual_ == 0 || (!is_slow() && !may_queue))) {
+    usual_weight_ = std::min(usual_weight_, kUsualSpan * per_second) + count;
+    approach(usual_, (batch.latency - batch.timeout_latency) / (batch.timed - batch.timeouts),
              count / usual_weight_);
+    approach(usually_late_, (batch.late - batch.failed) / count,
+             count / std::min(usual_weight_, kMixSpan * per_second + kMixLeast));
+  } else if (count > 0 && !throttles()) {
+    // A server that stays slower is taken as normal after some minutes. A queue never is.
+    approach(usual_, std::min(mean, kClearly * usual_), count / (kUsualSpan * per_second));
   }
 }
 
@@ -185,14 +203,15 @@ bool FlightBound::is_slow() const {
 }
 
 double FlightBound::tolerated() const {
-  return std::max({acceptable_, kOfUsual * usual_, kLate * kBatchDelay});
+  return std::max({acceptable_, kOfUsual * usual_, kAlwaysTolerated});
 }
 
 double FlightBound::allowed_latency() const {
   const double wanted = std::max(tolerated(), kOfUnqueued * unqueued_);
   const double least = std::max(kOfUnqueuedAtLeast * unqueued_, kLate * usual_ + kJitter);
   return since_timeouts_ < kTimeoutRemembered
-             ? std::min(wanted, std::max(kOfTimeout * timeout_, least))
+             ? std::min(wanted,
+                        std::clamp(least, kOfTimeout * timeout_, kOfTimeoutAtMost * timeout_))
              : wanted;
 }
 
@@ -202,16 +221,22 @@ void FlightBound::move_bound(double seconds) {
   const double allowed = allowed_latency();
   const bool troubled = is_slow() && (latency_ > kClearly * tolerated() || failing_ > 0.5);
   troubled_for_ = troubled ? troubled_for_ + seconds : 0;
-  if (since_report_ > 2 * std::max(allowed, latency_) + kLately || !(is_slow() || throttles())) {
+  if (since_report_ > 2 * std::max(allowed, latency_) + kLately ||
+      !((is_slow() && latency_ > kAlwaysTolerated / 2) || throttles())) {
     bound_ = 0;
     slack_ = 1;
   } else {
     // Requests that nobody reports seem to be in flight, and are missing from the throughput.
-    const bool has_no_queue = !is_slow() && latency_ < kClearly * usual_ + kJitter;
+    const bool has_no_queue =
+        !is_slow() && latency_ < std::min(kClearly * usual_ + kJitter, allowed / kLate);
     const double change = has_no_queue ? kSlackGrowth : latency_ > allowed ? -2 * kSlackGrowth : 0;
     slack_ = std::clamp(slack_ * (1 + change * std::min(seconds, 0.5)), 1.0, kSlackMost);
     const double unseen = received_ < kReliable * expected_ ? expected_ / received_ : 1;
-    bound_ = throughput_ * unseen * slack_ * allowed + 1;
+    // While most requests are in time, a high latency is that of slow routes.
+    const double needed = is_slow() || since_timeouts_ < kTimeoutRemembered
+                              ? allowed
+                              : std::max(allowed, kLate * latency_);
+    bound_ = throughput_ * unseen * slack_ * needed + 1;
   }
   const bool binds = is_slow() && throttles();
   too_slow_for_ = binds && latency_ > kClearly * allowed ? too_slow_for_ + seconds : 0;

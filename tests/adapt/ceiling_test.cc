@@ -227,6 +227,25 @@ TEST_CASE("visitors who leave a slow server count as timeouts") {
   }
 }
 
+TEST_CASE("a node that starts beside a slow server relieves it") {
+  for (const bool leave : {false, true}) {
+    CAPTURE(leave);
+    Trial trial({.demand = 20, .workers = 5, .work = 1, .deadline = 2, .visitors_leave = leave});
+    trial.run(15);
+    const Seen seen = trial.run(30);
+    CHECK(seen.admitted < 7);
+    CHECK(seen.in_time > 3);
+  }
+}
+
+TEST_CASE("a change towards slow routes is no queue") {
+  Trial trial({.demand = 20, .workers = 200, .work = 0.02, .deadline = 10});
+  trial.run(60);
+  trial.server.size = [](double chance) { return chance < 0.3 ? 75 : 1; };
+  const Seen seen = trial.run(60);
+  CHECK(seen.admitted > 0.995 * seen.offered);
+}
+
 TEST_CASE("a queue that was there from the start is not taken as usual") {
   Trial trial({.demand = 300, .deadline = 30});
   trial.run(40);
