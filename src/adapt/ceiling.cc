@@ -12,6 +12,7 @@ constexpr double kStep = 0.05;
 constexpr double kSmoothing = 0.75;
 constexpr double kWorkSpan = 2;
 constexpr double kWorkMeasured = 0.1;
+constexpr double kTrustedCapacity = 0.7;
 constexpr double kCalmSpan = 10;
 constexpr double kSampleLasts = 3;
 
@@ -219,9 +220,13 @@ void Ceiling::move_rate(double seconds) {
   const std::optional<double> least = trouble_ ? least_for(*trouble_) : std::nullopt;
   const bool was_cut = cut_for_ > 0;
   cut_for_ = least ? cut_for_ + seconds : 0;
-  if (was_cut && !least && calm_work_ > kWorkMeasured) {
-    // Requests that a full server has dropped made its capacity look larger.
-    use_sum_ = std::min(use_sum_, work_sum_ * calm_use_ / calm_work_);
+  if (was_cut && !least && work_sum_ > 0) {
+    // Requests that a full server has dropped made its capacity look larger. It is at least the
+    // rate that has ended the trouble, and is measured anew from between the two.
+    const double calm = calm_work_ > kWorkMeasured ? calm_use_ / calm_work_ : use_sum_ / work_sum_;
+    const double most = std::min(use_sum_ / work_sum_, calm);
+    use_sum_ = std::max(std::min(rate_, most), kTrustedCapacity * most);
+    work_sum_ = 1;
   }
   const double at_aim = kAimedWork * use_sum_ / std::max(work_sum_, 0.001);
   if (least) {
