@@ -12,7 +12,7 @@ constexpr double kStep = 0.05;
 constexpr double kSmoothing = 0.75;
 constexpr double kWorkSpan = 2;
 constexpr double kWorkMeasured = 0.1;
-constexpr double kTrustedCapacity = 0.7;
+constexpr double kTrustedCapacity = 0.8;
 constexpr double kCalmSpan = 10;
 constexpr double kSampleLasts = 3;
 
@@ -225,7 +225,7 @@ void Ceiling::move_rate(double seconds) {
     // rate that has ended the trouble, and is measured anew from between the two.
     const double calm = calm_work_ > kWorkMeasured ? calm_use_ / calm_work_ : use_sum_ / work_sum_;
     const double most = std::min(use_sum_ / work_sum_, calm);
-    use_sum_ = std::max(std::min(rate_, most), kTrustedCapacity * most);
+    use_sum_ = std::max(std::min(rate_ / kAimedWork, most), kTrustedCapacity * most);
     work_sum_ = 1;
   }
   const double at_aim = kAimedWork * use_sum_ / std::max(work_sum_, 0.001);
