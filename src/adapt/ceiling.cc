@@ -8,7 +8,7 @@
 namespace brigade::adapt {
 namespace {
 
-constexpr double kStep = 0.05;
+constexpr double kAdvanceEvery = 0.05;
 constexpr double kSmoothing = 0.75;
 constexpr double kWorkSpan = 2;
 constexpr double kWorkMeasured = 0.1;
@@ -73,7 +73,8 @@ base::Duration Ceiling::wait_for(double cost, double part, base::TimePoint now) 
   floor_ahead_ = std::max(-kBurst * floor_, floor_ahead_ - floor_ * passed);
   // The rate is never below the floor, but the bound on requests in flight may be.
   const bool has_room = floor_ahead_ <= 0 || flight_.has_room(part, now);
-  const double for_flight = has_room ? 0 : 1 / std::clamp(flight_.throughput(), 1.0, 1 / kStep);
+  const double for_flight =
+      has_room ? 0 : 1 / std::clamp(flight_.throughput(), 1.0, 1 / kAdvanceEvery);
   return to_duration(std::max(rate_wait(cost, part), for_flight));
 }
 
@@ -131,7 +132,7 @@ void Ceiling::sampled(const ServiceLoad& load, base::TimePoint now) {
 
 void Ceiling::advance(base::TimePoint now) {
   const double seconds = to_seconds(now - advanced_at_);
-  if (seconds < kStep) {
+  if (seconds < kAdvanceEvery) {
     return;
   }
   advanced_at_ = now;

@@ -77,7 +77,7 @@ bool lists_process(const fs::path& folder, const fs::path& process) {
 // another. Without a namespace, a container has its own group mounted as the root.
 fs::path group_of(const fs::path& process, const fs::path& mount, const char* hierarchy,
                   const fs::path& below) {
-  const fs::path root = mount / hierarchy;
+  fs::path root = mount / hierarchy;
   if (below.empty()) {
     return may_have_limits(root) ? root : fs::path();
   }

@@ -182,7 +182,7 @@ TEST_CASE("a ceiling's refusal takes nothing of a limit that Envoy sends along")
 TEST_CASE("the second call tells a ceiling of every request that it admitted, and of no other") {
   Calling envoy;
   const auto end = [&](Entry rule, const char* status, const char* details) {
-    CHECK(envoy.call({std::move(rule),
+    CHECK(envoy.call({rule,
                       {"brigade.done", "true"},
                       {"brigade.status", status},
                       {"brigade.details", details},

@@ -181,6 +181,7 @@ TEST_CASE("of a limit that is used up, a pressed node gets about half an equal p
         const std::size_t hot = cluster.other(after_leader);
         cluster.press({hot});
         std::vector<Stream> streams;
+        streams.reserve(count);
         for (std::size_t i = 0; i < count; ++i) {
           streams.push_back({.node = i, .per_second = 60});
         }
