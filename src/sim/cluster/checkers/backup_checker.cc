@@ -75,8 +75,9 @@ void BackupChecker::decided_after(const Request& request, const node::Decision& 
   }
   base::Tokens& admitted = after_[bucket];
   admitted += request.asked >= cleared_ ? taken : base::Tokens{};
-  if (const base::Tokens excess = std::max(has, admitted) - allowed(bucket, now);
-      excess > base::Tokens{}) {
+  // The `remaining` of a spread limit is an estimate (protocol 6.28), so only admissions count.
+  const base::Tokens shown = std::max(terms.spread ? taken : has, admitted);
+  if (const base::Tokens excess = shown - allowed(bucket, now); excess > base::Tokens{}) {
     fail(bucket, "has " + std::to_string(excess.as_double()) + " tokens too many");
   }
 }
