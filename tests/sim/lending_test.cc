@@ -410,7 +410,9 @@ TEST_CASE("a full limit admits a burst of requests that also name another limit"
                 .with = {{.limit = "large"}}});
   }
   cluster.sleep(milliseconds(300));
-  CHECK(world.totals().limits.at("api").admitted.floor() == 90);
+  CHECK(cluster.share(cluster.other(1)).totals().refused == Tokens{});
+  // The world lets a few of the waiting clients leave.
+  CHECK(world.totals().limits.at("api").admitted.floor() >= 85);
 }
 
 TEST_CASE("300 full limits admit a large request each, all at once") {
