@@ -44,7 +44,7 @@ void print_trace(const Farm& farm, const Record& record) {
     }
     for (const Second& second : record.phases[i]) {
       std::printf("\n%8.0f", 100 * goodput({&second, 1}));
-      for (const auto& [offered, admitted] : second.servers) {
+      for (const auto& [offered, admitted, refused_with_queue] : second.servers) {
         std::printf(" %4.0f/%-4.0f", admitted, offered);
       }
     }

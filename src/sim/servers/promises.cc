@@ -17,8 +17,6 @@ constexpr double kOfCapacity = 1.15;
 constexpr double kFloor = 1;  // requests per second
 // A server that is sent more of its capacity may have a long queue by chance.
 constexpr double kHasRoom = 0.75;
-// So may any server in a second in which it is sent this part of its capacity.
-constexpr double kFullByChance = 0.95;
 constexpr double kLostByChance = 0.01;
 
 std::string whole(double number) {
@@ -30,6 +28,7 @@ Second::AtServer sum_of(std::span<const Second> seconds, std::size_t server) {
   for (const Second& second : seconds) {
     sum.offered += second.servers[server].offered;
     sum.admitted += second.servers[server].admitted;
+    sum.refused_with_queue += second.servers[server].refused_with_queue;
   }
   return sum;
 }
@@ -64,16 +63,11 @@ std::string judge_relief(const Farm& farm, const Phase& phase, std::span<const S
   return {};
 }
 
-std::string judge_loss(std::span<const Second> seconds, std::size_t server, double capacity) {
-  auto [offered, admitted] = sum_of(seconds, server);
-  for (const Second& second : seconds) {
-    if (const Second::AtServer& at = second.servers[server];
-        at.offered > kFullByChance * capacity) {
-      admitted += at.offered - at.admitted;
-    }
-  }
-  return offered - admitted > kLostByChance * offered + 2
-             ? "was healthy, and refused " + whole(offered - admitted) + " of " + whole(offered)
+std::string judge_loss(std::span<const Second> seconds, std::size_t server) {
+  const auto [offered, admitted, refused_with_queue] = sum_of(seconds, server);
+  const double lost = offered - admitted - refused_with_queue;
+  return lost > kLostByChance * offered + 2
+             ? "was healthy, and refused " + whole(lost) + " of " + whole(offered)
              : "";
 }
 
@@ -94,7 +88,7 @@ std::string judge_server(const Farm& farm, const Record& record, std::size_t ser
     } else {
       const std::size_t skipped = std::min(recovering, phase.seconds);
       recovering -= skipped;
-      wrong = judge_loss(seconds.subspan(skipped), server, farm.capacity(server));
+      wrong = judge_loss(seconds.subspan(skipped), server);
     }
     if (!wrong.empty()) {
       return "in phase " + std::to_string(i) + " (" + name_of(phase.trouble) + "), server " +

@@ -15,7 +15,8 @@ using adaptive::Server;
 
 constexpr double kSampleEvery = 0.25;
 constexpr std::size_t kOffers = 3;
-constexpr double kBacklog = 2;  // deadlines of work; a server drops what comes beyond that
+constexpr double kLongQueue = 3;  // requests for each worker: the next takes four times as long
+constexpr double kBacklog = 2;    // deadlines of work; a server drops what comes beyond that
 
 // `busy`: the part of its workers.
 adapt::ServiceLoad load_of(const Farm& farm, const Phase& phase, std::size_t server, double busy) {
@@ -113,7 +114,12 @@ class Traffic {
       if (report) {
         request->report = std::move(report);
         call(request, server);
-      } else if (!request->servers.empty()) {
+        return;
+      }
+      if (static_cast<double>(server.requests()) >= kLongQueue * farm_.workers[server.number()]) {
+        ++request->second->servers[server.number()].refused_with_queue;
+      }
+      if (!request->servers.empty()) {
         limiter_.after(0, [this, request] { offer(request); });
       }
     });

@@ -16,6 +16,7 @@ struct Second {
   struct AtServer {
     double offered = 0;  // also those that another server has refused
     double admitted = 0;
+    double refused_with_queue = 0;  // each worker had three requests or more
   };
   double arrived = 0;
   double in_time = 0;
