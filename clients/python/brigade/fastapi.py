@@ -6,13 +6,17 @@ limited, for a limit with `per: key`. It may be async, and read the body.
 
 import asyncio
 import collections
+import contextlib
 import functools
+import time
 
 from ._base import BaseClient
 from ._asgi_preflights import defer
 from ._exemptions import is_preflight
 from ._http import HttpLimit
 from ._outcomes import BUSY
+
+_MAY_HAVE_LEFT_AFTER = 0.15  # seconds; a node takes no quicker request for a timeout
 
 
 class _Replayed:
@@ -70,8 +74,9 @@ class RateLimit(HttpLimit):
     async def _serve(self, calls, app, scope, receive, send):
         """The calls end with the response's last byte, before any background task. If the visitor leaves, they end when the
         handler does."""
+        import anyio
         from starlette.requests import ClientDisconnect
-        has_begun = False
+        has_begun, began, receiving, unread = False, time.monotonic(), 0, []
 
         def tell(name, value):
             for call in calls:
@@ -82,15 +87,28 @@ class RateLimit(HttpLimit):
                 call.end(error)
 
         async def watched_receive():
-            message = await receive()
+            nonlocal receiving
+            receiving += 1
+            try:
+                message = unread.pop() if unread else await receive()
+            finally:
+                receiving -= 1
             if message["type"] == "http.disconnect":
                 tell("outcome", "left")
             return message
+
+        async def look_for_visitor():
+            """A server drops the answer to a visitor who has left, and tells only a handler that reads."""
+            with contextlib.suppress(Exception), anyio.CancelScope() as at_once:
+                at_once.cancel()
+                unread.append(await watched_receive())
 
         async def watched_send(message):
             nonlocal has_begun
             if message["type"] == "http.response.start":
                 has_begun = True
+                if not receiving and time.monotonic() - began > _MAY_HAVE_LEFT_AFTER:
+                    await look_for_visitor()
                 tell("status", message["status"])
                 if message["status"] == 503 and (b"brigade-reason", BUSY.encode()) in message.get("headers", ()):
                     tell("outcome", "ignore")

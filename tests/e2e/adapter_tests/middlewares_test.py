@@ -104,6 +104,22 @@ class FastApiTest(unittest.TestCase):
         app = shop(AsyncClient(NODE, **PATIENT), limit="two", key=lambda request: request.body())
         self.assertEqual(asyncio.run(post(app, b"half", ends=False)), [])
 
+    def test_a_visitor_who_has_left_a_slow_handler_is_noticed(self):
+        async def slow(scope, receive, send):
+            await asyncio.sleep(0.2)
+            await send({"type": "http.response.start", "status": 200})
+            await send({"type": "http.response.body", "body": (await receive()).get("body", b"gone") if scope["path"] == "/" else b""})
+
+        async def visit(path, *parts):
+            async with AsyncClient(NODE, **PATIENT) as client:
+                app = brigade.fastapi.RateLimit(slow, client=client, limits=[Limit("shared", lambda _: "slow", used=lambda _: 1)])
+                with mock.patch.object(client, "_end_call", wraps=client._end_call) as ended:
+                    answer = await post(lambda scope, *rest: app({**scope, "path": path}, *rest), *parts, ends=False)
+                return answer, ended.call_args.args[2]
+
+        self.assertEqual(asyncio.run(visit("/unread")), ([200, b""], "left"))
+        self.assertEqual(asyncio.run(visit("/", b"late")), ([200, b"late"], "ok"))
+
     def test_the_estimate_is_free_if_the_visitor_leaves_while_the_body_is_read(self):
         async def left():
             async with AsyncClient(NODE, **PATIENT) as client:
