@@ -140,7 +140,7 @@ void Ceiling::advance(base::TimePoint now) {
     latest_.reset();
     load_ = {};
   }
-  flight_.advance(seconds, now);
+  flight_.advance(seconds, is_full(), now);
   follow_load(seconds);
   follow_use(seconds);
   trouble_ = find_trouble();
@@ -203,7 +203,7 @@ std::optional<double> Ceiling::least_for(Reason trouble) const {
     // Requests may be the cause, and nothing tells how much harm they do.
     return all_troubled_ ? calm_use_ : 0;
   }
-  if (flight_.stalled() && !all_troubled_) {
+  if (trouble == Reason::kSilence && !all_troubled_) {
     return 0;
   }
   const double demand = use_ + refusing_;

@@ -14,12 +14,14 @@ constexpr double kLate = 1.5;
 constexpr double kJitter = 0.02;
 // Slow routes beside quick ones make only some requests late. A queue makes nearly all late.
 constexpr double kMostly = 0.5;  // of those that are usually in time
+constexpr double kMostlyWithoutOtherSign = 0.8;
 constexpr double kDeviations = 3;
 constexpr double kNearlyAllLate = 0.95;
 // The allowed latency: its least, and multiples of the usual one, of the one without a queue, and
 // of the timeout.
 constexpr double kAlwaysTolerated = 0.15;
 constexpr double kOfUsual = 4.5;
+constexpr double kOfEarlyUsual = 1.7;
 constexpr double kOfUnqueued = 1.5;
 constexpr double kOfUnqueuedAtLeast = 1.2;
 constexpr double kOfTimeout = 0.65;
@@ -42,15 +44,20 @@ constexpr double kLately = 2;
 // Silence counts once so many requests have no report, at a node where nearly all had one.
 constexpr double kUnansweredLeast = 8;
 constexpr double kReliable = 0.8;
-constexpr double kStallLasts = 10;
-constexpr double kSilenceLasts = 30;
+constexpr double kUnreportedKept = 30;
+// Then the clients are taken to report no more.
+constexpr double kSilenceLasts = 600;
 
 constexpr double kSlackGrowth = 0.5;  // per second
+constexpr double kSlackLatency =
+    0.25;  // a slower server shows the effect later, so it grows slower
 constexpr double kSlackMost = 16;
 
 constexpr double kProbeEvery = 30;
-// A usual latency that was measured for less than this may include a queue, so a probe comes soon.
-constexpr double kUsualTrustedAfter = 5;
+// A usual latency that was measured for less than this may be that of a server in trouble.
+constexpr double kUsualTrustedAfter = 10;
+constexpr double kFirstProbeAfter = 3;
+constexpr double kUsualFallsBy = 2;
 
 void approach(double& value, double sample, double gain) {
   value += (sample - value) * std::min(gain, 1.0);
@@ -107,7 +114,8 @@ void FlightBound::ignored() {
 
 // ---- estimates ----
 
-void FlightBound::advance(double seconds, base::TimePoint now) {
+void FlightBound::advance(double seconds, bool is_full, base::TimePoint now) {
+  since_full_ = is_full ? 0 : since_full_ + seconds;
   const Batch batch = std::exchange(batch_, {});
   since_refusal_ += seconds;
   since_timeouts_ += seconds;
@@ -127,8 +135,8 @@ void FlightBound::advance(double seconds, base::TimePoint now) {
     const double longest =
         std::max({latency_, 2 * usual_, batch.latency / std::max(batch.timed, 1.0)});
     open_.forget_older(to_duration(kLate * longest + 2 * report_delay()), now);
-  } else if (since_report_ > kStallLasts) {
-    open_.forget_older(to_duration(std::max(kSilenceLasts, kLate * latency_)), now);
+  } else if (since_report_ > kUnreportedKept) {
+    open_.forget_older(to_duration(std::max(kUnreportedKept, kLate * latency_)), now);
   }
 }
 
@@ -168,14 +176,18 @@ void FlightBound::follow_latency(const Batch& batch) {
   unqueued_ = std::min(unqueued_, kClearly * latency_);
   const double count = batch.timed - batch.failed;
   const double per_second = std::max(throughput_, 1.0);
-  // Under a short timeout, the bound keeps a queue that makes few requests late.
-  const bool may_queue = probe_ || (throttles() && since_timeouts_ < kTimeoutRemembered);
+  const bool may_queue = probe_ || (throttles() && is_bound_tight());
+  const double mix = kMixSpan * per_second + kMixLeast;
+  approach(recent_, mean, recent_ == 0 ? 1 : batch.timed / (batch.timed + mix));
+  if (recent_ * kUsualFallsBy < usual_) {
+    usual_weight_ = std::min(usual_weight_, mix);  // it was learned during some trouble
+  }
   if (count > 0 && (usual_ == 0 || (!is_slow() && !may_queue))) {
     usual_weight_ = std::min(usual_weight_, kUsualSpan * per_second) + count;
     approach(usual_, (batch.latency - batch.timeout_latency) / (batch.timed - batch.timeouts),
              count / usual_weight_);
     approach(usually_late_, (batch.late - batch.failed) / count,
-             count / std::min(usual_weight_, kMixSpan * per_second + kMixLeast));
+             count / std::min(usual_weight_, mix));
   } else if (count > 0 && !throttles()) {
     // A server that stays slower is taken as normal after some minutes. A queue never is.
     approach(usual_, std::min(mean, kClearly * usual_), count / (kUsualSpan * per_second));
@@ -189,7 +201,7 @@ void FlightBound::follow_throughput(const Batch& batch, double seconds) {
   const double span = std::max(3 * report_delay(), tolerated() / 2);
   const double done = batch.timed - batch.failed + batch.ignored;
   approach(throughput_, done / seconds, seconds / (span + seconds));
-  measured_for_ += usual_ > 0 && !is_slow() ? seconds : 0;
+  measured_for_ += usual_ > 0 && !is_slow() && !throttles() ? seconds : 0;
 }
 
 double FlightBound::report_delay() const {
@@ -198,8 +210,17 @@ double FlightBound::report_delay() const {
 
 bool FlightBound::is_slow() const {
   const double noise = std::sqrt(usually_late_ * (1 - usually_late_) / (2 * kAveraged + 1));
-  const double margin = std::max(kMostly * (1 - usually_late_), kDeviations * noise);
+  const double mostly = is_queue_likely() ? kMostly : kMostlyWithoutOtherSign;
+  const double margin = std::max(mostly * (1 - usually_late_), kDeviations * noise);
   return late_ > std::min(usually_late_ + margin, kNearlyAllLate);
+}
+
+bool FlightBound::is_bound_tight() const {
+  return since_timeouts_ < kTimeoutRemembered || measured_for_ < kUsualTrustedAfter;
+}
+
+bool FlightBound::is_queue_likely() const {
+  return since_timeouts_ < kTimeoutRemembered || since_full_ < kLately;
 }
 
 double FlightBound::tolerated() const {
@@ -207,7 +228,9 @@ double FlightBound::tolerated() const {
 }
 
 double FlightBound::allowed_latency() const {
-  const double wanted = std::max(tolerated(), kOfUnqueued * unqueued_);
+  const double of_usual = measured_for_ < kUsualTrustedAfter ? kOfEarlyUsual : kOfUsual;
+  const double wanted =
+      std::max({acceptable_, of_usual * usual_, kAlwaysTolerated, kOfUnqueued * unqueued_});
   const double least = std::max(kOfUnqueuedAtLeast * unqueued_, kLate * usual_ + kJitter);
   return since_timeouts_ < kTimeoutRemembered
              ? std::min(wanted,
@@ -228,19 +251,24 @@ void FlightBound::move_bound(double seconds) {
   } else {
     // Requests that nobody reports seem to be in flight, and are missing from the throughput.
     const bool has_no_queue =
-        !is_slow() && latency_ < std::min(kClearly * usual_ + kJitter, allowed / kLate);
-    const double change = has_no_queue ? kSlackGrowth : latency_ > allowed ? -2 * kSlackGrowth : 0;
+        (!is_slow() && latency_ < std::min(kClearly * usual_ + kJitter, allowed / kLate)) ||
+        (throttles() && !is_queue_likely() && latency_ * kClearly < allowed &&
+         (!has_probed_ || latency_ < kClearly * unqueued_));
+    const double growth = kSlackGrowth * std::min(1.0, kSlackLatency / latency_);
+    const double change = has_no_queue ? growth : latency_ > allowed ? -4 * kSlackGrowth : 0;
     slack_ = std::clamp(slack_ * (1 + change * std::min(seconds, 0.5)), 1.0, kSlackMost);
     const double unseen = received_ < kReliable * expected_ ? expected_ / received_ : 1;
     // While most requests are in time, a high latency is that of slow routes.
-    const double needed = is_slow() || since_timeouts_ < kTimeoutRemembered
-                              ? allowed
-                              : std::max(allowed, kLate * latency_);
+    const double needed =
+        is_slow() || is_bound_tight() ? allowed : std::max(allowed, kLate * latency_);
     bound_ = throughput_ * unseen * slack_ * needed + 1;
   }
   const bool binds = is_slow() && throttles();
   too_slow_for_ = binds && latency_ > kClearly * allowed ? too_slow_for_ + seconds : 0;
-  unprobed_for_ += binds ? seconds * (measured_for_ < kUsualTrustedAfter ? 10 : 1) : 0;
+  // A queue would fill the allowed latency, unless the server is that slow by itself.
+  const bool is_due = !has_probed_ && (measured_for_ < kUsualTrustedAfter || !is_queue_likely());
+  unprobed_for_ += binds ? seconds * (is_due ? kProbeEvery / kFirstProbeAfter : 1) : 0;
+  has_probed_ = has_probed_ && bound_ > 0;
   // A backlog has drained within two latencies.
   if (binds && failing_ < 0.5 && (unprobed_for_ > kProbeEvery || too_slow_for_ > 2 * latency_)) {
     probe_ = {.before = latency_, .restored = bound_};
@@ -268,7 +296,7 @@ void FlightBound::run_probe(const Batch& batch, double seconds) {
   unqueued_ = std::min(found, probe.before);
   usual_ = std::min(usual_, kClearly * unqueued_);
   bound_ = probe.restored;
-  measured_for_ = kUsualTrustedAfter;
+  has_probed_ = true;
   unprobed_for_ = too_slow_for_ = 0;
   probe_.reset();
 }
@@ -294,10 +322,6 @@ std::optional<Reason> FlightBound::trouble() const {
     return failing_ > 0.5 ? Reason::kOverload : Reason::kLatency;
   }
   return std::nullopt;
-}
-
-bool FlightBound::stalled() const {
-  return trouble() == Reason::kSilence && silent_for_ < kStallLasts + tolerated();
 }
 
 void FlightBound::describe(CeilingStatus& status) const {

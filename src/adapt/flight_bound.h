@@ -35,8 +35,9 @@ class FlightBound {
   // It has ended, and says nothing about the server.
   void ignored();
 
-  // Takes in what has happened in the `seconds` since the last call.
-  void advance(double seconds, base::TimePoint now);
+  // Takes in what has happened in the `seconds` since the last call. `is_full`: the server's CPU or
+  // network is.
+  void advance(double seconds, bool is_full, base::TimePoint now);
 
   // Most requests are reported.
   [[nodiscard]] bool informed() const;
@@ -44,8 +45,6 @@ class FlightBound {
   [[nodiscard]] bool throttles() const;
   // What a shorter queue has not cured yet: kLatency, kOverload or kSilence.
   [[nodiscard]] std::optional<Reason> trouble() const;
-  // The reports have just stopped, as if the server hung.
-  [[nodiscard]] bool stalled() const;
   [[nodiscard]] double throughput() const { return throughput_; }
   [[nodiscard]] double allowed_latency() const;
   void describe(CeilingStatus& status) const;
@@ -82,6 +81,10 @@ class FlightBound {
   // How long clients keep an outcome before they report it, at most.
   [[nodiscard]] double report_delay() const;
   [[nodiscard]] bool is_slow() const;
+  // The bound keeps a queue that makes few requests late: under a timeout, or after the start.
+  [[nodiscard]] bool is_bound_tight() const;
+  // Timeouts, or a full resource, say that slow requests have stood in a queue.
+  [[nodiscard]] bool is_queue_likely() const;
   // The allowed latency, if the server itself is as fast as usual.
   [[nodiscard]] double tolerated() const;
 
@@ -91,12 +94,14 @@ class FlightBound {
   double bound_ = 0;  // 0: none
   double slack_ = 1;  // a factor on it, which grows while it refuses requests without a queue
   std::optional<Probe> probe_;
+  bool has_probed_ = false;  // since there is a bound
   double acceptable_ = 0;
 
   // Moving averages.
   double throughput_ = 0;  // of requests that did not fail
   double latency_ = 0;
-  double late_ = 0;  // this and the next two: parts of the outcomes
+  double recent_ = 0;  // the latency over a few seconds
+  double late_ = 0;    // this and the next two: parts of the outcomes
   double failing_ = 0;
   double timing_out_ = 0;
   double usual_ = 0;  // latency; 0: not known
@@ -115,6 +120,7 @@ class FlightBound {
   double since_report_ = kLongAgo;
   double since_refusal_ = kLongAgo;
   double since_timeouts_ = kLongAgo;
+  double since_full_ = kLongAgo;
   double silent_for_ = 0;
   double too_slow_for_ = 0;  // above the allowed latency
   double troubled_for_ = 0;  // above the tolerated one, or failing

@@ -27,6 +27,7 @@ struct Server {
   int burst = 1;                // requests that arrive together
   double backlog = 1000;        // seconds of work; it drops what is beyond that
   bool visitors_leave = false;  // at the deadline, and their work is dropped
+  bool sees_visitors = true;    // otherwise late answers are reported as served, when they end
   bool hangs = false;
   bool counts_cpu = true;  // its busy workers show as CPU
   ServiceLoad load = {};
@@ -100,14 +101,14 @@ class Trial {
                                                                                           : ends;
     seen.in_time += took <= server.deadline ? 1 : 0;
     if (chance() < server.reported) {
-      ends_.emplace(now_ + std::min(took, server.deadline), took);
+      ends_.emplace(server.sees_visitors ? now_ + std::min(took, server.deadline) : ends, took);
     }
   }
 
   void report() {
     for (; !ends_.empty() && ends_.begin()->first <= now_; ends_.erase(ends_.begin())) {
       const double took = ends_.begin()->second;
-      if (took <= server.deadline) {
+      if (took <= server.deadline || !server.sees_visitors) {
         ceiling.flight().served(to_duration(took));
       } else if (server.visitors_leave) {
         ceiling.flight().left(to_duration(server.deadline));
@@ -238,6 +239,51 @@ TEST_CASE("a node that starts beside a slow server relieves it") {
   }
 }
 
+TEST_CASE("a node that starts beside a slow server bounds its queue, though it sees no timeout") {
+  Trial trial({.demand = 30,
+               .workers = 8,
+               .work = 0.6,
+               .deadline = 2,
+               .sees_visitors = false,
+               .counts_cpu = false});
+  trial.run(15);
+  CHECK(trial.run(20).in_time > 11);
+  trial.server.work = 0.04;
+  trial.run(20);
+  CHECK(trial.ceiling.status().usual_latency < base::milliseconds(100));
+  trial.server.work = 0.6;
+  trial.run(5);
+  CHECK(trial.run(20).in_time > 10);
+}
+
+TEST_CASE("servers that all get slower without a queue soon refuse nearly nothing") {
+  for (const double work : {0.1, 0.16, 0.4}) {
+    CAPTURE(work);
+    Trial trial({.demand = 30, .workers = 500, .work = 0.02, .deadline = 2});
+    trial.ceiling.set_all_troubled(true);
+    trial.run(30);
+    trial.server.work = work;
+    trial.run(6);
+    const Seen seen = trial.run(40);
+    CHECK(seen.admitted > 0.99 * seen.offered);
+  }
+}
+
+TEST_CASE("slow routes may become the majority") {
+  for (const std::uint64_t seed : {1, 2, 3, 4}) {
+    Trial trial({.demand = 30,
+                 .workers = 500,
+                 .work = 0.01,
+                 .deadline = 2,
+                 .size = [](double chance) { return chance < 0.1 ? 40 : 1; }},
+                seed);
+    trial.run(30);
+    trial.server.size = [](double chance) { return chance < 0.7 ? 40 : 1; };
+    const Seen seen = trial.run(20);
+    CHECK(seen.admitted > 0.98 * seen.offered);
+  }
+}
+
 TEST_CASE("a change towards slow routes is no queue") {
   Trial trial({.demand = 20, .workers = 200, .work = 0.02, .deadline = 10});
   trial.run(60);
@@ -311,6 +357,7 @@ TEST_CASE("a server that hangs gets only the floor, and is back with its first a
   trial.server.hangs = true;
   trial.run(5);
   CHECK(trial.run(4).admitted == doctest::Approx(3).epsilon(0.4));
+  CHECK(trial.run(120).admitted == doctest::Approx(3).epsilon(0.1));
   CHECK(trial.ceiling.status().cause == Reason::kSilence);
   trial.server.hangs = false;
   trial.run(6);
@@ -321,7 +368,10 @@ TEST_CASE("clients that stop reporting are not throttled for good") {
   Trial trial({});
   trial.run(10);
   trial.server.reported = 0;
-  trial.run(36);
+  trial.ceiling.set_all_troubled(true);
+  CHECK(trial.run(30).admitted > 55);
+  trial.ceiling.set_all_troubled(false);
+  trial.run(580);
   CHECK(trial.refuses_nothing(30));
 }
 

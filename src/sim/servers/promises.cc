@@ -10,8 +10,6 @@ namespace {
 
 constexpr std::size_t kRelievedAfter = 5;
 constexpr std::size_t kBackAfter = 15;
-// Then a silent server gets requests again, since only its reports may have ended (protocol 10.4).
-constexpr std::size_t kSilentAtFloor = 10;
 // A server whose queue has drained takes a little more than it can do.
 constexpr double kOfCapacity = 1.15;
 constexpr double kFloor = 1;  // requests per second
@@ -50,8 +48,7 @@ std::string judge_relief(const Farm& farm, const Phase& phase, std::span<const S
   const bool hangs = phase.trouble == Trouble::kHang;
   const double capacity =
       hangs ? kFloor : farm.capacity(phase.server) / phase.slowdown_of(phase.server);
-  const std::span later =
-      seconds.first(hangs ? kSilentAtFloor : seconds.size()).subspan(kRelievedAfter);
+  const std::span later = seconds.subspan(kRelievedAfter);
   for (const std::span span : {later.first(2), later}) {
     const double possible = capacity * static_cast<double>(span.size());
     const double admitted = sum_of(span, phase.server).admitted;
