@@ -5,6 +5,7 @@ using Cxx = import "/capnp/c++.capnp";
 using Advances = import "advances.capnp";
 using Bans = import "bans.capnp";
 using Common = import "common.capnp";
+using Queues = import "queues.capnp";
 using Slots = import "slots.capnp";
 using Counters = import "counters.capnp";
 using Usage = import "usage.capnp";
@@ -242,6 +243,7 @@ struct Handover {
   waiting @11 :List(Waiting);
   refusalsAtMs @12 :Int64;
   advances @13 :List(Advances.OpenAdvance);
+  queues @14 :List(Queues.HandedQueue);
 
   struct Session {
     account @0 :UInt64;

@@ -113,6 +113,7 @@ struct LimitSpec {
   predict @31 :Bool;  # not in Sizing, where it would make every stored limit longer
   protect @32 :Bool;
   adaptPerNode @33 :Bool;  # not in Adapt, so that a limit has the same size with it
+  maxPauseMs @34 :UInt32;  # fills a gap, likewise
 
   struct Adapt {
     minSlots @0 :UInt32;

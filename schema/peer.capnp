@@ -12,6 +12,7 @@ using History = import "history.capnp";
 using Records = import "records.capnp";
 using Raft = import "raft.capnp";
 using Reports = import "reports.capnp";
+using Queues = import "queues.capnp";
 using Slots = import "slots.capnp";
 using Usage = import "usage.capnp";
 using Counters = import "counters.capnp";
@@ -69,6 +70,9 @@ struct Frame {
     deputyReplies @45 :List(Advances.DeputyReply);
     clockQuery @46 :ClockReading;
     clockReply @47 :ClockReading;
+    queueUpdate @48 :Queues.QueueUpdate;
+    queueNews @49 :Queues.QueueNews;
+    queueNotice @50 :Queues.QueueNotice;
   }
 }
 
@@ -308,6 +312,7 @@ enum Reason {
   queueFull @7;
   unavailable @8;
   serverBusy @9;
+  paused @10;
 }
 
 struct DecisionReply {
@@ -375,6 +380,7 @@ struct DecisionRequests {
     sent @24 :Int64;
     call @25 :Common.CallName;
     report @26 :Common.UseReport;  # null: it is none
+    queue @27 :Queues.QueueAsk;  # null: it does not wait
   }
 }
 
@@ -542,6 +548,7 @@ struct SurveyReply {
     requests @10 :History.RequestCounts;  # null: none
     loans @11 :List(History.Loan);
     ceiling @12 :Reports.Ceiling;  # null: the limit has none
+    waits @13 :Queues.WaitReport;  # null: nobody waits
   }
   struct Change {
     atMs @0 :Int64;

@@ -19,7 +19,7 @@ bool fills_within(const LimitSpec& spec, std::int64_t seconds) {
 
 bool can_be_spread(const LimitSpec& spec) {
   return !spec.per_key && !spec.charges && !spec.has_windows() && !spec.blocked() &&
-         !spec.has_slots();
+         !spec.has_slots() && !spec.pauses();
 }
 
 }  // namespace

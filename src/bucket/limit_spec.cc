@@ -49,11 +49,26 @@ Status validate_regional(const LimitSpec& spec) {
        {std::pair(spec.mode == Mode::kStrict, "mode: strict"),
         std::pair(spec.has_slots(), "in_flight"), std::pair(spec.ban.enabled(), "ban"),
         std::pair(spec.charges, "overdraft: charge"), std::pair(has_overage, "overage"),
-        std::pair(spec.adapts_rate(), "adapt")}) {
+        std::pair(spec.adapts_rate(), "adapt"), std::pair(spec.pauses(), "max_pause")}) {
     if (has) {
       return Error{"regional: expected only without `" + std::string(field) +
                    "`, which needs a key's owner to see every request"};
     }
+  }
+  return base::ok();
+}
+
+Status validate_pause(const LimitSpec& spec) {
+  if (spec.max_pause < base::Duration::zero() || spec.max_pause > kPauseMax ||
+      spec.max_pause % base::milliseconds(1) != base::Duration::zero()) {
+    return Error{"max_pause: expected whole milliseconds, and at most 24h"};
+  }
+  if (spec.pauses() && spec.ban.enabled()) {
+    return Error{"max_pause: expected only without `ban`: use two limits in one request"};
+  }
+  if (spec.pauses() && spec.spread == Spread::kYes) {
+    return Error{
+        "max_pause: expected only without `spread: true`: one node must see every request"};
   }
   return base::ok();
 }
@@ -236,6 +251,9 @@ Status validate(const LimitSpec& spec) {
   if (auto status = spec.ban == BanSpec() ? base::ok() : validate(spec.ban); !status) {
     return status;
   }
+  if (auto status = validate_pause(spec); !status) {
+    return status;
+  }
   if (auto status = validate_sizing(spec); !status) {
     return status;
   }
@@ -292,7 +310,7 @@ Status meaningful(const LimitSpec& spec) {
   if (is_owned(kind_of(spec)) && !spec.per_key && !spec.blocked() && shares) {
     return Error{
         "bucket, lend and fairness: expected only where nodes have shares: without "
-        "`spread: false` and `window`"};
+        "`spread: false`, `max_pause` and `window`"};
   }
   return base::ok();
 }

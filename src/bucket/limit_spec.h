@@ -82,6 +82,8 @@ constexpr std::uint32_t kInFlightMax = 100'000;
 constexpr base::Duration kHoldMin = base::milliseconds(10);
 constexpr base::Duration kHoldMax = base::seconds(600);  // as long as a reservation lasts
 
+constexpr base::Duration kPauseMax = base::seconds(86'400);
+
 // The limits of CL.THROTTLE, which nobody declares, have names that begin like this.
 constexpr std::string_view kImplicitNames = "cl.throttle/";
 // Operators see all of them together under this name.
@@ -115,6 +117,7 @@ struct LimitSpec {
   base::Duration hold = base::seconds(30);  // a slot that nobody settles ends at this age
   AdaptSpec adapt = {};
   BanSpec ban = {};
+  base::Duration max_pause{0};  // the longest for which a client may pause it or a key; 0: none may
   Plans plans = {};
   Patterns match = {};
   bool keep_keys = true;      // the text of a key is stored beside its use and its ban
@@ -140,6 +143,9 @@ struct LimitSpec {
   [[nodiscard]] bool has_ceilings() const { return adapt.per_node; }
   // Whether clients should report how its requests end.
   [[nodiscard]] bool takes_reports() const { return adapts_rate() || has_ceilings(); }
+  [[nodiscard]] bool pauses() const { return max_pause > base::Duration::zero(); }
+  // A pause is kept and enforced as a ban.
+  [[nodiscard]] bool has_bans() const { return ban.enabled() || pauses(); }
   [[nodiscard]] bool is_max_min() const { return fairness != Fairness::kProportional; }
   // Whether it sets `bucket`, `lend` or `fairness`, which are about the shares of nodes.
   [[nodiscard]] bool tunes_shares() const {

@@ -27,7 +27,7 @@ constexpr Prerequisite needs_keys(std::string_view why, bool is_for_validity) {
 constexpr Prerequisite kNeedsStoredKeys{
     .holds =
         [](const LimitSpec& spec) {
-          return spec.per_key && (spec.has_windows() || spec.ban.enabled());
+          return spec.per_key && (spec.has_windows() || spec.has_bans());
         },
     .what = "`per: key`, and `window` or `ban`",
     .why = ": no other limit stores the keys that use it",

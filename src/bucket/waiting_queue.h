@@ -35,6 +35,7 @@ struct Waiting {
   std::size_t priority = 0;  // index of its class
   base::TimePoint deadline;
   bool for_loan = false;  // only for what others may lend: own minting comes too late for it
+  base::TimePoint waits_until = {};  // if it may wait, and come again after a refusal
   friend bool operator==(const Waiting&, const Waiting&) = default;
 };
 

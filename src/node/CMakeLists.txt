@@ -57,15 +57,20 @@ brigade_room(node
     decide/price.cc
     decide/priced_requests.cc
     decide/server_ceilings.cc
+    decide/queue_client.cc
     decide/quota_limits.cc
     decide/refused_keys.cc
     decide/reservation_client.cc
     decide/sessions.cc
     decide/slot_client.cc
+    decide/waiters.cc
     leader/ban_gate.cc
     leader/changed_keys.cc
     leader/counter_reader.cc
     leader/given_advances.cc
+    leader/queues/queue_server.cc
+    leader/queues/token_supply.cc
+    leader/queues/turn_queue.cc
     leader/report_cycles.cc
     leader/reported_limit.cc
     leader/reported_limits.cc
@@ -85,6 +90,7 @@ brigade_room(node
     lease/quota_share.cc
     lease/session_client.cc
     lease/shared_limit_leases.cc
+    lease/shared_limit_turns.cc
     lease/token_borrower.cc
     lease/token_collection.cc
     owner/v9/calendar_windows.cc
@@ -100,7 +106,6 @@ brigade_room(node
     owner/room_waits.cc
     owner/slots/slot_owner.cc
     owner/slots/slot_pool.cc
-    owner/slots/slot_queue.cc
     owner/strict_preview.cc
     owner/v9/usage_notes.cc
     shard/converted_entry.cc

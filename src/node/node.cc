@@ -47,10 +47,15 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
       deputies_(context_, regions_, limits_, decisions_),
       multi_acquires_(limits_, decisions_, reservations_, slots_, outbox_,
                       [this] { return admin_.has_version(kCallsVersion); }),
+      waiters_(context_, {.limits = limits_,
+                          .multi_acquires = multi_acquires_,
+                          .clock = agreed_clock_,
+                          .take = std::bind_front(&Node::take_here, this),
+                          .has_queues = [this] { return admin_.has_version(kQueuesVersion); }}),
       reporter_(context_, limits_, quotas_),
       priced_(context_, {.limits = limits_,
                          .reporter = reporter_,
-                         .multi_acquires = multi_acquires_,
+                         .waiters = waiters_,
                          .reservations = reservations_,
                          .take = std::bind_front(&Node::take, this),
                          .report = std::bind_front(&Node::report, this)}),
@@ -140,19 +145,25 @@ std::optional<Decision> Node::take_passed(std::span<const AcquireRequest> reques
 }
 
 void Node::end_wait(Ticket ticket, Instant now) {
-  if (limits_.end_wait(ticket)) {
+  if (!waiters_.end_wait(ticket, now) && limits_.end_wait(ticket)) {
     outbox_.answer(Answer{.ticket = ticket, .decision = {}});
-  } else if (!multi_acquires_.end_wait(ticket, now)) {
-    decisions_.end_wait_of(ticket, now);
   }
 }
 
 bool Node::take(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
                 Decision& out) {
+  if (request.wait != Duration::zero()) [[unlikely]] {
+    return waiters_.acquire(served, request, ticket, now, out);
+  }
+  const bucket::LimitSpec& spec = served.config.spec;
+  return !(served.has_owner && spec.regional && deputies_.pass_on(spec, request, ticket, now)) &&
+         take_here(served, request, ticket, now, out);
+}
+
+bool Node::take_here(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
+                     Decision& out) {
   if (served.has_owner) {
-    const bucket::LimitSpec& spec = served.config.spec;
-    return !(spec.regional && deputies_.pass_on(spec, request, ticket, now)) &&
-           decisions_.acquire(served, request, ticket, now, out);
+    return decisions_.acquire(served, request, ticket, now, out);
   }
   if (!limits_.acquire(served, request, ticket, now, out)) {
     return false;
@@ -178,6 +189,23 @@ bool Node::take(ServedLimit& served, const AcquireRequest& request, Ticket ticke
   return decision;
 }
 
+std::optional<Decision> Node::pause(const PauseRequest& request, Ticket ticket, Instant now) {
+  const ServedLimit* const served = limits_.find(request.limit);
+  if (const auto refusal = limits_.refusal(served, {.limit = request.limit, .key = request.key})) {
+    return Decision{.verdict = *refusal};
+  }
+  const bucket::LimitSpec& spec = served->config.spec;
+  if (!spec.pauses() || request.lasts <= Duration::zero()) {
+    return Decision{.verdict = Verdict::kBadRequest};
+  }
+  if (!spec.per_key && !request.key.empty()) {
+    return Decision{.verdict = Verdict::kKeyUnwanted};  // it names a tenant
+  }
+  Decision decision;
+  return decisions_.pause(*served, request, ticket, now, decision) ? std::optional(decision)
+                                                                   : std::nullopt;
+}
+
 std::optional<SettleReply> Node::settle_reservation(const SettleRequest& request, Ticket ticket,
                                                     Instant now) {
   // A member with an older program would not understand it.
@@ -201,6 +229,7 @@ void Node::abandon(Ticket ticket, Instant now) {
   history_.abandon(ticket);
   ceilings_.abandon(ticket);
   priced_.abandon(ticket);
+  waiters_.abandon(ticket, now);
   limits_.abandon(ticket);
   decisions_.abandon(ticket, now);
   multi_acquires_.abandon(ticket, now);
@@ -360,6 +389,7 @@ bool Node::note_leader(ShardId shard, NodeId leader, std::uint64_t term, Instant
   }
   sessions_.of(shard).follow_hint(now);
   decisions_.new_leader(shard, now);
+  waiters_.new_leader(shard);
   admin_.new_leader(now);
   reporter_.new_leader(now);
   return true;
@@ -398,6 +428,8 @@ void Node::to_leader(NodeId from, ShardId shard, const Message& message, Instant
     elsewhere(SlotSettleReply{.ticket = message.ticket});
   } else if constexpr (std::is_same_v<Message, ProposeRequest>) {
     elsewhere(ProposeReply{.ticket = message.ticket});
+  } else if constexpr (std::is_same_v<Message, QueueUpdate>) {
+    elsewhere(QueueNews{.shard = shard, .process = message.process});
   } else if (from != config_.id) {
     outbox_.send(from, hint);
   }
@@ -469,7 +501,8 @@ void Node::received(NodeId from, const PeerMessage& message, Instant now) {
       [&](const LeaseReturn& m) {
         is_of_key(m.ledger) ? to_leader(from, home_of(m.ledger), m, now) : limits_.on(from, m, now);
       },
-      [&](const TokensFound& m) { limits_.on(m, now); },
+      [&](const AnyOf<TokensFound, QueueNotice> auto& m) { limits_.on(m, now); },
+      [&](const QueueNews& m) { waiters_.on(from, m, now); },
       [&](const ProposeReply& m) {
         outbox_.on(m);
         sessions_.on(from, m, now);
@@ -572,6 +605,8 @@ void Node::settle(Instant now, Actions& out) {
   sessions_.run(now, [&](ShardId shard) { return limits_.demands(shard, now); });
   quotas_.run(now);
   priced_.run(now);
+  waiters_.run(now);
+  waiters_.send(now);
   reporter_.run(now);
   limits_.run(now, out);
   decisions_.run_keys(now);  // leases go back before the requests that need their tokens
@@ -620,6 +655,7 @@ void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
     }
   }
   outbox_.flush(out);
+  waiters_.finish(out.answers, now);
   deputies_.collect(out.answers, now);
   std::ranges::move(outbox_.take_sends(), std::back_inserter(out.sends));
   priced_.finish(out.answers, now);
@@ -638,7 +674,7 @@ TimePoint Node::next_deadline(Instant now) const {
        decisions_.next_deadline(), reservations_.next_deadline(), slots_.next_deadline(),
        multi_acquires_.next_deadline(now), admin_.next_deadline(now), priced_.next_deadline(),
        reporter_.next_deadline(), advances_.next_deadline(), deputies_.next_deadline(),
-       lifecycle_.next_deadline(), agreed_clock_.next_round()});
+       lifecycle_.next_deadline(), waiters_.next_deadline(), agreed_clock_.next_round()});
 }
 
 // ---- state ----

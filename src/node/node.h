@@ -71,6 +71,9 @@ class Node {
   }
   // Nobody waits for this ticket any more.
   void abandon(Ticket ticket, Instant now);
+  // Like an acquire. If it is decided, `ban_left` is the rest of the pause. kBadRequest: the limit
+  // has no `max_pause`.
+  std::optional<Decision> pause(const PauseRequest& request, Ticket ticket, Instant now);
   // From 1 on, the driver should hold further requests back (protocol O1).
   [[nodiscard]] double room_taken(Instant now) {
     return config_.rules.bug == Bug::kRoomUnlimited ? 0 : outbox_.room().fill(now.slow);
@@ -190,7 +193,10 @@ class Node {
   // Decides for the tokens that the request names, into `out`. False: the answer comes later.
   bool take(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
             Decision& out);
-  // The same, if this node's ceiling has room for it.
+  // The same without waiting, and never by a deputy.
+  bool take_here(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
+                 Decision& out);
+  // The same as take(), if this node's ceiling has room for it.
   bool take_under_ceiling(const AcquireRequest& request, Ticket ticket, Instant now, Decision& out);
   // Decides what has passed the ceilings.
   std::optional<Decision> take_passed(std::span<const AcquireRequest> requests, bool several,
@@ -235,12 +241,13 @@ class Node {
   DecisionClient decisions_;
   Deputies deputies_;
   MultiAcquires multi_acquires_;
+  AgreedClock agreed_clock_;
+  Waiters waiters_;
   LimitReporter reporter_;
   PricedRequests priced_;
   ServerCeilings ceilings_;
   ReplicaHost replica_host_;
   Lifecycle lifecycle_;
-  AgreedClock agreed_clock_;
   WallClock wall_clock_;
   LoadReport load_;
   OverloadDetector overload_;

@@ -47,7 +47,7 @@ void fields(auto io, Is<node::DeputyReply> auto& reply) {
   CHOICE(State, reply.state, node::DeputyReply::State::kDeclined, "state");
   CHOICE(Verdict, reply.verdict, node::Verdict::kChargeUnwanted, "verdict");
   CHOICE(Source, reply.source, node::Source::kShadow, "source");
-  CHOICE(Reason, reply.reason, node::Reason::kServerBusy, "reason");
+  CHOICE(Reason, reply.reason, node::Reason::kPaused, "reason");
   FIELD(Exempt, reply.exempt);
   FIELD(Remaining, reply.remaining, tokens);
   FIELD(RetryAfter, reply.retry_after, wait);

@@ -56,6 +56,7 @@ void fields(auto io, Is<node::DecisionRequest> auto& ask) {
   FIELD_IF_ANY(KeyText, ask.key_text, key_text);
   STRUCT_IF_ANY(Ban, ask.ban);
   OPTIONAL(Advance, ask.advance);
+  OPTIONAL(Queue, ask.queue);
   STRUCT_IF(Slot, ask.slot, ask.slot.wanted);
 }
 

@@ -10,6 +10,7 @@
 #include "wire/ban_fields.h"
 #include "wire/charge_fields.h"
 #include "wire/common_fields.h"
+#include "wire/queue_fields.h"
 #include "wire/reservation_fields.h"
 #include "wire/restore_fields.h"
 #include "wire/slot_fields.h"
@@ -248,6 +249,7 @@ void fields(auto io, Is<node::Handover> auto& command) {
   LIST_IF_ANY(Forgotten, command.forgotten);
   LIST_IF_ANY(Advances, command.advances);
   LIST_IF_ANY(Waiting, command.waiting);
+  LIST_IF_ANY(Queues, command.queues);
 }
 
 void fields(auto io, Is<node::RemoveNode> auto& command) {

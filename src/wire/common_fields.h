@@ -124,6 +124,11 @@ void fields(auto io, Is<bucket::LimitSpec> auto& spec) {
   STRUCT_IF_ANY(Adapt, spec.adapt);
   FIELD(AdaptPerNode, spec.adapt.per_node);
   if constexpr (io.kWrites) {
+    io.at.setMaxPauseMs(static_cast<std::uint32_t>(spec.max_pause / base::milliseconds(1)));
+  } else {
+    spec.max_pause = base::milliseconds(io.at.getMaxPauseMs());
+  }
+  if constexpr (io.kWrites) {
     LIST_IF_ANY(Plans, spec.plans.list());
   } else {
     std::vector<bucket::Plan> plans;

@@ -30,7 +30,7 @@ void redirection_fields(auto io, auto& message) {
 void fields(auto io, Is<node::DecisionReply> auto& message) {
   redirection_fields(io, message);
   CHOICE(Verdict, message.verdict, node::Verdict::kTooManyWaiting, "verdict");
-  CHOICE(Reason, message.reason, node::Reason::kServerBusy, "reason");
+  CHOICE(Reason, message.reason, node::Reason::kPaused, "reason");
   FIELD(Remaining, message.remaining, tokens);
   FIELD(RetryAfter, message.retry_after, wait);
   FIELD(BannedFor, message.banned_for, span);
@@ -158,6 +158,7 @@ void fields(auto io, Is<node::BucketReport> auto& report) {
   STRUCT_IF_ANY(Requests, report.requests);
   LIST_IF_ANY(Loans, report.loans);
   OPTIONAL(Ceiling, report.ceiling);
+  STRUCT_IF_ANY(Waits, report.waits);
 }
 
 void fields(auto io, Is<node::ReplicaReport> auto& report) {

@@ -57,7 +57,7 @@ void fields(auto io, Is<node::ExplainReport> auto& report) {
   if constexpr (io.kReads) {
     report.answered = true;
   }
-  CHOICE(Reason, report.last.reason, node::Reason::kServerBusy, "reason");
+  CHOICE(Reason, report.last.reason, node::Reason::kPaused, "reason");
   FIELD(Shadow, report.last.shadow);
   FIELD(Cost, report.last.cost, tokens);
   FIELD(Ago, report.last.ago, span);

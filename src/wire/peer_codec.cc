@@ -54,6 +54,9 @@ void fields(auto io, Is<node::PeerMessage> auto& message) {
   CASE(SlotsEnded, message, node::SlotsEnded);
   CASE(ClockQuery, message, node::ClockQuery);
   CASE(ClockReply, message, node::ClockReply);
+  CASE(QueueUpdate, message, node::QueueUpdate);
+  CASE(QueueNews, message, node::QueueNews);
+  CASE(QueueNotice, message, node::QueueNotice);
   CASE(AdaptReports, message, node::AdaptReports);
   CASE(AdaptNotices, message, node::AdaptNotices);
   if (auto* recall = PICK(AdvanceRecall, message, node::AdvanceRecall)) {

@@ -226,7 +226,8 @@ TEST_CASE("as many requests wait for few tokens as their limit says") {
   const Ticket first = 1000;
   REQUIRE_FALSE(alone.node().acquire(waits, first, alone.now()));
   alone.run(1);
-  CHECK(alone.acquire(waits).verdict == Verdict::kTooManyWaiting);
+  const Decision full = alone.acquire(waits);
+  CHECK((full.refused() && full.why() == Reason::kQueueFull && full.retry_after > Duration(0)));
   alone.node().abandon(first, alone.now());
   CHECK(alone.acquire(waits).admitted());
   CHECK(alone.acquire(waits).admitted());

@@ -145,7 +145,7 @@ TEST_CASE("a class leaves its fraction free, and a freed slot goes to the highes
   const Ticket gone = wait(1, "");
   const Ticket early = wait(2, "");
   const Ticket late = wait(0, "", seconds(2));
-  CHECK(cluster.decision(wait(1, "")).verdict == node::Verdict::kTooManyWaiting);
+  CHECK(cluster.decision(wait(1, "")).reason == node::Reason::kQueueFull);
   cluster.clients.abandon(gone);
   cluster.run(seconds(1));
   cluster.settle(low[0]);

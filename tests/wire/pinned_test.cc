@@ -72,7 +72,7 @@ constexpr std::array<std::uint64_t, 21> kRecords{
     1877423111089154496U,   // CounterPage
     3824944704303289556U,   // Notice
 };
-constexpr std::array<std::uint64_t, 46> kMessages{
+constexpr std::array<std::uint64_t, 49> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
     12254810049820526176U,  // RenewRequest
@@ -119,6 +119,9 @@ constexpr std::array<std::uint64_t, 46> kMessages{
     6106805774884991147U,   // DeputyReplies
     15102666149910297130U,  // ClockQuery
     205622614327085308U,    // ClockReply
+    1U,                     // QueueUpdate
+    2U,                     // QueueNews
+    3U,                     // QueueNotice
 };
 constexpr std::array<std::uint64_t, 8> kRaftBodies{
     18309054168314841736U,  // VoteRequest

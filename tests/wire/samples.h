@@ -56,7 +56,13 @@ constexpr auto last(node::CallEnd::By) {
   return node::CallEnd::By::kDoubt;
 }
 constexpr auto last(node::Reason) {
-  return node::Reason::kServerBusy;
+  return node::Reason::kPaused;
+}
+constexpr auto last(node::QueuePlace::State) {
+  return node::QueuePlace::State::kElsewhere;
+}
+constexpr auto last(node::QueueNews::Word) {
+  return node::QueueNews::Word::kFull;
 }
 constexpr auto last(node::ShareCause) {
   return node::ShareCause::kCeiling;
@@ -385,6 +391,7 @@ class Sampler {
     value.keys.clear();  // never sent
     value.exempt = false;
     value.plan = 0;
+    value.max_pause -= value.max_pause % base::milliseconds(1);
     if (value.declared.period > base::Duration::zero()) {
       value.set_rate(value.declared);
     }
@@ -411,6 +418,7 @@ class Sampler {
   }
   void fill(node::DecisionRequest& value) {
     fill_fields(value);
+    value.held_back = {};  // never sent
     value.implicit = implicit();
   }
   void fill(node::AdvanceGrant& value) {

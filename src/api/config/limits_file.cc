@@ -232,6 +232,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
       {"overdraft", reader.choice(spec.charges, {{"free", false}, {"charge", true}})},
       {"notify_at", notify_at_field(reader, spec)},
       {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},
+      {"max_pause", reader.duration(spec.max_pause)},
       {"hold", reader.duration(spec.hold)},
       {"adapt", adapt(reader, spec.adapt)},
       {"ban", ban_field(reader, spec.ban)}};

@@ -437,6 +437,9 @@ ordered_json limit_json(const LimitSpec& spec, Audience audience) {
   }
   limit["queue"] = {{"max_wait", duration_text(spec.queue.max_wait)},
                     {"max_waiting", spec.queue.max_waiting}};
+  if (spec.pauses()) {
+    limit["max_pause"] = duration_text(spec.max_pause);
+  }
   limit["on_isolated"] = spec.keep_when_isolated ? "keep" : "deny";
   add_simple_fields(limit, spec, SimpleField::Place::kAfterQueue);
   if (spec.charges) {

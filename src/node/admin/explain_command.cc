@@ -168,7 +168,8 @@ class ExplainCommand final : public SurveyingCommand {
     }
     peek_ = 0;
     bucket_ = std::move(answer);
-    if (peek_has_cost_ && bucket_->why() == Reason::kBanned) {
+    if (peek_has_cost_ &&
+        (bucket_->why() == Reason::kBanned || bucket_->why() == Reason::kPaused)) {
       start_peek({}, now);  // without a cost, the wait is only the ban's
     } else if (!peek_has_cost_ && bucket_->why() == Reason::kNone) {
       start_peek(Tokens::whole(1), now);  // the ban has just ended, and the bucket may be empty
@@ -376,11 +377,12 @@ class ExplainCommand final : public SurveyingCommand {
                                      bucket_->verdict == Verdict::kNever);
     out.refusing = decided && out.terms ? bucket_->why() : Reason::kUnavailable;
     out.drained = bucket_ && bucket_->verdict == Verdict::kDraining;
-    if (out.refusing == Reason::kBanned && bucket_->ban_left > Duration::zero()) {
+    const bool is_banned = out.refusing == Reason::kBanned || out.refusing == Reason::kPaused;
+    if (is_banned && bucket_->ban_left > Duration::zero()) {
       out.ban_left = bucket_->ban_left;
     }
-    if (out.refusing == Reason::kUnavailable || out.refusing == Reason::kBanned ||
-        out.refusing == Reason::kBlocked || out.terms->policy.exempt) {
+    if (out.refusing == Reason::kUnavailable || is_banned || out.refusing == Reason::kBlocked ||
+        out.terms->policy.exempt) {
       return;
     }
     const bucket::LimitSpec& policy = out.terms->policy;

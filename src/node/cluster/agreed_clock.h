@@ -5,6 +5,7 @@
 // Threads: single-threaded (owner: node).
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -32,6 +33,11 @@ class AgreedClock {
 
   [[nodiscard]] bool has_reading() const { return own_.known(); }
   [[nodiscard]] WallClock time(base::Instant now) const;
+  // The median itself, which differs less from node to node than time() does.
+  [[nodiscard]] std::int64_t micros(base::Instant now) const {
+    const WallClock& clock = agreed_.known() ? agreed_ : own_;
+    return clock.read_ms * 1000 + (now.slow - clock.read_at) / std::chrono::microseconds(1);
+  }
   // How far the own clock is ahead.
   [[nodiscard]] std::int64_t offset_ms(base::Instant now) const;
   // To the farthest of the nodes that answer, when nothing is queued.

@@ -28,6 +28,8 @@ class LocalOwner {
   [[nodiscard]] std::optional<DecisionReply> decide(const KeyRequest& take, Instant now) const {
     return leader_->decide(take, now);
   }
+  // A request that was refused here goes on to wait, so no later one is decided at once.
+  void expect_waiter(const LedgerId& ledger) const { leader_->expect_waiter(ledger); }
   // The end of the authority: no admission may leave the node after it.
   [[nodiscard]] base::TimePoint until() const { return leader_->owned().until(); }
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
@@ -84,7 +83,7 @@ bool DecisionClient::acquire(ServedLimit& served, const AcquireRequest& request,
                              Instant now, Decision& out) {
   const bucket::LimitSpec& spec = served.config.spec;
   if (!never_fits(spec, request)) [[likely]] {
-    if (!request.peek) {
+    if (!request.peek && (request.queueing == nullptr || !request.queueing->is_retry)) {
       served.demand->offer(request.cost, now.slow);
     }
     if (!resolve({.spec = spec, .keys = served.keys, .request = request}, ticket, now, out)) {
@@ -100,10 +99,22 @@ bool DecisionClient::acquire(ServedLimit& served, const AcquireRequest& request,
         reservations_.give_out({.bucket = {}, .request = {}, .reserved = request.cost}, now);
   }
   if (!request.peek) {
-    served.count(out, request.cost);
-    note_refused(served, out, request.key, now);
+    count(served, out, request.cost, request.key, request.wait > Duration::zero(), now);
   }
   return true;
+}
+
+bool DecisionClient::pause(const ServedLimit& served, const PauseRequest& request, Ticket ticket,
+                           Instant now, Decision& out) {
+  const AcquireRequest look{.limit = request.limit, .key = request.key, .cost = {}, .peek = true};
+  const BanAsk block{.block = std::min(request.lasts, served.config.spec.max_pause)};
+  PendingDecision pending = pending_for(
+      {.spec = served.config.spec, .keys = served.keys, .request = look, .ban = &block}, now);
+  pending.client = ticket;
+  keys_.doubt(pending.request.ledger.key);
+  const auto refusal = begin(std::move(pending), now);
+  out = refusal.value_or(out);
+  return refusal.has_value();
 }
 
 std::optional<Decision> DecisionClient::acquire_part(ServedLimit& served,
@@ -124,8 +135,7 @@ bool DecisionClient::take_part_here(ServedLimit& served, const AcquireRequest& r
                               &kept)) {
     return false;
   }
-  served.count(out, request.cost);
-  note_refused(served, out, request.key, now);
+  count(served, out, request.cost, request.key, request.wait > Duration::zero(), now);
   return true;
 }
 
@@ -139,9 +149,11 @@ std::optional<Decision> DecisionClient::look_at_part(const ServedLimit& served,
   const AcquireRequest look{.limit = request.limit,
                             .key = request.key,
                             .cost = request.cost,
+                            .wait = request.wait,
                             .priority = request.priority,
                             .peek = true,
-                            .id = spec.has_windows() ? request.id : std::string_view()};
+                            .id = spec.has_windows() ? request.id : std::string_view(),
+                            .queueing = request.queueing};
   static constexpr BanAsk kCounts{.counts = true};
   const Question question{.spec = spec,
                           .keys = served.keys,
@@ -186,7 +198,6 @@ void DecisionClient::cancel(Ticket request, Instant now) {
     COVERED("a client went away while its acquire was decided");
     reservations_.call_off(pending.settlement(), false, now);
   }
-  end_wait(pending);
   due_.erase(request);
   pending_of_.erase(pending.client);
   pending_.erase(request);
@@ -218,8 +229,11 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
     pending.request.key_text = request.key.substr(0, bucket::kKeyMax);
   }
   if (request.wait > Duration::zero()) {
-    pending.wait_until = now.slow + std::min(request.wait, spec.queue.max_wait);
+    pending.wait_until = now.slow + request.wait;
     pending.deadline = std::max(pending.deadline, pending.wait_until + kPendingPatience);
+  }
+  if (const Queueing* const queueing = request.queueing; queueing != nullptr && queueing->arrival) {
+    pending.request.queue.set({.arrival = queueing->arrival, .group = queueing->group});
   }
   pending.regional = regions_.is_regional(spec, implicit != nullptr);
   pending.in_memory = bucket::kind_of(spec) == bucket::LimitKind::kInMemory;
@@ -237,7 +251,7 @@ std::optional<Decision> DecisionClient::begin(PendingDecision&& pending, Instant
     return Decision{.verdict = Verdict::kTooManyWaiting};
   }
   Unheard& unheard = unheard_.at(pending.request.shard.value());
-  // A request in a queue for slots gets no reply from a healthy leader either.
+  // A leader with an older program does not answer a request that waits for a slot.
   const Duration age = InRoom(pending).age;
   const bool may_queue = age > Duration::zero();
   unheard.since = may_queue ? unheard.since : std::min(unheard.since, now.slow);
@@ -299,8 +313,7 @@ void DecisionClient::leave_room(const InRoom& request, NodeId from, bool tells_l
 
 void DecisionClient::ask(PendingDecision& pending, Instant now) {
   pending.look_again = now.slow + kLookAgain;
-  // The copies of a request in a queue for slots keep its place there.
-  const std::uint32_t silent = pending.wait_until > now.slow ? 0 : std::min(pending.unanswered, 2U);
+  const std::uint32_t silent = std::min(pending.unanswered, 2U);
   if (auto report = *pending.request.report; report && pending.unanswered > 0) {
     report->uncharged = false;  // a leader may have counted an earlier copy, and crashed
     pending.request.report.set(report);
@@ -308,8 +321,10 @@ void DecisionClient::ask(PendingDecision& pending, Instant now) {
   pending.note_copy({.sender = node_.config.boot.low, .number = ++copies_},
                     node_.outbox.term_of(pending.request.shard), now.slow);
   pending.request.slot.waited = now.slow - pending.begun;
-  pending.request.slot.wait = std::max(Duration::zero(), pending.wait_until - now.slow);
-  pending.request.ban.wait = pending.request.slot.wait;
+  pending.request.slot.wait = limits_.draining()
+                                  ? Duration::zero()
+                                  : std::max(Duration::zero(), pending.wait_until - now.slow);
+  pending.request.ban.wait = std::max(Duration::zero(), pending.wait_until - now.slow);
   ask_at(pending, now.slow + kAskAgain + silent * kAskAgain / 2);
   node_.outbox.send_to_leader(pending.request.shard, pending.request);
 }
@@ -331,8 +346,7 @@ void DecisionClient::await_new_leader(PendingDecision& pending, Instant now) con
 
 void DecisionClient::new_leader(ShardId shard, Instant now) {
   for (auto& [ticket, pending] : pending_) {
-    if (pending.request.shard == shard &&
-        (pending.wait_until < now.slow || pending.request.slot.wanted)) {
+    if (pending.request.shard == shard) {
       await_new_leader(pending, now);
       ask_at(pending, std::min(pending.retry_at, std::max(now.slow, pending.look_again)));
     }
@@ -407,6 +421,7 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
                  .never = decision.verdict == Verdict::kNever && !pending.terms.never &&
                           pending.terms.reserved == 0,
                  .banned_for = reply.banned_for,
+                 .reason = reply.reason,
                  .retry_after = pending.terms.reserved == 0 ? reply.retry_after : Duration::max()});
   }
   if (pending.regional) {
@@ -416,21 +431,12 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
       decision.why() == Reason::kEmpty && use_leases(pending, decision, now)) {
     return;
   }
-  const bool in_time = reply.verdict == Verdict::kRefused && pending.wait_until > now.slow &&
-                       reply.retry_after <= pending.wait_until - now.slow;
-  if (in_time && may_wait(pending)) {
-    COVERED("a decision elsewhere waits for tokens still to be minted");
-    pending.end_round();
-    return ask_at(pending, now.slow + std::max(reply.retry_after, base::milliseconds(1)));
-  }
-  if (in_time) {
-    decision.verdict = Verdict::kTooManyWaiting;
-  }
   decision.decided_by = from == node_.config.id ? NodeId() : from;
-  // No copy of a closed round is charged, and a call-off would also hit the count of free use.
+  // No copy of a closed round is charged, and a call-off would also hit its next request.
   const bool is_closed = reply.round.number != 0;
-  if (!decision.admitted() && !(is_closed && decision.refused() && !pending.slot.is_slot() &&
-                                is_free_use(pending.terms, decision))) {
+  const bool asks_again = is_free_use(pending.terms, decision) || pending.wait_until > now.slow;
+  if (!decision.admitted() &&
+      !(is_closed && decision.refused() && !pending.slot.is_slot() && asks_again)) {
     settle_doubt(pending, decision, now, is_closed);
   }
   finish(reply.ticket, std::move(decision), !repeats, now);
@@ -461,32 +467,6 @@ bool DecisionClient::use_leases(PendingDecision& pending, const Decision& refusa
   return true;
 }
 
-bool DecisionClient::may_wait(PendingDecision& pending) {
-  const ServedLimit* const served = limits_.find(pending.request.ledger.limit);
-  if (pending.is(State::kAwaitingTokens) || served == nullptr) {
-    return true;
-  }
-  const bucket::LimitSpec& spec = served->config.spec;
-  const std::uint32_t most = spec.per_key ? kKeysWaitingMax : std::max(1U, spec.queue.max_waiting);
-  std::uint32_t& waiting = waiting_[pending.request.ledger.limit];
-  if (waiting >= most) {
-    return false;
-  }
-  ++waiting;
-  pending.state = State::kAwaitingTokens;
-  return true;
-}
-
-void DecisionClient::end_wait(const PendingDecision& pending) {
-  if (!pending.is(State::kAwaitingTokens)) {
-    return;
-  }
-  const auto waiting = waiting_.find(pending.request.ledger.limit);
-  if (--waiting->second == 0) {
-    waiting_.erase(waiting);
-  }
-}
-
 // Not admitted, and yet some copy of the request may be charged: that is called off where it can
 // be. The refund may be lost, so the client must not ask again either way.
 void DecisionClient::settle_doubt(const PendingDecision& pending, Decision& decision, Instant now,
@@ -497,6 +477,7 @@ void DecisionClient::settle_doubt(const PendingDecision& pending, Decision& deci
   if (pending.refundable()) {
     COVERED("a request that came to nothing may still be charged: it is called off");
     reservations_.call_off(pending.settlement(), false, now);
+    decision.called_off = true;
   }
   // Clients take both as not charged.
   if (decision.verdict == Verdict::kNoRights ||
@@ -506,8 +487,12 @@ void DecisionClient::settle_doubt(const PendingDecision& pending, Decision& deci
   }
 }
 
-void DecisionClient::note_refused(const ServedLimit& served, const Decision& decision,
-                                  std::string_view key, Instant now) {
+void DecisionClient::count(ServedLimit& served, const Decision& decision, Tokens cost,
+                           std::string_view key, bool may_wait, Instant now) {
+  if (may_wait && decision.verdict == Verdict::kRefused) {
+    return;
+  }
+  served.count(decision, cost);
   const bool refused = decision.verdict == Verdict::kRefused ||
                        decision.verdict == Verdict::kNever || decision.source == Source::kShadow;
   if (refused && !decision.overdraft && !key.empty()) {
@@ -533,7 +518,6 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
   auto node = pending_.extract(ticket);
   due_.erase(ticket);
   PendingDecision& pending = node.mapped();
-  end_wait(pending);
   if (pending.told) {
     pending.state = decision.admitted() ? State::kCounted : State::kCounting;
     decision = std::move(*pending.told);
@@ -547,8 +531,8 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
   }
   ServedLimit* const served = limits_.find(pending.request.ledger.limit);
   if (served != nullptr && !pending.request.peek && !pending.request.report) {
-    served->count(decision, pending.request.cost);
-    note_refused(*served, decision, pending.key, now);
+    count(*served, decision, pending.request.cost, pending.key, pending.wait_until > pending.begun,
+          now);
   } else if (pending.request.implicit && !pending.request.peek) {
     limits_.throttled().count(decision, pending.request.cost, pending.key, now.slow);
   }
@@ -569,48 +553,8 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
   node_.outbox.answer(Answer{.ticket = pending.client, .decision = std::move(decision)});
 }
 
-void DecisionClient::end_wait_of(Ticket ticket, Instant now) {
-  const auto of_client = pending_of_.find(ticket);
-  const auto found = pending_.find(of_client != pending_of_.end() ? of_client->second : ticket);
-  if (found == pending_.end()) {
-    return;
-  }
-  PendingDecision& pending = found->second;
-  pending.wait_until = std::min(pending.wait_until, now.slow);
-  if (pending.is(State::kAwaitingTokens)) {
-    ask_at(pending, now.slow);
-  }
-}
-
-void DecisionClient::end_waits(Instant now) {
-  std::vector<Ticket> over;
-  for (auto& [ticket, pending] : pending_) {
-    if (pending.is(State::kAwaitingTokens) && pending.unanswered == 0) {
-      over.push_back(ticket);
-    } else if (pending.is(State::kAwaitingTokens)) {
-      ask_at(pending, now.slow);
-    }
-    pending.wait_until = std::min(pending.wait_until, now.slow);  // the next refusal is the last
-  }
-  std::sort(over.begin(), over.end());
-  for (const Ticket ticket : over) {
-    const DecisionTerms& terms = pending_.at(ticket).terms;
-    finish(ticket,
-           {.verdict = Verdict::kDraining,
-            .source = terms.source,
-            .burst = terms.burst,
-            .rate = terms.rate},
-           true, now);
-  }
-}
-
 void DecisionClient::run(Instant now) {
-  const bool drains = limits_.draining();
-  if (drains && !std::exchange(draining_, drains)) {
-    end_waits(now);
-  }
-  draining_ = drains;
-  if (drains && !advances_.empty()) {
+  if (limits_.draining() && !advances_.empty()) {
     advances_.settle_all(now);
   }
   while (const auto ticket = due_.pop(now.slow)) {

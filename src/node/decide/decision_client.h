@@ -11,7 +11,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <string>
 #include <unordered_map>
 #include <vector>
 
@@ -27,8 +26,6 @@ namespace brigade::node {
 class DecisionClient {
  public:
   static constexpr std::size_t kPendingMax = 65'536;
-  // Of these may wait for tokens of one limit's keys: the others are decided meanwhile.
-  static constexpr std::uint32_t kKeysWaitingMax = kPendingMax / 4;
   // So many are sent to a shard that has stopped deciding, in each kPendingPatience (O4).
   static constexpr std::uint32_t kUnheardMax = 2048;
 
@@ -54,6 +51,9 @@ class DecisionClient {
   bool acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
                Decision& out);
   bool throttle(const ThrottleRequest& request, Ticket ticket, Instant now, Decision& out);
+  // The decision's `ban_left` is the rest of the pause.
+  bool pause(const ServedLimit& served, const PauseRequest& request, Ticket ticket, Instant now,
+             Decision& out);
   // Has the owner count an undecided call. Nullopt: a SettleAnswer follows.
   std::optional<SettleReply> report(const SettleRequest& request, Ticket ticket, Instant now);
   // One limit of an acquire of several.
@@ -80,8 +80,6 @@ class DecisionClient {
   using PartDone = std::function<void(const PendingDecision&, Decision, bool ours, Instant)>;
   void on_part(PartDone done) { part_done_ = std::move(done); }
   void abandon(Ticket ticket, Instant now);
-  // The next refusal of this client's request, or of this part, is its last.
-  void end_wait_of(Ticket ticket, Instant now);
 
   // ---- messages and turns ----
 
@@ -150,18 +148,14 @@ class DecisionClient {
   void finish_settlement(const PendingDecision& pending, const Decision& decision, Instant now);
   // Has the use of a request counted that is served without tokens. `told` is its decision.
   void count_free_use(PendingDecision&& pending, Decision told, Instant now);
-  // Who waits is refused: this node drains.
-  void end_waits(Instant now);
   // False: the owner's refusal stands.
   bool use_leases(PendingDecision& pending, const Decision& refusal, Instant now);
-  // Counts it; false: as many of its limit wait as may.
-  bool may_wait(PendingDecision& pending);
   // After a reply that is not a decision.
   void ask_again(PendingDecision& pending, NodeId from, const DecisionReply& reply, Instant now);
-  void end_wait(const PendingDecision& pending);
-  // `key`: as the client wrote it; empty: the limit has none.
-  void note_refused(const ServedLimit& served, const Decision& decision, std::string_view key,
-                    Instant now);
+  // `key`: as the client wrote it; empty: the limit has none. If the request `may_wait`, Waiters
+  // counts its refusal.
+  void count(ServedLimit& served, const Decision& decision, Tokens cost, std::string_view key,
+             bool may_wait, Instant now);
 
   NodeContext node_;
   LocalLimits& limits_;
@@ -175,12 +169,9 @@ class DecisionClient {
   std::unordered_map<Ticket, PendingDecision> pending_;  // by our ticket
   base::Schedule<Ticket> due_;
   std::unordered_map<Ticket, Ticket> pending_of_;  // by the client's, or by a part's former one
-  // Pending decisions that wait for tokens still to be minted, by limit.
-  std::map<std::string, std::uint32_t> waiting_;
-  std::map<Ticket, InRoom> given_up_;  // their leaders still work on them
-  std::vector<Unheard> unheard_;       // by shard
-  std::uint64_t copies_ = 0;           // sent to leaders
-  bool draining_ = false;
+  std::map<Ticket, InRoom> given_up_;              // their leaders still work on them
+  std::vector<Unheard> unheard_;                   // by shard
+  std::uint64_t copies_ = 0;                       // sent to leaders
   WallClock wall_clock_;
   LocalDecisions local_{node_, regions_, keys_, reservations_, wall_clock_};
 };

@@ -44,11 +44,14 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
                                     .text = request.key.substr(0, bucket::kKeyMax),
                                     .call = call},
                                    now);
-  const bool wait = reply && reply->verdict == Verdict::kRefused &&
-                    request.wait > Duration::zero() &&
-                    reply->retry_after <= std::min(request.wait, spec.queue.max_wait);
-  if (!reply || wait) {
-    return false;  // worth waiting for
+  if (!reply) {
+    return false;
+  }
+  if (reply->verdict == Verdict::kRefused && request.queueing != nullptr &&
+      request.queueing->arrival && !request.peek && reply->retry_after <= request.wait)
+      [[unlikely]] {
+    owner->expect_waiter({.limit = spec.name, .key = key});
+    return false;  // its message gives it a place in the queue
   }
   const DecisionTerms terms = DecisionTerms::of(spec, request, never);
   fill_decision(out, terms, *reply, wall_clock_, node_.config.rules.drift, now);
@@ -109,7 +112,7 @@ bool LocalDecisions::decide_from_leases(const Question& question, Instant now, D
   const bool blocked = decided->retry_after == Duration::max();
   out.verdict = blocked ? Verdict::kNever : decided->taken ? Verdict::kAdmitted : Verdict::kRefused;
   out.source = decided->taken ? Source::kBorrowed : Source::kHome;
-  out.reason = decided->banned ? Reason::kBanned : Reason::kNone;
+  out.reason = decided->reason;
   out.remaining = decided->remaining;
   out.retry_after = blocked || decided->taken
                         ? Duration::zero()

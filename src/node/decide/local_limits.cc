@@ -139,6 +139,18 @@ bool LocalLimits::end_wait(Ticket ticket) {
   return parked != parked_.end() && bucket(parked->second.ledger)->cancel(ticket);
 }
 
+void LocalLimits::count_refusal(const AcquireRequest& request, Instant now) {
+  ServedLimit* const served = find(request.limit);
+  if (served == nullptr) {
+    return;
+  }
+  (served->has_owner ? served->refused : served->shared->share().totals().refused) += request.cost;
+  if (!request.key.empty()) {
+    refused_keys_.note(served->config.spec.name, served->keys.hash(request.key), request.key,
+                       now.slow);
+  }
+}
+
 std::optional<Rate> LocalLimits::ceiling_of(std::string_view limit) const {
   const auto found = served_.find(limit);
   const bool holds =
@@ -233,6 +245,12 @@ void LocalLimits::on(NodeId from, const LeaseReturn& back, Instant now) {
 void LocalLimits::on(const TokensFound& found, Instant now) {
   if (SharedLimit* limit = bucket(found.ledger)) {
     limit->on(found, now);
+  }
+}
+
+void LocalLimits::on(const QueueNotice& notice, Instant now) {
+  if (SharedLimit* limit = bucket({.limit = notice.limit, .key = {}})) {
+    limit->on(notice, now);
   }
 }
 
@@ -528,6 +546,7 @@ std::optional<BucketReport> LocalLimits::bucket_report(std::string_view limit, I
   }
   report.requests = served->history.requests;
   report.loans = largest_loans(*served);
+  report.waits = waiting_.report(limit, now.slow);
   return report;
 }
 

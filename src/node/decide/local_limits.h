@@ -19,6 +19,7 @@
 #include "node/decide/refused_keys.h"
 #include "node/decide/sessions.h"
 #include "node/decide/throttle_traffic.h"
+#include "node/decide/waiting_counts.h"
 #include "node/lease/shared_limit.h"
 #include "node/types/key_space.h"
 
@@ -88,6 +89,8 @@ class LocalLimits {
   void abandon(Ticket ticket);
   // Returns whether it was parked and had no answer yet. The caller then owes it one.
   bool end_wait(Ticket ticket);
+  // Counts the refusal of a request that could have waited. Its tries were not counted.
+  void count_refusal(const AcquireRequest& request, Instant now);
   // The most that this node admits of the limit now. Nullopt: no ceiling holds it back.
   [[nodiscard]] std::optional<Rate> ceiling_of(std::string_view limit) const;
 
@@ -104,6 +107,7 @@ class LocalLimits {
   void on(NodeId from, const LeaseReply& reply, Instant now);
   void on(NodeId from, const LeaseReturn& back, Instant now);
   void on(const TokensFound& found, Instant now);
+  void on(const QueueNotice& notice, Instant now);
   LeaseReply lend(NodeId from, const LeaseRequest& request, Instant now);
   void heard(NodeId peer, const NodeDigest& digest, Instant now);
   void left(NodeId peer);
@@ -128,6 +132,7 @@ class LocalLimits {
   // ---- state ----
 
   [[nodiscard]] RefusedKeys& refused_keys() { return refused_keys_; }
+  [[nodiscard]] WaitingCounts& waiting() { return waiting_; }
   [[nodiscard]] ThrottleTraffic& throttled() { return throttled_; }
   [[nodiscard]] const ConfigsByName& configs() const { return configs_; }
   // Whether a limit has had slots since this process began.
@@ -180,6 +185,7 @@ class LocalLimits {
   Actions changes_;  // answers of a changed configuration
   bool draining_ = false;
   bool seen_slots_ = false;
+  WaitingCounts waiting_;
   RefusedKeys refused_keys_;
   ThrottleTraffic throttled_{refused_keys_, node_.started};
 };

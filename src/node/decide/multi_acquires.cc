@@ -1,6 +1,7 @@
 #include "node/decide/multi_acquires.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "base/check.h"
@@ -37,6 +38,7 @@ void undo_remaining(Decision& part, const AcquireRequest& request) {
   part.remaining = std::min(part.burst, part.remaining + (taken ? back : Tokens{}));
   part.free_slots = std::min(part.slots, part.free_slots + (taken ? 1 : 0));
   part.reservation = {};
+  part.called_off = taken;
 }
 
 }  // namespace
@@ -83,7 +85,10 @@ std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> req
     const bool here = !served->has_owner;
     multi.ledgers.push_back({.limit = std::string(here ? copy.limit : ""), .key = {}});
     (here ? multi.local : multi.remote).push_back(i);
-    copy.wait = std::min(copy.wait, served->config.spec.queue.max_wait);
+    if (copy.queueing != nullptr) {
+      multi.queueing.reserve(requests.size());
+      copy.queueing = &multi.queueing.emplace_back(*copy.queueing);
+    }
     multi.requests.push_back(copy);
   }
   std::sort(multi.remote.begin(), multi.remote.end(), [&](std::size_t a, std::size_t b) {
@@ -338,6 +343,12 @@ std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, In
     find_advanced(multi, now);
     plan_asking(multi, now);
     plan_last(multi);
+    for (const AcquireRequest& one : multi.requests) {
+      if (one.wait > Duration::zero() && multi.requests.size() > 1 &&
+          one.queueing->fresh_for != Duration::max()) {
+        multi.stale_from = now.slow + one.queueing->fresh_for;
+      }
+    }
   }
   multi.asking = true;
   multi.taken = now.fast;
@@ -352,20 +363,20 @@ std::optional<Decision> MultiAcquires::wait_or_refuse(Ticket ticket, Acquire& mu
     COVERED("an acquire of several limits waits while its node drains, or a limit is deleted");
     multi.decisions[at] = {.verdict = *refusal};
   } else if (limit != nullptr && multi.decisions[at].verdict != Verdict::kNever) {
-    // As long as it would wait alone, but not while the `hold` of a slot runs.
+    // At its turn it waits for the refill, unless it has taken other limits already.
     const Duration loan_wait = limit->loan_wait(request, limits_.peers());
-    const bool holds_slot = std::ranges::any_of(
-        multi.decisions, [](const Decision& one) { return one.reservation.is_slot(); });
-    const TimePoint patience = multi.begun + (holds_slot ? Duration::zero() : request.wait);
+    const bool waits = request.queueing != nullptr && request.queueing->has_turn && multi.next == 0;
+    const TimePoint patience = multi.begun + (waits ? request.wait : Duration::zero());
     const TimePoint until = std::max(patience, multi.borrows_from + loan_wait);
     const bool hopeful = limit->hopeful(request, limits_.peers(), now) ||
-                         limit->minted_after(request) <= patience - now.slow;
-    if (now.slow < until && hopeful) {
+                         (waits && limit->least_wait(request, now) <= patience - now.slow);
+    if (now.slow < until && hopeful && !limit->holds_back(request, now)) {
       // A wish outlasts its request, and other nodes lack what is borrowed for it.
       limit->wish(request, std::min(until, now.slow + loan_wait), round_);
       return std::nullopt;
     }
-    limit->share().totals().refused += request.cost;
+    const bool may_wait = request.wait > Duration::zero() && multi.decisions[at].refused();
+    limit->share().totals().refused += may_wait ? Tokens{} : request.cost;
   }
   give_back(multi, now);
   return refuse(ticket, multi, at, now);
@@ -429,21 +440,31 @@ bool MultiAcquires::take_advanced(Acquire& multi, Instant now) {
 }
 
 // A caller that one limit keeps refusing must not hold tokens of the others, so buckets that
-// refused recently go first. A request that may wait asks in the order of the names, like every
-// other such request, so that no two of them wait for each other's tokens.
+// refused recently go first. A request that may be tried again asks one by one, and those last that
+// it would least like to give back: the ones whose turn it has, and quotas.
 void MultiAcquires::plan_asking(Acquire& multi, Instant now) const {
   std::vector<std::size_t>& remote = multi.remote;
   multi.parts.reserve(remote.size());
-  if (std::any_of(remote.begin(), remote.end(),
-                  [&](std::size_t i) { return multi.requests[i].wait > Duration::zero(); })) {
-    multi.one_by_one = remote.size();
-  } else if (!refusals_.empty(now.slow)) {
+  if (!refusals_.empty(now.slow)) {
     const auto others = std::stable_partition(remote.begin(), remote.end(), [&](std::size_t i) {
       const ServedLimit* const served = limits_.find(multi.requests[i].limit);
       return served != nullptr &&
              refusals_.contains(served->keys.hash(multi.requests[i].key), now.slow);
     });
     multi.one_by_one = static_cast<std::size_t>(others - remote.begin());
+  }
+  if (multi.queueing.empty()) {
+    return;
+  }
+  const auto rank = [&](std::size_t i) {
+    const ServedLimit* const served = limits_.find(multi.requests[i].limit);
+    const bool is_quota = served != nullptr && served->config.spec.has_windows();
+    return std::tuple(is_quota, is_quota && multi.requests[i].wait == Duration::zero(),
+                      multi.queueing[i].has_turn);
+  };
+  std::ranges::stable_sort(remote, {}, rank);
+  if (!remote.empty() && rank(remote.back()) != std::tuple(false, false, false)) {
+    multi.one_by_one = remote.size();
   }
 }
 
@@ -482,6 +503,9 @@ std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, I
         return refuse(ticket, multi, at, now);
       }
     }
+    if (multi.in_flight == 0 && now.slow >= multi.stale_from) {
+      return refuse_as_stale(multi, now);
+    }
     if (multi.in_flight == 0 && multi.locals_due) {
       COVERED("borrowed tokens are taken after the other limits have admitted");
       multi.asking = false;
@@ -490,6 +514,18 @@ std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, I
     }
   } while (multi.in_flight == 0 && !take_advanced(multi, now));
   return multi.in_flight == 0 ? std::optional(admit(ticket, multi, now)) : std::nullopt;
+}
+
+Decision MultiAcquires::refuse_as_stale(Acquire& multi, Instant now) {
+  give_back(multi, now);
+  for (std::size_t i = 0; i < multi.decisions.size(); ++i) {
+    Decision& part = multi.decisions[i];
+    undo_remaining(part, multi.requests[i]);
+    part.verdict = Verdict::kRefused;
+    part.retry_after = {};
+  }
+  multi.refused_by = 0;
+  return sum_up_refusal(multi);
 }
 
 bool MultiAcquires::ask(Ticket ticket, Acquire& multi, std::size_t at, Instant now) {
@@ -600,21 +636,6 @@ void MultiAcquires::abandon(Ticket ticket, Instant now) {
       reservations_.call_off(part.settle, true, now);
     }
   }
-}
-
-bool MultiAcquires::end_wait(Ticket ticket, Instant now) {
-  const auto found = acquires_.find(ticket);
-  if (found == acquires_.end()) {
-    return false;
-  }
-  Acquire& multi = found->second;
-  for (std::size_t i = 0; i < multi.requests.size(); ++i) {
-    multi.requests[i].wait = Duration::zero();
-    if (multi.tickets[i] != 0) {
-      decisions_.end_wait_of(multi.tickets[i], now);
-    }
-  }
-  return true;
 }
 
 void MultiAcquires::prove(Acquire& multi, Instant now) {

@@ -5,7 +5,8 @@
 // message. If any refuses, the reservations are called off, and the limits that were not asked are
 // queried to report the longest wait. Parts that advances cover are taken last, so that nothing has
 // to go back to an advance. So are borrowed tokens that would not fit into this node's bucket.
-// Otherwise a sole strict quota is asked last, and needs no reservation.
+// Otherwise a sole strict quota is asked last, and needs no reservation. This is one try of a
+// request that may wait: Waiters does the waiting.
 //
 // Threads: single-threaded (owner: node). Limits: kLimitsMax in one acquire.
 #pragma once
@@ -39,8 +40,6 @@ class MultiAcquires {
                                   Instant now);
   // Also call it in the turn in which an admission is withdrawn (protocol 3.5).
   void abandon(Ticket ticket, Instant now);
-  // It waits for tokens no longer. Returns false if the ticket is of no such acquire.
-  bool end_wait(Ticket ticket, Instant now);
   void run(Instant now);
   [[nodiscard]] TimePoint next_deadline(Instant now) const;
   // For checkers: what is kept here while other parts are asked for, by part; empty when nothing
@@ -51,6 +50,7 @@ class MultiAcquires {
   struct Acquire {
     std::vector<std::string> texts;        // what the requests' views point into
     std::vector<AcquireRequest> requests;  // without ids
+    std::vector<Queueing> queueing;        // what they point to
     std::vector<LedgerId> ledgers;         // whose buckets are charged, where it is done here
     std::vector<Decision> decisions;
     std::vector<std::size_t> local;
@@ -78,8 +78,9 @@ class MultiAcquires {
     std::optional<std::size_t> refused_by;  // the first part that refused
     TimePoint answer_by = base::kNever;     // after that, silent owners are left out
     TimePoint begun;
-    TimePoint borrows_from;  // when it came to the locals
-    TimePoint taken;         // fast line: when tokens were last taken on this node
+    TimePoint borrows_from;               // when it came to the locals
+    TimePoint stale_from = base::kNever;  // its first take is then too old for an admission
+    TimePoint taken;                      // fast line: when tokens were last taken on this node
   };
 
   // The parts of quotas in an admission that may yet be withdrawn.
@@ -115,6 +116,8 @@ class MultiAcquires {
   void plan_last(Acquire& multi) const;
   // Asks for the next parts elsewhere; the decision when there is none left, or no way to ask.
   std::optional<Decision> ask_next(Ticket ticket, Acquire& multi, Instant now);
+  // Gives all back, and refuses as if every limit had had enough.
+  Decision refuse_as_stale(Acquire& multi, Instant now);
   // Returns false if the part is refused without a message.
   bool ask(Ticket ticket, Acquire& multi, std::size_t at, Instant now);
   void cancel_in_flight(Acquire& multi, Instant now);

@@ -11,7 +11,7 @@ constexpr Duration kRoomForKeys = base::seconds(1);
 // Duration::max(): no wait helps.
 Duration wait_after(const Decision& out, const DecisionTerms& terms, const DecisionReply& reply,
                     base::Drift drift) {
-  if (reply.reason == Reason::kBanned && reply.retry_after == reply.banned_for) {
+  if (reply.banned_for > Duration::zero() && reply.retry_after == reply.banned_for) {
     return reply.banned_for;  // by the wall clock, which needs no allowance for drift
   }
   if (terms.calendar.window == bucket::Window::kNone) {

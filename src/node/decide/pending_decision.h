@@ -17,10 +17,9 @@ struct PendingDecision {
   // It begins in one of the first two states, and never returns to an earlier one.
   enum class State : std::uint8_t {
     kAsking,
-    kPresumingFull,   // its slots were all taken lately: it is refused if no leader answers
-    kAwaitingTokens,  // refused for now, and counted among those that wait for its limit
-    kCounting,        // served without tokens: it has `told`, and asks only to count the use
-    kCounted,         // that use is counted
+    kPresumingFull,  // its slots were all taken lately: it is refused if no leader answers
+    kCounting,       // served without tokens: it has `told`, and asks only to count the use
+    kCounted,        // that use is counted
   };
 
   DecisionRequest request;
@@ -31,7 +30,7 @@ struct PendingDecision {
   TimePoint asked;  // first, on the fast line
   TimePoint retry_at;
   TimePoint look_again;          // not before, whatever is heard of leaders
-  TimePoint wait_until;          // how long a refusal may be tried again
+  TimePoint wait_until;          // until then, Waiters may try it again after a refusal
   bool clients_id = false;       // the id was given by the client, and may be used again
   std::uint32_t unanswered = 0;  // requests of which nobody said that nothing was taken for them
   std::uint32_t misses = 0;      // copies since a leader last decided one

@@ -89,7 +89,7 @@ Price PricedRequests::price(const AcquireRequest& request) const {
   if (too_long ||
       (wait > Duration::zero() && local->paced >= std::max(1U, spec.queue.max_waiting))) {
     out = not_its_turn(spec, wait, node_.config.rules.drift);
-    out.verdict = too_long ? Verdict::kRefused : Verdict::kTooManyWaiting;
+    out.reason = too_long ? Reason::kNone : Reason::kQueueFull;
     conclude(request.limit, quote, out, true, now);
     return true;
   }
@@ -202,14 +202,14 @@ std::optional<Decision> PricedRequests::acquire_all(std::span<const AcquireReque
     parts.push_back({.limit = std::string(request.limit), .quote = quote});
   }
   if (parts.empty()) {
-    return parts_.multi_acquires.acquire(requests, ticket, now);
+    return parts_.waiters.acquire_all(requests, ticket, now);
   }
   if (decision) {
     std::vector<Decision> each(requests.size());
     each[decision->refused_by] = *decision;
     decision->each = std::move(each);
   } else {
-    decision = parts_.multi_acquires.acquire(priced, ticket, now);
+    decision = parts_.waiters.acquire_all(priced, ticket, now);
   }
   if (decision) {
     conclude(parts, *decision, now);

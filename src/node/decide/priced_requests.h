@@ -11,7 +11,7 @@
 
 #include "base/schedule.h"
 #include "node/decide/limit_reporter.h"
-#include "node/decide/multi_acquires.h"
+#include "node/decide/waiters.h"
 
 namespace brigade::node {
 
@@ -23,7 +23,7 @@ class PricedRequests {
   struct Parts {
     LocalLimits& limits;
     LimitReporter& reporter;
-    MultiAcquires& multi_acquires;
+    Waiters& waiters;
     ReservationClient& reservations;
     Take take;
     // A reservation that stands for a report has ended.

@@ -202,15 +202,10 @@ void ServerCeilings::count_refusal(ServedLimit& served, const AcquireRequest& re
 
 void ServerCeilings::await(Ticket ticket, Requests requests, std::span<const Passed> passed) {
   const auto waits = [](const AcquireRequest& one) { return one.wait > Duration::zero(); };
-  // The refusal that ends a wait would count towards a ban.
-  const auto may_ban = [&](const AcquireRequest& one) {
-    return parts_.limits.find(one.limit)->config.spec.ban.enabled() &&
-           node_.config.rules.bug != Bug::kBusyCountsForBan;
-  };
   for (const Passed& part : passed) {
     const std::string_view limit = requests[part.index].limit;
     pending_[ticket].parts.emplace_back(limit, part);
-    if (std::ranges::any_of(requests, waits) && std::ranges::none_of(requests, may_ban)) {
+    if (std::ranges::any_of(requests, waits)) {
       waiters_.emplace(limit, ticket);
     }
   }

@@ -78,9 +78,6 @@ void SlotClient::prepare(PendingDecision& pending, const bucket::LimitSpec& spec
   if (!request.slot_name.empty()) {
     ask.slot.name = name_of_slot(key, request.user, request.slot_name);
   }
-  if (spec.shadow) {
-    pending.wait_until = now.slow;  // it must not delay anybody
-  }
   const auto patience = pressure_.patience(ask.ledger.key, now.slow);
   if (patience && pending.wait_until <= now.slow) {
     // A grant may wait for a commit, which a refusal does not.

@@ -20,8 +20,8 @@ constexpr std::int64_t kLongestMs = bucket::kBanTimeMax / base::milliseconds(1);
 
 // Whether the limit's bucket or its slots said no, and the client will hear of it.
 bool is_final_refusal(const DecisionRequest& request, const DecisionReply& reply) {
-  const bool waits = reply.reason != Reason::kNoSlot && request.ban.wait > Duration::zero() &&
-                     reply.retry_after <= request.ban.wait;
+  const bool waits = request.ban.wait > Duration::zero() &&
+                     (reply.reason == Reason::kNoSlot || reply.retry_after <= request.ban.wait);
   return reply.verdict == Verdict::kRefused && !waits && (!request.peek || request.ban.counts);
 }
 
@@ -35,7 +35,7 @@ BanGate::BanGate(const LeaderContext& context, const Handover* handover, Instant
     levels_lost_ = now.slow;
   }
   for (const auto& [name, config] : context.store.limits()) {
-    if (config.spec.ban.enabled() && context.rules.bug != Bug::kBanForgotten) {
+    if (config.spec.has_bans() && context.rules.bug != Bug::kBanForgotten) {
       mark(name);
       banning_.insert(name);
     }
@@ -82,7 +82,7 @@ Duration BanGate::left_of(const KeyHash& key, Instant now) const {
 
 bool BanGate::watches(const LedgerId& id, const bucket::LimitSpec* implicit, Instant now) const {
   if (const ConfigRecord* declared = context_.store.limit(id.limit)) {
-    return declared->spec.ban.enabled() && context_.rules.bug != Bug::kBannedKeyLent;
+    return declared->spec.has_bans() && context_.rules.bug != Bug::kBannedKeyLent;
   }
   return (implicit != nullptr && implicit->ban.enabled()) ||
          left_of(id.key, now) > Duration::zero();
@@ -105,8 +105,11 @@ void BanGate::screen_closely(DecisionRequest& request, const ConfigRecord* polic
     ask.finding = BanAsk::Finding::kUnconcerned;
     return;
   }
-  if (policy == nullptr && ask.block > Duration::zero()) {
-    begin(request, {.lasts = std::exchange(ask.block, Duration::zero())}, now);
+  const Duration block = std::exchange(ask.block, Duration::zero());
+  // A pause never shortens another.
+  if (const Duration lasts = policy != nullptr ? std::min(block, policy->spec.max_pause) : block;
+      lasts > (policy != nullptr ? left_of(request.ledger.key, now) : Duration::zero())) {
+    begin(request, {.lasts = lasts}, now);
   }
   ask.finding = BanAsk::Finding::kWatched;
   // A strict limit repeats its answer to an id that it has admitted.
@@ -136,18 +139,19 @@ void BanGate::review_closely(const DecisionRequest& request, DecisionReply& repl
   const Duration left =
       std::max(left_of(key, now), was_banned ? base::milliseconds(1) : Duration::zero());
   if (left > Duration::zero() && (was_banned || reply.verdict == Verdict::kRefused)) {
-    overrule(reply, left);
+    overrule(request.ledger.limit, reply, left);
   }
 }
 
-void BanGate::overrule(DecisionReply& reply, Duration left) {
+void BanGate::overrule(std::string_view limit, DecisionReply& reply, Duration left) const {
   const bool refused = reply.verdict == Verdict::kRefused;
   if (!refused && reply.verdict != Verdict::kAdmitted && reply.verdict != Verdict::kTooManyKeys) {
     return;
   }
   COVERED("a banned key is refused");
   reply.verdict = Verdict::kRefused;
-  reply.reason = Reason::kBanned;
+  const ConfigRecord* const declared = context_.store.limit(limit);
+  reply.reason = declared != nullptr && declared->spec.pauses() ? Reason::kPaused : Reason::kBanned;
   reply.banned_for = left;
   reply.retry_after = std::max(left, refused ? reply.retry_after : Duration::zero());
   reply.remaining = std::min(reply.remaining, Tokens{});
@@ -282,7 +286,7 @@ void BanGate::forget(const KeyHash& key) {
 
 void BanGate::follow(const Configure& change) {
   for (const bucket::LimitSpec& spec : change.limits) {
-    if (spec.ban.enabled()) {
+    if (spec.has_bans()) {
       mark(spec.name);
       banning_.insert(spec.name);
     }

@@ -5,6 +5,8 @@
 // banned key is decided as a peek, so that every kind of limit can tell how long the cost itself
 // would have to wait.
 //
+// A pause is a ban that a client begins, of a limit with `max_pause`.
+//
 // A ban holds from the refusal that begins it. It is kept here until its log entry is applied.
 //
 // Threads: single-threaded (owner: ShardLeader). Limits: kCountedKeys keys have counts; a Handover
@@ -45,24 +47,26 @@ class BanGate {
   }
   // Whether a key with this policy can be banned.
   [[nodiscard]] static bool applies_to(const bucket::LimitSpec& policy) {
-    return policy.ban.enabled() && !policy.exempt && !policy.blocked();
+    return policy.has_bans() && !policy.exempt && !policy.blocked();
   }
   // Zero if the key is not banned.
   [[nodiscard]] base::Duration left_of(const KeyHash& key, Instant now) const;
   // Turns what the key's bucket has answered into the refusal of a ban that lasts for `left`.
-  static void overrule(DecisionReply& reply, base::Duration left);
+  void overrule(std::string_view limit, DecisionReply& reply, base::Duration left) const;
   // Whether the key's requests must reach its leader: then none of its tokens may be lent.
   [[nodiscard]] bool watches(const LedgerId& id, const bucket::LimitSpec* implicit,
                              Instant now) const;
   // `policy` is that of the request's key; null if no such limit is declared.
   void screen(DecisionRequest& request, const ConfigRecord* policy, Instant now) {
-    if (policy != nullptr ? policy->spec.ban.enabled() : concerns_throttle(request)) [[unlikely]] {
+    if (policy != nullptr ? policy->spec.has_bans() : concerns_throttle(request)) [[unlikely]] {
       screen_closely(request, policy, now);
     }
   }
-  // Whether screen() found a ban, and the log has admitted the request's id since.
+  // Whether the request was turned into a peek, and the log has admitted the request's id since.
   [[nodiscard]] bool was_screened_early(const DecisionRequest& request) const {
-    return request.ban.finding == BanAsk::Finding::kBanned && was_admitted(request.id);
+    const bool is_peek =
+        request.ban.finding == BanAsk::Finding::kBanned || (request.held_back && request.peek);
+    return is_peek && was_admitted(request.id);
   }
   // Counts a final refusal, and turns the reply into the refusal of a ban if there is one.
   // `excused`: the refusal does not count.

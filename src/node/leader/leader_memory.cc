@@ -43,8 +43,7 @@ bool LeaderMemory::claim_slot(const DecisionRequest& request, const bucket::Limi
   const KeyHash& key = request.ledger.key;
   const auto found = slots_.pools().find(key);
   const SlotPool* const pool = found == slots_.pools().end() ? nullptr : &found->second;
-  const bool repeated = slots_.pool_with(request.id) != nullptr ||
-                        (pool != nullptr && pool->queue().contains(request.id));
+  const bool repeated = slots_.pool_with(request.id) != nullptr;
   if (repeated || !spec.per_key || spec.blocked() ||
       context_.store.key_limits().record(key) != nullptr) {
     return true;

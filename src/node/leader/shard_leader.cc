@@ -47,7 +47,11 @@ ShardLeader::ShardLeader(const LeaderContext& context, const Handover* handover,
       advances_(context_, owned_, handover, now),
       bans_(context_, handover, now),
       repeated_(context_, owned_, stamp(now)),
-      slots_(context_, {.buckets = owned_, .bans = bans_, .repeated = repeated_}, handover, now),
+      slots_(context_, {.buckets = owned_, .bans = bans_, .repeated = repeated_, .queues = queues_},
+             handover, now),
+      queues_(context_,
+              {.buckets = owned_, .slots = slots_.owner(), .bans = bans_, .sessions = sessions_},
+              handover, now),
       rotation_(context_, owned_, strict_, now),
       rounds_(now),
       waiting_(std::move(held)) {
@@ -75,7 +79,8 @@ void ShardLeader::stop() {
   for (const WithheldReplies::Reply& one : withheld.take_released()) {
     send(one.to, not_here<DecisionReply>(one.reply.ticket, true));
   }
-  refuse_waiting({Wait::kLog, Wait::kChange, Wait::kRecall, Wait::kCounters});
+  refuse_waiting({Wait::kLog, Wait::kChange, Wait::kRecall, Wait::kCounters, Wait::kQueue});
+  queues_.stop(not_here<DecisionReply>(0, false).leader);
 }
 
 // ---- requests ----
@@ -131,7 +136,8 @@ void ShardLeader::on(NodeId from, const ProposeRequest& submit, Instant now) {
 
 void ShardLeader::on(NodeId from, const LeaseRequest& request, Instant now) {
   if (!rotating() && owned_.in_authority(now) && decides_keys_of(request.seed_generation) &&
-      !bans_.watches(request.ledger, request.implicit.get(), now)) {
+      !bans_.watches(request.ledger, request.implicit.get(), now) &&
+      !queues_.has(request.ledger.key)) {
     context_.work.sends.push_back(
         {.to = from, .message = owned_.lend(from, request, now), .expires = owned_.until()});
   }
@@ -140,6 +146,7 @@ void ShardLeader::on(NodeId from, const LeaseRequest& request, Instant now) {
 void ShardLeader::on(NodeId from, const LeaseReturn& back, Instant now) {
   if (!rotating() && owned_.in_authority(now)) {
     owned_.hear(from, back, now);
+    queues_.wake(back.ledger.key);
   }
 }
 
@@ -177,13 +184,13 @@ void ShardLeader::on(NodeId from, const BackupRequest& request, Instant now) {
   screened.peek = take.peek || banned;
   screened.reserve = take.reserve && !banned;
   auto reply = owned_.decide(screened, now);
-  const bool counts =
-      subject && !screened.peek && (take.implicit == nullptr || take.implicit->ban.enabled());
+  const bucket::LimitSpec* const spec = policy != nullptr ? &policy->spec : take.implicit;
+  const bool counts = subject && !screened.peek && (spec == nullptr || spec->ban.enabled());
   if (!reply || (counts && reply->verdict == Verdict::kRefused)) {
     return std::nullopt;
   }
   if (banned) {
-    BanGate::overrule(*reply, left);
+    bans_.overrule(take.limit.text, *reply, left);
   }
   return reply;
 }
@@ -231,7 +238,7 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
       case bucket::LimitKind::kStrict:
         taken = owned_.has_charged(request.ticket)  // the log may have forgotten it
                     ? decide_owned(from, held, config, now)
-                    : decide_strict(from, request, config->spec, now);
+                    : decide_strict(from, held, *config, now);
         break;
       case bucket::LimitKind::kInMemory:
       case bucket::LimitKind::kPrepaid:
@@ -254,11 +261,17 @@ bool ShardLeader::has_logged_window(const bucket::LimitSpec& policy, const KeyHa
                           : owned_.ahead().old_quotas().windows().is_logged(policy, now);
 }
 
-bool ShardLeader::decide_strict(NodeId from, const DecisionRequest& request,
-                                const bucket::LimitSpec& spec, Instant now) {
+bool ShardLeader::decide_strict(NodeId from, HeldRequest& held, const ConfigRecord& policy,
+                                Instant now) {
+  const DecisionRequest& request = held.request;
+  const bucket::LimitSpec& spec = policy.spec;
   if (spec.has_windows() && !has_logged_window(spec, request.ledger.key, now)) {
     owned_.want(now);
     return false;
+  }
+  if (!queues_.screen(from, held.request, &policy, now)) {
+    waiting_.add(Wait::kQueue, from, std::move(held));
+    return true;
   }
   if (!repeated_.begin_logging(request)) {
     return true;  // it is asked again
@@ -290,6 +303,14 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
     waiting_.add(Wait::kRecall, from, std::move(held));
     return true;
   }
+  if (request.advance && queues_.has(request.ledger.key)) {
+    send(from, DecisionReply{.ticket = request.ticket});
+    return true;
+  }
+  if (!request.advance && !queues_.screen(from, held.request, policy, now)) {
+    waiting_.add(Wait::kQueue, from, std::move(held));
+    return true;
+  }
   if (SlotServer::decides(request, policy)) {
     return (context_.memory->is_limited() &&
             refuses_slot_for_memory(from, request, policy->spec, now)) ||
@@ -298,6 +319,7 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
   auto reply = request.advance ? advances_.give(from, held.request, policy, now)
                                : owned_.decide(request, now);
   if (reply) {
+    queues_.review(request, *reply);
     // A ban that began after another copy was charged does not take that admission back.
     if (!request.advance && (!reply->again || reply->verdict != Verdict::kAdmitted)) {
       bans_.review(request, *reply, now);
@@ -333,17 +355,7 @@ bool ShardLeader::refuses_slot_for_memory(NodeId from, const DecisionRequest& re
   return true;
 }
 
-// Call as soon as a slot may be free, so that no new request overtakes those that wait.
-void ShardLeader::wake_waiters(Instant now) {
-  while (auto waiter = rotating() ? std::nullopt : slots_.pop_waiter(now)) {
-    decide_or_hold(waiter->from, {.request = std::move(waiter->request), .since = now.slow}, now);
-  }
-}
-
 void ShardLeader::decide_waiting(Wait reason, Instant now, const KeyHash* key) {
-  if (reason == Wait::kLog) {
-    wake_waiters(now);
-  }
   for (auto& [who, held] : waiting_.take(reason, now.slow, key)) {
     decide_or_hold(who.first, std::move(held), now);
   }
@@ -364,7 +376,7 @@ void ShardLeader::refuse_waiting(std::initializer_list<Wait> reasons) {
 void ShardLeader::on(NodeId from, const SlotSettleRequest& request, Instant now) {
   owned_.want(now);
   if (!rotating() && owned_.in_authority(now) && slots_.settle(from, request, now)) {
-    return wake_waiters(now);
+    return;
   }
   send(from, not_here<SlotSettleReply>(request.ticket, true));
 }
@@ -413,6 +425,7 @@ void ShardLeader::settle(NodeId from, const SettlementRequest& request, Instant 
       owned_.want(now);
       if (!rotating() && owned_.in_authority(now) &&
           !owned_.holds_refunds(request.ledger.limit, request.ledger.key, now)) {
+        queues_.wake(request.ledger.key);
         if (request.melted) {
           send(from, advances_.settle(request, now));
           return decide_waiting(Wait::kRecall, now, &request.ledger.key);
@@ -421,7 +434,6 @@ void ShardLeader::settle(NodeId from, const SettlementRequest& request, Instant 
         if (request.settler == 0 && !request.forgets) {
           slots_.call_off(request, now);
         }
-        wake_waiters(now);
         return;
       }
       break;
@@ -498,6 +510,7 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
     slots_.follow_limits(now);
   }
   bans_.applied(command, ours.kind == Proposal::Kind::kBans);
+  queues_.applied(command);
   answer(ours, outcome, now);
   if (ours.kind == Proposal::Kind::kRotation) {
     take_step(hands_over ? rotation_.handover_applied(now) : Rotation::Step::kResume, now);
@@ -555,6 +568,7 @@ void ShardLeader::answer_take(const Requester& to, const StrictAnswer& one, Inst
   }
   DecisionReply reply = StrictBatches::reply_to(to.ticket, one);
   if (watched) {
+    queues_.review(*watched, reply);
     // A ban that began behind the Handover would reach no other leader.
     bans_.review(*watched, reply, now, rotating());
   }
@@ -634,11 +648,15 @@ void ShardLeader::run(Instant now) {
     for (Command& command : std::exchange(context_.work.proposals, {})) {
       propose(std::move(command), now);
     }
-    flush_strict(now);
     run_slots(now);
+    if (queues_.run(now)) {
+      decide_waiting(Wait::kQueue, now);
+    }
+    flush_strict(now);
     flush_bans(now);
     begin_read(now);
   }
+  queues_.send_news();
   flush_counters(now);
   flush_changes(now);
   flush_ahead(now);
@@ -723,7 +741,6 @@ void ShardLeader::flush_strict(Instant now) {
 
 void ShardLeader::run_slots(Instant now) {
   slots_.run(now);
-  wake_waiters(now);
   if (auto marks = slots_.next_marks(stamp(now), now)) {
     propose(*std::move(marks), {.kind = Proposal::Kind::kMarks}, now);
   }
@@ -789,6 +806,7 @@ void ShardLeader::take_step(Rotation::Step step, Instant now) {
       advances_.hand_over(handover, now);
       slots_.hand_over(handover, now);
       bans_.hand_over(handover, now);
+      queues_.hand_over(handover);
       propose(std::move(handover), {.kind = Proposal::Kind::kRotation}, now);
       break;
     }
@@ -832,7 +850,7 @@ base::TimePoint ShardLeader::next_deadline(Instant now) const {
   }
   base::TimePoint next = std::min(
       {sessions_.next_deadline(), counters_deadline(now), slots_.next_deadline(now),
-       owned_.change_under_way() ? base::kNever : bans_.next_deadline(),
+       queues_.next_deadline(), owned_.change_under_way() ? base::kNever : bans_.next_deadline(),
        owned_.has_entries_under_way() ? base::kNever : rotation_.due(),
        rounds_.next_deadline({.owners = owned_.wanted(now), .sessions = sessions_.wants_round()})});
   if (now.slow < rotation_.due()) {

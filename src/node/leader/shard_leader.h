@@ -64,6 +64,7 @@ class ShardLeader {
   void on(NodeId from, const SlotSettleRequest& request, Instant now);
   void on(NodeId from, const SlotRenewRequest& request, Instant now);
   void on(NodeId from, const SlotsReport& report, Instant now) { slots_.on(from, report, now); }
+  void on(NodeId from, const QueueUpdate& update, Instant now) { queues_.on(from, update, now); }
   void on(NodeId from, const BackupRequest& request, Instant now);
   void on(NodeId from, const UsageRequest& request, Instant now);
   void on(NodeId from, const AdaptReports& reports, Instant now) {
@@ -76,12 +77,16 @@ class ShardLeader {
   // to be sent like another node's. Requires: owned().in_authority(now).
   std::optional<DecisionReply> decide(const KeyRequest& take, Instant now) {
     // One return statement, so that the reply is not copied.
-    auto reply = restoring() || advances_.has(take.key) ? std::nullopt
+    auto reply = restoring() || advances_.has(take.key) || queues_.has(take.key) ? std::nullopt
                  : bans_.may_concern(take) ? decide_beside_bans(copy_by_fields(take), now)
                                            : owned_.decide(take, now);
     context_.counters.decided += reply ? 1 : 0;
+    if (reply && reply->retry_after == base::Duration::max()) [[unlikely]] {
+      queues_.tell_block(take.limit.text, take.key, take.charge, *reply, now);
+    }
     return reply;
   }
+  void expect_waiter(const LedgerId& ledger) { queues_.expect(ledger); }
   // Adds to the answer of this node's own bucket who else has tokens.
   void add_lender_hints(NodeId from, const LeaseRequest& request, LeaseReply& reply, Instant now) {
     sessions_.shares().asked(from, request, now.slow, reply);
@@ -114,6 +119,7 @@ class ShardLeader {
     owned_.ahead().old_quotas().windows().follow(clock, now);
     owned_.counters().log().windows().follow(clock, now);
     bans_.follow_clock(clock);
+    queues_.follow_clock(clock);
   }
   // Adds what this leader keeps besides the store.
   void add_memory_use(MemoryUse& use) const { memory_.add_use(use); }
@@ -128,6 +134,7 @@ class ShardLeader {
   [[nodiscard]] const OwnedBuckets& owned() const { return owned_; }
   [[nodiscard]] const GivenAdvances& advances() const { return advances_; }
   [[nodiscard]] const SlotOwner& slots() const { return slots_.owner(); }
+  [[nodiscard]] const QueueServer& queues() const { return queues_; }
   [[nodiscard]] SlotControllers& slot_controllers() { return slots_.controllers(); }
   // The shard's time by this leader's clock.
   [[nodiscard]] ShardTime stamp(Instant now) const { return sessions_.stamp(now.slow); }
@@ -159,14 +166,12 @@ class ShardLeader {
   bool sends_back(NodeId from, const ProposeRequest& submit);
   // These return false if the request must wait for the log.
   bool decide_owned(NodeId from, HeldRequest& held, const ConfigRecord* policy, Instant now);
-  bool decide_strict(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
-                     Instant now);
+  bool decide_strict(NodeId from, HeldRequest& held, const ConfigRecord& policy, Instant now);
   bool refuses_slot_for_memory(NodeId from, const DecisionRequest& request,
                                const bucket::LimitSpec& spec, Instant now);
   [[nodiscard]] RoomWaits room_waits(Instant now) const { return owned_.ahead().room_waits(now); }
   // The request names its ledger, unless no such call is known.
   void settle(NodeId from, const SettlementRequest& request, Instant now);
-  void wake_waiters(Instant now);
   void decide_waiting(Wait reason, Instant now, const KeyHash* key = nullptr);
   // Nothing was taken for them, so they may ask again.
   void refuse_waiting(std::initializer_list<Wait> reasons);
@@ -219,6 +224,7 @@ class ShardLeader {
   BanGate bans_;
   RepeatedRequests repeated_;
   SlotServer slots_;
+  QueueServer queues_;
   StrictBatches strict_;
   Rotation rotation_;
   ReadRounds rounds_;

@@ -26,6 +26,7 @@ SlotServer::SlotServer(const LeaderContext& context, const Deciders& deciders,
       buckets_(deciders.buckets),
       bans_(deciders.bans),
       repeated_(deciders.repeated),
+      queues_(deciders.queues),
       term_(context.core.term().value()),
       owner_(context.store, context.counters.slots, context.rules.drift, context.rules.bug),
       recovery_(taken_over(owner_, handover, now), context.shard, term_, context.rules.bug) {}
@@ -43,21 +44,23 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, const bucke
   }
   if (!request.peek && ended_.contains(request.id)) {
     COVERED("a late copy of a request takes no slot");
-    SlotRequest late{.from = from, .request = request};
-    late.request.ban = {};  // no client hears this refusal
-    refuse(late, Verdict::kRefused, now);
+    DecisionRequest late = request;
+    late.ban = {};  // no client hears this refusal
+    refuse(from, late, Verdict::kRefused, now);
     return true;
   }
   SlotPool* const pool = owner_.pool_for(request.ledger, now.slow, request.key_text);
   if (pool == nullptr || !owner_.has_room_for_slot(*pool)) {
-    refuse({.from = from, .request = request}, Verdict::kTooManyKeys, now);
+    refuse(from, request, Verdict::kTooManyKeys, now);
     return true;
   }
   if (!spec.blocked() && !pool->admits(spec.reserved(request.priority), request.slot.tenant)) {
-    wait_or_refuse({.from = from, .request = request}, spec, *pool, now);
+    if (!request.peek || request.held_back) {
+      pool->count_request(false, now.slow);
+    }
+    refuse(from, request, Verdict::kRefused, now);
     return true;
   }
-  owner_.dequeue(*pool, request.id);
   std::optional<DecisionReply> tokens =
       spec.has_only_slots() ? DecisionReply{.ticket = request.ticket, .verdict = Verdict::kAdmitted}
                             : buckets_.decide(request, now);
@@ -65,6 +68,7 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, const bucke
     return false;
   }
   ++context_.counters.decided;
+  queues_.review(request, *tokens);
   if (tokens->verdict == Verdict::kAdmitted && !request.peek) {
     admit(from, request, *tokens, *pool, now);
   } else {
@@ -98,40 +102,25 @@ void SlotServer::admit(NodeId from, const DecisionRequest& request, const Decisi
   }
 }
 
-void SlotServer::wait_or_refuse(const SlotRequest& asked, const bucket::LimitSpec& spec,
-                                SlotPool& pool, Instant now) {
-  if (!asked.request.peek && !pool.queue().contains(asked.request.id)) {
-    pool.count_request(false, now.slow);
-  }
-  if (asked.request.peek || asked.request.slot.wait <= Duration::zero()) {
-    owner_.dequeue(pool, asked.request.id);
-    refuse(asked, Verdict::kRefused, now);
-  } else if (owner_.enqueue(pool, asked, spec, now.slow)) {
-    buckets_.note_waiting(asked.request, now);
-  } else {
-    refuse(asked, Verdict::kTooManyWaiting, now);
-  }
-}
-
-void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) {
-  const LedgerId& ledger = asked.request.ledger;
+void SlotServer::refuse(NodeId from, const DecisionRequest& request, Verdict verdict, Instant now) {
+  const LedgerId& ledger = request.ledger;
   const auto found = owner_.pools().find(ledger.key);
   const SlotPool* pool = found == owner_.pools().end() ? nullptr : &found->second;
-  DecisionReply reply{.ticket = asked.request.ticket, .verdict = verdict};
+  DecisionReply reply{.ticket = request.ticket, .verdict = verdict};
   reply.reason = verdict == Verdict::kRefused ? Reason::kNoSlot : Reason::kNone;
-  const bucket::LimitSpec* spec = owner_.spec_of(ledger, asked.request.key_text);
+  const bucket::LimitSpec* spec = owner_.spec_of(ledger, request.key_text);
   reply.retry_after = pool != nullptr && spec != nullptr
-                          ? pool->retry_after(spec->reserved(asked.request.priority), now.slow)
+                          ? pool->retry_after(spec->reserved(request.priority), now.slow)
                           : base::milliseconds(1);
   if (spec != nullptr && !spec->has_only_slots()) {
-    reply.remaining = buckets_.level(ledger, now, asked.request.key_text);
+    reply.remaining = buckets_.level(ledger, now, request.key_text);
     reply.window_left = buckets_.counters().window_left(ledger, now);
     reply.own = {.rate = spec->rate, .size = spec->burst};
   }
   ++context_.counters.decided;
-  bans_.review(asked.request, reply, now, pool != nullptr && pool->is_short_by_unknown());
-  repeated_.note(asked.request, reply);
-  send(asked.from, reply, pool);
+  bans_.review(request, reply, now, pool != nullptr && pool->is_short_by_unknown());
+  repeated_.note(request, reply);
+  send(from, reply, pool);
 }
 
 void SlotServer::send_grant(const SlotPool& pool, const Slot& slot, Ticket ticket, Instant now,
@@ -155,7 +144,7 @@ void SlotServer::send_grant(const SlotPool& pool, const Slot& slot, Ticket ticke
 
 void SlotServer::describe(const SlotPool& pool, DecisionReply& reply) const {
   reply.slots.allowed = std::max(1U, pool.allowed());
-  reply.slots.free = reply.reason == Reason::kBanned ? 0 : pool.free();
+  reply.slots.free = reply.banned_for > Duration::zero() ? 0 : pool.free();
   reply.slots.term = term_;
   const LedgerId& ledger = pool.ledger();
   // Also the limit's own terms: the asking node may not have heard yet that it has a rate.
@@ -176,9 +165,6 @@ void SlotServer::send(NodeId to, DecisionReply reply, const SlotPool* pool) {
 std::vector<Requester> SlotServer::unanswered() const {
   std::vector<Requester> all;
   for (const auto& [key, pool] : owner_.pools()) {
-    pool.queue().visit([&](const SlotRequest& one) {
-      all.push_back({.node = one.from, .ticket = one.request.ticket});
-    });
     for (const auto& [holder, held] : pool.holders()) {
       for (const KeyHash& id : held.unmarked) {
         all.push_back({.node = holder.node, .ticket = pool.slots().at(id).ticket});
@@ -344,7 +330,7 @@ Settled SlotServer::refund(const KeyHash& id, std::optional<Tokens> actual, Inst
 
 void SlotServer::call_off(const SettlementRequest& request, Instant now) {
   if (owner_.spec_of(request.ledger) != nullptr) {
-    owner_.call_off(request.ledger, request.id);
+    owner_.call_off(request.id);
     ended_.add(request.id, now.slow);
   }
 }
@@ -391,9 +377,7 @@ void SlotServer::refused() {
 // ---- turns ----
 
 void SlotServer::run(Instant now) {
-  for (const SlotRequest& overdue : owner_.run(now.slow)) {
-    refuse(overdue, Verdict::kRefused, now);
-  }
+  owner_.run(now.slow);
   if (owner_.may_admit() && buckets_.in_authority(now)) {
     owner_.grant(now.slow, [&](const SlotPool& pool, const Slot& slot) {
       send_grant(pool, slot, slot.ticket, now, true);

@@ -10,6 +10,7 @@
 
 #include "node/leader/ban_gate.h"
 #include "node/leader/leader_context.h"
+#include "node/leader/queues/queue_server.h"
 #include "node/leader/recent_ids.h"
 #include "node/leader/repeated_requests.h"
 #include "node/leader/slot_recovery.h"
@@ -25,6 +26,7 @@ class SlotServer {
     OwnedBuckets& buckets;
     BanGate& bans;
     RepeatedRequests& repeated;
+    QueueServer& queues;  // is not used before the first request
   };
   // `context` and the deciders must outlive this.
   SlotServer(const LeaderContext& context, const Deciders& deciders, const Handover* handover,
@@ -38,20 +40,15 @@ class SlotServer {
 
   // ---- requests ----
 
-  // Answers the request or queues it. Returns false if its tokens must wait for the log.
+  // Answers the request. Returns false if its tokens must wait for the log.
   // Requires: decides() and authority. `spec` is the key's policy.
   bool decide(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
               Instant now);
-  // A waiting request that must be decided again, because there is a slot for it.
-  std::optional<SlotRequest> pop_waiter(Instant now) {
-    return owner_.may_admit() && buckets_.in_authority(now) ? owner_.pop_waiter(now.slow)
-                                                            : std::nullopt;
-  }
   // Returns false if the settlement must be repeated later.
   bool settle(NodeId from, const SlotSettleRequest& request, Instant now);
   // Likewise.
   bool renew(NodeId from, const SlotRenewRequest& request, Instant now);
-  // Ends the slot or the wait of a request that came to nothing.
+  // Ends the slot of a request that came to nothing.
   void call_off(const SettlementRequest& request, Instant now);
   void on(NodeId from, const SlotsReport& report, Instant now);
   void opens_session(NodeId node) { recovery_.ask_now(node); }
@@ -72,14 +69,13 @@ class SlotServer {
   void run(Instant now);
   [[nodiscard]] TimePoint next_deadline(Instant now) const;
   [[nodiscard]] const SlotOwner& owner() const { return owner_; }
+  [[nodiscard]] SlotOwner& owner() { return owner_; }
   [[nodiscard]] SlotControllers& controllers() { return owner_.controllers(); }
 
  private:
   void admit(NodeId from, const DecisionRequest& request, const DecisionReply& tokens,
              SlotPool& pool, Instant now);
-  void wait_or_refuse(const SlotRequest& asked, const bucket::LimitSpec& spec, SlotPool& pool,
-                      Instant now);
-  void refuse(const SlotRequest& asked, Verdict verdict, Instant now);
+  void refuse(NodeId from, const DecisionRequest& request, Verdict verdict, Instant now);
   void send_grant(const SlotPool& pool, const Slot& slot, Ticket ticket, Instant now,
                   bool awaited_mark = false);
   void describe(const SlotPool& pool, DecisionReply& reply) const;
@@ -98,6 +94,7 @@ class SlotServer {
   OwnedBuckets& buckets_;
   BanGate& bans_;
   RepeatedRequests& repeated_;
+  QueueServer& queues_;
   std::uint64_t term_;
   SlotOwner owner_;
   SlotRecovery recovery_;

@@ -19,6 +19,7 @@ enum class Wait : std::uint8_t {
   kChange,    // the end of its limit's change; nothing is logged for it meanwhile
   kRecall,    // its key's advances
   kCounters,  // of a quota: a window, a handover or authority
+  kQueue,     // the places of its bucket's queue, after a Handover
 };
 
 class WaitingRequests {
@@ -44,7 +45,7 @@ class WaitingRequests {
  private:
   static constexpr std::size_t index_of(Wait reason) { return static_cast<std::size_t>(reason); }
 
-  std::array<HeldRequests, 4> all_;  // by reason
+  std::array<HeldRequests, 5> all_;  // by reason
 };
 
 }  // namespace brigade::node

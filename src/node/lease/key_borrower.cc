@@ -27,7 +27,7 @@ bool KeyBorrower::may_be_leased(const KeyDemand& demand, Duration round_trip) co
   const bool is_near = !demand.may_be_far || (round_trip > Duration::zero() && round_trip < kNear);
   return is_near && !demand.regional && spec.per_key && spec.lend.enabled && !spec.charges &&
          bucket::kind_of(spec) == bucket::LimitKind::kInMemory &&
-         (!spec.ban.enabled() || bug_ == Bug::kBannedKeyLent);
+         (!spec.has_bans() || bug_ == Bug::kBannedKeyLent);
 }
 
 // ---- decisions ----
@@ -56,8 +56,9 @@ std::optional<KeyBorrower::Decided> KeyBorrower::decide(Key& key, const KeyDeman
   key.held.expire(now.fast);
   if (key.ban && now.fast < key.ban->believed_until) [[unlikely]] {
     return cost == key.ban->cost && demand.may_be_refused
-               ? std::optional(Decided{
-                     .retry_after = key.ban->retry_at - now.fast, .own = key.own, .banned = true})
+               ? std::optional(Decided{.retry_after = key.ban->retry_at - now.fast,
+                                       .own = key.own,
+                                       .reason = key.ban->reason})
                : std::nullopt;
   }
   const Tokens has = key.held.available(0);
@@ -130,7 +131,8 @@ void KeyBorrower::heard(const KeyHash& key, const OwnerReport& word) {
     if (word.retry_after < bucket::kBanTimeMax * 2) {
       known.ban = {.believed_until = word.asked + std::min(word.banned_for, kBelieved),
                    .cost = word.cost,
-                   .retry_at = word.asked + word.took + word.retry_after};
+                   .retry_at = word.asked + word.took + word.retry_after,
+                   .reason = word.reason};
     }
     return;
   }

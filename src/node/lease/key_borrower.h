@@ -72,8 +72,8 @@ class KeyBorrower {
     Tokens remaining;
     Duration retry_after{0};               // until the key can have so much
     TimePoint valid_until = base::kNever;  // of what was taken, fast line
-    BucketTerms own;  // of a key with terms of its own; a size of 0: it has none
-    bool banned = false;
+    BucketTerms own;                // of a key with terms of its own; a size of 0: it has none
+    Reason reason = Reason::kNone;  // of a ban, a pause or a timed block
   };
   // Nothing: the key's leader must be asked.
   std::optional<Decided> decide(const KeyDemand& demand, Instant now);
@@ -87,7 +87,8 @@ class KeyBorrower {
     Tokens cost;
     bool never = false;  // the key can never have so much
     Duration banned_for{0};
-    Duration retry_after{0};  // with `banned_for`: for this cost, whatever its class
+    Reason reason = Reason::kBanned;  // with `banned_for`
+    Duration retry_after{0};          // with `banned_for`: for this cost, whatever its class
   };
   void heard(const KeyHash& key, const OwnerReport& word);
   // Spends a cost that the leader has refused. Nothing: the leases do not cover it either.
@@ -120,6 +121,7 @@ class KeyBorrower {
     TimePoint believed_until;
     Tokens cost;
     TimePoint retry_at;  // for that cost
+    Reason reason = Reason::kBanned;
   };
   struct Key {
     LedgerId id;

@@ -18,7 +18,8 @@ constexpr base::Duration kLoadEvery = base::milliseconds(10);
 constexpr bucket::Permille kNearlyFull = 800;
 
 bucket::WaitingQueue queue_of(const bucket::LimitSpec& spec) {
-  return {spec.priorities.size() + 1, std::max(1U, spec.queue.max_waiting)};
+  return {spec.priorities.size() + 1,
+          std::max<std::size_t>(SharedLimit::kParkedMost, spec.queue.max_waiting)};
 }
 
 }  // namespace
@@ -77,7 +78,7 @@ Tokens SharedLimit::comes_first(std::size_t index, Instant now) const {
   const Tokens level = share_.valid(now) ? share_.bucket().level() : Tokens{};
   const Tokens size = std::max(share_.bucket().size(), Tokens::micro(1));
   const Tokens below = std::max(Tokens{}, floor_of(index) - level);
-  return queue_.cost() + config_.spec.burst.scaled(below.micro(), size.micro());
+  return waiting_within(reserve_of(index)) + config_.spec.burst.scaled(below.micro(), size.micro());
 }
 
 base::Duration SharedLimit::refill_time(Tokens cost, std::size_t index, Instant now) const {
@@ -106,7 +107,8 @@ base::Duration SharedLimit::refill_time(Tokens cost, std::size_t index, Instant 
       // A higher class is spending the reserve. It may have emptied peers since they were heard.
       elsewhere = std::max(elsewhere, theirs);
     }
-    before = std::max(before, queue_.cost() + std::min(spec.burst, here + elsewhere));
+    before = std::max(before,
+                      waiting_within(reserve_of(index)) + std::min(spec.burst, here + elsewhere));
   }
   const base::Duration wait =
       bucket::collectable_after({.cost = cost,
@@ -193,6 +195,11 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
   const std::size_t index = config_.spec.class_of(request.priority);
   // No demand either: one client with a wrong number would draw the whole limit to its node.
   const bool never = request.cost > config_.spec.largest_cost(request.priority);
+  if (holds_back(request, now) && !never) [[unlikely]] {
+    share_.mint(now);
+    refuse_behind_queue(request, now, out, again);
+    return Status::kShort;
+  }
   if (!request.peek && !never && !again) {
     wanted(request.cost, index, now);
   }
@@ -222,6 +229,7 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
     borrower_.collection().note_short(admitted_at_, now.slow);
   }
   borrower_.collection().told(out.retry_after, now.slow);
+  invite(request, now, out);
   return Status::kShort;
 }
 
@@ -247,46 +255,47 @@ base::Duration SharedLimit::loan_wait(const AcquireRequest& request, const PeerT
   return peers.loan_wait() + (plenty ? kPatientWait - kBorrowTimeout : base::Duration::zero());
 }
 
-void SharedLimit::count_refused(const AcquireRequest& request) {
-  share_.totals().refused += request.peek ? Tokens{} : request.cost;
+void SharedLimit::count_refused(const AcquireRequest& request, const Decision& refusal) {
+  const bool may_wait = request.wait > base::Duration::zero() && refusal.refused();
+  share_.totals().refused += request.peek || may_wait ? Tokens{} : request.cost;
 }
 
 [[gnu::noinline]] bool SharedLimit::park(const AcquireRequest& request, Ticket ticket,
                                          const PeerTable& peers, Instant now, Decision& out) {
+  if (holds_back(request, now)) {
+    count_refused(request, out);
+    return false;
+  }
   const std::size_t index = config_.spec.class_of(request.priority);
   if (std::exchange(peer_count_, peers.size()) != peers.size()) {
     fill(out, request.cost, index, now);  // peers came or left while the limit was asleep
+    invite(request, now, out);
   }
-  const base::Duration wait =
-      request.peek ? base::Duration::zero()
-                   : std::clamp(request.wait, base::Duration::zero(), config_.spec.queue.max_wait);
-  // What peers mint is lent to who waits: it comes at the limit's rate, not at this node's share.
-  const bool lends = borrows() && !stopped_;
+  const bool has_turn = request.queueing != nullptr && request.queueing->has_turn;
+  const base::Duration wait = has_turn ? request.wait : base::Duration::zero();
   // A first share takes two entries of the log, longer than a loan where the disk is slow.
   if (share_.valid(now) && !share_.epoch() && first_share_by_ == base::kNever) {
     first_share_by_ = now.slow + 4 * (kBorrowTimeout + peers.farthest());
   }
   const bool first = awaits_share(now);
-  // Without the margin of `retry_after`: a request that waits here is served as soon as it can be.
-  const auto minted = [&] {
-    return lends ? wait_to_tell(refill_time(request.cost, index, now), rules_.drift)
-                 : minted_after(request);
-  };
-  const bool minted_in_time = !first && wait > base::Duration::zero() && minted() <= wait;
+  const bool minted_in_time =
+      !first && wait > base::Duration::zero() && least_wait(request, now) <= wait;
   const bool lent = hopeful(request, peers, now);
   if (!minted_in_time && !lent) {
-    count_refused(request);
+    count_refused(request, out);
     return false;
   }
   TimePoint deadline = now.slow + std::max(wait, loan_wait(request, peers));
   if (first && share_.valid(now)) {
     deadline = std::max(deadline, first_share_by_);
   }
-  const bucket::Waiting waiting{.ticket = bucket::Ticket(ticket),
-                                .cost = request.cost,
-                                .priority = index,
-                                .deadline = deadline,
-                                .for_loan = !first && !minted_in_time};
+  const bucket::Waiting waiting{
+      .ticket = bucket::Ticket(ticket),
+      .cost = request.cost,
+      .priority = index,
+      .deadline = deadline,
+      .for_loan = !first && !minted_in_time,
+      .waits_until = request.wait > base::Duration::zero() ? now.slow + request.wait : TimePoint{}};
   if (queue_.full() && request.peek) {
     return false;
   }
@@ -294,8 +303,8 @@ void SharedLimit::count_refused(const AcquireRequest& request) {
     displace_below(index);
   }
   if (!queue_.push(waiting)) {
-    share_.totals().refused += request.cost;
-    out.verdict = Verdict::kTooManyWaiting;
+    out.reason = out.refused() ? Reason::kQueueFull : Reason::kNone;
+    count_refused(request, out);
     return false;
   }
   if (request.peek) {
@@ -342,8 +351,8 @@ bool SharedLimit::is_short(const AcquireRequest& request, Instant now) {
   share_.mint(now);
   held_.expire(now.fast);
   const std::size_t index = config_.spec.class_of(request.priority);
-  return !config_.spec.shadow &&
-         ((!may_pass(index) && !request.peek) || !covers(request.cost, index, now));
+  return !config_.spec.shadow && (holds_back(request, now) || (!may_pass(index) && !request.peek) ||
+                                  !covers(request.cost, index, now));
 }
 
 bool SharedLimit::can_undo(const AcquireRequest& request) const {
@@ -428,10 +437,18 @@ void SharedLimit::refuse(const std::vector<bucket::Waiting>& parked, Instant now
     answer.decision.verdict = stopped_            ? Verdict::kDraining
                               : share_.valid(now) ? Verdict::kRefused
                                                   : Verdict::kNoRights;
-    const Tokens counted = peeks_.erase(answer.ticket) > 0 ? Tokens{} : one.cost;
+    const bool may_wait = one.waits_until != TimePoint{} && answer.decision.refused();
+    const Tokens counted = peeks_.erase(answer.ticket) > 0 || may_wait ? Tokens{} : one.cost;
     share_.totals().refused += counted;
     fill(answer.decision, one.cost, one.priority, now);
     borrower_.collection().told(answer.decision.retry_after, now.slow);
+    if (may_wait) {
+      const auto& classes = config_.spec.priorities;
+      invite({.cost = one.cost,
+              .wait = one.waits_until - now.slow,
+              .priority = one.priority == 0 ? std::string_view() : classes[one.priority - 1].name},
+             now, answer.decision);
+    }
     if (config_.spec.shadow && cast_shadow(answer.decision)) {
       shadowed_ += counted;
     }
@@ -651,10 +668,14 @@ void SharedLimit::configure(const ConfigRecord& config, Instant now, Actions& ou
 bucket::BucketState SharedLimit::state(Instant now) const {
   const bucket::TokenBucket& bucket = share_.bucket();
   const bool valid = share_.valid(now);
-  return {.level = valid ? bucket.level() : Tokens{},
-          .most = valid ? bucket.size() - bucket.held() : Tokens{},
-          .rate = valid ? share_.rate() : Rate{},
-          .demand = demand_.rate(now.slow)};
+  // Without loans, only a larger share serves the requests that wait here.
+  const Rate queued =
+      Rate::of(std::min(queue_.cost(), config_.spec.rate.over(base::seconds(1))), base::seconds(1));
+  return {
+      .level = valid ? bucket.level() : Tokens{},
+      .most = valid ? bucket.size() - bucket.held() : Tokens{},
+      .rate = valid ? share_.rate() : Rate{},
+      .demand = may_borrow() ? demand_.rate(now.slow) : capped_sum(demand_.rate(now.slow), queued)};
 }
 
 DemandReport SharedLimit::report(Instant now) {

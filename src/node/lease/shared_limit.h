@@ -2,7 +2,8 @@
 // that it gives to peers and holds of them.
 //
 // acquire() is the product: no allocation, no message, no lock when the bucket holds enough.
-// Threads: single-threaded (owner: node). Limits: queue.max_waiting parked requests.
+// Threads: single-threaded (owner: node). Limits: kParkedMost parked requests, or
+// queue.max_waiting if that is more.
 // Source: protocol 5 and 6.
 #pragma once
 
@@ -16,6 +17,7 @@
 #include "node/lease/limit_demand.h"
 #include "node/lease/loan_claims.h"
 #include "node/lease/peer_table.h"
+#include "node/lease/queue_gate.h"
 #include "node/lease/share_bucket.h"
 #include "node/lease/token_borrower.h"
 #include "node/types/injected_bugs.h"
@@ -25,6 +27,8 @@ namespace brigade::node {
 
 class SharedLimit {
  public:
+  static constexpr std::size_t kParkedMost = 16'384;
+
   // `self`: this node.
   SharedLimit(const ConfigRecord& config, NodeId self, const Rules& rules, base::Prng rng,
               Instant now);
@@ -34,8 +38,8 @@ class SharedLimit {
   // Decides at once what can be decided at once. kShort: `out` is the refusal to give if the
   // request cannot wait. Takes nothing then. `again`: it was tried before, and is no new demand.
   Status acquire(const AcquireRequest& request, Instant now, Decision& out, bool again = false);
-  // Parks a short request for tokens that peers may have or that are still to be minted. False when
-  // waiting is pointless or the queue is full; `out` then is its refusal.
+  // Parks a short request for tokens that peers may have or, at its turn, that are still to be
+  // minted. False when waiting is pointless or the queue is full; `out` then is its refusal.
   bool park(const AcquireRequest& request, Ticket ticket, const PeerTable& peers, Instant now,
             Decision& out);
   // True: acquire() would not admit it now.
@@ -48,11 +52,13 @@ class SharedLimit {
   // An acquire of several limits lacks this much here: worth borrowing for until then. All
   // that wait say so once in each `round`, so that they add up.
   void wish(const AcquireRequest& request, TimePoint until, std::uint64_t round = 0);
-  // Until this node alone has minted it; Duration::max() if never.
-  [[nodiscard]] base::Duration minted_after(const AcquireRequest& request) const {
-    return share_.bucket().wait_for(request.cost,
-                                    floor_of(config_.spec.class_of(request.priority)));
+  // The least that a short request must wait, as far as this node can tell.
+  [[nodiscard]] base::Duration least_wait(const AcquireRequest& request, Instant now) const;
+  // Requests that wait anywhere in the cluster come before this one.
+  [[nodiscard]] bool holds_back(const AcquireRequest& request, Instant now) const {
+    return gate_.is_closed(now.slow) && is_behind_queue(request);
   }
+  [[nodiscard]] bool may_borrow() const { return config_.spec.lend.enabled && !no_borrow_; }
   // True while peers may lend what is short.
   [[nodiscard]] bool hopeful(const AcquireRequest& request, const PeerTable& peers,
                              Instant now) const;
@@ -78,6 +84,7 @@ class SharedLimit {
   void on(NodeId from, const LeaseReply& reply, PeerTable& peers, Instant now);
   void on(NodeId from, const LeaseReturn& back, Instant now);
   void on(const TokensFound& found, Instant now);
+  void on(const QueueNotice& notice, Instant now) { gate_.on(notice, now.slow); }
   void heard(NodeId peer, const bucket::BucketState& state, Instant now) {
     borrower_.heard(peer, state, base::Duration::zero(), now.slow);
   }
@@ -98,7 +105,9 @@ class SharedLimit {
   // The node drains: what it holds of others goes back, it lends no more, and nobody waits here.
   void stop_leasing(bool stop);
 
-  [[nodiscard]] Rate offered(Instant now) const { return demand_.average().rate(now.slow); }
+  [[nodiscard]] Rate offered(Instant now) const {
+    return capped_sum(demand_.average().rate(now.slow), gate_.held_back(now.slow));
+  }
   [[nodiscard]] bucket::BucketState state(Instant now) const;
   // What the shard's leader should know; `load_moved` when it is worth telling ahead of time.
   DemandReport report(Instant now);
@@ -126,7 +135,10 @@ class SharedLimit {
   void check_invariants() const;
 
  private:
-  [[nodiscard]] bool may_borrow() const { return config_.spec.lend.enabled && !no_borrow_; }
+  [[nodiscard]] bool is_behind_queue(const AcquireRequest& request) const;
+  void refuse_behind_queue(const AcquireRequest& request, Instant now, Decision& out, bool again);
+  // Tells a refused request that may wait its least wait, if it has that much time.
+  void invite(const AcquireRequest& request, Instant now, Decision& out) const;
   [[nodiscard]] bool borrows() const { return peer_count_ > 0 && may_borrow(); }
   // The estimate has this cost for this class, and has not just proved wrong.
   [[nodiscard]] bool has_plenty(Tokens cost, std::size_t index) const;
@@ -136,7 +148,8 @@ class SharedLimit {
   [[nodiscard]] Rate served(Instant now) const;
   // Borrowing has not brought this cost.
   void note_failure(Tokens cost, std::size_t index, Instant now);
-  void count_refused(const AcquireRequest& request);
+  // Waiters counts the refusal of a request that may wait.
+  void count_refused(const AcquireRequest& request, const Decision& refusal);
   // The part of a bucket that is kept from this class, and how much that is here.
   [[nodiscard]] bucket::Permille reserve_of(std::size_t index) const {
     return index == 0 ? 0 : config_.spec.priorities[index - 1].reserved;
@@ -216,6 +229,7 @@ class SharedLimit {
   LimitDemand demand_;
   LevelEstimate estimate_;
   LoanClaims claims_;
+  QueueGate gate_;
   Tokens faded_;     // trails the total of admissions: what lies between them was admitted lately
   Tokens shadowed_;  // refused in shadow only, in total
   Tokens unit_;      // the usual cost of a request

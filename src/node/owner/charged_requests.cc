@@ -21,12 +21,6 @@ void ChargedRequests::add(const ChargedRequest& charge, base::TimePoint now) {
   waiting_.erase(charge.ticket);
 }
 
-void ChargedRequests::note_waiting(Ticket ticket, base::Duration left, base::TimePoint now) {
-  if (waiting_.size() < kWaitingMax && find(ticket) == nullptr) {
-    waiting_.try_emplace(ticket, now + std::min(left, kForgottenFor));
-  }
-}
-
 void ChargedRequests::expire(base::TimePoint now) {
   make_room(now);
   std::erase_if(forgotten_, [&](const auto& one) { return one.second.at + kForgottenFor < now; });
@@ -56,11 +50,6 @@ void ChargedRequests::hand_over(Handover& handover, base::TimePoint now) const {
           {.highest = {.sender = sender, .number = highest.number}, .age = now - highest.at});
     }
   }
-  for (const auto& [ticket, until] : waiting_) {
-    if (until > now) {
-      handover.waiting.push_back({.ticket = ticket, .left = until - now});
-    }
-  }
 }
 
 void ChargedRequests::inherit(const Handover& handover, base::TimePoint now) {
@@ -71,7 +60,7 @@ void ChargedRequests::inherit(const Handover& handover, base::TimePoint now) {
     add(one.request, now - one.age);
   }
   for (const WaitingRequest& one : handover.waiting) {
-    note_waiting(one.ticket, one.left, now);
+    waiting_.try_emplace(one.ticket, now + std::min(one.left, kForgottenFor));
   }
 }
 

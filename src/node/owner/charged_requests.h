@@ -2,8 +2,7 @@
 // with their answers. Of the others, only each sender's highest attempt number is kept.
 //
 // Threads: single-threaded (owner: OwnedBuckets). Limits: RecentAnswers::kMost answers, kHandedMax
-// of them in a Handover; one number for each process that was charged within kForgottenFor;
-// kWaitingMax requests that wait for slots.
+// of them in a Handover; one number for each process that was charged within kForgottenFor.
 #pragma once
 
 #include <chrono>
@@ -25,12 +24,8 @@ class ChargedRequests {
   static constexpr base::Duration kHandedFor = base::seconds(10);
   // Longer than any request waits.
   static constexpr base::Duration kForgottenFor = std::chrono::hours(2);
-  static constexpr std::size_t kWaitingMax = 32'768;
 
   void add(const ChargedRequest& charge, base::TimePoint now);
-  // Copies in a queue for slots get no reply, so their attempt grows old. This keeps such a request
-  // out of doubt for `left`, or until it is charged. Requires: it is not in doubt now.
-  void note_waiting(Ticket ticket, base::Duration left, base::TimePoint now);
   void expire(base::TimePoint now);
   // Null: it was not charged, or is forgotten.
   [[nodiscard]] const ChargedRequest* find(Ticket ticket) const { return recent_.find(ticket); }
@@ -53,7 +48,9 @@ class ChargedRequests {
   // A pause or a stalled connection can delay a copy for minutes.
   RecentAnswers<ChargedRequest> recent_{RequestIds::kWindow};
   BySender forgotten_;
-  std::map<Ticket, base::TimePoint> waiting_;  // until when
+  // Requests in the queue for slots of a leader with an older program, and until when. Their
+  // attempts are old, but it knew that they were not charged.
+  std::map<Ticket, base::TimePoint> waiting_;
 };
 
 }  // namespace brigade::node

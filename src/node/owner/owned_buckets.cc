@@ -390,7 +390,8 @@ base::Duration OwnedBuckets::in_doubt_for(const DecisionRequest& request) const 
       bug_ == Bug::kCrashCopyUnstated) {
     return base::Duration::zero();
   }
-  const bool takes = !request.peek || request.ban.finding == BanAsk::Finding::kBanned;
+  const bool takes = !request.peek || request.ban.finding == BanAsk::Finding::kBanned ||
+                     (request.held_back && request.ban.counts);
   const bool is_kept = request.reserve && request.call.number != 0;
   return takes && !is_kept && !request.report ? age + kUnderWay : base::Duration::zero();
 }

@@ -96,9 +96,6 @@ class OwnedBuckets {
   [[nodiscard]] bool is_in_doubt(const DecisionRequest& request, bool strict) const;
   // Remembers a forwarded request that took a slot, or that the log has charged.
   void note_charge(const DecisionReply& reply, const Attempt& attempt, Instant now);
-  void note_waiting(const DecisionRequest& request, Instant now) {
-    charged_.note_waiting(request.ticket, request.slot.wait + base::seconds(1), now.slow);
-  }
   // Ends a reservation, once; one that is not known here is spent, or was not made yet and never
   // will be. Requires: in_authority(now).
   SettlementReply settle(const SettlementRequest& request, Instant now);

@@ -36,7 +36,8 @@ void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens f
   if (takes_.size() >= kTakesMax) {
     return;  // it is asked again
   }
-  const bool watched = request.ban.finding != BanAsk::Finding::kUnconcerned;
+  const bool watched =
+      request.ban.finding != BanAsk::Finding::kUnconcerned || request.queue || request.held_back;
   takes_.push_back(
       {Requester{.node = from,
                  .ticket = request.ticket,

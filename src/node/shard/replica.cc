@@ -415,6 +415,7 @@ void Replica::add_slots(std::map<std::string, SlotsStatus>& by_limit) const {
     for (const auto& [key, pool] : leader_->slots().pools()) {
       by_limit[pool.ledger().limit].add(pool.status());
     }
+    leader_->queues().add_waiting(by_limit);
     for (const auto& [subject, pin] : store_.overrides()) {
       if (const ConfigRecord* config = store_.limit(pin.limit);
           !pin.node && config != nullptr && config->spec.has_slots()) {

@@ -50,7 +50,7 @@ std::vector<BanRecord> BanTable::select(const BansQuery& query) const {
 }
 
 bool BanTable::may_ban(std::string_view limit, const ConfigRecord* declared) {
-  return declared != nullptr ? declared->spec.ban.enabled()
+  return declared != nullptr ? declared->spec.has_bans()
                              : limit.starts_with(bucket::kImplicitNames);
 }
 

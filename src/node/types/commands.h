@@ -16,6 +16,7 @@
 #include "node/types/advances.h"
 #include "node/types/bans.h"
 #include "node/types/counters.h"
+#include "node/types/queues.h"
 #include "node/types/reservations.h"
 #include "node/types/restore.h"
 #include "node/types/rights.h"
@@ -305,9 +306,10 @@ struct Handover {
   std::vector<BanRecord> bans = {};
   std::vector<HandedCharge> charges = {};        // the oldest first; from kHandedChargesVersion on
   std::vector<ForgottenCharges> forgotten = {};  // likewise; covers those that are not listed
-  std::vector<WaitingRequest> waiting = {};      // likewise; `forgotten` does not cover these
+  std::vector<WaitingRequest> waiting = {};      // only from older programs; not in `forgotten`
   std::int64_t refusals_at_ms = 0;         // when they were listed, by the wall clock; 0: not known
   std::vector<OpenAdvance> advances = {};  // their reservations are among `reservations`
+  std::vector<HandedQueue> queues = {};
 };
 struct CancelHandover {};
 
@@ -390,7 +392,7 @@ bool predicts(const Command& command);
 [[nodiscard]] bool needs_calls_version(const Command& command);
 // The same for kSupportVersion.
 [[nodiscard]] bool needs_support_version(const Command& command);
-// The same for kCeilingsVersion.
+// The same for kCeilingsVersion, which is also kQueuesVersion.
 [[nodiscard]] bool needs_ceilings_version(const Command& command);
 
 // The first version of the cluster in which this may be logged (protocol 8.5). RaiseVersion is

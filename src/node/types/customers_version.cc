@@ -107,8 +107,12 @@ bool needs_ceilings_version(const Command& command) {
   if (const auto* set = std::get_if<SetOverride>(&command)) {
     return set->rule.no_borrow;
   }
+  if (const auto* handover = std::get_if<Handover>(&command)) {
+    return !handover->queues.empty();
+  }
+  const auto of_limit = [](const auto& spec) { return spec.has_ceilings() || spec.pauses(); };
   const auto* change = std::get_if<Configure>(&command);
-  return change != nullptr && std::ranges::any_of(change->limits, &bucket::LimitSpec::has_ceilings);
+  return change != nullptr && std::ranges::any_of(change->limits, of_limit);
 }
 
 bool needs_billing_version(const Command& command) {

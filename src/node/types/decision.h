@@ -25,6 +25,8 @@ inline constexpr std::size_t kRequestLimitsMax = 32;
 using base::Duration;
 using base::Tokens;
 
+struct Queueing;
+
 // Where the tokens came from.
 enum class Source : std::uint8_t { kLocal, kBorrowed, kHome, kStrict, kShadow };
 
@@ -36,7 +38,7 @@ enum class Verdict : std::uint8_t {
   kBadRequest,      // a cost below 0
   kNoRights,        // no rights and no way to get any now (isolated, starting): nothing was taken
   kTooManyKeys,     // a refusal too: max_keys is reached and no key can be dropped
-  kTooManyWaiting,  // the limit's queue or the node's is full
+  kTooManyWaiting,  // the node holds too many requests: nothing was taken
   // Said by the node that was asked, never by another:
   kUncertain,        // who decides was asked and did not answer: it may have been charged
   kDraining,         // it hands its rights back and admits nothing
@@ -67,6 +69,14 @@ struct AcquireRequest {
   std::uint64_t user = 0;      // who alone may settle or report it (access::Caller::number)
   std::string_view call = {};  // a client's random name for this one request, to report it by
   bool remote = false;         // it is not for this node's server, so no ceiling here applies
+  const Queueing* queueing = nullptr;  // only Waiters sets it
+};
+
+// Refuses all requests of a limit, or of one key, for a while. Views live only for the call.
+struct PauseRequest {
+  std::string_view limit;
+  std::string_view key;
+  Duration lasts{0};  // above 0; capped by `max_pause`
 };
 
 // A reservation's name, unique for the life of the cluster: "<node>-<boot>-<sequence>-<secret>" in
@@ -101,6 +111,7 @@ struct Decision {
   Reason reason = Reason::kNone;  // set only if the other fields do not tell it: read why()
   bool exempt = false;            // the key is exempt from the limit, and nothing was taken
   bool repeated = false;          // another request with its id was counted, and this one is not
+  bool called_off = false;        // its owner was told to give back what it may have taken
   Tokens remaining;               // the deciding bucket's level afterwards; below zero: in debt
   // kRefused: until the missing tokens are there, unless others take them. See wait_to_tell().
   Duration retry_after{0};
@@ -122,7 +133,8 @@ struct Decision {
   std::optional<Tokens> overdraft;
 
   Duration window_left{0};  // of a limit with calendar windows: until the next one
-  Duration ban_left{0};     // of a banned key, if its leader was asked
+  Duration ban_left{0};     // of a ban, a pause or a timed block, if its leader was asked
+  Duration waited{0};       // in a queue
 
   base::NodeId decided_by;  // zero: this node
 
@@ -146,7 +158,9 @@ struct Decision {
   [[nodiscard]] Reason why() const;
   // Until the limit is full again if nothing more is taken, as far as this node can tell, likewise.
   [[nodiscard]] Duration reset_after() const {
-    if (reason == Reason::kBanned || (slots > 0 && rate == base::Rate{})) {
+    if (reason == Reason::kBanned || reason == Reason::kPaused ||
+        (reason == Reason::kBlocked && retry_after > Duration::zero()) ||
+        (slots > 0 && rate == base::Rate{})) {
       return retry_after;
     }
     if (window_left > Duration::zero() && remaining < burst) {

@@ -250,10 +250,17 @@ namespace brigade::node {
   /* Ceilings */ \
   BUG(kCeilingAdmits, kCeilings, "a request that passes a ceiling takes no tokens") \
   BUG(kBusyTakesTokens, kCeilings, "a request that a ceiling refuses takes its tokens") \
-  BUG(kBusyCountsForBan, kCeilingBans, "a ceiling ends a wait whose refusal counts towards a ban") \
   BUG(kCeilingOutlivesField, kCeilings, "a limit that loses `adapt` keeps its ceilings") \
   BUG(kRemoteThrottled, kCeilings, "a ceiling refuses the requests of other servers") \
-  BUG(kCeilingNeverLifted, kCeilings, "a ceiling follows the highest load that it has seen")
+  BUG(kCeilingNeverLifted, kCeilings, "a ceiling follows the highest load that it has seen") \
+  /* Queues, by the rules of protocol 15 */ \
+  BUG(kStaleTakeAnswered, kDirected, \
+      "a waiting request is admitted with tokens that it took long before") \
+  BUG(kNewcomerPasses, kDirected, "a new request takes the tokens that others wait for") \
+  BUG(kTurnNotKept, kDirected, "a request for several limits never has all its turns at once") \
+  BUG(kHopelessWaits, kDirected, "a request waits although those before it take all its time") \
+  BUG(kWaitersSleep, kDirected, "a change of a limit wakes no queue") \
+  BUG(kQueuesNotHandedOver, kDirected, "a new leader serves the places that reach it first")
 // clang-format on
 
 enum class Bug : std::uint8_t {

@@ -222,6 +222,8 @@ struct DecisionRequest {
   base::Duration sent{0};  // on its sender's slow line; zero: it is decided however late it comes
   CallName call = {};
   base::Boxed<std::optional<UseReport>> report = {};  // it then has `charge`, and admits nothing
+  base::Boxed<QueueAsk> queue = {};                   // of a request that may wait, or has waited
+  base::Boxed<HeldBack> held_back = {};
 };
 // The same of an owner that is here; the views and the pointer live for the call.
 struct KeyRequest {
@@ -247,7 +249,7 @@ struct DecisionReply {
   bool unknown = false;    // may or may not have been taken: ask again under the same id
   NodeId leader;
   Verdict verdict = Verdict::kRefused;
-  Reason reason = Reason::kNone;  // with kRefused: kBanned or kNoSlot. Older programs state none
+  Reason reason = Reason::kNone;  // with kRefused, unless it is kEmpty. Older programs state none
   Tokens remaining;               // below zero: in debt
   base::Duration retry_after{0};
   bool again = false;   // another request with this id, or another copy of this one, was charged
@@ -255,7 +257,7 @@ struct DecisionReply {
   BucketTerms own;      // of a key with terms of its own; a size of 0: it has its limit's
   Tokens overdraft;     // of a charge: what was not taken
   SlotAnswer slots = {};
-  base::Duration banned_for{0};  // with kBanned: the rest of the ban; at most `retry_after`
+  base::Duration banned_for{0};  // the rest of a ban, a pause or a block; at most `retry_after`
   // This copy took nothing, and the leader cannot tell whether another one of its attempt did.
   bool declined = false;
   bool strict = false;  // with `declined`: the limit is strict
@@ -442,6 +444,7 @@ struct BucketReport {
   RequestCounts requests = {};
   std::vector<Loan> loans = {};
   std::optional<CeilingReport> ceiling = {};
+  WaitReport waits = {};
 };
 // The tokens that clients have asked of one node with CL.THROTTLE since it started.
 struct ThrottleReport {
@@ -585,15 +588,14 @@ struct ClockReply {
   std::int64_t agreed_ms = 0;  // 0: the sender has none yet
 };
 
-using PeerMessage =
-    std::variant<OpenSessionRequest, OpenSessionReply, RenewRequest, RenewReply, ConfigHint,
-                 LeaderHint, RightsNotice, ShrunkNotice, LeaseRequest, LeaseReply, DecisionRequests,
-                 DecisionReplies, ProposeRequest, ProposeReply, TransferRequest, TransferReply,
-                 SurveyRequest, SurveyReply, ReplicaGone, SnapshotPart, SnapshotHave,
-                 SettlementRequest, SettlementReply, LeaseReturn, LoadNotice, TokensFound,
-                 ForwardedSettleRequest, ForwardedSettleReply, SlotSettleRequest, SlotSettleReply,
-                 SlotsQuery, SlotsReport, SlotsEnded, AdaptReports, AdaptNotices, BackupRequest,
-                 BackupReply, UsageRequest, UsageReply, SlotRenewRequest, SlotRenewed,
-                 AdvanceRecall, DeputyRequests, DeputyReplies, ClockQuery, ClockReply>;
+using PeerMessage = std::variant<
+    OpenSessionRequest, OpenSessionReply, RenewRequest, RenewReply, ConfigHint, LeaderHint,
+    RightsNotice, ShrunkNotice, LeaseRequest, LeaseReply, DecisionRequests, DecisionReplies,
+    ProposeRequest, ProposeReply, TransferRequest, TransferReply, SurveyRequest, SurveyReply,
+    ReplicaGone, SnapshotPart, SnapshotHave, SettlementRequest, SettlementReply, LeaseReturn,
+    LoadNotice, TokensFound, ForwardedSettleRequest, ForwardedSettleReply, SlotSettleRequest,
+    SlotSettleReply, SlotsQuery, SlotsReport, SlotsEnded, AdaptReports, AdaptNotices, BackupRequest,
+    BackupReply, UsageRequest, UsageReply, SlotRenewRequest, SlotRenewed, AdvanceRecall,
+    DeputyRequests, DeputyReplies, ClockQuery, ClockReply, QueueUpdate, QueueNews, QueueNotice>;
 
 }  // namespace brigade::node

@@ -18,6 +18,7 @@ enum class Reason : std::uint8_t {
   kQueueFull,    // too many requests wait already
   kUnavailable,  // no node could decide
   kServerBusy,   // the node's ceiling: its server is in trouble, and another may not be
+  kPaused,       // a client has paused the limit or the key; otherwise like kBanned
 };
 
 // The name that clients see. Empty for kNone.
@@ -43,6 +44,8 @@ constexpr std::string_view to_text(Reason reason) {
       return "unavailable";
     case Reason::kServerBusy:
       return "server_busy";
+    case Reason::kPaused:
+      return "paused";
   }
   return {};
 }

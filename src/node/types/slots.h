@@ -27,8 +27,9 @@ struct SlotAsk {
   std::uint64_t boot = 0;    // of the process that asks
   KeyHash name;              // by which a proxy settles it; zero: none
   std::uint64_t tenant = 0;  // zero: none
-  Duration waited{0};        // so far; it keeps its place in the queue of a new leader
-  Duration wait{0};          // how much longer it may wait
+  // So far, and how much longer it may. Only a leader with an older program queues it by these.
+  Duration waited{0};
+  Duration wait{0};
 };
 
 // What a DecisionReply adds for a limit with slots.

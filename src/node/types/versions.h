@@ -91,5 +91,8 @@ constexpr ClusterVersion kCallsVersion = 11;
 constexpr ClusterVersion kSupportVersion = 11;
 // From this one on limits may have `adapt.per`, and an override may forbid borrowing.
 constexpr ClusterVersion kCeilingsVersion = 12;
+// From this one on leaders keep the queues of waiting requests, limits may have `max_pause`, and a
+// timed block tells its end.
+constexpr ClusterVersion kQueuesVersion = 12;
 
 }  // namespace brigade::node

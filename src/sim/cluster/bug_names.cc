@@ -33,7 +33,6 @@ constexpr const char* kSlotStops = "--mix --slots --stops";
 constexpr const char* kCalendars = "--mix --with windows,billing_days,crashes,hot,one_key";
 constexpr const char* kCalls =
     "--mix --with windows,calls,reserve,strict,ids,overage,notices,one_key";
-constexpr const char* kCeilingBans = "--mix --with ceilings,bans,waits";
 constexpr const char* kCeilings = "--mix --with ceilings";
 constexpr const char* kCheckpoints = "--mix --with windows,crashes,keys,hot";
 constexpr const char* kConversions = "--mix --with windows,changes";

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "bucket/limit_kind.h"
@@ -149,6 +150,45 @@ void add_support(Story& story, Dice dice, Features& used) {
         is_next ? job.fields.set("for", dice.pick({600, 2500})) : job.fields.set("import", "");
       }
       more.push_back(job);
+    }
+  }
+  for (const Step& step : more) {
+    story.insert(std::ranges::upper_bound(story, step.at_ms, {}, &Step::at_ms), step);
+  }
+}
+
+void add_pauses(Story& story, Dice dice, Features& used) {
+  if (story.front().fields.has("version") ||
+      !(dice.allowed.contains("max_pause") || dice.chance(20))) {
+    return;
+  }
+  std::set<std::string> unfit{std::string(kThrottle)};
+  for (const Step& step : story) {
+    Fields pausing = step.fields;
+    pausing.all.erase("node");
+    pausing.set("max_pause", 2000);
+    if (step.verb == "share" || step.verb == "transfer" ||
+        (step.verb == "apply" && !spec_of(pausing))) {
+      unfit.insert(step.fields.text("limit"));
+    }
+  }
+  Story more;
+  for (Step& step : story) {
+    if (unfit.contains(step.fields.text("limit"))) {
+      continue;
+    }
+    if (step.verb == "apply") {
+      used.emplace("max_pause");
+      step.fields.set("max_pause", 2000);
+    } else if (step.verb == "ask" && step.fields.has("key") && dice.chance(15)) {
+      Step pause{.at_ms = std::max<std::int64_t>(1, step.at_ms + dice.pick({-600, -30, 0, 100})),
+                 .verb = "ask"};
+      pause.fields.all = {
+          {"limit", step.fields.text("limit")}, {"key", step.fields.text("key")}, {"peek", ""}};
+      pause.fields.set("cost", 0);
+      pause.fields.set("node", dice.between(0, 4));
+      pause.fields.set("pause", dice.pick({300, 1500, 5000}));
+      more.push_back(pause);
     }
   }
   for (const Step& step : more) {

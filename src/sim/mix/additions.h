@@ -22,5 +22,7 @@ void add_calls(Story& story, Dice dice, Features& used);
 void add_support(Story& story, Dice dice, Features& used);
 // From cluster version 12 on, limits get and lose ceilings. Servers get into trouble and recover.
 void add_ceilings(Story& story, Dice dice, Features& used);
+// From cluster version 12 on, clients pause limits and keys, beside requests that wait.
+void add_pauses(Story& story, Dice dice, Features& used);
 
 }  // namespace brigade::sim::mix

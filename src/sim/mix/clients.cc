@@ -137,6 +137,7 @@ void Clients::begin(Call call) {
   call.ask.cost = static_cast<double>(step.number("cost", 1));
   call.ask.peek = step.has("peek") && alone;
   call.ask.charge = step.has("charge") && limit.has("charge") && alone && !call.ask.peek;
+  call.ask.pause = std::min(step.seconds("pause"), limit.seconds("max_pause"));
   call.ask.remote = step.has("remote");
   call.ask.reserves = step.has("used");
   call.ask.returnable = !alone || step.has("used") || limit.has("in_flight") || limit.has("strict");
@@ -217,6 +218,12 @@ std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& cal
     request.quantity = static_cast<std::int64_t>(ask.cost);
     request.peek = ask.peek;
     return node.throttle(request, ticket, now);
+  }
+  if (const Bucket& bucket = call.parts.front().bucket; ask.pause > 0) {
+    return node.pause({.limit = bucket.limit,
+                       .key = bucket.key,
+                       .lasts = base::milliseconds(call.step.number("pause"))},
+                      ticket, now);
   }
   const bool plain = !ask.peek && !ask.charge;
   std::vector<node::AcquireRequest> requests;

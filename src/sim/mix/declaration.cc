@@ -162,6 +162,7 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
     spec.adapt.min_rate = {.amount = spec.declared.amount.scaled(1, 2),
                            .period = spec.declared.period};
   }
+  spec.max_pause = base::milliseconds(limit.number("max_pause"));
   spec.adapt.per_node = limit.has("ceilings");
   if (limit.number("ceilings") > 0) {
     spec.adapt.min_rate = {.amount = Tokens::whole(limit.number("ceilings")),

@@ -19,7 +19,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 65> kFeatures{{
+constexpr std::array<Feature, 66> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -95,6 +95,8 @@ constexpr std::array<Feature, 65> kFeatures{{
     // see add_ceilings()
     {"ceilings", 0},
     {"outcomes", 0},
+    // see add_pauses()
+    {"max_pause", 0},
 }};
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
@@ -160,6 +162,7 @@ class Author {
                 dice_.used);
     add_ceilings(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
                  dice_.used);
+    add_pauses(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed}, dice_.used);
     return {.story = std::move(story_), .features = std::move(dice_.used)};
   }
 

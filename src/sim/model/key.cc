@@ -124,6 +124,9 @@ void Key::update() {
   double returnable = 0;
   for (const auto& [id, open] : open_) {
     returnable += open.ask.returnable && !open.ask.peek ? open.ask.cost : 0;
+    if (open.ask.pause > 0) {
+      bans_.may_last(open.ask.pause + kLingers);  // a late copy begins it again
+    }
   }
   for (const auto& [id, one] : reservations_) {
     returnable += one.unused();

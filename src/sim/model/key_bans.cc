@@ -10,6 +10,7 @@ namespace {
 constexpr double kRefills = 21;
 // A jump of the clock may end a ban, and so its count, before the answer that tells of it arrives.
 constexpr double kAnswered = 1;
+constexpr double kWallSteps = 0.06;  // leaders' clocks may differ by this much
 
 }  // namespace
 
@@ -40,15 +41,21 @@ std::string Key::judge_ban(const Open& open, const Told& told) {
   if (ask.charge) {
     return {};
   }
+  const bool unsettled = outlook.may_be(Outlook::kChange) || outlook.may_be(Outlook::kTrouble);
+  if (ask.pause > 0 && outlook.is_surely_limited() && !unsettled && !conditions_->memory_cap &&
+      told.ban_left + conditions_->now - open.asked + kWallSteps < ask.pause &&
+      conditions_->wall_jumped_at < open.asked - kAnswered) {
+    return "its pause lasts " + to_text(told.ban_left) + " s";
+  }
   if (told.outcome == "admitted") {
     // A ban does not concern a key that is blocked or exempt when its request arrives.
     const bool screened = !ask.repeats && outlook.is_surely_limited();
     return bans_.surely_holds(open.asked) && screened ? "the key is banned" : "";
   }
-  const bool unsettled = outlook.may_be(Outlook::kChange) || outlook.may_be(Outlook::kTrouble);
-  if (told.outcome == "banned") {
+  if (told.outcome == "banned" || told.outcome == "paused") {
     if (!bans_.may_hold(ban_rule_, open.asked, static_cast<double>(open_.size()))) {
-      return "the key was not refused often enough";
+      return told.outcome == "paused" ? "nobody has paused the key"
+                                      : "the key was not refused often enough";
     }
     if (const std::string wrong = judge_ban_length(open, told); !wrong.empty()) {
       return wrong;

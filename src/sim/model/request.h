@@ -24,6 +24,7 @@ struct Ask {
   bool retries = false;      // an earlier attempt with its id may have been admitted
   bool stays_open = false;   // a quota keeps it as a reservation until its client has the answer
   bool remote = false;       // it is not for the server of the node that is asked
+  double pause = 0;          // a peek that pauses its key for so many seconds
 };
 
 struct Told {

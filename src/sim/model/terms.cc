@@ -80,7 +80,8 @@ Terms::Kind kind_for(const Terms& terms, const Fields& limit, bool shares_by_han
   if (terms.burst == 0) {
     return Terms::Kind::kSlotsOnly;
   }
-  const bool may_spread = !limit.has("per") && !terms.quota && !terms.charges && terms.slots == 0;
+  const bool may_spread = !limit.has("per") && !terms.quota && !terms.charges && terms.slots == 0 &&
+                          !limit.has("max_pause");
   const bool large = terms.burst >= kSpreadBurst && terms.burst <= kSpreadFill * terms.rate;
   if (may_spread && limit.text("spread") != "no" &&
       (large || limit.has("spread") || shares_by_hand)) {

@@ -39,9 +39,10 @@ class Succession {
     owner_->confirmed(now(), now());
     return owner_->decide(request, now()).value();
   }
-  // Returns the entry as the successor has read it.
-  Handover hand_over() {
+  // Returns the entry as the successor has read it. An older program lists who is `waiting`.
+  Handover hand_over(std::vector<WaitingRequest> waiting = {}) {
     Handover written;
+    written.waiting = std::move(waiting);
     owner_->hand_over(written, now());
     const wire::StoreCodec codec;
     Command read;
@@ -51,7 +52,6 @@ class Succession {
     owner_.emplace(store_, OwnerTerm{.begins = 9, .handover = &handover, .drift = {}}, now());
     return handover;
   }
-  void queue(const DecisionRequest& request) { owner_->note_waiting(request, now()); }
   [[nodiscard]] bool doubts(const DecisionRequest& request, bool strict = false) const {
     return owner_->is_in_doubt(request, strict);
   }
@@ -156,26 +156,14 @@ TEST_CASE("a request whose charge may be forgotten is in doubt, and no other") {
   }
 }
 
-TEST_CASE(
-    "a request that waits for a slot is not in doubt, under any leader, until it is charged") {
+TEST_CASE("a request that an older leader kept waiting for a slot is not in doubt") {
   Succession shard(keyed_limit(kLimit, 10));
-  DecisionRequest waiter = request_for(5, 1);
-  waiter.slot.wait = std::chrono::minutes(5);
-  const auto rotate_later = [&] {
-    shard.pass(ChargedRequests::kHandedFor + base::seconds(1));
-    shard.hand_over();
-  };
-  shard.queue(waiter);
+  const DecisionRequest waiter = request_for(5, 1);
   charge_up_to(shard, 10);
-  for (int leader = 0; leader < 2; ++leader) {
-    rotate_later();
-    CHECK(shard.doubts(request_for(6, 1)));
-    CHECK_FALSE(shard.doubts(waiter));
-  }
-  REQUIRE(shard.ask(waiter).verdict == Verdict::kAdmitted);
-  shard.queue(waiter);  // its slot has ended, and a copy waits for another
-  rotate_later();
-  CHECK(shard.doubts(waiter));
+  shard.pass(ChargedRequests::kHandedFor + base::seconds(1));
+  shard.hand_over({{.ticket = waiter.ticket, .left = std::chrono::minutes(5)}});
+  CHECK(shard.doubts(request_for(6, 1)));
+  CHECK_FALSE(shard.doubts(waiter));
 }
 
 TEST_CASE("below cluster version 10 no request is in doubt") {
@@ -246,27 +234,6 @@ DecisionRequest strict_request(Alone& leader, Ticket ticket) {
   request.round = {.number = ticket,
                    .term = leader.node().replicas().at(ShardId(0))->core().term().value()};
   return request;
-}
-
-TEST_CASE("a leader keeps a request that waits for a slot out of doubt") {
-  bucket::LimitSpec spec = slow_key(false);
-  spec.in_flight = 1;
-  Alone leader;
-  leader.declare({spec});
-  DecisionRequest holder = request_for(2, 1);
-  holder.reserve = holder.slot.wanted = true;
-  REQUIRE(forward(leader, holder).verdict == Verdict::kAdmitted);
-  DecisionRequest waiter = request_for(1, 1);
-  waiter.reserve = waiter.slot.wanted = true;
-  waiter.slot.wait = std::chrono::minutes(20);
-  leader.node().received(kForwarder, DecisionRequests{.all = {waiter}}, leader.now());
-  leader.pass(RequestIds::kWindow + base::seconds(1));
-  holder.ticket = holder.id.high = holder.attempt.number = 3;
-  REQUIRE(forward(leader, holder).verdict == Verdict::kAdmitted);
-  leader.run(1000);  // the first charge is forgotten
-  REQUIRE(forward(leader, request_for(2, 1)).declined);
-  waiter.slot.wait = {};
-  CHECK(forward(leader, waiter).reason == Reason::kNoSlot);
 }
 
 TEST_CASE("a copy of a strict request is not charged after the log has forgotten its id") {

@@ -89,18 +89,15 @@ void SlotOwner::erase(const SlotPool& pool) {
   }
   controllers_.detach(pool.ledger());
   due_.erase(key);
-  for (std::set<KeyHash>* keys : {&to_wake_, &to_grant_, &to_mark_}) {
-    keys->erase(key);
-  }
+  to_grant_.erase(key);
+  to_mark_.erase(key);
   pools_.erase(key);
 }
 
 void SlotOwner::changed(SlotPool& pool) {
   const KeyHash& key = pool.ledger().key;
   due_.set(key, pool.unused() ? TimePoint{} : pool.next_deadline());
-  if (pool.queue().size() > 0) {
-    to_wake_.insert(key);
-  }
+  on_change_(key);
   if (pool.has_unmarked()) {
     to_grant_.insert(key);
     to_mark_.insert(key);
@@ -154,62 +151,25 @@ Slot SlotOwner::settle(const KeyHash& id, bucket::Outcome outcome, TimePoint now
   return slot;
 }
 
-void SlotOwner::call_off(const LedgerId& ledger, const KeyHash& id) {
+void SlotOwner::call_off(const KeyHash& id) {
   if (SlotPool* pool = pool_with(id)) {
     COVERED("a slot whose request came to nothing is called off");
     unindex(pool->call_off(id));
     changed(*pool);
   }
-  if (const auto found = pools_.find(ledger.key); found != pools_.end()) {
-    dequeue(found->second, id);
-  }
-}
-
-bool SlotOwner::enqueue(SlotPool& pool, SlotRequest waiter, const bucket::LimitSpec& spec,
-                        TimePoint now) {
-  SlotQueue& queue = pool.queue();
-  if (!queue.contains(waiter.request.id)) {
-    if (!limit_has_room(pool.room().waiting, waiting_, kWaitingMax) ||
-        queue.size() >= std::max(1U, spec.queue.max_waiting)) {
-      return false;
-    }
-    ++waiting_;
-    ++pool.room().waiting;
-  }
-  const bucket::Permille reserved = spec.reserved(waiter.request.priority);
-  queue.push(std::move(waiter), reserved, now);
-  due_.set(pool.ledger().key, pool.next_deadline());
-  return true;
-}
-
-void SlotOwner::dequeue(SlotPool& pool, const KeyHash& id) {
-  if (pool.queue().contains(id)) {
-    pool.queue().erase(id);
-    end_waits(pool, 1);
-  }
-}
-
-void SlotOwner::end_waits(const SlotPool& pool, std::size_t count) {
-  waiting_ -= count;
-  pool.room().waiting -= count;
 }
 
 // ---- turns ----
 
-std::vector<SlotRequest> SlotOwner::run(TimePoint now) {
-  std::vector<SlotRequest> overdue;
+void SlotOwner::run(TimePoint now) {
   while (const auto key = due_.pop(now)) {
     SlotPool& pool = pools_.at(*key);
     while (const auto slot = pool.pop_expired(now)) {
       COVERED("a slot that nobody settled ends after hold");
       unindex(*slot);
       ++totals_[pool.ledger().limit].expired;
+      on_change_(*key);
     }
-    const std::size_t waited = pool.queue().size();
-    while (auto waiter = pool.queue().pop_overdue(now)) {
-      overdue.push_back(*std::move(waiter));
-    }
-    end_waits(pool, waited - pool.queue().size());
     if (pool.unused()) {
       erase(pool);
       continue;
@@ -220,18 +180,6 @@ std::vector<SlotRequest> SlotOwner::run(TimePoint now) {
     }
     changed(pool);
   }
-  return overdue;
-}
-
-std::optional<SlotRequest> SlotOwner::pop_waiter(TimePoint now) {
-  for (; !to_wake_.empty(); to_wake_.erase(to_wake_.begin())) {
-    SlotPool& pool = pools_.at(*to_wake_.begin());
-    if (auto waiter = pool.pop_waiter(now)) {
-      end_waits(pool, 1);
-      return waiter;
-    }
-  }
-  return std::nullopt;
 }
 
 void SlotOwner::grant(TimePoint now,
@@ -352,18 +300,15 @@ void SlotOwner::clear_unknown(const KeyHash& pool, const SlotHolder& holder) {
 
 void SlotOwner::check_invariants() const {
   std::size_t slots = 0;
-  std::size_t waiting = 0;
   for (const auto& [key, pool] : pools_) {
     pool.check_invariants();
     slots += pool.slots().size();
-    waiting += pool.queue().size();
   }
-  BRIGADE_CHECK(slots == by_id_.size() && waiting == waiting_ && due_.size() == pools_.size());
+  BRIGADE_CHECK(slots == by_id_.size() && due_.size() == pools_.size());
   for (const auto& [limit, room] : rooms_) {
     slots -= room.slots;
-    waiting -= room.waiting;
   }
-  BRIGADE_CHECK(slots == 0 && waiting == 0);
+  BRIGADE_CHECK(slots == 0);
 }
 
 }  // namespace brigade::node

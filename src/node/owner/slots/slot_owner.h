@@ -1,7 +1,7 @@
 // All slots that a shard's leader owns: a SlotPool for each limit or key that is in use, the
 // indexes that find a slot by its id or name, and what is due of them (protocol 9).
 //
-// Threads: single-threaded (owner: SlotServer). Limits: kPoolsMax, kSlotsMax and kWaitingMax for
+// Threads: single-threaded (owner: SlotServer). Limits: kPoolsMax and kSlotsMax for
 // one limit, and a quarter more for all; requests beyond them are refused. All times are on the
 // slow line.
 #pragma once
@@ -30,7 +30,6 @@ class SlotOwner {
  public:
   static constexpr std::size_t kPoolsMax = 32'768;
   static constexpr std::size_t kSlotsMax = 262'144;
-  static constexpr std::size_t kWaitingMax = 16'384;
   // Pools and slots in a Handover, about 60 bytes each. The holders are asked for the others.
   static constexpr std::size_t kHandoverMax = 16'384;
   static constexpr std::size_t kMarksPerEntry = 4096;
@@ -49,6 +48,8 @@ class SlotOwner {
   // The settings of this limit or key; null if it has no slots.
   [[nodiscard]] const bucket::LimitSpec* spec_of(const LedgerId& ledger,
                                                  std::string_view text = {}) const;
+  // Is told the key of each pool that may have got a free slot.
+  void on_change(std::function<void(const KeyHash&)> changed) { on_change_ = std::move(changed); }
   // Limits or pins were changed.
   void follow(TimePoint now);
 
@@ -64,22 +65,17 @@ class SlotOwner {
   const Slot& take(SlotPool& pool, const Slot& slot, TimePoint now);
   // Requires: pool_with(id).
   Slot settle(const KeyHash& id, bucket::Outcome outcome, TimePoint now);
-  // Ends the request's slot or its wait, whichever it has.
-  void call_off(const LedgerId& ledger, const KeyHash& id);
-  // Queues the request, or renews it. False: too many wait.
-  bool enqueue(SlotPool& pool, SlotRequest waiter, const bucket::LimitSpec& spec, TimePoint now);
-  void dequeue(SlotPool& pool, const KeyHash& id);
+  // Ends the request's slot, if it has one.
+  void call_off(const KeyHash& id);
 
   // ---- turns ----
 
-  // Ends slots that are too old, and returns the requests whose wait is over.
-  std::vector<SlotRequest> run(TimePoint now);
-  // Takes out a waiting request for which there is a slot now.
-  std::optional<SlotRequest> pop_waiter(TimePoint now);
+  // Ends slots that are too old.
+  void run(TimePoint now);
   // Grants the slots that waited for their marks and have them now.
   void grant(TimePoint now, const std::function<void(const SlotPool&, const Slot&)>& granted);
-  // Whether pop_waiter() or grant() may have something to do.
-  [[nodiscard]] bool may_admit() const { return !to_wake_.empty() || !to_grant_.empty(); }
+  // Whether grant() may have something to do.
+  [[nodiscard]] bool may_admit() const { return !to_grant_.empty(); }
   [[nodiscard]] TimePoint next_deadline() const { return due_.next(); }
 
   // ---- marks ----
@@ -122,7 +118,6 @@ class SlotOwner {
   // Notes what is due after a change of the pool.
   void changed(SlotPool& pool);
   void erase(const SlotPool& pool);
-  void end_waits(const SlotPool& pool, std::size_t count);
 
   const TokenStore& store_;
   SlotTotalsByLimit& totals_;
@@ -133,11 +128,10 @@ class SlotOwner {
   std::map<KeyHash, SlotPool> pools_;
   std::unordered_map<KeyHash, SlotPool*, base::KeyHashed> by_id_;
   std::set<std::pair<KeyHash, KeyHash>> by_name_;  // name and id
-  std::size_t waiting_ = 0;
+  std::function<void(const KeyHash&)> on_change_ = [](const KeyHash&) {};
   ShardTime last_end_{0};  // of the logged marks
   // These name pools.
   base::Schedule<KeyHash, base::KeyHashed> due_;
-  std::set<KeyHash> to_wake_;
   std::set<KeyHash> to_grant_;
   std::set<KeyHash> to_mark_;
 };

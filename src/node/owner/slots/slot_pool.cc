@@ -77,10 +77,11 @@ void SlotPool::count_request(bool admitted, TimePoint now) {
   }
 }
 
-bool SlotPool::admits(bucket::Permille reserved, std::uint64_t tenant) const {
+bool SlotPool::admits(bucket::Permille reserved, std::uint64_t tenant, std::size_t ahead) const {
   const std::int64_t kept = kept_from(reserved);
   // A scout may be of any class, but does not take what is kept of the hard cap.
-  const std::int64_t left = wants_scout() ? std::int64_t{hard_cap()} - in_use() : free();
+  const std::int64_t left = wants_scout() && ahead == 0 ? std::int64_t{hard_cap()} - in_use()
+                                                        : free() - static_cast<std::int64_t>(ahead);
   const std::int64_t usable =
       left - kept + (bug_ == Bug::kSlotAboveLimit && in_use() == allowed() ? 1 : 0);
   return usable > 0 &&
@@ -217,19 +218,6 @@ std::optional<Slot> SlotPool::pop_expired(TimePoint now) {
   return std::nullopt;
 }
 
-std::optional<SlotRequest> SlotPool::pop_waiter(TimePoint now) {
-  // Without slots the limit decides as any other, so nobody waits here any longer.
-  const bool all = ceiling_ == 0;
-  if (!all && free() == 0) {
-    return std::nullopt;
-  }
-  return queue_.pop_next(
-      [&](bucket::Permille reserved, std::uint64_t tenant) {
-        return all || admits(reserved, tenant) ? std::optional(slots_of(tenant)) : std::nullopt;
-      },
-      now);
-}
-
 // ---- marks ----
 
 bool SlotPool::begin_review(TimePoint now, Duration every) {
@@ -355,7 +343,7 @@ bool SlotPool::has_unknown(const SlotHolder& holder) const {
 TimePoint SlotPool::next_deadline() const {
   const bool reviews = std::ranges::any_of(
       holders_, [&](const auto& one) { return one.second.needs_review(ceiling_); });
-  TimePoint next = std::min(reviews ? review_at_ : base::kNever, queue_.next_deadline());
+  TimePoint next = reviews ? review_at_ : base::kNever;
   if (controller_ != nullptr) {
     next = std::min(next, controller_->next_release());
   }
@@ -373,7 +361,6 @@ SlotsStatus SlotPool::status() const {
           .allowed = allowed(),
           .in_use = in_use(),
           .unknown = unknown_,
-          .waiting = queue_.size(),
           .keys = 1,
           .latency = latency_};
 }

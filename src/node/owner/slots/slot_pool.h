@@ -1,5 +1,4 @@
-// The slots of one limit, or of one key: how many there are, who has them, and who waits
-// (protocol 9).
+// The slots of one limit, or of one key: how many there are, and who has them (protocol 9).
 //
 // Threads: single-threaded (owner: SlotOwner). All times are on the slow line.
 #pragma once
@@ -18,8 +17,8 @@
 #include "bucket/outcome.h"
 #include "node/owner/slots/holder_slots.h"
 #include "node/owner/slots/slot_controller.h"
-#include "node/owner/slots/slot_queue.h"
 #include "node/types/injected_bugs.h"
+#include "node/types/messages.h"
 
 namespace brigade::node {
 
@@ -44,7 +43,6 @@ struct Slot {
 struct SlotRoom {
   std::size_t pools = 0;
   std::size_t slots = 0;
-  std::size_t waiting = 0;
 };
 
 class SlotPool {
@@ -72,8 +70,10 @@ class SlotPool {
     return static_cast<std::uint32_t>(slots_.size()) + unknown_;
   }
   [[nodiscard]] std::uint32_t free() const;
-  // Whether a request of this class and tenant gets a slot now.
-  [[nodiscard]] bool admits(bucket::Permille reserved, std::uint64_t tenant) const;
+  // Whether a request of this class and tenant gets a slot now, after so many others.
+  [[nodiscard]] bool admits(bucket::Permille reserved, std::uint64_t tenant,
+                            std::size_t ahead = 0) const;
+  [[nodiscard]] std::uint32_t slots_of(std::uint64_t tenant) const;
   // Tells the controller of a request. One that begins to wait is not admitted at once.
   void count_request(bool admitted, TimePoint now);
   // When a refused request of this class should come back.
@@ -96,12 +96,6 @@ class SlotPool {
   Slot call_off(const KeyHash& id) { return remove(id); }
   std::optional<Slot> pop_expired(TimePoint now);
   [[nodiscard]] const Slots& slots() const { return slots_; }
-
-  // ---- waiting ----
-
-  [[nodiscard]] SlotQueue& queue() { return queue_; }
-  [[nodiscard]] const SlotQueue& queue() const { return queue_; }
-  std::optional<SlotRequest> pop_waiter(TimePoint now);
 
   // ---- marks ----
 
@@ -134,7 +128,7 @@ class SlotPool {
   void set_key_text(std::string_view text) { key_text_ = text; }
   [[nodiscard]] TimePoint next_deadline() const;
   // Nothing would be lost with it.
-  [[nodiscard]] bool unused() const { return holders_.empty() && queue_.size() == 0; }
+  [[nodiscard]] bool unused() const { return holders_.empty(); }
   // Without totals.
   [[nodiscard]] SlotsStatus status() const;
   void check_invariants() const;
@@ -150,7 +144,6 @@ class SlotPool {
   [[nodiscard]] bool wants_scout() const {
     return controller_ != nullptr && controller_->wants_scout() && !has_unmarked();
   }
-  [[nodiscard]] std::uint32_t slots_of(std::uint64_t tenant) const;
   [[nodiscard]] TimePoint end_after(Duration left, TimePoint now) const;
   Slot& add(Slot slot);
   void start(Slot& slot, TimePoint since, TimePoint ends);
@@ -174,7 +167,6 @@ class SlotPool {
   std::map<SlotHolder, HolderSlots> holders_;
   std::uint32_t unknown_ = 0;  // of all holders
   TimePoint reports_due_{};    // a holder that is silent until then is taken to be gone
-  SlotQueue queue_;
 
   Duration latency_{0};  // smoothed; zero before the first settlement
   TimePoint review_at_{};

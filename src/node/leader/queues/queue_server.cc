@@ -1,0 +1,532 @@
+#include "node/leader/queues/queue_server.h"
+
+#include <algorithm>
+#include <limits>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "base/coverage.h"
+#include "bucket/limit_kind.h"
+#include "node/types/key_space.h"
+
+namespace brigade::node {
+namespace {
+
+using Word = QueueNews::Word;
+using TurnState = TurnQueue::State;
+
+// A process that is silent for this long loses its places, and so does a request whose wait has
+// been over for so long.
+constexpr Duration kQueueSilence = base::seconds(1);
+constexpr Duration kTurnRepeated = base::milliseconds(200);
+// A queue is looked at this often, in case its tokens came in a way that woke nobody.
+constexpr Duration kQueueLooked = base::seconds(1);
+constexpr Duration kSupplyUnknown = base::milliseconds(5);
+constexpr Duration kTurnsApart = std::chrono::microseconds(200);
+// The places of a handed queue arrive within this time, or five times that between regions.
+constexpr Duration kGathering = base::milliseconds(100);
+// What a turn at a spread limit takes if the tokens are there, besides two trips to another region.
+constexpr Duration kSpreadTurn = base::milliseconds(10);
+constexpr Duration kNoticeEvery = base::milliseconds(100);
+constexpr Duration kNoticeLasts = base::milliseconds(400);
+constexpr Arrival kNewcomer{.micros = std::numeric_limits<std::int64_t>::max()};
+
+bool has_spread_queue(const ConfigRecord* policy) {
+  return policy != nullptr && bucket::has_shares(bucket::kind_of(policy->spec));
+}
+
+void tell_end_of_block(DecisionReply& reply, Duration left) {
+  if (left > Duration::zero() && reply.verdict == Verdict::kRefused &&
+      reply.retry_after == Duration::max()) {
+    reply.reason = Reason::kBlocked;
+    reply.retry_after = reply.banned_for = left;
+  }
+}
+
+}  // namespace
+
+QueueServer::QueueServer(const LeaderContext& context, const Parts& parts, const Handover* handover,
+                         Instant now)
+    : context_(context),
+      buckets_(parts.buckets),
+      slots_(parts.slots),
+      supply_(context, parts.buckets, parts.bans, parts.sessions),
+      numbered_(context.core.term().value() << 32U) {
+  slots_.on_change([this](const KeyHash& key) { wake(key); });
+  if (handover == nullptr || context.rules.bug == Bug::kQueuesNotHandedOver) {
+    return;
+  }
+  for (const HandedQueue& handed : handover->queues) {
+    Queue& queue = queue_of(handed.ledger, {});
+    queue.missing = handed.waiting;
+    queue.gathers_until = now.slow + kGathering * (context.successors.has_far_voter() ? 5 : 1);
+    queue.noticed = has_spread_queue(policy_of(queue)) ? std::optional(0) : std::nullopt;
+  }
+}
+
+void QueueServer::stop(NodeId successor) {
+  for (auto& [process, sender] : senders_) {
+    sender.news = {
+        .shard = context_.shard, .process = process, .elsewhere = true, .leader = successor};
+    context_.work.sends.push_back({.to = sender.node, .message = sender.news});
+  }
+}
+
+void QueueServer::hand_over(Handover& handover) const {
+  if (context_.store.meta().version < kQueuesVersion) {
+    return;
+  }
+  std::map<KeyHash, HandedQueue> in_order;
+  for (const auto& [key, queue] : queues_) {
+    if (const std::size_t count = queue.line.waiting() + queue.line.turns().size() + queue.missing;
+        count > 0) {
+      in_order[key] = {.ledger = queue.ledger, .waiting = static_cast<std::uint32_t>(count)};
+    }
+  }
+  for (auto one = in_order.begin(); one != in_order.end() && handover.queues.size() < kHandedMax;
+       ++one) {
+    handover.queues.push_back(one->second);
+  }
+}
+
+QueueServer::Queue& QueueServer::queue_of(const LedgerId& ledger, std::string_view key_text) {
+  const auto [found, is_new] = queues_.try_emplace(ledger.key);
+  if (is_new) {
+    found->second.ledger = ledger;
+    due_.set(ledger.key, TimePoint{});
+  }
+  if (found->second.key_text.empty()) {
+    found->second.key_text = key_text;
+  }
+  return found->second;
+}
+
+const ConfigRecord* QueueServer::policy_of(const Queue& queue) const {
+  const ConfigRecord* const policy =
+      context_.store.policy_of(queue.ledger.limit, queue.ledger.key, queue.key_text);
+  const bool is_known = policy != nullptr && !lacks_text(policy, queue.key_text) &&
+                        policy->spec.per_key != KeySpace::is_whole(queue.ledger.key);
+  return is_known && !policy->spec.shadow ? policy : nullptr;
+}
+
+const SlotPool* QueueServer::pool_of(const Queue& queue, const ConfigRecord* policy, Instant now) {
+  const bool has_slots = SlotOwner::has_slots(policy, queue.ledger.key) && !policy->spec.exempt &&
+                         !policy->spec.blocked();
+  return has_slots ? slots_.pool_for(queue.ledger, now.slow, queue.key_text) : nullptr;
+}
+
+// ---- decisions ----
+
+bool QueueServer::is_repeat(const DecisionRequest& request) const {
+  const TokenStore& store = context_.store;
+  return buckets_.has_charged(request.ticket) || slots_.pool_with(request.id) != nullptr ||
+         buckets_.reservations().find(request.id) != nullptr ||
+         store.strict().has_admitted(request.id) || store.strict().has_admitted(request.former_id);
+}
+
+bool QueueServer::is_full(const Queue& queue, const bucket::LimitSpec& policy) {
+  return policy.has_slots() && queue.line.waiting() >= std::max(1U, policy.queue.max_waiting);
+}
+
+HeldBack QueueServer::shortage(const Queue& queue, const Entry& entry,
+                               const bucket::LimitSpec& policy, Instant now) {
+  const TurnQueue::Sum ahead = queue.line.ahead_of(entry, policy.has_tenants());
+  HeldBack lack{.ahead = std::min(ahead.cost() + queue.line.elsewhere_before(entry),
+                                  Tokens::micro(Tokens::kMaxMicro))};
+  if (bucket::has_shares(bucket::kind_of(policy))) {
+    // No node knows the level. The first request's tokens may all be there.
+    Tokens first;
+    queue.line.visit_classes([&](const Entry& one, const auto&, std::size_t) {
+      first = one.cost;
+      return false;
+    });
+    lack.wait =
+        policy.rate.time_for(lack.ahead > Tokens{} ? lack.ahead - first + entry.cost : Tokens{});
+    return lack;
+  }
+  const auto wait = supply_.wait_for({.ledger = queue.ledger,
+                                      .key_text = queue.key_text,
+                                      .policy = policy,
+                                      .priority = entry.priority,
+                                      .cost = entry.cost,
+                                      .ahead = lack.ahead},
+                                     now);
+  if (wait == Duration::max()) {
+    return {};  // the bucket's own refusal says that
+  }
+  lack.wait = wait.value_or(Duration::zero());
+  const SlotPool* const pool =
+      lack.wait == Duration::zero() ? pool_of(queue, policy_of(queue), now) : nullptr;
+  if (pool != nullptr && !pool->admits(entry.reserved, entry.tenant, ahead.count)) {
+    lack.reason = Reason::kNoSlot;
+    lack.wait = pool->retry_after(entry.reserved, now.slow);
+  }
+  return lack;
+}
+
+bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const ConfigRecord* policy,
+                                 Instant now) {
+  if (request.held_back->reason == Reason::kBlocked) {
+    request.held_back = {};  // it was held, and the block may have ended
+  }
+  if (policy == nullptr || request.charge || request.only_counts || request.held_back ||
+      request.ban.finding == BanAsk::Finding::kBanned) {
+    return true;
+  }
+  const bucket::LimitSpec& spec = policy->spec;
+  if (spec.blocked()) {
+    request.held_back.set(
+        {.wait = supply_.block_left(request.ledger.limit, request.ledger.key, now),
+         .reason = Reason::kBlocked});
+    return true;
+  }
+  const bool may_wait = request.queue && !request.peek && request.ban.wait > Duration::zero();
+  if (!(may_wait || has(request.ledger.key)) || spec.exempt || spec.shadow ||
+      has_spread_queue(policy) || (request.cost == Tokens{} && !request.slot.wanted) ||
+      is_repeat(request) || context_.rules.bug == Bug::kNewcomerPasses) {
+    return true;
+  }
+  Queue& queue = queue_of(request.ledger, request.key_text);
+  if (queue.missing > 0) {
+    return false;
+  }
+  if (spec.has_tenants()) {
+    give_turns(queue, policy, now);  // only turns keep a slot from another tenant
+  }
+  const Entry entry{.arrival = request.queue ? request.queue->arrival : kNewcomer,
+                    .priority = request.priority,
+                    .reserved = spec.reserved(request.priority),
+                    .tenant = request.slot.tenant,
+                    .group = request.queue->group,
+                    .cost = request.cost,
+                    .until = now.slow + request.ban.wait};
+  const Entry* const known = queue.line.find(entry.arrival);
+  if (known != nullptr && known->state == TurnState::kHasTurn) {
+    return true;
+  }
+  const HeldBack lack = shortage(queue, entry, spec, now);
+  if (lack.wait == Duration::zero()) {
+    return true;
+  }
+  const bool is_behind =
+      lack.ahead > Tokens{} || queue.line.ahead_of(entry, spec.has_tenants()).count > 0;
+  if (may_wait && (lack.reason == Reason::kNoSlot || lack.wait <= request.ban.wait) &&
+      !is_full(queue, spec)) {
+    sender_of(from, entry.arrival.process, now);
+    queue.line.put(entry);
+    wake(request.ledger.key);
+  }
+  if (is_behind) {
+    COVERED("a request is refused because others wait before it");
+    request.held_back.set(lack);
+    request.ban.counts = request.ban.counts || !request.peek;
+    request.peek = true;
+    request.reserve = false;
+  }
+  return true;
+}
+
+void QueueServer::review_closely(const DecisionRequest& request, DecisionReply& reply) {
+  const HeldBack& lack = *request.held_back;
+  const bool admitted = reply.verdict == Verdict::kAdmitted;
+  if (lack.reason == Reason::kBlocked) {
+    tell_end_of_block(reply, lack.wait);
+  } else if (request.held_back && (admitted || reply.verdict == Verdict::kRefused)) {
+    reply.verdict = Verdict::kRefused;
+    reply.reason = lack.reason;
+    reply.exempt = false;
+    reply.retry_after = std::max(lack.wait, admitted ? Duration::zero() : reply.retry_after);
+    reply.remaining = std::min(reply.remaining, std::max(Tokens{}, reply.remaining - lack.ahead));
+  } else if (admitted && !request.peek && request.queue->group == 0 && has(request.ledger.key)) {
+    // A request for several limits keeps its turn until its node has answered it.
+    queues_.at(request.ledger.key).line.erase(request.queue->arrival);
+    wake(request.ledger.key);
+  }
+}
+
+void QueueServer::tell_block(std::string_view limit, KeyHash key, bool is_charge,
+                             DecisionReply& reply, Instant now) const {
+  const ConfigRecord* const policy = context_.store.key_limits().find(key);
+  if (policy != nullptr && policy->spec.blocked() && !is_charge) {
+    tell_end_of_block(reply, supply_.block_left(limit, key, now));
+  }
+}
+
+// ---- messages ----
+
+QueueServer::Sender& QueueServer::sender_of(NodeId node, std::uint64_t process, Instant now) {
+  const auto [found, is_new] = senders_.try_emplace(process);
+  Sender& sender = found->second;
+  if (is_new) {
+    sender.node = node;
+    sender.news = {.shard = context_.shard, .process = process, .era = ++numbered_};
+  }
+  sender.ends = std::max(sender.ends, now.slow + kQueueSilence);
+  return sender;
+}
+
+void QueueServer::on(NodeId from, const QueueUpdate& update, Instant now) {
+  Sender& sender = sender_of(from, update.process, now);
+  if (update.number <= sender.number) {
+    return;
+  }
+  const Duration farthest = std::min(update.farthest, kQueueSilence);
+  sender.number = update.number;
+  sender.ends = now.slow + kQueueSilence + farthest;
+  sender.news.heard.push_back(update.number);
+  for (const QueuePlace& place : update.places) {
+    if (place.id.arrival.process != update.process) {
+      continue;
+    }
+    if (place.state != QueuePlace::State::kGone) {
+      take_place(place, farthest, now);
+    } else if (has(place.id.key)) {
+      queues_.at(place.id.key).line.erase(place.id.arrival);
+    }
+    wake(place.id.key);
+  }
+}
+
+void QueueServer::take_place(const QueuePlace& place, Duration farthest, Instant now) {
+  Queue& queue = queue_of({.limit = place.limit, .key = place.id.key}, place.key_text);
+  queue.farthest = std::max(queue.farthest, farthest);
+  const ConfigRecord* const policy = policy_of(queue);
+  const bool waits = place.state == QueuePlace::State::kWaiting;
+  const Entry entry{.arrival = place.id.arrival,
+                    .state = waits ? TurnState::kWaiting : TurnState::kElsewhere,
+                    .priority = place.priority,
+                    .reserved = policy != nullptr ? policy->spec.reserved(place.priority) : 0,
+                    .tenant = place.tenant,
+                    .group = place.group,
+                    .cost = place.cost,
+                    .until = now.slow + place.wait};
+  const bool is_new = queue.line.find(entry.arrival) == nullptr;
+  if (is_new && place.is_accepted && waits && queue.missing > 0) {
+    completed_ = --queue.missing == 0 || completed_;
+  } else if (is_new && !place.is_accepted && policy != nullptr) {
+    if (waits && is_full(queue, policy->spec)) {
+      return tell(queue, entry.arrival, Word::kFull);
+    }
+    if (const HeldBack lack = shortage(queue, entry, policy->spec, now);
+        lack.reason != Reason::kNoSlot && lack.wait > place.wait &&
+        context_.rules.bug != Bug::kHopelessWaits) {
+      COVERED("a request cannot get its turn in time");
+      return tell(queue, entry.arrival, Word::kHopeless);
+    }
+  }
+  queue.line.put(entry);
+}
+
+void QueueServer::tell(const Queue& queue, Arrival arrival, Word word) {
+  senders_.at(arrival.process)
+      .news.words.push_back({.id = {.key = queue.ledger.key, .arrival = arrival}, .word = word});
+}
+
+void QueueServer::send_away(Queue& queue, Arrival arrival) {
+  tell(queue, arrival, Word::kHopeless);
+  queue.line.erase(arrival);
+}
+
+void QueueServer::send_news() {
+  for (auto& [process, sender] : senders_) {
+    if (QueueNews& news = sender.news; !news.heard.empty() || !news.words.empty()) {
+      context_.work.sends.push_back({.to = sender.node, .message = news});
+      news.heard.clear();
+      news.words.clear();
+    }
+  }
+}
+
+void QueueServer::drop_silent(Instant now) {
+  if (std::erase_if(senders_, [&](const auto& one) { return one.second.ends <= now.slow; }) == 0) {
+    return;
+  }
+  for (auto& [key, queue] : queues_) {
+    std::vector<Arrival> silent;
+    for (const auto& [arrival, entry] : queue.line.entries()) {
+      if (!senders_.contains(arrival.process)) {
+        silent.push_back(arrival);
+      }
+    }
+    for (const Arrival arrival : silent) {
+      COVERED("a silent node loses its place in a queue");
+      queue.line.erase(arrival);
+      wake(key);
+    }
+  }
+}
+
+// ---- turns ----
+
+void QueueServer::wake(const KeyHash& key) {
+  if (has(key)) {
+    due_.set(key, TimePoint{});
+  }
+}
+
+void QueueServer::applied(const Command& command) {
+  if (queues_.empty() || context_.rules.bug == Bug::kWaitersSleep) {
+    return;
+  }
+  if (const auto* batch = std::get_if<StrictBatch>(&command)) {
+    for (const StrictSettle& one : batch->settles) {
+      wake(one.ledger.key);
+    }
+  } else if (const auto* bans = std::get_if<ChangeBans>(&command)) {
+    for (const KeyHash& key : bans->lifted) {
+      wake(key);
+    }
+    for (const BanRecord& ban : bans->begun) {
+      wake(ban.id.key);
+    }
+  } else if (std::holds_alternative<Configure>(command)) {
+    for (const auto& [key, queue] : queues_) {
+      due_.set(key, TimePoint{});
+    }
+  }
+}
+
+bool QueueServer::run(Instant now) {
+  drop_silent(now);
+  while (const auto key = due_.pop(now.slow)) {
+    Queue& queue = queues_.at(*key);
+    const TimePoint next = serve(queue, now);
+    if (queue.line.entries().empty() && queue.missing == 0) {
+      due_.erase(*key);
+      queues_.erase(*key);
+    } else {
+      due_.set(*key, std::max(next, now.slow + kTurnsApart));
+    }
+  }
+  return std::exchange(completed_, false);
+}
+
+TimePoint QueueServer::serve(Queue& queue, Instant now) {
+  if (queue.missing > 0 && now.slow < queue.gathers_until) {
+    return queue.gathers_until;
+  }
+  completed_ = std::exchange(queue.missing, 0) > 0 || completed_;
+  for (const TurnState state : {TurnState::kWaiting, TurnState::kHasTurn}) {
+    const TimePoint over = now.slow - (state == TurnState::kWaiting ? Duration(0) : kQueueSilence);
+    for (const Entry* one = nullptr;
+         (one = queue.line.first_to_end(state)) != nullptr && one->until < over;) {
+      queue.line.erase(one->arrival);
+    }
+  }
+  if (queue.line.turns().empty() || now.slow >= queue.repeat_at) {
+    queue.repeat_at = now.slow + kTurnRepeated;
+    for (const Arrival arrival : queue.line.turns()) {
+      tell(queue, arrival, Word::kTurn);
+    }
+  }
+  const ConfigRecord* const policy = policy_of(queue);
+  const TimePoint turns = give_turns(queue, policy, now);
+  const TimePoint notices = send_notices(queue, has_spread_queue(policy), now);
+  return std::min(
+      {turns, notices, queue.line.turns().empty() ? base::kNever : queue.repeat_at,
+       context_.rules.bug == Bug::kWaitersSleep ? base::kNever : now.slow + kQueueLooked});
+}
+
+TimePoint QueueServer::give_turns(Queue& queue, const ConfigRecord* policy, Instant now) {
+  TurnQueue& line = queue.line;
+  const SlotPool* const pool = line.waiting() > 0 ? pool_of(queue, policy, now) : nullptr;
+  const bool tenants = pool != nullptr && policy->spec.has_tenants();
+  const auto standing = [&](const Entry& one) -> std::optional<std::uint32_t> {
+    if (pool != nullptr &&
+        !pool->admits(one.reserved, one.tenant, line.turns_ahead_of(one, tenants).count)) {
+      return std::nullopt;
+    }
+    return tenants ? pool->slots_of(one.tenant) + line.turns_of(one.tenant) : 0;
+  };
+  while (const Entry* const next =
+             line.turns().size() < kTurnsMax ? line.next(standing) : nullptr) {
+    const TurnQueue::Sum promised = line.turns_ahead_of(*next, tenants);
+    std::optional<Duration> wait = Duration::zero();
+    if (has_spread_queue(policy)) {
+      // The nodes collect the tokens. Several may do so at once for what a few trips refill.
+      const Tokens most = policy->spec.rate.over(2 * (kSpreadTurn + 2 * queue.farthest));
+      if (promised.count > 0 && promised.cost() + next->cost > most) {
+        break;
+      }
+    } else if (policy != nullptr) {
+      wait = supply_.wait_for({.ledger = queue.ledger,
+                               .key_text = queue.key_text,
+                               .policy = policy->spec,
+                               .priority = next->priority,
+                               .cost = next->cost,
+                               .ahead = promised.cost()},
+                              now);
+    }
+    if (!wait) {
+      return now.slow + kSupplyUnknown;
+    }
+    if (*wait == Duration::zero() || *wait == Duration::max()) {  // then it hears its refusal
+      tell(queue, next->arrival, Word::kTurn);
+      line.give_turn(next->arrival, now.slow);
+      continue;
+    }
+    const TimePoint due = now.slow + std::min(*wait, bucket::kBanTimeMax);
+    if (promised.count > 0 || context_.rules.bug == Bug::kHopelessWaits) {
+      return due;
+    }
+    // If the first is served at `due`, no other is served sooner.
+    const Entry* const late = next->until < due ? next : line.first_to_end(TurnState::kWaiting);
+    if (late->until >= due || (late != next && tenants)) {
+      return due;
+    }
+    COVERED("a waiting request has become hopeless");
+    send_away(queue, late->arrival);
+  }
+  return base::kNever;
+}
+
+// Newcomers are kept out only while a request lacks tokens, so a fast limit stays fast.
+TimePoint QueueServer::send_notices(Queue& queue, bool is_spread, Instant now) {
+  QueueNotice notice{.limit = queue.ledger.limit};
+  TimePoint next = base::kNever;
+  queue.line.visit_classes(
+      [&](const Entry& first, const TurnQueue::Sum& all, std::size_t without_turn) {
+        const TimePoint lacks_from =
+            without_turn > 0 ? now.slow : first.turn_from + kSpreadTurn + 2 * queue.farthest;
+        if (is_spread && lacks_from <= now.slow && context_.rules.bug != Bug::kNewcomerPasses) {
+          notice.lasts = kNoticeLasts;
+          notice.reserved = first.reserved;
+          notice.cost = all.cost() - first.cost;
+        } else if (is_spread && lacks_from > now.slow) {
+          next = std::min(next, lacks_from);
+        }
+        return notice.lasts == Duration::zero();
+      });
+  const auto closed =
+      notice.lasts > Duration::zero() ? std::optional(notice.reserved) : std::nullopt;
+  if (std::exchange(queue.noticed, closed) != closed || (closed && now.slow >= queue.notice_at)) {
+    notice.number = ++numbered_;
+    queue.notice_at = now.slow + kNoticeEvery;
+    std::set<NodeId> nodes;
+    for (const auto& [account, session] : context_.store.sessions()) {
+      if (nodes.insert(session.node).second) {
+        context_.work.sends.push_back({.to = session.node, .message = notice});
+      }
+    }
+  }
+  return std::min(next, closed ? queue.notice_at : base::kNever);
+}
+
+TimePoint QueueServer::next_deadline() const {
+  TimePoint next = due_.next();
+  for (const auto& [process, sender] : senders_) {
+    next = std::min(next, sender.ends);
+  }
+  return next;
+}
+
+void QueueServer::add_waiting(std::map<std::string, SlotsStatus>& by_limit) const {
+  for (const auto& [key, queue] : queues_) {
+    if (SlotOwner::has_slots(policy_of(queue), key)) {
+      by_limit[queue.ledger.limit].waiting += queue.line.waiting();
+    }
+  }
+}
+
+}  // namespace brigade::node

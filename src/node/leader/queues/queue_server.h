@@ -1,0 +1,140 @@
+// A leader's queues of waiting requests, one for each bucket (protocol 15). A queue hands out
+// turns, and takes no tokens: the request that has a turn asks again like any other. Until then,
+// screen() keeps later requests from its tokens.
+//
+// Threads: single-threaded (owner: ShardLeader). Limits: each node bounds its own waiting requests;
+// kTurnsMax turns of one queue at a time; kHandedMax queues in a Handover.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <unordered_map>
+
+#include "base/schedule.h"
+#include "node/leader/queues/token_supply.h"
+#include "node/leader/queues/turn_queue.h"
+
+namespace brigade::node {
+
+class QueueServer {
+ public:
+  static constexpr std::size_t kTurnsMax = 1024;
+  static constexpr std::size_t kHandedMax = 8192;
+
+  // All must outlive this.
+  struct Parts {
+    OwnedBuckets& buckets;
+    SlotOwner& slots;
+    const BanGate& bans;
+    const SessionServer& sessions;
+  };
+  QueueServer(const LeaderContext& context, const Parts& parts, const Handover* handover,
+              Instant now);
+  QueueServer(const QueueServer&) = delete;
+  QueueServer& operator=(const QueueServer&) = delete;
+  // Tells the nodes to look for the next leader.
+  void stop(NodeId successor);
+
+  // ---- decisions ----
+
+  // Whether the bucket's requests must pass screen(). Its tokens are then not lent.
+  [[nodiscard]] bool has(const KeyHash& key) const {
+    return !queues_.empty() && queues_.contains(key);
+  }
+  // A request of this node is on its way to the queue, so later ones must follow it there.
+  void expect(const LedgerId& ledger) { queue_of(ledger, {}); }
+  // Turns a request into a peek if others come first, and gives it a place if it may wait. Returns
+  // false if it must be held until the queue is complete.
+  bool screen(NodeId from, DecisionRequest& request, const ConfigRecord* policy, Instant now) {
+    const bool concerned = request.queue || request.held_back || has(request.ledger.key) ||
+                           (policy != nullptr && policy->spec.blocked());
+    return !concerned || screen_closely(from, request, policy, now);
+  }
+  // Call with the reply to every screened request.
+  void review(const DecisionRequest& request, DecisionReply& reply) {
+    if (request.queue || request.held_back) [[unlikely]] {
+      review_closely(request, reply);
+    }
+  }
+  // Adds to the refusal of a blocked key when its block ends, if it does.
+  void tell_block(std::string_view limit, KeyHash key, bool is_charge, DecisionReply& reply,
+                  Instant now) const;
+
+  // ---- messages and turns ----
+
+  void on(NodeId from, const QueueUpdate& update, Instant now);
+  // The bucket may have got tokens or slots.
+  void wake(const KeyHash& key);
+  // Wakes the queues that the command may have brought some.
+  void applied(const Command& command);
+  void follow_clock(const WallClock& clock) { supply_.follow_clock(clock); }
+  // Gives out turns. Returns whether a queue has become complete.
+  bool run(Instant now);
+  void send_news();
+  [[nodiscard]] TimePoint next_deadline() const;
+  void hand_over(Handover& handover) const;
+
+  // Adds the requests that wait for limits with slots.
+  void add_waiting(std::map<std::string, SlotsStatus>& by_limit) const;
+
+ private:
+  using Entry = TurnQueue::Entry;
+  struct Queue {
+    LedgerId ledger;
+    std::string key_text;
+    TurnQueue line = {};
+    // After a Handover: so many places are still to come, until then.
+    std::uint32_t missing = 0;
+    TimePoint gathers_until = {};
+    TimePoint repeat_at = {};  // of the turns that are unused
+    Duration farthest{0};      // the longest round trip of a node in it
+    // What the nodes were told last, if it is spread and they keep newcomers out.
+    std::optional<bucket::Permille> noticed = {};
+    TimePoint notice_at = {};
+  };
+  struct Sender {
+    NodeId node;
+    TimePoint ends;  // unless it is heard again
+    std::uint64_t number = 0;
+    QueueNews news;
+  };
+
+  Queue& queue_of(const LedgerId& ledger, std::string_view key_text);
+  Sender& sender_of(NodeId node, std::uint64_t process, Instant now);
+  bool screen_closely(NodeId from, DecisionRequest& request, const ConfigRecord* policy,
+                      Instant now);
+  void review_closely(const DecisionRequest& request, DecisionReply& reply);
+  // Whether a copy of the request, or another with its id, has been admitted.
+  [[nodiscard]] bool is_repeat(const DecisionRequest& request) const;
+  // What the request lacks if those ahead of it are served first.
+  [[nodiscard]] HeldBack shortage(const Queue& queue, const Entry& entry,
+                                  const bucket::LimitSpec& policy, Instant now);
+  [[nodiscard]] static bool is_full(const Queue& queue, const bucket::LimitSpec& policy);
+  void take_place(const QueuePlace& place, Duration farthest, Instant now);
+  void drop_silent(Instant now);
+  void tell(const Queue& queue, Arrival arrival, QueueNews::Word word);
+  void send_away(Queue& queue, Arrival arrival);
+
+  // These return when the queue must be looked at again.
+  TimePoint serve(Queue& queue, Instant now);
+  TimePoint give_turns(Queue& queue, const ConfigRecord* policy, Instant now);
+  TimePoint send_notices(Queue& queue, bool is_spread, Instant now);
+  [[nodiscard]] const SlotPool* pool_of(const Queue& queue, const ConfigRecord* policy,
+                                        Instant now);
+  [[nodiscard]] const ConfigRecord* policy_of(const Queue& queue) const;
+
+  const LeaderContext& context_;
+  OwnedBuckets& buckets_;
+  SlotOwner& slots_;
+  TokenSupply supply_;
+  std::unordered_map<KeyHash, Queue, base::KeyHashed> queues_;
+  base::Schedule<KeyHash, base::KeyHashed> due_;
+  std::map<std::uint64_t, Sender> senders_;  // by process
+  std::uint64_t numbered_;                   // eras and notices; the term is in the high half
+  bool completed_ = false;
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,111 @@
+// The requests that wait for one bucket, or for its slots, in the order of their turns
+// (protocol 15.1). The class with the smallest reserve comes first, then the tenant with the fewest
+// slots, then the earliest arrival.
+//
+// Threads: single-threaded (owner: QueueServer). Operations are O(log n) for a request near either
+// end of its class. Choosing a tenant takes one step for each that has slots.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "base/int128.h"
+#include "node/types/queues.h"
+
+namespace brigade::node {
+
+class TurnQueue {
+ public:
+  enum class State : std::uint8_t { kElsewhere, kWaiting, kHasTurn };
+  struct Entry {
+    Arrival arrival;
+    State state = State::kWaiting;
+    std::string priority = {};
+    bucket::Permille reserved = 0;
+    std::uint64_t tenant = 0;
+    std::uint64_t group = 0;
+    Tokens cost = {};
+    base::TimePoint until = {};      // the end of its wait
+    base::TimePoint turn_from = {};  // when it got its turn
+  };
+  struct Sum {
+    std::size_t count = 0;
+    base::Wide micro = 0;
+
+    [[nodiscard]] Tokens cost() const;
+    Sum& operator+=(const Sum& other);
+  };
+  // How many slots the first request's tenant has. Nothing: it gets no slot now.
+  using Standing = std::function<std::optional<std::uint32_t>(const Entry&)>;
+
+  // Adds the entry, or replaces the one with its arrival.
+  void put(const Entry& entry);
+  void erase(Arrival arrival);
+  void give_turn(Arrival arrival, base::TimePoint now);
+
+  [[nodiscard]] const Entry* find(Arrival arrival) const;
+  // The waiting request that gets the next turn, once its tokens are there. Null: none can.
+  [[nodiscard]] const Entry* next(const Standing& standing) const;
+  // The requests that come before this one, with or without a turn. With `tenants`, those of other
+  // tenants count only if they have a turn.
+  [[nodiscard]] Sum ahead_of(const Entry& entry, bool tenants) const;
+  // Those of them that have a turn.
+  [[nodiscard]] Sum turns_ahead_of(const Entry& entry, bool tenants) const;
+  // The cost of the earlier requests of its group that wait for another limit.
+  [[nodiscard]] Tokens elsewhere_before(const Entry& entry) const;
+  // The request of this state whose wait ends first. All but kWaiting count as one state.
+  [[nodiscard]] const Entry* first_to_end(State state) const;
+  // The first request of each class, with or without a turn, and the whole class. Highest first.
+  void visit_classes(const std::function<bool(const Entry& first, const Sum& all,
+                                              std::size_t without_turn)>& goes_on) const;
+
+  [[nodiscard]] const std::map<Arrival, Entry>& entries() const { return entries_; }
+  [[nodiscard]] const std::set<Arrival>& turns() const { return turns_; }
+  [[nodiscard]] std::uint32_t turns_of(std::uint64_t tenant) const {
+    return static_cast<std::uint32_t>(tenants_turns_.count(tenant));
+  }
+  // Without a turn, and not elsewhere.
+  [[nodiscard]] std::size_t waiting() const { return ends_[0].size(); }
+
+ private:
+  // Costs in the order of arrival.
+  class Line {
+   public:
+    void change(const Entry& entry, bool adds);
+    [[nodiscard]] Sum before(Arrival arrival) const;
+    [[nodiscard]] Sum all() const { return {.count = costs_.size(), .micro = micro_}; }
+    [[nodiscard]] bool empty() const { return costs_.empty(); }
+    [[nodiscard]] Arrival first() const { return costs_.begin()->first; }
+
+   private:
+    std::map<Arrival, Tokens> costs_;
+    base::Wide micro_ = 0;
+  };
+  struct Class {
+    Line all;
+    Line turns;
+  };
+  using Tenant = std::pair<bucket::Permille, std::uint64_t>;
+
+  // Enters the entry in every index, or takes it out.
+  void index(const Entry& entry, bool adds);
+  void index_waiting(const Entry& entry, bool adds);
+
+  std::map<Arrival, Entry> entries_;
+  std::map<bucket::Permille, Class> classes_;
+  std::map<Tenant, Line> waiting_;
+  std::set<std::pair<bucket::Permille, Arrival>> firsts_;  // of each line in `waiting_`
+  std::map<std::uint64_t, Line> elsewhere_;                // by group
+  std::set<Arrival> turns_;
+  std::multiset<std::uint64_t> tenants_turns_;
+  std::array<std::set<std::pair<base::TimePoint, Arrival>>, 2> ends_;  // kWaiting, and all others
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,61 @@
+// What a spread limit tells the requests that may wait, and those that find others waiting
+// (protocol 15.5).
+#include <algorithm>
+
+#include "base/coverage.h"
+#include "node/lease/shared_limit.h"
+
+namespace brigade::node {
+
+bool SharedLimit::is_behind_queue(const AcquireRequest& request) const {
+  return may_borrow() && !config_.spec.shadow && request.cost > Tokens{} &&
+         config_.spec.reserved(request.priority) >= gate_.reserved() &&
+         (request.queueing == nullptr || !request.queueing->has_turn);
+}
+
+base::Duration SharedLimit::least_wait(const AcquireRequest& request, Instant now) const {
+  const bucket::LimitSpec& spec = config_.spec;
+  const std::size_t index = spec.class_of(request.priority);
+  const Tokens most = Tokens::micro(Tokens::kMaxMicro);
+  Tokens needed = std::min(most, request.cost + waiting_within(reserve_of(index)));
+  // A request that has waited already is somewhere within that queue.
+  const bool has_place =
+      request.queueing != nullptr && request.queueing->is_retry && request.wait > Duration::zero();
+  if (holds_back(request, now) && !has_place) {
+    needed = std::min(most, needed + gate_.waiting(spec.rate, now.slow));
+  }
+  Tokens has = available(index, now);
+  base::Duration wait = spec.rate.time_for(needed - has);
+  if (borrows()) {
+    const Tokens whole = std::max(available(0, now), estimate_.level(share_.totals().admitted));
+    has = std::max(has, whole - spec.kept_from(request.priority, spec.burst));
+    wait = spec.rate.time_for(needed - has);
+  } else if (share_.bucket().wait_for(request.cost, floor_of(index)) < Duration::max() / 2) {
+    const Tokens level = share_.bucket().level() - floor_of(index) + held_.available(0);
+    wait = share_.rate().time_for(needed - level);
+  }
+  return wait_to_tell(wait, rules_.drift);
+}
+
+[[gnu::noinline]] void SharedLimit::invite(const AcquireRequest& request, Instant now,
+                                           Decision& out) const {
+  if (out.verdict == Verdict::kRefused && request.wait > Duration::zero()) {
+    const base::Duration least = least_wait(request, now);
+    out.retry_after = least <= request.wait ? least : std::max(least, out.retry_after);
+  }
+}
+
+[[gnu::noinline]] void SharedLimit::refuse_behind_queue(const AcquireRequest& request, Instant now,
+                                                        Decision& out, bool again) {
+  COVERED("a spread limit refuses a request because others wait before it");
+  out.verdict = Verdict::kRefused;
+  fill(out, request.cost, config_.spec.class_of(request.priority), now);
+  out.remaining = Tokens{};
+  out.retry_after = std::max(out.retry_after, least_wait(request, now));
+  invite(request, now, out);
+  if (!request.peek && !again) {
+    gate_.count(request.cost, now.slow);
+  }
+}
+
+}  // namespace brigade::node

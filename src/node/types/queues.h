@@ -1,0 +1,127 @@
+// Requests that wait, and the queues in which they have their places (protocol 15).
+#pragma once
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "bucket/limit_spec.h"
+#include "node/types/reason.h"
+#include "node/types/rights.h"
+
+namespace brigade::node {
+
+// When a request that may wait came to its node. It names the request, and orders every queue.
+struct Arrival {
+  std::int64_t micros = 0;    // by the agreed clock; a process uses no value twice
+  std::uint64_t process = 0;  // as Attempt::sender
+  friend auto operator<=>(const Arrival&, const Arrival&) = default;
+
+  explicit operator bool() const { return *this != Arrival(); }
+};
+
+// What one try of a waiting request adds for each of its limits.
+struct Queueing {
+  Arrival arrival;          // none: the cluster has no queues yet
+  std::uint64_t group = 0;  // the same for requests that name the same buckets; 0: it names one
+  bool is_retry = false;    // an earlier try has counted as demand
+  bool has_turn = false;    // it may wait here for a spread limit's refill
+  // An admission of several limits is void if its first take is older than this.
+  base::Duration fresh_for = base::Duration::max();
+};
+
+// The part of a DecisionRequest that is about the bucket's queue. BanAsk has the rest of its wait.
+struct QueueAsk {
+  Arrival arrival;
+  std::uint64_t group = 0;
+  friend bool operator==(const QueueAsk&, const QueueAsk&) = default;
+};
+
+// Why a leader refuses a request before its bucket is asked. It is never sent.
+struct HeldBack {
+  base::Duration wait{0};
+  Reason reason = Reason::kNone;  // kBlocked: it only tells when the key's block ends
+  Tokens ahead = {};              // the cost of the requests that come first
+  friend bool operator==(const HeldBack&, const HeldBack&) = default;
+};
+
+struct PlaceId {
+  KeyHash key;  // of the bucket
+  Arrival arrival;
+  friend auto operator<=>(const PlaceId&, const PlaceId&) = default;
+};
+
+// What a node says about one of its requests in one queue. The latest word stands.
+struct QueuePlace {
+  enum class State : std::uint8_t {
+    kGone,
+    kWaiting,
+    kElsewhere,  // it waits for another of its limits, and holds nobody up here
+  };
+
+  PlaceId id;
+  State state = State::kGone;
+  std::string limit = {};
+  std::string key_text = {};  // as in DecisionRequest
+  std::string priority = {};
+  Tokens cost = {};
+  std::uint64_t tenant = 0;
+  std::uint64_t group = 0;
+  base::Duration wait{0};    // what is left of it
+  bool is_accepted = false;  // a leader has let it in, so it is not judged as a newcomer again
+};
+
+// Sent whenever places have changed, and every 200 ms while the node has any.
+struct QueueUpdate {
+  static constexpr std::size_t kMost = 512;
+
+  ShardId shard;
+  std::uint64_t process = 0;
+  std::uint64_t number = 0;    // ascends; a leader ignores one that another has overtaken
+  base::Duration farthest{0};  // the sender's longest round trip
+  std::vector<QueuePlace> places = {};
+};
+
+// What a leader has to tell one process.
+struct QueueNews {
+  enum class Word : std::uint8_t { kTurn, kHopeless, kFull };
+  struct One {
+    PlaceId id;
+    Word word = Word::kTurn;
+  };
+
+  ShardId shard;
+  std::uint64_t process = 0;
+  bool elsewhere = false;  // not the leader: ask `leader`
+  NodeId leader = {};
+  std::uint64_t era = 0;                  // if it changes, the leader lacks the earlier places
+  std::vector<std::uint64_t> heard = {};  // numbers of updates
+  std::vector<One> words = {};
+};
+
+// Tells all nodes that requests wait for a spread limit, so that no newcomer takes their tokens.
+struct QueueNotice {
+  std::string limit;
+  std::uint64_t number = 0;       // ascends, also from term to term
+  base::Duration lasts{0};        // zero: nobody waits any more
+  bucket::Permille reserved = 0;  // of the highest class that waits; higher ones may pass
+  Tokens cost = {};               // of that class's requests
+};
+
+// In a Handover: the next leader awaits these places before it decides the bucket.
+struct HandedQueue {
+  LedgerId ledger;
+  std::uint32_t waiting = 0;
+};
+
+// The requests that wait for one limit at one node.
+struct WaitReport {
+  std::uint32_t waiting = 0;
+  base::Duration longest{0};  // so far, of those
+  friend bool operator==(const WaitReport&, const WaitReport&) = default;
+};
+
+}  // namespace brigade::node
