@@ -104,6 +104,29 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "503": {$ref: "#/components/responses/Unavailable"}
         default: {$ref: "#/components/responses/OtherError"}
+  /v1/pause:
+    post:
+      operationId: pause
+      tags: [decisions]
+      summary: Refuse all requests of a limit or a key for a while
+      x-permission: decide
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/PauseRequest"}
+      responses:
+        "200":
+          description: How long the pause lasts.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Paused"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
   /v1/used:
     post:
       operationId: used
@@ -698,7 +721,7 @@ paths:
     post:
       operationId: unban
       tags: [overrides]
-      summary: Lift a key's ban, and leave its bucket as it is
+      summary: Lift a ban or a pause, and leave the bucket as it is
       x-permission: operate
       requestBody:
         required: true
@@ -707,7 +730,7 @@ paths:
             schema: {$ref: "#/components/schemas/UnbanRequest"}
       responses:
         "200":
-          description: The ban is lifted.
+          description: The ban or pause is lifted.
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Unbanned"}
@@ -842,7 +865,7 @@ paths:
     get:
       operationId: listBans
       tags: [state]
-      summary: List the keys that are banned now
+      summary: List the bans and pauses that hold now
       x-permission: read
       parameters:
         - {name: limit, in: query, description: Only this limit. `cl.throttle` stands for all of CL.THROTTLE., schema: {type: string}}
@@ -1513,7 +1536,7 @@ components:
     Reason:
       description: Why a limit refused, or would have refused if it were not in shadow mode.
       type: string
-      enum: [empty, blocked, banned, too_costly, no_slot, too_many_keys, queue_full, unavailable, server_busy]
+      enum: [empty, blocked, banned, too_costly, no_slot, too_many_keys, queue_full, unavailable, server_busy, paused]
     Decision:
       type: object
       required: [admitted, remaining, retry_after_ms, source, reservation]
@@ -1605,6 +1628,19 @@ components:
       required: [hold_ms]
       properties:
         hold_ms: {type: integer, description: The slot lasts so long from when the request was sent.}
+    PauseRequest:
+      type: object
+      additionalProperties: false
+      required: [limit, for_ms]
+      properties:
+        limit: {type: string, description: It must have `max_pause`.}
+        key: {type: string, description: "Only for a limit with `per: key`, which needs it."}
+        for_ms: {type: integer, format: int64, minimum: 1, description: A time above `max_pause` is cut to it.}
+    Paused:
+      type: object
+      required: [paused_ms]
+      properties:
+        paused_ms: {type: integer, minimum: 0, description: The time until the pause ends. 0 if nothing is paused.}
     Outcome:
       type: string
       enum: [ok, overload, ignore, left]
@@ -1712,6 +1748,7 @@ components:
           properties:
             max_wait: {type: string, default: 0s}
             max_waiting: {type: integer, maximum: 1000000, default: 1000}
+        max_pause: {type: string, description: The longest for which a client may pause the limit or a key. At most 24h.}
         fairness: {type: string, enum: [proportional, maxmin, karma], default: proportional, description: "`karma` acts as `maxmin`."}
         on_isolated: {type: string, enum: [deny, keep], default: deny, deprecated: true, description: "`keep` acts as `deny`."}
         bucket:
@@ -2008,18 +2045,23 @@ components:
     UnbanRequest:
       type: object
       additionalProperties: false
-      required: [limit, key]
+      required: [limit]
       properties:
         limit: {type: string}
-        key: {type: string, maxLength: 1024}
+        key: {type: string, maxLength: 1024, description: Left out for the pause of a limit without keys.}
     Unbanned:
       type: object
       required: [limit, key, unbanned]
       properties:
         limit: {type: string}
-        key: {type: string}
+        key: {type: string, nullable: true, description: Null for the pause of a limit without keys.}
         unbanned: {type: boolean}
+        pause: {$ref: "#/components/schemas/PauseScope"}
         warnings: {$ref: "#/components/schemas/Warnings"}
+    PauseScope:
+      description: Only for a pause. It says whether one key is paused, or a limit without keys.
+      type: string
+      enum: [key, limit]
     CreditRequest:
       description: It needs either `add` or `remove`.
       type: object
@@ -2249,6 +2291,14 @@ components:
         slots: {$ref: "#/components/schemas/SlotsState"}
         adapt: {$ref: "#/components/schemas/AdaptState"}
         ceilings: {$ref: "#/components/schemas/Ceilings"}
+        waiting: {$ref: "#/components/schemas/Waiting"}
+    Waiting:
+      description: Only while requests wait for the limit. It covers all keys, and the nodes that answered.
+      type: object
+      required: [requests, longest_ms]
+      properties:
+        requests: {type: integer, minimum: 1}
+        longest_ms: {type: integer, format: int64, description: How long the oldest of them has waited.}
     SlotsState:
       description: Only for a limit with `in_flight`. With keys, the counts are sums over the keys in use.
       type: object
@@ -2396,6 +2446,7 @@ components:
               hash: {type: string}
               began_ms: {type: integer, format: int64}
               ends_ms: {type: integer, format: int64}
+              pause: {$ref: "#/components/schemas/PauseScope"}
         next: {type: string, nullable: true, description: Null on the last page.}
         warnings: {$ref: "#/components/schemas/Warnings"}
     UsageWindow:
@@ -2515,7 +2566,7 @@ components:
         state:
           description: What a request of cost 1 would be told now, apart from shadow mode. It is `unknown` if no leader decided, and for `cl.throttle`. The status is 200 even then.
           type: string
-          enum: [ok, exempt, unknown, empty, blocked, banned, too_costly, no_slot, too_many_keys, queue_full]
+          enum: [ok, exempt, unknown, empty, blocked, banned, too_costly, no_slot, too_many_keys, queue_full, paused]
         summary: {type: string, description: The state as a sentence. Its wording may change.}
         warnings: {$ref: "#/components/schemas/Warnings"}
         terms:
@@ -2544,7 +2595,7 @@ components:
             layers: {$ref: "#/components/schemas/Layers"}
         pin: {$ref: "#/components/schemas/ExplainedOverride"}
         left:
-          description: Tokens and free slots. Only a key with credit or overage has those fields. Null for a key that is blocked, banned or exempt.
+          description: Tokens and free slots. Only a key with credit or overage has those fields. Null for a key that is blocked, banned, paused or exempt.
           type: object
           nullable: true
           required: [remaining, next_in_ms, full_in_ms, window_ends_ms, slots, free_slots]
@@ -2562,6 +2613,12 @@ components:
           description: The end of the key's ban. That time is null in shadow mode.
           type: object
           nullable: true
+          required: [ends_ms]
+          properties:
+            ends_ms: {type: integer, format: int64, nullable: true}
+        pause:
+          description: Only while the limit or the key is paused.
+          type: object
           required: [ends_ms]
           properties:
             ends_ms: {type: integer, format: int64, nullable: true}
@@ -2626,6 +2683,7 @@ components:
         slots: {$ref: "#/components/schemas/SlotsState"}
         adapt: {$ref: "#/components/schemas/AdaptState"}
         ceilings: {$ref: "#/components/schemas/Ceilings"}
+        waiting: {$ref: "#/components/schemas/Waiting"}
     ExplainedOverride:
       type: object
       nullable: true

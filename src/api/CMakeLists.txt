@@ -52,6 +52,7 @@ brigade_room(api
     http/http_message.cc
     http/http_notices.cc
     http/http_overrides.cc
+    http/http_pause.cc
     http/http_report.cc
     http/http_request_reader.cc
     redis/redis_report.cc

@@ -84,6 +84,12 @@ class DecisionService {
                                                  const node::ThrottleRequest& request,
                                                  DecisionReceiver& receiver,
                                                  std::uint64_t token) = 0;
+  // Answers like acquire(). See Node::pause.
+  virtual std::optional<node::Decision> pause(const node::PauseRequest& /*request*/,
+                                              DecisionReceiver& /*receiver*/,
+                                              std::uint64_t /*token*/) {
+    return node::Decision{.verdict = node::Verdict::kNoRights};
+  }
   // Settles now, or has a shard's leader settle, returns nullopt and later calls
   // receiver.settled(token) once.
   virtual std::optional<node::SettleReply> settle(const node::SettleRequest& request,

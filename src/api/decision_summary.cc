@@ -68,7 +68,10 @@ void append_headers(LimitHeaders& told, const std::string& limit, const Decision
   state += '"' + limit + "\";r=" + std::to_string(remaining);
   if (const auto more = seconds_to_more(decision, spec != nullptr && spec->has_windows())) {
     const bool is_exhausted = remaining == 0 && decision.refused() && !decision.had_enough();
-    state += ";t=" + std::to_string(is_exhausted ? std::min(retry_s, *more) : *more);
+    // Tokens that come during a pause cannot be taken before it ends.
+    const bool is_paused = is_exhausted && decision.reason == node::Reason::kPaused;
+    const std::int64_t next_s = is_paused ? wait_seconds(decision.retry_after) : *more;
+    state += ";t=" + std::to_string(is_exhausted ? std::min(retry_s, next_s) : next_s);
   }
 }
 

@@ -331,7 +331,10 @@ std::vector<ChangeEvent> override_events(const node::AdminRequest& request,
       },
       [](const node::ResetBucket& reset) -> Events {
         if (reset.only_ban) {
-          return {{.limit = reset.limit, .key = reset.key, .to = "unban: its ban is lifted"}};
+          return {{.limit = reset.limit,
+                   .key = reset.key,
+                   .to = reset.key.empty() ? "unban: its pause is lifted"
+                                           : "unban: its ban is lifted"}};
         }
         const bool only_ban = reset.limit.starts_with(bucket::kImplicitNames);
         return {{.limit = reset.limit,

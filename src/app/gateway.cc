@@ -82,11 +82,50 @@ void Gateway::count(api::Protocol protocol, const node::Decision& decision, base
   if (decision.admitted() && decision.each.size() == parts && parts > 0) {
     for (std::size_t i = 0; i < parts; ++i) {
       const Part one = part(i);
-      metrics_.decided(protocol, one.first, decision.each[i], took, one.second);
+      metrics_.decided(protocol, one.limit, decision.each[i], took, one.cost);
     }
   } else {
     const Part one = decision.refused_by < parts ? part(decision.refused_by) : Part();
-    metrics_.decided(protocol, one.first, decision, took, one.second);
+    metrics_.decided(protocol, one.limit, decision, took, one.cost);
+  }
+  for (std::size_t i = 0; decision.verdict == node::Verdict::kRefused && i < parts; ++i) {
+    const Part one = part(i);
+    if (one.would_wait &&
+        (i < decision.each.size() ? !decision.each[i].had_enough() : i == decision.refused_by)) {
+      warn_if_no_queue(one.limit);
+    }
+  }
+}
+
+// The time in a queue is the caller's choice, and says nothing of how fast this node is.
+void Gateway::count_parked(const Waiting& waiting, const node::Decision& decision,
+                           base::TimePoint now) {
+  const auto& parts = waiting.parts;
+  count(waiting.protocol, decision, now - waiting.arrived - decision.waited, parts.size(),
+        [&](std::size_t i) {
+          return Part{
+              .limit = parts[i].limit, .cost = parts[i].cost, .would_wait = parts[i].would_wait};
+        });
+  for (std::size_t i = 0; decision.waited > base::Duration::zero() && i < parts.size(); ++i) {
+    const bucket::LimitSpec* const spec = declared_limit(parts[i].limit);
+    if (parts[i].would_wait && spec != nullptr && spec->queue.max_wait > base::Duration::zero()) {
+      metrics_.waited(parts[i].limit, decision.waited);
+    }
+  }
+}
+
+void Gateway::warn_if_no_queue(std::string_view limit) {
+  const std::string name(limit);
+  const bucket::LimitSpec* const spec = declared_limit(name);
+  if (spec == nullptr || spec->queue.max_wait > base::Duration::zero()) {
+    return;
+  }
+  const base::TimePoint now = clock_.now().slow;
+  if (base::TimePoint& again = warn_no_queue_again_[name]; now >= again) {
+    again = now + kWarnEvery;
+    log_warning({limit,
+                 ": a request that asked to wait was refused at once, since the limit has no "
+                 "queue: declare the longest wait, such as `queue: {max_wait: 30s}`"});
   }
 }
 
@@ -99,7 +138,8 @@ void Gateway::park(const RequestContext& context, std::size_t parts, const Parts
                   .arrived = context.arrived};
   for (std::size_t i = 0; i < parts; ++i) {
     const Part one = part(i);
-    waiting.parts.emplace_back(one.first, one.second);
+    waiting.parts.push_back(
+        {.limit = std::string(one.limit), .cost = one.cost, .would_wait = one.would_wait});
   }
   waiting_.emplace(context.ticket, std::move(waiting));
   tickets_[&context.receiver].insert(context.ticket);
@@ -191,8 +231,32 @@ std::optional<node::Decision> Gateway::throttle(api::Protocol protocol,
   }
   return decide(
       context(protocol, receiver, token), 1,
-      [&](std::size_t) { return Part(kThrottleLimit, node::Tokens::whole(request.quantity)); },
+      [&](std::size_t) {
+        return Part{.limit = kThrottleLimit, .cost = node::Tokens::whole(request.quantity)};
+      },
       [&](const RequestContext& one) { return node_->throttle(request, one.ticket, one.now); });
+}
+
+// An overloaded node carries it out too: it lessens the load.
+std::optional<node::Decision> Gateway::pause(const node::PauseRequest& request,
+                                             api::DecisionReceiver& receiver, std::uint64_t token) {
+  if (node_ == nullptr) {
+    return no_node();
+  }
+  page_.invalidate();
+  calls_.touch();
+  const node::Ticket ticket = next_ticket_++;
+  auto decision = node_->pause(request, ticket, clock_.now());
+  if (!decision) {
+    await_uncounted(ticket, receiver, token);
+  }
+  return decision;
+}
+
+void Gateway::await_uncounted(node::Ticket ticket, api::DecisionReceiver& receiver,
+                              std::uint64_t token) {
+  waiting_.emplace(ticket, Waiting{.receiver = &receiver, .token = token, .parts = {}});
+  tickets_[&receiver].insert(ticket);
 }
 
 std::optional<node::SettleReply> Gateway::settle(const node::SettleRequest& request,
@@ -207,8 +271,7 @@ std::optional<node::SettleReply> Gateway::settle(const node::SettleRequest& requ
   const node::Ticket ticket = next_ticket_++;
   auto reply = node_->settle_reservation(request, ticket, clock_.now());
   if (!reply) {
-    waiting_.emplace(ticket, Waiting{.receiver = &receiver, .token = token, .parts = {}});
-    tickets_[&receiver].insert(ticket);
+    await_uncounted(ticket, receiver, token);
   }
   return reply;
 }
@@ -248,10 +311,11 @@ void Gateway::deliver(std::vector<node::Answer>& answers) {
       continue;
     }
     const Waiting& waiting = *ended;
-    const base::Instant now = clock_.now();
-    check_still_valid(answer.decision, answer.ticket, now.fast);
-    count(waiting.protocol, answer.decision, now.slow - waiting.arrived, waiting.parts.size(),
-          [&](std::size_t i) { return Part(waiting.parts[i].first, waiting.parts[i].second); });
+    if (!waiting.parts.empty()) {
+      const base::Instant now = clock_.now();
+      check_still_valid(answer.decision, answer.ticket, now.fast);
+      count_parked(waiting, answer.decision, now.slow);
+    }
     waiting.receiver->decided(waiting.token, answer.decision);
   }
 }
@@ -425,7 +489,9 @@ void Gateway::follow_limits() {
   metrics_.forget([&](std::string_view limit) {
     return limit != kThrottleLimit && !limits.contains(std::string(limit));
   });
-  std::erase_if(replaced_at_, [&](const auto& one) { return !limits.contains(one.first); });
+  const auto is_gone = [&](const auto& one) { return !limits.contains(one.first); };
+  std::erase_if(replaced_at_, is_gone);
+  std::erase_if(warn_no_queue_again_, is_gone);
   // Where there is no place for all, those have one that are asked for.
   if (limits.size() > api::DecisionMetrics::kLimitsMax) {
     return;

@@ -73,6 +73,9 @@ class Gateway final : public api::DecisionService {
                                          const node::ThrottleRequest& request,
                                          api::DecisionReceiver& receiver,
                                          std::uint64_t token) override;
+  std::optional<node::Decision> pause(const node::PauseRequest& request,
+                                      api::DecisionReceiver& receiver,
+                                      std::uint64_t token) override;
   std::optional<node::SettleReply> settle(const node::SettleRequest& request,
                                           api::DecisionReceiver& receiver,
                                           std::uint64_t token) override;
@@ -107,17 +110,25 @@ class Gateway final : public api::DecisionService {
   std::string metrics() const override;
 
  private:
+  // Of a request: which limit, what it costs if it is admitted, and whether it asks to wait.
+  template <class Name>
+  struct PartOf {
+    Name limit = {};
+    node::Tokens cost = {};
+    bool would_wait = false;
+  };
+  using Part = PartOf<std::string_view>;
   struct Waiting {
     api::DecisionReceiver* receiver = nullptr;
     std::uint64_t token = 0;
     api::Protocol protocol = api::Protocol::kRedis;
-    std::vector<std::pair<std::string, node::Tokens>> parts;  // limits and costs
+    std::vector<PartOf<std::string>> parts;  // none: it is no decision, but a pause or a settlement
     base::TimePoint arrived;
   };
-  // Of a request: which limit, and what it costs if it is admitted.
-  using Part = std::pair<std::string_view, node::Tokens>;
   static Part part_of(const node::AcquireRequest& request) {
-    return {request.limit, request.peek ? node::Tokens() : request.cost};
+    return {.limit = request.limit,
+            .cost = request.peek ? node::Tokens() : request.cost,
+            .would_wait = request.wait > base::Duration::zero() && !request.peek};
   }
   // A request on its way through: where it came from and when.
   struct RequestContext {
@@ -134,6 +145,8 @@ class Gateway final : public api::DecisionService {
   // Nobody will be told of this admission, so nobody else would settle its slots and its calls.
   void give_back(const node::Decision& decision, node::Ticket ticket);
   void check_still_valid(node::Decision& decision, node::Ticket ticket, base::TimePoint fast);
+  // Parks what is no decision.
+  void await_uncounted(node::Ticket ticket, api::DecisionReceiver& receiver, std::uint64_t token);
   // The wait for this answer is over; nothing when nobody waits.
   std::optional<Waiting> end_wait(node::Ticket ticket);
   RequestContext context(api::Protocol protocol, api::DecisionReceiver& receiver,
@@ -147,6 +160,9 @@ class Gateway final : public api::DecisionService {
   template <class Parts>
   void count(api::Protocol protocol, const node::Decision& decision, base::Duration took,
              std::size_t parts, const Parts& part);
+  void count_parked(const Waiting& waiting, const node::Decision& decision, base::TimePoint now);
+  // A request that asked to wait was refused. Warns at most once a minute for each limit.
+  void warn_if_no_queue(std::string_view limit);
 
   host::Clock& clock_;
   GatewayCalls calls_;
@@ -169,6 +185,7 @@ class Gateway final : public api::DecisionService {
   base::TimePoint warn_undecided_again_{};
   std::set<std::string> warned_uncharged_;
   std::map<std::string, base::TimePoint, std::less<>> warn_not_offered_again_;  // by limit
+  std::map<std::string, base::TimePoint, std::less<>> warn_no_queue_again_;     // by limit
   std::map<std::string, base::TimePoint> replaced_at_;                          // by limit
 };
 

@@ -1,5 +1,6 @@
 #include "app/node_metrics.h"
 
+#include <chrono>
 #include <map>
 #include <set>
 #include <string>
@@ -224,6 +225,24 @@ api::SampledFamily offered(const BucketReports& buckets) {
   return family;
 }
 
+void add_waiting(const node::Node& node, const BucketReports& buckets,
+                 std::vector<api::SampledFamily>& families) {
+  api::SampledFamily waiting =
+      gauge("brigade_waiting_requests", "Requests that wait in a queue at this node now.", {});
+  api::SampledFamily longest = gauge("brigade_longest_wait_seconds",
+                                     "How long the oldest of the waiting requests has waited.", {});
+  for (const node::BucketReport& bucket : buckets) {
+    const std::string& limit = bucket.ledger.limit;
+    if (bucket.waits.waiting > 0 ||
+        node.limits().at(limit).spec.queue.max_wait > base::Duration::zero()) {
+      add_of_limit(waiting, limit, bucket.waits.waiting);
+      add_of_limit(longest, limit, std::chrono::duration<double>(bucket.waits.longest).count());
+    }
+  }
+  families.push_back(std::move(waiting));
+  families.push_back(std::move(longest));
+}
+
 void add_ceilings(const BucketReports& buckets, std::vector<api::SampledFamily>& families) {
   api::SampledFamily rate = gauge(
       "brigade_ceiling_rate",
@@ -337,6 +356,7 @@ std::vector<api::SampledFamily> sample(node::Node& node, base::Instant now) {
   const BucketReports buckets = node.buckets(now);
   families.push_back(tokens(buckets));
   families.push_back(offered(buckets));
+  add_waiting(node, buckets, families);
   add_ceilings(buckets, families);
   families.push_back(borrows(node));
   families.push_back(lend_balance(buckets));

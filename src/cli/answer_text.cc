@@ -89,10 +89,11 @@ std::string utc_text(double ms, const char* format) {
 }
 
 std::string reason_text(const std::string& reason) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kTexts{{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kTexts{{
       {"empty", "too few tokens"},
       {"blocked", "blocked (its rate is 0)"},
       {"banned", "banned (it was refused too often)"},
+      {"paused", "paused by a client"},
       {"too_costly", "too costly (the cost is more than the bucket can hold)"},
       {"no_slot", "no free slot"},
       {"too_many_keys", "too many keys (max_keys or --memory-max is reached)"},

@@ -1,4 +1,4 @@
-// bans: the keys that are banned now; unban.
+// bans: the keys that are banned now, and the pauses; unban.
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -24,13 +24,25 @@ std::string ban_time_text(const json& ban, const char* field) {
 }
 
 std::string bans_text(const std::vector<json>& bans) {
-  Table table(
-      {{.title = "LIMIT"}, {.title = "KEY"}, {.title = "SINCE (UTC)"}, {.title = "UNTIL (UTC)"}});
+  std::vector<Column> titles{
+      {.title = "LIMIT"}, {.title = "KEY"}, {.title = "SINCE (UTC)"}, {.title = "UNTIL (UTC)"}};
+  const auto is_pause = [](const json& ban) { return ban.contains("pause"); };
+  const bool has_pauses = std::ranges::any_of(bans, is_pause);
+  if (has_pauses) {
+    titles.push_back({.title = "KIND"});
+  }
+  Table table(std::move(titles));
   for (const json& ban : bans) {
     const std::string key = text_at(ban, "key");
-    table.row({text_at(ban, "limit"),
-               key.empty() ? "(hash " + text_at(ban, "hash") + ")" : shown_key(key),
-               ban_time_text(ban, "began_ms"), ban_time_text(ban, "ends_ms")});
+    std::vector<std::string> cells{text_at(ban, "limit"),
+                                   text_at(ban, "pause") == "limit" ? "(whole limit)"
+                                   : key.empty() ? "(hash " + text_at(ban, "hash") + ")"
+                                                 : shown_key(key),
+                                   ban_time_text(ban, "began_ms"), ban_time_text(ban, "ends_ms")};
+    if (has_pauses) {
+      cells.emplace_back(is_pause(ban) ? "pause" : "ban");
+    }
+    table.row(std::move(cells));
   }
   return table.empty() ? "no key is banned\n" : table.text();
 }
@@ -75,17 +87,19 @@ Outcome list_bans(const NodeFlags& flags, const WantedBans& wanted) {
 }
 
 Outcome ban_lifted(const json& answer) {
-  return done_outcome(
-      "ban of the key " + text_at(answer, "key") + " in " + text_at(answer, "limit") + " is lifted",
-      answer);
+  const std::string key = text_at(answer, "key");
+  return done_outcome((answer.contains("pause") ? "pause of " : "ban of ") +
+                          (key.empty() ? "" : "the key " + key + " in ") +
+                          text_at(answer, "limit") + " is lifted",
+                      answer);
 }
 
 void add_unban(CLI::App& app, int& exit_code) {
   CLI::App* command =
-      app.add_subcommand("unban", "lift a key's ban, and leave its bucket as it is");
+      app.add_subcommand("unban", "lift a ban or a pause, and leave the bucket as it is");
   const auto wanted = std::make_shared<WantedBans>();
   command->add_option("LIMIT", wanted->limit, "name of the limit")->required();
-  add_key_flags(*command, wanted->key, "the banned key");
+  add_key_flags(*command, wanted->key, "the banned or paused key, if the limit has keys");
   const auto flags = add_node_flags(*command);
   command->callback([flags, wanted, &exit_code] {
     if (!base::is_utf8(wanted->limit) || !base::is_utf8(wanted->key)) {
@@ -102,7 +116,7 @@ void add_unban(CLI::App& app, int& exit_code) {
 
 void add_ban_commands(CLI::App& app, int& exit_code) {
   CLI::App* command =
-      app.add_subcommand("bans", "the keys that are banned now; `unban` lifts a ban");
+      app.add_subcommand("bans", "the bans and pauses that hold now; `unban` lifts one");
   const auto wanted = std::make_shared<WantedBans>();
   command->add_option("LIMIT", wanted->limit, "only this limit, or cl.throttle");
   add_key_flags(*command, wanted->key, "only this key");

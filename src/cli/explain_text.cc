@@ -184,6 +184,16 @@ std::string explained_slots(const json& left) {
                                        : "";
 }
 
+std::string explained_waiting(const json& answer) {
+  const json& waiting = at(answer, "waiting");
+  const double requests = number_at(waiting, "requests");
+  return requests == 0
+             ? ""
+             : grouped_text(requests) + (requests == 1 ? " request" : " requests") +
+                   (text_at(answer, "key").empty() ? "" : " of all keys") + ", the longest for " +
+                   milliseconds_text(number_at(waiting, "longest_ms"));
+}
+
 std::string explained_adaptation(const json& adapt) {
   if (!adapt.is_object()) {
     return {};
@@ -322,7 +332,9 @@ Outcome explain_outcome(const json& answer) {
   line("notices at", joined(thresholds));
   line("window ends", time_at(left, "window_ends_ms"));
   line("slots", explained_slots(left));
+  line("waiting", explained_waiting(answer));
   line("ban ends", time_at(at(answer, "ban"), "ends_ms"));
+  line("pause ends", time_at(at(answer, "pause"), "ends_ms"));
   line("last refusal", explained_refusal(answer));
   if (const auto silent = texts_at(answer, "silent_nodes"); !silent.empty()) {
     line("not known", "refusals at " + joined(silent) + " (no answer, or an earlier release)");

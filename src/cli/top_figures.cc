@@ -33,7 +33,7 @@ double growth(const json& before, const json& now, const char* key) {
   return !at(before, key).is_number() || counted < then ? 0 : counted - then;
 }
 
-using Pressure = std::tuple<double, double, double>;
+using Pressure = std::tuple<double, double, double, double>;
 struct Pressed {
   json limit;
   bool idle = false;
@@ -64,7 +64,7 @@ Pressed measured_limit(const json& before, const json& now, double seconds, cons
   for (const char* key : {"name", "mode", "per", "shadow", "rate"}) {
     limit[key] = at(now, key);
   }
-  for (const char* key : {"slots", "adapt", "ceilings"}) {
+  for (const char* key : {"slots", "adapt", "ceilings", "waiting"}) {
     if (at(now, key).is_structured()) {
       limit[key] = at(now, key);
     }
@@ -76,9 +76,11 @@ Pressed measured_limit(const json& before, const json& now, double seconds, cons
   }
   limit["pressure"] = has_one_rate ? json(offered / declared) : json();
   limit["last_hour"] = hour;
+  const double waiting = number_at(at(now, "waiting"), "requests");
   return {.limit = limit,
-          .idle = offered <= 0 && !hour.is_object() && number_at(at(now, "slots"), "in_use") <= 0,
-          .order = {refused, has_one_rate ? offered / declared : 0, offered}};
+          .idle = offered <= 0 && waiting <= 0 && !hour.is_object() &&
+                  number_at(at(now, "slots"), "in_use") <= 0,
+          .order = {refused, waiting, has_one_rate ? offered / declared : 0, offered}};
 }
 
 // The rates of CL.THROTTLE. Null: it had no requests in the last hour.

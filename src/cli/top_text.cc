@@ -50,6 +50,10 @@ std::string amount_of(long long count, const char* one, const char* many) {
   return (count == 0 ? "no" : std::to_string(count)) + " " + (count == 1 ? one : many);
 }
 
+double waiting_for(const json& limit) {
+  return number_at(at(limit, "waiting"), "requests");
+}
+
 // ---- how it stands ----
 
 constexpr std::size_t kMembersNamed = 4;
@@ -102,6 +106,14 @@ std::string health_text(const json& figures) {
   if (throttle_refuses) {
     parts.emplace_back("CL.THROTTLE refuses");
   }
+  // A request for several limits waits for one of them at a time.
+  double waiting = 0;
+  for (const json& limit : limits) {
+    waiting += waiting_for(limit);
+  }
+  if (waiting > 0) {
+    parts.push_back(amount_of(std::llround(waiting), "request waits", "requests wait"));
+  }
   return joined(parts);
 }
 
@@ -153,6 +165,11 @@ Table pressed_table(const std::vector<json>& limits, std::size_t columns) {
   for (const char* title : {"REFUSED/S", "ADMITTED/S", "OFFERED/S", "PRESSURE", "RATE"}) {
     titles.push_back({title, Align::kRight});
   }
+  const bool waits =
+      std::ranges::any_of(limits, [](const json& one) { return waiting_for(one) > 0; });
+  if (waits) {
+    titles.insert(titles.end(), {{"WAITING", Align::kRight}, {"LONGEST", Align::kRight}});
+  }
   if (shadow) {
     titles.push_back({"WOULD REFUSE/S", Align::kRight});
   }
@@ -168,6 +185,12 @@ Table pressed_table(const std::vector<json>& limits, std::size_t columns) {
     cells.push_back(
         pressure.is_number() ? percent_text(std::round(100 * pressure.get<double>()) / 100) : "-");
     cells.push_back(or_dash(text_at(limit, "rate")));
+    if (waits) {
+      cells.push_back(number_text(waiting_for(limit)));
+      cells.push_back(waiting_for(limit) > 0
+                          ? span_text(number_at(at(limit, "waiting"), "longest_ms") / 1000)
+                          : "-");
+    }
     if (shadow) {
       cells.push_back(measured_text(limit, "would_refuse_per_s"));
     }

@@ -247,7 +247,8 @@ void CallDecider::take(std::uint64_t token, const node::Decision& decision) {
 
 void CallDecider::take_screen(CallPart& part, const node::Decision& decision) {
   const node::Reason reason = decision.why();
-  if (decision.exempt || reason == node::Reason::kBlocked || reason == node::Reason::kBanned) {
+  if (decision.exempt || reason == node::Reason::kBlocked || reason == node::Reason::kBanned ||
+      reason == node::Reason::kPaused) {
     part.return_to_rule();
     returned_ = true;
   } else if (reason == node::Reason::kUnavailable && !decision.admitted() && !failure_) {

@@ -18,8 +18,8 @@ std::uint32_t as_count(node::Tokens amount) {
 }
 
 // Envoy cuts off parts of a second, so waits are rounded up here. A request for more than a limit
-// ever has is not told to come again at once. A blocked key, which never refills, is told the
-// rule's period.
+// ever has is not told to come again at once. A key that is blocked for good is told the rule's
+// period.
 std::int64_t reset_of(const node::Decision& decision, base::Duration period) {
   if (decision.refused()) {
     return std::chrono::ceil<std::chrono::seconds>(
@@ -28,8 +28,9 @@ std::int64_t reset_of(const node::Decision& decision, base::Duration period) {
   }
   const bool blocked = decision.why() == node::Reason::kBlocked;
   // With credit or overage, a quota may have more than its burst left and still not be full.
-  const bool is_quota =
-      decision.window_left > base::Duration::zero() && decision.why() != node::Reason::kBanned;
+  const bool is_quota = decision.window_left > base::Duration::zero() &&
+                        decision.why() != node::Reason::kBanned &&
+                        decision.why() != node::Reason::kPaused;
   const base::Duration full = blocked    ? period
                               : is_quota ? decision.window_left
                                          : decision.reset_after();
@@ -59,10 +60,16 @@ DescriptorStatus status_of(const CallPart& part) {
   if (part.told.unit == Unit::kUnknown) {
     status.limit.reset();  // it has only slots, for which Envoy has no unit
   }
-  if (!part.decision || part.decision->burst == node::Tokens{}) {
-    return status;  // no bucket was asked
+  if (!part.decision) {
+    return status;
   }
   const node::Decision& decision = *part.decision;
+  if (decision.burst == node::Tokens{}) {  // no bucket was asked
+    if (decision.refused() && decision.why() == node::Reason::kBlocked) {
+      status.reset_s = std::max<std::int64_t>(1, reset_of(decision, period));
+    }
+    return status;
+  }
   if (part.kind == CallPart::Kind::kRule && !part.limit->spec->has_only_slots() &&
       decision.burst != part.limit->spec->burst) {
     status.limit->requests_per_unit = as_count(decision.burst);  // the key has its own

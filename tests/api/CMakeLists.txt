@@ -36,6 +36,7 @@ brigade_test(api
     socket/connection_limiter_test.cc
     socket/intake_queue_test.cc
     socket/memory_budget_test.cc
+    pause_test.cc
     report_test.cc
     told_waits_test.cc
   DEPS brigade_api)

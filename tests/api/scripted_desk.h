@@ -79,6 +79,11 @@ class ScriptedService : public DecisionService, public AdminService {
                                          DecisionReceiver& receiver, std::uint64_t token) override {
     return decide(receiver, token);
   }
+  std::optional<node::Decision> pause(const node::PauseRequest& request, DecisionReceiver& receiver,
+                                      std::uint64_t token) override {
+    note(Protocol::kRedis, {.limit = request.limit, .key = request.key, .wait = request.lasts});
+    return decide(receiver, token);
+  }
   std::optional<node::SettleReply> settle(const node::SettleRequest& request,
                                           DecisionReceiver& receiver,
                                           std::uint64_t token) override {

@@ -7,9 +7,10 @@ from pathlib import Path
 import pytest
 from browser import CHROMIUM, Page, browser
 from decisions import decided
-from nodes import Node, cluster, until
+from nodes import Node, ask, cluster, until
 from test_bad_nodes import await_safe, three
 from test_overload import flood
+from test_waiting_views import waiters
 
 MARKUP = '<img src=x onerror="alert(1)">' + "x" * 100
 LIMITS = """limits:
@@ -108,3 +109,14 @@ def test_the_page_names_an_overloaded_node_until_the_flood_ends(page: Page) -> N
 
             until(is_marked, "the page marks the node")
         until(lambda: "needs attention" not in page.text(), "the mark goes")
+
+
+def test_the_page_shows_waiting_requests_and_a_pause(page: Page) -> None:
+    limits = "limits: [{name: partner, rate: 100/s, burst: 100, max_pause: 1h, queue: {max_wait: 1h}}]"
+    with cluster(1, limits=limits) as nodes:
+        until(lambda: ask(nodes[0], {"limit": "partner", "for_ms": 1_800_000}, "/v1/pause")[0] == 200, "the limit is paused")
+        with waiters(nodes, "partner", 3):
+            page.open(f"http://{nodes[0].http}/")
+            page.shows("3 waiting, the longest for")
+            page.run("document.querySelector('#limits summary').click()")
+            page.shows("the whole limit")

@@ -424,4 +424,19 @@ TEST_CASE("metrics have the reference's names and the rules' labels") {
   CHECK(value("total_hits", "two") == 0);
 }
 
+TEST_CASE("a pause, and a block that ends, tell their reason and their end") {
+  for (const node::Reason reason : {node::Reason::kPaused, node::Reason::kBlocked}) {
+    CallPart part;
+    part.kind = CallPart::Kind::kSent;
+    part.told.unit = Unit::kSecond;
+    part.decision = node::Decision{.reason = reason, .retry_after = base::seconds(90)};
+    part.decision->burst = node::Tokens::whole(reason == node::Reason::kPaused ? 5 : 0);
+    const RateLimitResponse response = response_of({&part, 1}, {});
+    CHECK(response.code == Code::kOverLimit);
+    CHECK(response.wait_s == 90);
+    REQUIRE_FALSE(response.headers.empty());
+    CHECK(response.headers.back().value == std::string(to_text(reason)));
+  }
+}
+
 }  // namespace brigade::envoy::rate_limit_service_test

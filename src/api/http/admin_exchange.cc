@@ -317,8 +317,8 @@ void exchange_admin(AdminService& service, DecisionService& decisions, const Rou
     HttpRequest known = request;
     known.user = name;
     // Who may not use a limit learns nothing of it from an error.
-    const auto find = [&](const std::string& limit) {
-      const bool hidden = exchange.user && access::limit_refusal(*exchange.user, limit);
+    const auto find = [asker = exchange.user, &decisions](const std::string& limit) {
+      const bool hidden = asker && access::limit_refusal(*asker, limit);
       return hidden ? nullptr : decisions.declared_limit(limit);
     };
     carry_out(exchange, parse_call(routed, known, wall_ms, find));

@@ -147,13 +147,20 @@ std::string undecided_sentence(const node::Explanation& explanation) {
 std::string_view refusal_clause(const node::Explanation& explanation) {
   switch (explanation.refusing) {
     case node::Reason::kEmpty:
-      return "too few tokens are left";
+      // Those that wait come first, so a request can be refused although tokens are there.
+      return explanation.level && explanation.level->remaining >= base::Tokens::whole(1)
+                 ? "the tokens that are left are for the requests that wait"
+                 : "too few tokens are left";
     case node::Reason::kBlocked:
       return explanation.terms->source == node::ExplainedTerms::Source::kLimit
                  ? "the limit is blocked"
                  : "the key is blocked";
     case node::Reason::kBanned:
       return "the key is banned. `brigade unban` lifts the ban";
+    case node::Reason::kPaused:
+      return explanation.terms->policy.per_key
+                 ? "a client has paused the key. `brigade unban` lifts the pause"
+                 : "a client has paused the limit. `brigade unban` lifts the pause";
     case node::Reason::kTooCostly:
       return "the burst is less than one token";
     case node::Reason::kNoSlot:

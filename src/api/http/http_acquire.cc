@@ -19,14 +19,12 @@ using base::Error;
 using node::Decision;
 using node::Verdict;
 
-constexpr std::size_t kKeyMax = std::size_t{64} << 10U;
-
 base::Result<AcquireItem> read_item(const nlohmann::json& object) {
   AcquireItem item;
   std::int64_t wait_ms = 0;
   JsonFields fields(object, "acquire");
   fields.name("limit", item.limit, kNameMax);
-  fields.text("key", item.key, kKeyMax);
+  fields.text("key", item.key, AcquireItem::kKeyMax);
   fields.tokens("cost", item.cost);
   fields.milliseconds("wait_ms", wait_ms, 0, kWaitMaxMs);
   fields.text("priority", item.priority, kNameMax);
@@ -367,7 +365,7 @@ base::Result<UsedBody> read_used(std::string_view body) {
   JsonFields fields(*object, "used");
   fields.name("limit", report.call.limit, kNameMax);
   fields.name("call", report.call.call, kCallNameMax);
-  fields.text("key", report.call.key, kKeyMax);
+  fields.text("key", report.call.key, AcquireItem::kKeyMax);
   fields.text("id", report.call.id, kNameMax);
   fields.tokens("cost", report.call.cost);
   fields.tokens("used", used);

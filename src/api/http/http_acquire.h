@@ -1,6 +1,7 @@
 // POST /v1/acquire, /v1/settle, /v1/renew and /v1/used: bodies to requests, decisions to answers.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <span>
 #include <string>
@@ -16,6 +17,8 @@ namespace brigade::api {
 
 // One acquire with its own copies of the texts.
 struct AcquireItem {
+  static constexpr std::size_t kKeyMax = std::size_t{64} << 10U;
+
   std::string limit;
   std::string key;
   std::string priority;

@@ -146,8 +146,8 @@ Call get_refused(const std::string& name) {
       })};
 }
 
-Call reset(const HttpRequest& request, bool only_ban) {
-  const auto object = parse_json_object(request.body);
+Call reset(const AdminInput& in, bool only_ban) {
+  const auto object = parse_json_object(in.request.body);
   if (!object) {
     return bad_request(object.error().message);
   }
@@ -158,12 +158,13 @@ Call reset(const HttpRequest& request, bool only_ban) {
   if (const auto status = fields.done(); !status) {
     return bad_request(status.error().message);
   }
-  if (only_ban && reset.key.empty()) {
-    return bad_request("unban: key is missing");
-  }
   ordered_json told{{"limit", reset.limit}};
   told["key"] = reset.key.empty() ? ordered_json() : ordered_json(reset.key);
   told[only_ban ? "unbanned" : "reset"] = true;
+  if (const bucket::LimitSpec* const spec = only_ban && in.find ? in.find(reset.limit) : nullptr;
+      spec != nullptr && spec->pauses()) {
+    told["pause"] = spec->per_key ? "key" : "limit";
+  }
   return AdminCall{.request = std::move(reset),
                    .render = rendered<node::Done>([told](const node::Done& done) {
                      ordered_json reply = told;
@@ -407,7 +408,8 @@ std::span<const RouteEntry> admin_routes() {
        [](const AdminInput& in) { return explain_call(in.request, in.rest, in.wall_ms); }},
       {"GET", "/v1/usage/", Permission::kRead,
        [](const AdminInput& in) { return usage_call(in.rest, in.request, in.wall_ms); }},
-      {"GET", "/v1/bans", Permission::kRead, dated<bans_call>},
+      {"GET", "/v1/bans", Permission::kRead,
+       [](const AdminInput& in) { return bans_call(in.request, in.wall_ms, in.find); }},
       {"GET", "/v1/notices", Permission::kRead, plain<notices_call>},
       {"GET", "/v1/overrides", Permission::kRead, plain<list_overrides_call>},
       {"GET", "/v1/overrides/", Permission::kRead, override_call},
@@ -421,9 +423,9 @@ std::span<const RouteEntry> admin_routes() {
       {"DELETE", "/v1/block", Permission::kOperate, Route::kUnblock},
       {"POST", "/v1/forget", Permission::kOperate, Route::kForget},
       {"POST", "/v1/reset", Permission::kOperate,
-       [](const AdminInput& in) { return reset(in.request, /*only_ban=*/false); }},
+       [](const AdminInput& in) { return reset(in, /*only_ban=*/false); }},
       {"POST", "/v1/unban", Permission::kOperate,
-       [](const AdminInput& in) { return reset(in.request, /*only_ban=*/true); }},
+       [](const AdminInput& in) { return reset(in, /*only_ban=*/true); }},
       {"POST", "/v1/credit", Permission::kOperate, dated<credit>, Input::kAmounts},
       {"POST", "/v1/transfer", Permission::kOperate, plain<transfer>, Input::kAmounts},
       {"POST", "/v1/drain", Permission::kOperate, plain<drain>},

@@ -29,7 +29,7 @@ std::optional<base::KeyHash> read_bans_cursor(std::string_view text) {
   return fine ? std::optional(hash) : std::nullopt;
 }
 
-HttpResponse bans_response(const node::BanList& list) {
+HttpResponse bans_response(const node::BanList& list, const FindLimit& find) {
   std::string out = "{\"bans\":[";
   for (const node::BanRecord& ban : list.bans) {
     out += &ban == list.bans.data() ? "{\"limit\":" : ",{\"limit\":";
@@ -42,7 +42,12 @@ HttpResponse bans_response(const node::BanList& list) {
     }
     out += ",\"hash\":" + quoted_ban_hash(ban.id.key);
     out += ",\"began_ms\":" + std::to_string(ban.began_ms);
-    out += ",\"ends_ms\":" + std::to_string(ban.ends_ms) + "}";
+    out += ",\"ends_ms\":" + std::to_string(ban.ends_ms);
+    if (const bucket::LimitSpec* const spec = find ? find(ban.id.limit) : nullptr;
+        spec != nullptr && spec->pauses()) {
+      out += spec->per_key ? R"(,"pause":"key")" : R"(,"pause":"limit")";
+    }
+    out += '}';
   }
   out += "],\"next\":" + (list.next ? quoted_ban_hash(*list.next) : "null") + "}";
   return {.body = std::move(out)};
@@ -50,7 +55,8 @@ HttpResponse bans_response(const node::BanList& list) {
 
 }  // namespace
 
-std::variant<AdminCall, HttpResponse> bans_call(const HttpRequest& request, std::int64_t wall_ms) {
+std::variant<AdminCall, HttpResponse> bans_call(const HttpRequest& request, std::int64_t wall_ms,
+                                                const FindLimit& find) {
   if (!percent_decoded(request.query)) {
     return bad_request("the query is not percent-encoded");
   }
@@ -73,7 +79,8 @@ std::variant<AdminCall, HttpResponse> bans_call(const HttpRequest& request, std:
     query.after = *after;
   }
   return AdminCall{.request = node::ListBans{.query = std::move(query)},
-                   .render = rendered<node::BanList>(&bans_response)};
+                   .render = rendered<node::BanList>(
+                       [find](const node::BanList& list) { return bans_response(list, find); })};
 }
 
 }  // namespace brigade::api

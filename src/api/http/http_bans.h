@@ -5,9 +5,12 @@
 #include <variant>
 
 #include "api/http/http_admin.h"
+#include "api/http/http_routes.h"
 
 namespace brigade::api {
 
-std::variant<AdminCall, HttpResponse> bans_call(const HttpRequest& request, std::int64_t wall_ms);
+// The call keeps a copy of `find`, and must be rendered on the loop.
+std::variant<AdminCall, HttpResponse> bans_call(const HttpRequest& request, std::int64_t wall_ms,
+                                                const FindLimit& find);
 
 }  // namespace brigade::api

@@ -339,6 +339,8 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
       warn(step, "the limits file, or the key's plan, still blocks the key: see `brigade explain`");
     } else if (state == "banned") {
       warn(step, "the key is banned: `brigade unban` lifts that");
+    } else if (state == "paused") {
+      warn(step, "the key is paused: `brigade unban` lifts that");
     }
   }
 

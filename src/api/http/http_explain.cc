@@ -232,6 +232,8 @@ ordered_json explanation_json(const Explanation& explanation) {
   out["ban"] = nullptr;
   if (explanation.refusing == node::Reason::kBanned) {
     out["ban"]["ends_ms"] = milliseconds_or_null(explanation.ban_left, explanation.as_of_ms);
+  } else if (explanation.refusing == node::Reason::kPaused) {
+    out["pause"]["ends_ms"] = milliseconds_or_null(explanation.ban_left, explanation.as_of_ms);
   }
   out["last_refusal"] = last_refusal_json(explanation);
   out["refusals_since_ms"] = explanation.refusals_since_ms;
@@ -250,6 +252,7 @@ ordered_json explanation_json(const Explanation& explanation) {
   }
   if (explanation.view) {
     add_adaptation(out, *explanation.view);
+    add_waiting(out, *explanation.view);
   }
   return out;
 }

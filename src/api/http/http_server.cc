@@ -209,7 +209,7 @@ class HttpServer::Connection final : public ClientConnection,
     const std::string_view path = reader_.request().path;
     return limits_.intake != nullptr &&
            (path == "/v1/acquire" || path == "/v1/settle" || path == "/v1/renew" ||
-            path.starts_with("/v1/done") || is_check(path)) &&
+            path == "/v1/pause" || path.starts_with("/v1/done") || is_check(path)) &&
            !limits_.intake->lets_in();
   }
 

@@ -14,6 +14,7 @@
 #include "api/http/http_admin.h"
 #include "api/http/http_browser_rules.h"
 #include "api/http/http_done.h"
+#include "api/http/http_pause.h"
 #include "api/http/http_report.h"
 #include "api/http/http_routes.h"
 #include "api/http/json_history.h"
@@ -50,6 +51,8 @@ std::span<const RouteEntry> HttpSession::decision_routes() {
        [](const SessionCall& c) { c.session.report_use(c.request, c.take()); }},
       {"POST", "/v1/report", Permission::kDecide,
        [](const SessionCall& c) { c.answer(c.session.report(c.request)); }},
+      {"POST", "/v1/pause", Permission::kDecide,
+       [](const SessionCall& c) { c.session.pause(c.request, c.take()); }},
   });
   return kRows;
 }
@@ -204,12 +207,37 @@ void HttpSession::acquire(const HttpRequest& request, Answer answer) {
   parked_.emplace(token, std::move(parked));
 }
 
+void HttpSession::pause(const HttpRequest& request, Answer answer) {
+  auto body = read_pause(request.body);
+  if (!body) {
+    answer(bad_request(body.error().message));
+    return;
+  }
+  AcquireItem& item = body->paused;
+  if (auto refused = caller_.restricted() ? claim(item) : std::nullopt) {
+    answer(std::move(*refused));
+    return;
+  }
+  const std::uint64_t token = next_token_++;
+  if (const auto decision = service_.pause(
+          {.limit = item.limit, .key = item.key, .lasts = body->lasts}, *this, token)) {
+    answer(pause_response(item.limit, *decision));
+    return;
+  }
+  parked_.emplace(token,
+                  Parked{.limits = {item.limit}, .pauses = true, .answer = std::move(answer)});
+}
+
 void HttpSession::decided(std::uint64_t token, const node::Decision& decision) {
   auto found = parked_.extract(token);
   if (found.empty()) {
     return;
   }
   Parked& parked = found.mapped();
+  if (parked.pauses) {
+    parked.answer(pause_response(parked.limits.front(), decision));
+    return;
+  }
   if (parked.after_peek && !is_refusal(decision)) {
     run_check(*parked.after_peek, parked.client, std::move(parked.answer));
     return;

@@ -62,6 +62,7 @@ class HttpSession final : public DecisionReceiver {
   struct Parked {
     std::vector<std::string> limits;
     bool all = false;
+    bool pauses = false;
     std::uint64_t user = 0;                              // whose reservations
     std::optional<CheckStatuses> check = std::nullopt;   // a proxy asked
     std::unique_ptr<CheckRequest> after_peek = nullptr;  // what is left of its check
@@ -78,6 +79,7 @@ class HttpSession final : public DecisionReceiver {
   std::optional<HttpResponse> claim(AcquireItem& item);
   void manage(const Routed& routed, const HttpRequest& request, Answer answer);
   void acquire(const HttpRequest& request, Answer answer);
+  void pause(const HttpRequest& request, Answer answer);
   void check(const Routed& routed, const HttpRequest& request, Answer answer);
   // Why the proxy may not ask what is in check_; nullopt if it may.
   std::optional<std::string> refuse_proxy(const HttpRequest& request, access::Permission needs);

@@ -155,6 +155,7 @@ ordered_json limit_view_json(const node::LimitView& limit) {
     out["buckets"].push_back(bucket_json(bucket));
   }
   add_adaptation(out, limit);
+  add_waiting(out, limit);
   return out;
 }
 
@@ -173,6 +174,18 @@ ordered_json throttle_json(const node::ThrottleView& throttle) {
 }
 
 }  // namespace
+
+void add_waiting(ordered_json& out, const node::LimitView& limit) {
+  node::WaitReport all;
+  for (const node::BucketView& bucket : limit.buckets) {
+    all.waiting += bucket.report.waits.waiting;
+    all.longest = std::max(all.longest, bucket.report.waits.longest);
+  }
+  if (all.waiting > 0) {
+    out["waiting"] = {{"requests", all.waiting},
+                      {"longest_ms", all.longest / base::milliseconds(1)}};
+  }
+}
 
 ordered_json load_json(const node::LoadReport& load) {
   const std::string why = load.pressed ? pressed_clause(load) : "";

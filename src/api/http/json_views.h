@@ -16,6 +16,8 @@ namespace brigade::api {
 
 // GET /v1/status and `brigade status --json`.
 std::string status_text(const node::StatusView& status, std::int64_t as_of_ms);
+// Adds `waiting`, if requests wait for the limit at any node that answered.
+void add_waiting(nlohmann::ordered_json& out, const node::LimitView& limit);
 nlohmann::ordered_json load_json(const node::LoadReport& load);
 // {"members":[...]} and {"shards":[...]}, as inside the status.
 nlohmann::ordered_json members_json(const node::StatusView& status);

@@ -19,6 +19,9 @@ constexpr std::string_view kWouldRefuse = "would_refuse";
 // Bounds of brigade_decision_seconds, as powers of two of nanoseconds: from 1 us to 69 s.
 constexpr unsigned kFirstBound = 10;
 constexpr unsigned kLastBound = 36;
+// Of brigade_wait_seconds: from 17 ms to 73 min, which is above the longest `max_wait`.
+constexpr unsigned kFirstWaitBound = 24;
+constexpr unsigned kLastWaitBound = Histogram::kExponents;
 
 double seconds(base::Duration d) {
   return static_cast<double>(d.count()) / 1e9;
@@ -48,6 +51,18 @@ node::Source usual_source(bucket::LimitKind kind) {
       break;
   }
   return node::Source::kHome;
+}
+
+void write_histogram(MetricsText& out, const Label& label, const Histogram& histogram,
+                     unsigned first_bound, unsigned last_bound) {
+  for (unsigned bound = first_bound; bound <= last_bound; ++bound) {
+    const std::string le = number_text(static_cast<double>(std::uint64_t{1} << bound) / 1e9);
+    out.sample({label, {"le", le}}, static_cast<double>(histogram.up_to(bound)), "_bucket");
+  }
+  const auto count = static_cast<double>(histogram.count());
+  out.sample({label, {"le", "+Inf"}}, count, "_bucket");
+  out.sample({label}, seconds(histogram.sum()), "_sum");
+  out.sample({label}, count, "_count");
 }
 
 }  // namespace
@@ -84,7 +99,22 @@ void DecisionMetrics::decided(Protocol protocol, std::string_view limit,
   recent_.at(index(protocol)).record(took);
 }
 
+Histogram& DecisionMetrics::waits_of(std::string_view limit) {
+  std::unique_ptr<Histogram>& waits = of(limit).waits;
+  if (!waits) {
+    waits = std::make_unique<Histogram>();
+  }
+  return *waits;
+}
+
+void DecisionMetrics::waited(std::string_view limit, base::Duration time) {
+  waits_of(limit).record(time);
+}
+
 void DecisionMetrics::declared(const bucket::LimitSpec& spec) {
+  if (spec.queue.max_wait > base::Duration::zero()) {
+    waits_of(spec.name);
+  }
   const bucket::LimitKind kind = bucket::kind_of(spec);
   const node::Source source = usual_source(kind);
   auto& expected = of(spec.name).expected;
@@ -169,19 +199,20 @@ void DecisionMetrics::write_tokens(MetricsText& out) const {
 
 void DecisionMetrics::write_latency(MetricsText& out) const {
   out.family("brigade_decision_seconds", "histogram",
-             "Time from a whole request to its answer, waiting included, by protocol.");
+             "Time from a whole request to its answer, without its wait in a queue, by protocol.");
   for (std::size_t protocol = 0; protocol < kProtocols; ++protocol) {
-    const Histogram& histogram = latency_.at(protocol);
-    const std::string_view name = kProtocolNames.at(protocol);
-    for (unsigned bound = kFirstBound; bound <= kLastBound; ++bound) {
-      const std::string le = number_text(static_cast<double>(std::uint64_t{1} << bound) / 1e9);
-      out.sample({{"door", name}, {"le", le}}, static_cast<double>(histogram.up_to(bound)),
-                 "_bucket");
+    write_histogram(out, {"door", kProtocolNames.at(protocol)}, latency_.at(protocol), kFirstBound,
+                    kLastBound);
+  }
+}
+
+void DecisionMetrics::write_waits(MetricsText& out) const {
+  out.family("brigade_wait_seconds", "histogram",
+             "Time that requests waited in a queue until they were admitted or refused.");
+  for (const std::string_view limit : limits()) {
+    if (const auto& waits = counters_.find(limit)->second.waits) {
+      write_histogram(out, {"limit", limit}, *waits, kFirstWaitBound, kLastWaitBound);
     }
-    const auto count = static_cast<double>(histogram.count());
-    out.sample({{"door", name}, {"le", "+Inf"}}, count, "_bucket");
-    out.sample({{"door", name}}, seconds(histogram.sum()), "_sum");
-    out.sample({{"door", name}}, count, "_count");
   }
 }
 
@@ -201,6 +232,7 @@ std::string DecisionMetrics::text(const std::vector<SampledFamily>& sampled) con
   write_decisions(out);
   write_tokens(out);
   write_latency(out);
+  write_waits(out);
   write_denials(out);
   out.family("brigade_checks_undecided_total", "counter",
              "Requests to /v1/check that got no decision; by default the visitor is let through.");

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -45,11 +46,14 @@ class DecisionMetrics {
   DecisionMetrics(DecisionMetrics&&) = default;
   DecisionMetrics& operator=(DecisionMetrics&&) = default;
 
-  // One decision, how long its request took, the wait included, and its cost; 0 if it was only a
+  // One decision, how long its request took outside a queue, and its cost; 0 if it was only a
   // look. CL.THROTTLE's implicit limits are recorded under one name of the caller's choice. No
   // allocation for a limit seen before.
   void decided(Protocol protocol, std::string_view limit, const node::Decision& decision,
                base::Duration took, node::Tokens cost = {});
+
+  // An answered request has spent so long in a queue.
+  void waited(std::string_view limit, base::Duration time);
 
   // What this limit will count is told from now on, as 0: what begins with its first event has no
   // increase there.
@@ -92,13 +96,16 @@ class DecisionMetrics {
     std::array<std::array<std::uint64_t, kSources>, kResults> decisions{};
     std::array<std::array<bool, kSources>, kResults> expected{};  // told even if it is 0
     std::array<double, kOutcomes> tokens{};
+    std::unique_ptr<Histogram> waits;  // only of a limit with a queue
   };
 
   Counters& of(std::string_view limit);
+  Histogram& waits_of(std::string_view limit);
   [[nodiscard]] std::vector<std::string_view> limits() const;
   void write_decisions(MetricsText& out) const;
   void write_tokens(MetricsText& out) const;
   void write_latency(MetricsText& out) const;
+  void write_waits(MetricsText& out) const;
   void write_denials(MetricsText& out) const;
 
   std::size_t limits_max_;

@@ -1,4 +1,5 @@
-// The commands that take, settle and renew tokens and slots (docs/reference/redis.md).
+// The commands that take, settle and renew tokens and slots, and pause limits
+// (docs/reference/redis.md).
 #include <algorithm>
 #include <span>
 #include <string>
@@ -8,6 +9,7 @@
 #include "api/call_texts.h"
 #include "api/decision_summary.h"
 #include "api/outcome_text.h"
+#include "api/pause_answer.h"
 #include "api/redis/redis_arguments.h"
 #include "api/redis/redis_session.h"
 #include "api/retry_times.h"
@@ -193,6 +195,38 @@ void RedisSession::acquire_all() {
     reply_acquire_all(*decision, command);
   } else {
     await(std::move(command));
+  }
+}
+
+void RedisSession::pause_limit() {
+  const bool has_key = args_.size() == 5 && same(args_[3], "KEY");
+  std::int64_t ms = 0;
+  if ((args_.size() != 3 && !has_key) || !to_integer(args_[2], ms) || ms < 1) {
+    add_error("ERR expected BRIGADE.PAUSE limit milliseconds [KEY key], a whole number from 1");
+    return;
+  }
+  const node::PauseRequest request{
+      .limit = args_[1], .key = has_key ? args_[4] : std::string_view(), .lasts = pause_of(ms)};
+  if (caller_.restricted() && !may_use(request.limit, request.key)) {
+    return;
+  }
+  const std::uint64_t token = next_token_++;
+  if (const auto decision = service_.pause(request, *this, token)) {
+    reply_pause(*decision);
+  } else {
+    await({.token = token, .shape = Shape::kPause});
+  }
+}
+
+void RedisSession::reply_pause(const node::Decision& decision) {
+  if (decision.verdict == node::Verdict::kBadRequest) {
+    add_error(std::string("ERR ") + kPauseNotAllowed);
+  } else if (decision.verdict == node::Verdict::kUncertain) {
+    add_error(std::string("UNCERTAIN ") + kPauseUncertain);
+  } else if (const char* refusal = refusal_text(decision.verdict)) {
+    add_error(refusal);
+  } else {
+    add_number(paused_ms(decision));
   }
 }
 

@@ -286,6 +286,8 @@ void RedisSession::execute() {
     renew_slot();
   } else if (same(name, "BRIGADE.REPORT")) {
     report();
+  } else if (same(name, "BRIGADE.PAUSE")) {
+    pause_limit();
   } else if (!service_.is_redis_cluster() || !execute_for_cluster(name)) {
     execute_common(name);
   }
@@ -342,6 +344,8 @@ void RedisSession::decided(std::uint64_t token, const node::Decision& decision) 
       reply_throttle(decision, command.refill);
     } else if (command.shape == Shape::kAcquireAll) {
       reply_acquire_all(decision, command);
+    } else if (command.shape == Shape::kPause) {
+      reply_pause(decision);
     } else {
       reply_acquire(decision, command.user, command.with_reason, command.named != 0);
     }

@@ -80,7 +80,15 @@ class RedisSession final : public DecisionReceiver {
   void settled(std::uint64_t token, const node::SettleReply& reply) override;
 
  private:
-  enum class Shape : std::uint8_t { kThrottle, kAcquire, kAcquireAll, kSettle, kRenew, kUsed };
+  enum class Shape : std::uint8_t {
+    kThrottle,
+    kAcquire,
+    kAcquireAll,
+    kPause,
+    kSettle,
+    kRenew,
+    kUsed
+  };
   // How many tokens come in so many seconds.
   struct Refill {
     std::int64_t count = 1;
@@ -139,6 +147,7 @@ class RedisSession final : public DecisionReceiver {
   void acquire_all();
   // Whether the caller may make the request, which becomes its own. `id` keeps the new id.
   bool claim(node::AcquireRequest& request, std::string& id);
+  void pause_limit();
   void settle();
   void renew_slot();
   void report_use();
@@ -150,6 +159,7 @@ class RedisSession final : public DecisionReceiver {
   void reply_acquire_all(const node::Decision& decision, const Awaited& command);
   void add_decision(const node::Decision& decision, std::uint64_t user,
                     std::optional<node::Reason> reason, bool named);
+  void reply_pause(const node::Decision& decision);
   void reply_settle(const node::SettleReply& settled);
   void reply_used(const node::SettleReply& reported);
   void reply_renew(const node::SettleReply& renewed);

@@ -60,6 +60,7 @@ std::vector<std::string> caveats_of(const bucket::LimitSpec& spec, const Traffic
          "`adapt` is not simulated: no server is busy, so no node's ceiling refuses a request");
   add_if(spec.queue.max_wait > Duration::zero(),
          "`queue` is not simulated: a request that could wait counts as refused");
+  add_if(spec.pauses(), "`max_pause` is not simulated: a log does not say when a client pauses");
   add_if(spec.charges,
          "`overdraft: charge`: each request is checked, and charged its cost at the same moment");
   add_if(spec.shadow, "`shadow`: a cluster would only count these refusals");

@@ -1,4 +1,4 @@
-// The commands that list bans, and lift one (protocol 12).
+// The commands that list bans and pauses, and lift one (protocol 12).
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -11,6 +11,13 @@
 namespace brigade::node {
 namespace {
 
+// A limit without keys has no bans, but it may have a pause.
+std::optional<Refusal> mistake_in_banned(const std::string& limit, const std::string& key,
+                                         const bucket::LimitSpec* spec) {
+  return spec != nullptr && spec->pauses() && key.empty() ? std::nullopt
+                                                          : mistake_in_key(limit, spec);
+}
+
 class ListBansCommand final : public SurveyingCommand {
  public:
   ListBansCommand(AdminContext& context, ListBans request)
@@ -20,7 +27,7 @@ class ListBansCommand final : public SurveyingCommand {
     const std::string& limit = query_.limit;
     if (!limit.empty() && limit != bucket::kThrottleName &&
         !limit.starts_with(bucket::kImplicitNames)) {
-      if (auto mistake = mistake_in_key(limit, context_.declared(limit))) {
+      if (auto mistake = mistake_in_banned(limit, query_.key, context_.declared(limit))) {
         return mistake;
       }
     }
@@ -65,8 +72,12 @@ class UnbanCommand final : public ProposingCommand {
     const bucket::LimitSpec* spec = context_.declared(request_.limit);
     const bool all_throttles = request_.limit == bucket::kThrottleName && spec == nullptr;
     if (!all_throttles && !request_.limit.starts_with(bucket::kImplicitNames)) {
-      if (auto mistake = mistake_in_key(request_.limit, spec)) {
+      if (auto mistake = mistake_in_banned(request_.limit, request_.key, spec)) {
         return mistake;
+      }
+      if (spec->per_key && request_.key.empty()) {
+        return Refusal::bad_request(request_.limit +
+                                    " has a bucket for each key: expected one of them (--key)");
       }
     } else if (all_throttles || request_.key.empty()) {
       return Refusal::bad_request(
@@ -81,8 +92,12 @@ class UnbanCommand final : public ProposingCommand {
 
   std::optional<AdminReply> result(Instant now) override {
     if (entries_.had_no_effect()) {
-      return Refusal::not_found(request_.limit + " has no ban of the key " + request_.key +
-                                (request_.only_ban
+      const bucket::LimitSpec* const spec = context_.declared(request_.limit);
+      const char* const kind = spec != nullptr && spec->pauses() ? "pause" : "ban";
+      return Refusal::not_found(request_.limit + " has no " + kind +
+                                (request_.key.empty() ? "" : " of the key " + request_.key) +
+                                (request_.key.empty() ? ""
+                                 : request_.only_ban
                                      ? "; `brigade unblock` lifts a block"
                                      : ", and a bucket of CL.THROTTLE cannot be reset"));
     }

@@ -14,15 +14,18 @@ struct Usage {
   double offered = 0;  // per second, now
   double admitted = 0;
   double refused = 0;
+  double waiting = 0;  // requests, now
 
   void add(const BucketReport& bucket) {
     offered += bucket.offered.as_double();
     admitted += bucket.totals.admitted.as_double();
     refused += bucket.totals.refused.as_double();
+    waiting += bucket.waits.waiting;
   }
   // The higher, the busier. It begins with an estimate of what is refused per second.
-  [[nodiscard]] std::tuple<double, double, double, double> rank() const {
-    return {refused > 0 ? offered * refused / (admitted + refused) : 0, offered, refused, admitted};
+  [[nodiscard]] std::tuple<double, double, double, double, double> rank() const {
+    return {refused > 0 ? offered * refused / (admitted + refused) : 0, waiting, offered, refused,
+            admitted};
   }
 };
 

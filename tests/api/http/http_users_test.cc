@@ -68,6 +68,7 @@ const std::map<std::string, Row> kRoutes{
     {"POST /v1/used", {"/v1/used", R"({"limit":"api","call":"c","used":1,"age_ms":0})", kDeciders}},
     {"POST /v1/renew", {"/v1/renew", R"({"reservation":"1-2-3-4"})", kDeciders}},
     {"POST /v1/report", {"/v1/report", R"({"limit":"api","outcomes":[]})", kDeciders}},
+    {"POST /v1/pause", {"/v1/pause", R"({"limit":"api","for_ms":1})", kDeciders}},
     {"GET /v1/limits", {"/v1/limits", "", kReaders}},
     {"PUT /v1/limits", {"/v1/limits", "limits: [{name: api, rate: 1/s, burst: 1}]", {"operate"}}},
     {"GET /v1/limits/", {"/v1/limits/api", "", kReaders}},

@@ -44,6 +44,11 @@ export function joined(parts, separator = ', ') {
   return parts.filter(Boolean).join(separator);
 }
 
+/** "17 waiting, the longest for 4 s". @param {{requests: number, longest_ms: number}} waiting */
+export function waitingText({requests, longest_ms: longest}) {
+  return `${exact(requests)} waiting, the longest for ${span(longest / 1000)}`;
+}
+
 /**
  * "100/s, burst 200", "1,000 per month", "plan gold" or "blocked".
  * @param {Terms} terms

@@ -5,7 +5,7 @@ import {fragment} from './address.js';
 import {Cached, pathOf} from './api.js';
 import {levelChart, trafficChart} from './charts.js';
 import {element, link, note, update} from './dom.js';
-import {ROWS, bansPanel, ceilingsPanel, declaredPanels, indexOf, nodesPanel, overridesPanel, refusedPanel, usagePanel} from './panels.js';
+import {ROWS, bansPanel, ceilingsPanel, declaredPanels, indexOf, nodesPanel, overridesPanel, pausesPanel, refusedPanel, usagePanel} from './panels.js';
 import {isThrottle} from './rates.js';
 
 const LEVELS_MS = 1000;
@@ -85,12 +85,14 @@ export class LimitDetails {
     // To list the overrides, the leaders walk the declared keys too.
     const maxAge = large ? Infinity : RARELY_MS;
     const overrides = overridesPanel(this.overrides.read(maxAge, this.#overridden), limit, status.as_of_ms);
-    if (!limit.per) return [overrides];
+    if (limit.spread) return [overrides];
     const declaration = this.declaration.read(maxAge, this.#declared);
+    const pauses = declaration?.value?.max_pause ? pausesPanel(this.bans.read(OFTEN_MS, this.#overridden)) : '';
+    if (!limit.per) return [pauses, overrides];
     const ban = declaration?.value?.ban;
     // For a limit with windows the cluster reads every key, so it counts only on request.
     const usage = this.usage.read(limit.window ? Infinity : OFTEN_MS, this.#counts);
     return [usagePanel(usage, this.usage.received), refusedPanel(this.refused.read(OFTEN_MS)),
-            ban ? bansPanel(this.bans.read(OFTEN_MS, this.#overridden), ban) : '', overrides, ...declaredPanels(declaration, limit)];
+            ban ? bansPanel(this.bans.read(OFTEN_MS, this.#overridden), ban) : pauses, overrides, ...declaredPanels(declaration, limit)];
   }
 }

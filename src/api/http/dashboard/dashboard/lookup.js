@@ -3,7 +3,7 @@
 import {address, fragment} from './address.js';
 import {THROTTLE, get, pathOf} from './api.js';
 import {by, element, link, note, prose, update} from './dom.js';
-import {clock, count, exact, joined, span, termsText} from './format.js';
+import {clock, count, exact, joined, span, termsText, waitingText} from './format.js';
 import {authorText} from './panels.js';
 import {asked} from './rates.js';
 
@@ -70,13 +70,15 @@ function refuses(explanation) {
 function card({limit, reply}) {
   const name = link(fragment({limits: [limit], key: address().key}), limit);
   if (!reply.value) return element('article', 'card', element('h3', '', name), note(...prose(reply.problem)));
-  const {state, summary, shadow, terms, left, ban, decided_by: owner} = reply.value;
+  const {state, summary, shadow, terms, left, ban, pause, waiting, decided_by: owner} = reply.value;
   const facts = Object.entries({
     'terms': terms ? termsText(terms, terms.window) : '',
     'from': terms ? originText(terms) : '',
     ...useFacts(reply.value),
     'left': leftText(left),
     'banned until': ban ? clock(ban.ends_ms, true) : '',
+    'paused until': pause ? clock(pause.ends_ms, true) : '',
+    'all keys': waiting ? waitingText(waiting) : '',
     'last refusal': refusalText(reply.value),
     'decided by': limit === THROTTLE && !terms ? '' : `${owner.leader ?? 'nobody'}, shard ${owner.shard}`,
   }).filter(([, text]) => text);

@@ -157,6 +157,13 @@ export function bansPanel(reply, rule) {
     note(joined([!bans.length && 'No key is banned.', next && 'More keys are banned.', told, grows], ' '))]);
 }
 
+/** @param {Reply<Bans> | undefined} reply */
+export function pausesPanel(reply) {
+  return replyPanel('Pauses', reply, ({bans, next}) => !bans.length ? [] : [
+    table([['paused', 'long'], ['until']], bans.map((ban) => [ban.pause === 'limit' ? 'the whole limit' : keyCell(ban), clock(ban.ends_ms, true)])),
+    next ? note('More keys are paused.') : '']);
+}
+
 /** "ann: abuse, until 14:00". @param {Authored} override */
 export function authorText({author, reason, expires_ms: expires}) {
   return joined([joined([author, reason], ': '), expires && `until ${clock(expires)}`]);

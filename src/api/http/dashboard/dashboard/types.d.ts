@@ -75,6 +75,8 @@ export interface Ceiling {
   problem: string | null;
 }
 
+export type Waiting = {requests: number, longest_ms: number};
+
 export interface Limit {
   name: string;
   buckets: Bucket[];
@@ -90,6 +92,7 @@ export interface Limit {
   slots?: Slots;
   adapt?: Adapt;
   ceilings?: Ceiling[];
+  waiting?: Waiting;
   /** Only CL.THROTTLE has this field. */
   uncounted?: string[];
 }
@@ -173,6 +176,7 @@ export interface Declaration {
   keys?: Record<string, Terms | string>;
   match?: (Terms & {range?: string, prefix?: string})[];
   ban?: {after: number, within: string, for: string, grow?: number, max?: string};
+  max_pause?: string;
 }
 
 export interface Authored {
@@ -199,7 +203,7 @@ export interface Refused {
 }
 
 export interface Bans {
-  bans: {key: string | null, hash: string, ends_ms: number}[];
+  bans: {key: string | null, hash: string, ends_ms: number, pause?: 'key' | 'limit'}[];
   next: string | null;
 }
 
@@ -256,6 +260,8 @@ export interface Explanation {
     previous_overage?: number, terms?: {quota: number | null}, previous_terms?: {quota: number | null},
   };
   ban: null | {ends_ms: number};
+  pause?: {ends_ms: number};
+  waiting?: Waiting;
   last_refusal: null | {at_ms: number, reason: string, cost: number, node: string, shadow: boolean};
   refusals_since_ms: number;
   silent_nodes: string[];
