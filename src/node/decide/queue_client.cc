@@ -78,7 +78,12 @@ void QueueClient::on(NodeId from, const QueueNews& news, base::TimePoint now) {
   }
   for (const std::uint64_t number : news.heard) {
     heard(link, number);
+    // An earlier update is lost, or the leader will ignore it.
+    for (auto one = link.unheard.begin(); one != link.unheard.lower_bound(number); ++one) {
+      one->second.at = base::TimePoint::min();
+    }
   }
+  send_again(link, base::TimePoint{});
 }
 
 void QueueClient::new_leader(ShardId shard) {
