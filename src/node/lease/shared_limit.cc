@@ -546,6 +546,14 @@ void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& ou
   borrower_.expire(peers, now);
   peer_count_ = peers.size();
   heard_ = heard_ || borrower_.collection().active() || queue_.next_deadline() <= now.slow;
+  // A higher class has come to wait since these got their turns (protocol 15.5).
+  for (std::size_t i = 1; gate_.is_closed(now.slow) && i <= config_.spec.priorities.size(); ++i) {
+    while (const auto lower = may_borrow() && reserve_of(i) > gate_.reserved()
+                                  ? queue_.pop_newest(i)
+                                  : std::nullopt) {
+      displaced_.push_back(*lower);
+    }
+  }
   serve(now, out);
   expired_.assign(displaced_.begin(), displaced_.end());
   displaced_.clear();

@@ -8,9 +8,10 @@
 namespace brigade::node {
 
 bool SharedLimit::is_behind_queue(const AcquireRequest& request) const {
+  const bucket::Permille reserved = config_.spec.reserved(request.priority);
+  const bool has_turn = request.queueing != nullptr && request.queueing->has_turn;
   return may_borrow() && !config_.spec.shadow && request.cost > Tokens{} &&
-         config_.spec.reserved(request.priority) >= gate_.reserved() &&
-         (request.queueing == nullptr || !request.queueing->has_turn);
+         (has_turn ? reserved > gate_.reserved() : reserved >= gate_.reserved());
 }
 
 base::Duration SharedLimit::least_wait(const AcquireRequest& request, Instant now) const {
