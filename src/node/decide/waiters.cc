@@ -58,6 +58,31 @@ void refuse_as_full(Decision& decision) {
   }
 }
 
+// A spread limit's tokens are collected only while no other limit refuses. So a turn there has not
+// failed if the request lacks another turn, and it must wait for that one.
+void pass_over_uncollected(const Waiter& waiter, Decision& decision, LocalLimits& limits) {
+  const auto has_turn = [&](std::size_t i) {
+    return waiter.places[waiter.parts[i].place].has_turn;
+  };
+  std::optional<std::size_t> longest;
+  for (std::size_t i = 0; i < decision.each.size(); ++i) {
+    if (lacks(decision, i) && !has_turn(i) &&
+        (!longest || decision.each[i].retry_after > decision.each[*longest].retry_after)) {
+      longest = i;
+    }
+  }
+  for (std::size_t i = 0; longest && i < decision.each.size(); ++i) {
+    const ServedLimit* const served = limits.find(waiter.parts[i].limit);
+    if (served != nullptr && !served->has_owner && has_turn(i)) {
+      decision.each[i].retry_after = {};
+    }
+  }
+  if (longest && !lacks(decision, decision.refused_by)) {
+    decision.refused_by = static_cast<std::uint32_t>(*longest);
+    decision.retry_after = decision.each[*longest].retry_after;
+  }
+}
+
 std::uint64_t group_of(std::span<const AcquireRequest> requests) {
   std::uint64_t group = 0;
   for (const AcquireRequest& one : requests) {
@@ -310,6 +335,7 @@ bool Waiters::goes_on(Waiter& waiter, Decision& decision, Instant now) {
     waiter.tries_at = now.slow + kTryPause;
     return true;
   }
+  pass_over_uncollected(waiter, decision, parts_.limits);
   if (!count_in(waiter, waiter.places[waiter.parts[decision.refused_by].place])) {
     COVERED("a request finds its queue full");
     refuse_as_full(decision);

@@ -215,6 +215,7 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
                   : share_.valid(now)              ? Verdict::kRefused
                                                    : Verdict::kNoRights;
     fill(out, request.cost, index, now);
+    invite(request, now, out);
     // It finds out as a request would, if that seems likely to succeed.
     const bool asks = out.verdict == Verdict::kRefused && has_plenty(request.cost, index);
     return asks ? Status::kShort : Status::kDecided;
