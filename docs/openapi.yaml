@@ -1712,7 +1712,7 @@ components:
         shadow: {type: boolean, default: false}
         overdraft: {type: string, enum: [free, charge], default: free}
         max_keys: {type: integer, minimum: 1, maximum: 1000000000, default: 1000000, description: "Needs `per: key`."}
-        keep_keys: {type: boolean, default: true, description: "Needs `per: key`, and `window` or `ban`."}
+        keep_keys: {type: boolean, default: true, description: "Needs `per: key`, and `window`, `ban` or `max_pause`."}
         plans:
           description: Named terms that keys and patterns can have.
           type: object

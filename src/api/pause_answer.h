@@ -13,6 +13,7 @@ namespace brigade::api {
 
 constexpr const char* kPauseNotAllowed =
     "this limit allows no pause: declare it with the longest one, such as `max_pause: 5m`";
+constexpr const char* kNoRoomForPause = "nothing was paused: too many keys are paused or banned";
 constexpr const char* kPauseUncertain =
     "the pause may have begun, no answer came in time: ask for it again";
 
@@ -27,6 +28,11 @@ inline std::int64_t paused_ms(const node::Decision& decision) {
   return decision.why() == node::Reason::kBlocked
              ? 0
              : std::chrono::ceil<std::chrono::milliseconds>(decision.ban_left).count();
+}
+
+// The key is subject to pauses, but its shard has no room for another.
+inline bool has_no_room(const node::Decision& decision) {
+  return paused_ms(decision) == 0 && !decision.exempt && decision.why() != node::Reason::kBlocked;
 }
 
 }  // namespace brigade::api

@@ -29,7 +29,7 @@ constexpr Prerequisite kNeedsStoredKeys{
         [](const LimitSpec& spec) {
           return spec.per_key && (spec.has_windows() || spec.has_bans());
         },
-    .what = "`per: key`, and `window` or `ban`",
+    .what = "`per: key`, and `window`, `ban` or `max_pause`",
     .why = ": no other limit stores the keys that use it",
     .of_rule =
         "a level without a `value`, and a calendar quota or `ban`: no other rule stores its keys"};

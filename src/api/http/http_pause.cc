@@ -37,6 +37,9 @@ HttpResponse pause_response(const std::string& limit, const node::Decision& deci
     return error_response(error->status, error->code,
                           is_uncertain ? limit + ": " + kPauseUncertain : error->message);
   }
+  if (has_no_room(decision)) {
+    return error_response(503, "unavailable", limit + ": " + kNoRoomForPause);
+  }
   return {.body = R"({"paused_ms":)" + std::to_string(paused_ms(decision)) + "}"};
 }
 

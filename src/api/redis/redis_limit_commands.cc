@@ -225,6 +225,8 @@ void RedisSession::reply_pause(const node::Decision& decision) {
     add_error(std::string("UNCERTAIN ") + kPauseUncertain);
   } else if (const char* refusal = refusal_text(decision.verdict)) {
     add_error(refusal);
+  } else if (has_no_room(decision)) {
+    add_error(std::string("UNAVAILABLE ") + kNoRoomForPause);
   } else {
     add_number(paused_ms(decision));
   }

@@ -72,7 +72,8 @@ base::Status validate(const BackupPage& page) {
     }
   }
   for (const BanRecord& ban : page.bans) {
-    if (!is_storable_name(ban.id.limit) || KeySpace::is_whole(ban.id.key) ||
+    const bool is_pause = ban.id.key == KeySpace::whole(base::HashedName(ban.id.limit));
+    if (!is_storable_name(ban.id.limit) || (KeySpace::is_whole(ban.id.key) && !is_pause) ||
         !is_date(ban.ends_ms) || !is_date(ban.began_ms) || !is_date(ban.kept_ms)) {
       return base::Error{"a ban is invalid"};
     }
