@@ -167,7 +167,8 @@ bool holds_when_a_grant_is_late(node::Bug bug, std::uint64_t seed) {
   cluster.ask(
       Ask{.machine = kOutsider, .parts = {{.limit = "a", .priority = "low"}}, .wait = seconds(20)});
   cluster.ask(Ask{.machine = cluster.follower(), .parts = {{.limit = "a"}}, .wait = seconds(20)});
-  cluster.world.delay(kOutsider, Duration::zero());
+  // The next leader's question comes before the grant, and its refusal after it.
+  cluster.world.delay(kOutsider, base::milliseconds(1500));
   cluster.crash_leader();
   cluster.run(seconds(2));
   return cluster.world.broken().empty();

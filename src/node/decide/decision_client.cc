@@ -15,6 +15,16 @@ constexpr Duration kAskAgain = base::milliseconds(200);
 // A leader that moved is first asked for at this pace.
 constexpr Duration kLookAgain = base::milliseconds(20);
 
+// What a bucket's queue is owed shows only in the wait. It counts as a debt.
+Tokens level_behind_queue(const PendingDecision& pending, const DecisionReply& reply, Rate rate) {
+  const Tokens cost = pending.request.cost;
+  if (reply.verdict != Verdict::kRefused || reply.remaining != Tokens{} ||
+      pending.terms.reserved > 0 || reply.retry_after == Duration::max()) {
+    return reply.remaining;
+  }
+  return std::min(Tokens{}, cost - rate.over(reply.retry_after - reply.retry_after / 50));
+}
+
 }  // namespace
 
 DecisionClient::DecisionClient(const NodeContext& node, const Parts& parts)
@@ -408,11 +418,12 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   fill_decision(decision, pending.terms, reply, wall_clock_, node_.config.rules.drift, now);
   const bool repeats = pending.note_call(reply, decision);
   if (pending.terms.source == Source::kHome && !pending.request.slot.wanted &&
+      !pending.request.queue &&
       (reply.verdict == Verdict::kRefused
            ? !(pending.regional && pending.request.peek)
            : reply.verdict == Verdict::kAdmitted && !pending.regional)) {
     keys_.heard(pending.request.ledger.key,
-                {.level = reply.remaining,
+                {.level = level_behind_queue(pending, reply, decision.rate),
                  .asked = pending.asked,
                  .took = now.fast - pending.asked,
                  .own = reply.own,

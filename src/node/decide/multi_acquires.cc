@@ -10,6 +10,7 @@
 namespace brigade::node {
 namespace {
 
+constexpr std::uint8_t kRetakesMax = 8;
 constexpr std::size_t kTexts = 6;  // limit, key, priority, id, slot name and call of each request
 // How long a refusal waits for the other limits, which only refine its retry time.
 constexpr Duration kOtherPartsTimeout = base::milliseconds(200);
@@ -97,6 +98,7 @@ std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> req
   multi.decisions.resize(requests.size());
   multi.accounts.resize(requests.size());
   multi.tickets.resize(requests.size());
+  multi.taken_at.resize(multi.queueing.size(), base::kNever);
   multi.begun = multi.borrows_from = now.slow;
   return std::nullopt;
 }
@@ -343,12 +345,6 @@ std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, In
     find_advanced(multi, now);
     plan_asking(multi, now);
     plan_last(multi);
-    for (const AcquireRequest& one : multi.requests) {
-      if (one.wait > Duration::zero() && multi.requests.size() > 1 &&
-          one.queueing->fresh_for != Duration::max()) {
-        multi.stale_from = now.slow + one.queueing->fresh_for;
-      }
-    }
   }
   multi.asking = true;
   multi.taken = now.fast;
@@ -503,8 +499,12 @@ std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, I
         return refuse(ticket, multi, at, now);
       }
     }
-    if (multi.in_flight == 0 && now.slow >= multi.stale_from) {
-      return refuse_as_stale(multi, now);
+    for (std::size_t i = 0; i < multi.taken_at.size(); ++i) {
+      multi.taken_at[i] =
+          multi.decisions[i].admitted() ? std::min(multi.taken_at[i], now.slow) : base::kNever;
+    }
+    if (multi.in_flight == 0 && retake_stale(multi, now)) {
+      return ask_next(ticket, multi, now);
     }
     if (multi.in_flight == 0 && multi.locals_due) {
       COVERED("borrowed tokens are taken after the other limits have admitted");
@@ -516,16 +516,42 @@ std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, I
   return multi.in_flight == 0 ? std::optional(admit(ticket, multi, now)) : std::nullopt;
 }
 
-Decision MultiAcquires::refuse_as_stale(Acquire& multi, Instant now) {
-  give_back(multi, now);
-  for (std::size_t i = 0; i < multi.decisions.size(); ++i) {
-    Decision& part = multi.decisions[i];
-    undo_remaining(part, multi.requests[i]);
-    part.verdict = Verdict::kRefused;
-    part.retry_after = {};
+// A turn keeps its tokens aside until the answer, and a quota does not refill meanwhile.
+bool MultiAcquires::retake_stale(Acquire& multi, Instant now) {
+  std::bitset<kLimitsMax> stale;
+  for (std::size_t i = 0; i < multi.taken_at.size(); ++i) {
+    const ServedLimit* const served = limits_.find(multi.requests[i].limit);
+    const Decision& part = multi.decisions[i];
+    stale[i] = served != nullptr && !served->config.spec.has_windows() && part.admitted() &&
+               part.source != Source::kShadow && !part.exempt && !multi.requests[i].peek &&
+               multi.requests[i].id.empty() && !multi.queueing[i].has_turn &&
+               multi.taken_at[i] < now.slow &&
+               (now.slow - multi.taken_at[i]) / (1 << multi.retakes) > multi.queueing[i].fresh_for;
   }
-  multi.refused_by = 0;
-  return sum_up_refusal(multi);
+  if (stale.none() || multi.retakes == kRetakesMax) {
+    return false;
+  }
+  COVERED("a request that may wait takes a limit again, because another took long");
+  ++multi.retakes;
+  if (std::ranges::any_of(multi.local, [&](std::size_t i) { return stale[i]; })) {
+    give_back_locals(multi);
+    multi.locals_due = true;
+    for (const std::size_t i : multi.local) {
+      undo_remaining(multi.decisions[i], multi.requests[i]);
+      multi.decisions[i].verdict = Verdict::kRefused;
+    }
+  }
+  std::erase_if(multi.parts, [&](const Acquire::Part& part) {
+    if (stale[part.index]) {
+      multi.taken_at[part.index] = base::kNever;
+      reservations_.call_off(part.settle, true, now);
+      slots_.release(part.settle.id);
+      multi.decisions[part.index] = {};
+      multi.remote.push_back(part.index);
+    }
+    return stale[part.index];
+  });
+  return true;
 }
 
 bool MultiAcquires::ask(Ticket ticket, Acquire& multi, std::size_t at, Instant now) {

@@ -78,9 +78,10 @@ class MultiAcquires {
     std::optional<std::size_t> refused_by;  // the first part that refused
     TimePoint answer_by = base::kNever;     // after that, silent owners are left out
     TimePoint begun;
-    TimePoint borrows_from;               // when it came to the locals
-    TimePoint stale_from = base::kNever;  // its first take is then too old for an admission
-    TimePoint taken;                      // fast line: when tokens were last taken on this node
+    TimePoint borrows_from;           // when it came to the locals
+    std::vector<TimePoint> taken_at;  // by request, if it may wait
+    std::uint8_t retakes = 0;
+    TimePoint taken;  // fast line: when tokens were last taken on this node
   };
 
   // The parts of quotas in an admission that may yet be withdrawn.
@@ -116,8 +117,8 @@ class MultiAcquires {
   void plan_last(Acquire& multi) const;
   // Asks for the next parts elsewhere; the decision when there is none left, or no way to ask.
   std::optional<Decision> ask_next(Ticket ticket, Acquire& multi, Instant now);
-  // Gives all back, and refuses as if every limit had had enough.
-  Decision refuse_as_stale(Acquire& multi, Instant now);
+  // Gives back the parts that were taken too long ago, to ask for them again. False: none was.
+  bool retake_stale(Acquire& multi, Instant now);
   // Returns false if the part is refused without a message.
   bool ask(Ticket ticket, Acquire& multi, std::size_t at, Instant now);
   void cancel_in_flight(Acquire& multi, Instant now);

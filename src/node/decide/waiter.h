@@ -70,9 +70,8 @@ struct Waiter {
   base::TimePoint tries_at = base::kNever;
   bool is_trying = true;
   bool is_sent_away = false;
-  std::uint8_t tries = 1;     // stops counting at its largest value
-  std::uint8_t misses = 0;    // tries in a row that failed although they had their turn
-  std::uint8_t outlived = 0;  // tries that took too long
+  std::uint8_t tries = 1;   // stops counting at its largest value
+  std::uint8_t misses = 0;  // tries in a row that failed although they had their turn
 };
 
 }  // namespace brigade::node

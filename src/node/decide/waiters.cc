@@ -191,9 +191,8 @@ std::optional<Decision> Waiters::try_all(Waiter& waiter, Instant now) {
     part.queueing.arrival = has_queues() ? waiter.arrival : Arrival();
     part.queueing.is_retry = waiter.tries > 1;
     part.queueing.has_turn = !waiter.places.empty() && waiter.places[part.place].has_turn;
-    part.queueing.fresh_for = node_.config.rules.bug == Bug::kStaleTakeAnswered
-                                  ? Duration::max()
-                                  : doubled(fresh_for, waiter.outlived);
+    part.queueing.fresh_for =
+        node_.config.rules.bug == Bug::kStaleTakeAnswered ? Duration::max() : fresh_for;
     requests.push_back(part.request_at(now.slow));
   }
   if (waiter.is_several) {
@@ -330,9 +329,7 @@ bool Waiters::goes_on(Waiter& waiter, Decision& decision, Instant now) {
     return false;
   }
   if (!lacks(decision, decision.refused_by)) {
-    COVERED("a request that took too long takes its tokens again");
-    count_up(waiter.outlived);
-    waiter.tries_at = now.slow + kTryPause;
+    waiter.tries_at = now.slow + kTryPauseMost;  // it was taken for a late copy
     return true;
   }
   pass_over_uncollected(waiter, decision, parts_.limits);

@@ -578,7 +578,6 @@ struct SnapshotHave {
 };
 
 // ---- the wall time (protocol 8.9) ----
-
 struct ClockQuery {
   base::Duration asked{0};  // on its sender's slow line
 };

@@ -29,7 +29,7 @@ struct Queueing {
   std::uint64_t group = 0;  // the same for requests that name the same buckets; 0: it names one
   bool is_retry = false;    // an earlier try has counted as demand
   bool has_turn = false;    // it may wait here for a spread limit's refill
-  // An admission of several limits is void if its first take is older than this.
+  // Of several limits: a take that is older than this when the last one admits is repeated.
   base::Duration fresh_for = base::Duration::max();
 };
 
