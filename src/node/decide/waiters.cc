@@ -357,7 +357,12 @@ bool Waiters::count_in(Waiter& waiter, const WaiterPlace& place) {
 void Waiters::wait_for(Waiter& waiter, std::size_t lacking, const Decision& refusal, Instant now) {
   waiter.awaited = waiter.parts[lacking].place;
   WaiterPlace& awaited = waiter.places[waiter.awaited];
-  const bool missed = awaited.has_turn;
+  const ServedLimit* const served = parts_.limits.find(awaited.told.limit);
+  const bool is_spread = served != nullptr && !served->has_owner;
+  // A turn that a higher class has taken back was not in vain.
+  const bool missed =
+      awaited.has_turn &&
+      !(is_spread && served->shared->holds_back(waiter.parts[lacking].request_at(now.slow), now));
   for (std::size_t i = 0; i < waiter.parts.size(); ++i) {
     const Decision& own = part_of(refusal, i);
     WaiterPlace& place = waiter.places[waiter.parts[i].place];
@@ -380,14 +385,12 @@ void Waiters::wait_for(Waiter& waiter, std::size_t lacking, const Decision& refu
   count_up(waiter.misses);
   const Duration pause = std::clamp(
       std::min(doubled(kTryPause, waiter.misses), refusal.retry_after), kTryPause, kTryPauseMost);
-  const ServedLimit* const served = parts_.limits.find(awaited.told.limit);
   if (served != nullptr && is_queued(*served) && (waiter.misses < 3 || waiter.misses % 2 == 0)) {
     tell(waiter, awaited, PlaceState::kWaiting, now);
     waiter.tries_at = awaited.until;
     return;
   }
   // It goes by its own clock: there is no queue, or the queue's turns have been in vain.
-  const bool is_spread = served != nullptr && !served->has_owner;
   const bool knows_time = !is_spread && !has_queues() && refusal.reason != Reason::kNoSlot;
   awaited.has_turn = true;
   waiter.tries_at = std::min(awaited.until, now.slow + (knows_time             ? refusal.retry_after

@@ -36,6 +36,11 @@ bool has_spread_queue(const ConfigRecord* policy) {
   return policy != nullptr && bucket::has_shares(bucket::kind_of(policy->spec));
 }
 
+// The nodes collect the tokens. Several may do so at once for what a few trips refill.
+Tokens spread_turns_cost(const bucket::LimitSpec& spec, Duration farthest) {
+  return spec.rate.over(2 * (kSpreadTurn + 2 * farthest));
+}
+
 void tell_end_of_block(DecisionReply& reply, Duration left) {
   if (left > Duration::zero() && reply.verdict == Verdict::kRefused &&
       reply.retry_after == Duration::max()) {
@@ -444,9 +449,10 @@ TimePoint QueueServer::give_turns(Queue& queue, const ConfigRecord* policy, Inst
     const TurnQueue::Sum promised = line.turns_ahead_of(*next, tenants);
     std::optional<Duration> wait = Duration::zero();
     if (has_spread_queue(policy)) {
-      // The nodes collect the tokens. Several may do so at once for what a few trips refill.
-      const Tokens most = policy->spec.rate.over(2 * (kSpreadTurn + 2 * queue.farthest));
-      if (promised.count > 0 && promised.cost() + next->cost > most) {
+      const Tokens most = spread_turns_cost(policy->spec, queue.farthest);
+      // Its node would refuse it while the notice for a higher class stands.
+      if (promised.count > 0 &&
+          (promised.cost() + next->cost > most || next->reserved > queue.noticed.value_or(1000))) {
         break;
       }
     } else if (policy != nullptr) {
@@ -487,8 +493,13 @@ TimePoint QueueServer::send_notices(Queue& queue, bool is_spread, Instant now) {
   TimePoint next = base::kNever;
   queue.line.visit_classes(
       [&](const Entry& first, const TurnQueue::Sum& all, std::size_t without_turn) {
-        const TimePoint lacks_from =
-            without_turn > 0 ? now.slow : first.turn_from + kSpreadTurn + 2 * queue.farthest;
+        // A large request that had to queue would be passed when it gets its turn.
+        const bool still_lacks =
+            is_spread && queue.noticed && first.reserved >= *queue.noticed &&
+            all.cost() > spread_turns_cost(policy_of(queue)->spec, queue.farthest);
+        const TimePoint lacks_from = without_turn > 0 || still_lacks
+                                         ? now.slow
+                                         : first.turn_from + kSpreadTurn + 2 * queue.farthest;
         if (is_spread && lacks_from <= now.slow && context_.rules.bug != Bug::kNewcomerPasses) {
           notice.lasts = kNoticeLasts;
           notice.reserved = first.reserved;
