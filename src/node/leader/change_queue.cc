@@ -63,7 +63,8 @@ void ChangeQueue::hurry_expiries(ShardTime stamp, Instant now) {
     return;
   }
   const auto holds_requests = [&](const LedgerId& id) {
-    return store.awaits_plan(id.limit, id.key, wall_ms);
+    const ConfigRecord* const own = store.key_limits().find(id.key);
+    return store.awaits_plan(id.limit, id.key, wall_ms) || (own != nullptr && own->spec.blocked());
   };
   const auto is_hurried = [&](const Change& one) {
     return !one.origin && !one.command.keys.empty() &&

@@ -649,6 +649,9 @@ void ShardLeader::run(Instant now) {
       propose(std::move(command), now);
     }
     run_slots(now);
+    if (queues_.next_deadline() <= now.slow) {
+      changes_.hurry_expiries(stamp(now), now);  // a queue may wait for the end of a block
+    }
     if (queues_.run(now)) {
       decide_waiting(Wait::kQueue, now);
     }
