@@ -569,6 +569,8 @@ void ShardLeader::answer_take(const Requester& to, const StrictAnswer& one, Inst
   DecisionReply reply = StrictBatches::reply_to(to.ticket, one);
   if (watched) {
     queues_.review(*watched, reply);
+    // The block may have come before it in the log, and after its screening.
+    queues_.tell_block(watched->ledger.limit, watched->ledger.key, watched->charge, reply, now);
     // A ban that began behind the Handover would reach no other leader.
     bans_.review(*watched, reply, now, rotating());
   }
