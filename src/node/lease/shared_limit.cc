@@ -570,6 +570,12 @@ void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& ou
   TokenBorrower::Needs needed;
   if (borrows() && !stopped_) {
     needed = needs(leader, now);
+    // While others queue behind a request, it looks again for tokens that were in transit.
+    TokenCollection& collection = borrower_.collection();
+    if (gate_.is_closed(now.slow) && needed.first > Tokens{} && !collection.active() &&
+        now.slow >= collection.resumes_at() + kBorrowTimeout + needed.shortage.quiet) {
+      collection.begin_patiently(now.slow);
+    }
     borrower_.consider(needed, held_, peers, now, out.sends);
   } else {
     borrower_.stop_collecting();

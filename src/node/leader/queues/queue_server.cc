@@ -491,24 +491,23 @@ TimePoint QueueServer::give_turns(Queue& queue, const ConfigRecord* policy, Inst
 TimePoint QueueServer::send_notices(Queue& queue, bool is_spread, Instant now) {
   QueueNotice notice{.limit = queue.ledger.limit};
   TimePoint next = base::kNever;
-  queue.line.visit_classes(
-      [&](const Entry& first, const TurnQueue::Sum& all, std::size_t without_turn) {
-        // A large request that had to queue would be passed when it gets its turn.
-        const bool still_lacks =
-            is_spread && queue.noticed && first.reserved >= *queue.noticed &&
-            all.cost() > spread_turns_cost(policy_of(queue)->spec, queue.farthest);
-        const TimePoint lacks_from = without_turn > 0 || still_lacks
-                                         ? now.slow
-                                         : first.turn_from + kSpreadTurn + 2 * queue.farthest;
-        if (is_spread && lacks_from <= now.slow && context_.rules.bug != Bug::kNewcomerPasses) {
-          notice.lasts = kNoticeLasts;
-          notice.reserved = first.reserved;
-          notice.cost = all.cost() - first.cost;
-        } else if (is_spread && lacks_from > now.slow) {
-          next = std::min(next, lacks_from);
-        }
-        return notice.lasts == Duration::zero();
-      });
+  queue.line.visit_classes([&](const Entry& first, const TurnQueue::Sum& all,
+                               std::size_t without_turn) {
+    // A large request that had to queue would be passed when it gets its turn.
+    const bool still_lacks = is_spread && queue.noticed && first.reserved >= *queue.noticed &&
+                             all.cost() > spread_turns_cost(policy_of(queue)->spec, queue.farthest);
+    const TimePoint lacks_from = without_turn > 0 || still_lacks
+                                     ? now.slow
+                                     : first.turn_from + kSpreadTurn + 2 * queue.farthest;
+    if (is_spread && lacks_from <= now.slow && context_.rules.bug != Bug::kNewcomerPasses) {
+      notice.lasts = kNoticeLasts;
+      notice.reserved = first.reserved;
+      notice.cost = all.cost() - first.cost;
+    } else if (is_spread && lacks_from > now.slow) {
+      next = std::min(next, lacks_from);
+    }
+    return notice.lasts == Duration::zero();
+  });
   const auto closed =
       notice.lasts > Duration::zero() ? std::optional(notice.reserved) : std::nullopt;
   if (std::exchange(queue.noticed, closed) != closed || (closed && now.slow >= queue.notice_at)) {
