@@ -105,9 +105,11 @@ brigade_room(sim_servers
     servers/promises.cc
     servers/traffic.cc
   DEPS brigade_sim_adaptive)
-add_executable(brigade-sim main.cc adaptive/command.cc servers/command.cc traffic_command.cc cluster/loads_command.cc policies/policies_command.cc
+# Workers that wait, beside one central queue.
+brigade_room(sim_queues SOURCES queues/judge.cc queues/plan.cc queues/play.cc DEPS brigade_sim_cluster)
+add_executable(brigade-sim main.cc adaptive/command.cc queues/command.cc servers/command.cc traffic_command.cc cluster/loads_command.cc policies/policies_command.cc
   cluster/prediction_command.cc raft/command.cc)
-target_link_libraries(brigade-sim PRIVATE brigade_recording brigade_sim_adaptive brigade_sim_cluster brigade_sim_gossip brigade_sim_mix brigade_sim_raft brigade_sim_servers CLI11::CLI11 brigade_warnings)
+target_link_libraries(brigade-sim PRIVATE brigade_recording brigade_sim_adaptive brigade_sim_cluster brigade_sim_gossip brigade_sim_mix brigade_sim_queues brigade_sim_raft brigade_sim_servers CLI11::CLI11 brigade_warnings)
 # Command lines: optimising CLI11 takes longer than anything that they do.
 target_compile_options(brigade-sim PRIVATE -O0)
 brigade_together(brigade-sim)

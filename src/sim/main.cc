@@ -18,6 +18,7 @@
 #include "sim/cluster/prediction_command.h"
 #include "sim/mix/command.h"
 #include "sim/policies/policies_command.h"
+#include "sim/queues/command.h"
 #include "sim/raft/command.h"
 #include "sim/servers/command.h"
 #include "sim/traffic_command.h"
@@ -341,6 +342,8 @@ int main(int argc, char** argv) {
   declare(*app.add_subcommand("adaptive", "limits that adapt to a service's capacity"), adaptive);
   brigade::sim::servers::Options servers;
   declare(*app.add_subcommand("servers", "troubled servers behind a balancer"), servers);
+  brigade::sim::queues::Options queues;
+  declare(*app.add_subcommand("queues", "workers that wait, beside one central queue"), queues);
   brigade::sim::PredictionOptions prediction;
   const char* const forecasts = "recorded series with and without load forecasts";
   brigade::sim::declare(*app.add_subcommand("prediction", forecasts), prediction);
@@ -366,6 +369,7 @@ int main(int argc, char** argv) {
                    : app.got_subcommand("policies")   ? brigade::sim::run(policies)
                    : app.got_subcommand("adaptive")   ? run(adaptive)
                    : app.got_subcommand("servers")    ? run(servers)
+                   : app.got_subcommand("queues")     ? run(queues)
                    : app.got_subcommand("prediction") ? brigade::sim::run(prediction)
                    : app.got_subcommand("bugs")       ? print_bugs()
                    : traffic_command->parsed()        ? brigade::sim::run(traffic)

@@ -1,0 +1,87 @@
+// A world of workers that wait for limits, and what they saw in it. Times are in seconds.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <string>
+#include <vector>
+
+#include "bucket/limit_spec.h"
+#include "node/types/decision.h"
+#include "node/types/injected_bugs.h"
+
+namespace brigade::sim::queues {
+
+constexpr double kNever = std::numeric_limits<double>::infinity();
+constexpr double kHourEnds = 9;  // of the quotas
+constexpr double kWorkMost = 0.3;
+constexpr double kHold = 2;
+constexpr int kRaisedBy = 5;
+
+struct Part {
+  std::size_t limit = 0;
+  std::int64_t cost = 1;
+  std::size_t key = 0;  // 0 or 1
+};
+
+// It asks, waits for the answer, works if it is admitted, rests, and asks again.
+struct Worker {
+  std::size_t node = 0;
+  std::vector<Part> parts;
+  double wait = 0;
+  double rest = 0.02;  // on average
+  double work = 0;
+  bool is_low = false;   // its class
+  bool refunds = false;  // it reserves, and uses nothing
+};
+
+struct Phase {
+  enum Kind : std::uint8_t { kCalm, kRaise, kPause, kBlock, kDrain, kCrashLeader, kCrash, kLoss };
+  Kind kind = kCalm;
+  double at = 0;
+  double lasts = 0;
+  std::size_t target = 0;  // a limit and its key 0, a node, or a shard
+};
+
+struct Plan {
+  std::uint64_t seed = 1;
+  std::size_t nodes = 3;
+  std::uint32_t shards = 1;
+  bool rotates = false;  // leaders hand over every few seconds
+  std::vector<bucket::LimitSpec> limits = {};
+  std::vector<Worker> workers = {};
+  std::vector<Phase> phases = {};
+  double seconds = 26;
+};
+
+struct Call {
+  const Worker* worker = nullptr;
+  std::size_t node = 0;
+  double asked = 0;
+  double answered = kNever;
+  node::Verdict verdict = node::Verdict::kUncertain;
+  node::Reason reason = node::Reason::kNone;
+};
+
+struct Record {
+  std::vector<Call> calls;        // in the order of asking
+  std::vector<double> confirmed;  // when each phase's command was answered
+  std::uint64_t messages = 0;
+  std::uint64_t admissions = 0;
+  std::string broken;  // by the checkers of every cluster
+};
+
+struct Finding {
+  std::string broken;  // the first rule that was; empty: all held
+  double latest = 0;   // the most that a request waited longer than in the central queue
+};
+
+// A limit with a queue and the class `low`.
+bucket::LimitSpec limit_of(std::string name, std::int64_t rate, std::int64_t burst);
+Plan draw_plan(std::uint64_t seed);
+// The record points into the plan.
+Record play(const Plan& plan, node::Bug bug = node::Bug::kNone);
+Finding judge(const Plan& plan, const Record& record);
+
+}  // namespace brigade::sim::queues

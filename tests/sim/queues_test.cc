@@ -1,0 +1,122 @@
+// Workers that wait, in some worlds of `brigade-sim queues`, and in one for each rule of
+// protocol 15.
+#include <cstdint>
+#include <string>
+
+#include <doctest/doctest.h>
+
+#include "sim/queues/plan.h"
+#include "tests/sim/seeds.h"
+
+namespace brigade::sim::queues::queues_test {
+
+using node::Bug;
+
+std::string broken(const Plan& plan, Bug bug = Bug::kNone) {
+  return judge(plan, play(plan, bug)).broken;
+}
+
+void check_caught(const Plan& plan, Bug bug, const std::string& finding) {
+  CHECK(broken(plan) == "");
+  CHECK(broken(plan, bug).substr(0, finding.size()) == finding);
+}
+
+// So many more workers like this one, at the nodes in turn.
+Plan with(Plan plan, std::size_t count, Worker worker) {
+  for (std::size_t i = 0; i < count; ++i) {
+    worker.node = plan.workers.size() % plan.nodes;
+    plan.workers.push_back(worker);
+  }
+  return plan;
+}
+
+// One large request at a time, among small ones that wait or do not.
+Plan mixed_costs(const bucket::LimitSpec& limit) {
+  const std::int64_t large = limit.burst.floor() / 2;
+  Plan plan = with({.limits = {limit}}, 3, {.parts = {{.cost = large}}, .wait = 20});
+  return with(with(plan, 3, {.parts = {{}}, .wait = 20}), 6, {.parts = {{}}});
+}
+
+TEST_CASE("waiting keeps its rules in random worlds") {
+  for (const std::uint64_t seed : seeds(1, 20)) {
+    CAPTURE(seed);
+    CHECK(broken(draw_plan(seed)) == "");
+  }
+}
+
+TEST_CASE("W1: no newcomer passes a request that waits") {
+  for (const std::int64_t rate : {20, 200}) {  // the second limit is spread
+    check_caught(mixed_costs(limit_of("tokens", rate, rate)), Bug::kNewcomerPasses, "passed");
+  }
+}
+
+TEST_CASE("W2: a request is refused at once if those before it take all its time") {
+  const Plan plan =
+      with({.limits = {limit_of("calls", 100, 100)}}, 20, {.parts = {{.cost = 20}}, .wait = 1.5});
+  check_caught(plan, Bug::kHopelessWaits, "waits without hope");
+}
+
+TEST_CASE("W3: a raised rate wakes the queue") {
+  const Plan plan =
+      with({.limits = {limit_of("tokens", 10, 80)}, .phases = {{.kind = Phase::kRaise, .at = 1}}},
+           1, {.parts = {{.cost = 80}}, .wait = 30});
+  check_caught(plan, Bug::kWaitersSleep, "waits longer");
+}
+
+TEST_CASE("W4: a request for two busy limits does not starve") {
+  Plan plan{.limits = {limit_of("calls", 10, 4), limit_of("tokens", 10, 4)}};
+  plan = with(plan, 3, {.parts = {{.limit = 0}}, .wait = 9});
+  plan = with(plan, 3, {.parts = {{.limit = 1}}, .wait = 9});
+  plan = with(plan, 1, {.parts = {{.limit = 0, .cost = 3}, {.limit = 1, .cost = 3}}, .wait = 9});
+  check_caught(plan, Bug::kTurnNotKept, "starves");
+}
+
+TEST_CASE("W5: what was taken during another limit's outage is not answered at its end") {
+  // The leader of the second limit must crash, and not that of the first.
+  CHECK(some_seed(
+      [](std::uint64_t seed) {
+        Plan plan{.seed = seed,
+                  .shards = 3,
+                  .limits = {limit_of("calls", 100, 10), limit_of("tokens", 1000, 1000)},
+                  .phases = {{.kind = Phase::kCrash, .at = 2, .lasts = 2, .target = seed % 3}},
+                  .seconds = 5};
+        plan.limits[1].mode = bucket::Mode::kStrict;
+        plan = with(plan, 200, {.parts = {{.cost = 2}, {.limit = 1}}, .wait = 9, .rest = 5});
+        CHECK(broken(plan) == "");
+        return broken(plan, Bug::kStaleTakeAnswered).starts_with("beyond the bound");
+      },
+      30));
+}
+
+TEST_CASE("W6: a planned change of leader keeps the order") {
+  Plan plan = mixed_costs(limit_of("tokens", 20, 20));
+  plan.rotates = true;
+  check_caught(plan, Bug::kQueuesNotHandedOver, "passed");
+}
+
+TEST_CASE("a timed block ends in time for those who wait, and a pause holds them") {
+  Plan plan = mixed_costs(limit_of("tokens", 200, 20));
+  plan.limits[0].per_key = true;
+  plan.limits[0].max_pause = base::seconds(5);
+  plan.phases = {{.kind = Phase::kBlock, .at = 1, .lasts = 1.1},
+                 {.kind = Phase::kPause, .at = 4, .lasts = 1}};
+  plan.seconds = 6;
+  Record record = play(plan);
+  CHECK(judge(plan, record).broken == "");
+  plan.phases[1].lasts = 1.5;
+  CHECK(judge(plan, record).broken.find("pause") != std::string::npos);
+}
+
+TEST_CASE("the messages for each admission do not grow with the number of waiters") {
+  for (const std::int64_t burst : {50, 100}) {  // the second limit is spread
+    const auto messages = [&](std::size_t workers) {
+      const Record record = play(with({.limits = {limit_of("calls", 100, burst)}, .seconds = 40},
+                                      workers, {.parts = {{}}, .wait = 30}));
+      CHECK(record.admissions > 3800);
+      return static_cast<double>(record.messages) / static_cast<double>(record.admissions);
+    };
+    CHECK(messages(1000) < 1.5 * messages(20));
+  }
+}
+
+}  // namespace brigade::sim::queues::queues_test
