@@ -31,6 +31,8 @@ FLAGS = {
     "adaptive": "--services overload slower",
     "random-services": "",
     "failover": "",
+    "partner": "",
+    "waiters": "--runs 3",
     "traffic": "",
 }
 PAGE, README = "docs/performance.md", "README.md"

@@ -14,6 +14,7 @@ import import_rows
 import keyed_rows
 import overload_rows
 import paid_rows
+import partner_rows
 import pause_rows
 import prediction_rows
 import program_rows
@@ -25,6 +26,7 @@ import simulated_rows
 import size_rows
 import tls_rows
 import usage_rows
+import waiting_rows
 import window_rows
 from measure import Line
 
@@ -75,6 +77,8 @@ ROWS = {row.name: row for row in (
     Row(42, "random-services", simulated_rows.row_42, "adaptive limits in front of 200 simulated services"),
     Row(43, "traffic", simulated_rows.row_43, "simulated traffic between up to 490 nodes"),
     Row(44, "servers", balancer_rows.row_44, "five servers behind nginx, one short of CPU and one slow; needs the right to create cgroups"),
+    Row(45, "partner", partner_rows.row_45, "twenty workers share a partner's quota, while nodes restart and crash"),
+    Row(46, "waiters", waiting_rows.row_46, "CPU with 10,000 waiters beside 100, and a fast limit with `queue`"),
 )}
 
 

@@ -170,6 +170,22 @@ def clients(figures: Figures) -> str:
         for case in figures.cases("clients", "(.*):")))
 
 
+def partner(figures: Figures) -> str:
+    teams = figures.cases("partner", "(.*?):")
+    return table(["twenty workers", *teams], ([what, *(figures.ours("partner", f"{team}: {what}") for team in teams)]
+                                              for what in figures.cases("partner", ".*?: (.*)")))
+
+
+def waiters(figures: Figures) -> str:
+    own, others = ["admitted", "CPU for an admission"], ["p99 of another customer", "its undecided calls"]
+    rows = [["nobody waits", "", "", *(figures.ours("waiters", f"nobody waits: {column}") for column in others)]]
+    rows += [[case, *(figures.ours("waiters", f"{case}: {column}") for column in own + others)]
+             for case in figures.cases("waiters", "(.* waiters):")]
+    fast = [[f"{state}: {what}", *(side("waiters", f"* that {state}: {what}, *") for side in (figures.ours, figures.theirs))]
+            for state in figures.cases("waiters", "a fast limit that (.*):") for what in own]
+    return f"{table(['limit', *own, *others], rows)}\n\n{table(['a fast spread limit', 'with `queue`', 'without'], fast)}"
+
+
 # By the name of their mark in the page: the rows that they show, and their text.
 TABLES: dict[str, tuple[list[str], Callable[[Figures], str]]] = {
     "many-keys": (["many-keys"], many_keys),
@@ -185,6 +201,8 @@ TABLES: dict[str, tuple[list[str], Callable[[Figures], str]]] = {
     "regions": (["regions"], regions),
     "clients": (["clients"], clients),
     "failover": (["failover"], by_case("failover", "for 3 s", ["calls", "undecided", "median", "slowest"])),
+    "partner": (["partner"], partner),
+    "waiters": (["waiters"], waiters),
     "traffic": (["traffic"], by_case("traffic", "cluster", ["sent by a node", "sent by the busiest", "time between updates on a peer's load"])),
 }
 CHARTS = {CPU_CHART: cpu_chart, OVERLOAD_CHART: overload_chart}
