@@ -19,10 +19,11 @@ type command struct {
 	parts         []taking      // of an acquire
 	holds         bool          // its answer is likely to call for a settlement
 	attempts      []*attempt    // that may have arrived, but were not decided
+	goesOn        func() bool   // of a call that waits: whether it may ask again
 }
 
 // ask returns the first node that answers, and its answer. Each but the last may take half of the time that is left, beside
-// what the request may wait for tokens. A command that must arrive only once keeps to the node that it was sent to.
+// what the request may wait for tokens. A command that must arrive only once keeps to the node that it was sent to, unless it waits.
 func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node, []any, error) {
 	ends := time.Now().Add(asked.wait + asked.timeout)
 	for i := 0; i < len(nodes) && time.Now().Before(ends) && ctx.Err() == nil; i++ {
@@ -34,6 +35,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			tried.isServed.Store(c.surelyServes(asked))
 		}
 		told := c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
+		if asked.goesOn != nil && time.Since(tried.sent) > deciding {
+			tried.sent = time.Now().Add(-deciding)
+		}
 		silent, _ := told.(silence)
 		wrong, _ := told.(failure)
 		mayBeCharged := silent.sent || wrong.code() == "UNCERTAIN"
@@ -69,7 +73,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			if ctx.Err() != nil { // not the node's fault
 				return nil, nil, ctx.Err()
 			}
-			if !node.isFallback || i == 0 { // the nodes before it may have left too little time for a far one
+			isFar := node.isFallback && i > 0                                 // the nodes before it may have left too little time
+			hasWaited := asked.goesOn != nil && silent.sent && !silent.closed // its watch judges the node
+			if !isFar && !hasWaited {
 				node.setFailed(time.Now().Add(leftAlone))
 			}
 			if silent.wasIdle && isOnlyAddress(node, nodes) {
@@ -80,7 +86,15 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		}
 		node.noteTrouble(told)
 		c.failovers.Add(1)
-		if asked.once && mayBeCharged {
+		if asked.goesOn != nil {
+			if !time.Now().Before(ends) || !asked.goesOn() {
+				break
+			}
+			for _, a := range asked.attempts {
+				c.courier.change(func(b *backlog, now time.Time) { b.replace(a, now) })
+			}
+			asked.attempts = nil
+		} else if asked.once && mayBeCharged {
 			mayGoOn := silent.sent && silent.closed && i+1 < len(nodes) && len(asked.parts) <= 1
 			if !mayGoOn || !c.shareHasCrashed(ctx, asked.limit, node, nodes[i+1], time.Until(ends)/3) {
 				break
@@ -113,9 +127,6 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 		patience /= 2
 	}
 	words := asked.words[:len(asked.words):len(asked.words)]
-	if asked.wait > 0 {
-		words = append(words, "WAIT", strconv.FormatInt(waiting.Milliseconds(), 10))
-	}
 	var late *lateAnswer
 	if tried != nil {
 		if tried.namesSlot {
@@ -124,16 +135,20 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 		if tried.isNamed {
 			words = append(words, "CALL", tried.name)
 		}
-		late = &lateAnswer{asked.holds, c.serves(asked), &tried.isServed, func(answer any) {
+		late = &lateAnswer{holds: asked.holds, serves: c.serves(asked), isServed: &tried.isServed, waits: asked.wait > 0}
+		if since := tried.sent; late.waits && len(c.nodes) > 1 {
+			late.isLost = func() bool { return n.isLost(since, c.options) }
+		}
+		late.hear = func(answer any) {
 			c.reportUnheard(n, tried.parts, answer)
 			c.courier.change(func(b *backlog, now time.Time) {
 				n.learnRelease(tried, answer)
 				b.hear(tried, answer, now)
 			})
-		}}
+		}
 	}
 	var answer any = unsent{}
-	for tries := 0; tries < 2 && answer == (unsent{}); tries++ { // its connection was closed meanwhile
+	for tries := 0; tries < 2 && answer == (unsent{}); tries++ { // its connection was closed or taken meanwhile
 		connection := n.connection(c.options, patience, asked.wait > 0)
 		isNew, isIdle := connection.age()
 		if isIdle || isNew && (asked.once || tried != nil) && (hasNext || !n.failed().IsZero()) {
@@ -141,6 +156,7 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 			if isIdle {
 				pinging = (left - waiting) / 2
 			}
+			pinging = longer(pinging, shorter(waiting/4, watching)) // many calls that wait may open their connections at once
 			switch pong := connection.ping(ctx, pinging).(type) {
 			case unsent:
 				continue
@@ -162,15 +178,16 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 			}
 		}
 		c.fetchRoute(connection, n, asked.limit, patience)
+		sending := words
+		if asked.wait > 0 {
+			waiting = longer(0, time.Until(*ends)-asked.timeout)
+			sending = append(sending, "WAIT", strconv.FormatInt(waiting.Milliseconds(), 10))
+		}
 		answering := waiting + patience
 		if asked.once {
 			answering = time.Until(*ends)
 		}
-		sent := connection.send(words, late)
-		if asked.wait > 0 {
-			connection.stayAlone()
-		}
-		answer = connection.await(ctx, sent, answering)
+		answer = connection.await(ctx, connection.send(sending, late), answering)
 	}
 	if answer == (unsent{}) {
 		return silence{}

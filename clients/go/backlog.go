@@ -197,6 +197,14 @@ func (b *backlog) hear(a *attempt, answer any, now time.Time) {
 	}
 }
 
+// replace: another attempt serves its call, and must not wait for a slot that this one holds.
+func (b *backlog) replace(a *attempt, now time.Time) {
+	a.isServed.Store(false)
+	if b.giveUp(a, now, false); a.answer == nil {
+		b.hear(a, silence{sent: true}, now)
+	}
+}
+
 // hold notes that the call runs until end.
 func (b *backlog) hold(name string, now time.Time) {
 	if call := b.find(name); call != nil && call.copies == 0 {

@@ -107,6 +107,7 @@ type Client struct {
 	warning                         rareWarning
 	courier                         courier
 	undecided, failovers, unsettled atomic.Int64
+	closings                        atomic.Int64 // Close ends the calls that wait
 	lacksAllUntil                   atomic.Int64 // in Unix nanoseconds: a node does not know BRIGADE.ACQUIREALL
 }
 
@@ -277,6 +278,7 @@ func (c *Client) Counts() Counts {
 
 // Close waits for a few seconds at most, until settlements and reports have reached the nodes. Call it before the program ends.
 func (c *Client) Close() {
+	c.closings.Add(1)
 	for _, target := range c.reports.targets() {
 		c.report(target)
 	}
@@ -335,7 +337,15 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, []
 	if c.routes != nil {
 		first = c.routes.owner(asked.limit, asked.key, now)
 	}
-	node, answer, err := c.ask(ctx, c.inOrder(first), asked)
+	var node *node
+	var answer []any
+	var err error
+	if asked.wait > 0 {
+		node, answer, err = c.askWhileWaiting(ctx, first, asked)
+		now = time.Now()
+	} else {
+		node, answer, err = c.ask(ctx, c.inOrder(first, true), asked)
+	}
 	if answer != nil && c.routes != nil {
 		c.routes.decided(asked.limit)
 	}
@@ -364,8 +374,8 @@ func (c *Client) fetchRoute(connection *connection, n *node, limit string, patie
 }
 
 // inOrder puts the key's owner first, and nodes that failed last, but for one request after leftAlone, which finds out how
-// they are.
-func (c *Client) inOrder(owner *node) []*node {
+// they are. One that waits would tell that too late.
+func (c *Client) inOrder(owner *node, probes bool) []*node {
 	now := time.Now()
 	type ranked struct {
 		node   *node
@@ -387,7 +397,7 @@ func (c *Client) inOrder(owner *node) []*node {
 		return time.Time{}
 	}
 	sort.SliceStable(ranks, func(i, j int) bool { return rank(ranks[i]).Before(rank(ranks[j])) })
-	if !ranks[0].failed.IsZero() {
+	if probes && !ranks[0].failed.IsZero() {
 		ranks[0].node.setFailed(now.Add(leftAlone))
 	}
 	nodes := make([]*node, len(ranks))

@@ -40,6 +40,8 @@ type lateAnswer struct {
 	serves   bool         // its call is let in if no answer comes
 	isServed *atomic.Bool // the program goes on with it
 	hear     func(any)    // gets it, or a silence if it is lost; called with the connection's mutex
+	waits    bool         // for tokens, so no request may be sent behind it
+	isLost   func() bool  // its node has stopped answering; nil: it is not watched
 }
 
 type request struct {
@@ -47,6 +49,10 @@ type request struct {
 	late   *lateAnswer // nil: it is no acquire
 	bytes  []byte      // while its connection opens
 	ended  bool
+}
+
+func (r *request) waits() bool {
+	return r.late != nil && r.late.waits
 }
 
 func (r *request) end(answer any) {
@@ -178,7 +184,8 @@ func (c *connection) send(words []string, late *lateAnswer) *request {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	r := &request{answer: make(chan any, 1), late: late}
-	if c.closed || c.expiry != nil {
+	// Two goroutines may have chosen this connection at once.
+	if last := len(c.pending) - 1; c.closed || c.expiry != nil || last >= 0 && c.pending[last].waits() {
 		if c.refused != nil {
 			r.end(c.refused)
 		} else {
@@ -187,6 +194,7 @@ func (c *connection) send(words []string, late *lateAnswer) *request {
 		return r
 	}
 	c.pending = append(c.pending, r)
+	c.alone = c.alone || r.waits() // the answer to a login or a route may have ended that
 	if c.conn == nil {
 		r.bytes = encode(words)
 		return r
@@ -201,8 +209,11 @@ func (c *connection) send(words []string, late *lateAnswer) *request {
 // await returns the answer, or a silence.
 func (c *connection) await(ctx context.Context, r *request, patience time.Duration) any {
 	for {
-		due := time.Now().Add(patience)
-		timer := time.NewTimer(patience)
+		due, step := time.Now().Add(patience), patience
+		if r.late != nil && r.late.isLost != nil {
+			step = shorter(step, watching)
+		}
+		timer := time.NewTimer(step)
 		select {
 		case answer := <-r.answer:
 			timer.Stop()
@@ -221,7 +232,11 @@ func (c *connection) await(ctx context.Context, r *request, patience time.Durati
 			})
 			return <-r.answer
 		case <-timer.C:
-			if patience = time.Since(due); patience > late { // the answer may be there already: the time is not the node's fault
+			if step < patience {
+				if patience -= step; !r.late.isLost() {
+					continue
+				}
+			} else if patience = time.Since(due); patience > late { // the answer may be there already: the time is not the node's fault
 				continue
 			}
 		}
@@ -354,13 +369,6 @@ func (c *connection) load() (int, bool) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	return len(c.pending), !c.closed && !c.alone && c.refused == nil && !c.leaves && (len(c.pending) == 0 || !c.pending[0].ended)
-}
-
-// stayAlone is needed because the answer to a login or a route may have ended that before the waiting request was sent.
-func (c *connection) stayAlone() {
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	c.alone = len(c.pending) > 0
 }
 
 func (c *connection) isClosed() bool {

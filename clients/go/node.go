@@ -20,6 +20,7 @@ type node struct {
 	failedUntil time.Time // zero: it answered last time
 	trouble     string    // why it last gave no decision
 	connections []*connection
+	watch       watch
 
 	// In Unix nanoseconds: its release does not know the option SLOT, or CALL.
 	oldUntil, unnamedUntil atomic.Int64

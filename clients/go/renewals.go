@@ -22,7 +22,7 @@ func (c *Client) Renew(ctx context.Context, decision Decision) (time.Duration, e
 			giver = n
 		}
 	}
-	_, answer, err := c.ask(ctx, c.inOrder(giver), &command{words: []string{"BRIGADE.RENEW", decision.Reservation}, timeout: settling})
+	_, answer, err := c.ask(ctx, c.inOrder(giver, true), &command{words: []string{"BRIGADE.RENEW", decision.Reservation}, timeout: settling})
 	if answer == nil {
 		return 0, err
 	}

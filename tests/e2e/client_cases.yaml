@@ -75,6 +75,28 @@ faults:
   - {fault: cancelled, answer: {cancelled: true}, left: {once-slots: 1000}}
   - {fault: cancelled, with: {reserve: true}, answer: {cancelled: true}, left: {once-quota: 1000}}
 
+# One call with `wait_ms` and a new key meets a fault, and must be admitted by a node all the same. It costs 100 of 1,000 tokens.
+# `outage`: every connection is closed for a while. `unavailable` passes after a while, too. The other fields are as above.
+waits:
+  - {fault: dropped, left: {wait-rate: 900}}
+  - {fault: dropped, left: {wait-quota: 900}}
+  - {fault: crash, left: {wait-bill: 900, wait-quota: 900}}
+  - {fault: crash, fallback: true, left: {wait-bill: 900}}
+  - {fault: outage, undecided: admit, left: {wait-bill: 900, wait-quota: 900}}
+  - {fault: unavailable, undecided: refuse, left: {wait-quota: 900}}
+  # A rate may be charged twice, but a strict quota bills once, and no slot stays behind.
+  - {fault: lost, left: {wait-rate: 800}}
+  - {fault: lost, undecided: admit, left: {wait-bill: 900}}
+  - {fault: lost, with: {id: order 6}, left: {wait-bill: 900}}
+  - {fault: lost, with: {reserve: true}, settle: 30, left: {wait-bill: 970}}
+  - {fault: uncertain, left: {wait-bill: 900}}
+  - {fault: uncertain, left: {wait-rate: 800, wait-bill: 900}}
+  - {fault: lost, scope: true, left: {wait-bill: 900}}
+  - {fault: lost, scope: true, left: {wait-slots: 900}}
+  # It leaves a node that answers nothing, whatever that does when it wakes.
+  - {fault: frozen, undecided: admit, left: {wait-bill: 900}}
+  - {fault: frozen late, scope: true, left: {wait-slots: 900}}
+
 # A visit to a shop of billing_shops/, whose middleware reserves 100 of one quota, and takes 1 of another whatever happens.
 # `billed` is what the first must count. The acquire may meet a `fault`, and a visitor who `leaves` hangs up after the first byte.
 visits:

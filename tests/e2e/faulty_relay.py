@@ -20,7 +20,8 @@ class Fault:
     place of the answer. uncertain: the answer is replaced by -UNCERTAIN. crash: the relay ends, and the request never arrives.
     late crash: the relay ends in place of the answer. late loss: the connection is closed at release(), in place of the answer.
     dropped: the connection is closed, and the request never arrives. unavailable, rejected: the relays answer -UNAVAILABLE or
-    -ERR by themselves, the first until release().
+    -ERR by themselves, the first until release(). frozen: the relay answers nothing more until release(), on any connection.
+    frozen late: the same, after the node has decided.
     """
 
     def __init__(self, kind: str) -> None:
@@ -59,6 +60,8 @@ class Relays:
         self.greets.set()
         self.is_down = False  # connections are closed at their next command
         self.unreachable: set[str] = set()  # the same, for the relays with these addresses
+        self.hung_up = 0  # connections that were closed for either reason
+        self._frozen: dict[str, Fault] = {}  # by address
         self.rejects_call = self.rejects_slot = self.rejects_several = False  # as a node of an earlier release does
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
         self._servers = [socket.create_server((HOST, 0)) for _ in targets]
@@ -86,7 +89,10 @@ class Relays:
             answers, address, is_remote = node.makefile("rb"), f"{HOST}:{client.getsockname()[1]}", False
             for command in _values(client.makefile("rb")):
                 if self.is_down or address in self.unreachable:
+                    self.hung_up += 1
                     break
+                if address in self._frozen:
+                    self._frozen[address].released.wait(PATIENCE)
                 self.commands.append(command)
                 if b"BRIGADE.SETTLE" in command:
                     self.settles.wait(PATIENCE)
@@ -114,7 +120,9 @@ class Relays:
                         self.faults.append(fault)
                     client.sendall(INSTEAD[kind])
                     continue
-                if kind == "stalled":
+                if kind in ("frozen", "frozen late"):
+                    self._frozen[address] = fault
+                if kind in ("stalled", "frozen"):
                     fault.released.wait(PATIENCE)
                 if self.rejects_slot and b"\r\nSLOT\r\n" in command:
                     client.sendall(b"-ERR unknown option 'SLOT'; expected BRIGADE.ACQUIRE limit\r\n")
@@ -124,6 +132,8 @@ class Relays:
                     continue
                 node.sendall(command)
                 answer = next(_values(answers), b"")
+                if not answer:  # the node has ended
+                    break
                 self.exchanges.append(Exchange(address, is_remote, command, answer))
                 is_remote = is_remote or b"\r\nREMOTE\r\n" in command
                 if answer.startswith(b"*"):
@@ -131,7 +141,7 @@ class Relays:
                 if fault:
                     fault.answer = answer
                     fault.answered.set()
-                if kind in ("late", "late loss"):
+                if kind in ("late", "late loss", "frozen late"):
                     fault.released.wait(PATIENCE)
                 if kind == "late crash":
                     _end(server)

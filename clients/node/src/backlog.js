@@ -200,6 +200,16 @@ class Backlog {
   }
 
   /**
+   * Another attempt serves its call, and must not wait for a slot that this one holds.
+   * @param {Attempt} attempt
+   * @param {number} now
+   */
+  replace(attempt, now) {
+    this.giveUp(attempt, now, false);
+    if (attempt.answer === undefined) this.hear(attempt, new Silence(true, false), now);
+  }
+
+  /**
    * The call runs until end().
    * @param {string} name
    * @param {number} now

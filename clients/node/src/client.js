@@ -1,5 +1,6 @@
 'use strict';
 const {setImmediate} = require('node:timers');
+const {setTimeout: sleep} = require('node:timers/promises');
 const {addressKey} = require('./addresses');
 const {Attempt} = require('./backlog');
 const {Call, OVERLOADED, RefusedError} = require('./calls');
@@ -13,9 +14,9 @@ const {Renewal} = require('./renewals');
 const {Reports} = require('./reports');
 const {Failure, Silence, encode} = require('./resp');
 const {Routes} = require('./routes');
+const {DECIDING_MS, LEFT_ALONE_MS, WATCHING_MS, backOff} = require('./waiting');
 const {RareWarning} = require('./warnings');
 
-const LEFT_ALONE_MS = 2000; // for which a node that failed is asked last
 const CHARGING_MS = 2000; // for a cost that was used already
 
 // The caller's mistake, which every node would answer alike: no such limit, a key that is missing, a wrong token.
@@ -37,6 +38,7 @@ class Client {
   #charges = new Set(); // under way: a caller who does not await one may close at once
   #servesAll; // the program has said that it serves undecided calls
   #toldOfCost = false;
+  #closing = new AbortController(); // close() ends the calls that wait
   #lacksAllUntil = 0; // a node does not know BRIGADE.ACQUIREALL
   #reports = new Reports((address, words) => this.#report(address, words));
 
@@ -198,6 +200,8 @@ class Client {
   // Resolves when the backlog is empty, or after a few seconds.
   async close() {
     if (this.#charges.size > 0) await Promise.allSettled(this.#charges);
+    this.#closing.abort();
+    this.#closing = new AbortController();
     this.#reports.flush();
     for (const node of this.nodes) node.close();
     await new Promise(setImmediate); // the calls that this has ended join the backlog
@@ -247,13 +251,14 @@ class Client {
     const attempts = [];
     let found;
     try {
-      found = await this.#ask(this.#inOrder(now, owner), request, owner, attempts);
+      found = await (request.waitMs > 0 ? this.#askWhileWaiting(request, owner, attempts)
+        : this.#ask(this.#inOrder(now, owner), request, owner, attempts));
       if (!found) {
         const causes = this.nodes.filter(({trouble}) => trouble).map(({address, trouble}) => `${address}: ${trouble}`).join('; ');
         this.#warning.say(`no node decided, so calls are ${this.admitUndecided ? 'admitted' : 'refused'}: ${causes}`);
       }
       if (!found && request.parts && this.#serves(request)) {
-        if (attempts.length === 0) attempts.push(this.#unsent(request.parts, now));
+        if (attempts.length === 0) attempts.push(this.#unsent(request.parts, request.waitMs > 0 ? performance.now() : now));
         return {calls: this.#giveUp(attempts.splice(-1), true, this.#surelyServes(request))};
       }
     } finally {
@@ -261,6 +266,21 @@ class Client {
     }
     if (found) this.#routes?.decided(request.limit);
     return found ?? {calls: []};
+  }
+
+  // Asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
+  async #askWhileWaiting(request, owner, attempts) {
+    const {signal: closing} = this.#closing;
+    const ends = performance.now() + request.waitMs;
+    let {waitMs} = request;
+    for (let rounds = 0; !closing.aborted; rounds++) {
+      const found = await this.#ask(this.#inOrder(performance.now(), owner, false), {...request, waitMs, closing}, owner, attempts);
+      const left = ends - performance.now();
+      if (found || left <= 0 || closing.aborted) return found;
+      await sleep(Math.min(backOff(rounds), left));
+      waitMs = Math.max(0, ends - performance.now());
+    }
+    return undefined;
   }
 
   #serves({parts}) {
@@ -281,10 +301,11 @@ class Client {
   }
 
   // The first node that answers, and its answer. Each but the last may take half of the time that is left, beside what
-  // the request may wait for tokens. A request that must arrive only once keeps to the node that it was sent to.
+  // the request may wait for tokens. A request that must arrive only once keeps to the node that it was sent to,
+  // unless it waits: then it has `closing`.
   // `attempts` gets those of an acquire that may have arrived, but were not decided.
   async #ask(nodes, request, owner = undefined, attempts = []) {
-    const {limit, parts} = request;
+    const {limit, parts, closing} = request;
     const budget = {left: (request.waitMs ?? 0) + request.timeoutMs};
     for (const [i, node] of nodes.entries()) {
       if (budget.left <= 0) break;
@@ -295,12 +316,14 @@ class Client {
       const attempt = parts && new Attempt(parts, now, node.unnamedUntil <= now, request.once && !parts[0].charge && node.oldUntil <= now);
       const {left} = budget;
       const answer = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
+      if (closing) attempt.sent = Math.max(now, performance.now() - DECIDING_MS);
       const mayBeCharged = answer.sent || answer.code === 'UNCERTAIN';
       if (attempt && mayBeCharged) attempts.push(attempt);
       if (attempt && answer instanceof Failure) attempt.answer = answer;
       if (answer instanceof Silence || answer.code === 'UNAVAILABLE') {
-        // The nodes before it may have left too little time for a far one.
-        if (!(answer instanceof Silence && node.isFallback && i > 0)) node.failedUntil = performance.now() + LEFT_ALONE_MS;
+        const isFar = answer instanceof Silence && node.isFallback && i > 0; // the nodes before it may have left too little time
+        const hasWaited = closing && answer.sent && !answer.closed; // its Watch judges the node
+        if (!isFar && !hasWaited) node.failedUntil = performance.now() + LEFT_ALONE_MS;
         if (answer.moves && nodes.filter((one) => one.isFallback === node.isFallback).length === 1) nodes.splice(i + 1, 0, node);
       } else if (!(answer instanceof Failure)) {
         // A node that takes a report may still be too slow to decide.
@@ -315,7 +338,10 @@ class Client {
       }
       node.trouble = answer.cause ?? answer.text;
       this.counts.failovers++;
-      if (request.once && mayBeCharged) {
+      if (closing) {
+        if (budget.left <= 0 || closing.aborted) break;
+        for (const one of attempts.splice(0)) this.#courier.change((backlog, at) => backlog.replace(one, at));
+      } else if (request.once && mayBeCharged) {
         const mayGoOn = answer.closed && budget.left > 0 && i + 1 < nodes.length && !(parts?.length > 1);
         if (!mayGoOn || !(await this.#shareHasCrashed(limit, node, nodes[i + 1], budget))) break;
       }
@@ -328,20 +354,25 @@ class Client {
     const {limit, waitMs = 0, once, holds} = request;
     const waiting = Math.max(0, budget.left - request.timeoutMs);
     const patience = (budget.left - waiting) / (hasNext ? 2 : 1);
-    const words = waitMs ? [...request.words, 'WAIT', Math.floor(waiting)] : [...request.words];
+    const greeting = Math.min(waiting / 4, WATCHING_MS); // many calls that wait may open their connections at once
+    const words = [...request.words];
     if (attempt?.namesSlot) words.push('SLOT', attempt.name);
     if (attempt?.isNamed) words.push('CALL', attempt.name);
-    const bytes = encode(words); // may throw: then no connection waits for an answer
+    const command = (ms) => encode(waitMs ? [...words, 'WAIT', Math.floor(Math.max(0, ms))] : words);
+    let bytes = command(waiting); // may throw: then no connection waits for an answer
     const choose = () => node.connection(this.connecting, patience, waitMs > 0, batch);
     let connection = choose();
     let begun = performance.now();
+    let spent = 0;
     const {isIdle} = connection;
     if (isIdle || (connection.isNew && (once || attempt) && (hasNext || node.failedUntil > 0))) {
-      const pinging = isIdle ? (budget.left - waiting) / 2 : patience;
+      const pinging = Math.max(isIdle ? (budget.left - waiting) / 2 : patience, greeting);
       const pinged = connection.ping(pinging, holds ? '' : bytes);
       const {clock} = connection;
       const pong = await pinged;
-      budget.left -= Math.min(connection.clock - clock, pinging);
+      const took = Math.min(connection.clock - clock, pinging);
+      budget.left -= took;
+      if (waitMs > 0) [spent, bytes] = [Math.min(took, waiting), command(waiting - took)];
       if (pong instanceof Failure || pong === LEFT) return pong;
       if (pong instanceof Silence) {
         // A gateway that has forgotten one idle connection has forgotten the others, also those to other nodes.
@@ -355,9 +386,11 @@ class Client {
       connection.ask(encode(['CLIENT', 'ROUTE', limit]), patience)
         .then((reply) => reply instanceof Silence || this.#routes.learn(limit, node, reply));
     }
-    const ms = once ? budget.left : waiting + patience;
-    const late = attempt && {holds, serves: this.#serves(request), isServed: () => this.#surelyServes(request) || attempt.isClaimed,
-      hear: (answer) => this.#hear(node, attempt, answer)};
+    const ms = once ? budget.left : waiting - spent + patience;
+    const watch = waitMs > 0 && this.nodes.length > 1 ? node.watch : undefined;
+    const late = attempt && {holds, serves: this.#serves(request), hear: (answer) => this.#hear(node, attempt, answer),
+      isServed: () => (this.#surelyServes(request) || attempt.isClaimed) && !watch?.hasLost(begun),
+      waits: waitMs > 0, isLost: watch && (() => watch.poll(begun, this.connecting))};
     const answer = await connection.ask(bytes, ms, late);
     budget.left -= Math.min(performance.now() - begun, ms); // more is the time of a program that was busy
     return answer;
@@ -386,11 +419,11 @@ class Client {
   }
 
   // The owner comes first. Nodes that failed come last, but for one request after LEFT_ALONE_MS, which finds out how
-  // they are.
-  #inOrder(now, owner) {
+  // they are. One that waits would tell that too late.
+  #inOrder(now, owner, probes = true) {
     const rank = (node) => (node.failedUntil > now ? node.failedUntil : node === owner ? -1 : 0);
     const nodes = [...this.nodes].sort((a, b) => rank(a) - rank(b));
-    if (nodes[0].failedUntil) nodes[0].failedUntil = now + LEFT_ALONE_MS;
+    if (probes && nodes[0].failedUntil) nodes[0].failedUntil = now + LEFT_ALONE_MS;
     return nodes;
   }
 }

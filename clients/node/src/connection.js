@@ -3,6 +3,7 @@ const net = require('node:net');
 const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
 const tls = require('node:tls');
 const {Failure, Silence, decode, encode} = require('./resp');
+const {WATCHING_MS, Watch} = require('./waiting');
 
 // To one node. Requests share them when there are more: a thousand at once must not open a thousand.
 const CONNECTIONS_MAX = 16;
@@ -24,6 +25,7 @@ class Connection {
   #timer; // undefined: the clock stands still, since nothing is awaited
   #clock = 0; // milliseconds in which answers could be read
   #tickedAt = 0;
+  #stepMs = STEP_MS; // longer while a request waits for tokens: thousands may
   #opening; // the timer that ends it unless it opens
   #openedAt;
   #heardAt; // the time of the latest answer
@@ -89,6 +91,7 @@ class Connection {
   // The answer, or a Silence. All requests of one turn of the event loop are written together. An acquire has `late`:
   // {hear, holds, serves, isServed}. hear() gets the answer if nobody waits for it any more, or a Silence if it is lost. `holds`: that
   // answer may call for a settlement. `serves`: the call is let in if no answer comes. isServed(): the program goes on with it.
+  // If it waits for tokens, it also has `waits`, and perhaps isLost(): its node has stopped answering.
   ask(bytes, ms, late) {
     return new Promise((resolve) => {
       if (this.closed) return resolve(new Silence(false, false));
@@ -155,17 +158,19 @@ class Connection {
   // not read the answers, and must not take its nodes for dead.
   #tick() {
     const now = performance.now();
-    this.#clock += Math.min(now - this.#tickedAt, STEP_MS);
+    this.#clock += Math.min(now - this.#tickedAt, this.#stepMs);
     this.#tickedAt = now;
     let next = Infinity;
     for (const request of this.pending) {
-      if (request.until <= this.#clock) this.#end(request, new Silence(this.isOpen, false));
+      if (request.until <= this.#clock || request.late?.isLost?.()) this.#end(request, new Silence(this.isOpen, false));
       else next = Math.min(next, request.until);
     }
     if (!this.isOpen) this.pending = this.pending.filter(({answered}) => !answered); // they are never sent
     if (this.pending.length === 0) this.#rest();
     if (this.pending.length > 0 && this.pending.every(({answered}) => answered)) return this.#abandon();
-    const wait = Math.min(next - this.#clock, STEP_MS);
+    const waits = this.isOpen && this.pending[0]?.late?.waits;
+    this.#stepMs = waits ? Math.max(STEP_MS, Math.min((next - this.#clock) / 8, WATCHING_MS)) : STEP_MS;
+    const wait = Math.min(next - this.#clock, this.#stepMs);
     this.#timer = this.pending.length > 0 ? setTimeout(() => this.#tick(), Math.ceil(wait)) : undefined;
   }
 
@@ -213,6 +218,10 @@ class Connection {
   }
 
   #rest() {
+    if (this.#stepMs > STEP_MS) {
+      clearTimeout(this.#timer);
+      [this.#timer, this.#stepMs] = [undefined, STEP_MS];
+    }
     this.alone = false;
     this.socket.unref(); // an idle connection keeps no program from ending
   }
@@ -241,6 +250,7 @@ class Node {
     this.oldUntil = 0; // its release does not know the option SLOT
     this.unnamedUntil = 0; // nor CALL
     this.openingMs = 0; // that its latest connection took
+    this.watch = new Watch(this);
     this.connections = [];
   }
 

@@ -143,6 +143,12 @@ class Backlog:
             if not call.copies or call.words(now)[:1] == ["BRIGADE.SETTLE"]:  # a second report would add to a plain quota's error
                 self._add_call(call, now)
 
+    def replace(self, attempt: Attempt, now: float) -> None:
+        """Another attempt serves its call, and must not wait for a slot that this one holds."""
+        self.give_up(attempt, now, served=False)
+        if attempt.answer is None:
+            self.hear(attempt, Silence(sent=True, closed=False), now)
+
     def hold(self, name: str, now: float) -> None:
         """The call runs until end()."""
         if isinstance(call := self._jobs.get(name), _Call) and not call.copies:

@@ -17,12 +17,12 @@ from ._keys import key_bytes
 from ._limits import Limits
 from ._outcomes import OVERLOADED
 from ._reports import Reports
-from ._requests import Ask, Charge, Part, Silence
+from ._requests import WATCHING, Ask, Charge, Part, Silence
 from ._resp import Failure
 from ._routes import Routes
+from ._waiting import DECIDING, LEFT_ALONE, Watch, back_offs
 from ._warnings import RareWarning
 
-LEFT_ALONE = 2.0  # seconds for which a node that failed is asked last
 SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
 CHARGING = 2.0  # seconds for a cost that was used already
 OLD_NODE = 60.0  # seconds for which a node that rejected the option CALL or SLOT, or BRIGADE.ACQUIREALL, is asked without it
@@ -96,6 +96,7 @@ class Node:
         self.old_until = 0.0  # its release does not know the option SLOT
         self.unnamed_until = 0.0  # nor CALL
         self.opening_took = 0.0  # AsyncClient: seconds, for its latest connection
+        self.watch = Watch(self)
         self.connections = []  # Client: those that wait for a request
 
     def learn_release(self, attempt, answer):
@@ -128,6 +129,7 @@ class Request(typing.NamedTuple):
     parts: tuple = ()  # of an acquire
     holds: bool = False  # its answer is likely to call for a settlement
     hurried: bool = False  # it may have too little time to judge a node by
+    goes_on: object = None  # of a call that waits: a function that says whether it may ask again
 
 
 class _Default(str):
@@ -252,7 +254,11 @@ class BaseClient:
         if self._reports.add(target, outcome, seconds):
             self._report_later(target)
 
-    # Generators: they yield an Ask and are sent the node's answer, or a Silence. _run() does what they ask.
+    def _closings(self):
+        """Changes whenever close() ends the calls that wait."""
+        return 0
+
+    # Generators: they yield an Ask and are sent the node's answer, or a Silence; or seconds to sleep. _run() does what they ask.
 
     def _acquire(self, limit, key, cost, wait_ms=0, priority=None, reserve=False, id=None, charge=False):
         part = Part(limit, _optional_key(key), 1 if cost is None else cost, priority, reserve, _optional_key(id), charge)
@@ -325,7 +331,11 @@ class BaseClient:
         owner = self._routes and self._routes.owner(request.limit, request.key, now)
         attempts, is_charge = [], bool(request.parts) and request.parts[0].charge
         try:
-            node, answer = yield from self._ask(self._in_order(now, owner), request, owner, attempts)
+            if request.wait > 0:
+                node, answer = yield from self._ask_while_waiting(request, owner, attempts)
+                now = time.monotonic()
+            else:
+                node, answer = yield from self._ask(self._in_order(now, owner), request, owner, attempts)
         except BaseException as error:
             self._give_up(attempts, is_charge and not isinstance(error, RequestError))
             raise
@@ -339,6 +349,19 @@ class BaseClient:
         if self._routes:
             self._routes.decided(request.limit)
         return node, answer
+
+    def _ask_while_waiting(self, request, owner, attempts):
+        """Asks the nodes round after round, each time for the wait that is left."""
+        ends, closings = time.monotonic() + request.wait, self._closings()
+        request = request._replace(goes_on=lambda: self._closings() == closings)
+        sleeps = back_offs(ends)
+        while request.goes_on():
+            node, answer = yield from self._ask(self._in_order(time.monotonic(), owner, probes=False), request, owner, attempts)
+            if node or not request.goes_on() or (seconds := next(sleeps, None)) is None:
+                return node, answer
+            yield seconds
+            request = request._replace(wait=max(0.0, ends - time.monotonic()))
+        return None, None
 
     def _serves(self, request):
         return self._admit_undecided or request.parts[0].charge
@@ -422,7 +445,8 @@ class BaseClient:
 
     def _ask(self, nodes, request, owner=None, attempts=None):
         """The first node that answers, and its answer. Each but the last may take half of the time that is left, beside
-        what the request may wait for tokens. A request that must arrive only once keeps to the node that it was sent to.
+        what the request may wait for tokens. A request that must arrive only once keeps to the node that it was sent to,
+        unless it waits.
         `attempts` gets those of an acquire that may have arrived, but were not decided."""
         left = request.wait + request.timeout
         nodes = list(nodes)
@@ -440,6 +464,8 @@ class BaseClient:
                 attempts.append(attempt)
             ask = self._try(node, request, left, i + 1 < len(nodes), batch, attempt)
             answer = yield ask
+            if request.goes_on:
+                attempt.sent = max(begun, time.monotonic() - DECIDING)
             if attempt and isinstance(answer, Failure) and answer.code == "UNCERTAIN":
                 attempt.answer = answer
             elif attempt and not (isinstance(answer, Silence) and answer.sent):
@@ -458,7 +484,9 @@ class BaseClient:
             allowed = ask.answering if not silent or answer.sent else ask.pinging if answer.was_idle else ask.connecting
             left -= min(time.monotonic() - begun, allowed)
             if silent or answer.code == "UNAVAILABLE":
-                if not (silent and node.is_fallback and i):  # the nodes before it may have left too little time for a far one
+                is_far = silent and node.is_fallback and i  # the nodes before it may have left too little time
+                has_waited = silent and request.goes_on and answer.sent and not answer.closed  # its Watch judges the node
+                if not (is_far or has_waited):
                     node.failed_until = time.monotonic() + LEFT_ALONE
                 if (answer.was_idle if silent else answer.moves) and sum(one.is_fallback == node.is_fallback for one in nodes) == 1:
                     nodes.insert(i + 1, node)
@@ -466,7 +494,13 @@ class BaseClient:
                 raise RequestError(answer)
             node.trouble = answer.cause if silent else str(answer)
             self._count("failovers")
-            if request.once and (answer.sent if silent else answer.code == "UNCERTAIN"):
+            if request.goes_on:
+                if left < request.timeout / 4 or not request.goes_on():  # less is too little for another node
+                    break
+                with self._backlog() as backlog:
+                    while attempts:
+                        backlog.replace(attempts.pop(), time.monotonic())
+            elif request.once and (answer.sent if silent else answer.code == "UNCERTAIN"):
                 begun = time.monotonic()
                 may_go_on = silent and answer.closed and left > 0 and i + 1 < len(nodes) and len(request.parts) <= 1
                 if not (may_go_on and (yield from self._share_has_crashed(request.limit, node, nodes[i + 1], left / 3))):
@@ -478,17 +512,20 @@ class BaseClient:
         now = time.monotonic()
         waiting = max(0.0, left - request.timeout)
         patience = (left - waiting) / (2 if has_next else 1)
-        words = request.words + ["WAIT", int(waiting * 1000)] if request.wait else request.words
+        greeting = min(waiting / 4, WATCHING)  # many calls that wait may open their connections at once
+        words, is_watched = request.words, request.wait > 0 and len(self._nodes) > 1
         route = request.limit if self._routes and not node.is_fallback and self._routes.begin_query(request.limit, node, now) else None
         charge = None
         if attempt:
             words = words + ["SLOT", attempt.name] * attempt.names_slot + ["CALL", attempt.name] * attempt.is_named
             charge = Charge(has_next or node.failed_until > 0, functools.partial(self._hear, node, attempt), request.holds,
-                            self._serves(request), lambda: self._surely_serves(request) or attempt.is_claimed)
+                            self._serves(request),
+                            lambda: (self._surely_serves(request) or attempt.is_claimed) and not (is_watched and node.watch.has_lost(now)))
         elif request.once:
             charge = Charge(has_next or node.failed_until > 0, None, False, False)
-        return Ask(node, words, patience, left if request.once else waiting + patience, request.wait > 0, route, batch, charge,
-                   pinging=(left - waiting) / 2)
+        return Ask(node, words, max(patience, greeting), left if request.once else waiting + patience, request.wait > 0, route, batch,
+                   charge, pinging=max((left - waiting) / 2, greeting), wait=waiting if request.wait else None,
+                   is_lost=functools.partial(node.watch.poll, now, self._spawn) if is_watched else None)
 
     def _share_has_crashed(self, limit, node, other, seconds):
         """Whether the node refuses connections, and the limit is still spread: then the node has forwarded nothing."""
@@ -500,15 +537,15 @@ class BaseClient:
         peeked = yield Ask(other, ["BRIGADE.PEEK", limit, "COST", 0], seconds, seconds)
         return isinstance(peeked, list) and peeked[3] == "local"
 
-    def _in_order(self, now, owner):
+    def _in_order(self, now, owner, probes=True):
         """The owner comes first. Nodes that failed come last, but for one request after LEFT_ALONE, which finds out how they
-        are."""
+        are. One that waits would tell that too late."""
         nodes = self._nodes.copy()
         if owner:
             nodes.remove(owner)
             nodes.insert(0, owner)
         nodes.sort(key=lambda node: node.failed_until if node.failed_until > now else 0.0)
-        if nodes[0].failed_until:
+        if probes and nodes[0].failed_until:
             nodes[0].failed_until = now + LEFT_ALONE
         return nodes
 

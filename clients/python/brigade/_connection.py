@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from ._requests import KEEPALIVE, OPENING, TRUSTED
+from ._requests import KEEPALIVE, OPENING, TRUSTED, WATCHING
 from ._resp import decode
 
 STEP = 0.005  # seconds; the shortest that a Clock waits at a time
@@ -27,21 +27,23 @@ class Clock:
     """Counts the seconds that a node was waited for. A step counts as one however late it ends: a program that is busy itself, in
     other threads or greenlets, must not take its nodes for dead."""
 
-    def __init__(self) -> None:
-        self._spent = 0.0
+    def __init__(self, is_lost: Callable[[], bool] | None = None) -> None:
+        """`is_lost` is asked after each step, and ends the wait early."""
+        self.spent = 0.0
+        self._is_lost = is_lost
 
     def wait(self, until: float, step: Callable[[float], Result]) -> Result:
         """Repeats `step` while it raises TimeoutError after the seconds that it is given."""
         while True:
-            begun, seconds = time.monotonic(), max(0.001, min(until - self._spent, max(STEP, until / 8)))
+            begun, seconds = time.monotonic(), max(0.001, min(until - self.spent, max(STEP, until / 8), WATCHING))
             try:
                 result = step(seconds)
             except TimeoutError:
-                self._spent += seconds
-                if self._spent >= until:
+                self.spent += seconds
+                if self.spent >= until or (self._is_lost and self._is_lost()):
                     raise
             else:
-                self._spent += min(time.monotonic() - begun, seconds)
+                self.spent += min(time.monotonic() - begun, seconds)
                 return result
 
 

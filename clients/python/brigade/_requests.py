@@ -7,6 +7,7 @@ LISTENING = 600.0  # seconds for which a connection is kept for a late answer: a
 OPENING = 5.0  # seconds for which a connection goes on opening, for later calls
 TRUSTED = 1.0  # seconds after its last answer in which a connection gets a request without a PING first
 CLAIMING = 0.05  # seconds in which a program can show that it serves an undecided call, before its request is withdrawn
+WATCHING = 1.0  # seconds between the PINGs to a node at which calls wait, and for their answers
 KEEPALIVE = 30  # seconds after which TCP probes an idle connection, so that gateways remember it
 REMOTE = ["CLIENT", "REMOTE"]  # this server is not the one beside the node; the error of an earlier release does no harm
 
@@ -53,6 +54,12 @@ class Ask(typing.NamedTuple):
     charge: Charge | None = None  # None: it may be repeated
     fresh: bool = False  # it needs a new connection
     pinging: float = 0.0  # seconds for the PING of an idle connection; 0: it gets none
+    wait: float | None = None  # seconds for which the node may keep it
+    is_lost: Callable[[], bool] | None = None  # whether its node has stopped answering; call it at least every WATCHING
+
+    def command(self, spent: float) -> list[object]:
+        """The words, for sending after so many seconds of the try."""
+        return self.words if self.wait is None else [*self.words, "WAIT", int(1000 * max(0.0, self.wait - spent))]
 
     def stays_open(self, *, cancelled: bool, waited: bool = False) -> bool:
         """Whether the connection stays open both ways when nobody waits for the answer. Otherwise the client ends its sending

@@ -9,7 +9,7 @@ from ._base import SETTLING, BaseClient
 from ._calls import AsyncScope
 from ._connection import keep_alive
 from ._reports import COLLECTING
-from ._requests import CLAIMING, LISTENING, OPENING, REMOTE, TRUSTED, Silence
+from ._requests import CLAIMING, LISTENING, OPENING, REMOTE, TRUSTED, WATCHING, Silence
 from ._resp import Failure, decode, encode
 
 # To one node. Requests share them when there are more: a thousand at once must not open a thousand.
@@ -33,6 +33,7 @@ class AsyncClient(BaseClient):
 
     async def _close_pool(self):
         pool = self._pool()
+        pool.closings += 1
         for target in self._reports.targets():
             self._start(self._report(target))
         await pool.close()
@@ -69,6 +70,11 @@ class AsyncClient(BaseClient):
         task.add_done_callback(tasks.discard)
         return task
 
+    _spawn = _start
+
+    def _closings(self):
+        return self._pool().closings
+
     def _report_later(self, target):
         asyncio.get_running_loop().call_later(COLLECTING, self._start, self._report(target))
 
@@ -87,7 +93,10 @@ class AsyncClient(BaseClient):
                 ask = steps.send(answer)
             except StopIteration as end:
                 return end.value
-            request = encode(ask.words)  # may raise: then no connection waits for an answer
+            if isinstance(ask, float):
+                answer = await asyncio.sleep(ask)
+                continue
+            request = encode(ask.command(0))  # may raise: then no connection waits for an answer
             connection, seconds = pool.connection(ask), ask.answering
             is_idle = ask.pinging > 0 and connection.is_idle()
             if is_idle or ask.charge and ask.charge.checks_new and connection.heard_at is None:
@@ -100,6 +109,7 @@ class AsyncClient(BaseClient):
                 if isinstance(answer, (Silence, Failure)):
                     continue
                 seconds -= connection.clock - begun
+                request = encode(ask.command(connection.clock - begun)) if ask.wait else request
                 connection = connection if connection.is_free() else pool.connection(ask)
                 connection.alone = ask.alone
             if pool.in_flight and ask.batch is not None:  # a lone caller does not wait for the end of the turn
@@ -111,6 +121,7 @@ class AsyncClient(BaseClient):
             try:
                 answer = await reply
             except asyncio.CancelledError:
+                connection.hurry()
                 if reply.done() and not reply.cancelled() and isinstance(reply.result(), list):  # it came just before
                     connection.give_back(ask, reply.result())
                 raise
@@ -134,6 +145,7 @@ class _Pool:
         self.tasks = set()  # settlements and reports; the loop keeps only weak references
         self.in_flight = 0  # requests
         self.closer = None
+        self.closings = 0
 
     def connection(self, ask):
         if ask.batch is not None:
@@ -185,7 +197,7 @@ class _Connection(asyncio.Protocol):
         self.leaves = False  # its node is drained or full, or the client has ended its sending side
         self.loop = asyncio.get_running_loop()
         self.clock = 0.0  # seconds in which answers could be read, see _tick()
-        self.ticking = None
+        self.ticking, self.step = None, STEP
         # It ends a connection that does not open, or on which only late answers are awaited.
         self.expiry = self.loop.call_later(max(OPENING, ask.connecting), self.close)
         self.asked_at = 0.0  # on that clock, the latest request
@@ -223,6 +235,12 @@ class _Connection(asyncio.Protocol):
         if self.batch is None:
             self._write()
         return answer
+
+    def hurry(self):
+        """Ends the long steps of a request that waited for tokens."""
+        if self.step > STEP:
+            self.ticking.cancel()
+            self.ticking, self.step = self.loop.call_later(STEP, self._tick), STEP
 
     def gather(self, batch):
         """Collects the requests of this turn of the loop for one write."""
@@ -289,17 +307,20 @@ class _Connection(asyncio.Protocol):
 
     def _tick(self):
         """A step counts as one however late it comes: a program that is busy itself must not take its nodes for dead."""
-        self.ticking = None
-        self.clock += STEP
-        for answer, until, _ in self.pending:
-            if self.clock >= until:
+        self.clock += self.step
+        self.ticking, self.step = None, STEP
+        for answer, until, acquire in self.pending:
+            if self.clock >= until or acquire and acquire.is_lost and acquire.is_lost():
                 _end(answer, Silence(sent=self.transport is not None, closed=False))
         if not self.transport:
             self._forget_ended()
         if self._is_abandoned():
             self._abandon()
         elif self.pending:
-            self.ticking = self.loop.call_later(STEP, self._tick)
+            answer, until, acquire = self.pending[0]
+            if self.transport and acquire and acquire.alone and not answer.done():  # thousands may wait for tokens
+                self.step = max(STEP, min((until - self.clock) / 8, WATCHING))
+            self.ticking = self.loop.call_later(self.step, self._tick)
 
     def _forget_ended(self):
         """Their requests are never sent."""
@@ -334,6 +355,7 @@ class _Connection(asyncio.Protocol):
 
     def data_received(self, data):
         self.heard_at = self.loop.time()
+        self.hurry()
         self.unread += data
         at = 0
         while at < len(self.unread):

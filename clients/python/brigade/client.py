@@ -46,6 +46,10 @@ class Client(BaseClient):
     def _start(self, steps):
         self._run(steps)
 
+    def _spawn(self, steps):
+        with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
+            threading.Thread(target=self._run, args=[steps], daemon=True).start()
+
     def _report_later(self, target):
         timer = threading.Timer(COLLECTING, self._run, [self._report(target)])
         timer.daemon = True
@@ -60,7 +64,7 @@ class Client(BaseClient):
             except StopIteration as end:
                 return end.value
             try:
-                answer = self._exchange(ask)
+                answer = time.sleep(ask) if isinstance(ask, float) else self._exchange(ask)
             except BaseException:
                 steps.close()
                 raise
@@ -70,8 +74,8 @@ class Client(BaseClient):
             for node in self._nodes:
                 node.close()
             self._process = os.getpid()
-        clock = Clock()
-        commands = [ask.words] if ask.route is None else [["CLIENT", "ROUTE", ask.route], ask.words]
+        clock = Clock(ask.is_lost)
+        commands = [ask.command(0)] if ask.route is None else [["CLIENT", "ROUTE", ask.route], ask.command(0)]
         request = b"".join(map(encode, commands))
         if ask.node.connections and not ask.fresh:
             with contextlib.suppress(IndexError):  # another thread took the last one
@@ -92,6 +96,8 @@ class Client(BaseClient):
             connection.open(clock, ask.pinging if is_idle else ask.connecting)
             answer = self._greet(connection, ask, clock, is_idle)
             if answer is None:
+                if ask.wait:  # the greeting has used some of it
+                    request = request.removesuffix(encode(ask.command(0))) + encode(ask.command(clock.spent))
                 sent = True
                 connection.send(encode(REMOTE) + request if marks else request, 1 + marks + (ask.route is not None), clock, ask.answering)
                 if marks:

@@ -76,6 +76,7 @@ final class Driver {
 
     private Client client;
     private List<Decision> reserved;
+    private List<CompletableFuture<Decision>> waiting;
 
     public static void main(String[] arguments) throws Exception {
         Driver driver = new Driver();
@@ -134,6 +135,11 @@ final class Driver {
             case "counts" -> client.counts();
             case "burst" -> Map.of("decided", IntStream.range(0, told.whole("requests", 0))
                     .mapToObj(i -> client.async().acquire(told.request())).toList().stream().filter(one -> one.join().decided()).count());
+            case "begin_waiting" -> {
+                waiting = IntStream.range(0, told.whole("requests", 0)).mapToObj(i -> client.async().acquire(told.request())).toList();
+                yield Map.of();
+            }
+            case "end_waiting" -> Map.of("decisions", waiting.stream().map(CompletableFuture::join).toList());
             case "each" -> each(told);
             case "load" -> load(told);
             default -> throw new IllegalArgumentException(told.text("do"));

@@ -64,6 +64,7 @@ var (
 	background = context.Background()
 	client     *brigade.Client
 	reserved   []brigade.Decision
+	waiting    chan brigade.Decision
 )
 
 func visitor(c call) any {
@@ -167,6 +168,21 @@ func do(c call) (any, error) {
 		return client.Counts(), nil
 	case "burst":
 		return burst(c), nil
+	case "begin_waiting":
+		waiting = make(chan brigade.Decision, c.Requests)
+		for i := 0; i < c.Requests; i++ {
+			go func(asked *brigade.Client, told chan<- brigade.Decision) {
+				decision, _ := asked.Acquire(background, c.Limit, request)
+				told <- decision
+			}(client, waiting)
+		}
+		return struct{}{}, nil
+	case "end_waiting":
+		decisions := make([]brigade.Decision, cap(waiting))
+		for i := range decisions {
+			decisions[i] = <-waiting
+		}
+		return map[string]any{"decisions": decisions}, nil
 	case "each":
 		return each(c), nil
 	case "load":

@@ -7,6 +7,7 @@ const {Client, RequestError, addressKey} = require('../../../clients/node');
 
 let client;
 let reserved;
+let waiting;
 
 const snake = (named) => Object.fromEntries(
   Object.entries(named).map(([name, value]) => [name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), value]));
@@ -32,8 +33,8 @@ const calls = {
   settle: async ({cost, outcome}) => (await Promise.all(reserved.map((one) => client.settle(one, cost, {outcome}))))[0],
   counts: () => client.counts,
   renew: async () => ({holdMs: await client.renew(reserved[0])}),
-  call: ({limit, used, seconds = 0, ...options}) =>
-    client.call(limit, options, (call) => sleep(1000 * seconds, {cost: call.cost = used})),
+  call: ({limit, used, seconds = 0, wait_ms: waitMs, ...options}) =>
+    client.call(limit, {waitMs, ...options}, (call) => sleep(1000 * seconds, {cost: call.cost = used})),
   addresses: ({keys}) => ({keys: keys.map(addressKey)}),
   visitor: ({peer, forwarded_for: forwardedFor, proxies, ipv4_prefix: ipv4Prefix, ipv6_prefix: ipv6Prefix}) =>
     ({key: addressKey(peer, {forwardedFor, proxies, ipv4Prefix, ipv6Prefix})}),
@@ -43,6 +44,12 @@ const calls = {
     const decisions = await Promise.all(Array.from({length: requests}, () => client.acquire(limit)));
     return {decided: decisions.filter(({decided}) => decided).length};
   },
+
+  begin_waiting({limit, requests, wait_ms: waitMs, ...options}) {
+    waiting = Array.from({length: requests}, () => client.acquire(limit, {waitMs, ...options}));
+    return {};
+  },
+  end_waiting: async () => ({decisions: (await Promise.all(waiting)).map(snake)}),
 
   // Asks once for each key; without a limit, by throttle(). Counts the decisions of each node.
   async each({keys, limit, peek, workers = 1}) {

@@ -96,6 +96,15 @@ class Calls:
                 decisions = list(pool.map(self.client.acquire, [limit] * requests))
         return {"decided": sum(decision.decided for decision in decisions)}
 
+    def begin_waiting(self, requests, **options):
+        pool = concurrent.futures.ThreadPoolExecutor(requests)
+        self.waiting = [pool.submit(self.ask, "acquire", **options) for _ in range(requests)]
+        pool.shutdown(wait=False)
+        return {}
+
+    def end_waiting(self):
+        return {"decisions": [vars(one.result()) for one in self.waiting]}
+
     def each(self, keys, limit=None, peek=False, workers=1):
         """Asks once for each key; without a limit, by throttle(). Counts the decisions of each node."""
         call = (self.client.peek if peek else self.client.acquire) if limit else self.client.throttle

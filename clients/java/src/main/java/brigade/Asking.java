@@ -10,20 +10,29 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * Takes one command from node to node until one answers. Each but the last may use half of the time that is left. A command that
- * must arrive only once keeps to the node that it was sent to. Its steps run one after the other, and none blocks.
+ * must arrive only once keeps to the node that it was sent to, unless it waits for tokens: then it asks round after round while its
+ * time lasts. Its steps run one after the other, and none blocks.
  */
 final class Asking<T> {
     // A program's first requests load classes, which can take longer than the timeout. They have time until then.
     private static final long WARM = now() + Background.SECOND;
+    // After a round in which no node decided; it doubles.
+    private static final long BACK_OFF = 50 * Background.MILLISECOND;
+    private static final long BACK_OFF_MAX = Background.SECOND;
+    // A request that has waited can have taken its tokens for so long before its end.
+    private static final long DECIDING = 60 * Background.SECOND;
 
     private final Cluster cluster;
     private final List<Node> nodes;
     private final Executor executor;
     private final CompletableFuture<T> result = new CompletableFuture<>();
     private final long begun = now();
+    private final long closings;
+    private long backOff = BACK_OFF;
     private Attempt undecided; // the latest that may have arrived
     private Command<T> command;
     private long ends;
@@ -35,6 +44,7 @@ final class Asking<T> {
         this.nodes = new ArrayList<>(nodes);
         this.command = command.older() != null && cluster.lacksAcquireAll() ? command.older() : command;
         this.executor = executor;
+        this.closings = cluster.closings();
         this.ends = Math.max(now() + command.timeout(), WARM) + command.effect().waiting();
     }
 
@@ -54,7 +64,11 @@ final class Asking<T> {
     }
 
     private void next() {
-        if (at == nodes.size() || now() >= ends || result.isDone()) {
+        if (at == nodes.size() && goesOn() && waitLeft() > 0) {
+            nextRound();
+            return;
+        }
+        if (at == nodes.size() || now() >= ends || result.isDone() || waits() && !goesOn()) {
             finish(null, null);
             return;
         }
@@ -64,12 +78,36 @@ final class Asking<T> {
                 : new Attempt(parts, now(), node.takesNames(), command.effect().once() && !parts.get(0).charge() && !node.isOld())
                         .served(cluster.surelyServes(parts));
         long left = ends - now();
-        long waiting = Math.max(0, Math.min(left - command.timeout(), command.effect().waiting()));
+        long waiting = waitLeft();
         Turn turn = new Turn(node, attempt, waiting, (left - waiting) / (hasNext() ? 2 : 1));
         send(turn)
                 .thenCompose(told -> told == Connection.UNSENT ? send(turn) : completedFuture(told))
                 .thenAccept(told -> judge(turn, told == Connection.UNSENT ? new Silence(false, false) : told))
                 .exceptionally(this::fail);
+    }
+
+    private boolean waits() {
+        return command.effect().waiting() > 0;
+    }
+
+    private long waitLeft() {
+        return Math.max(0, Math.min(ends - now() - command.timeout(), command.effect().waiting()));
+    }
+
+    private boolean goesOn() {
+        return waits() && now() < ends && !result.isDone() && cluster.closings() == closings;
+    }
+
+    /** The last round begins as the wait ends. */
+    private void nextRound() {
+        long sleep = Math.min(ThreadLocalRandom.current().nextLong(backOff / 2, backOff), waitLeft());
+        backOff = Math.min(2 * backOff, BACK_OFF_MAX);
+        Background.after(sleep, () -> CompletableFuture.runAsync(() -> {
+            nodes.clear();
+            nodes.addAll(cluster.inOrder(node -> false, false));
+            at = 0;
+            next();
+        }, Background.THREADS).exceptionally(this::fail));
     }
 
     /** One node's. Only an acquire has an attempt. */
@@ -82,14 +120,15 @@ final class Asking<T> {
 
     private CompletableFuture<Object> send(Turn turn) {
         Node node = turn.node();
-        boolean waits = command.effect().waiting() > 0;
+        boolean waits = waits();
         Connection connection = node.connection(turn.patience(), waits);
         boolean isIdle = connection.isIdle();
         boolean takes = command.effect().once() || turn.attempt() != null;
         if (!isIdle && !(takes && connection.isNew() && (hasNext() || node.failedUntil() != 0))) {
             return sendOn(connection, turn);
         }
-        long pinging = isIdle && !hasNext() ? turn.patience() / 2 : turn.patience();
+        long greeting = Math.min(turn.waiting() / 4, Watch.WATCHING); // many calls that wait may open their connections at once
+        long pinging = Math.max(isIdle && !hasNext() ? turn.patience() / 2 : turn.patience(), greeting);
         long due = now() + pinging;
         return await(connection.send(List.of("PING"), null), pinging).thenCompose(pong -> {
             if (isIdle && pong instanceof Silence && !result.isDone()) {
@@ -110,8 +149,9 @@ final class Asking<T> {
         }
         Command.Effect effect = command.effect();
         List<String> words = new ArrayList<>(command.words());
-        if (effect.waiting() > 0) {
-            Collections.addAll(words, "WAIT", Long.toString(turn.waiting() / Background.MILLISECOND));
+        long waiting = waitLeft();
+        if (waits()) {
+            Collections.addAll(words, "WAIT", Long.toString(waiting / Background.MILLISECOND));
         }
         Attempt attempt = turn.attempt();
         if (attempt != null && attempt.namesSlot()) {
@@ -121,14 +161,14 @@ final class Asking<T> {
             Collections.addAll(words, "CALL", attempt.name());
         }
         Connection.Late late = attempt == null ? null
-                : new Connection.Late(effect.holds(), cluster.serves(effect.parts()), attempt::isServed,
+                : new Connection.Late(effect.holds(), cluster.serves(effect.parts()), waits(), attempt::isServed,
                         told -> cluster.hear(turn.node(), attempt, told));
         cluster.fetchRoute(connection, turn.node(), command.target().limit(), turn.patience());
         Connection.Sent sent = connection.send(words, late);
-        if (effect.waiting() > 0) {
-            connection.stayAlone();
+        if (waits() && cluster.hasSeveralNodes()) {
+            turn.node().watch().follow(sent, now());
         }
-        return await(sent, effect.once() ? ends - now() : turn.waiting() + turn.patience());
+        return await(sent, effect.once() ? ends - now() : waiting + turn.patience());
     }
 
     private CompletableFuture<Object> await(Connection.Sent sent, long patience) {
@@ -141,6 +181,9 @@ final class Asking<T> {
 
     private void judge(Turn turn, Object told) {
         Node node = turn.node();
+        if (waits()) {
+            turn.attempt().setSent(Math.max(turn.attempt().sent(), now() - DECIDING));
+        }
         if (turn.attempt() != null && mayHaveArrived(told)) {
             giveUp(false);
             undecided = told instanceof Silence ? turn.attempt() : turn.attempt().answered(told);
@@ -158,10 +201,12 @@ final class Asking<T> {
             finish(null, null);
         } else {
             node.setTrouble(silence.cause());
-            if (!node.isFallback() || at == 0) { // the nodes before it may have left too little time for a far one
+            boolean isFar = node.isFallback() && at > 0; // the nodes before it may have left too little time
+            boolean hasWaited = waits() && silence.sent() && !silence.closed(); // its watch judges the node
+            if (!isFar && !hasWaited) {
                 node.setFailed(true);
             }
-            boolean mayHaveCrashed = silence.closed() && hasNext() && command.effect().parts().size() <= 1;
+            boolean mayHaveCrashed = silence.closed() && !waits() && hasNext() && command.effect().parts().size() <= 1;
             if (silence.sent() && command.effect().once() && mayHaveCrashed) {
                 cluster.shareHasCrashed(command.target().limit(), node, nodes.get(at + 1), (ends - now()) / 3)
                         .thenAccept(crashed -> failOver(!crashed)).exceptionally(this::fail);
@@ -211,7 +256,12 @@ final class Asking<T> {
 
     private void failOver(boolean mayBeCharged) {
         cluster.countFailover();
-        at = mayBeCharged && command.effect().once() ? nodes.size() : at + 1;
+        if (undecided != null && goesOn()) {
+            Attempt replaced = undecided;
+            undecided = null;
+            cluster.courier().change(backlog -> backlog.replace(replaced, now()));
+        }
+        at = mayBeCharged && command.effect().once() && !waits() ? nodes.size() : at + 1;
         next();
     }
 
@@ -221,7 +271,7 @@ final class Asking<T> {
         boolean isCancelled = answer == null && result.isDone();
         boolean served = isCancelled ? isCharge : answer == null && cluster.serves(parts);
         if (served && undecided == null) {
-            undecided = cluster.unsent(parts, begun).served(cluster.surelyServes(parts));
+            undecided = cluster.unsent(parts, waits() ? now() : begun).served(cluster.surelyServes(parts));
         }
         if (isCancelled) {
             giveUp(served);

@@ -68,7 +68,7 @@ public final class AsyncClient implements AutoCloseable {
         }
         Command<Long> command = new Command<>(List.of("BRIGADE.RENEW", decision.reservation()), Command.SETTLING, Command.Target.NONE,
                 Command.Effect.NONE, (node, answer) -> answer == null ? 0 : (Long) answer, null);
-        return Asking.start(cluster, cluster.inOrder(node -> node.address().equals(decision.node())), command, executor);
+        return Asking.start(cluster, cluster.inOrder(node -> node.address().equals(decision.node()), true), command, executor);
     }
 
     /** As {@link Client#call}. The call lasts until the future of its work completes. Cancelling the result cancels that future. */

@@ -13,8 +13,8 @@ final class Attempt {
 
     private final String name = PREFIX + Long.toHexString(NAMES.incrementAndGet());
     private final List<Request> parts;
-    private final long sent;
     private final boolean namesSlot;
+    private volatile long sent;
     private volatile boolean isNamed;
     private volatile boolean isServed;
     private volatile Object answer;
@@ -43,6 +43,10 @@ final class Attempt {
 
     long sent() {
         return sent;
+    }
+
+    void setSent(long value) {
+        sent = value;
     }
 
     boolean namesSlot() {

@@ -70,6 +70,14 @@ final class Backlog {
                 .forEach(call -> addCall(call, now));
     }
 
+    /** Another attempt serves its call, and must not wait for a slot that this one holds. */
+    void replace(Attempt attempt, long now) {
+        giveUp(attempt.served(false), now, false);
+        if (attempt.answer() == null) {
+            hear(attempt, new Silence(true, false), now);
+        }
+    }
+
     /** The call runs until {@link #end}. */
     void hold(String name, long now) {
         if (jobs.containsKey(name)) {

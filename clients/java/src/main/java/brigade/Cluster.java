@@ -27,6 +27,7 @@ final class Cluster {
     private final AtomicLong undecided = new AtomicLong();
     private final AtomicLong failovers = new AtomicLong();
     private final AtomicLong unsettled = new AtomicLong();
+    private final AtomicLong closings = new AtomicLong();
     private final Courier courier;
     private final Reports reports = new Reports(this);
     private final RareWarning warning = new RareWarning();
@@ -82,6 +83,15 @@ final class Cluster {
         failovers.incrementAndGet();
     }
 
+    boolean hasSeveralNodes() {
+        return nodes.size() > 1;
+    }
+
+    /** Changes whenever closing ends the calls that wait. */
+    long closings() {
+        return closings.get();
+    }
+
     boolean lacksAcquireAll() {
         return now() < lacksAcquireAllUntil;
     }
@@ -92,11 +102,11 @@ final class Cluster {
 
     <T> CompletableFuture<T> decide(Command<T> command, Executor executor) {
         Node owner = routes == null ? null : routes.owner(command.target().limit(), command.target().key(), now());
-        return Asking.start(this, inOrder(node -> node == owner), command, executor);
+        return Asking.start(this, inOrder(node -> node == owner, command.effect().waiting() <= 0), command, executor);
     }
 
-    /** Puts nodes that failed last, but for one request after a while, which finds out how they are. */
-    List<Node> inOrder(Predicate<Node> comesFirst) {
+    /** Puts nodes that failed last, but for one request after a while, which finds out how they are. One that waits would tell that too late. */
+    List<Node> inOrder(Predicate<Node> comesFirst, boolean probes) {
         record Ranked(Node node, long failedUntil, boolean comesLater) {
         }
 
@@ -107,7 +117,7 @@ final class Cluster {
             ranks.add(new Ranked(node, failedUntil > now ? failedUntil : 0, !comesFirst.test(node)));
         }
         ranks.sort(Comparator.comparingLong(Ranked::failedUntil).thenComparing(Ranked::comesLater));
-        if (ranks.get(0).node().failedUntil() != 0) {
+        if (probes && ranks.get(0).node().failedUntil() != 0) {
             ranks.get(0).node().setFailed(true);
         }
         return ranks.stream().map(Ranked::node).toList();
@@ -223,6 +233,7 @@ final class Cluster {
     }
 
     void close() {
+        closings.incrementAndGet();
         reports.send();
         long ends = now() + Command.SETTLING;
         while (connections().stream().anyMatch(Connection::expectsHolding) && now() < ends) {

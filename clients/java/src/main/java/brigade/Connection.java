@@ -19,7 +19,7 @@ import java.util.function.Consumer;
 
 /** One connection, shared by requests: answers keep their order. Futures are completed outside its lock. */
 final class Connection {
-    /** The answer of a connection that had ended before the request. */
+    /** The answer of a connection that had ended before the request, or has got one that waits for tokens. */
     static final Object UNSENT = new Object();
     /** So many unanswered bytes fit any socket's buffer. */
     static final int BUFFERED = 8192;
@@ -46,9 +46,9 @@ final class Connection {
 
     /**
      * Hears an acquire's answer, or its silence, when nobody waits for it. {@code holds}: it may call for a settlement.
-     * {@code serves}: its call is let in if no answer comes. {@code isServed}: the program goes on with it.
+     * {@code serves}: its call is let in if no answer comes. {@code isServed}: the program goes on with it. {@code waits}: for tokens.
      */
-    record Late(boolean holds, boolean serves, BooleanSupplier isServed, Consumer<Object> hear) {
+    record Late(boolean holds, boolean serves, boolean waits, BooleanSupplier isServed, Consumer<Object> hear) {
     }
 
     /** A request on this connection. */
@@ -80,6 +80,19 @@ final class Connection {
                 timer.cancel(false);
             }
             return answer;
+        }
+
+        /** Ends it as if its time were over. */
+        void abandon() {
+            giveUp(this);
+        }
+
+        boolean isEnded() {
+            return answer.isDone();
+        }
+
+        private boolean waits() {
+            return late != null && late.waits();
         }
 
         /** Does nothing once the request has ended: an undecided call may be served. */
@@ -225,12 +238,13 @@ final class Connection {
         Sent sent = new Sent(late, bytes);
         boolean fits;
         synchronized (this) {
-            if (isClosed || expiry != null) {
+            if (isClosed || expiry != null || !pending.isEmpty() && pending.peekLast().waits()) { // two threads may choose it at once
                 sent.ended = true;
                 sent.answer.complete(refusal != null ? refusal : UNSENT);
                 return sent;
             }
             pending.add(sent);
+            isAlone |= sent.waits(); // the answer to a login or a route may have ended that
             pendingBytes += bytes.length;
             fits = pendingBytes <= BUFFERED;
             if (isOpen) {
@@ -325,11 +339,6 @@ final class Connection {
 
     synchronized void setAlone() {
         isAlone = true;
-    }
-
-    /** The answer to a login or a route may have ended its being alone before the waiting request was sent. */
-    synchronized void stayAlone() {
-        isAlone = !pending.isEmpty();
     }
 
     synchronized boolean isOpen() {

@@ -29,6 +29,7 @@ final class Node {
     private final Options options;
     private final Node remote;
     private final List<Connection> connections = new ArrayList<>();
+    private final Watch watch = new Watch(this);
     private CompletableFuture<InetSocketAddress> lookup;
     private volatile long failedUntil; // 0: it answered last time
     private volatile String trouble; // why it last gave no decision, or null
@@ -52,6 +53,10 @@ final class Node {
     /** The same address as a fallback, whose connections say CLIENT REMOTE. It is for the outcomes of another node's requests. */
     Node remote() {
         return remote;
+    }
+
+    Watch watch() {
+        return watch;
     }
 
     String address() {

@@ -1,0 +1,84 @@
+package brigade
+
+import (
+	"context"
+	"math/rand"
+	"sync"
+	"time"
+)
+
+// What a call with WaitMs needs to outlive its node.
+
+const (
+	watching   = time.Second           // between the PINGs to a node at which calls wait, and for their answers
+	deciding   = time.Minute           // before its end, in which a request that has waited can have taken its tokens
+	backOff    = 50 * time.Millisecond // after a round in which no node decided; it doubles
+	backOffMax = time.Second
+	pings      = 2 // that a node must miss in a row
+)
+
+// askWhileWaiting asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
+func (c *Client) askWhileWaiting(ctx context.Context, owner *node, asked *command) (*node, []any, error) {
+	ends, closings := time.Now().Add(asked.wait), c.closings.Load()
+	asked.goesOn = func() bool { return c.closings.Load() == closings }
+	for most := backOff; asked.goesOn(); most = shorter(2*most, backOffMax) {
+		n, answer, err := c.ask(ctx, c.inOrder(owner, false), asked)
+		left := time.Until(ends)
+		if answer != nil || err != nil || left <= 0 || !asked.goesOn() {
+			return n, answer, err
+		}
+		select {
+		case <-time.After(shorter(most/2+time.Duration(rand.Int63n(int64(most/2))), left)):
+			asked.wait = longer(0, time.Until(ends))
+		case <-ctx.Done():
+			return nil, nil, ctx.Err()
+		}
+	}
+	return nil, nil, nil
+}
+
+func shorter(a, b time.Duration) time.Duration {
+	if a < b {
+		return a
+	}
+	return b
+}
+
+func longer(a, b time.Duration) time.Duration {
+	return -shorter(-a, -b)
+}
+
+// watch finds out whether a node still answers. All calls that wait there share its PINGs.
+type watch struct {
+	mutex       sync.Mutex
+	isChecking  bool
+	due, lostAt time.Time
+}
+
+// isLost is whether a request of that time should leave the node. It begins a check if one is due.
+func (n *node) isLost(since time.Time, options Options) bool {
+	w := &n.watch
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	isLost, now := w.lostAt.After(since), time.Now()
+	if !isLost && !w.isChecking && !now.Before(w.due) {
+		w.isChecking, w.due = true, now.Add(watching)
+		go n.check(options)
+	}
+	return isLost
+}
+
+func (n *node) check(options Options) {
+	isLost := true
+	for i := 0; i < pings && isLost; i++ {
+		_, isLost = n.connection(options, watching, false).ping(context.Background(), watching).(silence)
+	}
+	if isLost {
+		n.setFailed(time.Now().Add(leftAlone))
+	}
+	n.watch.mutex.Lock()
+	defer n.watch.mutex.Unlock()
+	if n.watch.isChecking = false; isLost {
+		n.watch.lostAt = time.Now()
+	}
+}
