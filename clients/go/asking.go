@@ -35,8 +35,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			tried.isServed.Store(c.surelyServes(asked))
 		}
 		told := c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
-		if asked.goesOn != nil && time.Since(tried.sent) > deciding {
-			tried.sent = time.Now().Add(-deciding)
+		if asked.goesOn != nil {
+			told = withFullQueueRefused(told, asked)
+			tried.sent = tried.sent.Add(longer(0, time.Since(tried.sent)-deciding))
 		}
 		silent, _ := told.(silence)
 		wrong, _ := told.(failure)

@@ -3,6 +3,7 @@ package brigade
 import (
 	"context"
 	"math/rand"
+	"strings"
 	"sync"
 	"time"
 )
@@ -15,6 +16,8 @@ const (
 	backOff    = 50 * time.Millisecond // after a round in which no node decided; it doubles
 	backOffMax = time.Second
 	pings      = 2 // that a node must miss in a row
+
+	queueRetryMs = 1000 // for a full queue at a node that tells no time
 )
 
 // askWhileWaiting asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
@@ -35,6 +38,26 @@ func (c *Client) askWhileWaiting(ctx context.Context, owner *node, asked *comman
 		}
 	}
 	return nil, nil, nil
+}
+
+// withFullQueueRefused returns the refusal that a node of an earlier release means by its error for a full queue, or else the answer.
+func withFullQueueRefused(answer any, asked *command) any {
+	wrong, _ := answer.(failure)
+	if !strings.HasPrefix(string(wrong), "UNAVAILABLE too many requests wait") {
+		return answer
+	}
+	limit, each := asked.parts[0].limit, []any{}
+	for _, part := range asked.parts {
+		var reason any
+		if len(asked.parts) == 1 || strings.HasSuffix(string(wrong), "(limit "+part.limit+")") {
+			limit, reason = part.limit, "queue_full"
+		}
+		each = append(each, []any{0, 0, queueRetryMs, "none", nil, nil, nil, reason})
+	}
+	if asked.words[0] == "BRIGADE.ACQUIRE" {
+		return each[0]
+	}
+	return []any{0, queueRetryMs, limit, "queue_full", each, nil, nil}
 }
 
 func shorter(a, b time.Duration) time.Duration {

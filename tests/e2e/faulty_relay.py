@@ -10,7 +10,8 @@ from collections.abc import Iterator
 from nodes import HOST, PATIENCE
 
 CHARGING = (b"BRIGADE.ACQUIRE", b"CL.THROTTLE")
-INSTEAD = {"unavailable": b"-UNAVAILABLE no leader\r\n", "rejected": b"-ERR no such limit\r\n"}
+INSTEAD = {"unavailable": b"-UNAVAILABLE no leader\r\n", "rejected": b"-ERR no such limit\r\n",
+           "full queue": b"-UNAVAILABLE too many requests wait for this limit: this is not charged, ask another node (limit wait-slots)\r\n"}
 
 
 class Fault:
@@ -21,7 +22,7 @@ class Fault:
     late crash: the relay ends in place of the answer. late loss: the connection is closed at release(), in place of the answer.
     dropped: the connection is closed, and the request never arrives. unavailable, rejected: the relays answer -UNAVAILABLE or
     -ERR by themselves, the first until release(). frozen: the relay answers nothing more until release(), on any connection.
-    frozen late: the same, after the node has decided.
+    frozen late: the same, after the node has decided. full queue: the relay answers as a node of an earlier release does.
     """
 
     def __init__(self, kind: str) -> None:

@@ -24,6 +24,7 @@ LIMITS = f"""limits:
   - {{name: wait-bill, per: key, mode: strict, window: year, burst: {BURST}, {QUEUE}}}
   - {{name: wait-slots, per: key, rate: 1/d, burst: {BURST}, in_flight: 1, hold: 10m, {QUEUE}}}
   - {{name: wait-turn, per: key, rate: 1/s, burst: 1, {QUEUE}}}
+  - {{name: wait-few, per: key, in_flight: 1, hold: 10m, queue: {{max_wait: 10m, max_waiting: 1}}}}
 """
 PATIENT_MS = int(1000 * PATIENCE)
 KEYS = (f"key{i}" for i in itertools.count())
@@ -140,6 +141,34 @@ def test_a_call_between_two_rounds_can_be_ended(client: Driver, ending: str) -> 
     until(lambda: client.do("counts")["failovers"] > 4, "the client asks round after round")
     client.do("close")
     assert not client.do("end_waiting")["decisions"][0]["decided"]
+
+
+def test_a_full_queue_refuses(client: Driver, nodes: list[Node]) -> None:
+    def overflows() -> bool:
+        """Repeats if a busy machine kept the calls from waiting together."""
+        key = next(KEYS)
+        assert client.do("acquire", limit="wait-few", key=key)["admitted"]
+        client.do("begin_waiting", requests=3, limit="wait-few", key=key, wait_ms=500)
+        decisions = client.do("end_waiting")["decisions"]
+        assert all(one["decided"] and not one["admitted"] for one in decisions)
+        return any(one["reason"] == "queue_full" and one["retry_after_ms"] > 0 for one in decisions)
+
+    client.do("open", nodes=addresses(nodes), timeout_ms=PATIENT_MS)
+    until(overflows, "a call finds the queue full")
+    assert client.do("counts")["failovers"] == 0
+
+
+def test_an_earlier_releases_error_for_a_full_queue_refuses_only_a_waiting_call(client: Driver, relays: Relays) -> None:
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    parts = [{"limit": limit, "key": next(KEYS)} for limit in ("wait-rate", "wait-slots")]
+    refusal = {"decided": True, "admitted": False, "reason": "queue_full", "retry_after_ms": 1000}
+    relays.arm("full queue")
+    assert client.do("acquire", **parts[1], wait_ms=PATIENT_MS).items() >= refusal.items()
+    relays.arm("full queue")
+    answer = client.do("acquire_all", parts=parts, wait_ms=PATIENT_MS)
+    assert answer.items() >= refusal.items() and answer["refused_by"] == "wait-slots" and len(answer["results"]) == 2
+    relays.arm("full queue")
+    assert client.do("acquire", **parts[0]).items() >= {"decided": True, "admitted": True}.items()
 
 
 def test_calls_of_all_languages_outlive_a_crash_a_freeze_and_a_restart() -> None:

@@ -14,7 +14,7 @@ const {Renewal} = require('./renewals');
 const {Reports} = require('./reports');
 const {Failure, Silence, encode} = require('./resp');
 const {Routes} = require('./routes');
-const {DECIDING_MS, LEFT_ALONE_MS, WATCHING_MS, backOff} = require('./waiting');
+const {DECIDING_MS, LEFT_ALONE_MS, WATCHING_MS, backOff, withFullQueueRefused} = require('./waiting');
 const {RareWarning} = require('./warnings');
 
 const CHARGING_MS = 2000; // for a cost that was used already
@@ -315,7 +315,8 @@ class Client {
       // Any limit may have got slots since the last call.
       const attempt = parts && new Attempt(parts, now, node.unnamedUntil <= now, request.once && !parts[0].charge && node.oldUntil <= now);
       const {left} = budget;
-      const answer = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
+      const told = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
+      const answer = closing ? withFullQueueRefused(told, request) : told;
       if (closing) attempt.sent = Math.max(now, performance.now() - DECIDING_MS);
       const mayBeCharged = answer.sent || answer.code === 'UNCERTAIN';
       if (attempt && mayBeCharged) attempts.push(attempt);

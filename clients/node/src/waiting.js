@@ -1,6 +1,6 @@
 'use strict';
 // What a call with `waitMs` needs to outlive its node.
-const {Silence} = require('./resp');
+const {Failure, Silence} = require('./resp');
 
 const LEFT_ALONE_MS = 2000; // for which a node that failed is asked last
 const WATCHING_MS = 1000; // between the PINGs to a node at which calls wait, and for their answers
@@ -8,6 +8,7 @@ const DECIDING_MS = 60_000; // before its end, in which a request that has waite
 const BACK_OFF_MS = 50; // after a round in which no node decided; it doubles
 const BACK_OFF_MAX_MS = 1000;
 const PINGS = 2; // that a node must miss in a row
+const QUEUE_RETRY_MS = 1000; // for a full queue at a node that tells no time
 
 /**
  * Milliseconds to sleep after so many earlier rounds.
@@ -15,6 +16,18 @@ const PINGS = 2; // that a node must miss in a row
  */
 function backOff(rounds) {
   return Math.min(BACK_OFF_MS * 2 ** rounds, BACK_OFF_MAX_MS) * (1 + Math.random()) / 2;
+}
+
+/**
+ * A node of an earlier release answers a full queue with an error. Returns the refusal that it means, or else the answer.
+ * @param {unknown} answer
+ * @param {{words: unknown[], parts: {limit: string}[]}} request
+ */
+function withFullQueueRefused(answer, {words, parts}) {
+  if (!(answer instanceof Failure && answer.text.startsWith('UNAVAILABLE too many requests wait'))) return answer;
+  const {limit} = parts.find((part) => answer.text.endsWith(`(limit ${part.limit})`)) ?? parts[0];
+  const each = parts.map((part) => [0, 0, QUEUE_RETRY_MS, 'none', null, null, null, part.limit === limit ? 'queue_full' : null]);
+  return words[0] === 'BRIGADE.ACQUIRE' ? each[0] : [0, QUEUE_RETRY_MS, limit, 'queue_full', each, null, null];
 }
 
 // Finds out whether a node still answers. All calls that wait there share its PINGs.
@@ -57,4 +70,4 @@ class Watch {
   }
 }
 
-module.exports = {DECIDING_MS, LEFT_ALONE_MS, WATCHING_MS, Watch, backOff};
+module.exports = {DECIDING_MS, LEFT_ALONE_MS, WATCHING_MS, Watch, backOff, withFullQueueRefused};

@@ -20,7 +20,7 @@ from ._reports import Reports
 from ._requests import WATCHING, Ask, Charge, Part, Silence
 from ._resp import Failure
 from ._routes import Routes
-from ._waiting import DECIDING, LEFT_ALONE, Watch, back_offs
+from ._waiting import DECIDING, LEFT_ALONE, Watch, back_offs, with_full_queue_refused
 from ._warnings import RareWarning
 
 SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
@@ -466,6 +466,7 @@ class BaseClient:
             answer = yield ask
             if request.goes_on:
                 attempt.sent = max(begun, time.monotonic() - DECIDING)
+                answer = with_full_queue_refused(answer, request.words[0], request.parts)
             if attempt and isinstance(answer, Failure) and answer.code == "UNCERTAIN":
                 attempt.answer = answer
             elif attempt and not (isinstance(answer, Silence) and answer.sent):

@@ -2,15 +2,17 @@
 
 import random
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from ._requests import WATCHING, Ask, Silence, Steps
+from ._requests import WATCHING, Ask, Part, Silence, Steps
+from ._resp import Failure
 
 LEFT_ALONE = 2.0  # seconds for which a node that failed is asked last
 BACK_OFF, BACK_OFF_MAX = 0.05, 1.0  # seconds after a round in which no node decided; it doubles
 DECIDING = 60.0  # seconds before its end in which a request that has waited can have taken its tokens
 PINGS = 2  # that a node must miss in a row
+QUEUE_RETRY_MS = 1000  # for a full queue at a node that tells no time
 
 
 def back_offs(ends: float) -> Iterator[float]:
@@ -19,6 +21,15 @@ def back_offs(ends: float) -> Iterator[float]:
     while (left := ends - time.monotonic()) > 0:
         yield min(random.uniform(most / 2, most), left)
         most = min(2 * most, BACK_OFF_MAX)
+
+
+def with_full_queue_refused(answer: object, command: object, parts: Sequence[Part]) -> object:
+    """A node of an earlier release answers a full queue with an error. Returns the refusal that it means, or else the answer."""
+    if not (isinstance(answer, Failure) and answer.startswith("UNAVAILABLE too many requests wait")):
+        return answer
+    limit = next((part.limit for part in parts if answer.endswith(f"(limit {part.limit})")), parts[0].limit)
+    each = [[0, 0, QUEUE_RETRY_MS, "none", None, None, None, "queue_full" if part.limit == limit else None] for part in parts]
+    return each[0] if command == "BRIGADE.ACQUIRE" else [0, QUEUE_RETRY_MS, limit, "queue_full", each, None, None]
 
 
 class Watch:

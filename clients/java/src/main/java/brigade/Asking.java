@@ -82,6 +82,7 @@ final class Asking<T> {
         Turn turn = new Turn(node, attempt, waiting, (left - waiting) / (hasNext() ? 2 : 1));
         send(turn)
                 .thenCompose(told -> told == Connection.UNSENT ? send(turn) : completedFuture(told))
+                .thenApply(told -> waits() ? Commands.withFullQueueRefused(told, command) : told)
                 .thenAccept(told -> judge(turn, told == Connection.UNSENT ? new Silence(false, false) : told))
                 .exceptionally(this::fail);
     }

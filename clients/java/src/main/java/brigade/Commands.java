@@ -4,6 +4,7 @@ import brigade.Command.Effect;
 import brigade.Command.Served;
 import brigade.Command.Target;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +14,9 @@ import java.util.stream.IntStream;
 
 /** Writes the commands that decide, and reads their answers. It does no I/O. */
 final class Commands {
+    // For a full queue at a node that tells no time.
+    private static final long QUEUE_RETRY_MS = 1000;
+
     private final Options options;
     private final Limits limits;
     private final Supplier<Decision> undecided;
@@ -75,6 +79,19 @@ final class Commands {
             return new Decision(true, admitted, (Long) fields.get(2), seconds >= 0 ? 1000 * seconds : never,
                     1000 * (Long) fields.get(4), "home", null, null, node.address(), false, quantity);
         }, null);
+    }
+
+    /** A node of an earlier release answers a full queue with an error. Returns the refusal that it means, or else the answer. */
+    static Object withFullQueueRefused(Object answer, Command<?> command) {
+        if (!(answer instanceof Resp.Failure failure) || !failure.text().startsWith("UNAVAILABLE too many requests wait")) {
+            return answer;
+        }
+        List<String> names = command.effect().parts().stream().map(Request::limit).toList();
+        String limit = names.stream().filter(name -> failure.text().endsWith("(limit " + name + ")")).findFirst().orElse(names.get(0));
+        List<List<Object>> each = names.stream().map(name ->
+                Arrays.<Object>asList(0L, 0L, QUEUE_RETRY_MS, "none", null, null, null, name.equals(limit) ? "queue_full" : null)).toList();
+        return command.words().get(0).equals("BRIGADE.ACQUIRE") ? each.get(0)
+                : Arrays.<Object>asList(0L, QUEUE_RETRY_MS, limit, "queue_full", each, null, null);
     }
 
     private static void addAsking(List<String> words, Request request) {
