@@ -51,7 +51,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		case []any:
 			node.setFailed(time.Time{})
 			return node, answer, nil
-		case int: // of BRIGADE.REPORT or BRIGADE.RENEW
+		case int: // of BRIGADE.REPORT, BRIGADE.RENEW or BRIGADE.PAUSE
 			if !asked.once { // a node that takes a report may still be too slow to decide
 				node.setFailed(time.Time{})
 			}

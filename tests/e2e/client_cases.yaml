@@ -97,6 +97,16 @@ waits:
   - {fault: frozen, undecided: admit, left: {wait-bill: 900}}
   - {fault: frozen late, scope: true, left: {wait-slots: 900}}
 
+# Pauses of one new key, in this order, with a `max_pause` of an hour: the minutes asked for, and for which it is then paused.
+pauses: [[10, 10], [5, 10], [20, 20], [600, 60]]
+
+# Pauses that are the caller's mistake, and a part of their message.
+wrong pauses:
+  - [{limit: nosuch}, no such limit]
+  - [{limit: pause-keys}, KEY]
+  - [{limit: pause-whole, key: any}, KEY]
+  - [{limit: pause-never}, max_pause]
+
 # A visit to a shop of billing_shops/, whose middleware reserves 100 of one quota, and takes 1 of another whatever happens.
 # `billed` is what the first must count. The acquire may meet a `fault`, and a visitor who `leaves` hangs up after the first byte.
 visits:

@@ -63,7 +63,7 @@ class Relays:
         self.unreachable: set[str] = set()  # the same, for the relays with these addresses
         self.hung_up = 0  # connections that were closed for either reason
         self._frozen: dict[str, Fault] = {}  # by address
-        self.rejects_call = self.rejects_slot = self.rejects_several = False  # as a node of an earlier release does
+        self.rejects_call = self.rejects_slot = self.rejects_several = self.rejects_pause = False  # as a node of an earlier release does
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
         self._servers = [socket.create_server((HOST, 0)) for _ in targets]
         self.addresses = [f"{HOST}:{server.getsockname()[1]}" for server in self._servers]
@@ -130,6 +130,9 @@ class Relays:
                     continue
                 if self.rejects_several and b"ACQUIREALL" in command:
                     client.sendall(b"-ERR unknown command 'BRIGADE.ACQUIREALL'; Brigade is a rate limiter\r\n")
+                    continue
+                if self.rejects_pause and b"BRIGADE.PAUSE" in command:
+                    client.sendall(b"-ERR unknown command or wrong number of arguments for 'BRIGADE.PAUSE'\r\n")
                     continue
                 node.sendall(command)
                 answer = next(_values(answers), b"")

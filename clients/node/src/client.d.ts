@@ -26,7 +26,7 @@ export interface Decision {
   call?: string;
   wantsReport?: boolean;
   reserved?: number;
-  reason?: 'empty' | 'blocked' | 'banned' | 'too_costly' | 'no_slot' | 'too_many_keys' | 'queue_full' | 'unavailable' | 'server_busy';
+  reason?: 'empty' | 'blocked' | 'banned' | 'too_costly' | 'no_slot' | 'too_many_keys' | 'queue_full' | 'unavailable' | 'server_busy' | 'paused';
 }
 
 export interface Decisions {
@@ -93,6 +93,7 @@ export class Client {
     options?: {ban?: {after: number; withinMs: number; forMs: number}; blockMs?: number}): Promise<Decision>;
   settle(decision: Decision, cost?: number, options?: {outcome?: Outcome}): Promise<Settlement>;
   renew(decision: Decision): Promise<number>;
+  pause(limit: string, forMs: number, options?: {key?: Key}): Promise<number>;
   call<T>(limit: string, work: (call: Call) => T | Promise<T>): Promise<T>;
   call<T>(limit: string, options: Asked & {waitMs?: number; reserve?: boolean}, work: (call: Call) => T | Promise<T>): Promise<T>;
   begin(limit: string, decision: Decision, begun?: number): ((outcome: Outcome, cost?: number) => Promise<void>) | undefined;

@@ -151,6 +151,19 @@ class Client {
     return (await this.#ask(nodes, {words: ['BRIGADE.RENEW', decision.reservation], timeoutMs: SETTLING_MS}))?.answer ?? 0;
   }
 
+  // Makes the limit, or its key, admit nothing for so long, for all clients. The limit needs `max_pause`. Returns the
+  // milliseconds for which it is now paused. 0: no node confirmed it.
+  async pause(limit, forMs, {key} = {}) {
+    const bucket = keyWord(key ?? '');
+    const words = ['BRIGADE.PAUSE', limit, Math.ceil(forMs), ...(bucket.length > 0 ? ['KEY', bucket] : [])];
+    try {
+      return (await this.#ask(this.#inOrder(performance.now()), {words, timeoutMs: Math.max(SETTLING_MS, this.timeoutMs)}))?.answer ?? 0;
+    } catch (error) {
+      if (!error.message.startsWith('unknown command')) throw error;
+      throw new RequestError(new Failure('ERR a pause needs nodes of release 0.2.0 or later, and this one is older'));
+    }
+  }
+
   // A scope around an outgoing call: acquires, runs `work` while it renews the slot, and tells the limit how it ended.
   // Returns what `work` returns.
   // Throws a RefusedError unless admitted. `reserve`: the call's `cost` can refund tokens of a limit without slots, too.

@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import functools
 import logging
+import math
 import os
 import random
 import threading
@@ -205,6 +206,11 @@ class BaseClient:
         confirmed it. A RequestError with the code GONE says that the slot has ended."""
         return self._run(self._renew(decision))
 
+    def pause(self, limit, for_ms, key=None):
+        """Makes the limit, or its key, admit nothing for so long, for all clients. The limit needs `max_pause`. Returns the
+        milliseconds for which it is now paused. 0: no node confirmed it."""
+        return self._run(self._pause(limit, math.ceil(for_ms), _optional_key(key)))
+
     def call(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False):
         """A scope around an outgoing call, for `with` (Client) or `async with` (AsyncClient). Entering it acquires, and raises
         Refused unless admitted. It renews the call's slot, and leaving it tells the limit how the call ended. `reserve`: the
@@ -316,6 +322,16 @@ class BaseClient:
         request = Request(["BRIGADE.RENEW", decision.reservation], SETTLING)
         _, hold_ms = yield from self._ask(self._in_order(time.monotonic(), giver), request)
         return hold_ms or 0
+
+    def _pause(self, limit, for_ms, key):
+        request = Request(["BRIGADE.PAUSE", limit, for_ms, *(["KEY", key] if key else [])], max(SETTLING, self._timeout))
+        try:
+            _, paused_ms = yield from self._ask(self._in_order(time.monotonic(), None), request)
+        except RequestError as error:
+            if str(error).startswith("unknown command"):
+                raise RequestError("ERR a pause needs nodes of release 0.2.0 or later, and this one is older") from error
+            raise
+        return paused_ms or 0
 
     def _decide(self, request, read, shows_slot=False):
         node, answer = yield from self._ask_owner(request)

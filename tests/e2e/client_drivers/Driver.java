@@ -114,6 +114,7 @@ final class Driver {
                     told.whole("period", 0), told.whole("quantity", 1));
             case "cancel" -> Map.of("cancelled", cancel(told));
             case "renew" -> Map.of("hold_ms", client.renew(reserved.get(0)));
+            case "pause" -> Map.of("paused_ms", client.pause(told.text("limit"), told.whole("for_ms", 0), told.text("key")));
             case "call" -> call(told);
             case "addresses" -> Map.of("keys", told.texts("keys").stream().map(Visitors.DIRECT::key).toList());
             case "visitor" -> Map.of("key", Visitors.DIRECT.proxies(told.text("proxies")).ipv4Prefix(told.whole("ipv4_prefix", 32))

@@ -49,6 +49,7 @@ type call struct {
 	RouteKeys *bool    `json:"route_keys"`
 	Reasons   bool     `json:"reasons"`
 	AfterMs   int      `json:"after_ms"`
+	ForMs     int      `json:"for_ms"`
 	Outcome   string   `json:"outcome"`
 
 	Parts []brigade.Part `json:"parts"`
@@ -159,6 +160,9 @@ func do(c call) (any, error) {
 	case "renew":
 		hold, err := client.Renew(background, reserved[0])
 		return map[string]any{"hold_ms": hold.Milliseconds()}, err
+	case "pause":
+		paused, err := client.Pause(background, c.Limit, time.Duration(c.ForMs)*time.Millisecond, c.Key)
+		return map[string]any{"paused_ms": paused.Milliseconds()}, err
 	case "call":
 		return struct{}{}, client.Call(background, c.Limit, request, func() (int, error) {
 			time.Sleep(time.Duration(c.Seconds * float64(time.Second)))

@@ -33,6 +33,7 @@ const calls = {
   settle: async ({cost, outcome}) => (await Promise.all(reserved.map((one) => client.settle(one, cost, {outcome}))))[0],
   counts: () => client.counts,
   renew: async () => ({holdMs: await client.renew(reserved[0])}),
+  pause: async ({limit, for_ms: forMs, key}) => ({pausedMs: await client.pause(limit, forMs, {key})}),
   call: ({limit, used, seconds = 0, wait_ms: waitMs, ...options}) =>
     client.call(limit, {waitMs, ...options}, (call) => sleep(1000 * seconds, {cost: call.cost = used})),
   addresses: ({keys}) => ({keys: keys.map(addressKey)}),

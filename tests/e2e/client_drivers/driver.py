@@ -56,6 +56,9 @@ class Calls:
     def renew(self):
         return {"hold_ms": self.ask("renew", self.reserved[0])}
 
+    def pause(self, **options):
+        return {"paused_ms": self.ask("pause", **options)}
+
     def call(self, used=None, seconds=0, **options):
         def blocking():
             with self.client.call(**options) as call:

@@ -235,6 +235,8 @@ final class Asking<T> {
             cluster.setLacksAcquireAll();
             command = command.older();
             next();
+        } else if (command.words().get(0).equals("BRIGADE.PAUSE") && failure.text().startsWith("ERR unknown command")) {
+            fail(new RequestException("ERR", "a pause needs nodes of release 0.2.0 or later, and this one is older"));
         } else if (failure.code().equals("UNAVAILABLE")) {
             turn.node().setFailed(true);
             if (failure.moves()) {

@@ -71,6 +71,14 @@ public final class AsyncClient implements AutoCloseable {
         return Asking.start(cluster, cluster.inOrder(node -> node.address().equals(decision.node()), true), command, executor);
     }
 
+    public CompletableFuture<Long> pause(String limit, long forMs) {
+        return pause(limit, forMs, null);
+    }
+
+    public CompletableFuture<Long> pause(String limit, long forMs, String key) {
+        return Asking.start(cluster, cluster.inOrder(node -> false, true), commands.pause(limit, forMs, key), executor);
+    }
+
     /** As {@link Client#call}. The call lasts until the future of its work completes. Cancelling the result cancels that future. */
     public <T> CompletableFuture<T> call(Request request, Function<Running, CompletableFuture<T>> work) {
         CompletableFuture<T> result = new CompletableFuture<>();

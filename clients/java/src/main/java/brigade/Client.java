@@ -73,6 +73,19 @@ public final class Client implements AutoCloseable {
     }
 
     /**
+     * Makes the limit admit nothing for so long, for all clients. The limit needs {@code max_pause}. Returns the milliseconds for which
+     * it is now paused, or 0 if no node confirmed it.
+     */
+    public long pause(String limit, long forMs) {
+        return pause(limit, forMs, null);
+    }
+
+    /** Pauses one key of the limit. */
+    public long pause(String limit, long forMs, String key) {
+        return Futures.await(direct.pause(limit, forMs, key));
+    }
+
+    /**
      * Acquires, runs the work while it renews the slot, and tells the limit how the work ended.
      *
      * @throws RefusedException if the limit does not admit the call

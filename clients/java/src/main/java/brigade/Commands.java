@@ -81,6 +81,15 @@ final class Commands {
         }, null);
     }
 
+    Command<Long> pause(String limit, long forMs, String key) {
+        List<String> words = new ArrayList<>(List.of("BRIGADE.PAUSE", Words.of(limit), Long.toString(forMs)));
+        if (key != null && !key.isEmpty()) {
+            Collections.addAll(words, "KEY", Words.key(key));
+        }
+        return new Command<>(words, Math.max(timeout, Command.SETTLING), Target.NONE, Effect.NONE,
+                (node, answer) -> answer == null ? 0 : (Long) answer, null);
+    }
+
     /** A node of an earlier release answers a full queue with an error. Returns the refusal that it means, or else the answer. */
     static Object withFullQueueRefused(Object answer, Command<?> command) {
         if (!(answer instanceof Resp.Failure failure) || !failure.text().startsWith("UNAVAILABLE too many requests wait")) {
