@@ -20,6 +20,7 @@ type command struct {
 	holds         bool          // its answer is likely to call for a settlement
 	attempts      []*attempt    // that may have arrived, but were not decided
 	goesOn        func() bool   // of a call that waits: whether it may ask again
+	lingersUntil  time.Time     // and until when an attempt that it gave up may be in its way
 }
 
 // ask returns the first node that answers, and its answer. Each but the last may take half of the time that is left, beside
@@ -93,6 +94,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			}
 			for _, a := range asked.attempts {
 				c.courier.change(func(b *backlog, now time.Time) { b.replace(a, now) })
+				asked.lingersUntil = time.Now().Add(lingering)
 			}
 			asked.attempts = nil
 		} else if asked.once && mayBeCharged {

@@ -15,7 +15,8 @@ const (
 	deciding   = time.Minute           // before its end, in which a request that has waited can have taken its tokens
 	backOff    = 50 * time.Millisecond // after a round in which no node decided; it doubles
 	backOffMax = time.Second
-	pings      = 2 // that a node must miss in a row
+	lingering  = 2 * time.Second // a request that was given up may hold its tokens, or its place in the queue, for so long
+	pings      = 2               // that a node must miss in a row
 
 	queueRetryMs = 1000 // for a full queue at a node that tells no time
 )
@@ -27,11 +28,17 @@ func (c *Client) askWhileWaiting(ctx context.Context, owner *node, asked *comman
 	for most := backOff; asked.goesOn(); most = shorter(2*most, backOffMax) {
 		n, answer, err := c.ask(ctx, c.inOrder(owner, false), asked)
 		left := time.Until(ends)
-		if answer != nil || err != nil || left <= 0 || !asked.goesOn() {
+		sleep := shorter(most/2+time.Duration(rand.Int63n(int64(most/2))), left)
+		if answer != nil { // its own earlier request may be why it is refused
+			if sleep = time.Until(asked.lingersUntil); answer[0] != 0 || sleep >= left {
+				sleep = 0
+			}
+		}
+		if err != nil || sleep <= 0 || !asked.goesOn() {
 			return n, answer, err
 		}
 		select {
-		case <-time.After(shorter(most/2+time.Duration(rand.Int63n(int64(most/2))), left)):
+		case <-time.After(sleep):
 			asked.wait = longer(0, time.Until(ends))
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()

@@ -76,7 +76,8 @@ faults:
   - {fault: cancelled, with: {reserve: true}, answer: {cancelled: true}, left: {once-quota: 1000}}
 
 # One call with `wait_ms` and a new key meets a fault, and must be admitted by a node all the same. It costs 100 of 1,000 tokens.
-# `outage`: every connection is closed for a while. `unavailable` passes after a while, too. The other fields are as above.
+# `outage`: every connection is closed for a while. `unavailable` passes after a while, too.
+# With `slow_reports`, the report of the lost request arrives only after the next request was answered. The other fields are as above.
 waits:
   - {fault: dropped, left: {wait-rate: 900}}
   - {fault: dropped, left: {wait-quota: 900}}
@@ -93,6 +94,8 @@ waits:
   - {fault: uncertain, left: {wait-rate: 800, wait-bill: 900}}
   - {fault: lost, scope: true, left: {wait-bill: 900}}
   - {fault: lost, scope: true, left: {wait-slots: 900}}
+  # It is not refused for tokens that its lost request still holds.
+  - {fault: lost, with: {cost: 600}, slow_reports: true, left: {wait-bill: 400}}
   # It leaves a node that answers nothing, whatever that does when it wakes.
   - {fault: frozen, undecided: admit, left: {wait-bill: 900}}
   - {fault: frozen late, scope: true, left: {wait-slots: 900}}

@@ -57,6 +57,8 @@ class Relays:
         self.exchanges: list[Exchange] = []  # all that nodes have answered
         self.settles = threading.Event()  # while it is clear, settlements are held
         self.settles.set()
+        self.reports = threading.Event()  # while it is clear, reports of undecided calls are held
+        self.reports.set()
         self.greets = threading.Event()  # while it is clear, PINGs are held
         self.greets.set()
         self.is_down = False  # connections are closed at their next command
@@ -97,6 +99,8 @@ class Relays:
                 self.commands.append(command)
                 if b"BRIGADE.SETTLE" in command:
                     self.settles.wait(PATIENCE)
+                if b"BRIGADE.USED" in command:
+                    self.reports.wait(PATIENCE)
                 if b"PING" in command:
                     self.greets.wait(PATIENCE)
                 if self.rejects_call and b"\r\nCALL\r\n" in command:

@@ -82,6 +82,8 @@ def test_a_waiting_call_that_meets_a_fault(client: Driver, relays: Relays, nodes
     client.do("open", **where, **{name: case[name] for name in case.keys() & {"undecided"}}, timeout_ms=PATIENT_MS)
     relays.is_down = kind == "outage"
     fault = None if relays.is_down else relays.arm(kind)
+    if case.get("slow_reports"):
+        relays.reports.clear()
     with concurrent.futures.ThreadPoolExecutor() as pool:
         asked = pool.submit(ask, client, case, key)
         if fault is None:
@@ -90,6 +92,9 @@ def test_a_waiting_call_that_meets_a_fault(client: Driver, relays: Relays, nodes
         elif kind == "unavailable":
             until(lambda: len(waits_asked(relays)) > 3 * len(nodes), "the client asks round after round")
             fault.release()
+        elif case.get("slow_reports"):
+            until(lambda: len(relays.decisions) > 1, "the second request is answered")
+            relays.reports.set()
         answer = asked.result()
     assert case.get("scope") or (answer["decided"] and answer["admitted"])
     if fault:

@@ -14,7 +14,7 @@ const {Renewal} = require('./renewals');
 const {Reports} = require('./reports');
 const {Failure, Silence, encode} = require('./resp');
 const {Routes} = require('./routes');
-const {DECIDING_MS, LEFT_ALONE_MS, WATCHING_MS, backOff, withFullQueueRefused} = require('./waiting');
+const {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, WATCHING_MS, backOff, withFullQueueRefused} = require('./waiting');
 const {RareWarning} = require('./warnings');
 
 const CHARGING_MS = 2000; // for a cost that was used already
@@ -285,13 +285,15 @@ class Client {
   async #askWhileWaiting(request, owner, attempts) {
     const {signal: closing} = this.#closing;
     const ends = performance.now() + request.waitMs;
-    let {waitMs} = request;
+    const asked = {...request, closing, lingersUntil: 0};
     for (let rounds = 0; !closing.aborted; rounds++) {
-      const found = await this.#ask(this.#inOrder(performance.now(), owner, false), {...request, waitMs, closing}, owner, attempts);
-      const left = ends - performance.now();
-      if (found || left <= 0 || closing.aborted) return found;
-      await sleep(Math.min(backOff(rounds), left));
-      waitMs = Math.max(0, ends - performance.now());
+      const found = await this.#ask(this.#inOrder(performance.now(), owner, false), asked, owner, attempts);
+      const now = performance.now();
+      // Its own earlier request may be why it is refused.
+      const isFinal = found ? found.answer[0] !== 0 || now >= asked.lingersUntil || asked.lingersUntil >= ends : now >= ends;
+      if (isFinal || closing.aborted) return found;
+      await sleep(found ? Math.ceil(asked.lingersUntil - now) : Math.min(backOff(rounds), ends - now));
+      asked.waitMs = Math.max(0, ends - performance.now());
     }
     return undefined;
   }
@@ -354,6 +356,7 @@ class Client {
       this.counts.failovers++;
       if (closing) {
         if (budget.left <= 0 || closing.aborted) break;
+        if (attempts.length > 0) request.lingersUntil = performance.now() + LINGERING_MS;
         for (const one of attempts.splice(0)) this.#courier.change((backlog, at) => backlog.replace(one, at));
       } else if (request.once && mayBeCharged) {
         const mayGoOn = answer.closed && budget.left > 0 && i + 1 < nodes.length && !(parts?.length > 1);

@@ -7,6 +7,7 @@ const WATCHING_MS = 1000; // between the PINGs to a node at which calls wait, an
 const DECIDING_MS = 60_000; // before its end, in which a request that has waited can have taken its tokens
 const BACK_OFF_MS = 50; // after a round in which no node decided; it doubles
 const BACK_OFF_MAX_MS = 1000;
+const LINGERING_MS = 2000; // for which a request that was given up may still hold its tokens, or its place in the queue
 const PINGS = 2; // that a node must miss in a row
 const QUEUE_RETRY_MS = 1000; // for a full queue at a node that tells no time
 
@@ -70,4 +71,4 @@ class Watch {
   }
 }
 
-module.exports = {DECIDING_MS, LEFT_ALONE_MS, WATCHING_MS, Watch, backOff, withFullQueueRefused};
+module.exports = {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, WATCHING_MS, Watch, backOff, withFullQueueRefused};

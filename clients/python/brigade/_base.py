@@ -21,7 +21,7 @@ from ._reports import Reports
 from ._requests import WATCHING, Ask, Charge, Part, Silence
 from ._resp import Failure
 from ._routes import Routes
-from ._waiting import DECIDING, LEFT_ALONE, Watch, back_offs, with_full_queue_refused
+from ._waiting import DECIDING, LEFT_ALONE, LINGERING, Watch, back_offs, with_full_queue_refused
 from ._warnings import RareWarning
 
 SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
@@ -131,6 +131,7 @@ class Request(typing.NamedTuple):
     holds: bool = False  # its answer is likely to call for a settlement
     hurried: bool = False  # it may have too little time to judge a node by
     goes_on: object = None  # of a call that waits: a function that says whether it may ask again
+    replaced_at: object = None  # and a list of the times at which it gave up a request that may have arrived
 
 
 class _Default(str):
@@ -369,11 +370,16 @@ class BaseClient:
     def _ask_while_waiting(self, request, owner, attempts):
         """Asks the nodes round after round, each time for the wait that is left."""
         ends, closings = time.monotonic() + request.wait, self._closings()
-        request = request._replace(goes_on=lambda: self._closings() == closings)
+        request = request._replace(goes_on=lambda: self._closings() == closings, replaced_at=[])
         sleeps = back_offs(ends)
         while request.goes_on():
             node, answer = yield from self._ask(self._in_order(time.monotonic(), owner, probes=False), request, owner, attempts)
-            if node or not request.goes_on() or (seconds := next(sleeps, None)) is None:
+            gone_at, now = max(request.replaced_at, default=-math.inf) + LINGERING, time.monotonic()
+            if node:  # its own earlier request may be why it is refused
+                seconds = gone_at - now if answer[0] == 0 and now < gone_at < ends else None
+            else:
+                seconds = next(sleeps, None)
+            if seconds is None or not request.goes_on():
                 return node, answer
             yield seconds
             request = request._replace(wait=max(0.0, ends - time.monotonic()))
@@ -517,6 +523,7 @@ class BaseClient:
                 with self._backlog() as backlog:
                     while attempts:
                         backlog.replace(attempts.pop(), time.monotonic())
+                        request.replaced_at.append(time.monotonic())
             elif request.once and (answer.sent if silent else answer.code == "UNCERTAIN"):
                 begun = time.monotonic()
                 may_go_on = silent and answer.closed and left > 0 and i + 1 < len(nodes) and len(request.parts) <= 1

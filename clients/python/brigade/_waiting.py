@@ -11,6 +11,7 @@ from ._resp import Failure
 LEFT_ALONE = 2.0  # seconds for which a node that failed is asked last
 BACK_OFF, BACK_OFF_MAX = 0.05, 1.0  # seconds after a round in which no node decided; it doubles
 DECIDING = 60.0  # seconds before its end in which a request that has waited can have taken its tokens
+LINGERING = 2.0  # seconds for which a request that was given up may still hold its tokens, or its place in the queue
 PINGS = 2  # that a node must miss in a row
 QUEUE_RETRY_MS = 1000  # for a full queue at a node that tells no time
 

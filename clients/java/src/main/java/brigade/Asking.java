@@ -25,6 +25,8 @@ final class Asking<T> {
     private static final long BACK_OFF_MAX = Background.SECOND;
     // A request that has waited can have taken its tokens for so long before its end.
     private static final long DECIDING = 60 * Background.SECOND;
+    // A request that was given up may hold its tokens, or its place in the queue, for so long.
+    private static final long LINGERING = 2 * Background.SECOND;
 
     private final Cluster cluster;
     private final List<Node> nodes;
@@ -33,6 +35,7 @@ final class Asking<T> {
     private final long begun = now();
     private final long closings;
     private long backOff = BACK_OFF;
+    private long lingersUntil;
     private Attempt undecided; // the latest that may have arrived
     private Command<T> command;
     private long ends;
@@ -65,7 +68,7 @@ final class Asking<T> {
 
     private void next() {
         if (at == nodes.size() && goesOn() && waitLeft() > 0) {
-            nextRound();
+            nextRound(Math.min(ThreadLocalRandom.current().nextLong(backOff / 2, backOff), waitLeft())); // the last begins as the wait ends
             return;
         }
         if (at == nodes.size() || now() >= ends || result.isDone() || waits() && !goesOn()) {
@@ -99,9 +102,7 @@ final class Asking<T> {
         return waits() && now() < ends && !result.isDone() && cluster.closings() == closings;
     }
 
-    /** The last round begins as the wait ends. */
-    private void nextRound() {
-        long sleep = Math.min(ThreadLocalRandom.current().nextLong(backOff / 2, backOff), waitLeft());
+    private void nextRound(long sleep) {
         backOff = Math.min(2 * backOff, BACK_OFF_MAX);
         Background.after(sleep, () -> CompletableFuture.runAsync(() -> {
             nodes.clear();
@@ -197,7 +198,13 @@ final class Asking<T> {
                 node.setFailed(false);
                 node.setTrouble(null);
             }
-            finish(node, told);
+            long lingers = lingersUntil - now();
+            if (lingers > 0 && lingers < waitLeft() && goesOn() && told instanceof List<?> fields && fields.get(0).equals(0L)) {
+                undecided = null;
+                nextRound(lingers); // its own earlier request may be why it is refused
+            } else {
+                finish(node, told);
+            }
         } else if (result.isDone()) { // a cancellation is not the node's fault
             finish(null, null);
         } else {
@@ -260,6 +267,7 @@ final class Asking<T> {
     private void failOver(boolean mayBeCharged) {
         cluster.countFailover();
         if (undecided != null && goesOn()) {
+            lingersUntil = now() + LINGERING;
             Attempt replaced = undecided;
             undecided = null;
             cluster.courier().change(backlog -> backlog.replace(replaced, now()));
