@@ -15,6 +15,7 @@ constexpr double kWorkMeasured = 0.1;
 constexpr double kTrustedCapacity = 0.8;
 constexpr double kCalmSpan = 10;
 constexpr double kSampleLasts = 3;
+constexpr double kIdleAfter = 10;
 
 // Of the CPU or the network. A small server is often full for a second. With reports, a queue that
 // requests cause is seen sooner, and cut more exactly, by their latency.
@@ -139,6 +140,9 @@ void Ceiling::advance(base::TimePoint now) {
   if (latest_ && to_seconds(now - sampled_at_) > kSampleLasts) {
     latest_.reset();
     load_ = {};
+  }
+  if (trouble_ == Reason::kSilence && to_seconds(now - paced_at_) > kIdleAfter) {
+    flight_.forget_silence();
   }
   flight_.advance(seconds, is_full(), now);
   follow_load(seconds);

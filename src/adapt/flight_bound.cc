@@ -45,7 +45,8 @@ constexpr double kLately = 2;
 constexpr double kUnansweredLeast = 8;
 constexpr double kReliable = 0.8;
 constexpr double kUnreportedKept = 30;
-// Then the clients are taken to report no more.
+// Then the clients are taken to report no more. Each recent report counts for a second.
+constexpr double kSilenceLastsLeast = 5;
 constexpr double kSilenceLasts = 600;
 
 constexpr double kSlackGrowth = 0.5;  // per second
@@ -61,6 +62,12 @@ constexpr double kUsualFallsBy = 2;
 
 void approach(double& value, double sample, double gain) {
   value += (sample - value) * std::min(gain, 1.0);
+}
+
+bool is_late_mostly(double late, double usually_late, double mostly) {
+  const double noise = std::sqrt(usually_late * (1 - usually_late) / (2 * kAveraged + 1));
+  const double margin = std::max(mostly * (1 - usually_late), kDeviations * noise);
+  return late > std::min(usually_late + margin, kNearlyAllLate);
 }
 
 }  // namespace
@@ -151,7 +158,7 @@ void FlightBound::follow_reports(const Batch& batch, double seconds) {
   } else if (unanswered_ >= kUnansweredLeast) {
     silent_for_ += seconds;
   }
-  if (silent_for_ > kSilenceLasts + tolerated()) {
+  if (silent_for_ > std::clamp(received_, kSilenceLastsLeast, kSilenceLasts) + tolerated()) {
     expected_ = received_ = unanswered_ = silent_for_ = 0;  // the clients do not report any more
     late_ = failing_ = latency_ = bound_ = 0;
     probe_.reset();
@@ -185,7 +192,7 @@ void FlightBound::follow_latency(const Batch& batch) {
   if (count > 0 && (usual_ == 0 || (!is_slow() && !may_queue))) {
     usual_weight_ = std::min(usual_weight_, kUsualSpan * per_second) + count;
     approach(usual_, (batch.latency - batch.timeout_latency) / (batch.timed - batch.timeouts),
-             count / usual_weight_);
+             is_late_mostly(late_, usually_late_, kMostly) ? 0 : count / usual_weight_);
     approach(usually_late_, (batch.late - batch.failed) / count,
              count / std::min(usual_weight_, mix));
   } else if (count > 0 && !throttles()) {
@@ -209,10 +216,8 @@ double FlightBound::report_delay() const {
 }
 
 bool FlightBound::is_slow() const {
-  const double noise = std::sqrt(usually_late_ * (1 - usually_late_) / (2 * kAveraged + 1));
-  const double mostly = is_queue_likely() ? kMostly : kMostlyWithoutOtherSign;
-  const double margin = std::max(mostly * (1 - usually_late_), kDeviations * noise);
-  return late_ > std::min(usually_late_ + margin, kNearlyAllLate);
+  const bool is_wary = is_queue_likely() || measured_for_ < kUsualTrustedAfter;
+  return is_late_mostly(late_, usually_late_, is_wary ? kMostly : kMostlyWithoutOtherSign);
 }
 
 bool FlightBound::is_bound_tight() const {

@@ -27,6 +27,8 @@ class FlightBound {
   void withdraw() { open_.withdraw_newest(); }
   // The limit has admitted it, so a report is due.
   void expect_report() { ++unanswered_; }
+  // Nobody has asked for a while, so a hang may have ended unseen.
+  void forget_silence() { unanswered_ = silent_for_ = 0; }
 
   void served(base::Duration latency);
   void failed(base::Duration latency);

@@ -269,8 +269,19 @@ TEST_CASE("servers that all get slower without a queue soon refuse nearly nothin
   }
 }
 
+TEST_CASE("a jump of the latency is not taken as usual, by a new node or at little traffic") {
+  for (const auto& [demand, healthy] : {std::pair(100.0, 1.0), std::pair(2.0, 120.0)}) {
+    CAPTURE(demand);
+    Trial trial({.demand = demand, .workers = 500, .work = 0.02, .deadline = 10});
+    trial.run(healthy);
+    trial.server.work = 0.5;
+    trial.run(20);
+    CHECK(trial.ceiling.status().cause == Reason::kLatency);
+  }
+}
+
 TEST_CASE("slow routes may become the majority") {
-  for (const std::uint64_t seed : {1, 2, 3, 4}) {
+  for (const std::uint64_t seed : {1U, 2U, 3U, 4U}) {
     Trial trial({.demand = 30,
                  .workers = 500,
                  .work = 0.01,
@@ -373,6 +384,24 @@ TEST_CASE("clients that stop reporting are not throttled for good") {
   trial.ceiling.set_all_troubled(false);
   trial.run(580);
   CHECK(trial.refuses_nothing(30));
+}
+
+TEST_CASE("a few reports do not make a long silence count as a hang") {
+  Trial trial({});
+  trial.run(0.1);
+  trial.server.reported = 0;
+  trial.run(20);
+  CHECK(trial.refuses_nothing(10));
+}
+
+TEST_CASE("a hang is forgotten while nobody asks") {
+  Trial trial({});
+  trial.run(10);
+  trial.server.hangs = true;
+  trial.run(10);
+  REQUIRE(trial.ceiling.status().cause == Reason::kSilence);
+  trial.ceiling.advance(trial.now() + base::seconds(11));
+  CHECK_FALSE(trial.ceiling.rate());
 }
 
 TEST_CASE("a latency that the limit accepts is no trouble") {
