@@ -28,7 +28,9 @@ class RedisServer::Connection final : public ClientConnection,
         alive_(server.alive_),
         socket_(std::move(socket), Protocol::kRedis, server.service_, server.limits_.tls),
         session_(server.service_, server.info_, server.next_id_++),
-        part_(server.budget_) {}
+        part_(server.budget_) {
+    session_.on_answer([this] { flush_soon(); });
+  }
 
   void read() {
     if (reading_ || is_queued() || session_.closing() ||
@@ -104,25 +106,27 @@ class RedisServer::Connection final : public ClientConnection,
     session_.feed({buffer_.data(), size}, only_settles);
     report();
     if (part_.hold(held())) {
-      await_decision();
+      queue_if_paused();
     } else {
       close();
     }
   }
 
-  // Parked decisions append to the output between reads: flush() looks at those who wait for one.
-  void await_decision() {
+  void queue_if_paused() {
     if (session_.paused() && !is_queued()) {
       queue();
     }
-    if (session_.waiting() && !awaiting_) {
-      awaiting_ = true;
-      server_.awaiting_.push_back(shared_from_this());
+  }
+
+  // Parked decisions append to the output between reads.
+  void flush_soon() {
+    if (!std::exchange(is_answered_, true)) {
+      server_.answered_.push_back(shared_from_this());
     }
   }
 
   void flush() {
-    awaiting_ = false;
+    is_answered_ = false;
     if (!socket_.is_open()) {
       return;
     }
@@ -131,7 +135,7 @@ class RedisServer::Connection final : public ClientConnection,
       close();
       return;
     }
-    await_decision();
+    queue_if_paused();
     write();
     read();
   }
@@ -295,7 +299,7 @@ class RedisServer::Connection final : public ClientConnection,
   bool writing_ = false;
   bool gone_ = false;      // the client is, but its settlements and charges have yet to run
   bool has_more_ = false;  // the last read filled the buffer
-  bool awaiting_ = false;
+  bool is_answered_ = false;
 };
 
 RedisServer::RedisServer(asio::io_context& io, asio::ip::tcp::acceptor acceptor,
@@ -320,7 +324,7 @@ RedisServer::RedisServer(asio::io_context& io, asio::ip::tcp::acceptor acceptor,
 
 RedisServer::~RedisServer() {
   alive_.reset();
-  awaiting_.clear();
+  answered_.clear();
   due_.clear();
   for (const auto& connection : connections_) {
     connection->end();
@@ -398,8 +402,7 @@ void RedisServer::answer() {
 }
 
 void RedisServer::flush() {
-  const auto awaited = std::exchange(awaiting_, {});
-  for (const auto& connection : awaited) {
+  for (const auto& connection : std::exchange(answered_, {})) {
     connection->flush();
   }
 }

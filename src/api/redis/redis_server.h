@@ -68,7 +68,7 @@ class RedisServer {
   std::int64_t next_id_ = 1;  // of a connection
   ConnectionLimiter limiter_;
   std::set<std::shared_ptr<Connection>> connections_;
-  std::vector<std::shared_ptr<Connection>> awaiting_;  // a decision; each once
+  std::vector<std::shared_ptr<Connection>> answered_;  // since the last flush(); each once
   std::vector<std::shared_ptr<Connection>> due_;       // to be answered in this pass of the loop
   std::vector<std::shared_ptr<Connection>> answering_;
   std::shared_ptr<int> alive_ = std::make_shared<int>(0);

@@ -318,6 +318,7 @@ void RedisSession::answer(std::uint64_t token, const Reply& reply) {
     return;
   }
   command->answered = true;
+  answered_();
   std::string* const next = std::exchange(out_, &command->answer);
   const bool resp3 = std::exchange(resp3_, command->resp3);
   reply(*command);

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -41,6 +42,8 @@ class RedisSession final : public DecisionReceiver {
   RedisSession(const RedisSession&) = delete;
   RedisSession& operator=(const RedisSession&) = delete;
 
+  // Is called when an awaited decision has come.
+  void on_answer(std::function<void()> answered) { answered_ = std::move(answered); }
   // Takes bytes from the client and runs what is complete, unless too many decisions are awaited.
   // With `only_settles` it pauses at any other command.
   void feed(std::string_view bytes, bool only_settles = false);
@@ -193,6 +196,7 @@ class RedisSession final : public DecisionReceiver {
   std::vector<std::string_view> args_;  // point into input_ while a command runs
   std::string output_;
   std::string* out_ = &output_;  // where the next answer goes: output_, or behind an awaited one
+  std::function<void()> answered_ = [] {};
   bool closing_ = false;
   bool paused_ = false;
   bool expects_settlements_ = false;
