@@ -19,7 +19,7 @@ func (c *Client) Pause(ctx context.Context, limit string, lasts time.Duration, k
 	_, answer, err := c.ask(ctx, c.inOrder(nil, true), &command{words: words, timeout: longer(settling, c.Timeout())})
 	var wrong *RequestError
 	if errors.As(err, &wrong) && strings.HasPrefix(wrong.Message, "unknown command") {
-		return 0, &RequestError{"ERR", "a pause needs nodes of release 0.2.0 or later, and this one is older"}
+		return 0, &RequestError{"ERR", "this node is too old for a pause: upgrade the cluster"}
 	}
 	if answer == nil {
 		return 0, err

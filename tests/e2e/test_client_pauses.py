@@ -65,7 +65,7 @@ def test_a_pause_that_fails(client: Driver, relays: Relays) -> None:
         answer = client.do("pause", **words, for_ms=1000)
         assert answer["request_error"] == "ERR" and message in answer["message"]
     relays.rejects_pause = True
-    assert "0.2.0 or later" in client.do("pause", limit="pause-whole", for_ms=1000)["message"]
+    assert "too old for a pause" in client.do("pause", limit="pause-whole", for_ms=1000)["message"]
     relays.is_down = True
     assert client.do("pause", limit="pause-whole", for_ms=1000)["paused_ms"] == 0
 

@@ -160,7 +160,7 @@ class Client {
       return (await this.#ask(this.#inOrder(performance.now()), {words, timeoutMs: Math.max(SETTLING_MS, this.timeoutMs)}))?.answer ?? 0;
     } catch (error) {
       if (!error.message.startsWith('unknown command')) throw error;
-      throw new RequestError(new Failure('ERR a pause needs nodes of release 0.2.0 or later, and this one is older'));
+      throw new RequestError(new Failure('ERR this node is too old for a pause: upgrade the cluster'));
     }
   }
 

@@ -330,7 +330,7 @@ class BaseClient:
             _, paused_ms = yield from self._ask(self._in_order(time.monotonic(), None), request)
         except RequestError as error:
             if str(error).startswith("unknown command"):
-                raise RequestError("ERR a pause needs nodes of release 0.2.0 or later, and this one is older") from error
+                raise RequestError("ERR this node is too old for a pause: upgrade the cluster") from error
             raise
         return paused_ms or 0
 

@@ -243,7 +243,7 @@ final class Asking<T> {
             command = command.older();
             next();
         } else if (command.words().get(0).equals("BRIGADE.PAUSE") && failure.text().startsWith("ERR unknown command")) {
-            fail(new RequestException("ERR", "a pause needs nodes of release 0.2.0 or later, and this one is older"));
+            fail(new RequestException("ERR", "this node is too old for a pause: upgrade the cluster"));
         } else if (failure.code().equals("UNAVAILABLE")) {
             turn.node().setFailed(true);
             if (failure.moves()) {
