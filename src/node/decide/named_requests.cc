@@ -135,6 +135,7 @@ void DecisionClient::finish_settlement(const PendingDecision& pending, const Dec
     const bool is_lost = pending.is(State::kCounting);
     reply.verdict = is_lost ? SettleVerdict::kNoWay : verdict_of_report(decision.verdict);
     const bool is_in_error = decision.source != Source::kStrict && !decision.exempt &&
+                             pending.kept_as == 0 &&
                              !pending.request.report->value_or(UseReport()).uncharged;
     if (reply.verdict == SettleVerdict::kSettled && is_in_error) {
       reply.verdict = SettleVerdict::kConflict;

@@ -61,6 +61,8 @@ struct Waiter {
   Arrival arrival;
   base::TimePoint begun;
   bool is_several = false;
+  // Its only limit is a reservation until it is answered, as each of several is.
+  bool is_held = false;
   std::vector<Part> parts = {};
   std::vector<WaiterPlace> places = {};  // empty until its first refusal
   std::size_t awaited = 0;               // the place whose turn it waits for

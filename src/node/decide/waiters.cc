@@ -34,6 +34,13 @@ Duration longest_wait(const ServedLimit* served, const AcquireRequest& request) 
              : std::clamp(request.wait, Duration::zero(), served->config.spec.queue.max_wait);
 }
 
+// If its node is lost, its client asks again and withdraws this try by its name. Only a reservation
+// tells an owner what the try has taken (protocol 15.3).
+bool needs_reservation(const bucket::LimitSpec& spec, const AcquireRequest& request) {
+  return !request.call.empty() && !request.reserve && spec.has_windows() && !spec.has_slots() &&
+         source_of(spec) != Source::kStrict;
+}
+
 const Decision& part_of(const Decision& decision, std::size_t index) {
   return decision.each.empty() ? decision : decision.each[index];
 }
@@ -132,6 +139,14 @@ Arrival Waiters::next_arrival(Instant now) {
     return parts_.take(served, first, ticket, now, out);
   }
   const Arrival arrival = next_arrival(now);
+  if (needs_reservation(served.config.spec, request) && has_queues()) {
+    Waiter& waiter = add({&first, 1}, arrival, ticket, now);
+    waiter.is_held = true;
+    auto decision = try_all(waiter, now);
+    const bool is_final = decision && conclude(waiter, *decision, now);
+    out = is_final ? *std::move(decision) : Decision();
+    return is_final;
+  }
   const Queueing queueing{.arrival = has_queues() ? arrival : Arrival()};
   first.queueing = &queueing;
   const bool decided = parts_.take(served, first, ticket, now, out);
@@ -195,7 +210,7 @@ std::optional<Decision> Waiters::try_all(Waiter& waiter, Instant now) {
         node_.config.rules.bug == Bug::kStaleTakeAnswered ? Duration::max() : fresh_for;
     requests.push_back(part.request_at(now.slow));
   }
-  if (waiter.is_several) {
+  if (waiter.is_several || waiter.is_held) {
     return parts_.multi_acquires.acquire(requests, waiter.ticket, now);
   }
   ServedLimit* const served = parts_.limits.find(requests.front().limit);
@@ -457,6 +472,9 @@ void Waiters::remove(Waiter& waiter, Instant now) {
 }
 
 void Waiters::end(Waiter& waiter, Decision& decision, Instant now) {
+  if (waiter.is_held) {
+    decision.each.clear();
+  }
   decision.waited = waiter.counted ? now.slow - waiter.begun : Duration::zero();
   // Nobody has counted the refusal of a try that might have been followed by another.
   const Waiter::Part& part = waiter.parts[decision.refused_by];

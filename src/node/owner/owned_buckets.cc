@@ -405,6 +405,19 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
     return reply;
   }
   const std::optional<UseReport>& report = *request.report;
+  if (const Reservation* const open = report ? reservations_.find(request.id) : nullptr;
+      open != nullptr && !open->settled && open->call == request.call && report->used == Tokens{} &&
+      store_.meta().version >= kQueuesVersion && store_.has_counters(request.ledger.limit)) {
+    if (holds_refunds(request.ledger.limit, request.ledger.key, now)) {
+      return std::nullopt;
+    }
+    COVERED("a client withdraws a call whose node was lost");
+    settle({.ledger = request.ledger, .id = request.id, .actual = {}, .cost = {}}, now);
+    const DecisionReply withdrawn{
+        .ticket = request.ticket, .verdict = Verdict::kAdmitted, .call = request.call.number};
+    charged_.add(charge_of(withdrawn, request.attempt), now.slow);
+    return withdrawn;
+  }
   auto reply = decide(KeyRequest{.limit = base::HashedName(request.ledger.limit),
                                  .key = request.ledger.key,
                                  .cost = request.cost,

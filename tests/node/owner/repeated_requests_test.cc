@@ -236,6 +236,27 @@ DecisionRequest strict_request(Alone& leader, Ticket ticket) {
   return request;
 }
 
+TEST_CASE("a quota refunds the open reservation of a call that its client withdraws") {
+  bucket::LimitSpec quota = slow_key(false);
+  quota.window = bucket::Window::kYear;
+  quota.set_quota(Tokens::whole(1000));
+  Alone leader;
+  leader.node().wall_clock(1'780'000'000'000, leader.now());
+  leader.declare({quota});
+  DecisionRequest lost = request_for(1, 100);
+  lost.reserve = true;
+  lost.call = {.number = 9, .user = 0};
+  REQUIRE(forward(leader, lost).remaining == Tokens::whole(900));
+
+  DecisionRequest withdrawal = lost;
+  withdrawal.ticket = withdrawal.attempt.number = 2;
+  withdrawal.reserve = false;
+  withdrawal.charge = true;
+  withdrawal.report.set(UseReport{.age = base::seconds(1)});
+  CHECK(forward(leader, withdrawal).call == 9);
+  CHECK(forward(leader, request_for(3, 100)).remaining == Tokens::whole(900));
+}
+
 TEST_CASE("a copy of a strict request is not charged after the log has forgotten its id") {
   bucket::LimitSpec spec = slow_key(true);
   spec.set_rate({.amount = Tokens::whole(1), .period = std::chrono::hours(24)});
