@@ -170,7 +170,10 @@ void Clients::plan_parts(Call& call) {
     part.is_quota = limit.has("window");
     part.has_id = !call.id.empty() && &part == &call.parts.front();
     part.ask = call.ask;
-    part.ask.with_others = call.parts.size() > 1;
+    // A quota holds a request that may wait as it does one with other limits (protocol 15.3).
+    const bool is_held = part.is_quota && limit.has("max_wait") && call.step.has("wait");
+    part.ask.with_others = call.parts.size() > 1 || is_held;
+    part.ask.returnable = part.ask.returnable || is_held;
     part.ask.repeats = call.ask.repeats && part.has_id;
     part.ask.costlier = call.ask.costlier && part.has_id;
     const bool is_closed = call.parts.size() > 1 && !limit.has("strict") && !call.step.has("stays");

@@ -49,6 +49,17 @@ void Bans::may_last(double seconds) {
   possible_until_ = std::max(possible_until_, conditions_->now + seconds * kDrift + kCached);
 }
 
+void Bans::may_pause(double seconds) {
+  may_last(seconds);
+  paused_until_ = possible_until_;
+}
+
+void Bans::restore(const Bans& saved) {
+  const double paused_until = paused_until_;
+  *this = saved;
+  possible_until_ = std::max(possible_until_, paused_until);
+}
+
 Range Bans::next_length(const BanRule& rule, double asked_wall) const {
   return {rule.length_after(length_.least),
           rule.length_after(asked_wall < kept_until_.most + kRounding ? length_.most : 0)};

@@ -33,6 +33,9 @@ class Bans {
   // The key was told of a ban that lasts at least until this wall time.
   void told(double until);
   void may_last(double seconds);
+  void may_pause(double seconds);
+  // A pause may outlast it: the key's shard may have been restored before the last one was.
+  void restore(const Bans& saved);
   // How long a ban lasts that begins with a request from this wall time.
   [[nodiscard]] Range next_length(const BanRule& rule, double asked_wall) const;
   // Such a ban has begun, and no other was under way.
@@ -63,6 +66,7 @@ class Bans {
   double unsure_at_ = -kEndless;  // when a refusal was last answered that may not have counted
   double cleared_at_ = -kEndless;
   double possible_until_ = -kEndless;
+  double paused_until_ = -kEndless;
   double sure_until_ = 0;  // wall clock
   double told_at_ = 0;
   double lifting_since_ = 0;

@@ -125,7 +125,7 @@ void Key::update() {
   for (const auto& [id, open] : open_) {
     returnable += open.ask.returnable && !open.ask.peek ? open.ask.cost : 0;
     if (open.ask.pause > 0) {
-      bans_.may_last(open.ask.pause + kLingers);  // a late copy begins it again
+      bans_.may_pause(open.ask.pause + kLingers);  // a late copy begins it again
     }
   }
   for (const auto& [id, one] : reservations_) {
@@ -451,7 +451,7 @@ void Key::age(double seconds) {
 
 void Key::restore(const Key& saved) {
   branches_ = saved.branches_;
-  bans_ = saved.bans_;
+  bans_.restore(saved.bans_);
   notices_.restore(saved.notices_);
   unclosed_ = kEndless;
   slots_.may_all_end();

@@ -243,7 +243,7 @@ class Judge {
   }
 
   void check_refusal(const Call& call) {
-    // A block for which nobody waits ends within a second.
+    // An idle leader ends a block within a second.
     const bool meets_block = call.worker->wait == 0 && call.reason == node::Reason::kBlocked &&
                              had(Phase::kBlock, Phase::kBlock, 1 + kLate, now_);
     if (meets_block || is_troubled(call.asked) || had(Phase::kDrain, Phase::kDrain, kLate, now_)) {

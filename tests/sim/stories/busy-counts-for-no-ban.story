@@ -1,5 +1,4 @@
 # A key waits for tokens while its server refuses another. Then it is refused for the first time.
-# Fails with: the key was not refused often enough
 0 cluster
 0 apply limit=a per=key terms=1/s,10 max_wait=3000 ban=2 ceilings
 1000 ask limit=a node=1 cost=10
