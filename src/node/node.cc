@@ -145,6 +145,7 @@ std::optional<Decision> Node::take_passed(std::span<const AcquireRequest> reques
 }
 
 void Node::end_wait(Ticket ticket, Instant now) {
+  multi_acquires_.end_wait(ticket);
   if (!waiters_.end_wait(ticket, now) && limits_.end_wait(ticket)) {
     outbox_.answer(Answer{.ticket = ticket, .decision = {}});
   }

@@ -555,7 +555,7 @@ def test_what_a_crash_leaves_open_is_not_billed_as_exact():
         assert Http([asked]).acquire("waits", "unserved")["admitted"]
         with socket.create_connection(asked.redis, PATIENCE) as connection:
             connection.sendall(b"BRIGADE.ACQUIREALL waits WAIT 600000 AND plain COST 300 AND strict COST 300 EACH KEY unserved\r\n")
-            until(lambda: all(figures(survivor, limit, "unserved", "used") == (300,) for limit in MODES), "the quotas are taken")
+            until(lambda: 'brigade_waiting_requests{limit="waits"} 1' in asked.get("/metrics"), "the request waits")
             asked.end(signal.SIGKILL)
         asked.start()
         asked.await_ready()

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from nodes import PATIENCE, Node, Redis, ask, until
+from nodes import PATIENCE, Node, Redis, ask, cluster, until
 
 TOKEN_MS = 120_000
 HOUR_MS = 3_600_000
@@ -122,6 +122,23 @@ def test_turns_are_in_order_of_arrival_at_any_node_and_cost(
             limit.give_back()
             assert not any(limit.acquire(node)["admitted"] for node in range(3)), "a newcomer has passed"
         assert admitted(waiters[number])
+
+
+def test_requests_for_two_limits_keep_their_order_when_a_pause_ends(pool: concurrent.futures.Executor) -> None:
+    with cluster(3, "--shards", "1") as nodes:
+        for first in range(3):  # one node owns both limits, and hears of its turns before the others
+            pace, tokens = Limit(nodes, rate="100/s", burst=20, max_pause="1h"), Limit(nodes, **RARE)
+            assert ask(nodes[0], {"limit": pace.name, "for_ms": HOUR_MS // 2}, "/v1/pause")[0] == 200
+            waiters = []
+            for node, cost in zip(nodes[first:] + nodes[:first], (8, 3, 3), strict=True):
+                parts = [{**pace.bucket, "wait_ms": HOUR_MS}, {**tokens.bucket, "wait_ms": HOUR_MS, "cost": cost}]
+                waiters.append(pool.submit(answer, node, {"all": parts}))
+                gauge = f'brigade_waiting_requests{{limit="{pace.name}"}} 1'
+                until(lambda node=node, gauge=gauge: gauge in node.get("/metrics"), "the request waits")
+            nodes[0].cli("unban", pace.name)
+            assert admitted(waiters[0])
+            tokens.change(rate="1000/s")
+            assert all(map(admitted, waiters))
 
 
 def test_a_higher_class_passes_those_that_wait(shared_nodes: list[Node], pool: concurrent.futures.Executor) -> None:

@@ -562,6 +562,11 @@ bool MultiAcquires::ask(Ticket ticket, Acquire& multi, std::size_t at, Instant n
     multi.decisions[at] = {.verdict = *limits_.refusal(nullptr, request)};
     return false;
   }
+  const bool is_new =
+      multi.retakes == 0 && (request.queueing == nullptr || !request.queueing->is_retry);
+  if (is_new && !request.peek && served->demand) {
+    served->demand->offer(request.cost, now.slow);
+  }
   const bool is_last = at == multi.last && source_of(served->config.spec) == Source::kStrict &&
                        served->config.spec.has_windows();
   request.reserve = request.reserve || !is_last;  // so that it can be given back
@@ -660,6 +665,14 @@ void MultiAcquires::abandon(Ticket ticket, Instant now) {
   } else if (const auto withdrawn = unclosed_.extract(ticket)) {
     for (const Acquire::Part& part : withdrawn.mapped().parts) {
       reservations_.call_off(part.settle, true, now);
+    }
+  }
+}
+
+void MultiAcquires::end_wait(Ticket ticket) {
+  if (const auto found = acquires_.find(ticket); found != acquires_.end()) {
+    for (AcquireRequest& request : found->second.requests) {
+      request.wait = Duration::zero();
     }
   }
 }

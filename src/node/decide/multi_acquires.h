@@ -40,6 +40,8 @@ class MultiAcquires {
                                   Instant now);
   // Also call it in the turn in which an admission is withdrawn (protocol 3.5).
   void abandon(Ticket ticket, Instant now);
+  // The try waits for no refill any more.
+  void end_wait(Ticket ticket);
   void run(Instant now);
   [[nodiscard]] TimePoint next_deadline(Instant now) const;
   // For checkers: what is kept here while other parts are asked for, by part; empty when nothing

@@ -651,8 +651,8 @@ void ShardLeader::run(Instant now) {
       propose(std::move(command), now);
     }
     run_slots(now);
-    if (queues_.next_deadline() <= now.slow) {
-      changes_.hurry_expiries(stamp(now), now);  // a queue may wait for the end of a block
+    if (owned_.wanted(now) || queues_.next_deadline() <= now.slow) {
+      changes_.hurry_expiries(stamp(now), now);  // clients were told when a block ends
     }
     if (queues_.run(now)) {
       decide_waiting(Wait::kQueue, now);

@@ -192,7 +192,11 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
       is_repeat(request) || context_.rules.bug == Bug::kNewcomerPasses) {
     return true;
   }
-  Queue& queue = queue_of(request.ledger, request.key_text);
+  // A bucket that has the tokens gets no queue, which would stop its leases.
+  std::optional<Queue> empty;
+  Queue& queue = has(request.ledger.key)
+                     ? queue_of(request.ledger, request.key_text)
+                     : empty.emplace(Queue{.ledger = request.ledger, .key_text = request.key_text});
   if (queue.missing > 0) {
     return false;
   }
@@ -207,7 +211,9 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
                     .cost = request.cost,
                     .until = now.slow + request.ban.wait};
   const Entry* const known = queue.line.find(entry.arrival);
-  if (known != nullptr && known->state == TurnState::kHasTurn) {
+  // Earlier requests of its group may have got their turn at another limit a moment ago.
+  if (known != nullptr && known->state == TurnState::kHasTurn &&
+      queue.line.elsewhere_before(entry) == Tokens{}) {
     return true;
   }
   const HeldBack lack = shortage(queue, entry, spec, now);
@@ -219,7 +225,7 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
   if (may_wait && (lack.reason == Reason::kNoSlot || lack.wait <= request.ban.wait) &&
       !is_full(queue, spec)) {
     sender_of(from, entry.arrival.process, now);
-    queue.line.put(entry);
+    queue_of(request.ledger, request.key_text).line.put(entry);
     wake(request.ledger.key);
   }
   if (is_behind) {
