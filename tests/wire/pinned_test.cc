@@ -34,11 +34,11 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     2059715324497455624U,   // ReturnSession
     14105109729952029675U,  // ReclaimSession
     4946776405984661898U,   // ChangeShares
-    4206091762975802544U,   // Configure
+    5864127820535575642U,   // Configure
     11231036827314885635U,  // StrictBatch
     16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
-    13830474964359174357U,  // Handover
+    14437013809494519183U,  // Handover
     8559808986481509504U,   // CancelHandover
     459236075678446051U,    // RemoveNode
     395568814518029694U,    // SpendAhead
@@ -51,7 +51,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
 };
 constexpr std::array<std::uint64_t, 21> kRecords{
     16198133095817024063U,  // MetaRecord
-    17266194958797846247U,  // ConfigRecord
+    8269406949855890468U,   // ConfigRecord
     6584520858109390695U,   // std::monostate
     13984658934448326273U,  // SessionRecord
     15709176582016918973U,  // LedgerRecord
@@ -76,21 +76,21 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
     12254810049820526176U,  // RenewRequest
-    11881169807656148794U,  // RenewReply
+    5978423937065246199U,   // RenewReply
     17107092078656223574U,  // ConfigHint
     8852528140388048291U,   // LeaderHint
     11191927458964968470U,  // RightsNotice
     14257526156055647890U,  // ShrunkNotice
-    14334672329128485253U,  // LeaseRequest
+    6842721803619998696U,   // LeaseRequest
     13846697379202387686U,  // LeaseReply
-    10531400918331945502U,  // DecisionRequests
-    9899985903901931882U,   // DecisionReplies
-    8797354293143933674U,   // ProposeRequest
+    4194514889951043377U,   // DecisionRequests
+    6841779148221754573U,   // DecisionReplies
+    1565559291831984526U,   // ProposeRequest
     17786174930743200800U,  // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
     17464958563921681070U,  // SurveyRequest
-    9181178975363320180U,   // SurveyReply
+    2097507832527068116U,   // SurveyReply
     50066641168889973U,     // ReplicaGone
     14313447198215912095U,  // SnapshotPart
     18243687866992169539U,  // SnapshotHave
@@ -109,19 +109,19 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     4352373629925499990U,   // AdaptReports
     4124126637989255208U,   // AdaptNotices
     9993535957252083062U,   // BackupRequest
-    6505663565417671255U,   // BackupReply
+    3884835498411478897U,   // BackupReply
     15462920087915738276U,  // UsageRequest
     8578685534375589733U,   // UsageReply
     16081634100823369517U,  // SlotRenewRequest
     10289109422040559096U,  // SlotRenewed
     8678908347639069495U,   // AdvanceRecall
     1882367828436247617U,   // DeputyRequests
-    6106805774884991147U,   // DeputyReplies
+    7808084106996721716U,   // DeputyReplies
     15102666149910297130U,  // ClockQuery
     205622614327085308U,    // ClockReply
-    1U,                     // QueueUpdate
-    2U,                     // QueueNews
-    3U,                     // QueueNotice
+    17379213332262305860U,  // QueueUpdate
+    13205908116819383038U,  // QueueNews
+    8966935907759736058U,   // QueueNotice
 };
 constexpr std::array<std::uint64_t, 8> kRaftBodies{
     18309054168314841736U,  // VoteRequest

@@ -80,7 +80,9 @@ TEST_CASE("a full queue does not send a client elsewhere while a copy may be cha
   }
   requester.run(base::milliseconds(250));  // each is repeated
   requester.tell(refusals);
-  CHECK(requester.after({}, 2).verdict == Verdict::kUncertain);
+  const Decision decision = requester.after({}, 2);
+  CHECK(decision.verdict == Verdict::kRefused);
+  CHECK(decision.reason == Reason::kQueueFull);
 }
 
 DecisionRequest next_ask(Requester& requester, Duration within) {

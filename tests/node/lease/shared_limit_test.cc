@@ -22,6 +22,9 @@ Instant at(std::int64_t ms) {
 Duration told(std::int64_t minting_ms) {
   return wait_to_tell(base::milliseconds(minting_ms), {});
 }
+constexpr Ticket kMost = SharedLimit::kParkedMost;
+constexpr Duration kLong = base::seconds(1000);
+
 ConfigRecord config() {
   ConfigRecord record{.spec = {}, .version = Version(3)};
   record.spec.name = "api";
@@ -29,7 +32,6 @@ ConfigRecord config() {
   record.spec.burst = whole(1000);
   record.spec.priorities = {{.name = "high", .reserved = 0}, {.name = "low", .reserved = 500}};
   record.spec.queue.max_wait = base::seconds(1);
-  record.spec.queue.max_waiting = 3;
   return record;
 }
 
@@ -94,8 +96,10 @@ struct Limit {
   bool park(std::int64_t cost, Ticket ticket, Duration wait, Instant now,
             const char* priority = "") {
     Decision decision;
-    return limit.park({.limit = "api", .cost = whole(cost), .wait = wait, .priority = priority},
-                      ticket, peers, now, decision);
+    const Queueing queueing{.has_turn = wait > Duration::zero()};
+    AcquireRequest request{.limit = "api", .cost = whole(cost), .wait = wait, .priority = priority};
+    request.queueing = &queueing;
+    return limit.park(request, ticket, peers, now, decision);
   }
   std::vector<Answer> turn(Instant now) {
     out.clear();
@@ -279,15 +283,16 @@ TEST_CASE("nobody overtakes who waits, and the queue is bounded") {
   Limit one(0);
   REQUIRE(one.park(50, 1, base::seconds(1), at(0)));
   CHECK(one.lacks(1, at(200)).verdict == Verdict::kRefused);
-  REQUIRE(one.park(1, 2, base::seconds(1), at(200)));
-  REQUIRE(one.park(1, 3, base::seconds(1), at(200)));
-  CHECK_FALSE(one.park(1, 4, base::seconds(1), at(200)));
+  for (Ticket ticket = 2; ticket <= kMost; ++ticket) {
+    REQUIRE(one.park(1, ticket, kLong, at(200)));
+  }
+  CHECK_FALSE(one.park(1, kMost + 1, kLong, at(200)));
 }
 
 TEST_CASE("a parked request whose time is over is refused; a cancelled one is not heard of") {
   Limit one(0);
   REQUIRE(one.park(60, 1, base::seconds(1), at(0)));
-  REQUIRE(one.park(60, 2, base::seconds(1), at(0)));
+  REQUIRE(one.park(30, 2, base::seconds(1), at(0)));
   CHECK(one.limit.cancel(2));
   CHECK_FALSE(one.limit.cancel(2));
   one.limit.share().lapse();
@@ -653,15 +658,15 @@ TEST_CASE(
 
 TEST_CASE("a higher class passes those that wait for a lower one, and takes a place from them") {
   Limit one(20);
-  for (const Ticket ticket : {1U, 2U, 3U}) {
-    REQUIRE(one.park(1, ticket, base::seconds(1), at(0), "low"));
+  for (Ticket ticket = 1; ticket <= kMost; ++ticket) {
+    REQUIRE(one.park(1, ticket, kLong, at(0), "low"));
   }
   CHECK(one.acquire(20, at(0)).admitted());
-  CHECK_FALSE(one.park(1, 4, base::seconds(1), at(0), "low"));
-  REQUIRE(one.park(10, 5, base::seconds(1), at(0)));
+  CHECK_FALSE(one.park(1, kMost + 1, kLong, at(0), "low"));
+  REQUIRE(one.park(10, kMost + 2, base::seconds(1), at(0)));
   const std::vector<Answer> answers = one.turn(at(0));
   REQUIRE(answers.size() == 1);
-  CHECK(answers[0].ticket == 3);
+  CHECK(answers[0].ticket == kMost);
   CHECK(answers[0].decision.verdict == Verdict::kRefused);
 }
 

@@ -261,7 +261,7 @@ TEST_CASE("a refusal of an earlier round is not told to the client") {
                                .retry_after = std::chrono::hours(1),
                                .round = {.number = first.round.number}});
   CHECK(requester.answered() == 0);
-  requester.tell(DecisionReply{.ticket = first.ticket, .verdict = Verdict::kAdmitted});
+  requester.tell(DecisionReply{.ticket = second.ticket, .verdict = Verdict::kAdmitted});
   CHECK(requester.after({}, 1).admitted());
 }
 
