@@ -7,6 +7,7 @@
 
 #include <cstdint>
 
+#include "base/int128.h"
 #include "bucket/limit_spec.h"
 
 namespace brigade::bucket {
@@ -19,8 +20,39 @@ enum class LimitKind : std::uint8_t {
   kOnlySlots,  // it has no tokens. The two kinds that a leader decides may have slots, too
 };
 
-// A key with its own terms has its own spec, and may be of another kind than its limit.
-[[nodiscard]] LimitKind kind_of(const LimitSpec& spec);
+// A bucket that refills within this time may start empty after a crash (protocol 6.3).
+inline constexpr std::int64_t kQuickSeconds = 10;
+// A smaller burst is not spread: a share of it would soon be full and mint nothing, and a request
+// would find its tokens in pieces (protocol 6.2).
+inline constexpr base::Tokens kSpreadFrom = base::Tokens::whole(100);
+inline constexpr std::int64_t kSpreadSeconds = 120;
+
+[[nodiscard]] inline bool fills_within(const LimitSpec& spec, std::int64_t seconds) {
+  return static_cast<base::Wide>(spec.burst.micro()) * 1000 <=
+         static_cast<base::Wide>(spec.rate.nano_per_second()) * seconds;
+}
+
+[[nodiscard]] inline bool can_be_spread(const LimitSpec& spec) {
+  return !spec.per_key && !spec.charges && !spec.has_windows() && !spec.blocked() &&
+         !spec.has_slots() && !spec.pauses();
+}
+
+// A key with its own terms has its own spec, and may be of another kind than its limit. Inline,
+// since a request asks three times, and mostly needs only a part of the answer.
+[[nodiscard]] inline LimitKind kind_of(const LimitSpec& spec) {
+  if (spec.mode == Mode::kStrict) {
+    return LimitKind::kStrict;
+  }
+  if (spec.has_only_slots()) {
+    return LimitKind::kOnlySlots;
+  }
+  if (can_be_spread(spec) && spec.spread != Spread::kNo &&
+      (spec.spread != Spread::kBySize ||
+       (spec.burst >= kSpreadFrom && fills_within(spec, kSpreadSeconds)))) {
+    return LimitKind::kSpread;
+  }
+  return fills_within(spec, kQuickSeconds) ? LimitKind::kInMemory : LimitKind::kPrepaid;
+}
 
 // Whether the limit is not spread only because of its size, so that `spread: true` would spread it.
 [[nodiscard]] bool spreads_on_request(const LimitSpec& spec);

@@ -1,7 +1,6 @@
 #include "bucket/token_bucket.h"
 
 #include <algorithm>
-#include <cstdint>
 
 #include "base/check.h"
 
@@ -10,26 +9,6 @@ namespace brigade::bucket {
 TokenBucket::TokenBucket(Rate rate, Tokens size, Tokens level, TimePoint now)
     : rate_(rate), size_(size), level_(level), minted_until_(now) {
   check_invariants();
-}
-
-void TokenBucket::mint(TimePoint now) {
-  if (now <= minted_until_) {
-    return;
-  }
-  const auto minted = base::Minted::of(
-      static_cast<base::Wide>(rate_.nano_per_second()) * (now - minted_until_).count() + fraction_);
-  minted_until_ = now;
-  const bool fills = minted.micro >= room().micro();
-  level_ += fills ? room() : Tokens::micro(static_cast<std::int64_t>(minted.micro));
-  fraction_ = fills ? 0 : minted.fraction;
-}
-
-bool TokenBucket::take(Tokens cost, Tokens floor) {
-  if (level_ - cost < floor && cost > Tokens{}) {
-    return false;
-  }
-  level_ -= cost;
-  return true;
 }
 
 void TokenBucket::put(Tokens amount) {

@@ -7,6 +7,8 @@
 // derated minting from protocol 3.2, headroom from protocol 6.11.
 #pragma once
 
+#include <cstdint>
+
 #include "base/time.h"
 #include "base/tokens.h"
 
@@ -25,10 +27,27 @@ class TokenBucket {
   TokenBucket(Rate rate, Tokens size, Tokens level, TimePoint now);
 
   // Adds what was minted since the last call: rate x elapsed time, clamped to the room.
-  void mint(TimePoint now);
+  void mint(TimePoint now) {
+    if (now <= minted_until_) {
+      return;
+    }
+    const auto minted = base::Minted::of(static_cast<base::Wide>(rate_.nano_per_second()) *
+                                             (now - minted_until_).count() +
+                                         fraction_);
+    minted_until_ = now;
+    const bool fills = minted.micro >= room().micro();
+    level_ += fills ? room() : Tokens::micro(static_cast<std::int64_t>(minted.micro));
+    fraction_ = fills ? 0 : minted.fraction;
+  }
   // Takes `cost` if the level stays >= `floor`; true when taken. Requires: cost >= 0; minted at
   // now.
-  bool take(Tokens cost, Tokens floor);
+  bool take(Tokens cost, Tokens floor) {
+    if (level_ - cost < floor && cost > Tokens{}) {
+      return false;
+    }
+    level_ -= cost;
+    return true;
+  }
   // Puts tokens back that were taken from this bucket (undo of a take, a refund), clamped to the
   // room.
   void put(Tokens amount);

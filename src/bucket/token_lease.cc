@@ -109,10 +109,7 @@ void HeldLeases::forget_ended(TimePoint now) {
   }
 }
 
-Tokens HeldLeases::available(Permille reserve) const {
-  if (reserve == 0) {
-    return left_;
-  }
+Tokens HeldLeases::available_to_class(Permille reserve) const {
   Tokens sum;
   for (const Lease& lease : leases_) {
     sum += lease.reserve >= reserve ? lease.left : Tokens{};

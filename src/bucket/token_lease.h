@@ -128,7 +128,9 @@ class HeldLeases {
     }
   }
   // What a class from which this part is kept may spend.
-  [[nodiscard]] base::Tokens available(Permille reserve) const;
+  [[nodiscard]] base::Tokens available(Permille reserve) const {
+    return reserve == 0 ? left_ : available_to_class(reserve);
+  }
 
   struct Payment {
     base::Tokens amount;
@@ -166,6 +168,7 @@ class HeldLeases {
     base::TimePoint until;  // fast line: the giver will have forgotten the lease soon after
   };
 
+  [[nodiscard]] base::Tokens available_to_class(Permille reserve) const;
   void forget_ended(base::TimePoint now);
   void finish(const Lease& lease);
 
