@@ -53,6 +53,9 @@ constexpr double kSlackGrowth = 0.5;  // per second
 constexpr double kSlackLatency =
     0.25;  // a slower server shows the effect later, so it grows slower
 constexpr double kSlackMost = 16;
+// Requests per second. At a server with few workers, one more in flight can cause timeouts.
+constexpr double kMarginFall = 2;
+constexpr double kMarginGrowth = 0.1;
 
 constexpr double kProbeEvery = 30;
 // A usual latency that was measured for less than this may be that of a server in trouble.
@@ -252,7 +255,7 @@ void FlightBound::move_bound(double seconds) {
   if (since_report_ > 2 * std::max(allowed, latency_) + kLately ||
       !((is_slow() && latency_ > kAlwaysTolerated / 2) || throttles())) {
     bound_ = 0;
-    slack_ = 1;
+    slack_ = margin_ = 1;
   } else {
     // Requests that nobody reports seem to be in flight, and are missing from the throughput.
     const bool has_no_queue =
@@ -266,7 +269,9 @@ void FlightBound::move_bound(double seconds) {
     // While most requests are in time, a high latency is that of slow routes.
     const double needed =
         is_slow() || is_bound_tight() ? allowed : std::max(allowed, kLate * latency_);
-    bound_ = throughput_ * unseen * slack_ * needed + 1;
+    const bool overruns = since_timeouts_ < kTimeoutRemembered && latency_ > allowed;
+    margin_ = std::clamp(margin_ + (overruns ? -kMarginFall : kMarginGrowth) * seconds, 0.0, 1.0);
+    bound_ = std::max(1.0, throughput_ * unseen * slack_ * needed + margin_);
   }
   const bool binds = is_slow() && throttles();
   too_slow_for_ = binds && latency_ > kClearly * allowed ? too_slow_for_ + seconds : 0;

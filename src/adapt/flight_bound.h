@@ -93,8 +93,9 @@ class FlightBound {
   OpenRequests open_;
   Batch batch_;
   base::TimePoint reported_at_{};
-  double bound_ = 0;  // 0: none
-  double slack_ = 1;  // a factor on it, which grows while it refuses requests without a queue
+  double bound_ = 0;   // 0: none
+  double slack_ = 1;   // a factor on it, which grows while it refuses requests without a queue
+  double margin_ = 1;  // requests added to it; falls while they would wait beyond a timeout
   std::optional<Probe> probe_;
   bool has_probed_ = false;  // since there is a bound
   double acceptable_ = 0;
