@@ -170,8 +170,9 @@ void Clients::plan_parts(Call& call) {
     part.is_quota = limit.has("window");
     part.has_id = !call.id.empty() && &part == &call.parts.front();
     part.ask = call.ask;
-    // A quota holds a request that may wait as it does one with other limits (protocol 15.3).
-    const bool is_held = part.is_quota && limit.has("max_wait") && call.step.has("wait");
+    // Unless it is strict, a quota holds a waiting request like one for several (protocol 15.3).
+    const bool is_held =
+        part.is_quota && !limit.has("strict") && limit.has("max_wait") && call.step.has("wait");
     part.ask.with_others = call.parts.size() > 1 || is_held;
     part.ask.returnable = part.ask.returnable || is_held;
     part.ask.repeats = call.ask.repeats && part.has_id;

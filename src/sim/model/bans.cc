@@ -51,7 +51,7 @@ void Bans::may_last(double seconds) {
 
 void Bans::may_pause(double seconds) {
   may_last(seconds);
-  paused_until_ = possible_until_;
+  paused_until_ = conditions_->restoring ? possible_until_ : paused_until_;
 }
 
 void Bans::restore(const Bans& saved) {

@@ -34,7 +34,7 @@ class Bans {
   void told(double until);
   void may_last(double seconds);
   void may_pause(double seconds);
-  // A pause may outlast it: the key's shard may have been restored before the last one was.
+  // A pause that was asked for during it may stay: each shard decides again at its own time.
   void restore(const Bans& saved);
   // How long a ban lasts that begins with a request from this wall time.
   [[nodiscard]] Range next_length(const BanRule& rule, double asked_wall) const;
