@@ -319,14 +319,33 @@ void QueueServer::take_place(const QueuePlace& place, Duration farthest, Instant
     if (waits && is_full(queue, policy->spec)) {
       return tell(queue, entry.arrival, Word::kFull);
     }
-    if (const HeldBack lack = shortage(queue, entry, policy->spec, now);
-        lack.reason != Reason::kNoSlot && lack.wait > place.wait &&
-        context_.rules.bug != Bug::kHopelessWaits) {
+    if (is_hopeless(queue, entry, policy->spec, now)) {
       COVERED("a request cannot get its turn in time");
       return tell(queue, entry.arrival, Word::kHopeless);
     }
+    if (queue.missing > 0) {
+      queue.newcomers.push_back(entry.arrival);
+    }
   }
   queue.line.put(entry);
+}
+
+bool QueueServer::is_hopeless(const Queue& queue, const Entry& entry,
+                              const bucket::LimitSpec& policy, Instant now) {
+  const HeldBack lack = shortage(queue, entry, policy, now);
+  return lack.reason != Reason::kNoSlot && lack.wait > entry.until - now.slow &&
+         context_.rules.bug != Bug::kHopelessWaits;
+}
+
+void QueueServer::end_gathering(Queue& queue, Instant now) {
+  completed_ = std::exchange(queue.missing, 0) > 0 || completed_;
+  for (const Arrival arrival : std::exchange(queue.newcomers, {})) {
+    const Entry* const entry = queue.line.find(arrival);
+    const ConfigRecord* const policy = policy_of(queue);
+    if (entry != nullptr && policy != nullptr && is_hopeless(queue, *entry, policy->spec, now)) {
+      send_away(queue, arrival);
+    }
+  }
 }
 
 void QueueServer::tell(const Queue& queue, Arrival arrival, Word word) {
@@ -417,7 +436,7 @@ TimePoint QueueServer::serve(Queue& queue, Instant now) {
   if (queue.missing > 0 && now.slow < queue.gathers_until) {
     return queue.gathers_until;
   }
-  completed_ = std::exchange(queue.missing, 0) > 0 || completed_;
+  end_gathering(queue, now);
   for (const TurnState state : {TurnState::kWaiting, TurnState::kHasTurn}) {
     const TimePoint over = now.slow - (state == TurnState::kWaiting ? Duration(0) : kQueueSilence);
     for (const Entry* one = nullptr;

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <vector>
 
 #include "base/schedule.h"
 #include "node/leader/queues/token_supply.h"
@@ -89,8 +90,9 @@ class QueueServer {
     // After a Handover: so many places are still to come, until then.
     std::uint32_t missing = 0;
     TimePoint gathers_until = {};
-    TimePoint repeat_at = {};  // of the turns that are unused
-    Duration farthest{0};      // the longest round trip of a node in it
+    std::vector<Arrival> newcomers = {};  // came meanwhile, and may be hopeless behind those
+    TimePoint repeat_at = {};             // of the turns that are unused
+    Duration farthest{0};                 // the longest round trip of a node in it
     // What the nodes were told last, if it is spread and they keep newcomers out.
     std::optional<bucket::Permille> noticed = {};
     TimePoint notice_at = {};
@@ -112,6 +114,9 @@ class QueueServer {
   // What the request lacks if those ahead of it are served first.
   [[nodiscard]] HeldBack shortage(const Queue& queue, const Entry& entry,
                                   const bucket::LimitSpec& policy, Instant now);
+  [[nodiscard]] bool is_hopeless(const Queue& queue, const Entry& entry,
+                                 const bucket::LimitSpec& policy, Instant now);
+  void end_gathering(Queue& queue, Instant now);
   [[nodiscard]] static bool is_full(const Queue& queue, const bucket::LimitSpec& policy);
   void take_place(const QueuePlace& place, Duration farthest, Instant now);
   void drop_silent(Instant now);
