@@ -475,6 +475,7 @@ TokenBorrower::Needs SharedLimit::needs(NodeId leader, Instant now) const {
   std::size_t index = 0;
   Tokens first;
   Tokens waiting;
+  bool spares_own = false;
   if (!queue_.empty()) {
     // Borrows for the request with the smallest reserve among those that lack tokens. One that
     // lacks none waits for its turn.
@@ -492,6 +493,9 @@ TokenBorrower::Needs SharedLimit::needs(NodeId leader, Instant now) const {
     if (has_plenty(first, index)) {
       waiting = std::max(first, std::min(all_wished_, estimate_.level(share_.totals().admitted)));
     }
+  } else if (const auto passing = class_to_relieve_peer(now)) {
+    index = *passing;
+    spares_own = true;
   } else {
     index = class_ahead(now);
   }
@@ -513,7 +517,8 @@ TokenBorrower::Needs SharedLimit::needs(NodeId leader, Instant now) const {
           .idle = idle(now),
           .shortage = shortage(first, index, now),
           .plenty = has_plenty(first, index),
-          .served = served(now)};
+          .served = served(now),
+          .spares_own = spares_own};
 }
 
 std::vector<const bucket::Waiting*> SharedLimit::next_served() const {
@@ -615,7 +620,8 @@ void SharedLimit::give_back(Instant now, Actions& out) {
   const bool suffices = share_.valid(now) && share_.bucket().level() > soon;
   const bool needless =
       idle(now) || demand == Rate{} || suffices || left > demand.over(5 * ahead) + unit_;
-  const bool wanted = !queue_.empty() || now.slow < wished_until_ || now.slow < pulled_until_;
+  const bool wanted = !queue_.empty() || now.slow < wished_until_ || now.slow < pulled_until_ ||
+                      class_to_relieve_peer(now);
   if (left > Tokens{} && (stopped_ || (needless && !wanted && !borrower_.asking()))) {
     held_.give_up();
   } else {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -172,6 +173,9 @@ class SharedLimit {
   void displace_below(std::size_t index);
   // The class to borrow for while no request waits.
   [[nodiscard]] std::size_t class_ahead(Instant now) const;
+  // The lowest class that passes the queue, if its requests should use the tokens of a peer's
+  // share before those of this one (protocol 15.5).
+  [[nodiscard]] std::optional<std::size_t> class_to_relieve_peer(Instant now) const;
   // Its session is not open yet, or its first share is on the way. Worth waiting for, once: where a
   // share does not come, requests must not wait one after the other.
   [[nodiscard]] bool awaits_share(Instant now) const {

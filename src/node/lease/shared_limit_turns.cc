@@ -1,6 +1,7 @@
 // What a spread limit tells the requests that may wait, and those that find others waiting
 // (protocol 15.5).
 #include <algorithm>
+#include <optional>
 
 #include "base/coverage.h"
 #include "node/lease/shared_limit.h"
@@ -12,6 +13,23 @@ bool SharedLimit::is_behind_queue(const AcquireRequest& request) const {
   const bool has_turn = request.queueing != nullptr && request.queueing->has_turn;
   return may_borrow() && !config_.spec.shadow && request.cost > Tokens{} &&
          (has_turn ? reserved > gate_.reserved() : reserved >= gate_.reserved());
+}
+
+std::optional<std::size_t> SharedLimit::class_to_relieve_peer(Instant now) const {
+  if (!gate_.is_closed(now.slow) || gate_.reserved() == 0 ||
+      demand_.rate_within(gate_.reserved() - 1, now.slow) == Rate{}) {
+    return std::nullopt;
+  }
+  const bucket::TokenBucket& own = share_.bucket();
+  const Tokens half = own.size().scaled(1, 2);
+  if (!borrower_.knows_fuller(std::max(half, own.level() + own.held()), own.size())) {
+    return std::nullopt;
+  }
+  std::size_t lowest = 0;
+  for (std::size_t i = 1; i <= config_.spec.priorities.size(); ++i) {
+    lowest = reserve_of(i) < gate_.reserved() && reserve_of(i) > reserve_of(lowest) ? i : lowest;
+  }
+  return lowest;
 }
 
 base::Duration SharedLimit::least_wait(const AcquireRequest& request, Instant now) const {

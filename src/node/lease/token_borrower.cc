@@ -78,6 +78,13 @@ Tokens TokenBorrower::below_reserves(bucket::Permille reserve, Tokens least) con
   return all;
 }
 
+bool TokenBorrower::knows_fuller(Tokens level, Tokens size) const {
+  return size > Tokens{} && std::ranges::any_of(known_, [&](const auto& one) {
+           return one.second.state.level >
+                  one.second.state.most.scaled(level.micro(), size.micro());
+         });
+}
+
 // ---- asking ----
 
 std::vector<bucket::Candidate> TokenBorrower::candidates(const PeerTable& peers,
@@ -236,10 +243,10 @@ void TokenBorrower::borrow(const Needs& needs, bucket::HeldLeases& held, PeerTab
   if (paused || (needs.idle && needs.waiting == Tokens{})) {
     return;
   }
-  const Tokens want = bucket::borrow_want({.has = needs.has,
+  const Tokens want = bucket::borrow_want({.has = needs.spares_own ? held.available(0) : needs.has,
                                            .waiting = needs.waiting,
                                            .demand = needs.own.demand - needs.lower_demand,
-                                           .rate = needs.own.rate,
+                                           .rate = needs.spares_own ? Rate{} : needs.own.rate,
                                            .rtt = peers.rtt_p99(),
                                            .ahead = needs.ahead});
   if (want <= Tokens{}) {

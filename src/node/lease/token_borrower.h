@@ -59,6 +59,7 @@ class TokenBorrower {
     TokenCollection::Shortage shortage;  // of the one in front, if `first` is above zero
     bool plenty = false;                 // the limit is believed to have its cost
     Rate served = {};                    // as in LeaseRequest
+    bool spares_own = false;             // it borrows as if it had no share
   };
   // Begins a round if one is worth it. Reports to the lenders travel along.
   void consider(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers, Instant now,
@@ -95,6 +96,8 @@ class TokenBorrower {
   // What peers were last heard to lack before they lend: each keeps `reserve` of its bucket, and at
   // least `least`.
   [[nodiscard]] Tokens below_reserves(bucket::Permille reserve, Tokens least) const;
+  // Whether a peer's bucket was last heard to be fuller than one of this level and size.
+  [[nodiscard]] bool knows_fuller(Tokens level, Tokens size) const;
   // Whether the last rounds brought nothing: who waits for loans only is refused. Said once.
   [[nodiscard]] bool take_gave_up() { return std::exchange(gave_up_, false); }
   // What is kept from the class that those rounds were for.

@@ -293,6 +293,7 @@ class Judge {
     const bool weighs = call.asked + late < now_ && !std::exchange(watch.is_weighed, true) &&
                         !is_troubled(call.asked);
     double refills = 0;
+    double collecting = 0;
     for (const Part& part : call.worker->parts) {
       const Bucket& bucket = bucket_of(part);
       const double need = need_of(call, part);
@@ -309,10 +310,12 @@ class Judge {
       const auto may_keep_turn = [&](const Call& one) {
         return bucket.is_spread && waits(one) && !is_single(one) && !precedes(call, one, bucket);
       };
-      // A low class cannot collect most of it while a higher one empties a share.
-      const bool is_too_large = bucket.is_spread && call.worker->is_low && need > bucket.burst / 2;
       const bool is_due = is_open && has_tokens && (slots == 0 || free > ahead.count) &&
-                          !is_too_large && others(call, part, may_keep_turn).count == 0;
+                          others(call, part, may_keep_turn).count == 0;
+      // Most of the burst may take as long to collect as to refill (protocol 6.6).
+      if (bucket.is_spread && call.worker->is_low && need > bucket.burst / 2) {
+        collecting = std::max(collecting, time_for(bucket, need));
+      }
       watch.due = is_due ? watch.due : now_;
       const bool is_first = ahead_of(call, part, now_ - kTick).count == 0;
       watch.first = is_open && is_first && (has_tokens || bucket.rate > 0) ? watch.first : now_;
@@ -322,7 +325,7 @@ class Judge {
       }
     }
     finding_.latest = std::max(finding_.latest, now_ - watch.due);
-    require(now_ - watch.due <= late, call, "waits longer than in a central queue");
+    require(now_ - watch.due <= late + collecting, call, "waits longer than in a central queue");
     require(now_ - watch.first <= 4 * refills + late, call, "starves");
   }
 
