@@ -37,6 +37,7 @@ brigade_test(node
     decide/strict_give_back_test.cc
     decide/throttle_traffic_test.cc
     decide/unanswered_test.cc
+    decide/waiting_counts_test.cc
     decide/waits_test.cc
     decide/windows_test.cc
     decide/zones_test.cc

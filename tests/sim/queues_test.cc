@@ -1,5 +1,6 @@
 // Workers that wait, in some worlds of `brigade-sim queues`, and in one for each rule of
 // protocol 15.
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -92,6 +93,46 @@ TEST_CASE("W6: a planned change of leader keeps the order") {
   Plan plan = mixed_costs(limit_of("tokens", 20, 20));
   plan.rotates = true;
   check_caught(plan, Bug::kQueuesNotHandedOver, "passed");
+}
+
+TEST_CASE("W7: a full queue refuses, and one key does not fill it for another") {
+  Plan plan = with({.limits = {limit_of("calls", 10, 4)}}, 30, {.parts = {{}}, .wait = 9});
+  plan.limits[0].queue.max_waiting = 3;
+  check_caught(plan, Bug::kQueueOverfilled, "waits in a full queue");
+  plan.limits[0].per_key = true;
+  plan = with(plan, 3, {.parts = {{.key = 1}}, .wait = 9});
+  check_caught(plan, Bug::kKeysShareRoom, "told that a queue with room");
+}
+
+TEST_CASE("a newcomer during a Handover is refused if the places that return take its time") {
+  CHECK(broken(draw_plan(993)) == "");
+}
+
+// The admissions of workers that `counts` with this spread limit, for each one with an owner's.
+double beside_owner(Plan plan, bool (*counts)(const Worker&)) {
+  const auto admissions = [&] {
+    return static_cast<double>(std::ranges::count_if(play(plan).calls, [&](const Call& call) {
+      return call.verdict == node::Verdict::kAdmitted && counts(*call.worker);
+    }));
+  };
+  const double spread = admissions();
+  plan.limits[0].spread = bucket::Spread::kNo;
+  return spread / admissions();
+}
+
+TEST_CASE("a low class collects half of the burst while a higher one uses another share") {
+  Plan plan = with({.limits = {limit_of("tokens", 1000, 500)}, .seconds = 20}, 1,
+                   {.parts = {{.cost = 330}}, .wait = 20, .rest = 0.1, .is_low = true});
+  plan.workers.insert(plan.workers.end(), 4,
+                      {.node = 1, .parts = {{.cost = 8}}, .wait = 1, .rest = 0.1});
+  CHECK(beside_owner(plan, [](const Worker& one) { return one.is_low; }) > 0.75);
+}
+
+TEST_CASE("the refunds of a spread limit reach its waiters") {
+  Plan plan{.limits = {limit_of("tokens", 200, 1000)}, .seconds = 40};
+  plan = with(plan, 6, {.parts = {{.cost = 50}}, .wait = 30, .work = 0.5});
+  plan = with(plan, 12, {.parts = {{.cost = 50}}, .wait = 30, .work = 0.5, .refunds = true});
+  CHECK(beside_owner(plan, [](const Worker&) { return true; }) > 0.9);
 }
 
 TEST_CASE("a timed block ends in time for those who wait, and a pause holds them") {

@@ -362,7 +362,8 @@ bool Waiters::count_in(Waiter& waiter, const WaiterPlace& place) {
   const ServedLimit* const served = parts_.limits.find(place.told.limit);
   if (waiter.counted) {
     counts.remove(*waiter.counted, waiter.begun);
-  } else if (served != nullptr && !counts.has_room(served->config.spec, place.told.id.key)) {
+  } else if (served != nullptr &&
+             !counts.has_room(served->config.spec, place.told.id.key, node_.config.rules.bug)) {
     return false;
   }
   counts.add(waiter.counted.emplace(place.ledger()), waiter.begun);

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "node/types/injected_bugs.h"
 #include "node/types/queues.h"
 
 namespace brigade::node {
@@ -21,16 +22,18 @@ class WaitingCounts {
   static constexpr std::size_t kMostOfKeys = 65'536;  // of one limit with keys
 
   // A limit, and a key within it, gets no more places than it leaves free. So none can take all.
-  [[nodiscard]] bool has_room(const bucket::LimitSpec& spec, const KeyHash& key) const {
+  [[nodiscard]] bool has_room(const bucket::LimitSpec& spec, const KeyHash& key,
+                              Bug bug = {}) const {
     const auto limit = limits_.find(spec.name);
-    if (limit == limits_.end()) {
+    if (limit == limits_.end() || bug == Bug::kQueueOverfilled) {
       return all_ < kMost;
     }
     const std::size_t waiting = limit->second.since.size();
     const auto own = limit->second.by_key.find(key);
     const std::size_t of_key = own == limit->second.by_key.end() ? 0 : own->second;
     return waiting + all_ < kMost &&
-           (spec.per_key ? of_key + waiting < kMostOfKeys : waiting < spec.queue.max_waiting);
+           (spec.per_key && bug != Bug::kKeysShareRoom ? of_key + waiting < kMostOfKeys
+                                                       : waiting < spec.queue.max_waiting);
   }
   void add(const LedgerId& ledger, base::TimePoint since) {
     Limit& limit = limits_[ledger.limit];

@@ -260,7 +260,9 @@ namespace brigade::node {
   BUG(kTurnNotKept, kDirected, "a request for several limits never has all its turns at once") \
   BUG(kHopelessWaits, kDirected, "a request waits although those before it take all its time") \
   BUG(kWaitersSleep, kDirected, "a change of a limit wakes no queue") \
-  BUG(kQueuesNotHandedOver, kDirected, "a new leader serves the places that reach it first")
+  BUG(kQueuesNotHandedOver, kDirected, "a new leader serves the places that reach it first") \
+  BUG(kQueueOverfilled, kDirected, "a request waits although its queue is full") \
+  BUG(kKeysShareRoom, kDirected, "the waiters of one key take the places of the others")
 // clang-format on
 
 enum class Bug : std::uint8_t {
