@@ -20,6 +20,7 @@ brigade_room(node
     admin/limit_operation.cc
     admin/limit_plan.cc
     admin/limit_views.cc
+    admin/limits_gate.cc
     admin/member_commands.cc
     admin/notices_command.cc
     admin/override_checks.cc

@@ -2,16 +2,25 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
+#include <string>
 #include <utility>
 #include <variant>
 
 #include "node/admin/commands.h"
 #include "node/admin/lifecycle.h"
 #include "node/admin/limit_views.h"
+#include "node/admin/limits_gate.h"
 #include "node/admin/version_check.h"
 #include "node/shard/replica.h"
 
 namespace brigade::node {
+namespace {
+
+// Longer than an election takes.
+constexpr Duration kHeldFor = base::seconds(4);
+
+}  // namespace
 
 AdminOperations::AdminOperations(const NodeContext& node, Sessions& sessions, LocalLimits& limits,
                                  Lifecycle& lifecycle, Traffic traffic)
@@ -29,18 +38,43 @@ AdminOperations::AdminOperations(const NodeContext& node, Sessions& sessions, Lo
                .responder = responder_,
                .peeks = peeks_} {}
 
+void AdminOperations::refuse(Ticket ticket, Refusal refusal) const {
+  context_.node.outbox.answer(AdminAnswer{.ticket = ticket, .reply = std::move(refusal)});
+}
+
 void AdminOperations::begin(AdminRequest request, Ticket ticket, Instant now) {
-  const auto refuse = [&](Refusal refusal) {
-    context_.node.outbox.answer(AdminAnswer{.ticket = ticket, .reply = std::move(refusal)});
-  };
-  if (commands_.size() >= kMost) {
-    refuse(Refusal::unavailable("too many requests at once; try again"));
-    return;
+  // Those that are held leave room for the commands that mend the cluster.
+  const bool is_held = unknown_shard(context_, request).has_value();
+  if ((is_held ? held_.size() : commands_.size()) >= kMost) {
+    refuse(ticket, Refusal::unavailable("too many requests at once; try again"));
+  } else if (is_held) {
+    held_.push_back(
+        {.request = std::move(request), .ticket = ticket, .until = now.slow + kHeldFor});
+  } else {
+    start(std::move(request), ticket, now);
   }
+}
+
+void AdminOperations::run_held(Instant now) {
+  for (Held& one : std::exchange(held_, {})) {
+    const std::optional<ShardId> shard = unknown_shard(context_, one.request);
+    if (!shard) {
+      start(std::move(one.request), one.ticket, now);
+    } else if (now.slow < one.until) {
+      held_.push_back(std::move(one));
+    } else {
+      refuse(one.ticket, Refusal::unavailable("this node does not know the present limits: shard " +
+                                              std::to_string(shard->value()) +
+                                              " has no leader that answers it"));
+    }
+  }
+}
+
+void AdminOperations::start(AdminRequest request, Ticket ticket, Instant now) {
   auto command =
       std::visit([this](auto& one) { return make_command(context_, std::move(one)); }, request);
   if (auto refusal = command->start(ticket, now)) {
-    refuse(*std::move(refusal));
+    refuse(ticket, *std::move(refusal));
     return;
   }
   commands_.emplace(ticket, std::move(command));
@@ -114,6 +148,7 @@ AdminOperations::Commands::iterator AdminOperations::advance(Commands::iterator 
 }
 
 void AdminOperations::run(Instant now) {
+  run_held(now);
   context_.views_left = LimitViews::kPerTurn;
   for (const bool changes_limits : {true, false}) {
     for (auto it = commands_.begin(); it != commands_.end();) {
@@ -126,6 +161,7 @@ void AdminOperations::run(Instant now) {
 
 TimePoint AdminOperations::next_deadline(Instant now) const {
   TimePoint next = transfers_.idle() ? recovery_.next_deadline() : now.slow + base::milliseconds(2);
+  next = held_.empty() ? next : std::min(next, now.slow + CommandTimer::kPollEvery);
   for (const auto& [ticket, command] : commands_) {
     next = std::min(next, command->next_deadline());
   }

@@ -65,6 +65,16 @@ class AdminOperations {
  private:
   using Commands = std::map<Ticket, std::unique_ptr<AdminCommand>>;
 
+  // A command that waits until this node knows the limits that it depends on.
+  struct Held {
+    AdminRequest request;
+    Ticket ticket = 0;
+    TimePoint until;
+  };
+
+  void refuse(Ticket ticket, Refusal refusal) const;
+  void start(AdminRequest request, Ticket ticket, Instant now);
+  void run_held(Instant now);
   // Runs the command if it is due, and answers and erases it if it ends. Returns the next command.
   Commands::iterator advance(Commands::iterator command, Instant now);
 
@@ -75,6 +85,7 @@ class AdminOperations {
   Peeks peeks_;
   AdminContext context_;
   Commands commands_;
+  std::vector<Held> held_;  // in the order of arrival
 };
 
 }  // namespace brigade::node

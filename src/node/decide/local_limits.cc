@@ -81,9 +81,8 @@ ServedLimit* LocalLimits::find(std::string_view limit) {
 std::optional<Verdict> LocalLimits::refusal(const ServedLimit* served,
                                             const AcquireRequest& request) const {
   if (served == nullptr) {
-    // Before its shard's leader has spoken once, this node does not know which limits there are.
-    const bool told = sessions_.of(home_of(request.limit)).answered_at() != TimePoint::min();
-    return told ? Verdict::kUnknownLimit : Verdict::kNoRights;
+    return sessions_.knows_limits_of(home_of(request.limit)) ? Verdict::kUnknownLimit
+                                                             : Verdict::kNoRights;
   }
   const bucket::LimitSpec& spec = served->config.spec;
   if (served->dropped) {

@@ -57,6 +57,7 @@ void Sessions::tell_served(ShardId shard) {
 }
 
 void Sessions::run(Instant now, const std::function<std::vector<DemandReport>(ShardId)>& demands) {
+  ran_at_ = now.slow;
   for (std::uint32_t i = 0; i < sessions_.size(); ++i) {
     const ShardId shard(i);
     sessions_[i].expire(now);
@@ -103,6 +104,26 @@ TimePoint Sessions::next_deadline() const {
     next = std::min(next, session.next_deadline());
   }
   return next;
+}
+
+// A change of limits waits longer than this for a member, before it is confirmed without it.
+bool Sessions::is_fresh(const SessionClient& session) const {
+  return session.answered_at() >= ran_at_ - node_.config.rules.tau * 2 / 3;
+}
+
+bool Sessions::knows_limits_of(ShardId shard) const {
+  const SessionClient& session = of(shard);
+  if (is_fresh(session) || session.answered_at() == TimePoint::min()) {
+    return is_fresh(session);
+  }
+  // A shard without a leader changes nothing. If it has one, other members have heard of a change.
+  const auto knows_more = [&](const auto& peer) {
+    const NodeDigest* const digest = node_.members.digest(peer.first);
+    return digest != nullptr && shard.value() < digest->configs.size() &&
+           digest->configs[shard.value()] > session.config_known();
+  };
+  return std::ranges::any_of(sessions_, [&](const SessionClient& one) { return is_fresh(one); }) &&
+         std::ranges::none_of(node_.members.peers(), knows_more);
 }
 
 std::string Sessions::not_ready_because(Instant now) const {

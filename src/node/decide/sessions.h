@@ -44,6 +44,8 @@ class Sessions {
   void on(NodeId from, const ProposeReply& reply, Instant now);
   [[nodiscard]] TimePoint next_deadline() const;
 
+  // This node has the limits whose home is this shard, as they are now (protocol 4.14).
+  [[nodiscard]] bool knows_limits_of(ShardId shard) const;
   // Every shard's leader has answered since the start, some leader did within tau, and most are not
   // silent for longer than an election takes. Empty: so it is; else what is missing.
   [[nodiscard]] std::string not_ready_because(Instant now) const;
@@ -51,8 +53,10 @@ class Sessions {
 
  private:
   void hand_back(ShardId shard);
+  [[nodiscard]] bool is_fresh(const SessionClient& session) const;
 
   NodeContext node_;
+  TimePoint ran_at_{};                                     // slow line
   std::vector<SessionClient> sessions_;                    // by shard
   std::vector<NodeId> asked_;                              // whom last as the leader, by shard
   std::map<std::pair<ShardId, Account>, Ticket> returns_;  // of ended sessions, not applied yet
