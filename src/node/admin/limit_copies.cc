@@ -1,5 +1,6 @@
 #include "node/admin/limit_copies.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/coverage.h"
@@ -21,6 +22,7 @@ void LimitCopies::run(Instant now) {
     return;
   }
   next_ = now.slow + kCompareEvery;
+  serve_copies(now);
   Compared current;
   for (const SessionClient& session : sessions_.all()) {
     current.decided.push_back(session.config_known());
@@ -45,6 +47,23 @@ void LimitCopies::run(Instant now) {
     }
     Ticket ticket = 0;
     node_.outbox.propose(shard, ticket, std::move(copy));
+  }
+}
+
+void LimitCopies::serve_copies(Instant now) {
+  const auto is_missing = [&](const SessionClient& one) {
+    return sessions_.is_missing(one.shard());
+  };
+  const auto led = std::ranges::find_if(
+      node_.replicas, [](const auto& one) { return static_cast<bool>(one.second->leader()); });
+  if (led == node_.replicas.end() || std::ranges::none_of(sessions_.all(), is_missing)) {
+    return;
+  }
+  for (const auto& [name, copy] : led->second->store().limits()) {
+    if (copy.spec.per_key && sessions_.is_missing(ShardMap::home_of(name, node_.config.shards))) {
+      COVERED("a node serves a limit whose home is lost from another shard's copy");
+      limits_.serve(copy, now);
+    }
   }
 }
 
@@ -75,6 +94,8 @@ LimitCopies::Missing LimitCopies::missing(ShardId shard, const TokenStore& store
     } else if (store.has_just_deleted(name, now)) {
       older = is_whole = false;
     }
+    // What this node has only from a copy may have been deleted.
+    older = older && !sessions_.is_missing(ShardMap::home_of(name, node_.config.shards));
     if (older && copy.limits.size() < kCopiedMax && !store.is_home(name)) {
       copy.limits.push_back(decided.spec);
       copy.versions.push_back(decided.version);

@@ -21,7 +21,7 @@ class LimitCopies {
   static constexpr std::size_t kCopiedMax = 256;  // in one entry
 
   // All must outlive this.
-  LimitCopies(const NodeContext& node, const Sessions& sessions, const LocalLimits& limits)
+  LimitCopies(const NodeContext& node, const Sessions& sessions, LocalLimits& limits)
       : node_(node), sessions_(sessions), limits_(limits) {}
 
   // Once a second: what a shard that this node leads lacks is proposed to it.
@@ -41,10 +41,12 @@ class LimitCopies {
   };
   // What the shard lacks of what others have decided; kCopiedMax limits at most.
   [[nodiscard]] Missing missing(ShardId shard, const TokenStore& store, ShardTime now) const;
+  // Serves the limits with keys whose home is missing from the copies of a replica here.
+  void serve_copies(Instant now);
 
   NodeContext node_;
   const Sessions& sessions_;
-  const LocalLimits& limits_;
+  LocalLimits& limits_;
   TimePoint next_{};
   std::map<ShardId, Compared> same_;  // shards that lacked nothing then
 };

@@ -44,6 +44,9 @@ std::optional<ShardId> unknown_shard(const AdminContext& context, const AdminReq
   if (!need || *need == bucket::kThrottleName) {
     return std::nullopt;
   }
+  if (context.declared(*need) != nullptr && context.sessions.is_missing(context.home_of(*need))) {
+    return std::nullopt;  // it is served from a copy
+  }
   for (std::uint32_t i = 0; i < context.shards(); ++i) {
     const ShardId shard(i);
     if ((need->empty() || context.home_of(*need) == shard) &&

@@ -94,6 +94,8 @@ class LocalLimits {
   // The most that this node admits of the limit now. Nullopt: no ceiling holds it back.
   [[nodiscard]] std::optional<Rate> ceiling_of(std::string_view limit) const;
 
+  // Serves the limit as this record has it.
+  void serve(const ConfigRecord& config, Instant now);
   // The bucket of this ledger here; null: there is none.
   [[nodiscard]] SharedLimit* bucket(const LedgerId& id) const;
   [[nodiscard]] PeerTable& peers() { return peers_; }
@@ -155,7 +157,6 @@ class LocalLimits {
     bool report_due = true;  // the shard's leader needs a new report to size its share
   };
 
-  void serve(const ConfigRecord& config, Instant now);
   // Begins or ends the counting of costs, without a jump in the totals that operators see.
   void follow_prices(ServedLimit& served, Instant now);
   void stop_serving_others(ShardId shard, const std::vector<ConfigRecord>& limits);

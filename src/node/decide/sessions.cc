@@ -58,6 +58,11 @@ void Sessions::tell_served(ShardId shard) {
 
 void Sessions::run(Instant now, const std::function<std::vector<DemandReport>(ShardId)>& demands) {
   ran_at_ = now.slow;
+  if (answered_ < std::ssize(sessions_)) {
+    const auto answered = std::ranges::count_if(
+        sessions_, [](const SessionClient& one) { return one.answered_at() != TimePoint::min(); });
+    last_found_at_ = std::exchange(answered_, answered) < answered ? now.slow : last_found_at_;
+  }
   for (std::uint32_t i = 0; i < sessions_.size(); ++i) {
     const ShardId shard(i);
     sessions_[i].expire(now);
@@ -126,15 +131,19 @@ bool Sessions::knows_limits_of(ShardId shard) const {
          std::ranges::none_of(node_.members.peers(), knows_more);
 }
 
+bool Sessions::is_missing(ShardId shard) const {
+  return of(shard).answered_at() == TimePoint::min() && last_found_at_ < ran_at_ - kLeaderlessAfter;
+}
+
 std::string Sessions::not_ready_because(Instant now) const {
   TimePoint last = TimePoint::min();
   std::size_t leaderless = 0;
   for (std::uint32_t i = 0; i < sessions_.size(); ++i) {
-    if (sessions_[i].answered_at() == TimePoint::min()) {
+    if (sessions_[i].answered_at() == TimePoint::min() && !is_missing(ShardId(i))) {
       return "shard " + std::to_string(i) + " has no leader that answers";
     }
     last = std::max(last, sessions_[i].answered_at());
-    leaderless += now.slow - sessions_[i].answered_at() > kLeaderlessAfter ? 1 : 0;
+    leaderless += sessions_[i].answered_at() < now.slow - kLeaderlessAfter ? 1 : 0;
   }
   if (now.slow - last > node_.config.rules.tau) {
     return "no shard has a leader that answers";

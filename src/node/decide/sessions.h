@@ -3,6 +3,7 @@
 // Threads: single-threaded (owner: node).
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <map>
 #include <string>
@@ -46,8 +47,10 @@ class Sessions {
 
   // This node has the limits whose home is this shard, as they are now (protocol 4.14).
   [[nodiscard]] bool knows_limits_of(ShardId shard) const;
-  // Every shard's leader has answered since the start, some leader did within tau, and most are not
-  // silent for longer than an election takes. Empty: so it is; else what is missing.
+  // The shard has not answered since the start, although others have long done so.
+  [[nodiscard]] bool is_missing(ShardId shard) const;
+  // Every shard's leader has answered or is missing, some leader did within tau, and most are not
+  // silent for longer than an election takes. Empty: so it is; else what is wrong.
   [[nodiscard]] std::string not_ready_because(Instant now) const;
   void check_invariants() const;
 
@@ -57,6 +60,8 @@ class Sessions {
 
   NodeContext node_;
   TimePoint ran_at_{};                                     // slow line
+  std::ptrdiff_t answered_ = 0;                            // shards that ever did
+  TimePoint last_found_at_ = base::kNever;                 // when the last of them first did
   std::vector<SessionClient> sessions_;                    // by shard
   std::vector<NodeId> asked_;                              // whom last as the leader, by shard
   std::map<std::pair<ShardId, Account>, Ticket> returns_;  // of ended sessions, not applied yet

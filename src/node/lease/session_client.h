@@ -80,6 +80,7 @@ class SessionClient {
   [[nodiscard]] bool live(Instant now) const { return account_ && now.fast < valid_until_; }
   [[nodiscard]] Account account() const { return account_; }
   [[nodiscard]] Version config_known() const { return config_known_; }
+  [[nodiscard]] ShardId shard() const { return shard_; }
   // Requests in a row that no leader answered.
   [[nodiscard]] int unanswered() const { return unanswered_; }
   // When a leader answered a renewal last, slow line; TimePoint::min(): none ever did.
