@@ -210,6 +210,7 @@ void DecisionClient::cancel(Ticket request, Instant now) {
   }
   due_.erase(request);
   pending_of_.erase(pending.client);
+  counts_.remove(pending.request.shard);
   pending_.erase(request);
 }
 
@@ -256,11 +257,11 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
 
 std::optional<Decision> DecisionClient::begin(PendingDecision&& pending, Instant now) {
   // What may have to be called off needs room to remember that.
-  const bool full = pending.refundable() && reservations_.full();
-  if (pending_.size() >= kPendingMax || full) {
+  const ShardId shard = pending.request.shard;
+  if (counts_.is_full(shard) || (pending.refundable() && reservations_.full(shard))) {
     return Decision{.verdict = Verdict::kTooManyWaiting};
   }
-  Unheard& unheard = unheard_.at(pending.request.shard.value());
+  Unheard& unheard = unheard_.at(shard.value());
   // A leader with an older program does not answer a request that waits for a slot.
   const Duration age = InRoom(pending).age;
   const bool may_queue = age > Duration::zero();
@@ -271,7 +272,9 @@ std::optional<Decision> DecisionClient::begin(PendingDecision&& pending, Instant
   pending.has_room = now.slow - kAskAgain - 3 * limits_.peers().farthest() < unheard.since;
   if (pending.has_room) {
     node_.outbox.room().enter(now.slow, age);
-  } else if (!pending.request.charge && !may_queue && ++unheard.count > kUnheardMax) {
+  } else if (!pending.request.charge && !may_queue &&
+             (++unheard.count > kUnheardMax ||
+              (pending.wait_until <= pending.begun && limits_.is_leaderless(shard)))) {
     COVERED("a shard that decides nothing is sent no more requests");
     return pending.unanswered_decision();
   }
@@ -281,6 +284,7 @@ std::optional<Decision> DecisionClient::begin(PendingDecision&& pending, Instant
   }
   const Ticket ticket = pending.request.ticket;
   pending.asked = now.fast;
+  counts_.add(shard);
   ask(pending_.emplace(ticket, std::move(pending)).first->second, now);
   return std::nullopt;
 }
@@ -522,6 +526,7 @@ void DecisionClient::count_free_use(PendingDecision&& pending, Decision told, In
     pending.request.id = nodes_id({reservations_.new_secret(), reservations_.new_secret()});
   }
   const Ticket ticket = pending_of_[pending.client] = pending.request.ticket;
+  counts_.add(pending.request.shard);
   ask(pending_.emplace(ticket, std::move(pending)).first->second, now);
 }
 
@@ -529,6 +534,7 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
   auto node = pending_.extract(ticket);
   due_.erase(ticket);
   PendingDecision& pending = node.mapped();
+  counts_.remove(pending.request.shard);
   if (pending.told) {
     pending.state = decision.admitted() ? State::kCounted : State::kCounting;
     decision = std::move(*pending.told);

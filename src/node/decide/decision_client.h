@@ -2,8 +2,8 @@
 // advances of their keys if it has some, else by asking the leader of the bucket's shard
 // (protocol 6.1).
 //
-// Threads: single-threaded (owner: node). Limits: kPendingMax decisions asked of leaders at once,
-// refused beyond.
+// Threads: single-threaded (owner: node). Limits: ShardCounts for the decisions asked of leaders at
+// once, refused beyond.
 #pragma once
 
 #include <cstddef>
@@ -25,7 +25,6 @@ namespace brigade::node {
 
 class DecisionClient {
  public:
-  static constexpr std::size_t kPendingMax = 65'536;
   // So many are sent to a shard that has stopped deciding, in each kPendingPatience (O4).
   static constexpr std::uint32_t kUnheardMax = 2048;
 
@@ -167,6 +166,7 @@ class DecisionClient {
   PartDone part_done_;
   ThrottleLimits implicit_;
   std::unordered_map<Ticket, PendingDecision> pending_;  // by our ticket
+  ShardCounts counts_{node_.config.shards};              // of those
   base::Schedule<Ticket> due_;
   std::unordered_map<Ticket, Ticket> pending_of_;  // by the client's, or by a part's former one
   std::map<Ticket, InRoom> given_up_;              // their leaders still work on them

@@ -94,6 +94,7 @@ class LocalLimits {
   // The most that this node admits of the limit now. Nullopt: no ceiling holds it back.
   [[nodiscard]] std::optional<Rate> ceiling_of(std::string_view limit) const;
 
+  [[nodiscard]] bool is_leaderless(ShardId shard) const { return sessions_.is_leaderless(shard); }
   // Serves the limit as this record has it.
   void serve(const ConfigRecord& config, Instant now);
   // The bucket of this ledger here; null: there is none.

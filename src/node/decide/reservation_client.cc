@@ -186,7 +186,7 @@ std::optional<SettleReply> ReservationClient::settle_own(const ReservationId& id
   actual = price_use(found->second, actual, outcome, now);
   const IssuedReservation& given = found->second.given;
   if (given.request) {
-    if (full()) {
+    if (full(given.request->shard)) {
       return SettleReply{.verdict = SettleVerdict::kNoWay};
     }
     SettlementRequest request = *given.request;
@@ -221,7 +221,7 @@ std::optional<SettleReply> ReservationClient::settle_kept(const ReservationId& i
   if (!call || call->shard.value() >= node_.config.shards) {
     return SettleReply{.verdict = SettleVerdict::kUnknown};
   }
-  if (full()) {
+  if (full(call->shard)) {
     return SettleReply{.verdict = SettleVerdict::kNoWay};
   }
   const auto before = unanswered_.extract(call->id);
@@ -342,6 +342,9 @@ Ticket ReservationClient::begin(Settlement settlement, Instant now) {
   const Ticket ticket = node_.outbox.new_ticket();
   settlement.request.ticket = ticket;
   settlement.pause = kFirstPause;
+  if (settlement.forwarded.node == 0) {
+    at_leaders_.add(settlement.request.shard);
+  }
   if (settlement.client.ticket != 0) {
     settlement.begun = now.slow;
     node_.outbox.room().enter(now.slow);
@@ -414,6 +417,7 @@ void ReservationClient::on(NodeId from, const SettlementReply& reply, Instant no
   if (served != nullptr && found->second.counted) {
     served->admitted -= reply.settled.refunded;
   }
+  at_leaders_.remove(request.shard);
   const Settlement done = std::move(found->second);
   settlements_.erase(found);
   due_.erase(reply.ticket);
@@ -485,7 +489,11 @@ void ReservationClient::run(Instant now) {
     if (one.client.ticket != 0) {
       answer(one.client, {.verdict = SettleVerdict::kNoWay}, now);
     }
-    forwarded_ -= one.forwarded.node != 0 ? 1 : 0;
+    if (one.forwarded.node != 0) {
+      --forwarded_;
+    } else {
+      at_leaders_.remove(one.request.shard);
+    }
     settlements_.erase(found);
   }
 }

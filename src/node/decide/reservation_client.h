@@ -20,6 +20,7 @@
 #include "base/schedule.h"
 #include "node/decide/local_limits.h"
 #include "node/decide/price.h"
+#include "node/decide/shard_counts.h"
 #include "node/lease/key_borrower.h"
 #include "node/types/completion.h"
 #include "node/types/recent_answers.h"
@@ -39,7 +40,7 @@ inline void note_uncharged(const ServedLimit* served, SettleReply& reply) {
 class ReservationClient {
  public:
   static constexpr std::size_t kReservations = ShareBucket::kReservations;
-  static constexpr std::size_t kSettlementsMax = 65'536;
+  static constexpr std::size_t kSettlementsMax = ShardCounts::kShared;
   static constexpr std::size_t kForwardedMax = 16'384;
 
   // All must outlive this.
@@ -103,7 +104,7 @@ class ReservationClient {
   // `asked_once`: no copy of the acquire is in flight, so the owner need not remember it.
   void close(SettlementRequest request, Tokens cost, bool asked_once, Instant now);
   void on(NodeId from, const SettlementReply& reply, Instant now);
-  [[nodiscard]] bool full() const { return settlements_.size() - forwarded_ >= kSettlementsMax; }
+  [[nodiscard]] bool full(ShardId shard) const { return at_leaders_.is_full(shard); }
   [[nodiscard]] bool idle() const { return settlements_.size() == forwarded_; }
 
   void run(Instant now);
@@ -165,6 +166,7 @@ class ReservationClient {
   std::uint64_t next_sequence_ = 1;
   std::map<Ticket, Settlement> settlements_;  // by our ticket
   std::size_t forwarded_ = 0;                 // of them: clients' nonsense must not refuse acquires
+  ShardCounts at_leaders_{node_.config.shards};  // the others
   base::Schedule<Ticket> due_;
   TimePoint closes_due_ = base::kNever;  // when deferred closes leave at the latest
   RecentAnswers<ForwardedSettleReply> told_to_others_;

@@ -135,6 +135,11 @@ bool Sessions::is_missing(ShardId shard) const {
   return of(shard).answered_at() == TimePoint::min() && last_found_at_ < ran_at_ - kLeaderlessAfter;
 }
 
+bool Sessions::is_leaderless(ShardId shard) const {
+  const TimePoint answered = of(shard).answered_at();
+  return answered == TimePoint::min() ? is_missing(shard) : answered < ran_at_ - kLeaderlessAfter;
+}
+
 std::string Sessions::not_ready_because(Instant now) const {
   TimePoint last = TimePoint::min();
   std::size_t leaderless = 0;

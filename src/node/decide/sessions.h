@@ -49,6 +49,8 @@ class Sessions {
   [[nodiscard]] bool knows_limits_of(ShardId shard) const;
   // The shard has not answered since the start, although others have long done so.
   [[nodiscard]] bool is_missing(ShardId shard) const;
+  // It is missing, or has not answered for longer than an election takes.
+  [[nodiscard]] bool is_leaderless(ShardId shard) const;
   // Every shard's leader has answered or is missing, some leader did within tau, and most are not
   // silent for longer than an election takes. Empty: so it is; else what is wrong.
   [[nodiscard]] std::string not_ready_because(Instant now) const;

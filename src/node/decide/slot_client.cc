@@ -174,7 +174,7 @@ std::optional<SettleReply> SlotClient::settle(const SettleRequest& request, Tick
     return SettleReply{.verdict = *verdict,
                        .hold = request.renews ? bucket::kHoldMax : Duration::zero()};
   }
-  if (settlements_.size() >= kSettlementsMax) {
+  if (counts_.is_full(settlement.request.shard)) {
     return SettleReply{.verdict = SettleVerdict::kNoWay};
   }
   settlement.held = request.renews ? std::nullopt : held_.erase(settlement.request.id);
@@ -185,6 +185,7 @@ std::optional<SettleReply> SlotClient::settle(const SettleRequest& request, Tick
       request.renews && holder != node_.members.peers().end() && !holder->second.live;
   settlement.client = is_orphan ? 0 : ticket;
   node_.outbox.room().enter(now.slow);
+  counts_.add(settlement.request.shard);
   ask(settlements_.emplace(settlement.request.ticket, settlement).first->second, now);
   return is_orphan ? std::optional(SettleReply{.verdict = SettleVerdict::kNoWay}) : std::nullopt;
 }
@@ -218,6 +219,7 @@ void SlotClient::on(NodeId from, const SlotSettleReply& reply, Instant now) {
   }
   node_.outbox.room().leave(found->second.begun, now.slow);
   due_.erase(reply.ticket);
+  counts_.remove(found->second.request.shard);
   finish(settlements_.extract(found).mapped(), reply, now);
 }
 
@@ -289,6 +291,7 @@ void SlotClient::run(Instant now) {
     if (lasted < (settlement.renews ? kSlotClientPatience : kSlotSettlementLasts)) {
       ask(settlement, now);
     } else {
+      counts_.remove(settlement.request.shard);
       settlements_.erase(*ticket);
     }
   }

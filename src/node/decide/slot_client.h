@@ -1,7 +1,7 @@
 // A node's side of the slot protocol: it names the slots that its clients ask for, keeps the list
 // of those that it holds, and settles or renews any slot at its owner (protocol 9.4).
 //
-// Threads: single-threaded (owner: node). Limits: kSettlementsMax under way, refused beyond.
+// Threads: single-threaded (owner: node). Limits: those of ShardCounts, refused beyond.
 #pragma once
 
 #include <cstddef>
@@ -17,8 +17,6 @@ namespace brigade::node {
 
 class SlotClient {
  public:
-  static constexpr std::size_t kSettlementsMax = 65'536;
-
   // All must outlive this.
   SlotClient(const NodeContext& node, LocalLimits& limits, ReservationClient& reservations);
 
@@ -75,6 +73,7 @@ class SlotClient {
   HeldSlots held_;
   SlotPressure pressure_;
   std::map<Ticket, Settlement> settlements_;  // by our ticket
+  ShardCounts counts_{node_.config.shards};
   base::Schedule<Ticket> due_;
   ReservationClient::Charge charge_;
 };
