@@ -153,6 +153,10 @@ class Core {
   // When step(Timeout) is wanted next; nullopt: never.
   [[nodiscard]] std::optional<TimePoint> next_deadline() const;
 
+  // The last heartbeat counted on entries that this log does not have.
+  [[nodiscard]] bool lacks_acknowledged() const {
+    return lacks_acknowledged_ && leader() != self();
+  }
   // It has made nothing durable for so long although others have committed more.
   [[nodiscard]] bool storage_stalls_for(Duration time) const {
     return log_.durable() < log_.committed() && now_ - durable_since_ >= time;
@@ -283,6 +287,7 @@ class Core {
   Index last_prompt_;  // the last entry whose commit followers are told at once
   std::size_t uncommitted_bytes_ = 0;
   std::uint64_t read_round_ = 0;
+  bool lacks_acknowledged_ = false;
   std::vector<Read> reads_;
   std::vector<std::uint64_t> early_reads_;  // before this term's first commit
 

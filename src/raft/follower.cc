@@ -52,6 +52,10 @@ void Core::on_heartbeat(ReplicaId from, const Heartbeat& heartbeat) {
   // nothing.
   log_.commit_to(std::min(heartbeat.commit, log_.last()));
   send(from, HeartbeatReply{.read = heartbeat.read});
+  lacks_acknowledged_ = heartbeat.commit > log_.last();
+  if (lacks_acknowledged_) {
+    send(from, AppendReply{.index = heartbeat.commit, .reject = true, .hint = log_.last_id()});
+  }
 }
 
 void Core::on_snapshot(ReplicaId from, const InstallSnapshot& install) {

@@ -144,6 +144,9 @@ void Core::on_append_reply(ReplicaId from, const AppendReply& reply) {
   }
   Progress& progress = *follower;
   progress.set_active(true);
+  if (reply.reject ? reply.hint.index < progress.match() : reply.index >= progress.match()) {
+    progress.note_gap(reply.reject);
+  }
   if (!reply.reject) {
     if (reply.index <= log_.last()) {  // a peer cannot match what we never had
       on_accepted_append(from, progress, reply.index);

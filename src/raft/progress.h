@@ -80,10 +80,16 @@ class Progress {
     was_active_ = active_;
     active_ = active;
   }
+  // Whether its reply shows a log that ends before what it has acknowledged.
+  void note_gap(bool gap) { gaps_ = gap ? gaps_ + 1 : 0; }
+  // More replies did than late messages explain: its disk was put back.
+  [[nodiscard]] bool has_lost_entries() const { return gaps_ >= kGapsThatCount; }
   [[nodiscard]] std::uint64_t read_acked() const { return read_acked_; }
   void ack_read(std::uint64_t read);
 
  private:
+  static constexpr std::uint64_t kGapsThatCount = 20;
+
   void reset(ProgressState state);
 
   Index match_;
@@ -97,6 +103,7 @@ class Progress {
   bool was_active_ = false;  // before that one
   Inflights inflights_;
   bool learner_ = false;
+  std::uint64_t gaps_ = 0;        // replies in a row
   std::uint64_t read_acked_ = 0;  // the latest read round that it confirmed
 };
 

@@ -383,6 +383,9 @@ ReplicaReport Replica::report(Instant now) const {
                      .applied = core_.log().applied().value()};
   view.version = store_.meta().version;
   view.problem = problem_;
+  if (problem_.empty() && core_.lacks_acknowledged()) {
+    view.problem = "it lacks entries that it had stored, as after a return to an older disk";
+  }
   if (leader_ && problem_.empty() && store_.meta().restore.unfinished()) {
     view.problem = kUnfinishedRestore;
   }

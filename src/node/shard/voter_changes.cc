@@ -150,9 +150,9 @@ bool VoterChanges::has_replica(base::NodeId node) const {
 }
 
 bool VoterChanges::is_wrong(base::NodeId node) const {
-  const auto& wrong = check_.wrong();
-  return std::any_of(wrong.begin(), wrong.end(), [&](const raft::ReplicaId id) {
-    return node_of(id) == node && core_.membership().progress.contains(id);
+  return std::ranges::any_of(core_.membership().progress, [&](const auto& one) {
+    return node_of(one.first) == node &&
+           (check_.wrong().contains(one.first) || one.second.has_lost_entries());
   });
 }
 
