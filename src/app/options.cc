@@ -380,7 +380,10 @@ void add_cluster_flags(CLI::App& node, NodeOptions& options) {
       ->default_str("60s");
   node.add_option_function<std::string>(
           "--replace-after",
-          [&](const std::string& text) { options.replace_after = *parse_duration(text); },
+          [&](const std::string& text) {
+            options.replace_after = *parse_duration(text);
+            options.has_replace_after = true;
+          },
           "how long a member may be absent before other nodes take over its replicas")
       ->check(duration_validator())
       ->default_str("10m");

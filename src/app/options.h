@@ -108,6 +108,7 @@ struct NodeOptions {
   std::optional<std::uint32_t> shards;
   std::optional<std::uint32_t> replicas;
   std::chrono::nanoseconds replace_after = std::chrono::minutes(10);
+  bool has_replace_after = false;     // it was given
   std::chrono::nanoseconds grace{0};  // between SIGTERM and the end of decisions
   OnStop on_stop = OnStop::kKeep;
   std::string limits;  // a file, applied if the cluster has none

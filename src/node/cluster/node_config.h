@@ -22,6 +22,7 @@ struct NodeConfig {
   std::uint32_t replicas = 3;  // voters per shard; fewer in smaller clusters
   // A member missed for so long is replaced where it votes, if another can take over.
   base::Duration replace_after = std::chrono::minutes(10);
+  bool newcomers_replace = true;                  // and at once if a node joins meanwhile
   ClusterVersion version = kNewestVersion;        // that this program knows
   base::Duration check_every = base::seconds(5);  // that replicas compare some of their records
   std::uint64_t snapshot_every = 10'000;          // entries between a shard's compactions

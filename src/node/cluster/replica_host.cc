@@ -22,6 +22,8 @@ constexpr base::Duration kCalm = base::seconds(5);
 // A node that gossip has lost for the grace period is given up only if Raft heard nothing of it for
 // so long either.
 constexpr base::Duration kSilence = base::seconds(10);
+// Gossip may take so long to miss a node, and its replacement may join meanwhile.
+constexpr base::Duration kMissedWithin = base::seconds(15);
 constexpr base::Duration kRemovalProbeEvery = base::seconds(10);
 // Longer than a busy disk takes, also for a large snapshot: all shards share one storage thread.
 constexpr base::Duration kStoragePatience = base::seconds(10);
@@ -183,6 +185,7 @@ Replica* ReplicaHost::addressee(ShardId shard, const raft::Message& message, Ins
       return nullptr;
     }
     COVERED("a shard's leader makes a node begin a replica");
+    newcomer_at_ = slots_.empty() ? now.slow : newcomer_at_;
     add(config_of(shard, message.to), {}, now);
     slot_writes_.push_back({.shard = shard, .replica = message.to, .slot = slots_.at(shard)});
   }
@@ -276,7 +279,9 @@ Eligibility ReplicaHost::eligibility(const MemberInfo& peer, Instant now) const 
   }
   const auto missed = missed_since_.find(peer.id);
   const bool over =
-      missed != missed_since_.end() && now.slow - missed->second >= node_.config.replace_after;
+      missed != missed_since_.end() &&
+      (now.slow - missed->second >= node_.config.replace_after ||
+       (node_.config.newcomers_replace && newcomer_at_ >= missed->second - kMissedWithin));
   return over ? Eligibility::kLost : Eligibility::kKept;
 }
 
@@ -308,6 +313,10 @@ std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Inst
       missed_since_.try_emplace(id, now.slow);
     }
     const NodeDigest* const digest = node_.members.digest(id);
+    if (digest != nullptr && digest->replicas == 0 && !placed.contains(id) &&
+        newcomers_.insert(id).second) {
+      newcomer_at_ = now.slow;
+    }
     all.push_back({.node = id,
                    .region = peer.home.region,
                    .zone = peer.home.zone,
@@ -327,6 +336,7 @@ std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Inst
     }
   }
   std::erase_if(missed_since_, [&](const auto& one) { return !placed.contains(one.first); });
+  std::erase_if(newcomers_, [&](NodeId id) { return !node_.members.peers().contains(id); });
   return all;
 }
 

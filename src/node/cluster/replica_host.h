@@ -96,6 +96,8 @@ class ReplicaHost {
   std::uint64_t decided_ = 0;                 // by replicas that are here no more
   BanTotals ban_totals_;                      // likewise
   std::map<NodeId, TimePoint> missed_since_;  // with replicas, but not live; slow line
+  std::set<NodeId> newcomers_;                // members that were seen without replicas
+  TimePoint newcomer_at_ = TimePoint::min();  // when the last one first was
   TimePoint next_placement_{};
   TimePoint next_balance_{};
   TimePoint next_removal_probe_{};
