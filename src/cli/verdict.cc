@@ -77,8 +77,9 @@ class Findings {
 };
 
 struct ShardCensus {
-  std::size_t lost = 0;           // without a leader, and without a majority that could elect one
-  std::size_t electing = 0;       // without a leader for now
+  std::size_t lost = 0;      // without a leader, and without a majority that could elect one
+  std::size_t electing = 0;  // without a leader for now
+  std::set<std::string> voters;
   std::set<std::string> broken;   // members with a broken replica
   std::set<std::string> behind;   // living members that have not caught up in some shard
   std::set<std::string> current;  // members that have in some shard
@@ -91,6 +92,7 @@ ShardCensus census_of(const std::vector<json>& shards, const std::set<std::strin
     // An older release does not say who has caught up.
     const auto caught_up =
         at(shard, "caught_up").is_array() ? texts_at(shard, "caught_up") : voters;
+    census.voters.insert(voters.begin(), voters.end());
     std::size_t ready = 0;
     for (const std::string& voter : voters) {
       if (std::ranges::find(caught_up, voter) != caught_up.end()) {
@@ -179,6 +181,14 @@ std::string verdict_text(const json& status) {
   }
   for (const json& member : members) {
     add_member_findings(member, alive, census, findings);
+  }
+  for (const std::string& voter : census.voters) {
+    const auto is_named = [&](const json& one) {
+      return voter == text_at(one, "name") || voter.starts_with(text_at(one, "name") + " (");
+    };
+    if (std::ranges::none_of(members, is_named)) {
+      findings.add("the voter " + voter + " is gone", kForDead);
+    }
   }
   if (census.electing > 0) {
     findings.add("an election is under way in " + of_shards(census.electing), kForElections);

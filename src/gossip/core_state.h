@@ -216,6 +216,7 @@ struct Core::State {
   std::vector<Seed> seeds;
   std::optional<JoinRefused> refused;
   bool met_anybody = false;
+  bool has_merged = false;  // a list of members that it asked for
 
   TimePoint forget_at = base::kNever;
   TimePoint leave_ends = base::kNever;

@@ -158,7 +158,7 @@ void Core::State::adopt(Peer* peer, const MemberUpdate& news, MemberState next) 
     out->add(MemberChanged{peer->member, before});
   }
   spread(news.id);
-  if (news.alive != nullptr) {
+  if (news.alive != nullptr && is_live(next)) {
     succeed_at_address(peer->member);
   }
 }
@@ -224,9 +224,17 @@ void Core::State::expire_suspicions() {
 }
 
 void Core::State::merge(const std::vector<Member>& told, NodeId from, bool asked) {
+  const bool is_first = asked && !std::exchange(has_merged, true);
   for (const Member& member : told) {
     const Alive alive = alive_of(member);
     const bool by_stream = asked || member.id == from;
+    // The first list also tells of those that are gone, since they may still vote. Later ones would
+    // bring back the forgotten.
+    if (is_first && !is_live(member.state) && find(member.id) == nullptr && member.id != self.id &&
+        member.name != self.name && !members.namesake(member.name, member.id)) {
+      adopt(nullptr, {member.id, member.state, member.incarnation, {}, &alive}, member.state);
+      continue;
+    }
     // Who is unknown is met first, whatever became of it, unless it is gone: then it is no loss.
     if (member.state == MemberState::kAlive ||
         (member.state == MemberState::kSuspect && find(member.id) == nullptr)) {
