@@ -221,7 +221,7 @@ bool holds_when_all_stop(node::Bug bug) {
   }
   for (std::size_t i = 1; i <= kOutsider + 1; ++i) {
     cluster.world.stop((last + i) % (kOutsider + 1));
-    cluster.run(i <= kOutsider ? milliseconds(300) : seconds(4));
+    cluster.run(i <= kOutsider ? milliseconds(1200) : seconds(4));
   }
   for (std::size_t machine = 0; machine <= kOutsider; ++machine) {
     REQUIRE(cluster.world.stopped(machine));

@@ -83,10 +83,30 @@ std::optional<Refusal> Lifecycle::end_drain(Instant now) {
   return std::nullopt;
 }
 
+bool Lifecycle::awaits_spare() const {
+  return for_good_ && !leaving_ && std::ranges::any_of(node_.replicas, [&](const auto& one) {
+           const Replica& replica = *one.second;
+           const auto& voters = replica.core().membership().voters;
+           std::size_t staying = 0;
+           bool has_spare = false;
+           for (const auto& [id, peer] : node_.members.peers()) {
+             const NodeDigest* const digest = node_.members.digest(id);
+             if (peer.state == "alive" && digest != nullptr && !digest->draining) {
+               staying += replica.votes_with(id) ? 1U : 0U;
+               has_spare = has_spare || !replica.votes_with(id);
+             }
+           }
+           const std::size_t all = voters.ids().size();
+           const bool is_changing = all > voters.incoming.voters().size();
+           return replica.leader() && replica.votes_with(node_.config.id) && all > 2 &&
+                  2 * staying <= all && (has_spare || is_changing);
+         });
+}
+
 bool Lifecycle::drained() const {
   const auto& sessions = sessions_.all();
   return draining_ && !has_just_stopped() && lingers_until_ == base::kNever &&
-         decisions_.holds_nothing() &&
+         decisions_.holds_nothing() && !awaits_spare() &&
          std::all_of(sessions.begin(), sessions.end(),
                      [](const SessionClient& one) { return one.clear(); }) &&
          std::all_of(node_.replicas.begin(), node_.replicas.end(),

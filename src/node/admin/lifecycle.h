@@ -69,6 +69,8 @@ class Lifecycle {
  private:
   // Why some shard could not do without this node.
   [[nodiscard]] std::optional<Refusal> why_needed(Instant now) const;
+  // A shard would have no majority after this node's stop, and a spare can still change that.
+  [[nodiscard]] bool awaits_spare() const;
   [[nodiscard]] bool emptied() const;
   void deregister();
   // The process is to end, and run() has not seen that yet.

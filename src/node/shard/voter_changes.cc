@@ -208,6 +208,26 @@ bool VoterChanges::keep_for_now(const raft::ConfChange& change,
   return kept;
 }
 
+void VoterChanges::replace_before_stops(std::vector<PlacementCandidate>& candidates) const {
+  const auto& voters = core_.membership().voters.incoming.voters();
+  std::vector<PlacementCandidate*> absent;
+  for (PlacementCandidate& candidate : candidates) {
+    const auto is_absent = [&](raft::ReplicaId id) {
+      return node_of(id) == candidate.node && (candidate.draining || !is_there(id));
+    };
+    if (candidate.eligibility != Eligibility::kEligible && std::ranges::any_of(voters, is_absent)) {
+      absent.push_back(&candidate);
+    }
+  }
+  if (voters.size() > 2 && 2 * absent.size() >= voters.size() &&
+      std::ranges::any_of(absent, &PlacementCandidate::draining)) {
+    COVERED("voters are replaced because a stop would cost their shard the majority");
+    for (PlacementCandidate* const one : absent) {
+      one->eligibility = std::max(one->eligibility, Eligibility::kLost);
+    }
+  }
+}
+
 std::optional<raft::ConfChange> VoterChanges::next(const PlacementOrder& order,
                                                    base::TimePoint now) {
   note_seen(now);
@@ -240,6 +260,7 @@ std::optional<raft::ConfChange> VoterChanges::next(const PlacementOrder& order,
       candidate.eligibility = Eligibility::kKept;
     }
   }
+  replace_before_stops(view.candidates);
   give_up_learners(view.candidates, now);
   for (const raft::ReplicaId learner : members.learners) {
     const raft::Progress& progress = members.progress.at(learner);
