@@ -12,6 +12,7 @@ namespace {
 
 // Messages of one settle that this node sends to itself and that cause further ones.
 constexpr int kPasses = 16;
+constexpr std::size_t kClocksAsked = 4;
 constexpr const char* kNoAgreedTime = "no other member has told its time yet";
 
 template <class Message, class... Kinds>
@@ -326,19 +327,18 @@ std::vector<NodeId> Node::clock_sources() const {
     return {};
   }
   std::vector<NodeId> sources(voters.begin(), voters.end());
-  std::ranges::stable_partition(sources,
-                                [&](NodeId id) { return peers.contains(id) && peers.at(id).live; });
-  // Five clocks are enough, and three are needed. Members without replicas are the last choice.
-  sources.resize(wall_clock_.known() ? std::min<std::size_t>(sources.size(), 4) : sources.size());
+  // Members without replicas are the last choice of those that live.
   for (const bool votes : {true, false}) {
     for (const auto& [id, peer] : peers) {
       const NodeDigest* const digest = members_.digest(id);
-      if (sources.size() < (votes && voters.empty() ? 4U : 2U) && peer.live &&
-          !voters.contains(id) && votes == (digest != nullptr && digest->replicas > 0)) {
+      if (peer.live && !voters.contains(id) &&
+          votes == (digest != nullptr && digest->replicas > 0)) {
         sources.push_back(id);
       }
     }
   }
+  std::ranges::stable_partition(sources,
+                                [&](NodeId id) { return peers.contains(id) && peers.at(id).live; });
   return sources;
 }
 
@@ -346,11 +346,18 @@ void Node::ask_clocks(Instant now) {
   if (now.slow < agreed_clock_.next_round()) {
     return;
   }
-  const std::vector<NodeId> sources = clock_sources();
+  std::vector<NodeId> sources = clock_sources();
+  const bool are_all = agreed_clock_.needs_all() || sources.size() <= kClocksAsked;
+  sources.resize(are_all ? sources.size() : kClocksAsked);
   const bool cut_off =
       replicas_.empty() &&
       std::ranges::none_of(members_.peers(), [](const auto& one) { return one.second.live; });
-  const ClockQuery query = agreed_clock_.begin_round(sources.size(), cut_off, now);
+  const ClockQuery query = agreed_clock_.begin_round(
+      {.others = sources.size(),
+       .are_all = are_all,
+       .waits = cut_off,
+       .not_before_ms = wall_clock_.known() ? 0 : replica_host_.logged_wall_ms()},
+      now);
   for (const NodeId id : sources) {
     outbox_.send(id, query);
   }

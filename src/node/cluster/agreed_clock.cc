@@ -9,7 +9,10 @@ namespace {
 
 constexpr base::Duration kClockRound = base::seconds(1);
 constexpr base::Duration kFirstClockRounds = base::milliseconds(100);
-constexpr base::Duration kThirdClockAwaited = base::seconds(2);
+constexpr base::Duration kAbsentClocksAwaited = base::seconds(2);
+constexpr std::int64_t kFarMs = 1000;
+// The start of 2025: an earlier clock was never set.
+constexpr std::int64_t kEarliestWallMs = 1'735'689'600'000;
 constexpr std::int64_t kLatestWallMs = std::int64_t{1} << 53U;
 
 }  // namespace
@@ -25,9 +28,10 @@ void AgreedClock::read(std::int64_t own_ms, base::Instant now) {
   next_round_ = jumped ? now.slow : next_round_;
 }
 
-ClockQuery AgreedClock::begin_round(std::size_t others, bool waits, base::Instant now) {
-  others_ = others;
-  alone_ = others == 0 && !waits;
+ClockQuery AgreedClock::begin_round(const Round& round, base::Instant now) {
+  round_ = round;
+  is_disputed_ = false;
+  alone_ = round.others == 0 && !round.waits;
   agreed_ = alone_ ? own_ : agreed_;
   if (agreed_.known() || round_began_ == base::TimePoint{}) {
     std::erase_if(round_trips_, [&](const auto& one) { return !readings_.contains(one.first); });
@@ -46,7 +50,7 @@ ClockReply AgreedClock::answer(const ClockQuery& query, base::Instant now) const
 
 void AgreedClock::on(NodeId from, const ClockReply& reply, base::Instant now) {
   const base::TimePoint asked(reply.asked);
-  if (others_ == 0 || asked < round_began_ || asked > now.slow ||
+  if (round_.others == 0 || asked < round_began_ || asked > now.slow ||
       std::min(reply.own_ms, reply.agreed_ms) < 0 ||
       std::max(reply.own_ms, reply.agreed_ms) > kLatestWallMs) {
     return;
@@ -66,23 +70,39 @@ void AgreedClock::on(NodeId from, const ClockReply& reply, base::Instant now) {
                            agreed_.ms_at(now) - read_ms <= trip_ms + kCloseMs;
     return WallClock{.read_ms = read_ms + (was_ahead ? trip_ms : 0), .read_at = now.slow};
   };
-  const WallClock& theirs = readings_[from] = present(reply.own_ms);
+  readings_[from] = present(reply.own_ms);
   if (!agreed_.known()) {
-    // Two clocks that differ wait for a third. Then the earlier one counts, since it ends nothing.
-    const bool differ = std::abs(theirs.ms_at(now) - own_.ms_at(now)) > kCloseMs;
-    first_reply_ = std::min(first_reply_, now.slow);
-    if (reply.agreed_ms == 0 && differ && readings_.size() < std::min<std::size_t>(others_, 2) &&
-        now.slow < first_reply_ + kThirdClockAwaited) {
+    const std::optional<std::int64_t> first =
+        reply.agreed_ms != 0 ? reply.agreed_ms : first_time(now);
+    if (!first) {
       return;
     }
-    std::vector<std::int64_t> shown{own_.ms_at(now)};
-    for (const auto& [id, clock] : readings_) {
-      shown.push_back(clock.ms_at(now));
-    }
-    std::ranges::sort(shown);
-    agreed_ = present(reply.agreed_ms != 0 ? reply.agreed_ms : shown[(shown.size() - 1) / 2]);
+    agreed_ = present(*first);
   }
   take_median(now);
+}
+
+// A majority of the clocks has a right one. The absent ones count as the earliest, so the median is
+// not ahead of the true time, and ends nothing.
+std::optional<std::int64_t> AgreedClock::first_time(base::Instant now) {
+  std::vector<std::int64_t> shown{own_.ms_at(now)};
+  for (const auto& [id, clock] : readings_) {
+    shown.push_back(clock.ms_at(now));
+  }
+  const std::size_t all = std::max(round_.others + 1, shown.size());
+  if (2 * shown.size() <= all) {
+    return std::nullopt;
+  }
+  std::ranges::sort(shown);
+  majority_at_ = std::min(majority_at_, now.slow);
+  if (shown.back() - shown.front() > kCloseMs && shown.size() < all &&
+      now.slow < majority_at_ + kAbsentClocksAwaited) {
+    return std::nullopt;
+  }
+  const std::int64_t median = shown[(all - 1) / 2 - (all - shown.size())];
+  const auto possible =
+      std::ranges::lower_bound(shown, std::max({median, round_.not_before_ms, kEarliestWallMs}));
+  return possible != shown.end() && shown.size() < all ? *possible : median;
 }
 
 void AgreedClock::take_median(base::Instant now) {
@@ -90,9 +110,15 @@ void AgreedClock::take_median(base::Instant now) {
   for (const auto& [id, clock] : readings_) {
     clocks.push_back(clock);
   }
-  clocks.resize(std::max(clocks.size(), others_ + 1) | 1U, agreed_);
+  clocks.resize(std::max(clocks.size(), round_.others + 1) | 1U, agreed_);
   std::ranges::stable_sort(clocks, {}, [&](const WallClock& clock) { return clock.ms_at(now); });
-  agreed_ = clocks[clocks.size() / 2];
+  const WallClock& median = clocks[clocks.size() / 2];
+  if (round_.are_all || std::abs(median.ms_at(now) - agreed_.ms_at(now)) <= kFarMs) {
+    agreed_ = median;
+  } else {
+    is_disputed_ = true;
+    next_round_ = now.slow;
+  }
 }
 
 void AgreedClock::skip(std::int64_t ms, base::Instant now) {

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "node/types/messages.h"
 #include "node/types/wall_clock.h"
@@ -23,8 +24,16 @@ class AgreedClock {
   void read(std::int64_t own_ms, base::Instant now);
   [[nodiscard]] bool is_jump(std::int64_t own_ms, base::Instant now) const;
   [[nodiscard]] base::TimePoint next_round() const { return next_round_; }
-  // Send the query to so many `others`. With none, the own clock counts alone, unless `waits`.
-  ClockQuery begin_round(std::size_t others, bool waits, base::Instant now);
+  // The next round must ask all clocks: there is no agreed time, or a few would move it far.
+  [[nodiscard]] bool needs_all() const { return !agreed_.known() || is_disputed_; }
+  struct Round {
+    std::size_t others = 0;  // that are asked
+    bool are_all = true;
+    bool waits = false;              // without others, the own clock does not count alone
+    std::int64_t not_before_ms = 0;  // by the log
+  };
+  // Send the query to those others.
+  ClockQuery begin_round(const Round& round, base::Instant now);
   // Requires: has_reading().
   [[nodiscard]] ClockReply answer(const ClockQuery& query, base::Instant now) const;
   void on(NodeId from, const ClockReply& reply, base::Instant now);
@@ -44,16 +53,19 @@ class AgreedClock {
   [[nodiscard]] base::Duration round_trip() const;
 
  private:
+  // Nullopt: it needs more readings.
+  [[nodiscard]] std::optional<std::int64_t> first_time(base::Instant now);
   void take_median(base::Instant now);
 
   WallClock own_;
   WallClock agreed_;
-  std::size_t others_ = 0;
+  Round round_;
+  bool is_disputed_ = false;
   bool alone_ = false;
   std::map<NodeId, WallClock> readings_;  // of this round
   std::map<NodeId, base::Duration> round_trips_;
   base::TimePoint round_began_{};
-  base::TimePoint first_reply_ = base::kNever;
+  base::TimePoint majority_at_ = base::kNever;
   base::TimePoint next_round_ = base::kNever;
 };
 

@@ -265,6 +265,19 @@ std::set<NodeId> ReplicaHost::fellow_voters() const {
   return voters;
 }
 
+std::int64_t ReplicaHost::logged_wall_ms() const {
+  std::int64_t latest = 0;
+  for (const auto& [shard, replica] : replicas_) {
+    for (const auto& [limit, table] : replica->store().counters().all()) {
+      if (const LoggedCalendar& own = table.head.own;
+          table.head.counting && own.present.number != 0) {
+        latest = std::max(latest, table.head.calendar(own).numbered(own.present.number).begins_ms);
+      }
+    }
+  }
+  return latest;
+}
+
 Eligibility ReplicaHost::eligibility(const MemberInfo& peer, Instant now) const {
   const NodeDigest* const digest = node_.members.digest(peer.id);
   if (peer.live) {

@@ -66,6 +66,8 @@ class ReplicaHost {
   [[nodiscard]] std::uint64_t decided() const;
   [[nodiscard]] BanTotals ban_totals() const;
 
+  // When the latest window began that a replica here has logged.
+  [[nodiscard]] std::int64_t logged_wall_ms() const;
   // Its disk or its loop lags far behind, so it hands its shards over (protocol 8.8).
   void set_slow(bool slow) { slow_ = slow; }
   // The other nodes that vote in a shard of which this one has a replica.
