@@ -46,7 +46,12 @@ base::Duration StorageThread::take_sync_time() {
   const std::lock_guard lock(mutex_);
   if (!syncs_.empty()) {
     std::ranges::sort(syncs_);
-    sync_time_ = syncs_[(syncs_.size() - 1) / 2];
+    // A long sync is one of few, but holds up the writes of all its time. This is their mean wait.
+    base::Duration waits{0};
+    for (const base::Duration one : syncs_) {
+      waits += std::min<base::Duration>(one, base::seconds(1)) / base::milliseconds(1) * one / 2000;
+    }
+    sync_time_ = std::max(syncs_[(syncs_.size() - 1) / 2], waits);
     syncs_.clear();
   } else if (sync_time_ >= base::milliseconds(10) && !writing_since_) {
     // An idle node would never learn that its disk is well again. This erases nothing, with a sync.

@@ -14,6 +14,9 @@ constexpr double kSlowLoopMs = 50;
 // Longer than gossip takes to tell that the others are slow too.
 constexpr int kLagSamples = 4;
 constexpr int kWellSamples = 10;
+// Samples of so many times the least threshold count also if good ones lie between them.
+constexpr double kStallFactor = 5;
+constexpr double kStallFades = 1.0 / 12;
 constexpr int kLoopDoublings = 7;
 constexpr base::Duration kLoopMovesKept = std::chrono::minutes(30);
 
@@ -25,11 +28,13 @@ double median_of(std::vector<double> values) {
 
 }  // namespace
 
-void LagDetector::Sign::observe(double value, double threshold, int begins_after, int ends_after) {
+void LagDetector::Sign::observe(double value, double least, double others, int begins_after) {
+  const double threshold = std::max(least, kLagFactor * others);
   const bool lags = value >= (on ? threshold / 2 : threshold);
   against = lags == on ? 0 : against + 1;
-  if (against >= (on ? ends_after : begins_after)) {
-    *this = {.on = lags};
+  stalls = lags && value >= kStallFactor * least ? stalls + 1 : std::max(0.0, stalls - kStallFades);
+  if (on ? against >= kWellSamples : against >= begins_after || stalls >= begins_after) {
+    *this = {.on = !on};
   }
 }
 
@@ -41,12 +46,10 @@ void LagDetector::observe(LoadReport& own, std::span<const LoadReport> others,
     syncs.push_back(other.sync_ms);
     loops.push_back(other.queue_ms);
   }
-  disk_.observe(own.sync_ms, std::max(kSlowSyncMs, kLagFactor * median_of(syncs)), kLagSamples,
-                kWellSamples);
+  disk_.observe(own.sync_ms, kSlowSyncMs, median_of(syncs), kLagSamples);
   // A hot key makes its next leader lag, so each move doubles the wait for the next.
   loop_moves_ = now < moves_forgotten_at_ ? loop_moves_ : 0;
-  loop_.observe(own.queue_ms, std::max(kSlowLoopMs, kLagFactor * median_of(loops)),
-                kLagSamples << loop_moves_, kWellSamples);
+  loop_.observe(own.queue_ms, kSlowLoopMs, median_of(loops), kLagSamples << loop_moves_);
   const auto slow_loops =
       std::ranges::count(others, true, &LoadReport::slow_loop) + (loop_.on ? 1 : 0);
   if (slow_loops > std::exchange(slow_loops_, slow_loops)) {

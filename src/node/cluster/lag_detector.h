@@ -22,8 +22,9 @@ class LagDetector {
  private:
   struct Sign {
     bool on = false;
-    int against = 0;  // samples in a row that say otherwise
-    void observe(double value, double threshold, int begins_after, int ends_after);
+    int against = 0;    // samples in a row that say otherwise
+    double stalls = 0;  // samples far above the least threshold; they fade
+    void observe(double value, double least, double others, int begins_after);
   };
 
   Sign disk_;
