@@ -27,6 +27,7 @@ struct NodeDigest {
   replicas @6 :UInt32;
   leading @7 :UInt32;
   takesHashSlots @8 :Bool;
+  latePeers @9 :List(UInt64);
 
   struct Load {
     cpuPermille @0 :UInt32;
@@ -50,6 +51,7 @@ struct NodeDigest {
     serverMemoryPermille @18 :UInt16;
     serverNetworkPermille @19 :UInt16;
     serverStallsPermille @20 :UInt16;
+    slowNetwork @21 :Bool;
   }
 
   struct Lead {

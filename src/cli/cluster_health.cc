@@ -41,6 +41,7 @@ std::vector<std::string> troubles_of(const json& member) {
       {"overloaded", " is overloaded"},
       {"slow_disk", " has a slow disk: " + whole(number_at(load, "sync_ms")) + " ms a sync"},
       {"slow_loop", " has a slow event loop"},
+      {"slow_network", " has a bad link to another node"},
       {"wrong_clock", " has a wrong clock: " + whole(offset_ms / 1000) +
                           (offset_ms > 0 ? " s ahead" : " s behind")}};
   std::vector<std::string> all;

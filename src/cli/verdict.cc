@@ -30,6 +30,7 @@ std::string remedy_for(const std::string& trouble) {
        "Find the busiest limit with `brigade top`. Slow its caller down, or add nodes."},
       {"slow_disk", "Look for used-up IOPS, or another writer on that disk."},
       {"slow_loop", "Look for CPU throttling, swapping or a hot key."},
+      {"slow_network", "Look for packet loss or a firewall rule between the nodes."},
       {"wrong_clock", "Repair NTP on that machine before a second clock fails."}};
   const auto known = remedies.find(trouble);
   return known != remedies.end() ? known->second : "Read its log.";

@@ -47,6 +47,7 @@ brigade_room(node
     allocator/whole_level.cc
     cluster/agreed_clock.cc
     cluster/lag_detector.cc
+    cluster/link_monitor.cc
     cluster/members.cc
     cluster/overload_detector.cc
     cluster/region_map.cc

@@ -300,9 +300,21 @@ void Node::loaded(const LoadReport& load, Instant now) {
     }
   }
   lag_.observe(load_, others, now.slow);
-  replica_host_.set_slow(load_.is_slow());
+  links_.observe(load_, links_to(voters), now.slow);
+  replica_host_.set_load(load_);
   outbox_.room().set_base(lag_.usual_sync(),
                           members_.spans_regions() ? Duration::zero() : agreed_clock_.round_trip());
+}
+
+std::map<NodeId, Duration> Node::links_to(const std::set<NodeId>& voters) {
+  std::map<NodeId, Duration> links;
+  for (const auto& [id, peer] : members_.peers()) {
+    if (peer.live && voters.contains(id) && config_.rules.bug != Bug::kSlowNodeLeads &&
+        std::min(peer.version, config_.version) >= kLinksVersion) {
+      links[id] = limits_.peers().distance(id);
+    }
+  }
+  return links;
 }
 
 void Node::wall_clock(std::int64_t wall_ms, Instant now) {
@@ -379,12 +391,15 @@ void Node::follow_agreed_time(Instant now) {
 }
 
 void Node::on(NodeId from, const ClockQuery& query, Instant now) {
-  if (agreed_clock_.has_reading()) {
-    outbox_.send(from, agreed_clock_.answer(query, now));
-  }
+  // The query may be a probe of the link. No node takes a negative time for a reading.
+  outbox_.send(from, agreed_clock_.has_reading() ? agreed_clock_.answer(query, now)
+                                                 : ClockReply{.asked = query.asked, .own_ms = -1});
 }
 
 void Node::on(NodeId from, const ClockReply& reply, Instant now) {
+  if (links_.answered(from, TimePoint(reply.asked), now.slow)) {
+    return;
+  }
   agreed_clock_.on(from, reply, now);
   if (agreed_clock_.time(now).ms_at(now) != wall_clock_.ms_at(now)) {
     follow_agreed_time(now);
@@ -609,6 +624,9 @@ void Node::run_replicas(Instant now, Actions& out) {
 
 void Node::settle(Instant now, Actions& out) {
   ask_clocks(now);
+  for (const NodeId peer : links_.probe(now.slow)) {
+    outbox_.send(peer, ClockQuery{.asked = now.slow.time_since_epoch()});
+  }
   lifecycle_.run(now);
   sessions_.run(now, [&](ShardId shard) { return limits_.demands(shard, now); });
   quotas_.run(now);
@@ -676,13 +694,14 @@ void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
 }
 
 TimePoint Node::next_deadline(Instant now) const {
-  return std::min(
-      {replica_host_.next_deadline(lifecycle_.phase(), now), key_borrower_.next_deadline(),
-       sessions_.next_deadline(), quotas_.next_deadline(), limits_.next_deadline(),
-       decisions_.next_deadline(), reservations_.next_deadline(), slots_.next_deadline(),
-       multi_acquires_.next_deadline(now), admin_.next_deadline(now), priced_.next_deadline(),
-       reporter_.next_deadline(), advances_.next_deadline(), deputies_.next_deadline(),
-       lifecycle_.next_deadline(), waiters_.next_deadline(), agreed_clock_.next_round()});
+  return std::min({replica_host_.next_deadline(lifecycle_.phase(), now),
+                   key_borrower_.next_deadline(), sessions_.next_deadline(),
+                   quotas_.next_deadline(), limits_.next_deadline(), decisions_.next_deadline(),
+                   reservations_.next_deadline(), slots_.next_deadline(),
+                   multi_acquires_.next_deadline(now), admin_.next_deadline(now),
+                   priced_.next_deadline(), reporter_.next_deadline(), advances_.next_deadline(),
+                   deputies_.next_deadline(), lifecycle_.next_deadline(), waiters_.next_deadline(),
+                   agreed_clock_.next_round(), links_.next_deadline()});
 }
 
 // ---- state ----
@@ -727,6 +746,7 @@ NodeDigest Node::digest(Instant now) {
     digest.configs.push_back(session.config_known());
   }
   digest.free = limits_.free(now);
+  digest.late_peers = links_.late_peers();
   return digest;
 }
 

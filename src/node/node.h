@@ -24,6 +24,7 @@
 #include "node/admin/limit_copies.h"
 #include "node/cluster/agreed_clock.h"
 #include "node/cluster/lag_detector.h"
+#include "node/cluster/link_monitor.h"
 #include "node/cluster/overload_detector.h"
 #include "node/decide/decision_history.h"
 #include "node/decide/deputies.h"
@@ -218,6 +219,8 @@ class Node {
   void adopt(const KeySeed& seed);
   // The nodes whose wall clocks count beside its own.
   [[nodiscard]] std::vector<NodeId> clock_sources() const;
+  // Those of the voters that answer probes, and how far each is.
+  [[nodiscard]] std::map<NodeId, Duration> links_to(const std::set<NodeId>& voters);
   void ask_clocks(Instant now);
   void follow_agreed_time(Instant now);
   void run_replicas(Instant now, Actions& out);
@@ -252,6 +255,7 @@ class Node {
   LoadReport load_;
   OverloadDetector overload_;
   LagDetector lag_;
+  LinkMonitor links_{members_};
   DecisionHistory history_;
   AdminOperations admin_;
   LimitCopies limit_copies_;

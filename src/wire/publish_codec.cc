@@ -64,6 +64,7 @@ void fields(auto io, Is<node::LoadReport> auto& load) {
   FIELD(SlowDisk, load.slow_disk);
   FIELD(SlowLoop, load.slow_loop);
   FIELD(Strained, load.strained);
+  FIELD(SlowNetwork, load.slow_network);
   THOUSANDTHS(ServerCpuPermille, load.server.cpu);
   THOUSANDTHS(ServerMemoryPermille, load.server.memory);
   THOUSANDTHS(ServerNetworkPermille, load.server.network);
@@ -80,6 +81,7 @@ void fields(auto io, Is<node::NodeDigest> auto& digest) {
   LIST_IF_ANY(Leads, digest.leads);
   LIST_IF_ANY(Configs, digest.configs);
   LIST_IF_ANY(Free, digest.free);
+  LIST_IF_ANY(LatePeers, digest.late_peers);
   EXPECT(digest.free.size() <= node::NodeDigest::kMaxFreeReports,
          "too many reports of free tokens");
 }

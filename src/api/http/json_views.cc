@@ -43,6 +43,7 @@ ordered_json member_json(const node::MemberView& member) {
   for (const auto& [name, has] : {std::pair{"overloaded", member.load.overloaded},
                                   std::pair{"slow_disk", member.load.slow_disk},
                                   std::pair{"slow_loop", member.load.slow_loop},
+                                  std::pair{"slow_network", member.load.slow_network},
                                   std::pair{"wrong_clock", member.load.has_wrong_clock()}}) {
     if (has) {
       out["troubles"].push_back(name);

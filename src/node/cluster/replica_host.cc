@@ -312,7 +312,8 @@ std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Inst
                  .replicas = replicas_.size(),
                  .leading = leading(),
                  .version = node_.config.version,
-                 .slow = slow_});
+                 .slow = load_.is_slow(),
+                 .lags = load_.lags()});
   std::set<NodeId> placed;
   for (const auto& [shard, replica] : replicas_) {
     for (const auto& [id, progress] : replica->core().membership().progress) {
@@ -339,7 +340,8 @@ std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Inst
                    .replicas = digest == nullptr ? 0 : digest->replicas,
                    .leading = digest == nullptr ? 0 : digest->leading,
                    .version = peer.version,
-                   .slow = digest != nullptr && digest->load.is_slow()});
+                   .slow = digest != nullptr && digest->load.is_slow(),
+                   .lags = digest != nullptr && digest->load.lags()});
   }
   for (const NodeId id : placed) {
     // A voter that gossip does not know: it died before this node came.

@@ -68,8 +68,8 @@ class ReplicaHost {
 
   // When the latest window began that a replica here has logged.
   [[nodiscard]] std::int64_t logged_wall_ms() const;
-  // Its disk or its loop lags far behind, so it hands its shards over (protocol 8.8).
-  void set_slow(bool slow) { slow_ = slow; }
+  // A node that is slow hands its shards over (protocol 8.8).
+  void set_load(const LoadReport& load) { load_ = load; }
   // The other nodes that vote in a shard of which this one has a replica.
   [[nodiscard]] std::set<NodeId> fellow_voters() const;
 
@@ -107,7 +107,7 @@ class ReplicaHost {
       eligibilities_;  // when it was looked last; and: drains
   TimePoint changed_at_{};
   bool node_removed_ = false;
-  bool slow_ = false;
+  LoadReport load_;
 };
 
 }  // namespace brigade::node

@@ -24,6 +24,7 @@ void VoterChanges::note(const std::vector<PlacementCandidate>& candidates) {
   leading_.clear();
   far_.clear();
   slow_.clear();
+  lagging_.clear();
   const auto self = std::ranges::find(candidates, node_of(core_.self()), &PlacementCandidate::node);
   bool leaves = false;
   for (const PlacementCandidate& candidate : candidates) {
@@ -32,6 +33,9 @@ void VoterChanges::note(const std::vector<PlacementCandidate>& candidates) {
     }
     if (candidate.slow) {
       slow_.insert(candidate.node);
+    }
+    if (candidate.lags) {
+      lagging_.insert(candidate.node);
     }
     leading_[candidate.node] = candidate.leading;
     leaves = leaves || (candidate.node == node_of(core_.self()) &&
@@ -62,9 +66,11 @@ bool VoterChanges::is_outrun() const {
     return false;
   }
   const auto voters = core_.membership().voters.ids();
-  return 2 * std::ranges::count_if(
-                 voters, [&](auto id) { return !slow_.contains(node_of(id)) && is_there(id); }) >
-         std::ssize(voters);
+  const auto count_without = [&](const std::set<base::NodeId>& nodes) {
+    return std::ranges::count_if(
+        voters, [&](auto id) { return !nodes.contains(node_of(id)) && is_there(id); });
+  };
+  return count_without(slow_) > 0 && 2 * count_without(lagging_) > std::ssize(voters);
 }
 
 bool VoterChanges::has_successor() const {

@@ -83,8 +83,9 @@ class VoterChanges final : public Successors {
   const StateCheck& check_;
   std::set<base::NodeId> ineligible_;
   std::set<base::NodeId> slow_;
-  bool must_go_ = false;        // this node drains or leaves, so a slow successor will do
-  std::set<base::NodeId> far_;  // in other regions
+  std::set<base::NodeId> lagging_;  // of those
+  bool must_go_ = false;            // this node drains or leaves, so a slow successor will do
+  std::set<base::NodeId> far_;      // in other regions
   std::map<base::NodeId, std::size_t> leading_;  // shards, as each node said last
   std::map<raft::ReplicaId, base::TimePoint> last_seen_;
   std::map<raft::ReplicaId, std::pair<raft::Index, base::TimePoint>> learned_;  // and since when

@@ -54,8 +54,10 @@ struct LoadReport {
   bool slow_loop = false;
   adapt::ServiceLoad server = {};  // of the machine or container: what is tightest
   bool strained = false;           // a limit's ceiling finds its server in trouble
+  bool slow_network = false;       // it has more bad links than another voter, and is slow too
 
-  [[nodiscard]] bool is_slow() const { return slow_disk || slow_loop; }
+  [[nodiscard]] bool lags() const { return slow_disk || slow_loop; }
+  [[nodiscard]] bool is_slow() const { return lags() || slow_network; }
   [[nodiscard]] bool has_wrong_clock() const {
     return clock_offset_ms > 1000 || clock_offset_ms < -1000;
   }
@@ -64,14 +66,16 @@ struct LoadReport {
 struct NodeDigest {
   LoadReport load;
   bool draining = false;
-  bool leaving = false;           // for good: its replicas must go elsewhere
-  bool takes_hash_slots = false;  // it has --redis-cluster, and is ready
-  std::uint32_t replicas = 0;     // of shards, on this node
-  std::uint32_t leading = 0;      // how many of them lead; `leads` may be shortened
-  std::vector<LeadReport> leads;  // shards that this node leads
-  std::vector<Version> configs;   // per shard: the configuration that this node serves
-  std::vector<FreeReport> free;   // at most kMaxFreeReports, most free first
+  bool leaving = false;                 // for good: its replicas must go elsewhere
+  bool takes_hash_slots = false;        // it has --redis-cluster, and is ready
+  std::uint32_t replicas = 0;           // of shards, on this node
+  std::uint32_t leading = 0;            // how many of them lead; `leads` may be shortened
+  std::vector<LeadReport> leads;        // shards that this node leads
+  std::vector<Version> configs;         // per shard: the configuration that this node serves
+  std::vector<FreeReport> free;         // at most kMaxFreeReports, most free first
+  std::vector<NodeId> late_peers = {};  // voters whose answers are often late or lost
   static constexpr std::size_t kMaxFreeReports = 8;
+  static constexpr std::size_t kMaxLatePeers = 8;
 };
 
 }  // namespace brigade::node

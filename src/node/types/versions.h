@@ -94,5 +94,7 @@ constexpr ClusterVersion kCeilingsVersion = 12;
 // From this one on leaders keep the queues of waiting requests, limits may have `max_pause`, and a
 // timed block tells its end.
 constexpr ClusterVersion kQueuesVersion = 12;
+// Voters probe their links, and tell which are late.
+constexpr ClusterVersion kLinksVersion = 12;
 
 }  // namespace brigade::node

@@ -357,6 +357,17 @@ void World::carry(const Machine& sender, Machine& receiver, Kind kind, Act act, 
 }
 
 void World::gossip() {
+  // Where one link is broken, a third machine passes the news on.
+  const auto teller_of = [&](const Machine& source, const Machine& hearer) -> const Machine& {
+    const auto relays = [&](const auto& one) {
+      return one->node && !one->cut && !source.cut && one->number != hearer.number &&
+             !one->deaf_to.contains(source.number) && !hearer.deaf_to.contains(one->number);
+    };
+    const auto third = hearer.deaf_to.contains(source.number)
+                           ? std::ranges::find_if(machines_, relays)
+                           : machines_.end();
+    return third == machines_.end() ? source : **third;
+  };
   for (const auto& machine : machines_) {
     if (!machine->node || now_ < machine->paused_until) {
       continue;
@@ -372,7 +383,7 @@ void World::gossip() {
     const node::NodeDigest digest = machine->node->digest(clock(*machine));
     for (const auto& other : machines_) {
       if (other != machine && other->outcome != kNotJoined) {
-        deliver(machine->id, other->id, Kind::kNode,
+        deliver(teller_of(*machine, *other).id, other->id, Kind::kNode,
                 [id = machine->id, digest](Machine& to, Instant when) {
                   to.node->heard(id, digest, when);
                 });

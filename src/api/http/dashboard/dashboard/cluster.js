@@ -64,6 +64,7 @@ function troublesMark(members) {
     overloaded: ' is overloaded',
     slow_disk: ` has a slow disk (${exact(Math.round(load.sync_ms))} ms a sync)`,
     slow_loop: ' has a slow event loop',
+    slow_network: ' has a bad link to another node',
     wrong_clock: ` has a clock that is ${exact(Math.round(Math.abs(load.clock_offset_ms) / 1000))} s ` +
         (load.clock_offset_ms > 0 ? 'ahead' : 'behind'),
   }[trouble]));

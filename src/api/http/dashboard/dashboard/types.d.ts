@@ -17,7 +17,7 @@ export interface Member {
   addresses: {http: string};
   load: {cpu: number, memory_bytes: number, request_ms_p99: number, offered_per_s: number,
          sync_ms: number, clock_offset_ms: number, server: Server};
-  troubles: ('overloaded' | 'slow_disk' | 'slow_loop' | 'wrong_clock')[];
+  troubles: ('overloaded' | 'slow_disk' | 'slow_loop' | 'slow_network' | 'wrong_clock')[];
 }
 
 export interface Shard {
