@@ -2413,6 +2413,7 @@ components:
         admitted_total: {type: integer, format: int64}
         refused_total: {type: integer, format: int64}
         would_refuse_total: {type: integer, format: int64}
+        undecided_total: {type: integer, format: int64, description: "Requests that got no decision. Absent while there were none."}
     Breakers:
       description: The circuit breakers between nodes, in the status and in the buckets of a spread limit. Missing for a user with `limits` or `keys`.
       type: object

@@ -44,6 +44,7 @@ struct RequestCounts {
   admitted @0 :UInt64;
   refused @1 :UInt64;
   wouldRefuse @2 :UInt64;
+  undecided @3 :UInt64;
 }
 
 struct Loan {

@@ -52,6 +52,10 @@ struct NodeDigest {
     serverNetworkPermille @19 :UInt16;
     serverStallsPermille @20 :UInt16;
     slowNetwork @21 :Bool;
+    undecided @22 :Bool;
+    unknownLimits @23 :Bool;
+    wrongTokens @24 :Bool;
+    users @25 :UInt32;
   }
 
   struct Lead {

@@ -482,19 +482,21 @@ void Runtime::publish(base::Instant now) {
   admin_.follow_cluster();
   unwatched_.follow(*node_, now);
   zone_age_.follow(now.slow, wall_ms);
-  node_->loaded({.cpu = load.cpu,
-                 .memory_bytes = load.memory_bytes,
-                 .memory_limit_bytes = load.memory_limit_bytes,
-                 .net_in_bps = load.net_in_bps,
-                 .net_out_bps = load.net_out_bps,
-                 .request_ms_p99 = in_ms(time.all),
-                 .redis_ms_p99 = in_ms(time.redis),
-                 .http_ms_p99 = in_ms(time.http),
-                 .queue_ms = in_ms(std::exchange(waited_, base::Duration::zero())),
-                 .sync_ms = in_ms(storage_->take_sync_time()),
-                 .overloaded = client_listeners_.intake().take_overloaded(),
-                 .server = server_of(load)},
-                now);
+  node::LoadReport report{.cpu = load.cpu,
+                          .memory_bytes = load.memory_bytes,
+                          .memory_limit_bytes = load.memory_limit_bytes,
+                          .net_in_bps = load.net_in_bps,
+                          .net_out_bps = load.net_out_bps,
+                          .request_ms_p99 = in_ms(time.all),
+                          .redis_ms_p99 = in_ms(time.redis),
+                          .http_ms_p99 = in_ms(time.http),
+                          .queue_ms = in_ms(std::exchange(waited_, base::Duration::zero())),
+                          .sync_ms = in_ms(storage_->take_sync_time()),
+                          .overloaded = client_listeners_.intake().take_overloaded(),
+                          .server = server_of(load),
+                          .users = users_ ? users_->hash() : 0};
+  gateway_.report_failures(report);
+  node_->loaded(report, now);
   // After loaded(), so that a jump of all clocks is agreed before it can show as an offset.
   node_->wall_clock(wall_ms, now);
   load_warnings_.follow(node_->load(), now.slow);

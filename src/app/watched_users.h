@@ -1,6 +1,7 @@
 // The users of --users, as its file has them now (watched_files.h). Single-threaded.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -26,6 +27,8 @@ class WatchedUsers {
   // Requires: open() succeeded.
   [[nodiscard]] const access::AccessControl& control() const { return *control_; }
   [[nodiscard]] const WatchedFiles& file() const { return file_; }
+  // Of the names and tokens, whatever their order. Never 0.
+  [[nodiscard]] std::uint32_t hash() const { return hash_; }
 
  private:
   base::Status take(const std::string& text);
@@ -34,6 +37,7 @@ class WatchedUsers {
   std::function<void()> changed_;
   std::optional<access::AccessControl> control_;
   bool was_valid_ = false;  // once the file was, a mistake in it changes nothing
+  std::uint32_t hash_ = 1;
   WatchedFiles file_;
 };
 

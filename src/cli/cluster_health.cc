@@ -21,10 +21,18 @@ std::string why_unfit(const std::string& voter, const json& shard,
   if (std::ranges::find(caught_up, voter) == caught_up.end()) {
     return voter + " does not answer, or has not caught up";
   }
-  const auto troubles = troubles_of(*member);
-  return flag_at(*member, "draining") ? voter + " is draining"
-         : troubles.empty()           ? ""
-                                      : troubles.front();
+  if (flag_at(*member, "draining")) {
+    return voter + " is draining";
+  }
+  // These are troubles of its requests, and it votes as well with them.
+  const std::set<std::string> harmless{"undecided", "unknown_limits", "wrong_tokens",
+                                       "other_users"};
+  const auto troubles = texts_at(*member, "troubles");
+  const auto first =
+      std::ranges::find_if(troubles, [&](const auto& one) { return !harmless.contains(one); });
+  return first == troubles.end()
+             ? ""
+             : troubles_of(*member).at(static_cast<std::size_t>(first - troubles.begin()));
 }
 
 }  // namespace
@@ -42,6 +50,10 @@ std::vector<std::string> troubles_of(const json& member) {
       {"slow_disk", " has a slow disk: " + whole(number_at(load, "sync_ms")) + " ms a sync"},
       {"slow_loop", " has a slow event loop"},
       {"slow_network", " has a bad link to another node"},
+      {"undecided", " gives over 1 % of its requests no decision"},
+      {"unknown_limits", " is asked for limits that do not exist"},
+      {"wrong_tokens", " rejects access tokens"},
+      {"other_users", " has other users or tokens than its peers"},
       {"wrong_clock", " has a wrong clock: " + whole(offset_ms / 1000) +
                           (offset_ms > 0 ? " s ahead" : " s behind")}};
   std::vector<std::string> all;

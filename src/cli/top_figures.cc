@@ -49,11 +49,15 @@ Pressed measured_limit(const json& before, const json& now, double seconds, cons
        {"borrowed_total", "borrowed_per_s"}}};
   const JsonIndex nodes = indexed(list_at(before, "buckets"), "node");
   std::map<std::string, double> rates;
+  double undecided = 0;  // requests, not tokens
   for (const json& bucket : list_at(now, "buckets")) {
     for (const auto& [total, rate] : kRates) {
       const double more = growth(found_in(nodes, text_at(bucket, "node")), bucket, total);
       rates[rate] += seconds > 0 ? more / seconds : 0;
     }
+    const double more = growth(at(found_in(nodes, text_at(bucket, "node")), "requests"),
+                               at(bucket, "requests"), "undecided_total");
+    undecided += seconds > 0 ? more / seconds : 0;
   }
   const double refused = rates["refused_per_s"];
   // What a limit in shadow would refuse is let through, and counted apart.
@@ -74,13 +78,16 @@ Pressed measured_limit(const json& before, const json& now, double seconds, cons
   for (const auto& [total, rate] : kRates) {
     limit[rate] = rates[rate];
   }
+  if (undecided > 0) {
+    limit["undecided_per_s"] = undecided;
+  }
   limit["pressure"] = has_one_rate ? json(offered / declared) : json();
   limit["last_hour"] = hour;
   const double waiting = number_at(at(now, "waiting"), "requests");
   return {.limit = limit,
-          .idle = offered <= 0 && waiting <= 0 && !hour.is_object() &&
+          .idle = offered <= 0 && undecided <= 0 && waiting <= 0 && !hour.is_object() &&
                   number_at(at(now, "slots"), "in_use") <= 0,
-          .order = {refused, waiting, has_one_rate ? offered / declared : 0, offered}};
+          .order = {refused + undecided, waiting, has_one_rate ? offered / declared : 0, offered}};
 }
 
 // The rates of CL.THROTTLE. Null: it had no requests in the last hour.

@@ -100,7 +100,12 @@ std::string health_text(const json& figures) {
     return number_at(limit, "refused_per_s") > 0;
   });
   const bool throttle_refuses = number_at(at(figures, "throttle"), "refused_per_s") > 0;
-  if (refusing > 0 || !throttle_refuses) {
+  const auto undecided = std::ranges::count_if(
+      limits, [](const json& limit) { return number_at(limit, "undecided_per_s") > 0; });
+  if (undecided > 0) {
+    parts.push_back(amount_of(undecided, "limit gives", "limits give") + " no decision");
+  }
+  if (refusing > 0 || (!throttle_refuses && undecided == 0)) {
     parts.push_back(amount_of(refusing, "limit refuses", "limits refuse"));
   }
   if (throttle_refuses) {
@@ -165,6 +170,11 @@ Table pressed_table(const std::vector<json>& limits, std::size_t columns) {
   for (const char* title : {"REFUSED/S", "ADMITTED/S", "OFFERED/S", "PRESSURE", "RATE"}) {
     titles.push_back({title, Align::kRight});
   }
+  const bool undecided = std::ranges::any_of(
+      limits, [](const json& one) { return number_at(one, "undecided_per_s") > 0; });
+  if (undecided) {
+    titles.push_back({"UNDECIDED/S", Align::kRight});
+  }
   const bool waits =
       std::ranges::any_of(limits, [](const json& one) { return waiting_for(one) > 0; });
   if (waits) {
@@ -185,6 +195,9 @@ Table pressed_table(const std::vector<json>& limits, std::size_t columns) {
     cells.push_back(
         pressure.is_number() ? percent_text(std::round(100 * pressure.get<double>()) / 100) : "-");
     cells.push_back(or_dash(text_at(limit, "rate")));
+    if (undecided) {
+      cells.push_back(number_text(std::round(10 * number_at(limit, "undecided_per_s")) / 10));
+    }
     if (waits) {
       cells.push_back(number_text(waiting_for(limit)));
       cells.push_back(waiting_for(limit) > 0

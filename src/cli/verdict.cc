@@ -31,6 +31,13 @@ std::string remedy_for(const std::string& trouble) {
       {"slow_disk", "Look for used-up IOPS, or another writer on that disk."},
       {"slow_loop", "Look for CPU throttling, swapping or a hot key."},
       {"slow_network", "Look for packet loss or a firewall rule between the nodes."},
+      {"undecided",
+       "Clients serve those without a limit by default. Mend the other findings, or read its log."},
+      {"unknown_limits",
+       "Middlewares let those requests pass. Compare their names with `brigade limit list`."},
+      {"wrong_tokens",
+       "Middlewares let those requests pass. Compare their tokens with the users file."},
+      {"other_users", "Copy the same users file to every node."},
       {"wrong_clock", "Repair NTP on that machine before a second clock fails."}};
   const auto known = remedies.find(trouble);
   return known != remedies.end() ? known->second : "Read its log.";

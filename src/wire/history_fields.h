@@ -39,6 +39,7 @@ void fields(auto io, Is<node::RequestCounts> auto& counts) {
   FIELD(Admitted, counts.admitted);
   FIELD(Refused, counts.refused);
   FIELD(WouldRefuse, counts.would_refuse);
+  FIELD(Undecided, counts.undecided);
 }
 
 void fields(auto io, Is<node::Loan> auto& loan) {

@@ -65,6 +65,10 @@ void fields(auto io, Is<node::LoadReport> auto& load) {
   FIELD(SlowLoop, load.slow_loop);
   FIELD(Strained, load.strained);
   FIELD(SlowNetwork, load.slow_network);
+  FIELD(Undecided, load.undecided);
+  FIELD(UnknownLimits, load.unknown_limits);
+  FIELD(WrongTokens, load.wrong_tokens);
+  FIELD(Users, load.users);
   THOUSANDTHS(ServerCpuPermille, load.server.cpu);
   THOUSANDTHS(ServerMemoryPermille, load.server.memory);
   THOUSANDTHS(ServerNetworkPermille, load.server.network);

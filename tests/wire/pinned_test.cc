@@ -90,7 +90,7 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
     17464958563921681070U,  // SurveyRequest
-    2097507832527068116U,   // SurveyReply
+    12300692460645797049U,  // SurveyReply
     50066641168889973U,     // ReplicaGone
     14313447198215912095U,  // SnapshotPart
     18243687866992169539U,  // SnapshotHave
@@ -226,7 +226,7 @@ TEST_SUITE("wire/pinned") {
     CHECK(hash_of<gossip::Vote>(decode_vote) == 4006705658039948651U);
     CHECK(hash_of<gossip::Ballot>(decode_ballot) == 8254326230421419855U);
     CHECK(hash_of<node::MemberMeta>(decode_meta) == 9008732890770817589U);
-    CHECK(hash_of<node::NodeDigest>(decode_digest) == 3017546344102585054U);
+    CHECK(hash_of<node::NodeDigest>(decode_digest) == 13614851583900306841U);
   }
 }
 

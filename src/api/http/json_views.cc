@@ -44,7 +44,11 @@ ordered_json member_json(const node::MemberView& member) {
                                   std::pair{"slow_disk", member.load.slow_disk},
                                   std::pair{"slow_loop", member.load.slow_loop},
                                   std::pair{"slow_network", member.load.slow_network},
-                                  std::pair{"wrong_clock", member.load.has_wrong_clock()}}) {
+                                  std::pair{"wrong_clock", member.load.has_wrong_clock()},
+                                  std::pair{"undecided", member.load.undecided},
+                                  std::pair{"unknown_limits", member.load.unknown_limits},
+                                  std::pair{"wrong_tokens", member.load.wrong_tokens},
+                                  std::pair{"other_users", member.has_other_users}}) {
     if (has) {
       out["troubles"].push_back(name);
     }
@@ -80,6 +84,9 @@ void add_request_counts(ordered_json& bucket, const node::RequestCounts& counts)
     bucket["requests"] = {{"admitted_total", counts.admitted},
                           {"refused_total", counts.refused},
                           {"would_refuse_total", counts.would_refuse}};
+  }
+  if (counts.undecided > 0) {
+    bucket["requests"]["undecided_total"] = counts.undecided;
   }
 }
 

@@ -94,6 +94,7 @@ void DecisionMetrics::decided(Protocol protocol, std::string_view limit,
         (cost - refused).as_double();
     counters.tokens.at(1) += refused.as_double();
   }
+  failures_.count(decision);
   forwarded_ += decision.decided_by ? 1U : 0U;
   latency_.at(index(protocol)).record(took);
   recent_.at(index(protocol)).record(took);
@@ -132,6 +133,9 @@ void DecisionMetrics::declared(const bucket::LimitSpec& spec) {
 
 void DecisionMetrics::denied(Protocol protocol, Denial reason) {
   ++denials_.at(index(protocol)).at(index(reason));
+  if (reason == Denial::kWrongToken) {
+    failures_.count_wrong_token();
+  }
 }
 
 void DecisionMetrics::forget(const std::function<bool(std::string_view limit)>& gone) {

@@ -18,6 +18,7 @@
 #include "api/decision_service.h"
 #include "api/metrics/metrics_histogram.h"
 #include "api/metrics/metrics_text.h"
+#include "api/metrics/recent_failures.h"
 #include "base/hashed_name.h"
 #include "bucket/limit_spec.h"
 
@@ -76,6 +77,7 @@ class DecisionMetrics {
     base::Duration http{0};
   };
   [[nodiscard]] RequestTime take_p99();
+  [[nodiscard]] RecentFailures& failures() { return failures_; }
 
   // The whole exposition: what is counted here, then `sampled`. At most kSamplesMax samples of one
   // family are written; how many were left out is brigade_metrics_dropped_samples.
@@ -113,6 +115,7 @@ class DecisionMetrics {
   std::array<Histogram, kProtocols> latency_;
   std::array<Histogram, kProtocols> recent_;
   std::array<std::array<std::uint64_t, kDenials>, kProtocols> denials_{};
+  RecentFailures failures_;
   std::uint64_t undecided_ = 0;
   std::uint64_t forwarded_ = 0;
 };

@@ -114,7 +114,18 @@ std::vector<MemberView> member_views(const Surveys& surveys, const Members& memb
     }
   }
   const auto shards = configurations(surveys);
+  std::map<std::uint32_t, std::size_t> by_users;
+  for (const MemberView& member : views) {
+    if (member.info.live && member.load.users != 0) {
+      ++by_users[member.load.users];
+    }
+  }
   for (MemberView& member : views) {
+    member.has_other_users =
+        by_users.size() > 1 && by_users.contains(member.load.users) &&
+        std::ranges::any_of(by_users, [&](const auto& one) {
+          return one.first != member.load.users && one.second >= by_users.at(member.load.users);
+        });
     member.votes = static_cast<std::uint32_t>(
         std::count_if(shards.begin(), shards.end(), [&member](const auto& shard) {
           const std::vector<NodeId>& voters = shard.second->voters;

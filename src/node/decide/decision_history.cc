@@ -28,6 +28,7 @@ std::uint64_t DecisionHistory::id_of(const base::HashedName& limit, std::string_
       sample(history, limit, taken, now);
     }
   }
+  history.requests.undecided += decision.is_undecided() ? 1U : 0U;
   const Reason reason = decision.why();
   if (decision.overdraft || (decision.admitted() && reason == Reason::kNone)) {
     ++history.requests.admitted;

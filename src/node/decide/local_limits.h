@@ -45,6 +45,9 @@ struct ServedLimit {
   std::map<NodeId, Tokens> lent_to;  // by live peer, less what came back
 
   void count(const Decision& decision, Tokens cost) {
+    if (decision.is_undecided()) {
+      return;
+    }
     const bool taken = decision.admitted() && decision.source != Source::kShadow;
     const Tokens rest = decision.overdraft.value_or(taken ? Tokens{} : cost);
     admitted += cost - rest;

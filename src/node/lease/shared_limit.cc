@@ -258,7 +258,8 @@ base::Duration SharedLimit::loan_wait(const AcquireRequest& request, const PeerT
 
 void SharedLimit::count_refused(const AcquireRequest& request, const Decision& refusal) {
   const bool may_wait = request.wait > base::Duration::zero() && refusal.refused();
-  share_.totals().refused += request.peek || may_wait ? Tokens{} : request.cost;
+  share_.totals().refused +=
+      request.peek || may_wait || refusal.is_undecided() ? Tokens{} : request.cost;
 }
 
 [[gnu::noinline]] bool SharedLimit::park(const AcquireRequest& request, Ticket ticket,
@@ -439,7 +440,9 @@ void SharedLimit::refuse(const std::vector<bucket::Waiting>& parked, Instant now
                               : share_.valid(now) ? Verdict::kRefused
                                                   : Verdict::kNoRights;
     const bool may_wait = one.waits_until != TimePoint{} && answer.decision.refused();
-    const Tokens counted = peeks_.erase(answer.ticket) > 0 || may_wait ? Tokens{} : one.cost;
+    const Tokens counted =
+        peeks_.erase(answer.ticket) > 0 || may_wait || answer.decision.is_undecided() ? Tokens{}
+                                                                                      : one.cost;
     share_.totals().refused += counted;
     fill(answer.decision, one.cost, one.priority, now);
     borrower_.collection().told(answer.decision.retry_after, now.slow);

@@ -45,8 +45,9 @@ struct MemberInfo {
 struct MemberView {
   MemberInfo info;
   LoadReport load;
-  bool draining = false;    // hands its rights back and admits nothing
-  std::uint32_t votes = 0;  // shards in which it is a voter, dead or alive
+  bool draining = false;         // hands its rights back and admits nothing
+  std::uint32_t votes = 0;       // shards in which it is a voter, dead or alive
+  bool has_other_users = false;  // than most members that live
 };
 struct ShardView {
   std::uint32_t id = 0;

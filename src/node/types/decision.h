@@ -150,6 +150,11 @@ struct Decision {
   [[nodiscard]] bool refused() const {
     return verdict == Verdict::kRefused || verdict == Verdict::kTooManyKeys;
   }
+  // No limit was asked, or none answered. Clients serve such a request by default.
+  [[nodiscard]] bool is_undecided() const {
+    return verdict == Verdict::kNoRights || verdict == Verdict::kUncertain ||
+           verdict == Verdict::kTooManyWaiting || verdict == Verdict::kOverloaded;
+  }
   // Of an element of `each` in a refusal: this limit is not one that refused.
   [[nodiscard]] bool had_enough() const {
     return verdict == Verdict::kRefused && retry_after == Duration::zero();

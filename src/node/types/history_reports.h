@@ -19,6 +19,7 @@ struct RequestCounts {
   std::uint64_t admitted = 0;
   std::uint64_t refused = 0;
   std::uint64_t would_refuse = 0;  // admitted only by shadow mode
+  std::uint64_t undecided = 0;
   friend bool operator==(const RequestCounts&, const RequestCounts&) = default;
 };
 

@@ -55,6 +55,11 @@ struct LoadReport {
   adapt::ServiceLoad server = {};  // of the machine or container: what is tightest
   bool strained = false;           // a limit's ceiling finds its server in trouble
   bool slow_network = false;       // it has more bad links than another voter, and is slow too
+  // Over 1 % of its latest requests got no decision, named an unknown limit, or had a wrong token.
+  bool undecided = false;
+  bool unknown_limits = false;
+  bool wrong_tokens = false;
+  std::uint32_t users = 0;  // a hash of its users and their tokens; 0: it has none, or does not say
 
   [[nodiscard]] bool lags() const { return slow_disk || slow_loop; }
   [[nodiscard]] bool is_slow() const { return lags() || slow_network; }

@@ -65,6 +65,10 @@ function troublesMark(members) {
     slow_disk: ` has a slow disk (${exact(Math.round(load.sync_ms))} ms a sync)`,
     slow_loop: ' has a slow event loop',
     slow_network: ' has a bad link to another node',
+    undecided: ' gives over 1 % of its requests no decision',
+    unknown_limits: ' is asked for limits that do not exist',
+    wrong_tokens: ' rejects access tokens',
+    other_users: ' has other users or tokens than its peers',
     wrong_clock: ` has a clock that is ${exact(Math.round(Math.abs(load.clock_offset_ms) / 1000))} s ` +
         (load.clock_offset_ms > 0 ? 'ahead' : 'behind'),
   }[trouble]));

@@ -17,7 +17,8 @@ export interface Member {
   addresses: {http: string};
   load: {cpu: number, memory_bytes: number, request_ms_p99: number, offered_per_s: number,
          sync_ms: number, clock_offset_ms: number, server: Server};
-  troubles: ('overloaded' | 'slow_disk' | 'slow_loop' | 'slow_network' | 'wrong_clock')[];
+  troubles: ('overloaded' | 'slow_disk' | 'slow_loop' | 'slow_network' | 'wrong_clock' |
+             'undecided' | 'unknown_limits' | 'wrong_tokens' | 'other_users')[];
 }
 
 export interface Shard {

@@ -1,0 +1,60 @@
+// Counts the requests of the last seconds that no limit decided, by cause.
+//
+// Threads: single-threaded (owner: the event loop).
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+
+#include "node/types/decision.h"
+#include "node/types/published.h"
+
+namespace brigade::api {
+
+class RecentFailures {
+ public:
+  void count(const node::Decision& decision) {
+    Counts& now = seconds_.front();
+    ++now.all;
+    now.undecided += decision.is_undecided() ? 1U : 0U;
+    now.unknown += decision.verdict == node::Verdict::kUnknownLimit ? 1U : 0U;
+  }
+  void count_wrong_token() {
+    ++seconds_.front().all;
+    ++seconds_.front().wrong_tokens;
+  }
+
+  // Call once a second.
+  void report(node::LoadReport& load) {
+    Counts sum;
+    for (const Counts& one : seconds_) {
+      sum = {.all = sum.all + one.all,
+             .undecided = sum.undecided + one.undecided,
+             .unknown = sum.unknown + one.unknown,
+             .wrong_tokens = sum.wrong_tokens + one.wrong_tokens};
+    }
+    const auto are_many = [&](std::uint64_t count) {
+      return count >= kLeast && 100 * count > sum.all;
+    };
+    load.undecided = are_many(sum.undecided);
+    load.unknown_limits = are_many(sum.unknown);
+    load.wrong_tokens = are_many(sum.wrong_tokens);
+    std::shift_right(seconds_.begin(), seconds_.end(), 1);
+    seconds_.front() = {};
+  }
+
+ private:
+  static constexpr std::uint64_t kLeast = 3;  // fewer may be a slip of the hand
+
+  struct Counts {
+    std::uint64_t all = 0;
+    std::uint64_t undecided = 0;
+    std::uint64_t unknown = 0;
+    std::uint64_t wrong_tokens = 0;
+  };
+
+  std::array<Counts, 5> seconds_{};
+};
+
+}  // namespace brigade::api
