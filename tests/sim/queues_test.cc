@@ -108,6 +108,10 @@ TEST_CASE("a newcomer during a Handover is refused if the places that return tak
   CHECK(broken(draw_plan(993)) == "");
 }
 
+TEST_CASE("a turn that has taken its cost does not make a newcomer hopeless") {
+  CHECK(broken(draw_plan(1088)) == "");
+}
+
 // The admissions of workers that `counts` with this spread limit, for each one with an owner's.
 double beside_owner(Plan plan, bool (*counts)(const Worker&)) {
   const auto admissions = [&] {

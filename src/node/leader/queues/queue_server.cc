@@ -150,13 +150,22 @@ HeldBack QueueServer::shortage(const Queue& queue, const Entry& entry,
         policy.rate.time_for(lack.ahead > Tokens{} ? lack.ahead - first + entry.cost : Tokens{});
     return lack;
   }
-  const auto wait = supply_.wait_for({.ledger = queue.ledger,
-                                      .key_text = queue.key_text,
-                                      .policy = policy,
-                                      .priority = entry.priority,
-                                      .cost = entry.cost,
-                                      .ahead = lack.ahead},
-                                     now);
+  const auto wait_behind = [&](Tokens cost) {
+    return supply_.wait_for({.ledger = queue.ledger,
+                             .key_text = queue.key_text,
+                             .policy = policy,
+                             .priority = entry.priority,
+                             .cost = entry.cost,
+                             .ahead = cost},
+                            now);
+  };
+  auto wait = wait_behind(lack.ahead);
+  // A turn that has taken its cost keeps it aside too, but only until its answer.
+  if (const Tokens taken = wait > Duration::zero() ? queue.line.taken() : Tokens{};
+      taken > Tokens{} && lack.ahead > Tokens{}) {
+    wait =
+        std::max(wait_behind(lack.ahead - std::min(taken, lack.ahead)), std::optional(kTurnsApart));
+  }
   if (wait == Duration::max()) {
     return {};  // the bucket's own refusal says that
   }
@@ -249,9 +258,11 @@ void QueueServer::review_closely(const DecisionRequest& request, DecisionReply& 
     reply.exempt = false;
     reply.retry_after = std::max(lack.wait, admitted ? Duration::zero() : reply.retry_after);
     reply.remaining = std::min(reply.remaining, std::max(Tokens{}, reply.remaining - lack.ahead));
-  } else if (admitted && !request.peek && request.queue->group == 0 && has(request.ledger.key)) {
+  } else if (admitted && !request.peek && has(request.ledger.key)) {
     // A request for several limits keeps its turn until its node has answered it.
-    queues_.at(request.ledger.key).line.erase(request.queue->arrival);
+    TurnQueue& line = queues_.at(request.ledger.key).line;
+    request.queue->group == 0 ? line.erase(request.queue->arrival)
+                              : line.note_taken(request.queue->arrival);
     wake(request.ledger.key);
   }
 }

@@ -118,7 +118,22 @@ void TurnQueue::give_turn(Arrival arrival, base::TimePoint now) {
   index(entry, true);
 }
 
+void TurnQueue::note_taken(Arrival arrival) {
+  if (turns_.contains(arrival)) {
+    entries_.at(arrival).has_taken = true;
+  }
+}
+
 // ---- questions ----
+
+Tokens TurnQueue::taken() const {
+  Sum sum;
+  for (const Arrival arrival : turns_) {
+    const Entry& entry = entries_.at(arrival);
+    sum.micro += entry.has_taken ? entry.cost.micro() : 0;
+  }
+  return sum.cost();
+}
 
 const TurnQueue::Entry* TurnQueue::find(Arrival arrival) const {
   const auto found = entries_.find(arrival);

@@ -34,6 +34,7 @@ class TurnQueue {
     Tokens cost = {};
     base::TimePoint until = {};      // the end of its wait
     base::TimePoint turn_from = {};  // when it got its turn
+    bool has_taken = false;          // at its turn, while its other limits decide
   };
   struct Sum {
     std::size_t count = 0;
@@ -49,6 +50,9 @@ class TurnQueue {
   void put(const Entry& entry);
   void erase(Arrival arrival);
   void give_turn(Arrival arrival, base::TimePoint now);
+  void note_taken(Arrival arrival);
+  // The cost of the turns that have taken it already.
+  [[nodiscard]] Tokens taken() const;
 
   [[nodiscard]] const Entry* find(Arrival arrival) const;
   // The waiting request that gets the next turn, once its tokens are there. Null: none can.
