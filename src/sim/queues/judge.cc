@@ -21,6 +21,8 @@ constexpr double kDrift = 0.003;
 // From a take to its answer. During a fault, W5 allows more.
 constexpr double kAnswer = 0.05;
 constexpr double kStaleAnswer = 0.3;
+// From the end of a request until its refund is at the bucket.
+constexpr double kSettling = 0.02;
 // Arrivals that are closer than this have no order.
 constexpr double kOrder = 0.01;
 constexpr double kSpreadOrder = 0.06;
@@ -38,6 +40,8 @@ struct Bucket {
   double least = 0;  // its level lies between these
   double most = 0;
   double reserved = 0;
+  double refunded = 0;  // lately, so it may not have arrived
+  double refunded_at = -kNever;
   double running = 0;  // admitted requests that still work
   // A pause or a block: it may hold in the first span, and does in the second.
   std::pair<double, double> may_close = {};
@@ -239,6 +243,8 @@ class Judge {
       bucket.reserved -= back;
       // What a node has borrowed need not fit into its share (protocol 6.11).
       bucket.least += is_of_last_hour || bucket.is_spread ? 0 : back;
+      bucket.refunded = back + (now_ < bucket.refunded_at + kSettling ? bucket.refunded : 0);
+      bucket.refunded_at = now_;
     }
   }
 
@@ -269,7 +275,8 @@ class Judge {
       });
       const double need = need_of(call, part) + ahead.cost;
       const double closed = bucket.may_close.second - now_;
-      wait = std::max({wait, time_for(bucket, need - bucket.least),
+      const double unseen = now_ < bucket.refunded_at + kSettling ? bucket.refunded : 0;
+      wait = std::max({wait, time_for(bucket, need + unseen - bucket.least),
                        spec.has_windows() && need > bucket.burst ? kNever : -kNever,
                        closed > -late ? closed + std::max(0.0, time_for(bucket, need)) : -kNever,
                        spec.has_slots() || ahead.count > 0 ? 0 : -kNever});
