@@ -34,6 +34,7 @@ brigade_test(node
     decide/regional_copies_test.cc
     decide/session_end_test.cc
     decide/several_limits_test.cc
+    decide/shard_counts_test.cc
     decide/strict_give_back_test.cc
     decide/throttle_traffic_test.cc
     decide/unanswered_test.cc

@@ -32,6 +32,22 @@ TEST_CASE("a disk is slow only beside a majority of fast ones") {
   CHECK(node.samples_until(false, slow, {slow, slow}) == 10);
 }
 
+TEST_CASE("long stalls count although good seconds lie between them") {
+  Watched node;
+  const std::vector<LoadReport> others(2);
+  const auto is_slow_with = [&](double sync_ms, int every) {
+    LoadReport own;
+    for (int second = 0; second < 20 && !own.is_slow(); ++second) {
+      own = {.sync_ms = second % every == 0 ? sync_ms : 1};
+      node.detector.observe(own, others, node.now += base::seconds(1));
+    }
+    return own.is_slow();
+  };
+  CHECK(!is_slow_with(1000, 20));
+  CHECK(!is_slow_with(40, 2));
+  CHECK(is_slow_with(250, 3));
+}
+
 TEST_CASE("each move for a lagging loop, of any voter, doubles the wait for the next") {
   const LoadReport lagging{.queue_ms = 80};
   Watched node;
