@@ -28,6 +28,7 @@ struct NodeDigest {
   leading @7 :UInt32;
   takesHashSlots @8 :Bool;
   latePeers @9 :List(UInt64);
+  stopping @10 :Bool;
 
   struct Load {
     cpuPermille @0 :UInt32;

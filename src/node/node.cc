@@ -746,6 +746,7 @@ NodeDigest Node::digest(Instant now) {
     digest.configs.push_back(session.config_known());
   }
   digest.free = limits_.free(now);
+  digest.stopping = lifecycle_.phase().stopping;
   digest.late_peers = links_.late_peers();
   return digest;
 }

@@ -79,6 +79,7 @@ void fields(auto io, Is<node::NodeDigest> auto& digest) {
   STRUCT(Load, digest.load);
   FIELD(Draining, digest.draining);
   FIELD(Leaving, digest.leaving);
+  FIELD(Stopping, digest.stopping);
   FIELD(TakesHashSlots, digest.takes_hash_slots);
   FIELD(Replicas, digest.replicas);
   FIELD(Leading, digest.leading);

@@ -14,6 +14,8 @@ namespace {
 constexpr Duration kAdvancesSettle = base::seconds(1);
 // Their leaders then need them for the last Handovers.
 constexpr Duration kHandoverCommits = base::milliseconds(500);
+// Where there are spares, nodes that stop at the same time must hear of each other.
+constexpr Duration kStopsHeard = base::seconds(1);
 
 }  // namespace
 
@@ -52,6 +54,11 @@ void Lifecycle::run(Instant now) {
     const bool lingers = may_have_advances();
     steps_down_at_ = lingers ? now.slow + kAdvancesSettle : now.slow;
     ends_at_ = lingers ? steps_down_at_ + kHandoverCommits : now.slow;
+    const auto is_live = [](const auto& one) { return one.second.live; };
+    if (std::cmp_greater_equal(std::ranges::count_if(node_.members.peers(), is_live),
+                               node_.config.replicas)) {
+      ends_at_ = std::max(ends_at_, now.slow + kStopsHeard);
+    }
   }
   if (steps_down_at_ != base::kNever && now.slow < steps_down_at_) {
     lingers_until_ = steps_down_at_;
@@ -91,9 +98,9 @@ bool Lifecycle::awaits_spare() const {
            bool has_spare = false;
            for (const auto& [id, peer] : node_.members.peers()) {
              const NodeDigest* const digest = node_.members.digest(id);
-             if (peer.state == "alive" && digest != nullptr && !digest->draining) {
+             if (peer.state == "alive" && digest != nullptr && !digest->stopping) {
                staying += replica.votes_with(id) ? 1U : 0U;
-               has_spare = has_spare || !replica.votes_with(id);
+               has_spare = has_spare || (!replica.votes_with(id) && !digest->draining);
              }
            }
            const std::size_t all = voters.ids().size();

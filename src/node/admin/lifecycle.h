@@ -54,7 +54,7 @@ class Lifecycle {
   [[nodiscard]] bool draining() const { return draining_; }
   [[nodiscard]] bool leaving() const { return leaving_; }
   [[nodiscard]] ReplicaHost::Phase phase() const {
-    return {.draining = draining_, .leaving = leaving_};
+    return {.draining = draining_, .leaving = leaving_, .stopping = for_good_ && !leaving_};
   }
   // Nothing of this node's is left to give back or to hand over.
   [[nodiscard]] bool drained() const;

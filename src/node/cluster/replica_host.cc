@@ -313,7 +313,8 @@ std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Inst
                  .leading = leading(),
                  .version = node_.config.version,
                  .slow = load_.is_slow(),
-                 .lags = load_.lags()});
+                 .lags = load_.lags(),
+                 .stopping = phase.stopping});
   std::set<NodeId> placed;
   for (const auto& [shard, replica] : replicas_) {
     for (const auto& [id, progress] : replica->core().membership().progress) {
@@ -341,7 +342,8 @@ std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Inst
                    .leading = digest == nullptr ? 0 : digest->leading,
                    .version = peer.version,
                    .slow = digest != nullptr && digest->load.is_slow(),
-                   .lags = digest != nullptr && digest->load.lags()});
+                   .lags = digest != nullptr && digest->load.lags(),
+                   .stopping = digest != nullptr && digest->stopping});
   }
   for (const NodeId id : placed) {
     // A voter that gossip does not know: it died before this node came.

@@ -54,6 +54,7 @@ class ReplicaHost {
   struct Phase {
     bool draining = false;
     bool leaving = false;
+    bool stopping = false;
   };
   // Ends replicas that were left out. True: place() is due.
   bool run(const Phase& phase, Instant now);

@@ -219,14 +219,14 @@ void VoterChanges::replace_before_stops(std::vector<PlacementCandidate>& candida
   std::vector<PlacementCandidate*> absent;
   for (PlacementCandidate& candidate : candidates) {
     const auto is_absent = [&](raft::ReplicaId id) {
-      return node_of(id) == candidate.node && (candidate.draining || !is_there(id));
+      return node_of(id) == candidate.node && (candidate.stopping || !is_there(id));
     };
     if (candidate.eligibility != Eligibility::kEligible && std::ranges::any_of(voters, is_absent)) {
       absent.push_back(&candidate);
     }
   }
   if (voters.size() > 2 && 2 * absent.size() >= voters.size() &&
-      std::ranges::any_of(absent, &PlacementCandidate::draining)) {
+      std::ranges::any_of(absent, &PlacementCandidate::stopping)) {
     COVERED("voters are replaced because a stop would cost their shard the majority");
     for (PlacementCandidate* const one : absent) {
       one->eligibility = std::max(one->eligibility, Eligibility::kLost);

@@ -68,7 +68,7 @@ class VoterChanges final : public Successors {
   void give_up_learners(std::vector<PlacementCandidate>& candidates, base::TimePoint now);
   [[nodiscard]] bool has_replica(base::NodeId node) const;
   // What it has of this shard is not what the others have.
-  // Gives up the voters that drain or are missed, if those are half of all or more.
+  // Gives up the voters that stop or are missed, if those are half of all or more.
   void replace_before_stops(std::vector<PlacementCandidate>& candidates) const;
   [[nodiscard]] bool is_wrong(base::NodeId node) const;
   [[nodiscard]] raft::ReplicaId fresh_id(base::NodeId node) const;

@@ -39,6 +39,7 @@ struct PlacementCandidate {
   ClusterVersion version = kOldestVersion;  // the newest that its program knows
   bool slow = false;                        // it leads only if no other voter can
   bool lags = false;  // it is slow by its disk or loop, and so holds up commits too
+  bool stopping = false;
 };
 
 struct PlacementView {

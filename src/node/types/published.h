@@ -79,6 +79,7 @@ struct NodeDigest {
   std::vector<Version> configs;         // per shard: the configuration that this node serves
   std::vector<FreeReport> free;         // at most kMaxFreeReports, most free first
   std::vector<NodeId> late_peers = {};  // voters whose answers are often late or lost
+  bool stopping = false;                // it drains because its process is to end
   static constexpr std::size_t kMaxFreeReports = 8;
   static constexpr std::size_t kMaxLatePeers = 8;
 };
