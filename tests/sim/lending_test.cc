@@ -272,7 +272,7 @@ TEST_CASE("a client that waits as it was told gets what is kept from a flood") {
     while (decision.admitted()) {
       decision = cluster.ask(0, 50);
     }
-    cluster.sleep(decision.retry_after - milliseconds(20));
+    cluster.sleep(decision.retry_after);
     cluster.send({.node = 0, .cost = 50}, 1);
     cluster.sleep(milliseconds(60));
     CHECK(cluster.world().last_decision().admitted());

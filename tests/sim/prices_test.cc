@@ -159,7 +159,10 @@ TEST_CASE("what was learned outlives a crash of every node in turn") {
   Upstream upstream(200, "", Duration{0});
   upstream.add_clients(1);
   upstream.run(12, 200);
-  for (std::size_t machine = 0; machine < Upstream::kMachines; ++machine) {
+  // The reports end here. A leader that saw that would take it for a stall, so it crashes first.
+  const std::size_t leader = upstream.world().leader(node::ShardId(0)).value_or(0);
+  for (std::size_t i = 0; i < Upstream::kMachines; ++i) {
+    const std::size_t machine = (leader + i) % Upstream::kMachines;
     upstream.world().crash(machine);
     upstream.world().restart(machine);
     REQUIRE(upstream.world().run(upstream.world().now() + base::seconds(5)));

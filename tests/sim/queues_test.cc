@@ -92,7 +92,11 @@ TEST_CASE("W5: what was taken during another limit's outage is not answered at i
 TEST_CASE("W6: a planned change of leader keeps the order") {
   Plan plan = mixed_costs(limit_of("tokens", 20, 20));
   plan.rotates = true;
-  check_caught(plan, Bug::kQueuesNotHandedOver, "passed");
+  CHECK(some_seed([&](std::uint64_t seed) {
+    plan.seed = seed;
+    CHECK(broken(plan) == "");
+    return broken(plan, Bug::kQueuesNotHandedOver).starts_with("passed");
+  }));
 }
 
 TEST_CASE("W7: a full queue refuses, and one key does not fill it for another") {

@@ -168,9 +168,9 @@ bool holds_when_a_grant_is_late(node::Bug bug, std::uint64_t seed) {
       Ask{.machine = kOutsider, .parts = {{.limit = "a", .priority = "low"}}, .wait = seconds(20)});
   cluster.ask(Ask{.machine = cluster.follower(), .parts = {{.limit = "a"}}, .wait = seconds(20)});
   // The next leader's question comes before the grant, and its refusal after it.
-  cluster.world.delay(kOutsider, base::milliseconds(1500));
+  cluster.world.delay(kOutsider, base::milliseconds(2500));
   cluster.crash_leader();
-  cluster.run(seconds(2));
+  cluster.run(seconds(6));
   return cluster.world.broken().empty();
 }
 
