@@ -11,9 +11,11 @@ brigade_room(app
     directory_conversion.cc
     config_file.cc
     config_flags.cc
+    disk_watchdog.cc
     exposure.cc
     load_warnings.cc
     log_format.cc
+    log_queue.cc
     log_warning.cc
     node_metrics.cc
     options.cc

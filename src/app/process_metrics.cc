@@ -9,6 +9,7 @@
 
 #include <unistd.h>
 
+#include "app/log_queue.h"
 #include "host/clock.h"
 #include "zones/database.h"
 
@@ -35,9 +36,25 @@ double open_files() {
   return count;
 }
 
+api::SampledFamily volume_of(const std::string& directory) {
+  api::SampledFamily family{
+      .name = "brigade_volume_bytes",
+      .help = "The file system of the data directory: its size, and what is free.",
+      .counter = false,
+      .samples = {}};
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(directory, error);
+  if (!error) {
+    family.samples = {
+        {.labels = {{"kind", "size"}}, .value = static_cast<double>(space.capacity)},
+        {.labels = {{"kind", "free"}}, .value = static_cast<double>(space.available)}};
+  }
+  return family;
+}
+
 }  // namespace
 
-std::vector<api::SampledFamily> sample_process() {
+std::vector<api::SampledFamily> sample_process(const std::string& data_directory) {
   const auto gauge = [](const char* name, const char* help, double value) {
     return api::SampledFamily{
         .name = name, .help = help, .counter = false, .samples = {{.labels = {}, .value = value}}};
@@ -54,7 +71,12 @@ std::vector<api::SampledFamily> sample_process() {
                 static_cast<double>(zones::age_ms(host::Clock::wall_ms())) / 1000),
           gauge("process_start_time_seconds", "When this process started, since 1970.", started),
           gauge("process_open_fds", "Files and connections that are open.", open_files()),
-          gauge("process_resident_memory_bytes", "Memory in use.", resident_bytes())};
+          gauge("process_resident_memory_bytes", "Memory in use.", resident_bytes()),
+          volume_of(data_directory),
+          {.name = "brigade_log_lines_dropped_total",
+           .help = "Lines of the log that were lost, because standard error did not take them.",
+           .counter = true,
+           .samples = {{.labels = {}, .value = static_cast<double>(dropped_log_lines())}}}};
 }
 
 }  // namespace brigade::app

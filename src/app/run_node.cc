@@ -4,12 +4,13 @@
 #include <cstdio>
 #include <utility>
 
-#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/sinks/sink.h>
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
 
 #include "app/check_files.h"
 #include "app/log_format.h"
+#include "app/log_queue.h"
 #include "app/runtime.h"
 #include "base/printable.h"
 
@@ -17,7 +18,7 @@ namespace brigade::app {
 namespace {
 
 void set_up_log(const NodeOptions& options) {
-  auto logger = spdlog::stderr_logger_st("brigade");
+  auto logger = std::make_shared<spdlog::logger>("brigade", open_log_queue());
   logger->set_level(spdlog::level::from_str(options.log_level));
   const bool json = options.log_format == LogFormat::kJson;
   logger->set_formatter(json ? json_log() : text_log());
@@ -65,11 +66,12 @@ int run_node(const NodeOptions& options) {
   std::signal(SIGHUP, SIG_IGN);  // Runtime says what it thinks of it
   ::umask(077);                  // nobody else reads what it keeps
   set_up_log(options);
-  if (options.check_only) {
-    return check_only(options);
+  if (!options.check_only) {
+    warn_of_settings(options.report);
   }
-  warn_of_settings(options.report);
-  return Runtime(options).run();
+  const int exit_code = options.check_only ? check_only(options) : Runtime(options).run();
+  await_log();
+  return exit_code;
 }
 
 }  // namespace brigade::app

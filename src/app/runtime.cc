@@ -567,7 +567,7 @@ std::vector<api::SampledFamily> Runtime::sampled() {
   const auto add = [&all](std::vector<api::SampledFamily> more) {
     std::move(more.begin(), more.end(), std::back_inserter(all));
   };
-  add(sample_process());
+  add(sample_process(options_.data));
   if (node_) {
     add(sample(*node_, now));
   }

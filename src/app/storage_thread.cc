@@ -31,7 +31,9 @@ StorageThread::~StorageThread() {
     stopping_ = true;
   }
   work_.notify_one();
+  watchdog_.hurry();
   thread_.join();
+  watchdog_.begin_write();  // closing the disk
 }
 
 void StorageThread::submit(storage::CommitBatch turn, std::function<void()> done) {
@@ -84,7 +86,9 @@ void StorageThread::run() {
     }
     const bool syncs = storage::must_last(all);
     const base::Duration before = syncs ? time_off_cpu() : base::Duration::zero();
+    watchdog_.begin_write();
     const base::Status status = disk_->commit(all);
+    watchdog_.end_write();
     {
       const std::lock_guard lock(mutex_);
       writing_since_.reset();

@@ -16,6 +16,7 @@
 
 #include <asio/io_context.hpp>
 
+#include "app/disk_watchdog.h"
 #include "base/time.h"
 #include "storage/disk.h"
 
@@ -44,6 +45,7 @@ class StorageThread {
   void run();
 
   asio::io_context& io_;
+  DiskWatchdog watchdog_;  // outlives the disk
   std::unique_ptr<storage::Disk> disk_;
   std::function<void(const base::Error&)> failed_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // the loop's thread only
