@@ -1,12 +1,17 @@
 #include "app/client_listeners.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include <asio/ip/tcp.hpp>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
 
 #include "app/own_names.h"
 #include "net/address.h"
+#include "net/mesh_context.h"
 #include "net/peer_sockets.h"
 
 namespace brigade::app {
@@ -29,6 +34,12 @@ base::Result<Listening> listen(asio::io_context& io, const std::string& address,
     return acceptor.error();
   }
   std::error_code ignored;
+  // Connections inherit this. Nothing else tells that the machine of an idle or waiting client has
+  // vanished.
+  constexpr int kQuietForS = 30;
+  acceptor->set_option(asio::socket_base::keep_alive(true), ignored);
+  ::setsockopt(acceptor->native_handle(), IPPROTO_TCP, TCP_KEEPIDLE, &kQuietForS,
+               sizeof kQuietForS);
   const auto port = acceptor->local_endpoint(ignored).port();
   const bool everywhere = net::is_wildcard(wanted->host);
   std::string text = net::HostPort{.host = everywhere ? host : wanted->host, .port = port}.text();
@@ -36,6 +47,16 @@ base::Result<Listening> listen(asio::io_context& io, const std::string& address,
 }
 
 }  // namespace
+
+ConnectionShares share_files(std::size_t files, const NodeOptions& options) {
+  constexpr std::size_t kKeptMax = 5000;
+  // The two usual ports count even if they are off.
+  const std::size_t ports = 2 + (options.envoy.opens() ? options.envoy.listen.size() : 0);
+  const std::size_t shared = files - std::min(files / 4, kKeptMax);
+  const std::size_t peers = std::min(net::MeshLimits().inbounds, shared / 8);
+  return {.peers = peers,
+          .each_client_port = std::min(api::ConnectionLimits().all, (shared - peers) / ports)};
+}
 
 base::Status ClientListeners::open(asio::io_context& io, const NodeOptions& options,
                                    const Place& place, api::DecisionService& gateway,

@@ -19,11 +19,20 @@
 
 namespace brigade::app {
 
+// How many connections each port may accept.
+struct ConnectionShares {
+  std::size_t peers = 0;
+  std::size_t each_client_port = 0;
+};
+// Divides the files that the process may have open. A part stays for the store and for connections
+// that the node opens: without those it would have to stop.
+ConnectionShares share_files(std::size_t files, const NodeOptions& options);
+
 class ClientListeners {
  public:
   struct Place {
     std::string host;  // stands for this machine where a listener has all addresses
-    std::size_t connections_max = 10'000;  // of each protocol
+    std::size_t connections_max = 10'000;  // of each port
     api::ClientTls* tls = nullptr;         // null: clients speak in the clear
     api::HttpSession::WallClock wall_clock;
   };

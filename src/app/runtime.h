@@ -131,7 +131,7 @@ class Runtime final : public PeerInbox {
   std::string advertised_;
   std::vector<std::string>
       seeds_;  // of --seed or --seed-dns; this node's own as advertised_, once it is known
-  std::size_t files_ = 0;                // that this process may have open
+  ConnectionShares connections_max_;
   std::unique_ptr<WatchedUsers> users_;  // null without --users
   KeysFile keys_file_;
   std::unique_ptr<ClientCertificate> certificate_;  // null: clients speak in the clear

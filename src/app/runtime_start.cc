@@ -31,12 +31,7 @@ namespace {
 constexpr base::Duration kExplainAfter = base::milliseconds(2500);
 constexpr base::Duration kExplainEvery = base::seconds(5);
 
-// Connections of each client protocol and of peers at most, of so many open files. A quarter stays
-// for the store and for connections that this node opens: without those it would have to stop.
-constexpr std::size_t kFilesWanted = 40'000;
-std::size_t connections_max(std::size_t files) {
-  return std::min<std::size_t>(10'000, files / 4);
-}
+constexpr std::size_t kFilesWanted = 65'536;
 
 // "A, B": of a long list only the beginning.
 std::string listed(const std::vector<std::string>& texts) {
@@ -190,7 +185,7 @@ base::Status Runtime::open_peers() {
                                  .advertised = advertised_},
                         .seed = host::draw_seed(),
                         .keys = std::make_shared<net::PeerKeys>(keys_file_.keys())};
-  mesh.limits.inbounds = std::min(mesh.limits.inbounds, connections_max(files_));
+  mesh.limits.inbounds = connections_max_.peers;
   if (facts_.initial_cluster) {
     mesh.self.cluster = facts_.initial_cluster->cluster;
   }
@@ -202,7 +197,7 @@ base::Status Runtime::open_peers() {
 base::Status Runtime::open() {
   // What is wrong with the files of --keys, --limits, --users, --tls-cert and --data stays wrong.
   exit_code_ = kCannotWork;
-  files_ = host::raise_file_limit(kFilesWanted);
+  connections_max_ = share_files(host::raise_file_limit(kFilesWanted), options_);
   if (auto status = keys_file_.open(); !status) {
     return status;
   }
@@ -254,7 +249,7 @@ base::Status Runtime::open() {
     gateway_.offer_hash_slots(client_listeners_.redis_address());
   }
   const ClientListeners::Place place{.host = net::parse_host_port(advertised_)->host,
-                                     .connections_max = connections_max(files_),
+                                     .connections_max = connections_max_.each_client_port,
                                      .tls = certificate_ ? &certificate_->tls() : nullptr,
                                      .wall_clock = [this] { return admin_.wall_ms(); }};
   if (auto status = client_listeners_.open(io_, options_, place, gateway_, admin_); !status) {

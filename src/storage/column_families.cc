@@ -42,6 +42,8 @@ rocksdb::Options store_options(bool create, rocksdb::Env* env) {
   options.level0_file_num_compaction_trigger = 8;
   // Else the kernel writes a whole table at once, and a commit waits for that.
   options.bytes_per_sync = std::uint64_t{1} << 20U;
+  // Each flush adds to the MANIFEST, and a start reads all of it. The default is 1 GiB.
+  options.max_manifest_file_size = std::uint64_t{4} << 20U;
   options.compression = rocksdb::kNoCompression;
   return options;
 }

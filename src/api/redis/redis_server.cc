@@ -1,6 +1,7 @@
 #include "api/redis/redis_server.h"
 
 #include <array>
+#include <list>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -16,6 +17,9 @@ namespace {
 
 using Socket = Listener::Socket;
 using Place = IntakeQueue::Place;
+
+// Answers that gather during a write are set aside in pieces of at least this size.
+constexpr std::size_t kPieceBytes = std::size_t{64} << 10U;
 
 }  // namespace
 
@@ -35,7 +39,7 @@ class RedisServer::Connection final : public ClientConnection,
   void read() {
     if (reading_ || is_queued() || session_.closing() ||
         session_.backlog() > RedisSession::kFrameMax ||
-        session_.unsent() > server_.limits_.unread_output) {
+        session_.unsent() > server_.limits_.unread_output || is_full()) {
       return;
     }
     reading_ = true;
@@ -149,10 +153,17 @@ class RedisServer::Connection final : public ClientConnection,
   // At once as far as the kernel takes it. One write at a time waits for the rest; what gathers
   // meanwhile goes out after it.
   void write() {
-    if (writing_ || !socket_.is_open()) {
+    if (!socket_.is_open()) {
       return;
     }
     std::string& output = session_.output();
+    if (writing_) {
+      if (output.size() >= kPieceBytes) {
+        piece_bytes_ += pieces_.emplace_back(output).size();
+        output.clear();
+      }
+      return;
+    }
     if (!output.empty()) {
       std::error_code error;
       const std::size_t sent = socket_.write_some(output, error);
@@ -163,6 +174,8 @@ class RedisServer::Connection final : public ClientConnection,
       }
       gone_ = gone_ || failed;
       if (!failed && sent < output.size()) {
+        sending_.clear();
+        std::swap(sending_, output);
         write_later(sent);
         return;
       }
@@ -187,8 +200,15 @@ class RedisServer::Connection final : public ClientConnection,
     if (!stuck || progress() != progress_) {
       progress_ = progress();
       stuck_since_ = now;
-    } else if (now - stuck_since_ >= server_.limits_.patience) {
+    } else if (now - stuck_since_ >= server_.limits_.patience / (is_full() ? 6 : 1)) {
+      if (writing_) {
+        server_.service_.refused_client(Protocol::kRedis, socket_.remote().address.to_string(),
+                                        "it does not read its replies, though their commands have "
+                                        "run: send shorter pipelines, or read while sending");
+      }
       close();
+    } else if (!pieces_.empty()) {
+      read();  // others may have freed memory
     }
   }
 
@@ -251,12 +271,15 @@ class RedisServer::Connection final : public ClientConnection,
   [[nodiscard]] bool has_input() const {
     return reading_ || is_queued() || has_more_ || socket_.unread() > 0;
   }
-  [[nodiscard]] std::size_t held() const { return session_.held() + sending_.capacity(); }
+  [[nodiscard]] std::size_t held() const {
+    return session_.held() + sending_.capacity() + piece_bytes_;
+  }
+  [[nodiscard]] bool is_full() const {
+    return piece_bytes_ > server_.limits_.unread_output && !part_.may_grow();
+  }
 
   void write_later(std::size_t sent) {
     writing_ = true;
-    sending_.clear();
-    std::swap(sending_, session_.output());
     socket_.write(std::string_view(sending_).substr(sent),
                   [self = shared_from_this()](std::error_code error, std::size_t) {
                     self->writing_ = false;
@@ -269,12 +292,22 @@ class RedisServer::Connection final : public ClientConnection,
                     }
                     self->gone_ = self->gone_ || error;
                     ++self->written_;
-                    if (self->sending_.capacity() > 2 * RedisSession::kArgMax) {
-                      std::string().swap(self->sending_);
-                    }
-                    self->write();
+                    self->write_next();
                     self->read();
                   });
+  }
+
+  void write_next() {
+    if (!pieces_.empty() && socket_.is_open()) {
+      sending_ = std::move(pieces_.front());
+      pieces_.pop_front();
+      piece_bytes_ -= sending_.size();
+      write_later(0);
+    } else if (sending_.capacity() > 2 * RedisSession::kArgMax) {
+      std::string().swap(sending_);
+    }
+    write();
+    (void)part_.hold(held());  // it has become less
   }
 
   RedisServer& server_;
@@ -285,6 +318,8 @@ class RedisServer::Connection final : public ClientConnection,
   MemoryBudget::Part part_;
   std::array<char, kReadBytes> buffer_{};
   std::string sending_;
+  std::list<std::string> pieces_;  // sent after that, and before the session's output
+  std::size_t piece_bytes_ = 0;
   std::optional<std::size_t> read_;  // bytes in buffer_ that run() takes
   std::size_t fed_ = 0;              // bytes
   std::size_t written_ = 0;          // writes that were finished
@@ -350,7 +385,7 @@ void RedisServer::accepted(Socket socket) {
 }
 
 void RedisServer::watch() {
-  watch_.expires_after(limits_.patience / 4);
+  watch_.expires_after(limits_.patience / 16);
   watch_.async_wait([this, alive = std::weak_ptr<int>(alive_)](std::error_code stopped) {
     if (stopped || alive.expired()) {
       return;

@@ -2,8 +2,9 @@
 //
 // What is read in one pass of the loop is answered at its end: clients wake once, and find all of
 // it. Limits: RedisLimits; connections beyond them take the place of idle ones
-// (connection_limiter.h), or are told and closed. A client that does not read its answers is not
-// read from either.
+// (connection_limiter.h), or are told and closed. Many clients send a whole pipeline before they
+// read an answer, so their answers are kept as far as the port's memory allows. Beyond that, a
+// client that does not read is not read from either.
 #pragma once
 
 #include <chrono>
@@ -28,9 +29,10 @@ namespace brigade::api {
 
 struct RedisLimits {
   ConnectionLimits connections;
-  std::size_t unread_output = std::size_t{256} << 10U;  // reading pauses above
+  std::size_t unread_output = std::size_t{256} << 10U;  // more only from spare memory
   std::size_t held = std::size_t{64} << 20U;  // by all connections together (memory_budget.h)
-  // A client that neither ends its command nor takes its answers for so long is let go.
+  // A client that neither ends its command nor takes its answers for so long is let go. One whose
+  // answers fill the spare memory gets a sixth of that time.
   std::chrono::steady_clock::duration patience = std::chrono::seconds(30);
   ClientTls* tls = nullptr;  // null: in the clear only; outlives the server
   Intake* intake = nullptr;  // null: no request waits; outlives the server

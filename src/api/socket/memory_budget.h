@@ -31,6 +31,12 @@ class MemoryBudget {
       held_ = bytes;
       return bytes <= kSmall || budget_->held_ <= budget_->budget_;
     }
+    [[nodiscard]] std::size_t held() const { return held_; }
+    // Whether it may take more than it needs: up to half of the budget, and while a quarter stays
+    // for others' needs.
+    [[nodiscard]] bool may_grow() const {
+      return held_ <= budget_->budget_ / 2 && budget_->held_ <= budget_->budget_ / 4 * 3;
+    }
 
    private:
     std::shared_ptr<MemoryBudget> budget_;  // a connection may outlive its server

@@ -155,7 +155,8 @@ class EnvoyServer::Connection final : public api::ClientConnection,
       bytes = first_;
     }
     const std::size_t requests = conversation_->requests();
-    conversation_->set_short_of_memory(server_.budget_->held() > server_.limits_.held / 2);
+    conversation_->set_short_of_memory(server_.budget_->held() > server_.limits_.held / 2 ||
+                                       part_.held() > server_.limits_.held / 4);
     conversation_->set_waited(arrivals_.empty() ? base::Duration::zero()
                                                 : steady_now() - arrivals_.front().second);
     // Not as a batch: a clock reading from before a large call is parsed can be older than the
@@ -165,7 +166,8 @@ class EnvoyServer::Connection final : public api::ClientConnection,
     if (conversation_->requests() != requests) {
       used_at_ = SteadyClock::now();
     }
-    if (!part_.hold(conversation_->held() + out_.capacity())) {
+    if (!part_.hold(conversation_->held() + out_.capacity()) ||
+        part_.held() > server_.limits_.held / 4 * 3) {
       close();
       return;
     }
@@ -313,11 +315,6 @@ void EnvoyServer::accepted(api::Listener::Socket socket) {
   // What a client is assigned counts from when it was sent: nothing may come long after that.
   ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT, &kDeliveredWithin,
                sizeof kDeliveredWithin);
-  // A quota stream is never idle: only this tells that an Envoy's machine has vanished.
-  constexpr int kQuietFor = 30;  // s
-  std::error_code ignored;
-  socket.set_option(asio::socket_base::keep_alive(true), ignored);
-  ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_KEEPIDLE, &kQuietFor, sizeof kQuietFor);
   const api::Remote remote = api::remote_of(socket);
   const auto now = SteadyClock::now();
   const auto place = limiter_.make_room(remote.address, remote.on_this_machine, now);

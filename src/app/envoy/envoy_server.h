@@ -26,7 +26,8 @@ namespace brigade::app {
 
 struct EnvoyLimits {
   api::ConnectionLimits connections;
-  // By all connections together (memory_budget.h). Above half of it, large requests are refused.
+  // By all connections together (memory_budget.h). Above half of it, large requests are refused,
+  // and so are those of a connection that holds a quarter. One with three quarters is closed.
   std::size_t held = std::size_t{64} << 20U;
   // A client that does not take its answers for so long is let go.
   std::chrono::steady_clock::duration patience = std::chrono::seconds(30);
