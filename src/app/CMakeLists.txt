@@ -24,6 +24,7 @@ brigade_room(app
     run_node.cc
     runtime_start.cc
     service_watcher.cc
+    startup_limits.cc
     watch_flag.cc
     watched_files.cc
     watched_users.cc

@@ -373,6 +373,9 @@ void add_cluster_flags(CLI::App& node, NodeOptions& options) {
       ->transform(count_reader("--replicas", 1, 9, options.report))
       ->default_str("3");
   node.add_option("--limits", options.limits, "limits file, applied if the cluster has none");
+  node.add_flag("--apply-limits", options.apply_limits,
+                "also apply the limits that have changed in that file since the last start")
+      ->transform(boolean_reader());
   node.add_option_function<std::string>(
           "--bms-term", [&](const std::string& text) { options.bms_term = *parse_duration(text); },
           "how long a node leads a shard before it hands over; 0s: never rotate")

@@ -28,6 +28,7 @@
 #include "app/load_warnings.h"
 #include "app/options.h"
 #include "app/service_watcher.h"
+#include "app/startup_limits.h"
 #include "app/storage_thread.h"
 #include "app/watched_users.h"
 #include "app/zone_age.h"
@@ -146,6 +147,7 @@ class Runtime final : public PeerInbox {
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<net::DeadlineTimer> timer_;
   std::unique_ptr<ServiceWatcher> watcher_;  // null without --watch
+  std::optional<StartupLimits> startup_limits_;  // once it is ready
   UnwatchedWarnings unwatched_;
   ZoneAgeWarning zone_age_;
   LoadWarnings load_warnings_;
@@ -159,10 +161,11 @@ class Runtime final : public PeerInbox {
   base::TimePoint turned_at_{};  // when the last turn began
   bool trailing_ = false;        // a turn comes within kTrailing
   bool announced_ = false;
-  std::vector<bucket::LimitSpec> limits_;  // of --limits, until they are declared
-  base::TimePoint due_ = base::kNever;     // when the next turn is due at the latest
-  base::Duration waited_{0};               // how late a turn began, at worst since the last publish
-  base::TimePoint publish_at_;             // when load and digest are taken next
+  std::vector<bucket::LimitSpec> limits_;   // of --limits, until the node is ready
+  std::string limits_text_ = "limits: []";  // likewise, with --apply-limits
+  base::TimePoint due_ = base::kNever;      // when the next turn is due at the latest
+  base::Duration waited_{0};    // how late a turn began, at worst since the last publish
+  base::TimePoint publish_at_;  // when load and digest are taken next
   base::TimePoint sample_at_ = base::kNever;    // of `server_load_`
   base::TimePoint explain_at_;                  // when what is waited for is logged next
   base::TimePoint grace_ends_ = base::kNever;   // and the stop begins

@@ -67,6 +67,9 @@ base::Status Runtime::read_limits() {
     spdlog::warn("--limits {}", warning);
   }
   limits_ = std::move(limits).value();
+  if (options_.apply_limits) {
+    limits_text_ = *text;
+  }
   for (const std::string& warning : api::key_warnings(limits_, nullptr)) {
     spdlog::warn("--limits: {}", warning);
   }
@@ -94,24 +97,17 @@ base::Status Runtime::read_certificate() {
   return certificate_->open(keys_file_.keys());
 }
 
-// Only a cluster that has no limits takes them from a file. Those of Envoy's rules do not count:
-// every node declares them again.
 void Runtime::declare_limits() {
-  auto limits = std::exchange(limits_, {});
-  const bool has_some =
-      std::any_of(node_->limits().begin(), node_->limits().end(),
-                  [](const auto& one) { return !one.first.starts_with(envoy::kLimitNames); });
-  if (limits.empty() || has_some) {
-    return;
-  }
-  admin_.admin(node::PutLimits{.limits = std::move(limits), .prune = false}, "--limits",
-               [](const node::AdminReply& reply) {
-                 if (const auto* refusal = std::get_if<node::Refusal>(&reply)) {
-                   spdlog::error("--limits: {}", refusal->message);
-                 } else {
-                   spdlog::info("--limits: declared");
-                 }
-               });
+  auto earlier = std::exchange(facts_.limits_file, std::nullopt);
+  const bool remembers = options_.apply_limits && earlier != limits_text_;
+  const auto remember = [this, remembers] {
+    if (remembers && storage_) {
+      storage_->submit({.identity = applied_limits(std::move(limits_text_))}, [] {});
+    }
+  };
+  startup_limits_.emplace(admin_, std::exchange(limits_, {}), remembers ? earlier : std::nullopt,
+                          remember);
+  startup_limits_->follow();
 }
 
 base::Status Runtime::identify(storage::Disk& disk, storage::StoredState& contents) {

@@ -24,6 +24,7 @@ constexpr const char* kLeft = "left";
 constexpr const char* kRejoins = "left.rejoins";
 constexpr const char* kAddresses = "members.addresses";  // one a line
 constexpr const char* kHeldSlots = "slots.held";
+constexpr const char* kLimitsFile = "limits.file";
 
 std::string pack(std::uint64_t value) {
   std::string bytes;
@@ -124,6 +125,9 @@ base::Result<NodeFacts> read_facts(const storage::StoredState& contents) {
   if (const base::Bytes* held = reading.find(kHeldSlots)) {
     facts.held_slots = decode_held_slots(*held);
   }
+  if (const base::Bytes* text = reading.find(kLimitsFile)) {
+    facts.limits_file = text->view();
+  }
   if (const base::Bytes* joined = reading.find(kJoined)) {
     if (joined->size() == 2 * sizeof(std::uint64_t)) {
       facts.bootstrap.joined =
@@ -205,6 +209,10 @@ storage::CommitBatch forget_former_node(storage::StoredState& contents, base::No
     }
   }
   return turn;
+}
+
+std::vector<storage::IdentityWrite> applied_limits(std::string text) {
+  return {{.name = kLimitsFile, .value = bytes_of(std::move(text))}};
 }
 
 std::vector<storage::IdentityWrite> met(const std::vector<std::string>& addresses) {

@@ -34,6 +34,7 @@ struct NodeFacts {
   bool rejoins = false;  // it left because it was stopped: the next start joins as a new node
   std::vector<std::string> addresses;  // where other members were last: a hint, may be outdated
   std::optional<node::SlotsReport> held_slots;  // of the last process, if it stopped cleanly
+  std::optional<std::string> limits_file;       // the text of --limits that was last applied
 };
 
 // An error names the fact that makes no sense: the directory is damaged or of another version.
@@ -50,6 +51,7 @@ std::vector<storage::IdentityWrite> left_to_rejoin();
 // their tombstones and the bootstrap votes from `contents`; the same on disk is what is returned.
 storage::CommitBatch forget_former_node(storage::StoredState& contents, base::NodeId new_id,
                                         base::ClusterId cluster);
+std::vector<storage::IdentityWrite> applied_limits(std::string text);
 std::vector<storage::IdentityWrite> met(const std::vector<std::string>& addresses);
 
 // Shard s of a cluster with founders f0..fn-1 (by ascending id) is voted on by f[s], f[s+1], ...
