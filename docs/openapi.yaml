@@ -1271,6 +1271,11 @@ paths:
       summary: Check that the node can decide requests
       x-permission: none
       security: []
+      parameters:
+        - name: caught_up
+          in: query
+          description: Also require that the node has voted and caught up since its start.
+          schema: {type: boolean, default: false}
       responses:
         "200":
           description: The text `ready`.

@@ -140,6 +140,9 @@ class DecisionService {
   virtual bool ready() const = 0;
   // What the node still waits for; empty when ready.
   virtual std::string not_ready_because() const = 0;
+  // What the shards still lack of this node; empty once it has voted and caught up where it is
+  // needed. Requires: ready().
+  [[nodiscard]] virtual std::string not_caught_up_because() const { return {}; }
   // Prometheus text format 0.0.4.
   virtual std::string metrics() const = 0;
 };

@@ -4,6 +4,7 @@ brigade_room(app
     admin_gateway.cc
     ban_metrics.cc
     breaker_warnings.cc
+    catch_up.cc
     ceiling_warnings.cc
     check_files.cc
     client_certificate.cc

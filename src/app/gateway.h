@@ -30,6 +30,7 @@ struct GatewayCalls {
   std::function<void(base::TimePoint now)>
       schedule_turn;  // levels moved: a turn before long is enough
   std::function<std::vector<api::SampledFamily>()> sampled;  // what only others can count
+  std::function<std::string()> not_caught_up_because;
 };
 
 class Gateway final : public api::DecisionService {
@@ -108,6 +109,9 @@ class Gateway final : public api::DecisionService {
   void undecided(std::string_view address, std::string_view why) override;
   bool ready() const override;
   std::string not_ready_because() const override;
+  [[nodiscard]] std::string not_caught_up_because() const override {
+    return calls_.not_caught_up_because();
+  }
   std::string metrics() const override;
 
  private:

@@ -63,7 +63,8 @@ Runtime::Runtime(NodeOptions options)
       keys_file_(io_, options_.keys),
       gateway_(clock_, {.touch = [this] { touch(); },
                         .schedule_turn = [this](base::TimePoint now) { schedule_turn(now); },
-                        .sampled = [this] { return sampled(); }}),
+                        .sampled = [this] { return sampled(); },
+                        .not_caught_up_because = [this] { return catch_up_->waits_for(); }}),
       admin_(clock_,
              {.touch = [this] { touch(); },
               .invalidate_metrics = [this] { gateway_.invalidate_metrics(); },
@@ -480,6 +481,10 @@ void Runtime::publish(base::Instant now) {
   const api::DecisionMetrics::RequestTime time = gateway_.take_p99();
   gateway_.follow_limits();
   admin_.follow_cluster();
+  if (announced_) {
+    catch_up_->follow();
+    startup_limits_->follow();
+  }
   unwatched_.follow(*node_, now);
   zone_age_.follow(now.slow, wall_ms);
   node::LoadReport report{.cpu = load.cpu,

@@ -16,6 +16,7 @@
 
 #include "app/admin_gateway.h"
 #include "app/breaker_warnings.h"
+#include "app/catch_up.h"
 #include "app/client_certificate.h"
 #include "app/client_listeners.h"
 #include "app/cluster/bootstrap_driver.h"
@@ -146,7 +147,8 @@ class Runtime final : public PeerInbox {
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<net::DeadlineTimer> timer_;
-  std::unique_ptr<ServiceWatcher> watcher_;  // null without --watch
+  std::unique_ptr<ServiceWatcher> watcher_;      // null without --watch
+  std::optional<CatchUp> catch_up_;              // with the node
   std::optional<StartupLimits> startup_limits_;  // once it is ready
   UnwatchedWarnings unwatched_;
   ZoneAgeWarning zone_age_;

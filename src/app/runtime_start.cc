@@ -412,6 +412,7 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
   }
   node_->wall_clock(host::Clock::wall_ms(), clock_.now());
   own_limits_ = limits_.size();
+  catch_up_.emplace(*node_, admin_);
   gateway_.serve(*node_);
   admin_.serve(*node_, {.version = BRIGADE_VERSION,
                         .cluster = initial_cluster.cluster,
@@ -535,6 +536,7 @@ void Runtime::announce() {
     announced_ = true;
     gateway_.explain({});
     declare_limits();
+    catch_up_->follow();
     std::fprintf(stderr, "ready name=%s peer=%s redis=%s http=%s envoy=%s\n", options_.name.c_str(),
                  advertised_.c_str(), client_listeners_.redis_address().c_str(),
                  client_listeners_.http_address().c_str(),

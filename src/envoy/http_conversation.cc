@@ -101,7 +101,9 @@ void HttpConversation::handle(const api::HttpRequest& request) {
   } else if (!reads) {
     answer({.status = 405, .content_type = kText, .body = "expected GET\n"});
   } else if (request.path == "/healthcheck") {
-    const bool healthy = service_.healthy() && !stopping_;
+    const bool healthy =
+        service_.healthy() && !stopping_ &&
+        (!api::asks_caught_up(request) || service_.decisions().not_caught_up_because().empty());
     answer({.status = healthy ? 200 : 500,
             .content_type = kText,
             .body = healthy ? "OK" : "not ready, or without rules"});

@@ -70,5 +70,9 @@ HttpResponse unknown_limit(const std::string& name);
 std::optional<std::string> percent_decoded(std::string_view text);
 // The decoded value of `name` in "a=b&c=d"; empty for a bare name, nullopt when it is not there.
 std::optional<std::string> query_value(std::string_view query, std::string_view name);
+// Whether a health check also asks that the node has caught up.
+inline bool asks_caught_up(const HttpRequest& request) {
+  return query_value(request.query, "caught_up").value_or("false") != "false";
+}
 
 }  // namespace brigade::api

@@ -512,7 +512,9 @@ HttpResponse HttpSession::metrics() {
 }
 
 HttpResponse HttpSession::readiness(const HttpRequest& request) const {
-  if (service_.ready()) {
+  const bool ready = service_.ready();
+  const std::string lag = ready && asks_caught_up(request) ? service_.not_caught_up_because() : "";
+  if (ready && lag.empty()) {
     return {.content_type = "text/plain; charset=utf-8", .body = "ready\n"};
   }
   // The reason names other members.
@@ -520,8 +522,9 @@ HttpResponse HttpSession::readiness(const HttpRequest& request) const {
   if (!refuse_foreign_page(request, own_names_)) {
     const bool hidden =
         caller_.restricted() && !caller_.user().may.allow(access::Permission::kRead);
-    reason = hidden ? "ask with a token that has the permission read for the reason"
-                    : service_.not_ready_because();
+    reason = hidden  ? "ask with a token that has the permission read for the reason"
+             : ready ? lag
+                     : service_.not_ready_because();
   }
   return error_response(503, "not_ready", reason);
 }
