@@ -42,6 +42,7 @@ brigade_room(cli
     rate_unit.cc
     read_flags.cc
     recover_command.cc
+    rollout_check.cc
     show_commands.cc
     show_tables.cc
     status_text.cc

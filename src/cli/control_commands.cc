@@ -320,6 +320,10 @@ void add_leaving(CLI::App& app, int& exit_code) {
   drain->add_flag("--undo", *undo, "put a drained node back in service");
   const auto drain_flags = add_node_flags(*drain);
   drain->callback([drain_flags, undo, &exit_code] {
+    if (const auto refusal = refuse_several_nodes(*drain_flags)) {
+      exit_code = tell(*refusal);
+      return;
+    }
     const char* const what =
         *undo ? "takes part again"
               : "drained: admits nothing until `brigade drain --undo` or a restart";

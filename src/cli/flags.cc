@@ -1,5 +1,6 @@
 #include "cli/flags.h"
 
+#include <algorithm>
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
@@ -23,9 +24,9 @@ namespace {
 constexpr double kAmountMax = 1e12;
 constexpr std::string_view kHttps = "https://";  // may stand before a node's address
 
-std::string node_address(const NodeFlags& flags) {
-  if (!flags.node.empty()) {
-    return flags.node;
+std::string node_address(const std::string& flag) {
+  if (!flag.empty()) {
+    return flag;
   }
   const char* const said = std::getenv("BRIGADE_NODE");
   return said != nullptr && *said != '\0' ? said : kDefaultNode;
@@ -43,6 +44,27 @@ base::Result<std::optional<secure::ServerTrust>> trust_of(const NodeFlags& flags
     return trust.error();
   }
   return std::optional(std::move(trust).value());
+}
+
+// A command with several requests asks one node, and waits for a dead one only once.
+base::Result<net::HostPort> first_to_answer(std::vector<net::HostPort> nodes,
+                                            const std::optional<secure::ServerTrust>& trust) {
+  constexpr HttpPatience kPatience{.connecting = base::seconds(2), .answering = base::seconds(2)};
+  static net::HostPort last;
+  if (const auto found = std::ranges::find(nodes, last); found != nodes.end()) {
+    std::rotate(nodes.begin(), found, nodes.end());
+  }
+  std::string problems;
+  for (const net::HostPort& node : nodes) {
+    const auto reply = http_request(
+        node, {.target = "/healthz", .body = {}, .trust = trust, .to_node = false}, kPatience);
+    if (reply) {
+      last = node;
+      return node;
+    }
+    problems += (problems.empty() ? "" : "; ") + reply.error().message;
+  }
+  return base::Error{"no node of --node or BRIGADE_NODE answers: " + problems};
 }
 
 base::Result<double> read_amount(const std::string& text) {
@@ -78,7 +100,8 @@ std::shared_ptr<NodeFlags> add_reply_flags(CLI::App& command) {
 std::shared_ptr<NodeFlags> add_node_flags(CLI::App& command) {
   auto flags = add_reply_flags(command);
   command.add_option("--node", flags->node,
-                     std::string("HOST:PORT of a node's HTTP address (or BRIGADE_NODE; default ") +
+                     std::string("HOST:PORT of a node's HTTP address, or a comma list "
+                                 "(or BRIGADE_NODE; default ") +
                          kDefaultNode + ")");
   return flags;
 }
@@ -136,24 +159,48 @@ CLI::Option* add_key_flags(CLI::App& command, std::string& key, const std::strin
   return literal;
 }
 
-base::Result<NodeAccess> access_by(const NodeFlags& flags) {
-  std::string said = node_address(flags);
-  const bool https = said.starts_with(kHttps);
-  if (https) {
-    said.erase(0, kHttps.size());
+base::Result<std::vector<net::HostPort>> named_nodes(const std::string& flag) {
+  const std::string said = node_address(flag);
+  std::vector<net::HostPort> nodes;
+  for (std::size_t begin = 0; begin <= said.size();) {
+    const std::size_t end = std::min(said.find(',', begin), said.size());
+    std::string_view one = base::trim_blanks(std::string_view(said).substr(begin, end - begin));
+    one.remove_prefix(one.starts_with(kHttps) ? kHttps.size() : 0);
+    auto address = net::parse_host_port(std::string(one));
+    if (!address) {
+      return base::Error{"--node or BRIGADE_NODE: " + address.error().message +
+                         "; a node's --http address is meant, port 7422 by default"};
+    }
+    nodes.push_back(std::move(address).value());
+    begin = end + 1;
   }
-  auto address = net::parse_host_port(said);
-  if (!address) {
-    return base::Error{"--node or BRIGADE_NODE: " + address.error().message +
-                       "; a node's --http address is meant, port 7422 by default"};
+  return nodes;
+}
+
+std::optional<Outcome> refuse_several_nodes(const NodeFlags& flags) {
+  if (node_address(flags.node).find(',') == std::string::npos) {
+    return std::nullopt;
+  }
+  return failed("this command acts on the node that it asks: name only that one with --node");
+}
+
+base::Result<NodeAccess> access_by(const NodeFlags& flags) {
+  const auto nodes = named_nodes(flags.node);
+  if (!nodes) {
+    return nodes.error();
   }
   auto token = own_token(flags.token_file);
   if (!token) {
     return token.error();
   }
-  auto trust = trust_of(flags, https);
+  auto trust = trust_of(flags, node_address(flags.node).find(kHttps) != std::string::npos);
   if (!trust) {
     return trust.error();
+  }
+  auto address = nodes->size() == 1 ? base::Result<net::HostPort>(nodes->front())
+                                    : first_to_answer(*nodes, *trust);
+  if (!address) {
+    return address.error();
   }
   return NodeAccess{.address = std::move(address).value(),
                     .token = std::move(token).value(),

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <CLI/CLI.hpp>
 
@@ -19,7 +20,7 @@ namespace brigade::cli {
 constexpr const char* kDefaultNode = "127.0.0.1:7422";
 
 struct NodeFlags {
-  std::string node;  // HOST:PORT; empty: BRIGADE_NODE, else kDefaultNode
+  std::string node;  // HOST:PORT, or a comma list; empty: BRIGADE_NODE, else kDefaultNode
   std::string token_file;
   bool tls = false;
   std::string tls_ca;  // a file; empty: BRIGADE_TLS_CA, else what this machine trusts
@@ -59,7 +60,12 @@ struct NodeAccess {
   std::string token;
   std::optional<secure::ServerTrust> trust;  // none: in the clear
 };
+// Of several nodes it takes the first that answers, and keeps to that one while it does.
 base::Result<NodeAccess> access_by(const NodeFlags& flags);
+// The addresses in this value of --node.
+base::Result<std::vector<net::HostPort>> named_nodes(const std::string& flag);
+// For a command that acts on the node that it asks: a failure if several are named.
+std::optional<Outcome> refuse_several_nodes(const NodeFlags& flags);
 
 // Asks the node and prints what comes of it. `longer` is added to the time it may take.
 int run(const NodeFlags& flags, const ApiCall& call, base::Duration longer = base::Duration(0));

@@ -30,11 +30,15 @@ json status_for_leave(NodeFlags flags, bool complains) {
 }
 
 int leave_cluster(NodeFlags flags, const LeaveFlags& wanted) {
+  if (const auto refusal = wanted.name.empty() ? refuse_several_nodes(flags) : std::nullopt) {
+    return tell(*refusal);
+  }
   const auto name_in = [](const json& status) { return text_at(at(status, "node"), "name"); };
   // Without a name it goes on regardless: a script's user may not be allowed to read the status.
   const json status = status_for_leave(flags, !wanted.name.empty());
   std::string name = name_in(status);
-  if (!wanted.name.empty() && name != wanted.name) {
+  // Of several nodes, another one might get the next request.
+  if (!wanted.name.empty() && (name != wanted.name || refuse_several_nodes(flags))) {
     const auto& members = list_at(at(status, "cluster"), "members");
     const auto member = std::ranges::find_if(members, [&](const json& one) {
       return text_at(one, "name") == wanted.name && text_at(one, "state") == "alive";

@@ -101,11 +101,14 @@ class NoticeReader {
                        .may_be_negative = false};
     Outcome got = reply ? outcome_of(call, *reply, false) : failed(reply.error().message);
     if (got.exit_code != kOk) {
-      // A follower waits for its node to come back.
+      // A follower waits for its node to come back, or turns to another of its list.
       if (!flags_.follow || (reply && reply->status < 500)) {
         return got;
       }
       complain(got.err);
+      if (auto other = access_by(*flags_.node)) {
+        access_ = std::move(other).value();
+      }
       return std::nullopt;
     }
     more = flag_at(page, "more");

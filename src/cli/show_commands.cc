@@ -6,6 +6,7 @@
 #include "cli/commands.h"
 #include "cli/explain_text.h"
 #include "cli/flags.h"
+#include "cli/rollout_check.h"
 #include "cli/show_tables.h"
 #include "cli/status_text.h"
 
@@ -125,10 +126,22 @@ void add_show_commands(CLI::App& app, int& exit_code) {
   CLI::App* health =
       app.add_subcommand("health", "whether a node is ready: exit code 0, else why not");
   const auto health_flags = add_node_flags(*health);
-  const CLI::Option* const whole =
+  CLI::Option* const whole =
       health->add_flag("--cluster")
           ->description("exit code 0 only if it is safe to stop one more node");
-  health->callback([health_flags, whole, &exit_code] {
+  const auto kept = std::make_shared<std::size_t>();
+  const CLI::Option* const rollout =
+      health
+          ->add_option(
+              "--rollout", *kept,
+              "exit code 0 only if Kubernetes may update the pods of --node, and keep this many")
+          ->transform(whole_number(0, INT32_MAX))
+          ->excludes(whole);
+  health->callback([health_flags, whole, rollout, kept, &exit_code] {
+    if (*rollout) {
+      exit_code = tell(check_rollout(*health_flags, *kept));
+      return;
+    }
     if (*whole) {
       exit_code = run(*health_flags, {.ask = {.target = "/v1/status?top=1"},
                                       .show = &cluster_health,

@@ -1,12 +1,15 @@
 #include "program/program.h"
 
 #include <algorithm>
+#include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <CLI/CLI.hpp>
+#include <unistd.h>
 #ifdef BRIGADE_STATIC
 #include <nss.h>
 #endif
@@ -37,6 +40,15 @@ std::vector<std::string> words_of(int argc, char** argv) {
   return words;
 }
 
+// The kernel drops a signal to a container's first process unless that has a handler.
+void obey_signals_as_first_process() {
+  if (::getpid() == 1) {
+    for (const int signal : {SIGTERM, SIGINT}) {
+      std::signal(signal, [](int number) { std::_Exit(128 + number); });
+    }
+  }
+}
+
 }  // namespace
 
 int run_program(int argc, char** argv, const std::string& version) {
@@ -44,6 +56,7 @@ int run_program(int argc, char** argv, const std::string& version) {
   // nsswitch.conf may name modules of the machine, which another C library than theirs cannot run.
   __nss_configure_lookup("hosts", "files dns");
 #endif
+  obey_signals_as_first_process();
   CLI::App app("Brigade: a distributed rate limiter", "brigade");
   cli::format_help(app);
   app.set_version_flag("--version", version);

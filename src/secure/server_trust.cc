@@ -98,6 +98,12 @@ base::Result<ServerTrust> ServerTrust::of(const std::string& path) {
   return ServerTrust(std::move(context));
 }
 
+ServerTrust ServerTrust::of_anybody() {
+  ServerTrust trust(std::shared_ptr<SSL_CTX>(new_tls_context(), SSL_CTX_free));
+  trust.checks_ = false;
+  return trust;
+}
+
 void expect_server(ssl_st* session, const std::string& host) {
   X509_VERIFY_PARAM* const expected = SSL_get0_param(session);
   if (X509_VERIFY_PARAM_set1_ip_asc(expected, host.c_str()) == 1) {

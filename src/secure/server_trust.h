@@ -15,12 +15,16 @@ class ServerTrust {
  public:
   // `path`: a file with certificates as PEM; empty: those that this machine trusts.
   static base::Result<ServerTrust> of(const std::string& path);
+  // Checks no certificate. Only for a request that has no secret.
+  static ServerTrust of_anybody();
 
+  [[nodiscard]] bool checks() const { return checks_; }
   [[nodiscard]] ssl_ctx_st* context() const { return context_.get(); }
 
  private:
   explicit ServerTrust(std::shared_ptr<ssl_ctx_st> context) : context_(std::move(context)) {}
   std::shared_ptr<ssl_ctx_st> context_;
+  bool checks_ = true;
 };
 
 // The end of a connection that means the server `host`: a name, or an address.

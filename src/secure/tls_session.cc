@@ -193,7 +193,7 @@ TlsSession::TlsSession(int socket, const ServerCertificate& certificate, bool ht
 }
 
 TlsSession::TlsSession(int socket, const ServerTrust& trust, const std::string& host, bool http2)
-    : dialled_(new Dialled), http2_(http2), checks_server_(true) {
+    : dialled_(new Dialled), http2_(http2), checks_server_(trust.checks()) {
   attach(socket, trust.context());
   expect_server(session_.get(), host);
   if (http2) {

@@ -57,16 +57,16 @@ struct Flags {
 };
 
 Result<cli::json> ask_status(const Flags& flags) {
-  const char* const said = std::getenv("BRIGADE_NODE");
-  const std::string text = !flags.node.empty()                ? flags.node
-                           : said != nullptr && *said != '\0' ? said
-                                                              : cli::kDefaultNode;
-  const auto address = net::parse_host_port(text);
-  if (!address) {
-    return Error{"--node or BRIGADE_NODE: " + address.error().message};
+  const auto nodes = cli::named_nodes(flags.node);
+  if (!nodes) {
+    return nodes.error();
   }
-  const auto reply =
-      cli::http_request(*address, {.target = "/v1/status", .body = {}, .token = flags.token});
+  const cli::ClientRequest ask{.target = "/v1/status", .body = {}, .token = flags.token};
+  auto address = nodes->begin();
+  auto reply = cli::http_request(*address, ask);
+  while (!reply && ++address != nodes->end()) {
+    reply = cli::http_request(*address, ask);
+  }
   if (!reply) {
     return Error{reply.error().message +
                  ". Without HTTP: --nodes HOST:PORT,... (Redis addresses), --rate and --burst"};
