@@ -11,6 +11,11 @@ founders: 3
 
 # `preferred` or `required` spreads the pods evenly over zones, and tells each node its zone (docs/install.md).
 zoneSpread: ""
+# `required` gives each pod a machine of its own. With `preferred`, pods may share one.
+hostSpread: preferred
+
+# Before an upgrade or a rollback, a Job refuses what would stop a pod beside one that is missing (docs/install.md).
+upgradeCheck: true
 
 # Further settings of every node, by the names of its flags (docs/reference/node.md), as `bms-term: 30s`. A value is a string,
 # a number, a boolean or a list. It replaces the chart's own flag of that name; `seed` and `http-name` add to the chart's.
@@ -43,7 +48,8 @@ insecure: true
 # The name of a Secret. The nodes find its files in /etc/brigade/secrets; name them in `settings`.
 secret: ""
 
-# Limits that a new cluster is given, as in a limits file: [{name: api, rate: 1000/s, burst: 1000}].
+# Limits as in a limits file: [{name: api, rate: 1000/s, burst: 1000}]. An upgrade applies those that you add or change here,
+# and deletes none.
 limits: []
 
 # Kubernetes refuses a `helm upgrade` that changes either value. To grow the volumes, see "Scaling" in docs/install.md.
@@ -51,7 +57,7 @@ storage:
   size: 1Gi
   className: ""  # empty: the default class
 
-# One thread decides and one writes.
+# One thread decides and one writes. Half of the memory limit is the default of the setting `memory-max`.
 resources:
   requests: {cpu: 500m, memory: 256Mi}
   limits: {memory: 1Gi}

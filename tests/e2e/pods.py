@@ -4,20 +4,23 @@ folders in place of volumes. The bridge between them leads nowhere else, and end
 import contextlib
 import http.client
 import itertools
+import json
 import pathlib
+import shutil
 import socket
 import ssl
 import struct
 import subprocess
 import sys
 import threading
+import time
 
 from nodes import BRIGADE, ENDS_WITHIN, PATIENCE, READY_WITHIN, until
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "attack"))
 from network import CLIENTS, Network, NotPermitted, command, enter_namespaces
 
-__all__ = ["Kubernetes", "NotPermitted", "enter_namespaces", "only"]
+__all__ = ["Kubernetes", "NotPermitted", "StatefulSet", "enter_namespaces", "only"]
 
 UPSTREAM = "upstream.test"  # the search domain that a pod inherits from its machine
 RECORD_TYPES = {socket.AF_INET: 1, socket.AF_INET6: 28}
@@ -62,7 +65,7 @@ class Pod:
         self.folder.mkdir()
         self.ipv4, self.ipv6 = Network.address(self.number), f"fd77::{self.number}"
         self.address = self.ipv4  # the one that Kubernetes knows
-        self.name = self.container = self.process = None
+        self.name = self.host = self.container = self.process = None
         self.labels = {}
 
     def start(self, name, container):
@@ -119,8 +122,11 @@ class Pod:
             return self.request(get["port"], get["path"], scheme=get["scheme"])[0] == 200
         return False
 
+    def is_ready(self):
+        return all(self.passes(probe) for probe in ("startupProbe", "livenessProbe", "readinessProbe"))
+
     def await_ready(self):
-        until(lambda: self.passes("readinessProbe") and self.passes("livenessProbe"), f"{self.name} is ready", READY_WITHIN)
+        until(self.is_ready, f"{self.name} is ready", READY_WITHIN)
 
     def stop(self):
         self.process.terminate()
@@ -128,11 +134,11 @@ class Pod:
 
 
 class Kubernetes:
-    """One namespace of a cluster with room for three pods. Requires: enter_namespaces()."""
+    """One namespace of a cluster with room for five pods. Requires: enter_namespaces()."""
 
     def __init__(self, folder, namespace, domain):
         self.folder, self.suffix = pathlib.Path(folder), f"{namespace}.svc.{domain}"
-        Network(3)
+        Network(5)
         self.dns = Dns()
         resolver = f"nameserver {CLIENTS}\nsearch {self.suffix} svc.{domain} {domain} {UPSTREAM}\noptions ndots:5\n"
         for name, text in (("resolv.conf", resolver), ("nsswitch.conf", "hosts: files dns\n")):
@@ -149,11 +155,11 @@ class Kubernetes:
             command("ip", "-n", f"n{pod.number}", "addr", "replace", f"{pod.ipv6}/64", "dev", "eth0", "nodad")
 
     @contextlib.contextmanager
-    def pods(self):
-        """Three pods with empty disks, not yet started."""
+    def pods(self, count=3):
+        """Pods with empty disks, not yet started."""
         folder = self.folder / f"installation{next(self.installations)}"
         folder.mkdir()
-        pods = [Pod(folder, ordinal) for ordinal in range(3)]
+        pods = [Pod(folder, ordinal) for ordinal in range(count)]
         try:
             yield pods
         except BaseException:
@@ -176,9 +182,19 @@ class Kubernetes:
     def start(self, pod, objects):
         stateful_set = only(objects, "StatefulSet")
         name = f"{stateful_set['metadata']['name']}-{pod.number - 1}"
-        self.dns.records[f"{name}.{stateful_set['spec']['serviceName']}.{self.suffix}"] = pod.address
+        pod.host = f"{name}.{stateful_set['spec']['serviceName']}.{self.suffix}"
+        self.dns.records[pod.host] = pod.address
         self.mount(pod, objects)
         pod.start(name, *stateful_set["spec"]["template"]["spec"]["containers"])
+
+    @staticmethod
+    def objection(objects):
+        """Runs the hook that Helm runs before an upgrade. What it printed if it failed, and else None."""
+        job = only(objects, "Job")
+        assert "pre-upgrade" in job["metadata"]["annotations"]["helm.sh/hook"].split(",")
+        [container] = job["spec"]["template"]["spec"]["containers"]
+        done = subprocess.run([BRIGADE, *container["args"]], capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
+        return done.stdout + done.stderr if done.returncode else None
 
     def install(self, pods, objects):
         for pod in pods:
@@ -191,3 +207,91 @@ class Kubernetes:
             pod.stop()
             self.start(pod, objects)
             pod.await_ready()
+
+
+class StatefulSet:
+    """What the StatefulSet controller does with `podManagementPolicy: Parallel`, with the kubelets and the disruption budget.
+    It probes without a pause, so it is as hasty as Kubernetes can be. It asserts that no pod that it stops costs a majority."""
+
+    def __init__(self, kubernetes, pods):
+        self.kubernetes, self.pods = kubernetes, pods
+        self.objects = None
+        self.templates = {}  # of the pods that exist
+        self.kill_at = {}  # of those that are terminating
+        self.unschedulable = set()  # these stay Pending
+        self.local_volumes = False  # a pod that is deleted loses its volume
+
+    @property
+    def spec(self):
+        return only(self.objects, "StatefulSet")["spec"]
+
+    @property
+    def wanted(self):
+        return self.pods[:self.spec["replicas"]]
+
+    def runs(self, pod):
+        return pod in self.templates and pod.process is not None and pod.process.poll() is None
+
+    def is_available(self, pod):
+        return self.runs(pod) and pod not in self.kill_at and pod.is_ready()
+
+    def helm_upgrade(self, objects):
+        """The hook's objection, if it has one. Nothing changes then."""
+        objection = self.kubernetes.objection(objects)
+        if objection is None:
+            self.objects = objects
+            assert self.spec["podManagementPolicy"] == "Parallel" and "updateStrategy" not in self.spec
+        return objection
+
+    def delete(self, pod):
+        others = [one for one in self.pods if one is not pod and self.runs(one) and one not in self.kill_at]
+        if self.runs(pod):
+            pod.process.terminate()
+            if self.wanted:
+                self.assert_majorities(others)
+        self.kill_at[pod] = time.monotonic() + self.spec["template"]["spec"]["terminationGracePeriodSeconds"]
+
+    @staticmethod
+    def assert_majorities(pods):
+        names = {pod.name for pod in pods}
+        for shard in json.loads(pods[0].request("http", "/v1/shards")[1])["shards"]:
+            assert 2 * len(names & set(shard["voters"])) > len(shard["voters"]), (names, shard)
+
+    def evict(self, pod):
+        """As `kubectl drain`: asks until the budget allows it."""
+        allowed = only(self.objects, "PodDisruptionBudget")["spec"]["maxUnavailable"]
+        self.run_until(lambda: sum(not self.is_available(one) for one in self.wanted) < allowed, f"{pod.name} may be evicted")
+        self.delete(pod)
+
+    def reap(self, pod):
+        if self.runs(pod) and time.monotonic() >= self.kill_at[pod]:
+            pod.process.kill()
+        if not self.runs(pod):
+            del self.kill_at[pod], self.templates[pod]
+            self.kubernetes.dns.records.pop(pod.host, None)
+            pod.process = None
+            if self.local_volumes:
+                shutil.rmtree(pod.folder / "data")
+
+    def reconcile(self):
+        for pod in list(self.kill_at):
+            self.reap(pod)
+        for pod in self.wanted:
+            if pod not in self.templates and pod not in self.unschedulable:
+                self.templates[pod] = self.spec["template"]
+                self.kubernetes.start(pod, self.objects)
+        for pod in self.templates.keys() - self.wanted - self.kill_at.keys():
+            self.delete(pod)
+        for pod in reversed(self.wanted):
+            if self.templates.get(pod, self.spec["template"]) != self.spec["template"] and pod not in self.kill_at:
+                self.delete(pod)
+            if not self.is_available(pod):
+                break
+
+    def run_until(self, condition, what):
+        until(lambda: self.reconcile() or condition(), what, 3 * READY_WITHIN)
+
+    def settle(self):
+        def is_settled():
+            return self.templates == dict.fromkeys(self.wanted, self.spec["template"]) and all(map(self.is_available, self.wanted))
+        self.run_until(is_settled, "all pods are up to date and ready")

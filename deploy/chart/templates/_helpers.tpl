@@ -64,6 +64,44 @@ work under any cluster domain, and an upgrade that guessed the wrong domain woul
 {{- dict "enabled" $enabled "port" ($given.port | default 8081) "configMap" $configMap | toJson }}
 {{- end }}
 
+{{- define "brigade.image" -}}
+image: "{{ .Values.image.repository }}:{{ include "brigade.text" (.Values.image.tag | default .Chart.AppVersion) }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- end }}
+
+{{- /* What the pods of the nodes and of the upgrade check have in common. */}}
+{{- define "brigade.podSettings" -}}
+automountServiceAccountToken: false
+# Else a Service by the name of brigade-node would set BRIGADE_NODE_... for everybody.
+enableServiceLinks: false
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+{{- with .Values.imagePullSecrets }}
+imagePullSecrets: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{- /* The bytes of a Kubernetes quantity, such as 1Gi, 1.5G or 1e9. */}}
+{{- define "brigade.bytes" -}}
+{{- $text := include "brigade.text" . }}
+{{- $number := regexFind "^[+]?[0-9.]+([eE][+-]?[0-9]+)?" $text }}
+{{- $units := dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- $unit := get $units (trimPrefix $number $text) }}
+{{- if not (and $number $unit) }}{{ fail (printf "resources.limits.memory: expected a size such as 1Gi, not %s" $text) }}{{ end }}
+{{- mulf $number $unit | int64 }}
+{{- end }}
+
 {{- /* The arguments of a node, as a YAML list. A setting replaces the chart's flag of the same name, or adds to its list. */}}
 {{- define "brigade.arguments" -}}
 {{- $name := .Release.Name }}
@@ -86,6 +124,11 @@ work under any cluster domain, and an upgrade that guessed the wrong domain woul
   {{- $_ := set $own $flag (printf "%s:%d" $listen $port) }}
 {{- end }}
 {{- if .Values.limits }}{{ $_ := set $own "limits" "/etc/brigade/limits/limits.yaml" }}{{ end }}
+{{- $_ := set $own "apply-limits" "true" }}
+{{- /* The other half is for what --memory-max does not count. A node takes no less than 16 MiB. */}}
+{{- with get (get (.Values.resources | default dict) "limits" | default dict) "memory" }}
+  {{- $_ := set $own "memory-max" (max 16777216 (div (include "brigade.bytes" .) 2)) }}
+{{- end }}
 {{- if $envoy.enabled }}{{ $_ := set $own "envoy" (printf "%s:%d" $listen (int $envoy.port)) }}{{ end }}
 {{- if $envoy.configMap }}{{ $_ := set $own "envoy-config" "/etc/brigade/envoy" }}{{ end }}
 {{- $settings := list }}

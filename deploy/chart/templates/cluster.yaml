@@ -63,39 +63,26 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-nodes
+  # No pod gets ready alone, so they must start together.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- toYaml $labels | nindent 6 }}
   template:
     metadata:
       labels: {{- toYaml $labels | nindent 8 }}
-      {{- with .Values.podAnnotations }}
+      {{- if or .Values.podAnnotations .Values.limits }}
       annotations:
-        {{- range $key, $value := . }}
+        {{- with .Values.limits }}
+        # Nodes apply changed limits when they start.
+        checksum/limits: {{ toJson . | sha256sum | quote }}
+        {{- end }}
+        {{- range $key, $value := .Values.podAnnotations }}
         {{ quote $key }}: {{ include "brigade.text" $value | quote }}
         {{- end }}
       {{- end }}
     spec:
-      automountServiceAccountToken: false
-      # Else a Service by the name of brigade-node would set BRIGADE_NODE_... for everybody.
-      enableServiceLinks: false
+      {{- include "brigade.podSettings" . | nindent 6 }}
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
       {{- with .Values.zoneSpread }}
       {{- $policy := get (dict "preferred" "ScheduleAnyway" "required" "DoNotSchedule") (toString .) }}
       topologySpreadConstraints:
@@ -107,16 +94,25 @@ spec:
       {{- end }}
       affinity:
         podAntiAffinity:
+          {{- $hostSpread := .Values.hostSpread | default "preferred" | toString }}
+          {{- if eq $hostSpread "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {{- toYaml $labels | nindent 18 }}
+          {{- else if eq $hostSpread "preferred" }}
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: {{- toYaml $labels | nindent 20 }}
+          {{- else }}
+          {{- fail "hostSpread: expected preferred or required" }}
+          {{- end }}
       containers:
         - name: brigade
-          image: "{{ .Values.image.repository }}:{{ include "brigade.text" (.Values.image.tag | default .Chart.AppVersion) }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "brigade.image" . | nindent 10 }}
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -135,16 +131,22 @@ spec:
             {{- end }}
           # Over HTTP: /healthz and /readyz ask for no credentials.
           {{- $scheme := regexMatch "(?m)^- \"--tls(-cert)?=" $arguments | ternary "HTTPS" "HTTP" }}
+          # A node opens its ports when it has read its volume.
+          startupProbe:
+            httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 300
           livenessProbe:
             httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
-            initialDelaySeconds: 10
             timeoutSeconds: 5
+          # Kubernetes stops the next pod as soon as this one is ready.
           readinessProbe:
             {{- if $envoy.enabled }}
             # As /readyz, but only once the node has rules.
-            httpGet: {path: /healthcheck, port: envoy, scheme: {{ $scheme }}}
+            httpGet: {path: "/healthcheck?caught_up=true", port: envoy, scheme: {{ $scheme }}}
             {{- else }}
-            httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
+            httpGet: {path: "/readyz?caught_up=true", port: http, scheme: {{ $scheme }}}
             {{- end }}
             periodSeconds: 2
           resources: {{- toYaml .Values.resources | nindent 12 }}

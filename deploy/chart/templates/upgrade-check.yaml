@@ -1,0 +1,41 @@
+{{- if ne (toString .Values.upgradeCheck) "false" }}
+{{- $peers := include "brigade.peerDomain" . }}
+{{- $pods := list }}
+{{- /* Also the first of the pods that a lower `replicas` would delete. */}}
+{{- range $i := until (int (add .Values.replicas 4)) }}
+  {{- $pods = append $pods (printf "%s-%d.%s:7422" $.Release.Name $i $peers) }}
+{{- end }}
+{{- /* Not the nodes' labels: their Services and their disruption budget must not count this pod. */}}
+{{- $labels := dict "app.kubernetes.io/name" "brigade-upgrade-check" "app.kubernetes.io/instance" .Release.Name }}
+# The StatefulSet's controller would stop a pod while an earlier one is missing, or delete several voters at once.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .Release.Name }}-check
+  labels: {{- toYaml $labels | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-upgrade,pre-rollback
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  backoffLimit: 0
+  template:
+    metadata:
+      labels: {{- toYaml $labels | nindent 8 }}
+      # A sidecar would keep the Job from ending.
+      annotations: {sidecar.istio.io/inject: "false", linkerd.io/inject: disabled}
+    spec:
+      {{- include "brigade.podSettings" . | nindent 6 }}
+      restartPolicy: Never
+      containers:
+        - name: check
+          {{- include "brigade.image" . | nindent 10 }}
+          args: [health, --rollout={{ int .Values.replicas }}, {{ printf "--node=%s" (join "," $pods) | quote }}]
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+            limits: {memory: 64Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+{{- end }}
