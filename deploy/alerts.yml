@@ -1,6 +1,7 @@
 # Prometheus alerts for Brigade; docs/monitoring.md says what to do about each. The scrape job has "brigade" in its name.
 # Nodes belong to one cluster when their labels job, namespace, service and cluster are the same.
 # The regions of a cluster may also differ in those labels, or have a Prometheus each.
+# Prometheus scrapes once a minute by default, so a rate needs a range of 3m. A longer `for` keeps one event from firing it.
 groups:
   - name: brigade
     rules:
@@ -9,6 +10,19 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} does not answer"}
+      # Discovery gives Prometheus no target for a pod that is gone, and so no `up` of 0.
+      - alert: BrigadeClusterGone
+        expr: >-
+          group by (job, namespace, service, cluster) (last_over_time(up{job=~".*brigade.*"}[1d]))
+          unless group by (job, namespace, service, cluster) (up{job=~".*brigade.*"})
+        for: 2m
+        labels: {severity: page}
+        annotations: {summary: "Prometheus finds no node of {{ $labels.job }} any more"}
+      - alert: BrigadeVoterMissing
+        expr: max by (job, namespace, service, cluster) (brigade_voters_missing) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: "a voter is stopped or dead: brigade status names it"}
       - alert: BrigadeNotReady
         expr: brigade_ready == 0
         for: 1m
@@ -37,10 +51,20 @@ groups:
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} is {{ $value }} entries behind in shard {{ $labels.shard }}"}
       - alert: BrigadeNoRights
-        expr: sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total{result=~"no_rights|uncertain"}[1m])) > 0
-        for: 3m
+        expr: sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total{result=~"no_rights|uncertain|overloaded"}[3m])) > 0
+        for: 4m
         labels: {severity: page}
         annotations: {summary: "requests for limit {{ $labels.limit }} get no decision"}
+      - alert: BrigadeTokensRejected
+        expr: sum without (door, reason) (rate(brigade_auth_failures_total[3m])) > 0
+        for: 4m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }} rejects access tokens: clients that fail open then limit nothing"}
+      - alert: BrigadeUnknownLimit
+        expr: sum by (job, namespace, service, cluster) (rate(brigade_decisions_total{result="unknown_limit"}[3m])) > 0
+        for: 4m
+        labels: {severity: ticket}
+        annotations: {summary: "clients ask for a limit that does not exist: those that fail open then limit nothing"}
       - alert: BrigadeChecksUndecided
         expr: rate(brigade_checks_undecided_total[5m]) > 0
         for: 5m
@@ -92,13 +116,13 @@ groups:
         annotations: {summary: "limit {{ $labels.limit }} will probably be reached within three hours"}
       - alert: BrigadeLimitAtFloor
         expr: >-
-          max by (job, namespace, service, cluster, limit) (max_over_time(brigade_adapt_at_floor[1m])) > 0
+          max by (job, namespace, service, cluster, limit) (max_over_time(brigade_adapt_at_floor[2m])) > 0
           and sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total{result="refused"}[5m])) > 0
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "limit {{ $labels.limit }} is at its floor and refuses requests"}
       - alert: BrigadeServerThrottled
-        expr: max_over_time(brigade_ceiling_rate[1m]) > 0
+        expr: max_over_time(brigade_ceiling_rate[2m]) > 0
         for: 10m
         labels: {severity: ticket}
         annotations: {summary: "the server of {{ $labels.instance }} stays busy, so that node throttles limit {{ $labels.limit }}"}
@@ -119,7 +143,7 @@ groups:
         labels: {severity: ticket}
         annotations: {summary: "{{ $value | humanizePercentage }} of the slots of limit {{ $labels.limit }} are never settled"}
       - alert: BrigadeWatchMissing
-        expr: max by (job, namespace, service, cluster, limit) (max_over_time(brigade_watch_nodes[1m])) == 0
+        expr: max by (job, namespace, service, cluster, limit) (max_over_time(brigade_watch_nodes[2m])) == 0
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "no node finds the service that limit {{ $labels.limit }} watches"}
@@ -170,6 +194,11 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync its disk"}
+      - alert: BrigadeVolumeFills
+        expr: brigade_volume_bytes{kind="free"} / ignoring (kind) brigade_volume_bytes{kind="size"} < 0.25
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "only {{ $value | humanizePercentage }} of the data volume of {{ $labels.instance }} is free"}
       - alert: BrigadeClockOffset
         expr: abs(brigade_clock_offset_seconds) > 1
         for: 1m

@@ -282,6 +282,22 @@ api::SampledFamily has_leader(const node::Node& node) {
   return family;
 }
 
+// A node that was stopped counts too, though gossip does not call it dead.
+api::SampledFamily missing_voters(const node::Node& node, base::Instant now) {
+  std::set<node::NodeId> missing;
+  for (const auto& [shard, replica] : node.replicas()) {
+    for (const node::NodeId voter : replica->report(now).voters) {
+      const auto peer = node.peers().find(voter);
+      if (voter != node.config().id && (peer == node.peers().end() || !peer->second.live)) {
+        missing.insert(voter);
+      }
+    }
+  }
+  return gauge("brigade_voters_missing",
+               "Nodes that vote in this node's shards, and are stopped, dead or unknown.",
+               {{.labels = {}, .value = static_cast<double>(missing.size())}});
+}
+
 api::SampledFamily region_count(const node::Node& node) {
   std::set<std::string> regions{node.config().home.region};
   for (const auto& [id, peer] : node.peers()) {
@@ -367,6 +383,7 @@ std::vector<api::SampledFamily> sample(node::Node& node, base::Instant now) {
   add_load(node.load(), families);
   families.push_back(decided(node));
   families.push_back(has_leader(node));
+  families.push_back(missing_voters(node, now));
   families.push_back(region_count(node));
   families.push_back(raft(node, now, "brigade_raft_term", "Term of the shard's replica here.",
                           [](const auto& r) { return static_cast<double>(r.term); }));

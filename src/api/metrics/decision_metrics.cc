@@ -67,7 +67,9 @@ void write_histogram(MetricsText& out, const Label& label, const Histogram& hist
 
 }  // namespace
 
-DecisionMetrics::DecisionMetrics(std::size_t limits_max) : limits_max_(limits_max) {}
+DecisionMetrics::DecisionMetrics(std::size_t limits_max) : limits_max_(limits_max) {
+  of({}).expected.at(index(node::Verdict::kUnknownLimit)).at(index(node::Source::kLocal)) = true;
+}
 
 DecisionMetrics::Counters& DecisionMetrics::of(std::string_view limit) {
   if (const auto found = counters_.find(limit); found != counters_.end()) {
@@ -128,6 +130,15 @@ void DecisionMetrics::declared(const bucket::LimitSpec& spec) {
     admitted.at(index(node::Source::kShadow)) = true;
   } else {
     expected.at(index(node::Verdict::kRefused)).at(index(source)) = true;
+  }
+  // What alerts watch. A request that gets no further than this node has the source `local`.
+  for (const node::Verdict verdict :
+       {node::Verdict::kNoRights, node::Verdict::kUncertain, node::Verdict::kOverloaded}) {
+    expected.at(result_of(verdict)).at(index(node::Source::kLocal)) = true;
+    expected.at(result_of(verdict)).at(index(source)) = true;
+  }
+  if (spec.per_key || spec.has_tenants()) {
+    expected.at(index(node::Verdict::kTooManyKeys)).at(index(source)) = true;
   }
 }
 

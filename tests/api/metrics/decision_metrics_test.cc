@@ -77,11 +77,16 @@ TEST_CASE("a declared limit is told before its first decision") {
                              R"(limit="shared",result="refused",source="local")",
                              R"(limit="keyed",result="admitted",source="home")",
                              R"(limit="keyed",result="refused",source="home")",
+                             R"(limit="keyed",result="too_many_keys",source="home")",
+                             R"(limit="keyed",result="overloaded",source="local")",
+                             R"(limit="strict",result="uncertain",source="strict")",
+                             R"(limit="shared",result="no_rights",source="local")",
+                             R"(limit="",result="unknown_limit",source="local")",
                              R"(limit="strict",result="admitted",source="strict")",
                              R"(limit="strict",result="would_refuse",source="shadow")"}) {
     CHECK(has_line(text, std::string("brigade_decisions_total{") + labels + "} 0"));
   }
-  CHECK(count_of(text, "brigade_decisions_total{") == 7);
+  CHECK(count_of(text, "brigade_decisions_total{") == 24);
 }
 
 TEST_CASE("tokens are counted by what became of them, refusals in shadow apart") {
@@ -132,7 +137,7 @@ TEST_CASE("limits beyond the cap are counted together and none is lost") {
                     Duration(1));
   }
   const std::string text = metrics.text({});
-  CHECK(count_of(text, "brigade_decisions_total{") == 11);
+  CHECK(count_of(text, R"(result="admitted",source=)") == 11);
   CHECK(has_line(text,
                  R"(brigade_decisions_total{limit="other",result="admitted",source="local"} 40)"));
 }
