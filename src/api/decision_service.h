@@ -120,6 +120,8 @@ class DecisionService {
   [[nodiscard]] virtual const bucket::LimitSpec* declared_limit(const std::string& /*name*/) const {
     return nullptr;
   }
+  // This node does not know the limit, and cannot tell whether it exists.
+  [[nodiscard]] virtual bool is_unsure_of(const std::string& /*limit*/) const { return false; }
   // Returns the route of a declared limit or of one of CL.THROTTLE; nullopt before there is a node.
   [[nodiscard]] virtual std::optional<KeyRoute> route(std::string_view /*limit*/) const {
     return std::nullopt;

@@ -25,7 +25,8 @@ void CatchUp::follow() {
       }
     }
   };
-  admin_.admin(node::GetStatus{.limit = {}, .buckets = false, .most = 1}, "brigade", judge);
+  admin_.admin(node::GetStatus{.limit = {}, .buckets = false, .most = 1, .is_of_cluster = true},
+               "brigade", judge);
 }
 
 std::string CatchUp::lack_in(const node::ShardView& shard, const node::StatusView& status) const {

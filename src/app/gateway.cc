@@ -393,6 +393,10 @@ bool Gateway::is_per_key(const std::string& limit) const {
   return spec != nullptr && (spec->per_key || spec->has_tenants());
 }
 
+bool Gateway::is_unsure_of(const std::string& limit) const {
+  return declared_limit(limit) == nullptr && (node_ == nullptr || !node_->would_know(limit));
+}
+
 const bucket::LimitSpec* Gateway::declared_limit(const std::string& name) const {
   if (node_ == nullptr) {
     return nullptr;

@@ -95,6 +95,7 @@ class Gateway final : public api::DecisionService {
                       std::string_view why) override;
   bool is_per_key(const std::string& limit) const override;
   [[nodiscard]] const bucket::LimitSpec* declared_limit(const std::string& name) const override;
+  [[nodiscard]] bool is_unsure_of(const std::string& limit) const override;
   [[nodiscard]] std::optional<api::KeyRoute> route(std::string_view limit) const override;
   [[nodiscard]] bool is_redis_cluster() const override { return redis_cluster_at_ != nullptr; }
   [[nodiscard]] std::vector<api::ClusterNode> cluster_nodes() const override;

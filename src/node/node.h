@@ -156,6 +156,10 @@ class Node {
   [[nodiscard]] std::uint64_t decided() const { return replica_host_.decided(); }
   [[nodiscard]] BanTotals ban_totals() const { return replica_host_.ban_totals(); }
   [[nodiscard]] const ConfigsByName& limits() const { return limits_.configs(); }
+  // If limits() lacks this name, there is no such limit.
+  [[nodiscard]] bool would_know(std::string_view limit) const {
+    return sessions_.knows_limits_of(ShardMap::home_of(limit, config_.shards));
+  }
   // The bucket of this ledger here, if there is one.
   [[nodiscard]] const SharedLimit* bucket(const LedgerId& id) const { return limits_.bucket(id); }
   // What proxies have of this limit from here; null: nothing.

@@ -317,11 +317,16 @@ void exchange_admin(AdminService& service, DecisionService& decisions, const Rou
     HttpRequest known = request;
     known.user = name;
     // Who may not use a limit learns nothing of it from an error.
-    const auto find = [asker = exchange.user, &decisions](const std::string& limit) {
+    const auto unsure = std::make_shared<std::string>();
+    const auto find = [asker = exchange.user, &decisions, unsure](const std::string& limit) {
       const bool hidden = asker && access::limit_refusal(*asker, limit);
+      *unsure = !hidden && decisions.is_unsure_of(limit) ? limit : *unsure;
       return hidden ? nullptr : decisions.declared_limit(limit);
     };
-    carry_out(exchange, parse_call(routed, known, wall_ms, find));
+    ParsedCall call = parse_call(routed, known, wall_ms, find);
+    // What a body means can depend on the limit.
+    unsure->empty() ? carry_out(exchange, std::move(call))
+                    : exchange.answer(unsure_response(*unsure));
     return;
   }
   make_in_background<ParsedCall>(

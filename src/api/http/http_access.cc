@@ -48,6 +48,7 @@ struct Authorizer {
   // the rest.
   Answer operator()(node::GetStatus& status) const {
     if (!user.keys.empty() && status.most != SIZE_MAX) {
+      status.is_of_cluster = true;
       status.buckets = false;  // which limits are the busiest depends on other keys
     }
     if (!user.limits.empty() && (status.most != SIZE_MAX || status.matches)) {

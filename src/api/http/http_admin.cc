@@ -350,6 +350,11 @@ Call named(const AdminInput& in) {
 
 }  // namespace
 
+HttpResponse unsure_response(const std::string& limit) {
+  return refusal_response(
+      node::Refusal::unavailable("this node does not know the limit " + limit + " yet"));
+}
+
 HttpResponse refusal_response(const node::Refusal& refusal) {
   switch (refusal.kind) {
     case node::Refusal::Kind::kBadRequest:

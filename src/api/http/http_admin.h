@@ -29,6 +29,8 @@ struct AdminCall {
 };
 
 HttpResponse refusal_response(const node::Refusal& refusal);
+// For a limit of which this node cannot tell whether it exists.
+HttpResponse unsure_response(const std::string& limit);
 
 // A reply of kind T is rendered, a refusal told, anything else is the node's mistake.
 template <class T>

@@ -3,13 +3,15 @@
 #include <string>
 #include <utility>
 
+#include "api/http/http_admin.h"
+
 namespace brigade::api {
 
 std::optional<HttpResponse> refuse_done(const CheckRequest& done, const DecisionService& service) {
   for (const std::string& limit : done.limits) {
     const bucket::LimitSpec* const spec = service.declared_limit(limit);
     if (spec == nullptr) {
-      return unknown_limit(limit);
+      return service.is_unsure_of(limit) ? unsure_response(limit) : unknown_limit(limit);
     }
     if (spec->has_slots() && done.options.id.empty()) {
       return bad_request(limit + ": expected id=ID, the same as in the check");

@@ -467,6 +467,9 @@ HttpResponse HttpSession::report(const HttpRequest& request) {
   if (auto refused = caller_.restricted() ? claim(item) : std::nullopt) {
     return std::move(*refused);
   }
+  if (service_.is_unsure_of(body->limit)) {
+    return unsure_response(body->limit);
+  }
   return report_response(*body, service_.declared_limit(body->limit) != nullptr,
                          report_outcomes(service_, body->limit, body->ended, body->remote));
 }

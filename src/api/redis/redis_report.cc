@@ -38,6 +38,8 @@ void RedisSession::report() {
     add_number(std::ssize(ended));
   } else if (service_.declared_limit(std::string(limit)) != nullptr) {
     add_error(std::string("ERR ") + kRateDoesNotAdapt);
+  } else if (service_.is_unsure_of(std::string(limit))) {
+    add_error("UNAVAILABLE this node does not know the limit yet");
   } else {
     add_error("ERR no such limit; declare it with `brigade limit apply`");
   }

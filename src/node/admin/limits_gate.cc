@@ -22,7 +22,9 @@ Need only_if_named(const std::string& limit) {
 Need need_of(const AdminRequest& request) {
   const base::Overloaded need{
       // The state of the cluster must be shown also while shards are lost.
-      [](const GetStatus& one) { return one.buckets ? only_if_named(one.limit) : one.limit; },
+      [](const GetStatus& one) {
+        return one.buckets || one.is_of_cluster ? only_if_named(one.limit) : one.limit;
+      },
       [](const PutLimits& one) { return one.prune || !one.dropped.empty() ? Need("") : Need(); },
       [](const DeleteLimit& one) { return only_if_named(one.name); },
       [](const PutOverride& one) { return only_if_named(one.override_.limit); },

@@ -272,6 +272,8 @@ struct GetStatus {
   bool buckets = true;          // false: limits as they are declared, without pools and buckets
   std::size_t most = SIZE_MAX;  // of more limits: the busiest, or without buckets the first
   std::function<bool(const std::string& limit)> matches = {};  // none: all do
+  // Without buckets, it lists the limits, and needs all of them. Unless this is set.
+  bool is_of_cluster = false;
 };
 
 using AdminRequest =
