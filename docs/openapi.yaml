@@ -2188,7 +2188,7 @@ components:
         votes: {type: integer, description: The number of shards in which the member is a voter.}
         version: {type: string, nullable: true, description: The version of its program.}
         cluster_version: {type: integer, description: The newest cluster version that its program supports.}
-        troubles: {type: array, items: {type: string}, description: "Any of `overloaded`, `slow_disk`, `slow_loop` and `wrong_clock`."}
+        troubles: {type: array, items: {type: string}, description: "Any of `overloaded`, `slow_disk`, `slow_loop`, `slow_network`, `wrong_clock`, `undecided`, `unknown_limits`, `wrong_tokens` and `other_users`."}
     Load:
       description: monitoring.md explains each value.
       type: object
