@@ -375,7 +375,7 @@ TEST_CASE("what one client is told falls with its requests, down to its first re
 // ---- bursts ----
 
 TEST_CASE("a full limit admits a burst at one node of many, also where nodes and disks are slow") {
-  for (const std::uint64_t seed : {1U, 2U, 3U}) {
+  for (const std::uint64_t seed : {1U, 2U, 3U, 4U, 5U, 6U}) {
     for (const Duration gap : {Duration{0}, Duration(200'000), milliseconds(1)}) {
       INFO("seed ", seed, ", gap ", gap.count());
       WorldConfig config = nodes(30, seed);

@@ -705,6 +705,10 @@ bucket::BucketState SharedLimit::state(Instant now) const {
 DemandReport SharedLimit::report(Instant now) {
   share_.mint(now);
   DemandReport report{.ledger = ledger_, .own = state(now), .totals = share_.totals()};
+  // A burst is soon over. The shares that it set moving must not stay in the pool while it waits.
+  if (queue_.for_loan() > 0 && has_plenty(queue_.cost(), 0)) {
+    report.own.demand = std::max(report.own.demand, demand_.reported());
+  }
   demand_.complete(report, now.slow);
   return report;
 }
