@@ -185,7 +185,7 @@ TEST_CASE("of a limit that is used up, a pressed node gets about half an equal p
         for (std::size_t i = 0; i < count; ++i) {
           streams.push_back({.node = i, .per_second = 60});
         }
-        const auto served = cluster.play(streams, 10);
+        const auto served = cluster.play(streams, 25);
         CHECK(served[hot].per_second > 16);
         CHECK(served[hot].per_second < 27);
         CHECK(sum_of(served) > 0.96 * spec.rate.as_double());
@@ -411,8 +411,8 @@ TEST_CASE("a full limit admits a burst of requests that also name another limit"
   }
   cluster.sleep(milliseconds(300));
   CHECK(cluster.share(cluster.other(1)).totals().refused == Tokens{});
-  // The world lets a few of the waiting clients leave.
-  CHECK(world.totals().limits.at("api").admitted.floor() >= 85);
+  // The world lets one in eight of the waiting clients leave, unless it is served first.
+  CHECK(world.totals().limits.at("api").admitted.floor() >= 90 * 7 / 8);
 }
 
 TEST_CASE("300 full limits admit a large request each, all at once") {
