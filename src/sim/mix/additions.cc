@@ -279,6 +279,9 @@ void add_bad_parts(Story& story, Dice dice, Features& used) {
   };
   if (Fields* const disk = add("slow_disk")) {
     disk->set("sync", dice.pick({40, 100, 250}));
+    if (disk->number("sync") == 250) {
+      disk->set("stutters", "");
+    }
   }
   // A recovery can leave one node, which has no other clock to go by.
   if (Fields* const clock = used.contains("recover") ? nullptr : add("wrong_clock")) {

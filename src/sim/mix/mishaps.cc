@@ -15,6 +15,8 @@ constexpr double kWindowIsLogged = 0.05;
 constexpr double kFarWindowIsLogged = 0.7;
 constexpr double kClocksAgree = 2;
 constexpr double kSlowDiskNoticed = 4;
+// A disk that stutters is slow in every other second.
+constexpr double kStutterNoticed = 2 * kSlowDiskNoticed + 1;
 
 }  // namespace
 
@@ -60,7 +62,8 @@ bool Mishaps::perform(const Step& step) {
   } else if (step.verb == "wrong_clock") {
     begin_wrong_clock(machine, static_cast<double>(step.fields.number("days")) * 86'400, lasts);
   } else if (step.verb == "slow_disk") {
-    begin_slow_disk(machine, base::milliseconds(step.fields.number("sync", 100)), lasts);
+    begin_slow_disk(machine, base::milliseconds(step.fields.number("sync", 100)), lasts,
+                    step.fields.has("stutters"));
   } else if (step.verb == "midnight") {
     jump_to_midnight(step.fields);
   } else {
@@ -100,7 +103,7 @@ void Mishaps::begin_weather(const Fields& step) {
        .disk_max = base::milliseconds(std::max<std::int64_t>(3, step.number("disk")))});
   stage_.after(step.seconds("for", 1000), [this, slows_disks = step.has("disk")] {
     if (slow_disk_ && slows_disks) {  // it did not stand out meanwhile (protocol 8.8)
-      stage_.trouble(kSlowDiskNoticed);
+      stage_.trouble(disk_noticed_);
     }
     if (--weathers_ == 0) {
       stage_.world.set_weather(stage_.config.faults);
@@ -181,13 +184,19 @@ void Mishaps::begin_wrong_clock(std::size_t machine, double error, double lasts)
 }
 
 // This is a fault only until the node has handed its shards over, and it may cost no tokens.
-void Mishaps::begin_slow_disk(std::size_t machine, Duration sync, double lasts) {
+void Mishaps::begin_slow_disk(std::size_t machine, Duration sync, double lasts, bool stutters) {
   if (slow_disk_ || stage_.conditions.below_version_11) {
     return;
   }
   slow_disk_ = machine;
-  stage_.trouble(std::min(lasts, kSlowDiskNoticed));
+  disk_noticed_ = stutters ? kStutterNoticed : kSlowDiskNoticed;
+  stage_.trouble(std::min(lasts, disk_noticed_));
   stage_.world.slow_disk(machine, sync);
+  for (int second = 1; stutters && second < lasts; ++second) {
+    stage_.after(second, [=, this] {
+      stage_.world.slow_disk(machine, second % 2 == 0 ? sync : Duration::zero());
+    });
+  }
   stage_.after(lasts, [this, machine] {
     stage_.world.slow_disk(machine, Duration::zero());
     slow_disk_.reset();
@@ -210,7 +219,7 @@ void Mishaps::watch_leaders() {
   const model::Conditions& conditions = stage_.conditions;
   // With a voter missing, the others need the slow disk. After a restart it must be noticed again.
   if (slow_disk_ && conditions.now > conditions.handing_over_until + 1 && !has_three_voters()) {
-    stage_.trouble(kSlowDiskNoticed);
+    stage_.trouble(disk_noticed_);
   }
   for (std::uint32_t number = 0; number < stage_.config.shards; ++number) {
     const node::ShardId shard(number);

@@ -30,7 +30,7 @@ class Mishaps {
   void begin_skew(std::size_t machine, double error, double lasts);
   void skew(std::size_t machine, double error);
   void begin_wrong_clock(std::size_t machine, double error, double lasts);
-  void begin_slow_disk(std::size_t machine, Duration sync, double lasts);
+  void begin_slow_disk(std::size_t machine, Duration sync, double lasts, bool stutters);
   // Whether every shard has a leader and three voters, and all of those take requests.
   [[nodiscard]] bool has_three_voters() const;
 
@@ -40,6 +40,7 @@ class Mishaps {
   int weathers_ = 0;
   std::map<std::size_t, double> wrong_clock_;  // its error, by machine
   std::optional<std::size_t> slow_disk_;
+  double disk_noticed_ = 0;  // seconds until its node has handed over
 };
 
 }  // namespace brigade::sim::mix
