@@ -41,7 +41,8 @@ constexpr double kTimeoutsLearnedFrom = 0.15;
 constexpr double kTimeoutRemembered = 60;
 constexpr double kLately = 2;
 
-// Silence counts once so many requests have no report, at a node where nearly all had one.
+// Silence counts once so many requests have no report, at a node where as many, and nearly
+// all, had one.
 constexpr double kUnansweredLeast = 8;
 constexpr double kReliable = 0.8;
 constexpr double kUnreportedKept = 30;
@@ -323,7 +324,7 @@ bool FlightBound::throttles() const {
 
 std::optional<Reason> FlightBound::trouble() const {
   // Requests in flight are expected, but are not missing.
-  const bool reliable = received_ > 0 && received_ >= kReliable * expected_;
+  const bool reliable = received_ >= kUnansweredLeast && received_ >= kReliable * expected_;
   if (reliable &&
       silent_for_ > std::max(tolerated(), 2 * latency_) + 3 * kBatchDelay + 2 * report_delay()) {
     return Reason::kSilence;
