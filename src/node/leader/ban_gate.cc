@@ -19,9 +19,13 @@ constexpr Duration kBanSweepsApart = base::seconds(1);
 constexpr std::int64_t kLongestMs = bucket::kBanTimeMax / base::milliseconds(1);
 
 // Whether the limit's bucket or its slots said no, and the client will hear of it.
-bool is_final_refusal(const DecisionRequest& request, const DecisionReply& reply) {
+bool is_final_refusal(const DecisionRequest& request, const DecisionReply& reply, Drift drift) {
+  // Its node compares the wait that it would tell the client (protocol 6.6).
+  const bool as_declared = request.strict || reply.retry_after == Duration::max();
+  const Duration told =
+      wait_to_tell(as_declared ? reply.retry_after : drift.derate(reply.retry_after), drift);
   const bool waits = request.ban.wait > Duration::zero() &&
-                     (reply.reason == Reason::kNoSlot || reply.retry_after <= request.ban.wait);
+                     (reply.reason == Reason::kNoSlot || told <= request.ban.wait);
   return reply.verdict == Verdict::kRefused && !waits && (!request.peek || request.ban.counts);
 }
 
@@ -131,7 +135,7 @@ void BanGate::review_closely(const DecisionRequest& request, DecisionReply& repl
       return;
     }
   }
-  if (!was_banned && !excused && is_final_refusal(request, reply) &&
+  if (!was_banned && !excused && is_final_refusal(request, reply, context_.rules.drift) &&
       left_of(key, now) == Duration::zero() && !may_be_due_to_crash(request, reply, now)) {
     count(request, now);
   }
