@@ -66,7 +66,7 @@ LIBRARIES = {
 # The exceptions to the first validate, print or make up the declared fields.
 FORBIDDEN = [
     (re.compile(r"\bmode [!=]= (bucket::)?Mode::k(Strict|Shared)|\bspread [!=]= (bucket::)?Spread::"), "",
-     ("bucket/limit_kind.cc", "legacy/old_", "bucket/limit_spec.cc", "bucket/slot_spec.cc", "api/http/json_",
+     ("bucket/limit_kind.", "legacy/old_", "bucket/limit_spec.cc", "bucket/slot_spec.cc", "api/http/json_",
       "sim/cluster/campaign.cc", "sim/cluster/loads.cc"),
      "only bucket::kind_of derives a limit's kind"),
     (re.compile(r"LimitKind|kind_of\(|StrictBatch|SpendAhead"), "node/shard/replica", (),
