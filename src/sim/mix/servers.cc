@@ -7,6 +7,7 @@
 namespace brigade::sim::mix {
 namespace {
 
+constexpr double kReportsForSilence = 8;
 constexpr double kUsualLatency = 0.01;
 constexpr double kSentAgainAfter = 0.1;
 
@@ -55,9 +56,14 @@ void Servers::serve(std::size_t machine, const std::string& limit, const Fields&
     return;
   }
   if (ask.has("used")) {  // its settlement is its report, which may be late or never come
+    ++servers_[machine].settlements;
     return look_ill(machine, ask.seconds("after"));
   }
   if (!reports_) {
+    // After enough reports, their end looks like a hang, for a second each (protocol 10.4).
+    if (const double reported = servers_[machine].settlements; reported >= kReportsForSilence) {
+      look_ill(machine, reported);
+    }
     return;
   }
   const Fields trouble = trouble_of(machine);

@@ -30,6 +30,7 @@ class Servers {
     Fields trouble;
     double trouble_ends = -model::kEndless;
     double healthy_from = -model::kEndless;
+    double settlements = 0;  // that are its only reports
   };
   struct Report {
     std::size_t machine = 0;
