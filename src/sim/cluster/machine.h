@@ -132,6 +132,7 @@ struct Machine {
   Duration late{0};                               // what is sent to it takes so much longer
   std::string outcome;                            // why it never comes back; empty: it does
   bool stopping = false;                          // its process ends when it is drained
+  std::uint32_t loss_permille = 0;                // of its messages, in and out
   std::set<std::size_t> deaf_to;                  // one-way partitions
   std::map<std::size_t, TimePoint> last_arrival;  // by sender, of those in other regions
   Duration wall_ahead{0};                         // of true time

@@ -310,7 +310,8 @@ void World::deliver(NodeId from, NodeId to, Kind kind, Act act, std::size_t part
   Machine& sender = *machines_[from.value() - 1];
   Machine& receiver = *machines_[to.value() - 1];
   if (sender.cut || receiver.cut || receiver.deaf_to.contains(sender.number) ||
-      rng_.below(1000) < config_.faults.loss_permille) {
+      rng_.below(1000) <
+          config_.faults.loss_permille + sender.loss_permille + receiver.loss_permille) {
     return;
   }
   if (rng_.below(1000) < config_.faults.double_permille) {

@@ -204,6 +204,8 @@ class World {
   void hang_disk(std::size_t machine, Duration lasts);
   // From now on each of its commits takes so much longer.
   void slow_disk(std::size_t machine, Duration more);
+  // From now on so many of its messages are lost, in both directions.
+  void lose(std::size_t machine, std::uint32_t permille);
   // From now on the network, the disks and the processes are well; what fell comes back.
   void end_faults();
   // From now on Raft's messages are lost, or not: no shard keeps its leader for long.

@@ -121,6 +121,10 @@ void World::hang_disk(std::size_t machine, Duration lasts) {
   machines_.at(machine)->disk_hangs_until = now_ + lasts;
 }
 
+void World::lose(std::size_t number, std::uint32_t permille) {
+  machines_[number]->loss_permille = permille;
+}
+
 void World::slow_disk(std::size_t machine, Duration more) {
   machines_.at(machine)->slow_disk = more;
 }
