@@ -91,7 +91,9 @@ TEST_CASE("a session that is dated from the receipt of an answer outlives its ac
 bool holds_when_a_shrink_takes_long(node::Bug bug, Duration phase) {
   Quiet quiet(bug, {.rate = 100});
   quiet.load(3, 95, base::seconds(8) + phase);
-  REQUIRE(quiet.run(base::seconds(8) + phase));
+  if (!quiet.run(base::seconds(8) + phase)) {
+    return false;
+  }
   quiet.world.delay(3, base::milliseconds(1400));
   if (!quiet.run(base::milliseconds(500))) {
     return false;
