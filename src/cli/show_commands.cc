@@ -101,8 +101,13 @@ void add_limit_list(CLI::App& parent, const std::string& name, int& exit_code) {
   const auto flags = add_node_flags(*limits);
   limits->callback([flags, &exit_code] {
     // The table shows what is effective; JSON has the declared fields.
-    const char* target = flags->as_json ? "/v1/limits" : "/v1/status";
-    exit_code = run(*flags, show(target, &shown_limits));
+    if (flags->as_json) {
+      exit_code = run(*flags, show("/v1/limits", &shown_limits));
+      return;
+    }
+    // The status is also answered by a node that does not know all limits, and the list is not.
+    exit_code = run(*flags, show("/v1/limits", [](const json&) { return std::string(); }));
+    exit_code = exit_code == kOk ? run(*flags, show("/v1/status", &shown_limits)) : exit_code;
   });
 }
 

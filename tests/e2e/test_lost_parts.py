@@ -82,6 +82,8 @@ def test_a_node_without_a_majority_denies_no_limit(restarts):
         with ThreadPoolExecutor(len(ABOUT_LIMITS)) as pool:
             answers = dict(zip(ABOUT_LIMITS, pool.map(lambda call: status_of(alone, call), ABOUT_LIMITS), strict=True))
         assert {call: answer for call, answer in answers.items() if answer[0] != 503} == {}
+        code, _, complaint = alone.run("limit", "list")
+        assert code == 2 and "does not know the present limits" in complaint
         until(lambda: ask(alone, {"limit": "calls", "key": "ann"}) and ask(alone, KEY) and
               "n1 gives over 1 % of its requests no decision" in alone.cli("status"), "status tells of the undecided")
         alone.end(signal.SIGKILL)
