@@ -3,7 +3,7 @@ install(TARGETS brigade DESTINATION bin)
 install(FILES deploy/brigade.service DESTINATION lib/systemd/system)
 install(FILES deploy/brigade.sysusers DESTINATION lib/sysusers.d RENAME brigade.conf)
 install(FILES LICENSE CHANGELOG.md deploy/alerts.yml deploy/grafana.json deploy/debian/copyright DESTINATION share/doc/brigade)
-install(DIRECTORY docs/ DESTINATION share/doc/brigade FILES_MATCHING PATTERN "*.md" PATTERN "*.svg" PATTERN openapi.yaml PATTERN limits.schema.json)
+install(DIRECTORY docs/ DESTINATION share/doc/brigade FILES_MATCHING PATTERN "*.md" PATTERN "*.svg" PATTERN "*.png" PATTERN openapi.yaml PATTERN limits.schema.json)
 # The licence notices come from dpkg. Only a program that is given to others must have them.
 find_program(DPKG_PROGRAM dpkg)
 if(BRIGADE_STATIC OR (DPKG_PROGRAM AND NOT BRIGADE_SHARED))

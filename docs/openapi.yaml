@@ -1674,7 +1674,7 @@ components:
     Limit:
       description: >-
         A limit needs `name` (except in the body of `PUT /v1/limits/{limit}`), and `burst` with either `rate` or `window`,
-        or `in_flight`, or both. limits.md explains each field. Replies have `keep_keys` only if it is false.
+        or `in_flight`, or both. reference/fields.md explains each field. Replies have `keep_keys` only if it is false.
       type: object
       properties:
         name: {type: string, pattern: "^[A-Za-z0-9._:/-]{1,128}$"}

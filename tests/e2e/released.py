@@ -1,5 +1,5 @@
 """What scripts/release made, as those who install it meet it: the program alone in an empty root, as the image has it,
-and docs/install.md on a fresh Debian with systemd, command by command. Run by `packages --release`."""
+and docs/install.md and docs/deploy.md on a fresh Debian with systemd, command by command. Run by `packages --release`."""
 
 import os
 import pathlib
@@ -143,6 +143,21 @@ def ask(machine):
     assert shown.stdout.split() == ["brigade", "brigade", "700", "Seccomp:", "2"], shown
 
 
+def deploy(machine):
+    """docs/deploy.md for its first machine. The other two nodes run beside it, at other loopback addresses."""
+    page = (ROOT / "docs/deploy.md").read_text().replace("amd64", PROCESSORS[platform.machine()]).replace("10.0.0.", "127.0.0.")
+    settings, (install, *commands) = (page.split(f"```{kind}\n")[1].split("```")[0].splitlines() for kind in ("ini", "sh"))
+    (machine.root / "root/node.conf").write_text("\n".join(settings))
+    secrets = re.findall(r"^    \$ ((?:mkdir|brigade keys|brigade user) .*)", page, re.M)
+    follow(machine, [install, *secrets, "cp secrets/keys secrets/users.yaml .", *commands])
+    for n in (2, 3):
+        doors = f"--peer 127.0.0.{n}:7420 --redis 127.0.0.{n}:7421 --http 127.0.0.{n}:7422"
+        follow(machine, [f"systemd-run --unit n{n} brigade node --config /etc/brigade/node.conf --name n{n} --data /root/n{n} {doors}"])
+    status = "brigade status --tls-ca secrets/ca.pem --token-file secrets/ops.token"
+    nodes.until(lambda: "healthy: 3 nodes" in machine.run(status).stdout, "the cluster of docs/deploy.md is healthy")
+    follow(machine, ["systemctl stop n2 n3"])
+
+
 def on_debian():
     why = debian.lacking()
     if why:
@@ -157,6 +172,8 @@ def on_debian():
         before = process(machine)
         follow(machine, [commands[0] + " --reinstall"])
         assert process(machine) not in ("0", before), "an upgrade does not restart the node"
+        follow(machine, [purge])
+        deploy(machine)
         follow(machine, [purge])
         left = machine.run("ls -d /etc/brigade /var/lib/brigade /usr/bin/brigade; systemctl is-active brigade").stdout
         assert left == "inactive\n", left

@@ -4,17 +4,20 @@ import contextlib
 import os
 import pathlib
 import re
+import signal
+import socket
 import subprocess
+import sys
 import tempfile
 import time
 
-from nodes import BRIGADE, PATIENCE, free_port_row
-from shown_commands import parts
+from nodes import BRIGADE, PATIENCE, free_port_row, until
+from shown_commands import missing_line, parts, shown_file
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILDS = ("scripts/setup", "cmake ")
 # These change nothing, so they are repeated until the cluster has become what the page shows.
-LOOKS = re.compile(r"brigade (status|members|shards|limits|buckets|explain|usage)\b")
+LOOKS = re.compile(r"brigade (status|health|members|shards|limits|buckets|explain|usage)\b")
 
 
 def sections(page):
@@ -47,21 +50,49 @@ def column(text, first_title, title):
 
 
 class Terminal:
-    def __init__(self, folder):
-        self.folder = folder
-        self.port = free_port_row(3)
+    def __init__(self, folder, exact):
+        self.folder, self.exact = folder, exact
+        self.port, self.application_port = free_port_row(3), free_port_row(1)
+        self.application = None
         self.exports = []
         # The reader's own clusters: the page means none of them.
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("BRIGADE_")}
         self.environment |= {"BRIGADE_BIN": BRIGADE, "BRIGADE_NODE": f"127.0.0.1:{self.port + 2}",
-                             "BRIGADE_CLUSTER_DIR": str(folder / "cluster")}
+                             "BRIGADE_CLUSTER_DIR": str(folder / "cluster"),
+                             "PATH": f"{folder / 'bin'}:{os.environ['PATH']}"}
+
+    def here(self, text):
+        """With this terminal's ports, and with a client timeout that a busy machine does not miss."""
+        text = re.sub(r"\b742([012])\b", lambda found: str(self.port + int(found[1])), text)
+        text = re.sub(r"(?<=:|=)8000\b", str(self.application_port), text)
+        return re.sub(r"timeout_ms=\d+", f"timeout_ms={PATIENCE * 1000:.0f}", text)
+
+    def script(self, command):
+        return ["bash", "-eo", "pipefail", "-c", self.here("\n".join([*self.exports, command]))]
+
+    def serve(self, command):
+        """Starts the shell's job %1, and waits until it listens."""
+        assert not self.application, "the page has not stopped its last application"
+        self.application = subprocess.Popen(self.script(f"exec {command}"), cwd=self.folder, env=self.environment)
+
+        def listens():
+            assert self.application.poll() is None, f"{command}: ended"
+            with socket.socket() as probe:
+                return probe.connect_ex(("127.0.0.1", self.application_port)) == 0
+
+        until(listens, command)
+
+    def stop_application(self):
+        if self.application:
+            self.application.send_signal(signal.SIGTERM)
+            self.application.wait(PATIENCE)
+            self.application = None
 
     def run(self, command):
         """Its exit code, and all that it printed."""
-        command = re.sub(r"\b742([012])\b", lambda found: str(self.port + int(found[1])), command)
         command = re.sub(r"^scripts/cluster up \d+", rf"\g<0> --port {self.port}", command)
         command = re.sub(r"^redis-cli", "redis-cli --no-raw", command)  # as on a terminal
-        done = subprocess.run(["bash", "-eo", "pipefail", "-c", "\n".join([*self.exports, command])], cwd=self.folder,
+        done = subprocess.run(self.script(command), cwd=self.folder,
                               env=self.environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                               timeout=2 * PATIENCE, check=False)
         return done.returncode, done.stdout
@@ -71,6 +102,8 @@ class Terminal:
         while True:
             ended, said = self.run(command)
             missing = [line for line in lines if not pattern(line).search(said)]
+            if self.exact and self.exact.match(command):
+                missing = missing_line(lines, said)
             if ended == code and not missing and claim(said):
                 print(f"$ {command}\n{said}", end="", flush=True)
                 return
@@ -79,17 +112,25 @@ class Terminal:
             time.sleep(0.2)
 
     def follow(self, text, claims=()):
-        """Runs each command of the text, checks the lines below it, and returns how many it ran. `claims` are pairs, in
-        the order of the page: how a command begins, and what must be true of the numbers that it prints."""
+        """Saves the text's files, runs its commands, checks the lines below each, and returns how many it ran. `claims` are
+        pairs, in the order of the page: how a command begins, and what must be true of the numbers that it prints."""
         claims, done = list(claims), 0
-        for _, line, lines in (part for part in parts(text) if part[0] == "$"):
-            command, _, comment = (one.strip() for one in line.partition("  #"))
-            if command.startswith("export "):
+        for kind, shown, *lines in parts(text):
+            command, _, comment = (one.strip() for one in shown.partition("  #"))
+            if kind != "$":
+                if name := shown_file(shown):
+                    (self.folder / name).write_text(self.here(shown))
+            elif command.startswith(("export ", "unset ")):
                 self.exports.append(command)
+            elif command.endswith(" &"):
+                self.serve(command.removesuffix(" &"))
+            elif command == "kill %1":
+                assert self.application, "the page has started no application"
+                self.stop_application()
             elif not command.startswith(BUILDS):
                 code = re.search(r"exit code (\d+)", comment)
                 claim = claims.pop(0)[1] if claims and command.startswith(claims[0][0]) else lambda _: True
-                self.expect(command, int(code[1]) if code else 0, lines, claim)
+                self.expect(command, int(code[1]) if code else 0, lines[0], claim)
                 done += 1
         assert not claims, f"the page has no command {claims[0][0]}"
         return done
@@ -114,15 +155,20 @@ def relieves_the_slow_server(text):
 
 
 @contextlib.contextmanager
-def terminal():
-    """In a folder that looks like the root of the repository after a build. No node outlives it."""
+def terminal(exact=None):
+    """In a folder that looks like the root of the repository after a build. No process outlives it. Commands that match
+    `exact` must print their lines in order and with their numbers; for the others, any numbers will do."""
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         (folder / "scripts").symlink_to(ROOT / "scripts")
+        (folder / "clients").symlink_to(ROOT / "clients")
+        (folder / "bin").mkdir()
+        (folder / "bin/python3").symlink_to(sys.executable)  # Debian's libraries are installed for this one
         (folder / "build").mkdir()
         (folder / "build/release").symlink_to(pathlib.Path(BRIGADE).parent)
-        shell = Terminal(folder)
+        shell = Terminal(folder, exact)
         try:
             yield shell
         finally:
+            shell.stop_application()
             shell.run("scripts/cluster down")
