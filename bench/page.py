@@ -56,7 +56,7 @@ def blocks(figures: Figures, setting: Setting) -> dict[str, str]:
     """A table whose rows are not all measured is left out, so that no figure of another commit stays."""
     texts = {"setting": f"All figures are of commit {setting.commit} with the `{setting.build}` build, beside Redis {setting.redis}. "
                         f"The machine had {setting.machine}.",
-             "other-rows": ", ".join(f"`{row.name}` ({row.number})" for row in ROWS.values() if row.name not in FLAGS) + "."}
+             "other-rows": ", ".join(f"`{row.name}`" for row in ROWS.values() if row.name not in FLAGS) + "."}
     for name, (rows, text) in TABLES.items():
         try:
             texts[name] = f"{commands(rows)}\n\n{text(figures)}"

@@ -132,7 +132,7 @@ def nginx_arguments(site: Site, folder: pathlib.Path) -> list[Any]:
 def envoy_routes() -> str:
     _, slots, _, grpc_status = blocks("envoy.md", "Requests in flight")
     slots += indented(grpc_status, 10)
-    page = (ROOT / "docs/envoy.md").read_text().split("### Costs that the response tells")[1]
+    page = (ROOT / "docs/envoy.md").read_text().split("### Charging after the response")[1]
     costs = textwrap.dedent(re.search(r"^ +typed_per_filter_config:\n(.+\n)+", page, re.MULTILINE)[0])
     by_host = filled(slots, {ORDERS: 'request_headers: {header_name: ":authority", descriptor_key: host}'})
     return "".join(f"- match: {{prefix: {prefix}}}\n  route: {{cluster: upstream, {route}}}\n{indented(limits, 2)}"
