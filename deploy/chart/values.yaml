@@ -5,16 +5,16 @@ image:
 imagePullSecrets: []
 
 # Nodes. The first `founders` of them create the cluster and are the seeds of all others: it stays as it was then.
-# With `founders: 0`, `settings.seed` names all seeds, as for a cluster that spans regions (docs/install.md).
+# With `founders: 0`, `settings.seed` names all seeds, as for a cluster that spans regions (docs/kubernetes.md).
 replicas: 3
 founders: 3
 
-# `preferred` or `required` spreads the pods evenly over zones, and tells each node its zone (docs/install.md).
+# `preferred` or `required` spreads the pods evenly over zones, and tells each node its zone (docs/kubernetes.md).
 zoneSpread: ""
 # `required` gives each pod a machine of its own. With `preferred`, pods may share one.
 hostSpread: preferred
 
-# Before an upgrade or a rollback, a Job refuses what would stop a pod beside one that is missing (docs/install.md).
+# Before an upgrade or a rollback, a Job refuses what would stop a pod beside one that is missing (docs/kubernetes.md).
 upgradeCheck: true
 
 # Further settings of every node, by the names of its flags (docs/reference/node.md), as `bms-term: 30s`. A value is a string,
@@ -52,7 +52,7 @@ secret: ""
 # and deletes none.
 limits: []
 
-# Kubernetes refuses a `helm upgrade` that changes either value. To grow the volumes, see "Scaling" in docs/install.md.
+# Kubernetes refuses a `helm upgrade` that changes either value. To grow the volumes, see "Scaling" in docs/kubernetes.md.
 storage:
   size: 1Gi
   className: ""  # empty: the default class
