@@ -26,7 +26,7 @@ type command struct {
 // ask returns the first node that answers, and its answer. Each but the last may take half of the time that is left, beside
 // what the request may wait for tokens. A command that must arrive only once keeps to the node that it was sent to, unless it waits.
 func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node, []any, error) {
-	ends := time.Now().Add(asked.wait + asked.timeout)
+	ends, rejected := time.Now().Add(asked.wait+asked.timeout), rejections{}
 	for i := 0; i < len(nodes) && time.Now().Before(ends) && ctx.Err() == nil; i++ {
 		node := nodes[i]
 		var tried *attempt
@@ -48,11 +48,19 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 				tried.answer = told
 			}
 		}
+		if rejected.note(node, told) {
+			if wrong.code() == "WRONGPASS" && len(nodes) == 1 { // a new connection to the only address may reach another node
+				nodes = append(nodes[:1:1], node)
+			}
+			continue
+		}
 		switch answer := told.(type) {
 		case []any:
+			c.failovers.Add(rejected.overrule())
 			node.setFailed(time.Time{})
 			return node, answer, nil
 		case int: // of BRIGADE.REPORT, BRIGADE.RENEW or BRIGADE.PAUSE
+			c.failovers.Add(rejected.overrule())
 			if !asked.once { // a node that takes a report may still be too slow to decide
 				node.setFailed(time.Time{})
 			}
@@ -104,7 +112,10 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			}
 		}
 	}
-	return nil, nil, ctx.Err()
+	if err := ctx.Err(); err != nil {
+		return nil, nil, err
+	}
+	return nil, nil, rejected.mistake(len(c.nodes))
 }
 
 // isOnlyAddress is whether n is the only preferred node, or the only fallback node, and is listed once.
@@ -154,7 +165,8 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 	for tries := 0; tries < 2 && answer == (unsent{}); tries++ { // its connection was closed or taken meanwhile
 		connection := n.connection(c.options, patience, asked.wait > 0)
 		isNew, isIdle := connection.age()
-		if isIdle || isNew && (asked.once || tried != nil) && (hasNext || !n.failed().IsZero()) {
+		// After a rejected token, the node would decide the request as an anonymous one.
+		if isIdle || isNew && (asked.once || tried != nil) && (hasNext || !n.failed().IsZero() || c.options.Token != "") {
 			begun, pinging := time.Now(), patience
 			if isIdle {
 				pinging = (left - waiting) / 2

@@ -53,7 +53,8 @@ type job struct {
 	since, due time.Time
 	size       int
 	isUnderWay bool
-	copies     int // that may have arrived
+	copies     int   // that may have arrived
+	rejectedBy *node // it may be out of date
 
 	command []string
 	isGuess bool // there may be nothing to settle
@@ -264,7 +265,7 @@ func (b *backlog) take(j *job, now time.Time) []string {
 }
 
 // answered returns false if the job must be repeated.
-func (b *backlog) answered(j *job, answer any, now time.Time) bool {
+func (b *backlog) answered(j *job, answer any, now time.Time, n *node, hasOthers bool) bool {
 	wrong, _ := answer.(failure)
 	code := wrong.code()
 	isFinal := code != "UNAVAILABLE" && code != "UNCERTAIN" && code != "TRYAGAIN"
@@ -276,13 +277,17 @@ func (b *backlog) answered(j *job, answer any, now time.Time) bool {
 			b.noQuota[j.limit] = now
 		}
 	}
+	pause := repeated
 	if code == "UNAVAILABLE" {
 		j.copies--
+	} else if hasOthers && wrong.mayBeOutdated() && (j.rejectedBy == nil || j.rejectedBy == n) { // another node may overrule it
+		j.copies--
+		j.rejectedBy, isFinal, pause = n, false, 0
 	}
 	switch {
 	case !j.isUnderWay || b.find(j.name) == nil: // its late answer has come meanwhile, or it was dropped
 	case !isFinal:
-		b.add(j, now.Add(repeated))
+		b.add(j, now.Add(pause))
 	case code == "" || code == "CONFLICT":
 		b.remove(j)
 	default:

@@ -145,7 +145,7 @@ func (c *courier) deliver(n *node, jobs []*job, greeted time.Duration, ends time
 		if sent[i] != nil {
 			answer := connection.await(context.Background(), sent[i], within(greeted+answering))
 			c.change(func(b *backlog, now time.Time) {
-				if b.answered(j, answer, now) {
+				if b.answered(j, answer, now, n, len(c.client.nodes) > 1) {
 					done++
 				}
 			})

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -18,6 +19,13 @@ const full = "ERR max number of clients reached" // Redis's words for it
 // moves: its node is drained, cut off or full, and another connection to the same address may lead to one that is not.
 func (f failure) moves() bool {
 	return f == full || strings.Contains(string(f), "is drained") || strings.HasPrefix(string(f), "UNAVAILABLE no rights")
+}
+
+var byUsersOrLimits = regexp.MustCompile("^(WRONGPASS|NOAUTH|NOPERM|ERR (no such limit|expected KEY|expected no |the PRIORITY))")
+
+// mayBeOutdated: it depends on its node's copy of the users or the limits.
+func (f failure) mayBeOutdated() bool {
+	return f != "" && byUsersOrLimits.MatchString(string(f))
 }
 
 func (f failure) code() string {

@@ -20,6 +20,9 @@ faults:
   - {fault: late, left: {"": 900}}
   - {fault: stalled, left: {once-quota: 900}}
   - {fault: lost, fallback: true, left: {once-strict: 900}}
+  # Another node may know the limit.
+  - {fault: behind, answer: {decided: true, remaining: 900}, left: {once-bill: 900}}
+  - {fault: behind, fallback: true, answer: {decided: true}, left: {once-bill: 900, once-quota: 900}}
   # With an id it fails over.
   - {fault: lost, fallback: true, with: {id: order 3}, answer: {decided: true, remaining: 900}, left: {once-strict: 900}}
   - {fault: lost, with: {id: order 1}, answer: {decided: true, remaining: 900}, left: {once-strict: 900}}
@@ -99,6 +102,23 @@ waits:
   # It leaves a node that answers nothing, whatever that does when it wakes.
   - {fault: frozen, undecided: admit, left: {wait-bill: 900}}
   - {fault: frozen late, scope: true, left: {wait-slots: 900}}
+
+# A client asks three nodes with a token. The first node has an older users file. `others` says what is in place of the other two.
+# It gets a decision, none, or an error with this code.
+outdated users:
+  - {user: unknown to the first, answer: decided}
+  - {user: with other limits at the first, answer: decided}
+  - {user: with other keys at the first, answer: decided}
+  - {user: that only reads at the first, answer: decided}
+  - {user: null, answer: decided} # only the others admit anonymous clients
+  - {user: unknown to the first, others: [dead, live], answer: decided}
+  - {user: unknown to the first, others: [silent, silent], answer: undecided}
+  - {user: unknown to the first, others: [dead, dead], answer: WRONGPASS}
+  - {user: unknown to all, answer: WRONGPASS}
+  - {user: unknown to all, others: [dead, live], answer: WRONGPASS}
+  - {user: unknown to the first, with: {key: "us:1"}, answer: NOPERM}
+  - {user: unknown to the first, with: {limit: nosuch}, answer: ERR}
+  - {user: unknown to the first, with: {limit: nosuch, wait_ms: 600000}, answer: ERR}
 
 # Pauses of one new key, in this order, with a `max_pause` of an hour: the minutes asked for, and for which it is then paused.
 pauses: [[10, 10], [5, 10], [20, 20], [600, 60]]

@@ -11,6 +11,7 @@ from nodes import HOST, PATIENCE
 
 CHARGING = (b"BRIGADE.ACQUIRE", b"CL.THROTTLE")
 INSTEAD = {"unavailable": b"-UNAVAILABLE no leader\r\n", "rejected": b"-ERR no such limit\r\n",
+           "behind": b"-ERR no such limit\r\n",
            "full queue": b"-UNAVAILABLE too many requests wait for this limit: this is not charged, ask another node (limit wait-slots)\r\n"}
 
 
@@ -21,7 +22,8 @@ class Fault:
     place of the answer. uncertain: the answer is replaced by -UNCERTAIN. crash: the relay ends, and the request never arrives.
     late crash: the relay ends in place of the answer. late loss: the connection is closed at release(), in place of the answer.
     dropped: the connection is closed, and the request never arrives. unavailable, rejected: the relays answer -UNAVAILABLE or
-    -ERR by themselves, the first until release(). frozen: the relay answers nothing more until release(), on any connection.
+    -ERR by themselves until release(). behind: one relay does the latter once, as a node that has not heard of a new limit.
+    frozen: the relay answers nothing more until release(), on any connection.
     frozen late: the same, after the node has decided. full queue: the relay answers as a node of an earlier release does.
     """
 
@@ -121,7 +123,7 @@ class Relays:
                 if kind == "dropped":
                     break
                 if kind in INSTEAD:
-                    if kind == "unavailable" and not fault.released.is_set():
+                    if kind in ("unavailable", "rejected") and not fault.released.is_set():
                         self.faults.append(fault)
                     client.sendall(INSTEAD[kind])
                     continue

@@ -52,6 +52,7 @@ class Job {
   isUnclaimed = false; // a call that was let in, but that the program may drop or ask for again
   due = 0; // infinite while it is under way
   copies = 0; // that may have arrived
+  rejectedBy = ''; // the address of a node that may be out of date
 
   /**
    * @param {number} since
@@ -275,15 +276,18 @@ class Backlog {
    * @param {Job} job
    * @param {unknown} answer
    * @param {number} now
+   * @param {string} node its address, if another one can overrule its rejection
    */
-  answered(job, answer, now) {
+  answered(job, answer, now, node = '') {
     const {code = '', text = ''} = answer instanceof Failure ? answer : {};
-    if (code === 'UNAVAILABLE') job.copies--;
+    const isDoubted = node !== '' && answer instanceof Failure && answer.mayBeOutdated && ['', node].includes(job.rejectedBy);
+    if (isDoubted) job.rejectedBy = node;
+    if (code === 'UNAVAILABLE' || isDoubted) job.copies--;
     if (answer === 'no_quota') this.#noQuota.set(job.limit, now);
     else if (typeof answer === 'string') this.#noQuota.delete(job.limit);
-    const isFinal = !(answer instanceof Silence) && !['UNAVAILABLE', 'UNCERTAIN', 'TRYAGAIN'].includes(code);
+    const isFinal = !isDoubted && !(answer instanceof Silence) && !['UNAVAILABLE', 'UNCERTAIN', 'TRYAGAIN'].includes(code);
     if (job.due === Infinity && this.#jobs.has(job.name)) { // otherwise its late answer has come meanwhile, or it was dropped
-      if (!isFinal) this.#add(job, now + REPEATED_MS);
+      if (!isFinal) this.#add(job, isDoubted ? now : now + REPEATED_MS);
       else if (['', 'CONFLICT'].includes(code)) this.#remove(job);
       else this.#drop(job, text, now);
     }

@@ -10,6 +10,7 @@ const {Courier} = require('./courier');
 const {keyWord} = require('./keys');
 const {Limits} = require('./limits');
 const {SHIPPED, asDecisions} = require('./own_acquire');
+const {Rejections} = require('./rejections');
 const {Renewal} = require('./renewals');
 const {Reports} = require('./reports');
 const {Failure, Silence, encode} = require('./resp');
@@ -322,6 +323,7 @@ class Client {
   async #ask(nodes, request, owner = undefined, attempts = []) {
     const {limit, parts, closing} = request;
     const budget = {left: (request.waitMs ?? 0) + request.timeoutMs};
+    const rejections = new Rejections();
     for (const [i, node] of nodes.entries()) {
       if (budget.left <= 0) break;
       // A request that is forwarded or retried may wait for an election: it must not hold up those sent to their owner.
@@ -336,12 +338,17 @@ class Client {
       const mayBeCharged = answer.sent || answer.code === 'UNCERTAIN';
       if (attempt && mayBeCharged) attempts.push(attempt);
       if (attempt && answer instanceof Failure) attempt.answer = answer;
+      if (rejections.note(node, answer)) {
+        if (answer.code === 'WRONGPASS' && nodes.length === 1) nodes.push(node); // a new connection to it may reach another node
+        continue;
+      }
       if (answer instanceof Silence || answer.code === 'UNAVAILABLE') {
         const isFar = answer instanceof Silence && node.isFallback && i > 0; // the nodes before it may have left too little time
         const hasWaited = closing && answer.sent && !answer.closed; // its Watch judges the node
         if (!isFar && !hasWaited) node.failedUntil = performance.now() + LEFT_ALONE_MS;
         if (answer.moves && nodes.filter((one) => one.isFallback === node.isFallback).length === 1) nodes.splice(i + 1, 0, node);
       } else if (!(answer instanceof Failure)) {
+        this.counts.failovers += rejections.overrule();
         // A node that takes a report may still be too slow to decide.
         if (request.words[0] !== 'BRIGADE.REPORT') Object.assign(node, {failedUntil: 0, trouble: ''});
         return {node, answer};
@@ -363,6 +370,8 @@ class Client {
         if (!mayGoOn || !(await this.#shareHasCrashed(limit, node, nodes[i + 1], budget))) break;
       }
     }
+    const mistake = rejections.mistake(this.nodes.length);
+    if (mistake) throw new RequestError(mistake);
     return undefined;
   }
 
@@ -382,7 +391,8 @@ class Client {
     let begun = performance.now();
     let spent = 0;
     const {isIdle} = connection;
-    if (isIdle || (connection.isNew && (once || attempt) && (hasNext || node.failedUntil > 0))) {
+    // After a rejected token, the node would decide the request as an anonymous one.
+    if (isIdle || (connection.isNew && (once || attempt) && (hasNext || node.failedUntil > 0 || this.connecting.token))) {
       const pinging = Math.max(isIdle ? (budget.left - waiting) / 2 : patience, greeting);
       const pinged = connection.ping(pinging, holds ? '' : bytes);
       const {clock} = connection;

@@ -106,7 +106,7 @@ class Courier {
     const taken = pong === 'PONG' ? this.change((backlog, now) => backlog.take(jobs, now)) : [];
     const done = await Promise.all(taken.map(async ({job, words}) => {
       const answer = await connection.ask(encode(words), within(ANSWERING_MS));
-      return this.change((backlog, now) => backlog.answered(job, answer, now));
+      return this.change((backlog, now) => backlog.answered(job, answer, now, this.#client.nodes.length > 1 ? node.address : ''));
     }));
     connection.close();
     this.#connections.delete(connection);

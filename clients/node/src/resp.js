@@ -1,6 +1,8 @@
 'use strict';
 // The Redis protocol (RESP2), as far as Brigade's answers need it. No socket.
 
+const BY_USERS_OR_LIMITS = /^(WRONGPASS|NOAUTH|NOPERM|ERR (no such limit|expected KEY|expected no |the PRIORITY))/;
+
 // An answer that begins with `-`: UNAVAILABLE, ERR and others.
 class Failure {
   constructor(text) {
@@ -10,6 +12,7 @@ class Failure {
     this.code = full ? 'UNAVAILABLE' : text.split(' ', 1)[0];
     // Its node is drained, cut off or full: another connection to the same address may lead to one that is not.
     this.moves = full || text.includes('is drained') || text.startsWith('UNAVAILABLE no rights');
+    this.mayBeOutdated = BY_USERS_OR_LIMITS.test(text); // it depends on its node's copy of the users or the limits
   }
 }
 

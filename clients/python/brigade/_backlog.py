@@ -45,6 +45,7 @@ class Job:
     name: str = dataclasses.field(default_factory=lambda: os.urandom(12).hex())
     due: float = 0.0  # infinite while it is under way
     copies: int = 0  # that may have arrived
+    rejected_by: object = None  # a node that may be out of date
     is_unclaimed: bool = False  # a call that was let in, but that the program may drop or ask for again
 
     def words(self, _now: float) -> list[object]:
@@ -193,19 +194,22 @@ class Backlog:
                 job.is_held = False
         return taken
 
-    def answered(self, job: Job, answer: object, now: float) -> bool:
-        """Returns False if the job must be repeated."""
+    def answered(self, job: Job, answer: object, now: float, node: object = None) -> bool:
+        """Returns False if the job must be repeated. `node` is given if another one can overrule its rejection."""
         code = answer.code if isinstance(answer, Failure) else None
-        if code == "UNAVAILABLE":
+        is_doubted = node is not None and isinstance(answer, Failure) and answer.may_be_outdated and job.rejected_by in (None, node)
+        if is_doubted:
+            job.rejected_by = node
+        if code == "UNAVAILABLE" or is_doubted:
             job.copies -= 1
         if answer == "no_quota":
             self._no_quota[job.limit] = now
         elif answer in ("counted", "uncounted"):
             self._no_quota.pop(job.limit, None)
-        is_final = not isinstance(answer, Silence) and code not in ("UNAVAILABLE", "UNCERTAIN", "TRYAGAIN")
+        is_final = not (is_doubted or isinstance(answer, Silence)) and code not in ("UNAVAILABLE", "UNCERTAIN", "TRYAGAIN")
         if job.due == math.inf and job.name in self._jobs:  # otherwise its late answer has come meanwhile, or it was dropped
             if not is_final:
-                self._add(job, now + REPEATED)
+                self._add(job, now if is_doubted else now + REPEATED)
             elif code in (None, "CONFLICT"):
                 self._remove(job)
             else:

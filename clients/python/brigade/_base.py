@@ -17,6 +17,7 @@ from ._courier import Courier
 from ._keys import key_bytes
 from ._limits import Limits
 from ._outcomes import OVERLOADED
+from ._rejections import Rejections
 from ._reports import Reports
 from ._requests import WATCHING, Ask, Charge, Part, Silence
 from ._resp import Failure
@@ -471,7 +472,7 @@ class BaseClient:
         unless it waits.
         `attempts` gets those of an acquire that may have arrived, but were not decided."""
         left = request.wait + request.timeout
-        nodes = list(nodes)
+        nodes, rejections = list(nodes), Rejections()
         for i, node in enumerate(nodes):
             if left <= 0:
                 break
@@ -494,6 +495,8 @@ class BaseClient:
             elif attempt and not (isinstance(answer, Silence) and answer.sent):
                 attempts.pop()
             if not isinstance(answer, (Silence, Failure)):
+                if overruled := rejections.overrule():
+                    self._count("failovers", overruled)
                 if request.words[0] != "BRIGADE.REPORT":  # a node that takes a report may still be too slow to decide
                     node.failed_until, node.trouble = 0.0, ""
                 return node, answer
@@ -506,6 +509,10 @@ class BaseClient:
             # More is the time of a program that was busy.
             allowed = ask.answering if not silent or answer.sent else ask.pinging if answer.was_idle else ask.connecting
             left -= min(time.monotonic() - begun, allowed)
+            if rejections.note(node, answer):
+                if answer.code == "WRONGPASS" and len(nodes) == 1:  # a new connection to the only address may reach another node
+                    nodes.append(node)
+                continue
             if silent or answer.code == "UNAVAILABLE":
                 is_far = silent and node.is_fallback and i  # the nodes before it may have left too little time
                 has_waited = silent and request.goes_on and answer.sent and not answer.closed  # its Watch judges the node
@@ -530,6 +537,8 @@ class BaseClient:
                 if not (may_go_on and (yield from self._share_has_crashed(request.limit, node, nodes[i + 1], left / 3))):
                     break
                 left -= min(time.monotonic() - begun, 2 * left / 3)
+        if mistake := rejections.mistake(len(self._nodes)):
+            raise RequestError(mistake)
         return None, None
 
     def _try(self, node, request, left, has_next, batch, attempt):
@@ -539,14 +548,15 @@ class BaseClient:
         greeting = min(waiting / 4, WATCHING)  # many calls that wait may open their connections at once
         words, is_watched = request.words, request.wait > 0 and len(self._nodes) > 1
         route = request.limit if self._routes and not node.is_fallback and self._routes.begin_query(request.limit, node, now) else None
-        charge = None
+        # After a rejected token, the node would decide the request as an anonymous one.
+        charge, checks_new = None, has_next or node.failed_until > 0 or bool(self._token)
         if attempt:
             words = words + ["SLOT", attempt.name] * attempt.names_slot + ["CALL", attempt.name] * attempt.is_named
-            charge = Charge(has_next or node.failed_until > 0, functools.partial(self._hear, node, attempt), request.holds,
+            charge = Charge(checks_new, functools.partial(self._hear, node, attempt), request.holds,
                             self._serves(request),
                             lambda: (self._surely_serves(request) or attempt.is_claimed) and not (is_watched and node.watch.has_lost(now)))
         elif request.once:
-            charge = Charge(has_next or node.failed_until > 0, None, False, False)
+            charge = Charge(checks_new, None, False, False)
         return Ask(node, words, max(patience, greeting), left if request.once else waiting + patience, request.wait > 0, route, batch,
                    charge, pinging=max((left - waiting) / 2, greeting), wait=waiting if request.wait else None,
                    is_lost=functools.partial(node.watch.poll, now, self._spawn) if is_watched else None)

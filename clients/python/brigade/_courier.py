@@ -115,8 +115,9 @@ class Courier:
             while connection.unanswered:
                 answers.append(connection.receive(clock, answered))
         answers += [Silence(sent=True, closed=True)] * (len(taken) - len(answers))
+        one_of_several = node if len(self._nodes) > 1 else None
         with self.backlog() as backlog:
-            return sum(backlog.answered(job, answer, time.monotonic()) for (job, _), answer in zip(taken, answers, strict=True))
+            return sum(backlog.answered(job, answer, time.monotonic(), one_of_several) for (job, _), answer in zip(taken, answers, strict=True))
 
 
 @atexit.register

@@ -35,7 +35,7 @@ class Part(typing.NamedTuple):
 
 class Charge(typing.NamedTuple):
     """A request that takes something, so a connection must not send it again."""
-    checks_new: bool  # a new connection must answer a PING first, too: there is still time to ask another node
+    checks_new: bool  # a new connection must answer a PING first, too: there is still time to ask another node, or it has a token
     late: Callable[[object], None] | None  # is given the answer that nobody waited for, or a Silence if it never came
     holds: bool  # its answer may call for a settlement
     serves: bool  # its call is let in if no answer comes

@@ -1,5 +1,8 @@
 """The Redis protocol (RESP2), as far as Brigade's answers need it. No socket."""
 
+BY_USERS_OR_LIMITS = ("WRONGPASS", "NOAUTH", "NOPERM", "ERR no such limit", "ERR expected KEY", "ERR expected no ", "ERR the PRIORITY")
+
+
 class Failure(str):
     """An answer that begins with `-`: UNAVAILABLE, ERR and others."""
 
@@ -12,6 +15,11 @@ class Failure(str):
     def moves(self):
         """Its node is drained, cut off or full: another connection to the same address may lead to one that is not."""
         return "is drained" in self or self.startswith("UNAVAILABLE no rights") or self == "ERR max number of clients reached"
+
+    @property
+    def may_be_outdated(self):
+        """It depends on its node's copy of the users or the limits."""
+        return self.startswith(BY_USERS_OR_LIMITS)
 
 
 def encode(words):

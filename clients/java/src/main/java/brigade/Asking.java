@@ -8,6 +8,7 @@ import brigade.Resp.Failure;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
@@ -37,6 +38,7 @@ final class Asking<T> {
     private long backOff = BACK_OFF;
     private long lingersUntil;
     private Attempt undecided; // the latest that may have arrived
+    private Rejections rejections = new Rejections(); // of this round
     private Command<T> command;
     private long ends;
     private int at;
@@ -67,6 +69,11 @@ final class Asking<T> {
     }
 
     private void next() {
+        Optional<Failure> mistake = at == nodes.size() || now() >= ends ? rejections.mistake(cluster.size()) : Optional.empty();
+        if (mistake.isPresent()) {
+            fail(mistake.get().exception());
+            return;
+        }
         if (at == nodes.size() && goesOn() && waitLeft() > 0) {
             nextRound(Math.min(ThreadLocalRandom.current().nextLong(backOff / 2, backOff), waitLeft())); // the last begins as the wait ends
             return;
@@ -107,6 +114,7 @@ final class Asking<T> {
         Background.after(sleep, () -> CompletableFuture.runAsync(() -> {
             nodes.clear();
             nodes.addAll(cluster.inOrder(node -> false, false));
+            rejections = new Rejections();
             at = 0;
             next();
         }, Background.THREADS).exceptionally(this::fail));
@@ -126,7 +134,8 @@ final class Asking<T> {
         Connection connection = node.connection(turn.patience(), waits);
         boolean isIdle = connection.isIdle();
         boolean takes = command.effect().once() || turn.attempt() != null;
-        if (!isIdle && !(takes && connection.isNew() && (hasNext() || node.failedUntil() != 0))) {
+        // After a rejected token, the node would decide the request as an anonymous one.
+        if (!isIdle && !(takes && connection.isNew() && (hasNext() || node.failedUntil() != 0 || cluster.options().token() != null))) {
             return sendOn(connection, turn);
         }
         long greeting = Math.min(turn.waiting() / 4, Watch.WATCHING); // many calls that wait may open their connections at once
@@ -167,7 +176,7 @@ final class Asking<T> {
                         told -> cluster.hear(turn.node(), attempt, told));
         cluster.fetchRoute(connection, turn.node(), command.target().limit(), turn.patience());
         Connection.Sent sent = connection.send(words, late);
-        if (waits() && cluster.hasSeveralNodes()) {
+        if (waits() && cluster.size() > 1) {
             turn.node().watch().follow(sent, now());
         }
         return await(sent, effect.once() ? ends - now() : waiting + turn.patience());
@@ -190,10 +199,17 @@ final class Asking<T> {
             giveUp(false);
             undecided = told instanceof Silence ? turn.attempt() : turn.attempt().answered(told);
         }
-        if (told instanceof Failure failure) {
+        if (rejections.note(node, told)) {
+            if (((Failure) told).code().equals("WRONGPASS") && nodes.size() == 1) {
+                askAgainIfAlone(node);
+            }
+            at++;
+            next();
+        } else if (told instanceof Failure failure) {
             node.setTrouble(failure.text());
             judgeFailure(turn, failure);
         } else if (!(told instanceof Silence silence)) {
+            rejections.overrule(cluster);
             if (!command.words().get(0).equals("BRIGADE.REPORT")) { // a node that takes a report may still be too slow to decide
                 node.setFailed(false);
                 node.setTrouble(null);

@@ -123,23 +123,24 @@ final class Backlog {
     }
 
     /** Returns false if the job must be repeated. */
-    boolean answered(Job job, Object answer, long now) {
+    boolean answered(Job job, Object answer, long now, Node node, boolean hasOthers) {
         String code = answer instanceof Failure failure ? failure.code() : "";
         String text = answer instanceof Failure failure ? failure.text() : "";
-        if (code.equals("UNAVAILABLE")) {
+        boolean isDoubted = hasOthers && answer instanceof Failure failure && failure.mayBeOutdated() && job.noteRejected(node);
+        if (code.equals("UNAVAILABLE") || isDoubted) {
             job.noteNotArrived();
         } else if ("no_quota".equals(answer)) {
             noQuota.put(job.limit(), now);
         } else if (answer instanceof String) {
             noQuota.remove(job.limit());
         }
-        boolean isFinal = !(answer instanceof Silence || answer == Connection.UNSENT
+        boolean isFinal = !(isDoubted || answer instanceof Silence || answer == Connection.UNSENT
                 || List.of("UNAVAILABLE", "UNCERTAIN", "TRYAGAIN").contains(code));
         if (!job.isUnderWay() || jobs.get(job.name()) != job) { // its late answer has come meanwhile, or it was dropped
             return isFinal;
         }
         if (!isFinal) {
-            add(job, now + REPEATED);
+            add(job, isDoubted ? now : now + REPEATED);
         } else if (code.isEmpty() || code.equals("CONFLICT")) {
             remove(job);
         } else {

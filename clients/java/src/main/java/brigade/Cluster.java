@@ -83,8 +83,8 @@ final class Cluster {
         failovers.incrementAndGet();
     }
 
-    boolean hasSeveralNodes() {
-        return nodes.size() > 1;
+    int size() {
+        return nodes.size();
     }
 
     /** Changes whenever closing ends the calls that wait. */

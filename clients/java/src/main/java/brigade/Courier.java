@@ -144,7 +144,7 @@ final class Courier {
         int done = 0;
         for (Map.Entry<Job, CompletableFuture<Object>> sent : answers.entrySet()) {
             Object answer = sent.getValue().join();
-            done += with(false, lent -> lent.answered(sent.getKey(), answer, now())) ? 1 : 0;
+            done += with(false, lent -> lent.answered(sent.getKey(), answer, now(), node, nodes.size() > 1)) ? 1 : 0;
         }
         connection.close(false);
         return connection.isClosedByNode() && !connection.isOpen() ? REFUSED : done;

@@ -36,6 +36,7 @@ final class Job {
     private Outcome outcome = Outcome.IGNORE;
     private long due;
     private int copies; // that may have arrived
+    private Node rejectedBy; // it may be out of date
 
     Job(List<String> command, long now) {
         this.name = UUID.randomUUID().toString();
@@ -153,6 +154,13 @@ final class Job {
         due = UNDER_WAY;
         isHeld = false;
         copies++;
+    }
+
+    /** Returns whether no other node has rejected it. */
+    boolean noteRejected(Node node) {
+        boolean isAlone = rejectedBy == null || rejectedBy == node;
+        rejectedBy = node;
+        return isAlone;
     }
 
     void noteNotArrived() {

@@ -9,10 +9,13 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 
 /** The Redis protocol (RESP2), as far as Brigade's answers need it. */
 final class Resp {
     private static final String FULL = "ERR max number of clients reached";
+    private static final Pattern BY_USERS_OR_LIMITS =
+            Pattern.compile("WRONGPASS|NOAUTH|NOPERM|ERR (no such limit|expected KEY|expected no |the PRIORITY)");
     private static final Failure FOREIGN =
             new Failure("ERR this is not the Redis protocol: expected the address that the node has for --redis");
 
@@ -22,6 +25,11 @@ final class Resp {
         boolean moves() {
             return text.equals(FULL) || text.startsWith("UNAVAILABLE no rights")
                     || text.startsWith("UNAVAILABLE") && text.contains("is drained");
+        }
+
+        /** Whether it depends on its node's copy of the users or the limits. */
+        boolean mayBeOutdated() {
+            return BY_USERS_OR_LIMITS.matcher(text).lookingAt();
         }
 
         String code() {
