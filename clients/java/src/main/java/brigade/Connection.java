@@ -149,14 +149,14 @@ final class Connection {
                 node.setOpeningTook(now() - begun);
             }
         });
-        node.lookUp().thenAcceptAsync(address -> connection.read(address, node.isFallback(), options, opening), Background.THREADS);
+        node.lookUp().thenAcceptAsync(addresses -> connection.read(addresses, node.isFallback(), options, opening), Background.THREADS);
         return connection;
     }
 
-    private void read(InetSocketAddress address, boolean isRemote, Options options, long patience) {
+    private void read(List<InetSocketAddress> addresses, boolean isRemote, Options options, long patience) {
         boolean byNode = false;
         try {
-            InputStream in = link.open(address, options.tls(), patience);
+            InputStream in = link.open(addresses, options.tls(), patience);
             sendWhatWaits(options.token(), isRemote);
             for (boolean isUseful = true; isUseful;) {
                 isUseful = receive(Resp.decode(in));

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.util.List;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
@@ -15,16 +16,19 @@ import jdk.net.ExtendedSocketOptions;
 final class Link {
     // Seconds after which TCP probes an idle connection, so that gateways remember it.
     private static final int KEEPALIVE = 30;
+    // Milliseconds after which the next address of a name is tried.
+    private static final int NEXT_ADDRESS = 250;
 
-    private final Socket plain = new Socket();
     private final ByteArrayOutputStream queued = new ByteArrayOutputStream();
+    private volatile Socket plain = new Socket();
+    private volatile boolean isClosed;
     private Socket socket; // null until it is open
     private boolean isWriting;
     private boolean endsSending;
 
-    InputStream open(InetSocketAddress address, SSLContext tls, long patience) throws IOException {
+    InputStream open(List<InetSocketAddress> addresses, SSLContext tls, long patience) throws IOException {
         int millis = (int) Math.min(Integer.MAX_VALUE, patience / Background.MILLISECOND + 1);
-        plain.connect(address, millis);
+        InetSocketAddress address = connect(addresses, millis);
         plain.setTcpNoDelay(true);
         plain.setKeepAlive(true);
         if (plain.supportedOptions().contains(ExtendedSocketOptions.TCP_KEEPIDLE)) {
@@ -43,6 +47,26 @@ final class Link {
             socket = opened;
         }
         return new BufferedInputStream(opened.getInputStream());
+    }
+
+    /** Returns the first address that takes the connection. */
+    private InetSocketAddress connect(List<InetSocketAddress> addresses, int millis) throws IOException {
+        for (int i = 0;; i++) {
+            boolean isLast = i + 1 == addresses.size();
+            try {
+                plain.connect(addresses.get(i), isLast ? millis : NEXT_ADDRESS);
+                return addresses.get(i);
+            } catch (IOException e) {
+                if (isLast) {
+                    throw e;
+                }
+                plain.close();
+                plain = new Socket();
+                if (isClosed) {
+                    throw e;
+                }
+            }
+        }
     }
 
     synchronized void queue(byte[] bytes) {
@@ -95,6 +119,7 @@ final class Link {
 
     /** Closes the socket below TLS, because a TLS socket would wait for its writer. */
     void close() {
+        isClosed = true;
         try {
             plain.close();
         } catch (IOException e) {

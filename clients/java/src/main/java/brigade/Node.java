@@ -3,8 +3,11 @@ package brigade;
 import static brigade.Background.SECOND;
 import static brigade.Background.now;
 
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Matcher;
@@ -30,7 +33,7 @@ final class Node {
     private final Node remote;
     private final List<Connection> connections = new ArrayList<>();
     private final Watch watch = new Watch(this);
-    private CompletableFuture<InetSocketAddress> lookup;
+    private CompletableFuture<List<InetSocketAddress>> lookup;
     private volatile long failedUntil; // 0: it answered last time
     private volatile String trouble; // why it last gave no decision, or null
     private volatile long openingTook; // for its latest connection
@@ -68,11 +71,19 @@ final class Node {
     }
 
     /** Connections share a lookup, so that a name server that hangs holds one thread. */
-    synchronized CompletableFuture<InetSocketAddress> lookUp() {
+    synchronized CompletableFuture<List<InetSocketAddress>> lookUp() {
         if (lookup == null || lookup.isDone()) {
-            lookup = CompletableFuture.supplyAsync(() -> new InetSocketAddress(host, port), Background.THREADS);
+            lookup = CompletableFuture.supplyAsync(this::resolve, Background.THREADS);
         }
         return lookup;
+    }
+
+    private List<InetSocketAddress> resolve() {
+        try {
+            return Arrays.stream(InetAddress.getAllByName(host)).map(one -> new InetSocketAddress(one, port)).toList();
+        } catch (UnknownHostException e) {
+            return List.of(InetSocketAddress.createUnresolved(host, port)); // connecting to it tells the cause
+        }
     }
 
     long failedUntil() {
