@@ -183,6 +183,15 @@ skips:
   /static/../answer?status=200: []
   /static/%2e%2e/answer?status=200: []
 
+# Each limit of a shop has a `skip` of its own: `used` skips guests, `fixed` skips /unpriced/*, and `busy` skips HEAD.
+# The limits that are `asked`, and what `used` bills.
+skips of one limit:
+  - {method: GET, path: "/answer?status=200&used=30", asked: [used, fixed, busy], status: 200, billed: 30}
+  - {method: GET, path: "/answer?status=200&used=30", guest: true, asked: [fixed, busy], status: 200, billed: 0}
+  - {method: HEAD, path: "/answer?status=200&used=30", asked: [used, fixed], status: 200, billed: 30}
+  - {method: GET, path: /unpriced/a, asked: [used, busy], status: 404, billed: 0}
+  - {method: HEAD, path: /unpriced/a, guest: true, asked: [], status: 404, billed: 0}
+
 # What a request has besides a preflight's headers, so that every middleware counts it before its handler. `KEY` stands for a new key.
 no preflights:
   - {headers: {X-Api-Key: KEY}}

@@ -185,6 +185,20 @@ def test_skip_matches_as_the_router_does(shop, folder, path):
     until(is_right, "only the free handlers are skipped")
 
 
+@pytest.mark.parametrize("case", CASES["skips of one limit"], ids=lambda case: "-".join(case["asked"]))
+def test_a_limit_has_a_skip_of_its_own(shop, node, case):
+    def is_asked():
+        """Repeats if a busy machine kept the middleware from asking."""
+        key = next(KEYS)
+        asked, reply, _ = exchange(shop, case["method"], case["path"], {"X-Api-Key": key, **({"X-Guest": "1"} if "guest" in case else {})})
+        assert reply.status == case["status"] and asked in ([], [f"shop-{name}" for name in case["asked"]])
+        return len(asked) == len(case["asked"]) and key
+
+    key, bills = until(is_asked, "the limits are asked"), [int("fixed" in case["asked"]), case["billed"]]
+    until(lambda: [billed(node, limit, key) for limit in ("shop-fixed", "shop-used")] == bills, "the bill is right")
+    until(lambda: would_admit(node, "shop-busy", key), "the slot is free")
+
+
 @pytest.mark.parametrize("case", CASES["no preflights"], ids=lambda case: "-".join(case["headers"]))
 def test_a_request_that_has_more_than_a_preflight_is_counted_and_served(shop, node, case):
     key = next(KEYS)

@@ -37,6 +37,10 @@ type Limit struct {
 	Cost     func(*http.Request) float64 // nil: 1
 	Priority func(*http.Request) string
 	Reserve  bool // the handler may tell the real cost with SetUsed; a 3xx or 4xx without one is free
+
+	// What this limit does not count, as in Options.
+	Skip   []string
+	SkipIf func(*http.Request) bool
 }
 
 // Options of a middleware. Only Limits is needed.
@@ -63,7 +67,7 @@ func New(client *brigade.Client, options Options) func(http.Handler) http.Handle
 	gate := &gate{client: client, Options: options, preflights: newPreflights()}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if gate.skips(r) {
+			if skips(gate.Skip, gate.SkipIf, r) {
 				next.ServeHTTP(w, r)
 			} else {
 				gate.guard(gate.Limits, isPreflight(r), next, w, r)
@@ -81,13 +85,13 @@ type gate struct {
 	preflights *preflights
 }
 
-func (g *gate) skips(r *http.Request) bool {
-	for _, rule := range g.Skip {
+func skips(rules []string, skipIf func(*http.Request) bool, r *http.Request) bool {
+	for _, rule := range rules {
 		if isSkipped(rule, r.URL) || strings.EqualFold(rule, r.Method) {
 			return true
 		}
 	}
-	return g.SkipIf != nil && g.SkipIf(r)
+	return skipIf != nil && skipIf(r)
 }
 
 func (l Limit) keyOf(r *http.Request) string {
@@ -116,6 +120,9 @@ func (g *gate) guard(limits []Limit, exemptsKeyless bool, next http.Handler, w h
 	parts := make([]brigade.Part, 0, len(limits))
 	var exempt []Limit
 	for _, limit := range limits {
+		if skips(limit.Skip, limit.SkipIf, r) {
+			continue
+		}
 		key := limit.keyOf(r)
 		if key == noKey && exemptsKeyless {
 			exempt = append(exempt, limit)

@@ -26,4 +26,15 @@ function skips(rule, request) {
   return !/(\.|%2e){2}/i.test(paths[0]) && routed.some((path) => path.startsWith(wanted.replace(/\*+$/, '')) || `${path}/**` === wanted);
 }
 
-module.exports = {skips};
+/**
+ * @param {import('./middleware').Skip | import('./middleware').Skip[]} rules
+ * @param {any} request
+ */
+async function isSkipped(rules, request) {
+  for (const rule of Array.isArray(rules) ? rules : [rules]) {
+    if (typeof rule === 'function' ? await rule(request) : skips(rule, request)) return true;
+  }
+  return false;
+}
+
+module.exports = {isSkipped};

@@ -2,7 +2,7 @@
 // What the middlewares of all frameworks do with a request and its decision.
 const {BUSY} = require('./calls');
 const {RequestError} = require('./client');
-const {skips} = require('./exemptions');
+const {isSkipped} = require('./exemptions');
 const {Freeing} = require('./freeing');
 const {forbidsKey, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
@@ -48,7 +48,7 @@ class Gate {
     this.#client = client;
     this.#limits = limits ?? [{name: String(limit), key}];
     this.#acquire = limits ? (wanted) => client.acquireAll(wanted) : ([one]) => acquireOne(client, one);
-    this.#skip = [skip].flat();
+    this.#skip = skip;
     this.#headers = headers;
     this.#refusal = refusal;
     this.#graceMs = graceMs;
@@ -65,9 +65,7 @@ class Gate {
    * @returns {Promise<Verdict>}
    */
   async judge(request, response, raw) {
-    for (const rule of this.#skip) {
-      if (typeof rule === 'function' ? await rule(request) : skips(rule, request)) return {headers: {}};
-    }
+    if (await isSkipped(this.#skip, request)) return {headers: {}};
     /** @type {Wanted} */
     const wanted = [];
     /** @type {Limit[]} */
@@ -75,6 +73,7 @@ class Gate {
     /** @type {Limit[]} */
     const exempt = [];
     for (const limit of this.#limits) {
+      if (limit.skip && await isSkipped(limit.skip, request)) continue;
       const key = await keyOf(limit, request);
       const isExempt = key === '-' && isPreflight(request);
       (isExempt ? exempt : counting).push(limit);

@@ -10,6 +10,8 @@ export interface Limit {
   priority?: string | OfRequest<string | undefined>;
   /** The real cost, when the response has ended. `cost` is then reserved. A 3xx or 4xx without a real cost is free. */
   used?: (request: any, response: any) => number | undefined | Promise<number | undefined>;
+  /** What this limit does not count, as in the middleware's own `skip`. */
+  skip?: Skip | Skip[];
 }
 
 export type Skip = string | OfRequest<boolean>;

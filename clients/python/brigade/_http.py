@@ -31,12 +31,14 @@ SHIPPED = (BaseClient.acquire, BaseClient.acquire_all)  # before an application 
 class Limit:
     """One limit of a middleware. `key` is given the request and says who is limited, for a limit with `per: key`. `cost` and
     `priority` are values, or such functions; these three may be async. `used` is given the request when its response has
-    ended, and tells the real cost, or None; `cost` is then reserved. A 3xx or 4xx without a real cost is free."""
+    ended, and tells the real cost, or None; `cost` is then reserved. A 3xx or 4xx without a real cost is free. `skip`: what
+    this limit does not count, as in the middleware's own `skip`."""
     name: str
     key: typing.Any = None
     cost: typing.Any = 1
     priority: typing.Any = None
     used: typing.Any = None
+    skip: typing.Any = ()
 
 
 class Verdict(typing.NamedTuple):
@@ -58,7 +60,7 @@ class HttpLimit:
             raise TypeError("brigade: expected either limit and key, or limits")
         self.client, self.limit, self.key = client, limit, key
         self.limits = list(limits or [Limit(limit, key)])
-        self._skip = [skip] if isinstance(skip, str) or callable(skip) else list(skip)
+        self._skip = _rules(skip)
         self._headers, self._refusal = headers, refusal
         self._said = float("-inf")
         self._freeing = Freeing()
@@ -118,17 +120,21 @@ class HttpLimit:
 
     def _steps(self, request, *paths):
         """Yields what may have to be awaited, and is sent its result. Returns a Verdict."""
-        for rule in self._skip:
-            if (yield rule(request)) if callable(rule) else any(skips(rule, request.method, path) for path in paths):
-                return Verdict({})
-        wanted = []
+        if (yield from _is_skipped(self._skip, request, paths)):
+            return Verdict({})
+        counting, wanted = [], []
         for limit in self.limits:
+            if limit.skip and (yield from _is_skipped(_rules(limit.skip), request, paths)):
+                continue
+            counting.append(limit)
             key = yield (self.key_of(request) if self.limit is not None else limit.key and limit.key(request))
             key = None if key is None and not limit.key else key_bytes(key or "-") or b"-"
             cost = (yield limit.cost(request)) if callable(limit.cost) else limit.cost
             priority = (yield limit.priority(request)) if callable(limit.priority) else limit.priority
             wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
                            "reserve": limit.used is not None})
+        if not wanted:
+            return Verdict({})
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
         begun = time.monotonic()
         decisions = (yield from self._decide_patiently(wanted)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
@@ -140,7 +146,7 @@ class HttpLimit:
         is_busy = not decisions.admitted and decisions.reason == BUSY  # this server is full, not the visitor's quota
         headers = dict(decisions.headers) if self._headers and not is_busy else {}
         if decisions.admitted:
-            calls = [self._call_of(limit, asked["key"], one, request) for limit, asked, one in zip(self.limits, wanted, decisions.results)
+            calls = [self._call_of(limit, asked["key"], one, request) for limit, asked, one in zip(counting, wanted, decisions.results)
                      if one.reservation is not None or one.wants_report or getattr(one, "call", None)]
             # A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
             if calls and all(getattr(one, "source", None) == "local" for one in decisions.results):
@@ -229,6 +235,17 @@ class _Pause:
 
 class _Rejected(Decisions):
     """Lets a request pass for which the client has raised RequestError."""
+
+
+def _rules(skip):
+    return [skip] if isinstance(skip, str) or callable(skip) else list(skip)
+
+
+def _is_skipped(rules, request, paths):
+    for rule in rules:
+        if (yield rule(request)) if callable(rule) else any(skips(rule, request.method, path) for path in paths):
+            return True
+    return False
 
 
 def _has_own(client, name):

@@ -30,8 +30,10 @@ public final class Shop extends HttpServlet {
     public static void main(String[] arguments) throws Exception {
         Client client = new Client(arguments[1], Options.DEFAULT.timeoutMs(Long.parseLong(arguments[2])));
         Function<HttpServletRequest, String> key = request -> request.getHeader("X-Api-Key");
-        List<Limit> limits = List.of(Limit.of("shop-used").key(key).cost(request -> 100).reserve(true), Limit.of("shop-fixed").key(key),
-                Limit.of("shop-busy").key(request -> Objects.toString(request.getHeader("X-Visitor"), key.apply(request))));
+        List<Limit> limits = List.of(
+                Limit.of("shop-used").key(key).cost(request -> 100).reserve(true).skip(request -> request.getHeader("X-Guest") != null),
+                Limit.of("shop-fixed").key(key).skip(List.of("/unpriced/*")),
+                Limit.of("shop-busy").key(request -> Objects.toString(request.getHeader("X-Visitor"), key.apply(request))).skip(List.of("HEAD")));
         FilterDef filter = new FilterDef();
         filter.setFilterName("brigade");
         String only = System.getenv("ONLY");

@@ -89,8 +89,9 @@ func main() {
 	key := func(r *http.Request) string { return r.Header.Get("X-Api-Key") }
 	visitor := func(r *http.Request) string { return r.Header.Get("X-Visitor") + key(r) }
 	limits := []brigadehttp.Limit{
-		{Name: "shop-used", Key: key, Cost: func(*http.Request) float64 { return 100 }, Reserve: true},
-		{Name: "shop-fixed", Key: key}, {Name: "shop-busy", Key: visitor}}
+		{Name: "shop-used", Key: key, Cost: func(*http.Request) float64 { return 100 }, Reserve: true,
+			SkipIf: func(r *http.Request) bool { return r.Header.Get("X-Guest") != "" }},
+		{Name: "shop-fixed", Key: key, Skip: []string{"/unpriced/*"}}, {Name: "shop-busy", Key: visitor, Skip: []string{"HEAD"}}}
 	if only := os.Getenv("ONLY"); only != "" {
 		limits = []brigadehttp.Limit{{Name: only}}
 	}

@@ -7,8 +7,9 @@ const {Client} = require('../../../clients/node');
 const [framework, port, nodes, timeoutMs] = process.argv.slice(2);
 const {rateLimit} = require(`../../../clients/node/src/${framework}`);
 const key = (request) => request.headers['x-api-key'];
-const limits = [{name: 'shop-used', key, cost: 100, used: (request) => request.used}, {name: 'shop-fixed', key},
-  {name: 'shop-busy', key: (request) => request.headers['x-visitor'] ?? key(request)}];
+const limits = [{name: 'shop-used', key, cost: 100, used: (request) => request.used, skip: async ({headers}) => 'x-guest' in headers},
+  {name: 'shop-fixed', key, skip: ['/unpriced/*']},
+  {name: 'shop-busy', key: (request) => request.headers['x-visitor'] ?? key(request), skip: 'HEAD'}];
 const limited = rateLimit({client: new Client(nodes, {timeoutMs: Number(timeoutMs)}), skip: ['/health', '/static/**'], graceMs: 600_000,
   refusal: (request, {reason}) => request.headers['x-own-refusal'] && `own ${reason}`,
   ...(process.env.ONLY ? {limit: process.env.ONLY} : {limits})});

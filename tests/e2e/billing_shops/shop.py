@@ -16,8 +16,11 @@ def options(kind, used):
     def customer(request):
         return request.headers.get("x-api-key")
 
-    limits = [Limit("shop-used", customer, cost=100, used=used), Limit("shop-fixed", customer),
-              Limit("shop-busy", lambda request: request.headers.get("x-visitor") or customer(request))]
+    def is_guest(request):
+        return "x-guest" in request.headers
+
+    limits = [Limit("shop-used", customer, cost=100, used=used, skip=is_guest), Limit("shop-fixed", customer, skip=["/unpriced/*"]),
+              Limit("shop-busy", lambda request: request.headers.get("x-visitor") or customer(request), skip="HEAD")]
     return {"client": kind(nodes, timeout_ms=int(timeout_ms)), "skip": ["/health", "/static/**"],
             "refusal": lambda request, told: request.headers.get("x-own-refusal") and f"own {told.reason}",
             **({"limit": os.environ["ONLY"]} if os.environ["ONLY"] else {"limits": limits})}

@@ -5,7 +5,9 @@ import brigade.Visitors;
 import jakarta.servlet.ServletRequestWrapper;
 import jakarta.servlet.http.HttpServletRequest;
 import java.util.Collections;
+import java.util.List;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.ToDoubleFunction;
 
 /**
@@ -16,17 +18,23 @@ import java.util.function.ToDoubleFunction;
  * @param cost of a request
  * @param priority of a request; it may return null
  * @param reserve whether the handler may tell the real cost with {@link RateLimitFilter#setUsed}; a 3xx or 4xx without one is free
+ * @param skip whether this limit does not count a request
  */
 public record Limit(String name, Function<HttpServletRequest, String> key, ToDoubleFunction<HttpServletRequest> cost,
-        Function<HttpServletRequest, String> priority, boolean reserve) {
+        Function<HttpServletRequest, String> priority, boolean reserve, Predicate<HttpServletRequest> skip) {
     static final String NO_KEY = "-"; // shared by all without a key, since the limit could not count them otherwise
+
+    public Limit(String name, Function<HttpServletRequest, String> key, ToDoubleFunction<HttpServletRequest> cost,
+            Function<HttpServletRequest, String> priority, boolean reserve) {
+        this(name, key, cost, priority, reserve, request -> false);
+    }
 
     public static Limit of(String name) {
         return new Limit(name, null, request -> 1, request -> null, false);
     }
 
     public Limit key(Function<HttpServletRequest, String> value) {
-        return new Limit(name, value, cost, priority, reserve);
+        return new Limit(name, value, cost, priority, reserve, skip);
     }
 
     /** The key is the visitor's address. Wrappers of the request are ignored, since Spring's believes what the visitor wrote. */
@@ -41,15 +49,24 @@ public record Limit(String name, Function<HttpServletRequest, String> key, ToDou
     }
 
     public Limit cost(ToDoubleFunction<HttpServletRequest> value) {
-        return new Limit(name, key, value, priority, reserve);
+        return new Limit(name, key, value, priority, reserve, skip);
     }
 
     public Limit priority(Function<HttpServletRequest, String> value) {
-        return new Limit(name, key, cost, value, reserve);
+        return new Limit(name, key, cost, value, reserve, skip);
     }
 
     public Limit reserve(boolean value) {
-        return new Limit(name, key, cost, priority, value);
+        return new Limit(name, key, cost, priority, value, skip);
+    }
+
+    /** Adds what this limit does not count, as {@link RateLimitFilter#skip(List)} does for all. */
+    public Limit skip(List<String> rules) {
+        return skip(Skips.of(rules));
+    }
+
+    public Limit skip(Predicate<HttpServletRequest> rule) {
+        return new Limit(name, key, cost, priority, reserve, skip.or(rule));
     }
 
     String keyOf(HttpServletRequest request) {

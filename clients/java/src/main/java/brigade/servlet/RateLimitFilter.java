@@ -21,7 +21,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -72,19 +71,7 @@ public final class RateLimitFilter implements Filter {
 
     /** Adds what is not limited: paths within the application, such as /health or one that ends in an asterisk, and methods. */
     public RateLimitFilter skip(List<String> rules) {
-        List<String> own = new ArrayList<>();
-        for (String rule : rules) {
-            own.add(rule.replaceFirst("\\*+$", "*"));
-            if (rule.matches("/.+/\\*\\*")) { // as in Spring, it includes the folder itself
-                own.add(rule.substring(0, rule.lastIndexOf('/')));
-            }
-        }
-        for (String rule : own) {
-            if (!rule.matches("/[^*]*\\*?|(?i:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|TRACE|CONNECT)|[A-Z-]+")) {
-                throw new IllegalArgumentException("expected a method, or a path that begins with / and may end in *: " + rule);
-            }
-        }
-        return skip(request -> own.stream().anyMatch(rule -> matches(rule, request)));
+        return skip(Skips.of(rules));
     }
 
     public RateLimitFilter skip(Predicate<HttpServletRequest> rule) {
@@ -122,6 +109,9 @@ public final class RateLimitFilter implements Filter {
         List<Request> requests = new ArrayList<>();
         List<Limit> exempt = new ArrayList<>();
         for (Limit limit : asked) {
+            if (limit.skip().test(request)) {
+                continue;
+            }
             String key = limit.keyOf(request);
             if (Limit.NO_KEY.equals(key) && exemptsKeyless) {
                 exempt.add(limit);
@@ -256,16 +246,5 @@ public final class RateLimitFilter implements Filter {
             String names = String.join(", ", limits.stream().map(Limit::name).toList());
             System.getLogger("brigade").log(System.Logger.Level.ERROR, "limit " + names + ": " + what);
         }
-    }
-
-    /** Containers route by the normalised path and Spring by the path as it was sent, so both must match. */
-    private static boolean matches(String rule, HttpServletRequest request) {
-        if (!rule.startsWith("/")) {
-            return rule.equalsIgnoreCase(request.getMethod());
-        }
-        String sent = request.getRequestURI().substring(request.getContextPath().length());
-        String normalised = request.getServletPath() + Objects.toString(request.getPathInfo(), "");
-        String start = rule.substring(0, rule.length() - 1);
-        return rule.endsWith("*") ? sent.startsWith(start) && normalised.startsWith(start) : sent.equals(rule) && normalised.equals(rule);
     }
 }

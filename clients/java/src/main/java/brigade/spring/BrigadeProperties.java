@@ -30,7 +30,8 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
         }
     }
 
-    record OneLimit(String name, String key, @DefaultValue("1") double cost, String priority, boolean reserve) {
+    record OneLimit(String name, String key, @DefaultValue("1") double cost, String priority, boolean reserve,
+            @DefaultValue List<String> skip) {
         private static final String HEADER = "header:";
 
         OneLimit {
@@ -40,7 +41,7 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
         }
 
         Limit asLimit(Visitors visitors) {
-            Limit limit = Limit.of(name).cost(request -> cost).reserve(reserve)
+            Limit limit = Limit.of(name).cost(request -> cost).reserve(reserve).skip(skip)
                     .priority(request -> isHeader(priority) ? request.getHeader(headerOf(priority)) : priority);
             if (key == null) {
                 return limit;
