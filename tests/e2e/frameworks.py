@@ -8,6 +8,7 @@ from skips import skip_part
 
 INSTALLED = {"python": (LIBRARIES / "python").exists(), "node": (LIBRARIES / "node_modules").exists(),
              "go": bool(shutil.which("go")), "go-redis": (LIBRARIES / "go-redis").exists(), "java": java_programs.is_installed()}
+INSTALLED["functions"] = INSTALLED["python"] and INSTALLED["node"]
 REASON = "its language or libraries are not installed: run scripts/setup frameworks"
 
 

@@ -70,12 +70,12 @@ def folder(request, tmp_path_factory):
 
 
 @contextlib.contextmanager
-def open_shop(folder, nodes, timeout_ms, only=""):
+def open_shop(folder, nodes, timeout_ms, only="", **environment):
     """Its port, and the relays through which it asks. `only` names a limit without keys that replaces the others."""
     (port,) = free_ports(1)
     command = [*command_of(folder.name, folder), str(port)]
     with contextlib.closing(Relays([one.redis for one in nodes])) as relays, (folder / "log").open("w") as log, \
-            subprocess.Popen([*command, ",".join(relays.addresses), str(timeout_ms)], cwd=folder, env={**ENVIRONMENT, "ONLY": only},
+            subprocess.Popen([*command, ",".join(relays.addresses), str(timeout_ms)], cwd=folder, env={**ENVIRONMENT, "ONLY": only, **environment},
                              stderr=log) as process:
         try:
             until(lambda: answers(port, "/health"), f"{folder.name} is up")

@@ -9,6 +9,7 @@ import (
 	"io"
 	"log"
 	"net/http"
+	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -51,6 +52,9 @@ type Options struct {
 	NoHeaders bool // responses get no RateLimit and RateLimit-Policy
 	// Refusal returns the body of a refusal: a string, or what JSON can hold. nil: the usual one.
 	Refusal func(*http.Request, brigade.Decisions) any
+	// Serverless: the process may be frozen once it has answered, so the middleware returns only after its settlements.
+	// It is always on in AWS Lambda.
+	Serverless bool
 }
 
 // RateLimit asks the limit before each request. key is given the request and says who is limited, for a limit with
@@ -64,6 +68,7 @@ func New(client *brigade.Client, options Options) func(http.Handler) http.Handle
 	if len(options.Limits) == 0 {
 		panic("brigadehttp: expected at least one limit")
 	}
+	options.Serverless = options.Serverless || os.Getenv("AWS_LAMBDA_FUNCTION_NAME") != ""
 	gate := &gate{client: client, Options: options, preflights: newPreflights()}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -28,8 +28,12 @@ func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http
 			} else if parts[i].Reserve && response.status >= 300 && response.status < 500 { // a router may have answered
 				one.Used(0)
 			}
-			if settled := one.End(outcome); one != nil && parts[i].Key != "" {
+			settled := one.End(outcome)
+			if one != nil && parts[i].Key != "" {
 				g.freeing.note(parts[i], settled)
+			}
+			if g.Serverless {
+				defer func() { <-settled }() // once all have begun
 			}
 		}
 	}()

@@ -34,6 +34,7 @@ class Gate {
   #headers;
   #refusal;
   #graceMs;
+  #serverless;
   #names;
   #freeing = new Freeing();
   #preflights;
@@ -41,7 +42,7 @@ class Gate {
   #warning = new RareWarning();
 
   /** @param {import('./middleware').Options} options */
-  constructor({client, limit, key, limits, skip = [], headers = true, refusal, graceMs = 2000, ...others}) {
+  constructor({client, limit, key, limits, skip = [], headers = true, refusal, graceMs = 2000, serverless = false, ...others}) {
     if ((limit === undefined) === !limits?.length || (limits && key)) {
       throw new TypeError('brigade: expected either limit and key, or limits');
     }
@@ -52,6 +53,7 @@ class Gate {
     this.#headers = headers;
     this.#refusal = refusal;
     this.#graceMs = graceMs;
+    this.#serverless = serverless || Boolean(process.env.AWS_LAMBDA_FUNCTION_NAME);
     this.#names = this.#limits.map(({name}) => name).join(', ');
     this.#warnings = new Warnings(`rateLimit (${this.#names})`);
     this.#warnings.ignored(others);
@@ -136,9 +138,10 @@ class Gate {
           const outcome = response.getHeader?.('Brigade-Reason') === BUSY ? 'ignore' : seen; // the 503 of a later limiter
           const settlement = this.#used(counting[i], request, response, raw.statusCode).then((used) => end?.(outcome, used));
           if (wanted[i].key && decisions.results[i].reservation) this.#freeing.note(wanted[i], settlement);
+          await settlement;
         },
       }));
-      watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses}, watchers);
+      watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses, serverless: this.#serverless}, watchers);
     }
     return {headers};
   }

@@ -29,4 +29,6 @@ export interface Options {
   refusal?: (request: any, decisions: Decisions) => unknown;
   /** How long a handler whose visitor has left keeps its slots without answering. */
   graceMs?: number;
+  /** The process may be frozen once it has answered, so a response ends only after its settlement. Always on in AWS Lambda. */
+  serverless?: boolean;
 }

@@ -1,30 +1,48 @@
 'use strict';
 // Finds out when and how the work for an HTTP response ends.
+const {Socket} = require('node:net');
 const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
+const {setImmediate: nextTurn} = require('node:timers/promises');
 const {outcomeOfStatus} = require('./calls');
+
+const SENT = ['headersSent', 'writableEnded'];
 
 /**
  * Calls each `end` once. A handler goes on after its visitor has left, so its request ends only when it answers. Some handlers
  * notice the visitor's leaving and never answer: their request ends after `graceMs`. A stream that was piped never ends
- * either, so once an answer has begun, only a limit that `needsCost` waits.
+ * either, so once an answer has begun, only a limit that `needsCost` waits. A `serverless` process may be frozen once it has
+ * answered, so its response ends only after each `end` has resolved.
  * @param {import('node:http').ServerResponse} res
- * @param {{graceMs: number, overloaded: number[]}} settings
+ * @param {{graceMs: number, overloaded: number[], serverless: boolean}} settings
  * @param {{end: import('./calls').End, needsCost: boolean}[]} watchers
  */
-function watchResponse(res, {graceMs, overloaded}, watchers) {
+function watchResponse(res, {graceMs, overloaded, serverless}, watchers) {
   const open = new Set(watchers);
   /** @type {NodeJS.Timeout | undefined} */
   let grace;
   /** @param {import('./calls').Outcome} outcome */
   function endOnce(outcome, ending = watchers) {
     clearTimeout(grace);
-    for (const watcher of ending) if (open.delete(watcher)) watcher.end(outcome);
+    return Promise.all(ending.filter((watcher) => open.delete(watcher)).map(({end}) => end(outcome)));
   }
 
-  const {socket} = res.req;
+  /** @type {any} */
+  const socket = res.req.socket;
+  const isAdapted = !(socket instanceof Socket) && res.req.httpVersionMajor !== 2; // an adapter has made up the request
+  if (serverless || isAdapted) {
+    holdEnd(res, (isAnswered) => endOnce(isAnswered ? outcomeOfStatus(res.statusCode, false, overloaded) : 'ignore'));
+  }
+  if (isAdapted) { // Express gives up on an answer that has begun by closing the socket
+    const {destroy} = socket;
+    socket.destroy = (/** @type {unknown} */ error) => {
+      if (res.headersSent) endOnce('ignore');
+      return destroy?.call(socket, error);
+    };
+  }
+
   function closed() {
     res.off('close', closed);
-    socket.off('close', closed);
+    if (!isAdapted) socket.off('close', closed);
     if (res.writableFinished) return endOnce(outcomeOfStatus(res.statusCode, false, overloaded));
     if (res.writableEnded) return endOnce('left');
     if (res.headersSent) endOnce('left', watchers.filter(({needsCost}) => !needsCost));
@@ -41,7 +59,31 @@ function watchResponse(res, {graceMs, overloaded}, watchers) {
   if (res.destroyed || socket.destroyed) return closed();
   res.on('close', closed);
   // The response to a pipelined request has no socket before its turn, and so does not see that close.
-  if (!res.socket) socket.on('close', closed);
+  if (!res.socket && !isAdapted) socket.on('close', closed);
+}
+
+/**
+ * Holds back the end of the response until `settle` has resolved.
+ * @param {any} res a ServerResponse
+ * @param {(isAnswered: boolean) => Promise<unknown>} settle
+ */
+function holdEnd(res, settle) {
+  /** @type {Promise<unknown> | undefined} */
+  let settled;
+  for (const name of ['end', 'destroy']) {
+    const own = res[name];
+    res[name] = (/** @type {unknown[]} */ ...parts) => {
+      settled ??= nextTurn().then(() => settle(name === 'end')); // the handler may tell its cost in its next line
+      // The framework must not answer again meanwhile.
+      for (const state of SENT) Object.defineProperty(res, state, {configurable: true, value: true});
+      settled.then(() => {
+        for (const state of SENT) delete res[state];
+        res[name] = own;
+        own.apply(res, parts);
+      }).catch((error) => name === 'end' && res.destroy(error));
+      return res;
+    };
+  }
 }
 
 module.exports = {watchResponse};

@@ -40,6 +40,7 @@ class Call:
         self._client, self._limit, self._outgoing = client, limit, outgoing
         self._begun = time.monotonic()
         self._ended = False
+        self._is_serverless = False  # its process may be frozen before the backlog can settle it
         self._telling: asyncio.Task[None] | None = None
         if getattr(decision, "call", None):
             client._begin_call(decision)
@@ -90,12 +91,12 @@ def _taking_status(used: Callable[..., object]) -> Callable[[int | None], object
 
 
 def end_calls(calls: Sequence[Call], error: BaseException | None = None) -> None:
-    """Ends the calls of one request. They block its response for the client's timeout at most."""
+    """Ends the calls of one request. They block its response for the client's timeout at most, unless they are serverless."""
     begun = time.monotonic()
     for call in calls:
         call._announce_end()
     for call in calls:
-        call.end(error, since=begun)
+        call.end(error, since=None if call._is_serverless else begun)
 
 
 class _Scope:

@@ -6,6 +6,7 @@ import functools
 import json
 import logging
 import numbers
+import os
 import re
 import time
 import typing
@@ -53,15 +54,17 @@ class Verdict(typing.NamedTuple):
 class HttpLimit:
     """`limit` and `key` name one limit, and `limits` is a list of Limit. `skip`: paths such as "/health" or "/static/*", methods,
     and functions of the request. `headers`: whether responses get RateLimit and RateLimit-Policy. `refusal` is given the
-    request and the Decisions, and returns the body of a refusal: text, bytes, or what JSON can hold."""
+    request and the Decisions, and returns the body of a refusal: text, bytes, or what JSON can hold. `serverless`: the process
+    may be frozen once it has answered, so a response ends only after its settlement. It is always on in AWS Lambda."""
 
-    def __init__(self, client, limit=None, key=None, *, limits=None, skip=(), headers=True, refusal=None):
+    def __init__(self, client, limit=None, key=None, *, limits=None, skip=(), headers=True, refusal=None, serverless=False):
         if (limit is None) == (not limits) or (limits and key):
             raise TypeError("brigade: expected either limit and key, or limits")
         self.client, self.limit, self.key = client, limit, key
         self.limits = list(limits or [Limit(limit, key)])
         self._skip = _rules(skip)
         self._headers, self._refusal = headers, refusal
+        self._serverless = serverless or bool(os.environ.get("AWS_LAMBDA_FUNCTION_NAME"))
         self._said = float("-inf")
         self._freeing = Freeing()
         self._warned = set()  # quotas that were asked without a key
@@ -199,6 +202,7 @@ class HttpLimit:
         bucket = functools.partial(self._freeing.of, limit.name, key) if key and decision.reservation else None
         call = Call(self.client, limit.name, decision, outgoing=False, bucket=bucket)
         call._used = limit.used and functools.partial(self._used, limit, request)  # Call() would inspect it for each request
+        call._is_serverless = self._serverless
         return call
 
     def _used(self, limit, request, status):

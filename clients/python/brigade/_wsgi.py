@@ -1,5 +1,6 @@
 """Ends the calls of a WSGI request when its response has been sent, has failed, or has lost its visitor."""
 
+import contextlib
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
@@ -20,8 +21,11 @@ class EndsCalls:
     def __call__(self, environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
         calls: list[Call] = []
         environ[CALLS] = calls
+        has_length = False
 
         def note_status(status: str, headers: list[tuple[str, str]], *rest: Any) -> Any:
+            nonlocal has_length
+            has_length = any(name.lower() == "content-length" for name, _ in headers) if calls else False
             for call in calls:
                 call.status = int(status[:3])
                 if ("Brigade-Reason", BUSY) in headers:
@@ -35,6 +39,9 @@ class EndsCalls:
             raise
         if not calls:
             return body
+        if has_length and any(call._is_serverless for call in calls):  # its last byte would complete it before it is settled
+            with contextlib.closing(_Body(body, calls)) as chunks:
+                return list(chunks)
         return body if _is_file(body, environ) and _ends_at_close(body, calls) else _Body(body, calls)
 
 

@@ -42,18 +42,30 @@ class RateLimit(HttpLimit):
     def __init__(self, app, client, limit=None, key=None, **options):
         super().__init__(client, limit, key, **options)
         self.app = app
+        self._lifespan_recurs = False  # Mangum begins and ends it around every request
 
     async def __call__(self, scope, receive, send):
         if scope["type"] == "lifespan" and isinstance(self.client, BaseClient):
-            send = _draining(self.client, send)
+            send = self._draining(send)
         if scope["type"] != "http":
             return await self.app(scope, receive, send)
         from starlette.requests import Request
+        self._lifespan_recurs = "aws.event" in scope
         scope.setdefault("state", {})  # `used` must see the handler's, also if another middleware copies the scope
         paths = scope["path"], _routed_path(scope)
         if scope["method"] == "OPTIONS" and is_preflight(Request(scope)) and defer(self.app, scope, functools.partial(self._guard, paths)):
             return await self.app(scope, receive, send)
         return await self._guard(paths, self.app, scope, receive, send)
+
+    def _draining(self, send):
+        """uvicorn ends by its signal, which leaves out atexit."""
+        async def drain_and_send(message):
+            is_last = message["type"].startswith("lifespan.shutdown.") and not self._lifespan_recurs
+            if is_last and not (courier := self.client._own_courier()).is_idle():
+                await asyncio.to_thread(courier.drain)
+            await send(message)
+
+        return drain_and_send
 
     async def _guard(self, paths, app, scope, receive, send):
         from starlette.requests import ClientDisconnect, Request
@@ -86,6 +98,11 @@ class RateLimit(HttpLimit):
             for call in calls:
                 call.end(error)
 
+        async def ended():
+            end()
+            for call in calls:
+                await call.ended()
+
         async def watched_receive():
             nonlocal receiving
             receiving += 1
@@ -112,12 +129,15 @@ class RateLimit(HttpLimit):
                 tell("status", message["status"])
                 if message["status"] == 503 and (b"brigade-reason", BUSY.encode()) in message.get("headers", ()):
                     tell("outcome", "ignore")
+            is_last = message["type"] in ("http.response.body", "http.response.pathsend") and not message.get("more_body")
+            if is_last and self._serverless:
+                await ended()
             try:
                 await send(message)
             except OSError:
                 tell("outcome", "left")
                 raise
-            if message["type"] in ("http.response.body", "http.response.pathsend") and not message.get("more_body"):
+            if is_last:
                 end()
 
         tell("status", 500)  # what the server sends for a handler that ends without a response
@@ -129,25 +149,13 @@ class RateLimit(HttpLimit):
             end(error)
             raise
         finally:
-            end()
-            for call in calls:
-                await call.ended()
+            await ended()
 
 
 def _routed_path(scope):
     """Without the server's --root-path, and the path at which the application is mounted."""
     path, root = scope["path"], scope.get("root_path", "")
     return path[len(root):] if path.startswith(root + "/") else path
-
-
-def _draining(client, send):
-    """uvicorn ends by its signal, which leaves out atexit."""
-    async def drain_and_send(message):
-        if message["type"].startswith("lifespan.shutdown.") and not (courier := client._own_courier()).is_idle():
-            await asyncio.to_thread(courier.drain)
-        await send(message)
-
-    return drain_and_send
 
 
 def _adding(headers, send):

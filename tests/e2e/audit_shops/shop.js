@@ -1,5 +1,7 @@
 'use strict';
 // The shop of tests/e2e/audit, with Express or Fastify.
+const {writeSync} = require('node:fs');
+const {createInterface} = require('node:readline');
 const {Readable} = require('node:stream');
 const {setTimeout: sleep} = require('node:timers/promises');
 const {Client} = require('../../../clients/node/src/client');
@@ -54,4 +56,15 @@ async function serve(request, response) {
 for (const route of routes) {
   app.get(route, framework === 'fastify' ? {onRequest: limited(route)} : limited(route), serve);
 }
-app.listen({port: Number(port), host: '127.0.0.1'});
+
+// As a function of audit_functions.py.
+async function serveEvents({ADAPTER, RESULTS}) {
+  if (framework === 'express') app.use((error, req, res, next) => (res.headersSent && !req.query.unhandled ? res.end() : next(error)));
+  const handler = require(ADAPTER)(ADAPTER.startsWith('@codegenie') ? {app} : app);
+  for await (const line of createInterface(process.stdin)) {
+    writeSync(Number(RESULTS), `${JSON.stringify(await handler(JSON.parse(line), {}))}\n`);
+  }
+}
+
+if (process.env.ADAPTER) serveEvents(process.env);
+else app.listen({port: Number(port), host: '127.0.0.1'});

@@ -1,6 +1,7 @@
 """The shop of tests/e2e/audit, with FastAPI, Flask, or Django under ASGI or WSGI. Each route is an application."""
 
 import asyncio
+import json
 import os
 import sys
 import time
@@ -105,7 +106,12 @@ def with_django(route):
 
 
 apps = {route: {"fastapi": with_fastapi, "flask": with_flask}.get(framework, with_django)(route) for route in routes}
-if framework in ("fastapi", "django-asgi"):
+if "ADAPTER" in os.environ:  # as a function of audit_functions.py
+    from mangum import Mangum
+    asyncio.set_event_loop(asyncio.new_event_loop())
+    for event in map(json.loads, sys.stdin):
+        os.write(int(os.environ["RESULTS"]), f"{json.dumps(Mangum(apps[event['rawPath']])(event, None))}\n".encode())
+elif framework in ("fastapi", "django-asgi"):
     import uvicorn
     uvicorn.run(lambda scope, *rest: apps[scope["path"]](scope, *rest), port=int(port), interface="asgi3", lifespan="off",
                 log_level="critical")

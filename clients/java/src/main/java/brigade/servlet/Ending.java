@@ -11,6 +11,7 @@ import jakarta.servlet.RequestDispatcher;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -29,6 +30,7 @@ final class Ending implements AsyncListener {
     private final List<Map.Entry<Request, Running>> limits;
     private final Options options;
     private final Freeing freeing;
+    private final boolean serverless;
     private final HttpServletResponse response;
     private final Ending outer; // of a filter before this one
     private final Set<String> told = ConcurrentHashMap.newKeySet(); // the limits that have their cost
@@ -36,17 +38,19 @@ final class Ending implements AsyncListener {
     private volatile Outcome failure;
     private volatile AsyncContext context;
 
-    private Ending(List<Map.Entry<Request, Running>> limits, Options options, Freeing freeing, HttpServletResponse response, Ending outer) {
+    private Ending(List<Map.Entry<Request, Running>> limits, Options options, Freeing freeing, boolean serverless,
+            HttpServletResponse response, Ending outer) {
         this.limits = limits;
         this.options = options;
         this.freeing = freeing;
+        this.serverless = serverless;
         this.response = response;
         this.outer = outer;
     }
 
     static Ending attach(HttpServletRequest request, HttpServletResponse response, List<Map.Entry<Request, Running>> limits,
-            Options options, Freeing freeing) {
-        Ending ending = new Ending(limits, options, freeing, response, (Ending) request.getAttribute(ATTRIBUTE));
+            Options options, Freeing freeing, boolean serverless) {
+        Ending ending = new Ending(limits, options, freeing, serverless, response, (Ending) request.getAttribute(ATTRIBUTE));
         request.setAttribute(ATTRIBUTE, ending);
         return ending;
     }
@@ -119,6 +123,7 @@ final class Ending implements AsyncListener {
         }
         Outcome outcome = failure != null ? failure : options.outcomeOf(status);
         boolean isFree = status >= HttpServletResponse.SC_MULTIPLE_CHOICES && status < HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
+        List<CompletableFuture<?>> settlements = new ArrayList<>();
         for (Map.Entry<Request, Running> one : limits) {
             if (isFree && one.getKey().reserve() && !told.contains(one.getKey().limit())) { // the framework may have answered
                 one.getValue().used(0);
@@ -127,6 +132,10 @@ final class Ending implements AsyncListener {
             if (!one.getKey().key().isEmpty() && one.getValue().decision().reservation() != null) {
                 freeing.note(one.getKey(), settlement);
             }
+            settlements.add(settlement);
+        }
+        if (serverless) {
+            settlements.forEach(CompletableFuture::join);
         }
     }
 

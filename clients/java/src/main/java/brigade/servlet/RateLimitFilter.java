@@ -49,24 +49,27 @@ public final class RateLimitFilter implements Filter {
     private final Predicate<HttpServletRequest> skips;
     private final boolean headers;
     private final Refusal refusal;
+    private final boolean serverless;
     private final Freeing freeing = new Freeing();
     private final Preflights preflights = new Preflights();
     private final Set<String> warned = ConcurrentHashMap.newKeySet(); // quotas that were asked without a key
     private final AtomicLong saidAt = new AtomicLong(System.nanoTime() - SAID_AGAIN_AFTER);
 
     public RateLimitFilter(Client client, List<Limit> limits) {
-        this(client, List.copyOf(limits), request -> false, true, Refusal.PLAIN);
+        this(client, List.copyOf(limits), request -> false, true, Refusal.PLAIN, false);
         if (limits.isEmpty()) {
             throw new IllegalArgumentException("expected at least one limit");
         }
     }
 
-    private RateLimitFilter(Client client, List<Limit> limits, Predicate<HttpServletRequest> skips, boolean headers, Refusal refusal) {
+    private RateLimitFilter(Client client, List<Limit> limits, Predicate<HttpServletRequest> skips, boolean headers, Refusal refusal,
+            boolean serverless) {
         this.client = client;
         this.limits = limits;
         this.skips = skips;
         this.headers = headers;
         this.refusal = refusal;
+        this.serverless = serverless || System.getenv("AWS_LAMBDA_FUNCTION_NAME") != null;
     }
 
     /** Adds what is not limited: paths within the application, such as /health or one that ends in an asterisk, and methods. */
@@ -75,16 +78,21 @@ public final class RateLimitFilter implements Filter {
     }
 
     public RateLimitFilter skip(Predicate<HttpServletRequest> rule) {
-        return new RateLimitFilter(client, limits, skips.or(rule), headers, refusal);
+        return new RateLimitFilter(client, limits, skips.or(rule), headers, refusal, serverless);
     }
 
     /** Whether responses have RateLimit and RateLimit-Policy. */
     public RateLimitFilter headers(boolean value) {
-        return new RateLimitFilter(client, limits, skips, value, refusal);
+        return new RateLimitFilter(client, limits, skips, value, refusal, serverless);
     }
 
     public RateLimitFilter refusal(Refusal value) {
-        return new RateLimitFilter(client, limits, skips, headers, value);
+        return new RateLimitFilter(client, limits, skips, headers, value, serverless);
+    }
+
+    /** Whether the process may be frozen once it has answered, so that a request waits for its settlements. Always so in AWS Lambda. */
+    public RateLimitFilter serverless(boolean value) {
+        return new RateLimitFilter(client, limits, skips, headers, refusal, value);
     }
 
     /** Tells a request's real cost to a limit that reserves or has slots. A cost below 0 or above 1e12 is ignored. */
@@ -137,7 +145,7 @@ public final class RateLimitFilter implements Filter {
         if (decisions.results().stream().allMatch(one -> "local".equals(one.source()))) {
             running.forEach(one -> one.getValue().backdate(Duration.ofNanos(System.nanoTime() - begun)));
         }
-        Ending ending = Ending.attach(request, response, running, client.options(), freeing);
+        Ending ending = Ending.attach(request, response, running, client.options(), freeing, serverless);
         boolean endsLater = false;
         try {
             if (exempt.isEmpty()) {

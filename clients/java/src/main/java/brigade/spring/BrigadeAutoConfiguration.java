@@ -65,7 +65,7 @@ public class BrigadeAutoConfiguration {
                 throw new IllegalStateException("brigade.filter.limits needs brigade.nodes");
             });
             registration.setFilter(new RateLimitFilter(asked, wanted.asLimits()).skip(wanted.skip()).headers(wanted.headers())
-                    .refusal(refusal.getIfAvailable(() -> Refusal.PLAIN)));
+                    .serverless(wanted.serverless()).refusal(refusal.getIfAvailable(() -> Refusal.PLAIN)));
             return registration;
         }
 

@@ -15,7 +15,8 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
         String sslBundle, @DefaultValue("true") boolean routeKeys, boolean reasons, Set<Integer> overloadStatuses,
         @DefaultValue List<String> fallback, @DefaultValue Filter filter) {
     record Filter(@DefaultValue List<OneLimit> limits, @DefaultValue List<String> skip, @DefaultValue("true") boolean headers,
-            @DefaultValue("0") List<String> proxies, @DefaultValue("32") int ipv4Prefix, @DefaultValue("64") int ipv6Prefix, int order) {
+            @DefaultValue("0") List<String> proxies, @DefaultValue("32") int ipv4Prefix, @DefaultValue("64") int ipv6Prefix, int order,
+            boolean serverless) {
         boolean countsProxies() {
             return String.join(",", proxies).strip().matches("0*[1-9]\\d*");
         }
