@@ -459,6 +459,13 @@ std::vector<api::ClusterNode> Gateway::cluster_nodes() const {
   return nodes;
 }
 
+bool Gateway::all_lift_veils() const {
+  constexpr node::ClusterVersion kVeiledIdsVersion = 12;
+  return node_ != nullptr && std::ranges::all_of(node_->peers(), [](const auto& peer) {
+           return peer.second.state == "left" || peer.second.version >= kVeiledIdsVersion;
+         });
+}
+
 bool Gateway::was_replaced(const std::string& limit) const {
   constexpr base::Duration kLately = base::seconds(86'400);
   const auto found = replaced_at_.find(limit);

@@ -105,6 +105,7 @@ class Gateway final : public api::DecisionService {
   [[nodiscard]] std::uint64_t last_restore() const override {
     return node_ != nullptr ? node_->config().seed_generation : 0;
   }
+  [[nodiscard]] bool all_lift_veils() const override;
   void note_replaced(const std::string& limit) override { replaced_at_[limit] = last_.slow; }
   [[nodiscard]] bool was_replaced(const std::string& limit) const override;
   void undecided(std::string_view address, std::string_view why) override;

@@ -6,7 +6,11 @@ import subprocess
 import urllib.request
 from typing import Any
 
-from nodes import BRIGADE, cluster, until
+import pytest
+import yaml
+from held_service import would_admit
+from nodes import BRIGADE, Node, cluster, until
+from redis import Redis
 
 LIMITS = """limits:
   - {name: calm, per: key, rate: 1/d, burst: 1000}
@@ -39,3 +43,45 @@ def test_a_user_with_keys_learns_nothing_of_the_others(tmp_path: pathlib.Path) -
         (seen,) = call("/v1/usage/quota", token)["keys"]
         assert seen["key"] == "eu:1"
         assert seen["hash"] not in [key["hash"] for key in call("/v1/usage/quota")["keys"]]
+
+
+@pytest.mark.parametrize("is_old", [False, True])
+def test_the_reservations_of_a_user_with_keys_have_no_plain_hash_and_settle(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, is_old: bool) -> None:
+    """Beside older programs, which could not settle a veiled id, they stay plain."""
+    if is_old:
+        monkeypatch.setenv("BRIGADE_TEST_VERSION", "11")
+    users = tmp_path / "users.yaml"
+    users.write_text("anonymous: [operate]\nusers:\n")
+    token = subprocess.run([BRIGADE, "user", "new", "eu", users, "--may", "decide"], capture_output=True, text=True, check=True).stdout.strip()
+    limits = "limits: [{name: strict, per: key, window: year, burst: 1000, mode: strict}, {name: quota, per: key, window: year, burst: 1000}]"
+    with cluster(3, "--users", str(users), "--shards", "2", limits=limits) as nodes:
+        def post(node: Node, path: str, body: object) -> Any:
+            request = urllib.request.Request(f"http://{node.http}{path}", json.dumps(body).encode(), {"Authorization": f"Bearer {token}"})
+            with urllib.request.urlopen(request) as reply:
+                return json.load(reply)
+
+        def redis(node: Node, *words: str) -> Any:
+            with Redis(*node.redis, password=token, decode_responses=True) as client:
+                return client.execute_command(*words)
+
+        def reserve(limit: str, field: str, name: str) -> list[str]:
+            """The ids that each protocol gives, alone and among several limits."""
+            one = {"limit": limit, "key": "eu:1", "cost": 5, "reserve": True}
+            words = (limit, "KEY", "eu:1", "COST", "5", "RESERVE", field.upper())
+            return [post(nodes[0], "/v1/acquire", one | {field: f"{name}1"})["reservation"],
+                    post(nodes[0], "/v1/acquire", {"all": [one | {field: f"{name}2"}]})["results"][0]["reservation"],
+                    redis(nodes[0], "BRIGADE.ACQUIRE", *words, f"{name}3")[4],
+                    redis(nodes[0], "BRIGADE.ACQUIREALL", *words, f"{name}4")[4][0][4]]
+
+        until(lambda: all(would_admit(node, limit, "first") for node in nodes for limit in ("strict", "quota")), "the quotas are served")
+        plain = [*reserve("strict", "id", "job"), *reserve("strict", "call", "call")]
+        users.write_text(yaml.safe_dump({**(file := yaml.safe_load(users.read_text())), "users": [file["users"][0] | {"keys": ["eu:*"]}]}))
+        for node in nodes:
+            node.reread()
+        veiled = [*reserve("strict", "id", "job"), *reserve("strict", "call", "call")]  # the same calls again
+        for before, after in zip(plain, veiled, strict=True):
+            assert [before.split("-")[hashed] in after for hashed in (0, 1, 3)] == [is_old] * 3
+
+        for number, one in enumerate([*plain[::2], *veiled[1::2], *reserve("quota", "call", "call")]):
+            node = nodes[number % 3]
+            assert (post(node, "/v1/settle", {"reservation": one, "cost": 2})["refunded"] if number % 2 else redis(node, "BRIGADE.SETTLE", one, "2")[0]) == 3

@@ -154,8 +154,7 @@ void veil_hashes(AdminCall& call, const DecisionService& decisions) {
       !std::holds_alternative<node::ListUsage>(call.request)) {
     return;
   }
-  // A node without a route has not joined a cluster, and lists nothing.
-  const HashVeil veil(decisions.route({}).value_or(KeyRoute()).seed);
+  const HashVeil veil(decisions);
   veil.lift(call.request);
   call.render = [veil, render = std::move(call.render)](const node::AdminReply& reply) {
     return render(veil.cover(reply));

@@ -12,6 +12,8 @@ namespace {
 
 constexpr int kVeilRounds = 4;
 constexpr std::size_t kVeilDigits = 16;  // of half a hash
+// In the sequence of a quota's reservation: the highest bit of its shard, which no cluster needs.
+constexpr std::uint64_t kVeiledId = 0x8000;
 
 std::string veil_digits(std::uint64_t number) {
   return base::hex(number, static_cast<int>(kVeilDigits));
@@ -31,6 +33,12 @@ base::KeyHash HashVeil::permuted(base::KeyHash hash, Direction direction) const 
     }
   }
   return hash;
+}
+
+void HashVeil::permute(std::uint64_t& high, std::uint64_t& low, Direction direction) const {
+  const base::KeyHash both = permuted({.high = high, .low = low}, direction);
+  high = both.high;
+  low = both.low;
 }
 
 void HashVeil::permute_cursor(std::string& cursor, Direction direction) const {
@@ -77,6 +85,36 @@ void HashVeil::lift(node::AdminRequest& request) const {
   } else if (auto* const bans = std::get_if<node::ListBans>(&request);
              bans != nullptr && bans->query.after != base::KeyHash{}) {
     bans->query.after = permuted(bans->query.after, Direction::kLift);
+  }
+}
+
+void HashVeil::cover(node::ReservationId& id) const {
+  permute(id.node, id.boot, Direction::kCover);
+  permute(id.boot, id.secret, Direction::kCover);
+  id.sequence |= kVeiledId;
+}
+
+void HashVeil::lift(node::ReservationId& id) const {
+  permute(id.boot, id.secret, Direction::kLift);
+  permute(id.node, id.boot, Direction::kLift);
+  id.sequence &= ~kVeiledId;
+}
+
+void veil_reservation(node::ReservationId& id, std::uint64_t user, const access::Caller& caller,
+                      const DecisionService& service) {
+  if (user == 0 || !id.is_kept()) {
+    return;
+  }
+  const bool knows_seed =
+      caller.number() == user && caller.user().limits.empty() && caller.user().keys.empty();
+  if (!knows_seed && service.all_lift_veils()) {
+    HashVeil(service).cover(id);
+  }
+}
+
+void unveil_reservation(node::ReservationId& id, const DecisionService& service) {
+  if (id.is_kept() && (id.sequence & kVeiledId) != 0) {
+    HashVeil(service).lift(id);
   }
 }
 

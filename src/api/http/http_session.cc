@@ -9,6 +9,7 @@
 
 #include "api/http/admin_exchange.h"
 #include "api/http/dashboard.h"
+#include "api/http/hash_veil.h"
 #include "api/http/http_access.h"
 #include "api/http/http_acquire.h"
 #include "api/http/http_admin.h"
@@ -196,15 +197,22 @@ void HttpSession::acquire(const HttpRequest& request, Answer answer) {
     requests.back().user = parked.user;
   }
   const std::uint64_t token = next_token_++;
-  const auto decision = body->all
-                            ? service_.acquire_all(Protocol::kHttp, requests, *this, token)
+  auto decision = body->all ? service_.acquire_all(Protocol::kHttp, requests, *this, token)
                             : service_.acquire(Protocol::kHttp, requests.front(), *this, token);
   if (decision) {
-    answer(acquire_response(parked.limits, parked.all, *decision, parked.user, &service_));
+    answer(acquired(parked, *std::move(decision)));
     return;
   }
   parked.answer = std::move(answer);
   parked_.emplace(token, std::move(parked));
+}
+
+HttpResponse HttpSession::acquired(const Parked& parked, node::Decision decision) const {
+  veil_reservation(decision.reservation, parked.user, caller_, service_);
+  for (node::Decision& one : decision.each) {
+    veil_reservation(one.reservation, parked.user, caller_, service_);
+  }
+  return acquire_response(parked.limits, parked.all, decision, parked.user, &service_);
 }
 
 void HttpSession::pause(const HttpRequest& request, Answer answer) {
@@ -242,9 +250,8 @@ void HttpSession::decided(std::uint64_t token, const node::Decision& decision) {
     run_check(*parked.after_peek, parked.client, std::move(parked.answer));
     return;
   }
-  parked.answer(
-      parked.check ? checked(parked.limits, decision, *parked.check, parked.client)
-                   : acquire_response(parked.limits, parked.all, decision, parked.user, &service_));
+  parked.answer(parked.check ? checked(parked.limits, decision, *parked.check, parked.client)
+                             : acquired(parked, decision));
 }
 
 // ---- proxies ----
@@ -421,6 +428,7 @@ void HttpSession::settle(const HttpRequest& request, bool renews, Answer answer)
     return;
   }
   body->id.user = caller_.number();
+  unveil_reservation(body->id, service_);
   run_settle(*body, std::move(answer));
 }
 

@@ -79,6 +79,7 @@ class HttpSession final : public DecisionReceiver {
   std::optional<HttpResponse> claim(AcquireItem& item);
   void manage(const Routed& routed, const HttpRequest& request, Answer answer);
   void acquire(const HttpRequest& request, Answer answer);
+  [[nodiscard]] HttpResponse acquired(const Parked& parked, node::Decision decision) const;
   void pause(const HttpRequest& request, Answer answer);
   void check(const Routed& routed, const HttpRequest& request, Answer answer);
   // Why the proxy may not ask what is in check_; nullopt if it may.

@@ -8,6 +8,7 @@
 
 #include "api/call_texts.h"
 #include "api/decision_summary.h"
+#include "api/http/hash_veil.h"
 #include "api/outcome_text.h"
 #include "api/pause_answer.h"
 #include "api/redis/redis_arguments.h"
@@ -243,6 +244,7 @@ void RedisSession::settle() {
     return;
   }
   request.id.user = caller_.number();
+  unveil_reservation(request.id, service_);
   const std::uint64_t token = next_token_++;
   if (const auto settled = service_.settle(request, *this, token)) {
     reply_settle(*settled);
@@ -406,7 +408,9 @@ void RedisSession::add_decision(const node::Decision& decision, std::uint64_t us
   add_bulk(node::to_text(decision.source));
   if (decision.reservation.sequence != 0) {
     expects_settlements_ = true;
-    add_bulk(node::to_text(node::made_for(user, decision.reservation)));
+    node::ReservationId id = node::made_for(user, decision.reservation);
+    veil_reservation(id, user, caller_, service_);
+    add_bulk(node::to_text(id));
   } else {
     add_null();
   }
