@@ -254,7 +254,7 @@ paths:
         - {$ref: "#/components/parameters/remote"}
         - {name: status, in: query, description: The HTTP status of the response., schema: {type: string, default: "200"}}
         - {name: outcome, in: query, description: Wins over the status., schema: {$ref: "#/components/schemas/Outcome"}}
-        - {name: seconds, in: query, description: How long the request took., schema: {type: number, minimum: 0}}
+        - {name: seconds, in: query, description: How long the request took., schema: {type: number, format: double, minimum: 0}}
       responses:
         "200":
           description: How many of the limits freed a slot, and how many took a report.
@@ -319,7 +319,7 @@ paths:
         default: {$ref: "#/components/responses/OtherError"}
   /v1/limits/{limit}:
     parameters:
-      - {$ref: "#/components/parameters/limit"}
+      - {$ref: "#/components/parameters/limitName"}
     get:
       operationId: getLimit
       tags: [limits]
@@ -403,7 +403,7 @@ paths:
         default: {$ref: "#/components/responses/OtherError"}
   /v1/overrides/{limit}:
     parameters:
-      - {$ref: "#/components/parameters/limit"}
+      - {$ref: "#/components/parameters/limitName"}
       - {$ref: "#/components/parameters/key"}
     get:
       operationId: getKeyOverride
@@ -476,7 +476,7 @@ paths:
         default: {$ref: "#/components/responses/OtherError"}
   /v1/overrides/{limit}/{node}:
     parameters:
-      - {$ref: "#/components/parameters/limit"}
+      - {$ref: "#/components/parameters/limitName"}
       - {$ref: "#/components/parameters/node"}
     get:
       operationId: getNodeOverride
@@ -843,7 +843,7 @@ paths:
         default: {$ref: "#/components/responses/OtherError"}
   /v1/buckets/{limit}:
     parameters:
-      - {$ref: "#/components/parameters/limit"}
+      - {$ref: "#/components/parameters/limitName"}
     get:
       operationId: getBuckets
       tags: [state]
@@ -907,7 +907,7 @@ paths:
         default: {$ref: "#/components/responses/OtherError"}
   /v1/refused/{limit}:
     parameters:
-      - {$ref: "#/components/parameters/limit"}
+      - {$ref: "#/components/parameters/limitName"}
     get:
       operationId: listRefusedKeys
       tags: [state]
@@ -927,7 +927,7 @@ paths:
         default: {$ref: "#/components/responses/OtherError"}
   /v1/usage/{limit}:
     parameters:
-      - {$ref: "#/components/parameters/limit"}
+      - {$ref: "#/components/parameters/limitName"}
     get:
       operationId: listUsage
       tags: [state]
@@ -975,7 +975,7 @@ paths:
         default: {$ref: "#/components/responses/OtherError"}
   /v1/explain/{limit}:
     parameters:
-      - {$ref: "#/components/parameters/limit"}
+      - {$ref: "#/components/parameters/limitName"}
     get:
       operationId: explain
       tags: [state]
@@ -1035,7 +1035,7 @@ paths:
         default: {$ref: "#/components/responses/OtherError"}
   /v1/history/{limit}:
     parameters:
-      - {$ref: "#/components/parameters/limit"}
+      - {$ref: "#/components/parameters/limitName"}
     get:
       operationId: getLimitHistory
       tags: [state]
@@ -1350,7 +1350,7 @@ components:
     proxyToken: {type: apiKey, in: header, name: Brigade-Token}
 
   parameters:
-    limit: {name: limit, in: path, required: true, schema: {type: string}, description: The limit's name.}
+    limitName: {name: limit, in: path, required: true, schema: {type: string}, description: The limit's name.}
     node: {name: node, in: path, required: true, schema: {type: string}, description: The member's name.}
     key:
       name: key
@@ -1385,7 +1385,7 @@ components:
       description: The header whose value is the key, or one header per limit, separated by commas.
       schema: {type: string, default: address}
     checkedKey: {name: key, in: query, schema: {type: string}, description: One key for all visitors. Excludes `by`.}
-    cost: {name: cost, in: query, schema: {type: number, minimum: 0, default: 1}}
+    cost: {name: cost, in: query, schema: {type: number, format: double, minimum: 0, default: 1}}
     refuse:
       name: refuse
       in: query
@@ -1489,7 +1489,7 @@ components:
           properties:
             code: {type: string, description: A stable name for programs. Each response lists its codes in `x-codes`.}
             message: {type: string, description: An explanation for people. Its wording may change.}
-    Tokens: {type: number, minimum: 0, maximum: 1.1e+12, description: An amount of tokens. Fractions are rounded up to a millionth.}
+    Tokens: {type: number, format: double, minimum: 0, maximum: 1.1e+12, description: An amount of tokens. Fractions are rounded up to a millionth.}
     UnixMs: {type: integer, format: int64, minimum: 0, description: Unix time in milliseconds.}
     Names: {type: array, items: {type: string}}
     Warnings:
@@ -1509,7 +1509,7 @@ components:
       properties:
         limit: {type: string, minLength: 1, maxLength: 128}
         key: {type: string, maxLength: 65536, description: "Required for a per-key limit. It names the tenant for slots with `fairness: maxmin`, and is an error for any other limit."}
-        cost: {type: number, minimum: 0, maximum: 1.1e+12, default: 1}
+        cost: {type: number, format: double, minimum: 0, maximum: 1.1e+12, default: 1}
         wait_ms:
           description: How long to wait for tokens. The limit's `queue.max_wait` caps it.
           type: integer
@@ -1552,7 +1552,7 @@ components:
         source: {$ref: "#/components/schemas/Source"}
         reservation: {type: string, nullable: true, description: The id to settle.}
         reason: {$ref: "#/components/schemas/Reason"}
-        overdraft: {type: number, minimum: 0, description: Only with `charge`. The tokens that were not charged.}
+        overdraft: {type: number, format: double, minimum: 0, description: Only with `charge`. The tokens that were not charged.}
         report: {type: boolean, description: Only in an admission by a limit with `adapt` and no `in_flight`. Report how the request ends.}
         repeated: {type: boolean, description: Only if the `id` was counted before.}
         refused_by: {type: string, nullable: true, description: Only with `all`. The refusing limit with the longest wait.}
@@ -1581,9 +1581,9 @@ components:
         limit: {type: string}
         call: {type: string, maxLength: 128, description: As in the acquire. A call that was never sent needs a new name too.}
         key: {type: string, description: As in the acquire.}
-        cost: {type: number, minimum: 0, default: 1, description: As in the acquire.}
+        cost: {type: number, format: double, minimum: 0, default: 1, description: As in the acquire.}
         id: {type: string, maxLength: 128, description: As in the acquire.}
-        used: {type: number, minimum: 0, description: The final cost. It is 0 if the call was not served.}
+        used: {type: number, format: double, minimum: 0, description: The final cost. It is 0 if the call was not served.}
         age_ms: {type: integer, format: int64, minimum: 0, description: The time since the acquire.}
         uncharged: {type: boolean, default: false, description: "The call certainly took nothing, and no earlier report of it can have arrived. A quota that is not strict counts no other report."}
     UsedResult:
@@ -1607,7 +1607,7 @@ components:
             required: [outcome, latency_ms]
             properties:
               outcome: {type: string, enum: [ok, overload, ignore, left]}
-              latency_ms: {type: number, minimum: 0, maximum: 86400000}
+              latency_ms: {type: number, format: double, minimum: 0, maximum: 86400000}
     Reported:
       type: object
       required: [reported]
@@ -1653,8 +1653,8 @@ components:
       type: object
       required: [refunded, overdraft]
       properties:
-        refunded: {type: number, minimum: 0, description: Tokens returned to the bucket.}
-        overdraft: {type: number, minimum: 0, description: Tokens used beyond the reservation and not charged.}
+        refunded: {type: number, format: double, minimum: 0, description: Tokens returned to the bucket.}
+        overdraft: {type: number, format: double, minimum: 0, description: Tokens used beyond the reservation and not charged.}
 
     # ---- limits ----
     LimitsFile:
@@ -1747,7 +1747,7 @@ components:
         priorities:
           description: For each class, the fraction of the bucket that it must leave to the others.
           type: object
-          additionalProperties: {type: number, minimum: 0, maximum: 1, exclusiveMaximum: true}
+          additionalProperties: {type: number, format: double, minimum: 0, maximum: 1, exclusiveMaximum: true}
         queue:
           type: object
           properties:
@@ -1761,16 +1761,16 @@ components:
           properties:
             min: {$ref: "#/components/schemas/Tokens"}
             max: {$ref: "#/components/schemas/Tokens"}
-            threshold_high: {type: number, default: 0.85}
-            threshold_low: {type: number, default: 0.5}
-            growth: {type: number, default: 1.5}
-            shrink: {type: number, default: 0.7}
+            threshold_high: {type: number, format: double, default: 0.85}
+            threshold_low: {type: number, format: double, default: 0.5}
+            growth: {type: number, format: double, default: 1.5}
+            shrink: {type: number, format: double, default: 0.7}
             predict: {type: boolean, default: false}
         lend:
           type: object
           properties:
             enabled: {type: boolean, default: true}
-            max_share: {type: number, default: 0.5, deprecated: true, description: Has no effect.}
+            max_share: {type: number, format: double, default: 0.5, deprecated: true, description: Has no effect.}
             reserve: {$ref: "#/components/schemas/Tokens"}
     Change:
       type: object
@@ -1793,7 +1793,7 @@ components:
         exempt: {type: boolean}
         starts_on: {$ref: "#/components/schemas/StartsOn"}
         time_zone: {type: string}
-        overage: {type: number, minimum: 0, description: Only in a plan of a limit with `window`.}
+        overage: {type: number, format: double, minimum: 0, description: Only in a plan of a limit with `window`.}
 
     # ---- overrides ----
     KeyOverrideRequest:
@@ -1896,9 +1896,9 @@ components:
       properties:
         limit: {type: string}
         node: {type: string, nullable: true, description: Null for the pin of an adaptive limit.}
-        pin: {type: number, nullable: true}
-        min: {type: number, nullable: true}
-        max: {type: number, nullable: true}
+        pin: {type: number, format: double, nullable: true}
+        min: {type: number, format: double, nullable: true}
+        max: {type: number, format: double, nullable: true}
         freeze: {type: boolean}
         no_lend: {type: boolean}
         no_borrow: {type: boolean}
@@ -2087,10 +2087,10 @@ components:
         key: {type: string, nullable: true}
         id: {type: string}
         repeated: {type: boolean, description: The key had had this top-up before. `added` or `removed` is then 0.}
-        added: {type: number, description: By this request. 0 if it is repeated.}
-        removed: {type: number, description: By this request. Less than `remove` if the key had less.}
-        reserved: {type: number, description: Credit that open reservations hold. It is removed too if they give it back.}
-        credit: {type: number, description: The key's balance afterwards. A leader of an earlier release tells none of these amounts.}
+        added: {type: number, format: double, description: By this request. 0 if it is repeated.}
+        removed: {type: number, format: double, description: By this request. Less than `remove` if the key had less.}
+        reserved: {type: number, format: double, description: Credit that open reservations hold. It is removed too if they give it back.}
+        credit: {type: number, format: double, description: The key's balance afterwards. A leader of an earlier release tells none of these amounts.}
         warnings: {$ref: "#/components/schemas/Warnings"}
     TransferRequest:
       type: object
@@ -2105,7 +2105,7 @@ components:
       type: object
       required: [tokens]
       properties:
-        tokens: {type: number, description: The tokens actually moved.}
+        tokens: {type: number, format: double, description: The tokens actually moved.}
 
     # ---- state ----
     Status:
@@ -2124,7 +2124,7 @@ components:
             version: {type: string}
             region: {type: string}
             zone: {type: string}
-            uptime_s: {type: number}
+            uptime_s: {type: number, format: double}
             addresses: {$ref: "#/components/schemas/Addresses"}
         cluster:
           type: object
@@ -2149,9 +2149,9 @@ components:
                 required: [node, admitted_total, refused_total, offered_per_s]
                 properties:
                   node: {type: string}
-                  admitted_total: {type: number}
-                  refused_total: {type: number}
-                  offered_per_s: {type: number}
+                  admitted_total: {type: number, format: double}
+                  refused_total: {type: number, format: double}
+                  offered_per_s: {type: number, format: double}
                   requests: {$ref: "#/components/schemas/RequestTotals"}
             uncounted: {type: array, items: {type: string}, description: Members whose older program does not count it.}
         breakers: {$ref: "#/components/schemas/Breakers"}
@@ -2195,22 +2195,22 @@ components:
       required: [cpu, memory_bytes, memory_limit_bytes, net_in_bps, net_out_bps, request_ms_p99, request_ms_p99_by_door,
                  queue_ms, offered_per_s, pressed]
       properties:
-        cpu: {type: number}
+        cpu: {type: number, format: double}
         memory_bytes: {type: integer, format: int64}
         memory_limit_bytes: {type: integer, format: int64}
         net_in_bps: {type: integer, format: int64}
         net_out_bps: {type: integer, format: int64}
-        request_ms_p99: {type: number}
+        request_ms_p99: {type: number, format: double}
         request_ms_p99_by_door:
           type: object
           required: [redis, http]
           properties:
-            redis: {type: number}
-            http: {type: number}
-        queue_ms: {type: number}
-        offered_per_s: {type: number}
+            redis: {type: number, format: double}
+            http: {type: number, format: double}
+        queue_ms: {type: number, format: double}
+        offered_per_s: {type: number, format: double}
         pressed: {type: boolean}
-        sync_ms: {type: number}
+        sync_ms: {type: number, format: double}
         clock_offset_ms: {type: integer, format: int64}
         server: {$ref: "#/components/schemas/ServerLoad"}
         why_pressed: {type: string, nullable: true, description: What makes the node busy. Its wording may change.}
@@ -2219,10 +2219,10 @@ components:
       type: object
       required: [cpu, memory, network, stalls]
       properties:
-        cpu: {type: number}
-        memory: {type: number}
-        network: {type: number}
-        stalls: {type: number}
+        cpu: {type: number, format: double}
+        memory: {type: number, format: double}
+        network: {type: number, format: double}
+        stalls: {type: number, format: double}
     Shards:
       type: object
       required: [shards]
@@ -2235,7 +2235,7 @@ components:
         id: {type: integer}
         leader: {type: string, nullable: true}
         term: {type: integer, format: int64}
-        leader_since_s: {type: number, description: How many seconds the leader has led.}
+        leader_since_s: {type: number, format: double, description: How many seconds the leader has led.}
         voters: {$ref: "#/components/schemas/Names"}
         learners: {$ref: "#/components/schemas/Names"}
         outgoing: {$ref: "#/components/schemas/Names"}
@@ -2256,8 +2256,8 @@ components:
       type: object
       required: [rate_per_s, burst]
       properties:
-        rate_per_s: {type: number}
-        burst: {type: number}
+        rate_per_s: {type: number, format: double}
+        burst: {type: number, format: double}
     LimitState:
       description: "`configured` has the rate and burst as declared, and `effective` as they are in force now. `buckets` has an entry for each node."
       type: object
@@ -2280,17 +2280,17 @@ components:
           type: object
           required: [rate_per_s, size, level]
           properties:
-            rate_per_s: {type: number}
-            size: {type: number}
-            level: {type: number}
+            rate_per_s: {type: number, format: double}
+            size: {type: number, format: double}
+            level: {type: number, format: double}
         fairness:
           type: object
           required: [policy, jain, max_min_gap, lend_balance]
           properties:
             policy: {type: string, enum: [proportional, maxmin, karma]}
-            jain: {type: number}
-            max_min_gap: {type: number}
-            lend_balance: {type: number}
+            jain: {type: number, format: double}
+            max_min_gap: {type: number, format: double}
+            lend_balance: {type: number, format: double}
         buckets: {type: array, items: {$ref: "#/components/schemas/Bucket"}}
         breakers: {$ref: "#/components/schemas/Breakers"}
         slots: {$ref: "#/components/schemas/SlotsState"}
@@ -2317,7 +2317,7 @@ components:
         waiting: {type: integer, format: int64}
         keys: {type: integer, format: int64}
         pinned: {type: boolean, description: True during an override.}
-        latency_ms: {type: number, nullable: true, description: The recent time from admission to settlement.}
+        latency_ms: {type: number, format: double, nullable: true, description: The recent time from admission to settlement.}
         taken_total: {type: integer, format: int64, description: This and the other totals count slots since the nodes started.}
         settled_total: {type: integer, format: int64}
         overloaded_total: {type: integer, format: int64}
@@ -2328,8 +2328,8 @@ components:
       required: [unit, min, max, now, watch]
       properties:
         unit: {type: string, enum: [slots, rate]}
-        min: {type: number}
-        max: {type: number}
+        min: {type: number, format: double}
+        max: {type: number, format: double}
         now:
           description: "The present state. With `per: key`, that of the key with the lowest limit. Latencies are null until they are known. The whole is null without a leader, or while no key is in use."
           type: object
@@ -2337,16 +2337,16 @@ components:
           required: [limit, reason, why, since_move_s, latency_ms, unloaded_latency_ms, allowed_latency_ms, overload_part,
                      probes_total, since_outcome_s, controllers, at_floor]
           properties:
-            limit: {type: number}
+            limit: {type: number, format: double}
             reason: {type: string, description: Of the last move. adaptive.md lists them.}
             why: {type: string, description: The reason in words.}
-            since_move_s: {type: number}
-            latency_ms: {type: number, nullable: true}
-            unloaded_latency_ms: {type: number, nullable: true}
-            allowed_latency_ms: {type: number, nullable: true}
-            overload_part: {type: number}
+            since_move_s: {type: number, format: double}
+            latency_ms: {type: number, format: double, nullable: true}
+            unloaded_latency_ms: {type: number, format: double, nullable: true}
+            allowed_latency_ms: {type: number, format: double, nullable: true}
+            overload_part: {type: number, format: double}
             probes_total: {type: integer, format: int64}
-            since_outcome_s: {type: number, nullable: true}
+            since_outcome_s: {type: number, format: double, nullable: true}
             controllers: {type: integer}
             at_floor: {type: integer, description: How many of the `controllers` are at the floor.}
         watch:
@@ -2359,10 +2359,10 @@ components:
             state: {type: string, enum: [unknown, unwatched, missing, sampled]}
             problem: {type: string, nullable: true, description: What keeps the service from being sampled.}
             nodes: {type: integer, description: How many nodes find the service.}
-            cpu: {type: number}
-            memory: {type: number}
-            network: {type: number}
-            stalls: {type: number}
+            cpu: {type: number, format: double}
+            memory: {type: number, format: double}
+            network: {type: number, format: double}
+            stalls: {type: number, format: double}
     Ceilings:
       description: "Only for a limit with `adapt: {per: node}`. It has an entry for each node that answered. Latencies and `in_flight` are null without reports."
       type: array
@@ -2372,15 +2372,15 @@ components:
                    allowed_latency_ms, server, refused_total, problem]
         properties:
           node: {type: string}
-          rate_per_s: {type: number, nullable: true, description: The most tokens that the node admits. Null while it has no ceiling.}
+          rate_per_s: {type: number, format: double, nullable: true, description: The most tokens that the node admits. Null while it has no ceiling.}
           cause: {type: string, nullable: true, example: cpu, description: monitoring.md lists the causes. Null without trouble.}
           why: {type: string, description: "The cause in words, with its figure. Its wording may change."}
-          since_s: {type: number, nullable: true, description: For how long the node has had a ceiling.}
+          since_s: {type: number, format: double, nullable: true, description: For how long the node has had a ceiling.}
           in_flight: {type: integer, nullable: true, description: Requests that were admitted and are not reported yet.}
           most_in_flight: {type: integer, nullable: true, description: Null while their number is not bounded.}
-          latency_ms: {type: number, nullable: true}
-          usual_latency_ms: {type: number, nullable: true}
-          allowed_latency_ms: {type: number, nullable: true}
+          latency_ms: {type: number, format: double, nullable: true}
+          usual_latency_ms: {type: number, format: double, nullable: true}
+          allowed_latency_ms: {type: number, format: double, nullable: true}
           server: {$ref: "#/components/schemas/ServerLoad"}
           refused_total: {type: integer, format: int64, description: "Requests that got `server_busy` since the node started, or would have in shadow mode."}
           problem: {type: string, nullable: true, description: What keeps the node from sampling the service in `adapt.watch`.}
@@ -2391,15 +2391,15 @@ components:
                  borrowed_total]
       properties:
         node: {type: string}
-        rate_per_s: {type: number}
-        size: {type: number}
-        level: {type: number}
-        offered_per_s: {type: number, description: The node's present demand.}
-        admitted_total: {type: number}
-        refused_total: {type: number}
-        would_refuse_total: {type: number}
-        lent_total: {type: number}
-        borrowed_total: {type: number}
+        rate_per_s: {type: number, format: double}
+        size: {type: number, format: double}
+        level: {type: number, format: double}
+        offered_per_s: {type: number, format: double, description: The node's present demand.}
+        admitted_total: {type: number, format: double}
+        refused_total: {type: number, format: double}
+        would_refuse_total: {type: number, format: double}
+        lent_total: {type: number, format: double}
+        borrowed_total: {type: number, format: double}
         requests: {$ref: "#/components/schemas/RequestTotals"}
         lent_to:
           description: The live nodes that it has lent most to, at most 16. Missing if there are none.
@@ -2409,7 +2409,7 @@ components:
             required: [node, total]
             properties:
               node: {type: string}
-              total: {type: number, description: Tokens that were lent and not returned.}
+              total: {type: number, format: double, description: Tokens that were lent and not returned.}
     RequestTotals:
       description: Decided requests since the node started, whatever their costs. Missing if there are none.
       type: object
@@ -2469,7 +2469,7 @@ components:
       required: [plan, quota]
       properties:
         plan: {type: string, nullable: true}
-        quota: {type: number, nullable: true}
+        quota: {type: number, format: double, nullable: true}
     Notices:
       type: object
       required: [notices, next, more, missed, restarted, silent_shards]
@@ -2487,8 +2487,8 @@ components:
               hash: {type: string}
               percent: {type: integer, description: The threshold.}
               credit: {type: boolean, description: Present and true if the key's credit has run out. `percent` is then 100.}
-              used: {type: number, description: The key's use when the notice was recorded.}
-              quota: {type: number, description: The quota that the threshold is a part of.}
+              used: {type: number, format: double, description: The key's use when the notice was recorded.}
+              quota: {type: number, format: double, description: The quota that the threshold is a part of.}
               window: {$ref: "#/components/schemas/UsageWindow"}
         next: {type: string, description: The cursor for later notices. It is never null.}
         more: {type: boolean, description: Further notices are there already.}
@@ -2508,7 +2508,7 @@ components:
         previous_window: {$ref: "#/components/schemas/UsageWindow"}
         exact: {type: boolean}
         notes: {type: array, items: {type: string}, description: Sentences that say why the figures are not exact. Their wording may change.}
-        withheld: {type: number, description: "The largest part of a quota that crashes or a recovery withhold in this window, such as 0.005. Missing if there is none."}
+        withheld: {type: number, format: double, description: "The largest part of a quota that crashes or a recovery withhold in this window, such as 0.005. Missing if there is none."}
         next: {type: string, nullable: true, description: The cursor of the next page.}
         keys:
           type: array
@@ -2520,23 +2520,23 @@ components:
       properties:
         key: {type: string, nullable: true, description: Null if its text is not stored.}
         hash: {type: string, nullable: true, description: Null in a sketch.}
-        used: {type: number, description: The tokens used in `window`.}
-        error: {type: number, description: The true use is within this much of `used`.}
-        previous: {type: number, nullable: true, description: The tokens used in `previous_window`. The fields that begin with `previous_` are of that window too.}
-        previous_error: {type: number, nullable: true}
-        quota: {type: number, nullable: true, description: "The key's present quota, or 0 if it is blocked. Null in a sketch, for an exempt key, and if a limit with `match` cannot tell the key's pattern."}
-        remaining: {type: number, nullable: true, description: "What is left, which is negative in debt. Null if `quota` is."}
+        used: {type: number, format: double, description: The tokens used in `window`.}
+        error: {type: number, format: double, description: The true use is within this much of `used`.}
+        previous: {type: number, format: double, nullable: true, description: The tokens used in `previous_window`. The fields that begin with `previous_` are of that window too.}
+        previous_error: {type: number, format: double, nullable: true}
+        quota: {type: number, format: double, nullable: true, description: "The key's present quota, or 0 if it is blocked. Null in a sketch, for an exempt key, and if a limit with `match` cannot tell the key's pattern."}
+        remaining: {type: number, format: double, nullable: true, description: "What is left, which is negative in debt. Null if `quota` is."}
         runs_out_ms: {type: integer, format: int64, nullable: true, description: "When nothing will be left, by the key's pace in this window and the one before. It is the present time if nothing is left now, and null if the window ends first."}
         exempt: {type: boolean}
-        credit: {type: number, description: The credit that is left.}
-        credit_used: {type: number, description: The part of `used` that was credit.}
-        overage: {type: number, description: The part of `used` that was overage.}
-        previous_credit_used: {type: number}
-        previous_overage: {type: number}
-        advanced: {type: number, description: "Of a regional limit, the tokens that regions were given and have not settled. `error` includes them. Missing, with `previous_advanced`, if both are 0."}
-        previous_advanced: {type: number}
-        uncharged: {type: number, description: "The part of the use that was above its estimates and took no quota, since the limit lacks `overdraft: charge`. Missing, with `previous_uncharged`, if both are 0."}
-        previous_uncharged: {type: number}
+        credit: {type: number, format: double, description: The credit that is left.}
+        credit_used: {type: number, format: double, description: The part of `used` that was credit.}
+        overage: {type: number, format: double, description: The part of `used` that was overage.}
+        previous_credit_used: {type: number, format: double}
+        previous_overage: {type: number, format: double}
+        advanced: {type: number, format: double, description: "Of a regional limit, the tokens that regions were given and have not settled. `error` includes them. Missing, with `previous_advanced`, if both are 0."}
+        previous_advanced: {type: number, format: double}
+        uncharged: {type: number, format: double, description: "The part of the use that was above its estimates and took no quota, since the limit lacks `overdraft: charge`. Missing, with `previous_uncharged`, if both are 0."}
+        previous_uncharged: {type: number, format: double}
         terms: {$ref: "#/components/schemas/PeriodTerms"}
         previous_terms: {$ref: "#/components/schemas/PeriodTerms"}
         window: {$ref: "#/components/schemas/UsageWindow"}
@@ -2585,10 +2585,10 @@ components:
             plan: {type: string, nullable: true}
             pattern: {type: string, nullable: true, example: prefix trial-}
             rate: {type: string, nullable: true}
-            burst: {type: number, nullable: true}
+            burst: {type: number, format: double, nullable: true}
             window: {type: string, nullable: true}
             in_flight: {type: integer, nullable: true}
-            overage: {type: number}
+            overage: {type: number, format: double}
             starts_on: {$ref: "#/components/schemas/StartsOn"}
             time_zone: {type: string}
             notify_at: {type: array, items: {type: integer}, description: Percentages.}
@@ -2606,15 +2606,15 @@ components:
           nullable: true
           required: [remaining, next_in_ms, full_in_ms, window_ends_ms, slots, free_slots]
           properties:
-            remaining: {type: number, nullable: true, description: Negative in debt.}
+            remaining: {type: number, format: double, nullable: true, description: Negative in debt.}
             next_in_ms: {type: integer, format: int64, nullable: true}
             full_in_ms: {type: integer, format: int64, nullable: true}
             window_ends_ms: {type: integer, format: int64, nullable: true}
             slots: {type: integer, nullable: true}
             free_slots: {type: integer, nullable: true}
-            credit: {type: number}
-            window_credit: {type: number, description: The part of `credit` that ends with the window.}
-            overage: {type: number, description: Served in this window.}
+            credit: {type: number, format: double}
+            window_credit: {type: number, format: double, description: The part of `credit` that ends with the window.}
+            overage: {type: number, format: double, description: Served in this window.}
         ban:
           description: The end of the key's ban. That time is null in shadow mode.
           type: object
@@ -2635,7 +2635,7 @@ components:
           properties:
             at_ms: {type: integer, format: int64}
             reason: {$ref: "#/components/schemas/Reason"}
-            cost: {type: number}
+            cost: {type: number, format: double}
             node: {type: string, description: The node that the client asked.}
             shadow: {type: boolean, description: Shadow mode admitted the request.}
         refusals_since_ms: {type: integer, format: int64, description: "`last_refusal` covers all refusals after this time, except at the `silent_nodes`."}
@@ -2656,7 +2656,7 @@ components:
             required: [holder, tokens, ends_ms]
             properties:
               holder: {type: string, example: ap1 in ap}
-              tokens: {type: number, description: As given. The holder may have spent some.}
+              tokens: {type: number, format: double, description: As given. The holder may have spent some.}
               ends_ms: {type: integer, format: int64}
         shares:
           description: Of a spread limit.
@@ -2666,15 +2666,15 @@ components:
             required: [node, size, rate_per_s, level, offered_per_s, planned_size, cause, why, override]
             properties:
               node: {type: string}
-              size: {type: number}
-              rate_per_s: {type: number}
-              level: {type: number}
-              offered_per_s: {type: number}
-              planned_size: {type: number, nullable: true, description: The size that the leader plans.}
+              size: {type: number, format: double}
+              rate_per_s: {type: number, format: double}
+              level: {type: number, format: double}
+              offered_per_s: {type: number, format: double}
+              planned_size: {type: number, format: double, nullable: true, description: The size that the leader plans.}
               cause: {type: string, nullable: true, example: demand, description: Why it plans that. customers.md lists the causes.}
               why: {type: string}
               override: {$ref: "#/components/schemas/ExplainedOverride"}
-              forecast: {type: number, nullable: true, description: The tokens per second that the node expects to be asked for.}
+              forecast: {type: number, format: double, nullable: true, description: The tokens per second that the node expects to be asked for.}
               load: {type: object, nullable: true, description: As the `load` of a member. A user with `limits` does not get it.}
               last_resize:
                 type: object
@@ -2682,8 +2682,8 @@ components:
                 required: [at_ms, from, to, reason, why]
                 properties:
                   at_ms: {$ref: "#/components/schemas/UnixMs"}
-                  from: {type: number}
-                  to: {type: number}
+                  from: {type: number, format: double}
+                  to: {type: number, format: double}
                   reason: {type: string, example: threshold_high}
                   why: {type: string}
         slots: {$ref: "#/components/schemas/SlotsState"}
@@ -2698,7 +2698,7 @@ components:
         author: {type: string}
         reason: {type: string}
         expires_ms: {type: integer, format: int64, description: Unix time in milliseconds. 0 means never.}
-        pin: {type: number, description: Only if the override has one.}
+        pin: {type: number, format: double, description: Only if the override has one.}
     Events:
       type: object
       required: [events]
@@ -2748,8 +2748,8 @@ components:
           type: object
           required: [admitted, refused]
           properties:
-            admitted: {type: number}
-            refused: {type: number}
+            admitted: {type: number, format: double}
+            refused: {type: number, format: double}
         limits_total: {type: integer, description: Only with `top`. How many limits match.}
         limits:
           description: Ranked by refused tokens.
@@ -2760,9 +2760,9 @@ components:
             required: [name, admitted, refused, would_refuse]
             properties:
               name: {type: string}
-              admitted: {type: number}
-              refused: {type: number}
-              would_refuse: {type: number}
+              admitted: {type: number, format: double}
+              refused: {type: number, format: double}
+              would_refuse: {type: number, format: double}
     LimitHistory:
       type: object
       required: [name, points]
@@ -2777,17 +2777,17 @@ components:
             properties:
               from_ms: {$ref: "#/components/schemas/UnixMs"}
               until_ms: {$ref: "#/components/schemas/UnixMs"}
-              admitted_per_s: {type: number}
-              refused_per_s: {type: number}
-              would_refuse_per_s: {type: number}
+              admitted_per_s: {type: number, format: double}
+              refused_per_s: {type: number, format: double}
+              would_refuse_per_s: {type: number, format: double}
               requests:
                 description: The same in requests instead of tokens.
                 type: object
                 required: [admitted_per_s, refused_per_s, would_refuse_per_s]
                 properties:
-                  admitted_per_s: {type: number}
-                  refused_per_s: {type: number}
-                  would_refuse_per_s: {type: number}
+                  admitted_per_s: {type: number, format: double}
+                  refused_per_s: {type: number, format: double}
+                  would_refuse_per_s: {type: number, format: double}
         shares:
           description: Only for a spread limit, the size of each node's share over time. A node keeps these for 2,000 shares, such as 400 limits on five nodes. Of more than 100 limits, it keeps only those that were used in the last hour.
           type: object
@@ -2801,8 +2801,8 @@ components:
                 required: [at_ms, burst, sizes]
                 properties:
                   at_ms: {$ref: "#/components/schemas/UnixMs"}
-                  burst: {type: number}
-                  sizes: {type: array, items: {type: number}, description: In the order of `nodes`. It is 0 for a node that did not answer.}
+                  burst: {type: number, format: double}
+                  sizes: {type: array, items: {type: number, format: double}, description: In the order of `nodes`. It is 0 for a node that did not answer.}
         levels:
           description: Only for a limit with slots or `adapt`, its present value, its use and the latency over time. Amounts are slots, or tokens per second.
           type: array
@@ -2811,10 +2811,10 @@ components:
             required: [at_ms, limit, used, latency_ms, unloaded_latency_ms]
             properties:
               at_ms: {$ref: "#/components/schemas/UnixMs"}
-              limit: {type: number}
-              used: {type: number}
-              latency_ms: {type: number, nullable: true}
-              unloaded_latency_ms: {type: number, nullable: true}
+              limit: {type: number, format: double}
+              used: {type: number, format: double}
+              latency_ms: {type: number, format: double, nullable: true}
+              unloaded_latency_ms: {type: number, format: double, nullable: true}
     KeyHolders:
       type: object
       required: [members]
