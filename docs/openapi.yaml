@@ -1394,7 +1394,7 @@ components:
     requestId:
       name: id
       in: query
-      description: The proxy's own id of the request. Limits with `in_flight` need it.
+      description: The proxy's own id of the request. A strict limit charges one id once. Limits with `in_flight` need it.
       schema: {type: string}
     remote:
       name: remote

@@ -74,6 +74,7 @@ class HttpServer::Connection final : public ClientConnection,
 
   void start() {
     read_by_ = SteadyClock::now() + limits_.reading;
+    session_.watch_client([this] { return has_left(); });
     watch();
     read();
   }

@@ -273,6 +273,9 @@ void HttpSession::check(const Routed& routed, const HttpRequest& request, Answer
     answer(undecided_response(statuses.undecided, *wrong));
   } else if (check_.refused) {
     answer(check_response({}, {.verdict = node::Verdict::kNever}, statuses.refused));
+  } else if (!check_.options.id.empty() && has_left_ && has_left_()) {
+    // It has asked another node by now, which may have refused the request.
+    answer(undecided_response(statuses.undecided, "the proxy has closed the connection"));
   } else {
     run_check(check_, request.client, std::move(answer));
   }
@@ -323,12 +326,16 @@ std::optional<node::Decision> HttpSession::charge(const CheckRequest& check, std
             .user = check.user,
             .remote = check.options.remote};
   };
-  if (parts.size() == 1) {
-    return service_.acquire(Protocol::kHttp, request_of(parts.front()), *this, token);
-  }
-  std::vector<node::AcquireRequest> requests(parts.size());
-  std::transform(parts.begin(), parts.end(), requests.begin(), request_of);
-  return service_.acquire_all(Protocol::kHttp, requests, *this, token);
+  node::AcquireRequest alone;
+  std::vector<node::AcquireRequest> several(parts.size() == 1 ? 0 : parts.size());
+  const std::span requests = parts.size() == 1 ? std::span(&alone, 1) : std::span(several);
+  std::ranges::transform(parts, requests.begin(), request_of);
+  // Only acquire_all() gives a quota's tokens back if the proxy leaves before the answer.
+  std::vector<std::string> ids;
+  const bool has_quota = name_requests(check, service_, requests, ids);
+  return parts.size() == 1 && !has_quota
+             ? service_.acquire(Protocol::kHttp, alone, *this, token)
+             : service_.acquire_all(Protocol::kHttp, requests, *this, token);
 }
 
 // Authorization is the visitor's, the proxy's token has a header of its own. It is not looked at
@@ -371,6 +378,9 @@ std::optional<std::string> HttpSession::refuse_proxy(const HttpRequest& request,
 HttpResponse HttpSession::checked(const std::vector<std::string>& limits,
                                   const node::Decision& decision, CheckStatuses statuses,
                                   std::string_view client) {
+  if (!decision.admitted() && was_billed_before(limits, decision, service_)) {
+    return check_response({}, {.verdict = node::Verdict::kAdmitted}, statuses.refused);
+  }
   if (const auto error = decision_error(limits, decision)) {
     service_.undecided(client, error->message);
     return undecided_response(statuses.undecided, error->message);

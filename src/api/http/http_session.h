@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "access/access_control.h"
@@ -47,6 +48,8 @@ class HttpSession final : public DecisionReceiver {
   // The routes that a session answers by itself: decisions, and what this node knows.
   static std::span<const RouteEntry> decision_routes();
   static std::span<const RouteEntry> local_routes();
+  // `has_left` tells whether the client has closed the connection, though that is not read yet.
+  void watch_client(std::function<bool()> has_left) { has_left_ = std::move(has_left); }
   void handle(const HttpRequest& request, Answer answer);
   // The users were replaced: false when what waits was asked with a token that is worth nothing
   // now.
@@ -105,6 +108,7 @@ class HttpSession final : public DecisionReceiver {
   WallClock wall_clock_;
   std::span<const std::string> own_names_;
   OpenLevels open_levels_;
+  std::function<bool()> has_left_;
   access::Caller caller_;  // of the latest request
   CheckRequest check_;     // likewise
   std::uint64_t next_token_ = 1;
