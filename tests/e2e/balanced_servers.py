@@ -19,7 +19,7 @@ from decisions import envoy_address
 from envoy_recipe import DEPLOY, ENVOY
 from held_service import answers
 from nodes import HOST, PATIENCE, Node, free_ports, running, until
-from proxy_recipes import blocks, filled, listens
+from proxy_recipes import NGINX_CHECK, blocks, filled, listens
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients/python"))
 
@@ -172,7 +172,7 @@ def own_proxy(name: str, folder: pathlib.Path, port: int, nodes: Sequence[str], 
     if name == "nginx":
         _, check, action, done = blocks("Requests in flight")
         changes = {blocks("nginx")[0].partition("server {")[0]: for_nginx.replace("7429", str(free_ports(1)[0])),
-                   "proxy_pass http://brigade/v1/check/web&refuse=403;": check, "  location @limited {": f"{done}  location @limited {{\n{action}",
+                   NGINX_CHECK: check, "  location @limited {": f"{done}  location @limited {{\n{action}",
                    "auth_request /_brigade;": f"auth_request /_brigade;\n{action}", "/orders&": "/web&by=X-Customer&",
                    "proxy_pass_request_headers off;": "proxy_pass_request_headers off; proxy_set_header X-Customer $http_x_customer;"}
     elif name == "haproxy":

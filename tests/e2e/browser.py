@@ -67,9 +67,9 @@ class Page:
         """What the script's last expression is."""
         return self.tell("Runtime.evaluate", expression=script, returnByValue=True)["result"].get("value")
 
-    def fetch(self, url, headers):
+    def fetch(self, url, headers, method="GET"):
         """The status and the headers of the answer, as far as the page may read them."""
-        script = f"fetch({json.dumps(url)}, {json.dumps({'headers': headers})}).then((r) => [r.status, Object.fromEntries(r.headers)])"
+        script = f"fetch({json.dumps(url)}, {json.dumps({'headers': headers, 'method': method})}).then((r) => [r.status, Object.fromEntries(r.headers)])"
         told = self.tell("Runtime.evaluate", expression=script, returnByValue=True, awaitPromise=True)
         assert "exceptionDetails" not in told, (url, self.errors)
         return told["result"]["value"]

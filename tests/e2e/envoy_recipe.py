@@ -29,23 +29,24 @@ class Upstream(http.server.BaseHTTPRequestHandler):
 
 
 @contextlib.contextmanager
-def envoy(nodes, folder, routes="", change=lambda text: text):
-    """Its port. `routes` come before those of the file."""
+def envoy(nodes, folder, routes="", change=lambda text: text, own_timeouts=False):
+    """Its port. `nodes` may be the addresses of their Envoy ports. `routes` come before those of the file."""
     front, upstream = free_ports(2)
     text = (DEPLOY / "envoy.yaml").read_text().replace("port_value: 10000", f"port_value: {front}")
     text = text.replace("port_value: 9000", f"port_value: {upstream}")
-    # An error would pass as 200 otherwise.
-    text = text.replace("failure_mode_deny: false", "failure_mode_deny: true").replace("timeout: 0.1s", "timeout: 30s")
+    if not own_timeouts:
+        # An error would pass as 200 otherwise.
+        text = text.replace("failure_mode_deny: false", "failure_mode_deny: true").replace("timeout: 0.1s", "timeout: 30s")
+        text = text.replace("timeout: 0.25s", "timeout: 30s").replace("timeout: 1s", "timeout: 30s")
     text = text.replace("                        - match: {prefix: /}\n", routes + "                        - match: {prefix: /}\n")
-    text = text.replace("timeout: 0.25s", "timeout: 30s").replace("timeout: 1s", "timeout: 30s")
     for i, node in enumerate(nodes, 1):
         text = text.replace(f"address: 127.0.0.{i}, port_value: 7423", f"address: {HOST}, port_value: "
-                            + envoy_address(node).rsplit(":", 1)[1])
+                            + (node if isinstance(node, str) else envoy_address(node)).rsplit(":", 1)[1])
     config = pathlib.Path(folder, "envoy.yaml")
     config.write_text(change(text))
     server = http.server.ThreadingHTTPServer((HOST, upstream), Upstream)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    process = subprocess.Popen([ENVOY, "-c", str(config), "--concurrency", "1", "--disable-hot-restart", "-l", "warning"])
+    process = subprocess.Popen([ENVOY, "-c", str(config), "--concurrency", "1", "--disable-hot-restart", "-l", "error"])
     try:
         yield front
     finally:

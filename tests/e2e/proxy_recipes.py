@@ -14,6 +14,7 @@ from nodes import HOST, free_ports, until
 from skips import skip_part
 
 PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs/proxies.md").read_text()
+NGINX_CHECK = "proxy_pass http://brigade/v1/check/web&refuse=403&id=$request_id;"  # the line that additions replace
 
 
 def blocks(title, page=PAGE):
@@ -28,11 +29,15 @@ def filled(text, changes):
     return text
 
 
-def nginx(folder, changes, port):
-    # A slow answer on a busy machine must not count as none.
-    text = filled(blocks("nginx")[0], {**changes, "listen 80;": f"listen {HOST}:{port};", "timeout 300ms": "timeout 30s",
-                                       "timeout 100ms": "timeout 30s", "  location / {": "  location / {\nclient_max_body_size 10m;"})
-    return nginx_arguments(folder, text)
+def timed(text: str, own_timeouts: bool) -> str:
+    """A test that counts refusals raises the timeouts, since a busy machine's slow answer would let a request pass."""
+    return text if own_timeouts else re.sub(r"(timeout |Timeout: )(100ms|300ms|1s)", r"\g<1>30s", text).replace("= 300}", "= 30000}")
+
+
+def nginx(folder, changes, port, own_timeouts=False):
+    text = filled(blocks("nginx")[0], {**changes, "listen 80;": f"listen {HOST}:{port};",
+                                       "  location / {": "  location / {\nclient_max_body_size 10m;"})
+    return nginx_arguments(folder, timed(text, own_timeouts))
 
 
 def nginx_arguments(folder, text):
@@ -45,36 +50,38 @@ def nginx_arguments(folder, text):
     return "-e", "stderr", "-p", folder, "-c", str(file)
 
 
-def haproxy(folder, changes, port):
+def haproxy(folder, changes, port, own_timeouts=False):
     script, text = blocks("HAProxy")
     (inner,) = free_ports(1)
     listener = {"127.0.0.1:7429": f"{HOST}:{inner}"}
-    pathlib.Path(folder, "brigade.lua").write_text(filled(script, {**listener, "timeout = 300": "timeout = 30000"}))
+    pathlib.Path(folder, "brigade.lua").write_text(timed(filled(script, listener), own_timeouts))
     file = pathlib.Path(folder, "haproxy.cfg")
     file.write_text(filled(text, {**changes, **listener, "/etc/haproxy/": f"{folder}/", "bind :80": f"bind {HOST}:{port}",
                                   "global\n": "global\n  tune.bufsize 65536\n"}))
     return "-db", "-f", str(file)
 
 
-def caddy(folder, changes, port):
+def caddy(folder, changes, port, own_timeouts=False):
     (inner,) = free_ports(1)
-    text = filled(blocks("Caddy")[0], {**changes, "7999": str(inner), ":80 {": f"http://:{port} {{",
-                                       "timeout 300ms": "timeout 30s", "timeout 100ms": "timeout 30s"})
+    text = filled(blocks("Caddy")[0], {**changes, "7999": str(inner), ":80 {": f"http://:{port} {{"})
     file = pathlib.Path(folder, "Caddyfile")
-    file.write_text(f"{{\n\tadmin off\n\tdefault_bind {HOST}\n}}\n{text}")
+    file.write_text(f"{{\n\tadmin off\n\tdefault_bind {HOST}\n}}\n{timed(text, own_timeouts)}")
     return "run", "--config", str(file), "--adapter", "caddyfile"
 
 
-def traefik(folder, changes, port):
-    """The page has only the middleware, and one name for all nodes."""
-    middleware = filled(blocks("Traefik")[0], {**{old: new for old, new in changes.items() if old.startswith(("/", "http:"))},
-                                               "brigade.internal:7422": changes["10.0.0.1:7422"]})
-    file = pathlib.Path(folder, "traefik-routes.yaml")
-    file.write_text(f"""{middleware}
-  routers: {{site: {{rule: PathPrefix(`/`), middlewares: {changes.get("[limit]", "[limit]")}, service: site}}}}
+def traefik(folder, changes, port, own_timeouts=False):
+    """The page leaves out the site's router. Its first recipe has one name for all nodes."""
+    (inner,) = free_ports(1)
+    text = filled(blocks("Traefik")[0], {old: new for old, new in changes.items() if old.startswith(("/", "http:"))})
+    text = text.replace("brigade.internal", "10.0.0.1").replace("127.0.0.1:7429", f"{HOST}:{inner}")
+    routes = pathlib.Path(folder, "traefik-routes")
+    routes.mkdir(exist_ok=True)
+    (routes / "recipe.yaml").write_text(timed(re.sub(r"10\.0\.0\.\d:7422", lambda node: changes[node[0]], text), own_timeouts))
+    (routes / "site.yaml").write_text(f"""http:
+  routers: {{site: {{entryPoints: [web], rule: PathPrefix(`/`), middlewares: [limit], service: site}}}}
   services: {{site: {{loadBalancer: {{servers: [{{url: "http://{changes["127.0.0.1:8000"]}"}}]}}}}}}
 """)
-    return (f"--entrypoints.web.address={HOST}:{port}", f"--providers.file.filename={file}",
+    return (f"--entrypoints.web.address={HOST}:{port}", f"--entrypoints.brigade.address={HOST}:{inner}", f"--providers.file.directory={routes}",
             "--global.checknewversion=false", "--global.sendanonymoususage=false")
 
 
@@ -85,7 +92,7 @@ def listens(port):
 
 
 @contextlib.contextmanager
-def proxies(folder, changes, wanted=(nginx, haproxy, caddy, traefik)):
+def proxies(folder, changes, wanted=(nginx, haproxy, caddy, traefik), own_timeouts=False):
     """Those that are installed, by name: their ports."""
     paths = os.environ["PATH"] + ":/usr/sbin"
     ports, processes = {}, []
@@ -99,7 +106,7 @@ def proxies(folder, changes, wanted=(nginx, haproxy, caddy, traefik)):
             (ports[name],) = free_ports(1)
             with open(os.path.join(folder, f"{name}.log"), "w") as log:
                 processes.append(subprocess.Popen(
-                    [program, *configure(folder, changes, ports[name])], stdout=log, stderr=log, cwd=folder,
+                    [program, *configure(folder, changes, ports[name], own_timeouts)], stdout=log, stderr=log, cwd=folder,
                     env={**os.environ, "HOME": folder, "XDG_DATA_HOME": folder, "XDG_CONFIG_HOME": folder}))
         for name, port in ports.items():
             until(lambda port=port: listens(port), f"{name} listens")

@@ -10,7 +10,7 @@ from decisions import decided
 from envoy_recipe import ENVOY, envoy
 from held_service import HeldService, visit
 from nodes import HOST, PATIENCE, cluster, until
-from proxy_recipes import blocks, listens, nginx, proxies
+from proxy_recipes import NGINX_CHECK, blocks, listens, nginx, proxies
 
 LIMITS = """limits:
   - {name: web, per: key, rate: 1/d, burst: 2}
@@ -64,7 +64,7 @@ def test_envoy(nodes, tmp_path):
 def test_nginx(nodes, tmp_path):
     changes = {**{f"10.0.0.{number}:7422": node.http for number, node in enumerate(nodes, 1)},
                "127.0.0.1:8000": HeldService().address,
-               "proxy_pass http://brigade/v1/check/web&refuse=403;": blocks("nginx")[1],
+               NGINX_CHECK: blocks("nginx")[1],
                # The recipe fails open, which would look like an admission.
                "&refuse=403": "&refuse=403&undecided=503", "@undecided { return 204; }": "@undecided { return 503; }"}
     with proxies(str(tmp_path), changes, (nginx,)) as ports:

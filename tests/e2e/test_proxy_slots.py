@@ -17,6 +17,7 @@ import pytest
 from held_answers import HeldAnswers
 from held_service import HeldService, answers, begin_visit, end_visit, visit
 from nodes import HOST, PATIENCE, Node, cluster, free_ports, until
+from proxy_recipes import NGINX_CHECK
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SLOTS = 2
@@ -110,7 +111,7 @@ def nginx_arguments(site: Site, folder: pathlib.Path) -> list[Any]:
                                  for i, node in enumerate(site.nodes, 1)})
     _, check, action, done = blocks("proxies.md", "Requests in flight")
     own = "proxy_cache pages; proxy_cache_key all; proxy_cache_valid 200 1h; error_page 502 /error-page;\n"
-    server = filled("server {" + server, {"proxy_pass http://brigade/v1/check/web&refuse=403;": check,
+    server = filled("server {" + server, {NGINX_CHECK: check,
                                           "  location / {\n": f"{own}{done}  location / {{\n{action}proxy_cache off;\n",
                                           "location @limited {": f"location @limited {{\n{action}",
                                           "127.0.0.1:8000": site.service.address, "300ms": "30s", "100ms": "30s"})
