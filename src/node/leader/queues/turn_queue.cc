@@ -85,6 +85,7 @@ void TurnQueue::index(const Entry& entry, bool adds) {
   own.all.change(entry, adds);
   if (entry.state == State::kHasTurn) {
     own.turns.change(entry, adds);
+    taken_.micro += !entry.has_taken ? 0 : adds ? entry.cost.micro() : -entry.cost.micro();
     add_or_erase(turns_, entry.arrival, adds);
     if (adds) {
       tenants_turns_.insert(entry.tenant);
@@ -119,21 +120,12 @@ void TurnQueue::give_turn(Arrival arrival, base::TimePoint now) {
 }
 
 void TurnQueue::note_taken(Arrival arrival) {
-  if (turns_.contains(arrival)) {
-    entries_.at(arrival).has_taken = true;
+  if (turns_.contains(arrival) && !std::exchange(entries_.at(arrival).has_taken, true)) {
+    taken_.micro += entries_.at(arrival).cost.micro();
   }
 }
 
 // ---- questions ----
-
-Tokens TurnQueue::taken() const {
-  Sum sum;
-  for (const Arrival arrival : turns_) {
-    const Entry& entry = entries_.at(arrival);
-    sum.micro += entry.has_taken ? entry.cost.micro() : 0;
-  }
-  return sum.cost();
-}
 
 const TurnQueue::Entry* TurnQueue::find(Arrival arrival) const {
   const auto found = entries_.find(arrival);

@@ -52,7 +52,7 @@ class TurnQueue {
   void give_turn(Arrival arrival, base::TimePoint now);
   void note_taken(Arrival arrival);
   // The cost of the turns that have taken it already.
-  [[nodiscard]] Tokens taken() const;
+  [[nodiscard]] Tokens taken() const { return taken_.cost(); }
 
   [[nodiscard]] const Entry* find(Arrival arrival) const;
   // The waiting request that gets the next turn, once its tokens are there. Null: none can.
@@ -108,6 +108,7 @@ class TurnQueue {
   std::set<std::pair<bucket::Permille, Arrival>> firsts_;  // of each line in `waiting_`
   std::map<std::uint64_t, Line> elsewhere_;                // by group
   std::set<Arrival> turns_;
+  Sum taken_;
   std::multiset<std::uint64_t> tenants_turns_;
   std::array<std::set<std::pair<base::TimePoint, Arrival>>, 2> ends_;  // kWaiting, and all others
 };
