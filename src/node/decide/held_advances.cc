@@ -116,10 +116,12 @@ Tokens HeldAdvances::wanted(const Key& key, Instant now) {
                    key.is_quota ? Tokens{} : std::min(key.terms.rate.over(life), most)});
 }
 
-// Settlements pile up while a shard cannot be reached. Those of clients must still find room.
+// Settlements pile up while a shard cannot be reached. Those of clients must still find room,
+// and other shards' keys get their advances.
 bool HeldAdvances::may_ask(const Key& key) const {
+  const bool piles_up = reservations_.settling(key.request.shard) >= ShardCounts::kOwn / 2;
   return !reservations_.is_settling(key.call_off) &&
-         reservations_.settling() + awaited_.size() + holding_ <
+         (piles_up ? reservations_.settling() : 0) + awaited_.size() + holding_ <
              ReservationClient::kSettlementsMax / 2;
 }
 

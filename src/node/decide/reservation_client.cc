@@ -283,9 +283,11 @@ std::optional<SettleReply> ReservationClient::forward(const ReservationId& id, T
   if (peer == node_.members.peers().end()) {
     return SettleReply{.verdict = SettleVerdict::kUnknown};
   }
-  if (forwarded_ >= kForwardedMax) {
+  std::size_t& to_node = forwarded_to_[id.node];
+  if (forwarded_ >= kForwardedMax && to_node >= kForwardedToEach) {
     return SettleReply{.verdict = SettleVerdict::kNoWay};
   }
+  ++to_node;
   ++forwarded_;
   SettlementRequest request;
   request.actual = actual;
@@ -322,8 +324,15 @@ void ReservationClient::on(NodeId from, const ForwardedSettleReply& reply, Insta
   node_.outbox.room().leave(found->second.begun, now.slow);
   node_.outbox.answer(SettleAnswer{.ticket = found->second.client.ticket, .reply = reply.reply});
   settlements_.erase(found);
-  --forwarded_;
+  end_forwarded(from.value());
   due_.erase(reply.ticket);
+}
+
+void ReservationClient::end_forwarded(std::uint64_t node) {
+  --forwarded_;
+  if (--forwarded_to_.at(node) == 0) {
+    forwarded_to_.erase(node);
+  }
 }
 
 void ReservationClient::answer(const Requester& client, const SettleReply& reply, Instant now) {
@@ -490,7 +499,7 @@ void ReservationClient::run(Instant now) {
       answer(one.client, {.verdict = SettleVerdict::kNoWay}, now);
     }
     if (one.forwarded.node != 0) {
-      --forwarded_;
+      end_forwarded(one.forwarded.node);
     } else {
       at_leaders_.remove(one.request.shard);
     }

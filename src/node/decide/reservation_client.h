@@ -42,6 +42,7 @@ class ReservationClient {
   static constexpr std::size_t kReservations = ShareBucket::kReservations;
   static constexpr std::size_t kSettlementsMax = ShardCounts::kShared;
   static constexpr std::size_t kForwardedMax = 16'384;
+  static constexpr std::size_t kForwardedToEach = 1024;  // are taken beyond that
 
   // All must outlive this.
   ReservationClient(const NodeContext& node, LocalLimits& limits, KeyBorrower& keys);
@@ -100,6 +101,7 @@ class ReservationClient {
   Ticket settle_unasked(SettlementRequest request, bool counted, Instant now);
   [[nodiscard]] bool is_settling(Ticket ticket) const { return settlements_.contains(ticket); }
   [[nodiscard]] std::size_t settling() const { return settlements_.size(); }
+  [[nodiscard]] std::size_t settling(ShardId shard) const { return at_leaders_.of(shard); }
   // It was used as it was charged, and nobody will settle it. Only a quota's close is repeated.
   // `asked_once`: no copy of the acquire is in flight, so the owner need not remember it.
   void close(SettlementRequest request, Tokens cost, bool asked_once, Instant now);
@@ -157,6 +159,7 @@ class ReservationClient {
   Ticket begin(Settlement settlement, Instant now);
   void ask(Settlement& settlement, Instant now);
   void finish(const Settlement& settlement, const Settled& settled, Instant now);
+  void end_forwarded(std::uint64_t node);
   void answer(const Requester& client, const SettleReply& reply, Instant now);
 
   NodeContext node_;
@@ -164,8 +167,9 @@ class ReservationClient {
   KeyBorrower& keys_;
   std::map<std::uint64_t, Reserved> reserved_;  // by the sequence of their ids
   std::uint64_t next_sequence_ = 1;
-  std::map<Ticket, Settlement> settlements_;  // by our ticket
-  std::size_t forwarded_ = 0;                 // of them: clients' nonsense must not refuse acquires
+  std::map<Ticket, Settlement> settlements_;           // by our ticket
+  std::map<std::uint64_t, std::size_t> forwarded_to_;  // by node
+  std::size_t forwarded_ = 0;  // of them: clients' nonsense must not refuse acquires
   ShardCounts at_leaders_{node_.config.shards};  // the others
   base::Schedule<Ticket> due_;
   TimePoint closes_due_ = base::kNever;  // when deferred closes leave at the latest

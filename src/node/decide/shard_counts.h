@@ -22,6 +22,7 @@ class ShardCounts {
   [[nodiscard]] bool is_full(base::ShardId shard) const {
     return all_ >= kShared && counts_.at(shard.value()) >= kOwn;
   }
+  [[nodiscard]] std::size_t of(base::ShardId shard) const { return counts_.at(shard.value()); }
   void add(base::ShardId shard) {
     ++counts_.at(shard.value());
     ++all_;
