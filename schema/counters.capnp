@@ -139,6 +139,25 @@ struct LogCounters {
     act @3 :Act;
     windows @4 :List(Window);
     usualQuota @5 :Int64;
+    calls @6 :List(WaitedCall);  # from cluster version 12 on
+  }
+  struct WaitedCall {
+    idHigh @0 :UInt64;
+    idLow @1 :UInt64;
+    number @2 :UInt64;
+    end @3 :End;
+    cost @4 :Int64;
+    drawn @5 :Common.Drawn;
+    onlyUse @6 :Bool;
+    counted @7 :Int64;
+  }
+  enum End {
+    nobody @0;
+    node @1;
+    settlement @2;
+    report @3;
+    lapse @4;
+    doubt @5;
   }
   struct Window {
     calendar @0 :UInt16;

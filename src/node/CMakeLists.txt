@@ -185,6 +185,7 @@ brigade_room(node
     owner/slots/slot_controllers.cc
     owner/strict_batches.cc
     owner/counters/unlogged_counters.cc
+    owner/counters/waited_calls.cc
     shard/replica.cc
     store/counters/counter_pages.cc
     store/counters/counter_table.cc

@@ -157,12 +157,23 @@ void fields(auto io, Is<node::BegunWindow> auto& window) {
   FIELD(Number, window.number, window_number);
 }
 
+void fields(auto io, Is<node::WaitedCall> auto& call) {
+  BITS(Id, call.id);
+  FIELD(Number, call.number);
+  CHOICE(End, call.end, node::CallEnd::By::kDoubt, "end of a call");
+  FIELD(Cost, call.cost, held);
+  STRUCT_IF_ANY(Drawn, call.drawn);
+  FIELD(OnlyUse, call.only_use);
+  FIELD(Counted, call.counted, span);
+}
+
 void fields(auto io, Is<node::CounterUpdate> auto& update) {
   FIELD(Limit, update.limit);
   keys_fields(io, update.keys);
   FIELD(EndsPrevious, update.ends_previous);
   CHOICE(Act, update.act, node::CounterUpdate::Act::kDrop, "act");
   LIST_IF_ANY(Windows, update.windows);
+  LIST_IF_ANY(Calls, update.calls);
 }
 
 void fields(auto io, Is<node::LogCounters> auto& command) {

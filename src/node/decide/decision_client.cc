@@ -243,8 +243,9 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
     pending.wait_until = now.slow + request.wait;
     pending.deadline = std::max(pending.deadline, pending.wait_until + kPendingPatience);
   }
-  if (const Queueing* const queueing = request.queueing; queueing != nullptr && queueing->arrival) {
-    pending.request.queue.set({.arrival = queueing->arrival, .group = queueing->group});
+  if (may_queue(request)) {
+    pending.request.queue.set(
+        {.arrival = request.queueing->arrival, .group = request.queueing->group});
   }
   pending.regional = regions_.is_regional(spec, implicit != nullptr);
   pending.in_memory = bucket::kind_of(spec) == bucket::LimitKind::kInMemory;
@@ -264,15 +265,15 @@ std::optional<Decision> DecisionClient::begin(PendingDecision&& pending, Instant
   Unheard& unheard = unheard_.at(shard.value());
   // A leader with an older program does not answer a request that waits for a slot.
   const Duration age = InRoom(pending).age;
-  const bool may_queue = age > Duration::zero();
-  unheard.since = may_queue ? unheard.since : std::min(unheard.since, now.slow);
+  const bool may_wait = age > Duration::zero();
+  unheard.since = may_wait ? unheard.since : std::min(unheard.since, now.slow);
   if (now.slow >= unheard.counted_from + kPendingPatience) {
     unheard = {.since = unheard.since, .counted_from = now.slow};
   }
   pending.has_room = now.slow - kAskAgain - 3 * limits_.peers().farthest() < unheard.since;
   if (pending.has_room) {
     node_.outbox.room().enter(now.slow, age);
-  } else if (!pending.request.charge && !may_queue &&
+  } else if (!pending.request.charge && !may_wait &&
              (++unheard.count > kUnheardMax ||
               (pending.wait_until <= pending.begun && limits_.is_leaderless(shard)))) {
     COVERED("a shard that decides nothing is sent no more requests");

@@ -17,6 +17,7 @@
 #include "base/schedule.h"
 #include "bucket/advance.h"
 #include "node/cluster/region_map.h"
+#include "node/decide/owner_decision.h"
 #include "node/decide/question.h"
 #include "node/decide/reservation_client.h"
 
@@ -40,8 +41,11 @@ class HeldAdvances {
   // Whether an advance could decide the request.
   [[nodiscard]] bool may_decide(const Question& question) const {
     const AcquireRequest& request = question.request;
+    // Only a quota's owner can take back a call whose answer was lost (protocol 15.8).
+    const bool may_be_withdrawn =
+        may_queue(request) && !request.call.empty() && question.spec.has_windows();
     return regions_.is_regional(question.spec, question.implicit != nullptr) && !request.peek &&
-           !request.reserve && !request.charge && request.cost > Tokens{} &&
+           !may_be_withdrawn && !request.reserve && !request.charge && request.cost > Tokens{} &&
            question.spec.reserved(request.priority) == 0;
   }
   // Counts the request as demand, and returns covers(). Requires: may_decide().

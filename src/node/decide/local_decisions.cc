@@ -28,7 +28,9 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
   CallName call;
   if (reserve && spec.has_windows()) {
     id = nodes_id({reservations_.new_secret(), reservations_.new_secret()});
-    call = {.number = reservations_.new_secret() | 1U, .user = request.user};
+    call = may_queue(request) && !request.call.empty()
+               ? name_of_call(request, seed_of_names(node_.config.key_seed, key))
+               : CallName{.number = reservations_.new_secret() | 1U, .user = request.user};
   } else if (reserve) {
     id = {node_.rng.next(), node_.rng.next()};
   }
@@ -42,14 +44,14 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
                                     .id = id,
                                     .charge = request.charge,
                                     .text = request.key.substr(0, bucket::kKeyMax),
-                                    .call = call},
+                                    .call = call,
+                                    .waits = reserve && may_queue(request)},
                                    now);
   if (!reply) {
     return false;
   }
-  if (reply->verdict == Verdict::kRefused && request.queueing != nullptr &&
-      request.queueing->arrival && !request.peek && reply->retry_after <= request.wait)
-      [[unlikely]] {
+  if (reply->verdict == Verdict::kRefused && may_queue(request) && !request.peek &&
+      reply->retry_after <= request.wait) [[unlikely]] {
     owner->expect_waiter({.limit = spec.name, .key = key});
     return false;  // its message gives it a place in the queue
   }

@@ -9,8 +9,6 @@
 namespace brigade::node {
 namespace {
 
-constexpr std::uint64_t kRequestSeed = 0x6b65792d68617368;
-
 SettleVerdict verdict_of_report(Verdict verdict) {
   switch (verdict) {
     case Verdict::kAdmitted:
@@ -32,8 +30,7 @@ void DecisionClient::name(PendingDecision& pending, const Question& question) {
   const AcquireRequest& request = question.request;
   DecisionRequest& ask = pending.request;
   const KeyHash& key = ask.ledger.key;
-  // The same id has one effect on each bucket: a shard keeps the ids of many.
-  const std::uint64_t seed = kRequestSeed ^ node_.config.key_seed ^ key.high ^ key.low;
+  const std::uint64_t seed = seed_of_names(node_.config.key_seed, key);
   const bool is_strict = pending.terms.source == Source::kStrict;
   const bool is_quota = question.spec.has_windows();
   pending.clients_id = !request.id.empty();
@@ -45,6 +42,8 @@ void DecisionClient::name(PendingDecision& pending, const Question& question) {
     }
   } else if (pending.named) {
     ask.id = nodes_id(base::hash_key(request.call, seed + request.user + 1));
+    // The log tells a call's tries apart by their numbers, and an owner by their reservations.
+    ask.id.high += !is_strict && may_queue(request) ? request.queueing->tries : 0U;
   } else if (is_quota && ask.reserve) {  // its client will see it
     ask.id = nodes_id({reservations_.new_secret(), reservations_.new_secret()});
   } else if (ask.reserve || is_strict || node_.config.rules.bug != Bug::kSameRequestId) {
@@ -52,7 +51,7 @@ void DecisionClient::name(PendingDecision& pending, const Question& question) {
     ask.id = nodes_id({node_.rng.next(), node_.rng.next()});
   }
   if (pending.named) {
-    ask.call = {.number = base::hash_key(request.call, ~seed).high | 1U, .user = request.user};
+    ask.call = name_of_call(request, seed);
   } else if (is_quota && (is_strict || ask.reserve || question.spec.has_slots())) {
     ask.call = {.number = reservations_.new_secret() | 1U, .user = request.user};
   }

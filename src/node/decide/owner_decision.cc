@@ -72,6 +72,17 @@ DecisionTerms DecisionTerms::of(const bucket::LimitSpec& spec, const AcquireRequ
           .calendar = spec.calendar()};
 }
 
+std::uint64_t seed_of_names(std::uint64_t key_seed, const KeyHash& key) {
+  return 0x6b65792d68617368 ^ key_seed ^ key.high ^ key.low;
+}
+
+CallName name_of_call(const AcquireRequest& request, std::uint64_t seed) {
+  const std::uint64_t first = base::hash_key(request.call, ~seed).high | 1U;
+  const bool is_numbered = may_queue(request) && request.id.empty();
+  return {.number = is_numbered ? number_of_try(first, request.queueing->tries) : first,
+          .user = request.user};
+}
+
 std::optional<Decision> refusal_for_good(const bucket::LimitSpec& spec,
                                          const AcquireRequest& request) {
   if (!never_fits(spec, request)) {

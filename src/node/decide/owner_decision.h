@@ -27,6 +27,15 @@ struct DecisionTerms {
                                         const AcquireRequest& request, bool never);
 };
 
+// Whether it is a try of a request that may wait, in a cluster that has queues.
+[[nodiscard]] inline bool may_queue(const AcquireRequest& request) {
+  return request.queueing != nullptr && request.queueing->arrival;
+}
+// The seed of the hashes of a client's ids and names. One has an effect on each bucket.
+[[nodiscard]] std::uint64_t seed_of_names(std::uint64_t key_seed, const KeyHash& key);
+// Requires: the client has named the call.
+[[nodiscard]] CallName name_of_call(const AcquireRequest& request, std::uint64_t seed);
+
 // No time helps. A key may have terms of its own, and a quota credit, which only its leader knows.
 // A blocked quota still admits the repeat of an id.
 [[nodiscard]] inline bool never_fits(const bucket::LimitSpec& spec, const AcquireRequest& request) {

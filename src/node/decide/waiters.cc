@@ -34,10 +34,9 @@ Duration longest_wait(const ServedLimit* served, const AcquireRequest& request) 
              : std::clamp(request.wait, Duration::zero(), served->config.spec.queue.max_wait);
 }
 
-// If its node is lost, its client asks again and withdraws this try by its name. Only a reservation
-// tells an owner what the try has taken (protocol 15.3).
+// The owner of a quota keeps only the calls that are reservations (protocol 15.8).
 bool needs_reservation(const bucket::LimitSpec& spec, const AcquireRequest& request) {
-  return !request.call.empty() && !request.reserve && spec.has_windows() && !spec.has_slots() &&
+  return !request.reserve && spec.has_windows() && !spec.has_slots() &&
          source_of(spec) != Source::kStrict;
 }
 
@@ -205,6 +204,7 @@ std::optional<Decision> Waiters::try_all(Waiter& waiter, Instant now) {
   for (Waiter::Part& part : waiter.parts) {
     part.queueing.arrival = has_queues() ? waiter.arrival : Arrival();
     part.queueing.is_retry = waiter.tries > 1;
+    part.queueing.tries = static_cast<std::uint16_t>(part.queueing.tries + (waiter.tries > 1));
     part.queueing.has_turn = !waiter.places.empty() && waiter.places[part.place].has_turn;
     part.queueing.fresh_for =
         node_.config.rules.bug == Bug::kStaleTakeAnswered ? Duration::max() : fresh_for;
@@ -316,8 +316,8 @@ bool Waiters::goes_on(Waiter& waiter, Decision& decision, Instant now) {
     return false;
   }
   for (std::size_t i = 0; i < waiter.parts.size(); ++i) {
-    // The owner takes a call that was cancelled, and comes again, for a late copy.
-    if (part_of(decision, i).called_off) {
+    // Unless its tries are numbered, the owner takes a call that comes again for a late copy.
+    if (part_of(decision, i).called_off && !(has_queues() && waiter.parts[i].id.empty())) {
       waiter.parts[i].call.clear();
     }
   }

@@ -238,6 +238,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   }
   KeyRequest named = take;
   named.call = store_.meta().version >= kCallsVersion ? take.call : CallName();
+  named.waits = take.waits && take.reserve && named.call.number != 0 &&
+                store_.meta().version >= kQueuesVersion;
   const OwnedCounters::Ask ask{.table = table, .policy = policy, .take = named, .ticket = ticket};
   if (const Reservation* made = take.reserve ? reservations_.find(take.id) : nullptr) {
     tell_window();
@@ -405,19 +407,6 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
     return reply;
   }
   const std::optional<UseReport>& report = *request.report;
-  if (const Reservation* const open = report ? reservations_.find(request.id) : nullptr;
-      open != nullptr && !open->settled && open->call == request.call && report->used == Tokens{} &&
-      store_.meta().version >= kQueuesVersion && store_.has_counters(request.ledger.limit)) {
-    if (holds_refunds(request.ledger.limit, request.ledger.key, now)) {
-      return std::nullopt;
-    }
-    COVERED("a client withdraws a call whose node was lost");
-    settle({.ledger = request.ledger, .id = request.id, .actual = {}, .cost = {}}, now);
-    const DecisionReply withdrawn{
-        .ticket = request.ticket, .verdict = Verdict::kAdmitted, .call = request.call.number};
-    charged_.add(charge_of(withdrawn, request.attempt), now.slow);
-    return withdrawn;
-  }
   auto reply = decide(KeyRequest{.limit = base::HashedName(request.ledger.limit),
                                  .key = request.ledger.key,
                                  .cost = request.cost,
@@ -431,7 +420,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
                                  .only_counts = request.only_counts,
                                  .call = request.call,
                                  .report = report ? &*report : nullptr,
-                                 .in_doubt_for = in_doubt_for(request)},
+                                 .in_doubt_for = in_doubt_for(request),
+                                 .waits = bool(request.queue)},
                       now, request.ticket);
   if (reply) {
     reply->ticket = request.ticket;
@@ -439,7 +429,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
                          (request.charge && reply->verdict == Verdict::kRefused);
     // A reservation ends when its limit changes kind, and may not fit into a Handover.
     const bool kept = !request.reserve || store_.meta().version >= kHandedChargesVersion;
-    if (charged && (request.cost > Tokens{} || report) && !request.peek && kept) {
+    // The record of a waiting call answers the copies of its report.
+    if (charged && (report ? reply->call == 0 : request.cost > Tokens{}) && !request.peek && kept) {
       charged_.add(charge_of(*reply, request.attempt), now.slow);
     }
   }
@@ -480,9 +471,16 @@ SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant n
     if (const Reservation* const surplus = reservations_.surplus()) {
       reservations_.forget(KeyHash(surplus->id));
     }
-    reservations_.call_off(request.id, request.ledger, request.actual, clock_of(now));
-    reply.settled = store_.counters().unreserved(request.ledger.limit);
-    return reply;
+    const CounterTables::Table* const counted = store_.counters().counting(request.ledger.limit);
+    auto lost = counted != nullptr ? counters_.lost_reservation(*counted, request) : std::nullopt;
+    if (!lost) {
+      reservations_.call_off(request.id, request.ledger, request.actual, clock_of(now));
+      reply.settled = store_.counters().unreserved(request.ledger.limit);
+      return reply;
+    }
+    lost->since = clock_of(now);
+    reservations_.add(*std::move(lost));
+    one = reservations_.find(request.id);
   }
   if (const CounterTables::Table* counted = store_.counters().counting(one->bucket.limit)) {
     reply.settled = counters_.settle(*counted, request, now);

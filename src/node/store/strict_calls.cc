@@ -61,7 +61,30 @@ void StrictCalls::note_told(const StrictIdRecord& call) {
   }
 }
 
+bool StrictCalls::is_of_other_try(const StrictIdRecord& call, std::uint64_t number) const {
+  return is_other_try(call.call, number) && call.call != 0 && number != 0 && !is_clients(call.id) &&
+         shard_.buckets.version() >= kQueuesVersion;
+}
+
+bool StrictCalls::follow_tries(const KeyHash& id, std::uint64_t number, const LedgerId& ledger,
+                               std::string_view text) {
+  const std::optional<StrictIdRecord> call = find(id);
+  if (!call || !is_of_other_try(*call, number)) {
+    return true;
+  }
+  if (call->end.is_reported() || !is_later_try(number, call->call)) {
+    return false;
+  }
+  if (call->end.by == By::kNobody) {
+    withdraw(*call, call->call, ledger, text, By::kNode);
+  }
+  return true;
+}
+
 std::optional<StrictAnswer> StrictCalls::repeat(const StrictTake& take) {
+  if (!follow_tries(take.id, take.call.number, take.ledger, take.key_text)) {
+    return StrictAnswer{.applied = Applied::kDone};
+  }
   std::optional<StrictIdRecord> call = find(take.id);
   if (!call || call->call == 0) {
     return std::nullopt;
@@ -182,6 +205,9 @@ std::optional<Settled> StrictCalls::settle(const StrictSettle& settle) {
   if (settle.call.number == 0 && strict_.call_of(settle.id) == 0) {
     return std::nullopt;
   }
+  if (settle.settler == 0 && !follow_tries(settle.id, settle.call.number, settle.ledger, {})) {
+    return Settled();
+  }
   const Reservation* const open = strict_.reservations().find(settle.id);
   const std::optional<StrictIdRecord> call = find(settle.id);
   if (settle.settler != 0) {
@@ -217,7 +243,8 @@ bool StrictCalls::report_known(const StrictTake& take, StrictAnswer& answer) {
   const CallEnd end{.by = By::kReport, .used = take.report.value_or(UseReport()).used};
   std::optional<StrictIdRecord> call = find(take.id);
   const bool is_open = strict_.reservations().find(take.id) != nullptr;
-  const bool own = call && call->call == take.call.number;
+  const bool own =
+      call && (call->call == take.call.number || is_of_other_try(*call, take.call.number));
   if (!call || call->call == 0 || (call->end.is_void() && !(own && call->end.is_reported())) ||
       (strict_.bug() == Bug::kReportRepeated && !is_open)) {
     return false;
@@ -228,7 +255,7 @@ bool StrictCalls::report_known(const StrictTake& take, StrictAnswer& answer) {
   }
   COVERED("a report corrects the cost of its call");
   if (end.used == Tokens{}) {
-    withdraw(*call, take.call.number, take.ledger, take.key_text, By::kReport);
+    withdraw(*call, own ? call->call : take.call.number, take.ledger, take.key_text, By::kReport);
   } else if (is_open) {
     finish(take.id, end);
   } else if (own) {

@@ -37,6 +37,10 @@ class StrictCalls {
   // The record of a call, also if that is open.
   [[nodiscard]] std::optional<StrictIdRecord> find(const KeyHash& id) const;
   void note_told(const StrictIdRecord& call);
+  [[nodiscard]] bool is_of_other_try(const StrictIdRecord& call, std::uint64_t number) const;
+  // Refunds an earlier try of the request with this number. False: the request's own try is over.
+  bool follow_tries(const KeyHash& id, std::uint64_t number, const LedgerId& ledger,
+                    std::string_view text);
   // The request with this number was not served. Refunds the call unless another one may have been.
   Settled withdraw(StrictIdRecord call, std::uint64_t number, const LedgerId& ledger,
                    std::string_view text, CallEnd::By by);

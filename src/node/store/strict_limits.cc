@@ -82,6 +82,36 @@ void StrictLimits::put(const StrictIdRecord& record) {
   writes_.touch(record);
 }
 
+void StrictLimits::remember(const std::vector<WaitedCall>& calls, const MetaRecord& meta) {
+  if (!calls.empty()) {
+    forget_old_ids(calls.size(), meta);
+  }
+  for (const WaitedCall& call : calls) {
+    const base::Duration age = std::max(base::Duration::zero(), meta.stamp - call.counted);
+    put({.id = call.id,
+         .applied = meta.stamp,
+         .remaining = {},
+         .drawn = call.drawn,
+         .call = call.number,
+         .cost = call.cost,
+         .end = {.by = call.end, .only_use = call.only_use, .age = age}});
+  }
+}
+
+std::optional<WaitedCall> StrictLimits::waited_call(const KeyHash& id) const {
+  const std::optional<StrictIdRecord> one = ids_.find(id);
+  if (!one) {
+    return std::nullopt;
+  }
+  return WaitedCall{.id = id,
+                    .number = one->call,
+                    .end = one->end.by,
+                    .cost = one->cost,
+                    .drawn = one->drawn,
+                    .only_use = one->end.only_use,
+                    .counted = one->applied - one->end.age};
+}
+
 bool StrictLimits::has_admitted(const KeyHash& id) const {
   if (const Reservation* const open = reservations_.find(id)) {
     return open->reserved > Tokens{} || open->call.number != 0;

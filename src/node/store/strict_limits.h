@@ -85,6 +85,9 @@ class StrictLimits {
   // The latest such time in this entry.
   [[nodiscard]] ShardTime forgotten() const { return forgotten_; }
   [[nodiscard]] ShardTime take_forgotten() { return std::exchange(forgotten_, ShardTime{0}); }
+  // Keeps the calls of a quota that is not strict among the ids.
+  void remember(const std::vector<WaitedCall>& calls, const MetaRecord& meta);
+  [[nodiscard]] std::optional<WaitedCall> waited_call(const KeyHash& id) const;
   // Adds the record, or replaces that of its id.
   void put(const StrictIdRecord& record);
   bucket::Counter counter_to_change(const CounterTables::Table& table, const KeyHash& key,

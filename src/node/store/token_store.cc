@@ -348,6 +348,7 @@ Outcome TokenStore::apply_one(std::uint64_t, const LogCounters& command) {
       counters_.count(update.limit, one.key, one.counter, one.text, command.wall_ms);
     }
     counters_.apply(update, meta_.stamp);
+    strict_.remember(update.calls, meta_);
   }
   work_on_counters();
   return {};

@@ -28,6 +28,19 @@ struct CallName {
   friend bool operator==(const CallName&, const CallName&) = default;
 };
 
+// The tries of a request that waits have one number but for its last 16 bits, which count them.
+constexpr std::uint64_t kTryBits = 0xffff;
+[[nodiscard]] constexpr std::uint64_t number_of_try(std::uint64_t first, std::uint16_t tries) {
+  return (first & ~kTryBits) | ((first + 2 * std::uint64_t{tries}) & kTryBits);
+}
+[[nodiscard]] constexpr bool is_other_try(std::uint64_t number, std::uint64_t other) {
+  return number != other && (number | kTryBits) == (other | kTryBits);
+}
+// Requires: both are tries of one request.
+[[nodiscard]] constexpr bool is_later_try(std::uint64_t number, std::uint64_t other) {
+  return static_cast<std::int16_t>((number - other) & kTryBits) > 0;
+}
+
 // The requests that were told of a call's admission and have not withdrawn, if its id was repeated.
 struct ToldRequests {
   static constexpr std::size_t kMost = 8;  // beyond that, the call stays charged

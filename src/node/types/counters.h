@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "bucket/counter.h"
+#include "node/types/calls.h"
 #include "node/types/logged_calendar.h"
 #include "node/types/rights.h"
 #include "node/types/usage.h"
@@ -138,6 +139,17 @@ struct ToppedUp {
   Tokens reserved = {};               // is removed too, if open reservations give it back
 };
 
+// The latest try that a quota has counted of a request that may wait (protocol 15.8).
+struct WaitedCall {
+  KeyHash id;
+  std::uint64_t number = 0;               // of that try
+  CallEnd::By end = CallEnd::By::kLapse;  // kLapse: its estimate is open
+  Tokens cost = {};                       // 0: only its report has come
+  bucket::Drawn drawn = {};
+  bool only_use = false;
+  ShardTime counted{0};  // just after the last entry that its owner had applied
+};
+
 struct BegunWindow {
   std::uint16_t calendar = 0;
   std::int64_t number = 0;
@@ -155,6 +167,7 @@ struct CounterUpdate {
   bool ends_previous = false;         // nothing of the previous window is unlogged any more
   Act act = Act::kNone;
   std::vector<BegunWindow> windows = {};
+  std::vector<WaitedCall> calls = {};  // that `keys` have counted
 };
 // What an owner has counted. Every such entry also goes on with the tables' passes.
 struct LogCounters {

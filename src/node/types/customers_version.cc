@@ -110,6 +110,10 @@ bool needs_ceilings_version(const Command& command) {
   if (const auto* handover = std::get_if<Handover>(&command)) {
     return !handover->queues.empty();
   }
+  if (const auto* counted = std::get_if<LogCounters>(&command)) {
+    return std::ranges::any_of(counted->updates,
+                               [](const auto& one) { return !one.calls.empty(); });
+  }
   const auto of_limit = [](const auto& spec) { return spec.has_ceilings() || spec.pauses(); };
   const auto* change = std::get_if<Configure>(&command);
   return change != nullptr && std::ranges::any_of(change->limits, of_limit);

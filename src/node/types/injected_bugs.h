@@ -262,6 +262,7 @@ namespace brigade::node {
   BUG(kWaitersSleep, kDirected, "a change of a limit wakes no queue") \
   BUG(kQueuesNotHandedOver, kDirected, "a new leader serves the places that reach it first") \
   BUG(kQueueOverfilled, kDirected, "a request waits although its queue is full") \
+  BUG(kWaitedCallUnlogged, kDirected, "a quota logs the cost of a waiting call without the call") \
   BUG(kKeysShareRoom, kDirected, "the waiters of one key take the places of the others")
 // clang-format on
 

@@ -27,6 +27,7 @@ struct Arrival {
 struct Queueing {
   Arrival arrival;          // none: the cluster has no queues yet
   std::uint64_t group = 0;  // the same for requests that name the same buckets; 0: it names one
+  std::uint16_t tries = 0;  // before this one; it wraps around
   bool is_retry = false;    // an earlier try has counted as demand
   bool has_turn = false;    // it may wait here for a spread limit's refill
   // Of several limits: a take that is older than this when the last one admits is repeated.

@@ -6,6 +6,7 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
+#include "node/owner/counters/waited_calls.h"
 #include "node/store/counters/key_calendars.h"
 #include "node/store/counters/top_ups.h"
 #include "node/types/key_space.h"
@@ -90,6 +91,12 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply,
     return report(ask, logged, next, now, reply);
   }
   const QuotaKey key = quota_key(table, policy, take.key, next);
+  std::optional<WaitedCall> call =
+      take.waits ? waited_call(table, take.key, take.call) : std::nullopt;
+  if (call &&
+      (CallEnd{.by = call->end}.is_reported() || !is_later_try(take.call.number, call->number))) {
+    return repeat(ask, *call, key, now, reply, made);
+  }
   const bool doubts =
       take.in_doubt_for > base::Duration::zero() && doubt_earlier_copy(ask, key, now);
   const Tokens floor = policy.kept_from(take.priority, policy.burst);
@@ -111,10 +118,8 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply,
       return false;
     }
   } else {
-    reply.overdraft = key.count(reservations_, take.cost, counting_of(take),
-                                take.reserve && take.call.number != 0, made);
-    next.group = CounterTables::group_of(policy.name);
-    if (!count(ask, logged, next, now)) {
+    reply.overdraft = admit(take, key, call, made);
+    if (!count(ask, logged, next, now, call)) {
       return false;
     }
     reply.remaining = policy.blocked() ? Tokens{} : next.left(policy, age);
@@ -128,6 +133,71 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply,
     reply.retry_after = wait_for(table, policy, take.key, policy.needed({}) + floor, now);
   }
   return true;
+}
+
+Tokens OwnedCounters::admit(const KeyRequest& take, const QuotaKey& key,
+                            std::optional<WaitedCall>& call, bucket::CounterMark& made) const {
+  if (call) {
+    correct(*call, key, reservations_, {}, CallEnd::By::kNode);  // its node's refund may be late
+  }
+  const Tokens overdraft = key.count(reservations_, take.cost, counting_of(take),
+                                     take.reserve && take.call.number != 0, made);
+  key.counter.group = CounterTables::group_of(key.policy.name);
+  if (take.waits) {
+    call = {.id = waited_id(take.key, take.call),
+            .number = take.call.number,
+            .cost = take.cost,
+            .drawn = made.drawn,
+            .only_use = made.only_use,
+            .counted = store_.meta().stamp + base::Duration(1)};
+  }
+  return overdraft;
+}
+
+std::optional<WaitedCall> OwnedCounters::waited_call(const Table& table, const KeyHash& key,
+                                                     const CallName& name) const {
+  if (name.number == 0) {
+    return std::nullopt;
+  }
+  const KeyHash id = waited_id(key, name);
+  const UnloggedCounters* const unlogged = log_.find(table.head.limit);
+  const WaitedCall* const call = unlogged != nullptr ? unlogged->find_call(key, id) : nullptr;
+  return call != nullptr ? *call : store_.strict().waited_call(id);
+}
+
+bool OwnedCounters::repeat(const Ask& ask, const WaitedCall& call, const QuotaKey& key, Instant now,
+                           DecisionReply& reply, bucket::CounterMark& made) {
+  const std::optional<bucket::CounterMark> mark = mark_of(call, key);
+  if (call.number != ask.take.call.number || !mark || !mark->open) {
+    reply.retry_after = base::Duration::zero();  // a node that still waits makes another try
+    return true;
+  }
+  COVERED("a waiting call that a lost leader has counted is not counted again");
+  made = *mark;
+  reply.verdict = Verdict::kAdmitted;
+  reply.remaining = std::max(Tokens{}, key.counter.left(ask.policy, key.table.age_of(key.counter)));
+  return confirm(ask, now);
+}
+
+std::optional<Reservation> OwnedCounters::lost_reservation(const Table& table,
+                                                           const SettlementRequest& request) const {
+  const KeyHash& key = request.ledger.key;
+  const std::optional<WaitedCall> call = waited_call(table, key, request.call);
+  bucket::Counter present = counter(table, key);
+  const auto made =
+      call && call->number == request.call.number
+          ? mark_of(*call, quota_key(table, store_.limit(table.head.limit)->spec, key, present))
+          : std::nullopt;
+  if (!made || !made->open) {
+    return std::nullopt;
+  }
+  return Reservation{.id = request.id,
+                     .bucket = request.ledger,
+                     .reserved = call->cost,
+                     .refundable = call->cost,
+                     .counted = *made,
+                     .call = request.call,
+                     .key_text = request.key_text};
 }
 
 bool OwnedCounters::doubt_earlier_copy(const Ask& ask, const QuotaKey& key, Instant now) const {
@@ -145,7 +215,8 @@ bool OwnedCounters::doubt_earlier_copy(const Ask& ask, const QuotaKey& key, Inst
   return true;
 }
 
-// Nothing here knows whether the call was counted. Unless its client does, it adds to the error.
+// Only a waiting call's record tells whether a call was counted. Unless that or its client does, it
+// adds to the error.
 bool OwnedCounters::report(const Ask& ask, const bucket::Counter& logged, bucket::Counter next,
                            Instant now, DecisionReply& reply) {
   const auto& [table, policy, take, ticket] = ask;
@@ -156,15 +227,30 @@ bool OwnedCounters::report(const Ask& ask, const bucket::Counter& logged, bucket
   UseReport dated = *take.report;
   dated.window = window_before(table, take.key, dated.age, now);
   const QuotaKey key = quota_key(table, policy, take.key, next);
-  if (dated.uncharged) {
+  using By = CallEnd::By;
+  std::optional<WaitedCall> call = waited_call(table, take.key, take.call);
+  const bool is_unserved = dated.used == Tokens{};
+  if (call && (call->end == By::kReport || (call->end == By::kNode && is_unserved) ||
+               correct(*call, key, reservations_, dated.used, By::kReport))) {
+    COVERED("a report corrects a waiting call");
+    call->end = By::kReport;
+    reply.call = take.call.number;
+  } else if (dated.uncharged) {
     key.count_reported(reservations_, take.cost, dated, take.only_counts);
-  } else {
+  } else if (!call || call->end != By::kDoubt) {
     key.doubt_reported(reservations_, take.cost, dated);
+    if (!call && is_unserved && store_.meta().version >= kQueuesVersion) {
+      // A try that is still on its way must take nothing.
+      call = {.id = waited_id(take.key, take.call),
+              .number = take.call.number,
+              .end = By::kDoubt,
+              .counted = store_.meta().stamp};
+    }
   }
   next.group = CounterTables::group_of(policy.name);
   reply.verdict = Verdict::kAdmitted;
   reply.remaining = std::max(Tokens{}, next.left(policy, table.head.age_of(next)));
-  return count(ask, logged, next, now);
+  return count(ask, logged, next, now, call);
 }
 
 std::int64_t OwnedCounters::window_before(const Table& table, const KeyHash& key,
@@ -201,7 +287,8 @@ bool OwnedCounters::claim_memory(const Table& table, const KeyHash& key, std::st
 }
 
 bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
-                          const bucket::Counter& next, Instant now) {
+                          const bucket::Counter& next, Instant now,
+                          const std::optional<WaitedCall>& call) {
   const auto& [table, policy, take, ticket] = ask;
   UnloggedCounters& unlogged = log_.of(table.head.limit);
   const Tokens allowance =
@@ -217,7 +304,8 @@ bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
       (take.advance && bug_ == Bug::kAdvanceUnlogged) ||
       (unlogged.may_spend() && !draws && ahead <= allowance && next.debt <= logged.debt &&
        !has_notice(next, logged) && take.report == nullptr &&
-       take.in_doubt_for == base::Duration::zero() && unlogged.keys().size() < kUnloggedMax);
+       take.in_doubt_for == base::Duration::zero() && unlogged.keys().size() < kUnloggedMax &&
+       (!call || unlogged.calls() < kUnloggedCallsMax));
   if (!is_covered && (ticket == 0 || is_paused(now) || log_.replies().size() >= kWaitingMax)) {
     return false;
   }
@@ -233,6 +321,9 @@ bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
     claim_memory(table, take.key, take.text, false);
   }
   UnloggedCounters::Key& known = unlogged.set(take.key, next, logged);
+  if (call) {
+    unlogged.set(take.key, *call);
+  }
   // A counter that is logged as blank loses its text.
   const bool loses_text = table.head.keeps_keys && known.sent.period != 0 && known.sent.is_blank();
   if (known.text.empty() && !take.text.empty() && (loses_text || table.lacks_text(take.key))) {
@@ -270,6 +361,15 @@ Settled OwnedCounters::settle(const Table& table, const SettlementRequest& reque
   const bucket::LimitSpec& policy = store_.policy_of(table.head.limit, key, made.key_text)->spec;
   const bucket::Counter before = counter(table, key);
   const Tokens actual = std::max(Tokens{}, request.actual);
+  std::optional<WaitedCall> call = made.settled ? std::nullopt : waited_call(table, key, made.call);
+  if (call && call->cost == Tokens{}) {
+    call.reset();  // its request did not wait
+  } else if (call && (call->number != made.call.number || call->end != CallEnd::By::kLapse)) {
+    const Settled told{.excess =
+                           Excess::kTaken};  // its report or a later try has corrected the bill
+    reservations_.end(made.id, actual, told, request.settler);
+    return told;
+  }
   bucket::Counter next = before;
   if (request.melted) {
     next.bill_advance(made.counted, made.reserved);
@@ -285,8 +385,14 @@ Settled OwnedCounters::settle(const Table& table, const SettlementRequest& reque
   if (next.group == 0 && next.used > before.used && made.reserved == Tokens{}) {
     next.group = CounterTables::group_of(policy.name);
   }
-  if (next != before) {
+  if (next != before || call) {
     UnloggedCounters& unlogged = log_.of(table.head.limit);
+    if (call) {
+      call->end = actual == Tokens{}        ? CallEnd::By::kNode
+                  : actual == made.reserved ? CallEnd::By::kNobody
+                                            : CallEnd::By::kSettlement;
+      unlogged.set(key, *call);
+    }
     UnloggedCounters::Key& known = unlogged.set(key, next, store_.counter(table, key));
     if (known.text.empty() && table.lacks_text(key)) {
       known.text = made.key_text;

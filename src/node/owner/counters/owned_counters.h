@@ -27,6 +27,7 @@ class OwnedCounters {
   static constexpr std::size_t kWaitingMax = 8192;
   // Of one limit. Beyond this, requests wait for the log whatever the allowance is.
   static constexpr std::size_t kUnloggedMax = 131'072;
+  static constexpr std::size_t kUnloggedCallsMax = 1024;
 
   // A request with its key's policy. Without a ticket its reply cannot wait for the log.
   struct Ask {
@@ -54,6 +55,9 @@ class OwnedCounters {
   bool confirm(const Ask& ask, Instant now);
   // Settles a reservation that a counter has counted.
   Settled settle(const Table& table, const SettlementRequest& request, Instant now);
+  // The reservation of a waiting call that an earlier leader has counted, and left open.
+  [[nodiscard]] std::optional<Reservation> lost_reservation(const Table& table,
+                                                            const SettlementRequest& request) const;
   // The number of the key's window of so long ago.
   [[nodiscard]] std::int64_t window_before(const Table& table, const KeyHash& key,
                                            base::Duration age, Instant now) const;
@@ -117,13 +121,21 @@ class OwnedCounters {
   }
   bool report(const Ask& ask, const bucket::Counter& logged, bucket::Counter next, Instant now,
               DecisionReply& reply);
+  [[nodiscard]] std::optional<WaitedCall> waited_call(const Table& table, const KeyHash& key,
+                                                      const CallName& name) const;
+  // Answers a try that comes after the call's own, a later one, or its report.
+  bool repeat(const Ask& ask, const WaitedCall& call, const QuotaKey& key, Instant now,
+              DecisionReply& reply, bucket::CounterMark& made);
+  // Counts an admitted request. `call` is the record of its earlier try, and then of this one.
+  Tokens admit(const KeyRequest& take, const QuotaKey& key, std::optional<WaitedCall>& call,
+               bucket::CounterMark& made) const;
   // Returns whether it has added the cost to the key's error (V7).
   bool doubt_earlier_copy(const Ask& ask, const QuotaKey& key, Instant now) const;
   [[nodiscard]] bool has_room(const Ask& ask, const bucket::Counter& counter,
                               const UnloggedCounters& unlogged);
   // Stores the counter that the request leaves. False: the request must be decided again later.
   bool count(const Ask& ask, const bucket::Counter& logged, const bucket::Counter& next,
-             Instant now);
+             Instant now, const std::optional<WaitedCall>& call = {});
 
   const TokenStore& store_;
   Reservations& reservations_;

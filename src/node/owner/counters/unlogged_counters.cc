@@ -1,5 +1,6 @@
 #include "node/owner/counters/unlogged_counters.h"
 
+#include <ranges>
 #include <utility>
 
 #include "node/owner/allowances.h"
@@ -39,6 +40,16 @@ UnloggedCounters::Key& UnloggedCounters::set(const KeyHash& key, const bucket::C
   }
   enqueue(key, *known);
   return *known;
+}
+
+const WaitedCall* UnloggedCounters::find_call(const KeyHash& key, const KeyHash& id) const {
+  const auto found = calls_.find({key, id});
+  return found != calls_.end() ? &found->second.call : nullptr;
+}
+
+auto UnloggedCounters::calls_of(const KeyHash& key) {
+  return std::ranges::subrange(calls_.lower_bound({key, {}}),
+                               calls_.upper_bound({key, {.high = UINT64_MAX, .low = UINT64_MAX}}));
 }
 
 // ---- the allowance ----
@@ -81,6 +92,12 @@ void UnloggedCounters::add(const KeyHash& key, CounterUpdate& update) {
     known->hurried = false;
     known->sent = known->counter;
     update.keys.push_back({.key = key, .counter = known->counter, .text = known->text});
+    for (auto& [id, one] : calls_of(key)) {
+      one.is_sent = true;
+      if (bug_ != Bug::kWaitedCallUnlogged) {
+        update.calls.push_back(one.call);
+      }
+    }
   }
 }
 
@@ -117,6 +134,7 @@ void UnloggedCounters::applied(const CounterUpdate& update, const CounterTables:
       keys_.erase(one.key);
     }
   }
+  std::erase_if(calls_, [](const auto& one) { return one.second.is_sent; });
   if (keys_.empty()) {
     queue_.clear();
     due_ = 0;
@@ -134,6 +152,9 @@ void UnloggedCounters::failed(const CounterUpdate& update) {
     Key& known = *keys_.find(one.key);
     known.sent = {};
     enqueue(one.key, known);
+    for (auto& [id, call] : calls_of(one.key)) {
+      call.is_sent = false;
+    }
   }
   ends_previous_ = ends_previous_ || update.ends_previous;
 }

@@ -10,6 +10,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/key_map.h"
@@ -44,6 +45,10 @@ class UnloggedCounters {
 
   // `logged` is what the store has of the key.
   Key& set(const KeyHash& key, const bucket::Counter& counter, const bucket::Counter& logged);
+  // It is logged with the key's counter, which must be set too.
+  void set(const KeyHash& key, const WaitedCall& call) { calls_[{key, call.id}] = {.call = call}; }
+  [[nodiscard]] const WaitedCall* find_call(const KeyHash& key, const KeyHash& id) const;
+  [[nodiscard]] std::size_t calls() const { return calls_.size(); }
 
   // ---- the allowance ----
 
@@ -82,12 +87,19 @@ class UnloggedCounters {
   std::vector<bucket::WindowSpan> windows;  // the logged one of each calendar, as of that change
 
  private:
+  struct Call {
+    WaitedCall call;
+    bool is_sent = false;
+  };
+
+  [[nodiscard]] auto calls_of(const KeyHash& key);
   void enqueue(const KeyHash& key, Key& known);
   void leave_place(Key& known);
 
   std::string limit_;
   Bug bug_;
   base::KeyMap<Key> keys_;
+  std::map<std::pair<KeyHash, KeyHash>, Call> calls_;  // by key and id
   std::deque<KeyHash> queue_;  // may list a key twice, or one that is logged
   std::size_t due_ = 0;        // of the queue
   std::map<std::uint32_t, std::size_t> places_;
