@@ -71,7 +71,7 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
       admin_(
           context_, sessions_, limits_, lifecycle_,
           {.load = load_, .history = history_, .acquire = std::bind_front(&Node::acquire, this)}),
-      limit_copies_(context_, sessions_, limits_) {}
+      limit_copies_(context_, sessions_, limits_, ceilings_) {}
 
 Node::~Node() = default;
 
@@ -560,7 +560,9 @@ void Node::on(NodeId from, const RenewReply& reply, Instant now) {
     return quotas_.on(from, reply, now);
   }
   reporter_.follow(reply, now);
-  ceilings_.follow(reply, now);
+  if (!reply.limits.empty() || reply.all_limits) {
+    ceilings_.follow(reply.limits, now);
+  }
   if (!reply.limits.empty()) {
     key_borrower_.doubt_all();
   }

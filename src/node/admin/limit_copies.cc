@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "node/decide/server_ceilings.h"
 #include "node/shard/replica.h"
 
 namespace brigade::node {
@@ -63,6 +64,9 @@ void LimitCopies::serve_copies(Instant now) {
     if (copy.spec.per_key && sessions_.is_missing(ShardMap::home_of(name, node_.config.shards))) {
       COVERED("a node serves a limit whose home is lost from another shard's copy");
       limits_.serve(copy, now);
+      if (copy.spec.has_ceilings() && !limits_.find(name)->ceiling) {
+        ceilings_.follow({&copy, 1}, now);
+      }
     }
   }
 }

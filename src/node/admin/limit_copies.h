@@ -14,6 +14,7 @@
 
 namespace brigade::node {
 
+class ServerCeilings;
 class TokenStore;
 
 class LimitCopies {
@@ -21,8 +22,9 @@ class LimitCopies {
   static constexpr std::size_t kCopiedMax = 256;  // in one entry
 
   // All must outlive this.
-  LimitCopies(const NodeContext& node, const Sessions& sessions, LocalLimits& limits)
-      : node_(node), sessions_(sessions), limits_(limits) {}
+  LimitCopies(const NodeContext& node, const Sessions& sessions, LocalLimits& limits,
+              ServerCeilings& ceilings)
+      : node_(node), sessions_(sessions), limits_(limits), ceilings_(ceilings) {}
 
   // Once a second: what a shard that this node leads lacks is proposed to it.
   void run(Instant now);
@@ -47,6 +49,7 @@ class LimitCopies {
   NodeContext node_;
   const Sessions& sessions_;
   LocalLimits& limits_;
+  ServerCeilings& ceilings_;
   TimePoint next_{};
   std::map<ShardId, Compared> same_;  // shards that lacked nothing then
 };

@@ -57,10 +57,7 @@ void add_outcome(adapt::FlightBound& flight, const Completion& ended) {
 
 // ---- limits that come and go ----
 
-void ServerCeilings::follow(const RenewReply& reply, Instant now) {
-  if (reply.limits.empty() && !reply.all_limits) {
-    return;
-  }
+void ServerCeilings::follow(std::span<const ConfigRecord> changed, Instant now) {
   const auto is_wanted = [](const ServedLimit* served) {
     return served != nullptr && !served->dropped && served->config.spec.has_ceilings();
   };
@@ -75,7 +72,7 @@ void ServerCeilings::follow(const RenewReply& reply, Instant now) {
     }
     return !is_wanted(served);
   });
-  for (const ConfigRecord& told : reply.limits) {
+  for (const ConfigRecord& told : changed) {
     ServedLimit* const served = parts_.limits.find(told.spec.name);
     if (!is_wanted(served)) {
       continue;

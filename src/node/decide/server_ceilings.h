@@ -35,8 +35,8 @@ class ServerCeilings {
 
   ServerCeilings(const NodeContext& node, Parts parts) : node_(node), parts_(std::move(parts)) {}
 
-  // Call when the node has learned of changed or deleted limits from this reply.
-  void follow(const RenewReply& reply, Instant now);
+  // Call when the node has learned of these limits, or has deleted some.
+  void follow(std::span<const ConfigRecord> changed, Instant now);
   [[nodiscard]] bool empty() const { return names_.empty(); }
 
   // Any of the limits may have a ceiling, or none. Nullopt: the answer comes later.
