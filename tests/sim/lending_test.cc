@@ -186,7 +186,7 @@ TEST_CASE("of a limit that is used up, a pressed node gets about half an equal p
           streams.push_back({.node = i, .per_second = 60});
         }
         const auto served = cluster.play(streams, 25);
-        CHECK(served[hot].per_second > 15);  // of 20: many floods borrow a fifth of that
+        CHECK(served[hot].per_second > 16);
         CHECK(served[hot].per_second < 27);
         CHECK(sum_of(served) > 0.96 * spec.rate.as_double());
       }

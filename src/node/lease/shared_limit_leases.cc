@@ -113,7 +113,7 @@ Tokens SharedLimit::withheld(NodeId borrower, const LeaseRequest& request, const
   if (peers.is_pressed_here() && own > Rate{}) {
     // Its share is all that is assured to it. Floods would take it in crumbs, before a request
     // fits.
-    claimed = std::max(claimed, unit_.scaled(2, 1));
+    claimed = std::max(claimed, unit_.scaled(4, 1));
   }
   const Tokens size = share_.bucket().size();
   const Tokens lendable = size - std::max(config_.spec.lend.reserve, size.scaled(kept, 1000));
