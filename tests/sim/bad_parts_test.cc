@@ -8,6 +8,7 @@
 
 #include <doctest/doctest.h>
 
+#include "sim/cluster/machine.h"
 #include "sim/cluster/world.h"
 #include "wire/store_codec.h"
 
@@ -178,6 +179,46 @@ TEST_CASE("two nodes of five stop, one after the other or together, and no shard
     cluster.pass(10);
     CHECK(cluster.world.stopped(4));
     CHECK(std::ranges::includes(Machines{0, 1, 2}, cluster.leaders()));
+  }
+}
+
+TEST_CASE("the votes of two stopped nodes move, so that a third may crash; those of one stay") {
+  Cluster cluster(5);
+  const auto stop = [&](std::size_t machine) {
+    cluster.world.stop(machine);
+    cluster.pass(5);
+    for (std::size_t i = 0; i < 5; ++i) {
+      cluster.world.at_node(i, [&](node::Node& node, Instant now) {
+        node::MemberInfo gone = node.peers().at(cluster.world.machine(machine).id);
+        gone.state = "left";
+        gone.live = false;
+        node.seen(gone, now);
+      });
+    }
+    cluster.pass(20);
+  };
+  stop(4);
+  CHECK(cluster.voters().size() == 5);
+  stop(3);
+  CHECK(cluster.voters() == Machines{0, 1, 2});
+}
+
+TEST_CASE("three wrong clocks of seven wait also for members that vote elsewhere, or are caught") {
+  for (const node::Bug bug : {node::Bug::kNone, node::Bug::kAbsentClocksIgnored}) {
+    Cluster cluster(7, 0, bug);
+    for (std::size_t i = 0; i < 7; ++i) {
+      cluster.world.crash(i);
+    }
+    for (std::size_t i = 0; i < 3; ++i) {
+      cluster.world.restart(i);
+      cluster.world.at_node(i, [&](node::Node& node, Instant) {
+        for (std::size_t absent = 3; absent < 7; ++absent) {
+          node.forgotten(cluster.world.machine(absent).id);
+        }
+      });
+    }
+    cluster.show({100, 100, 100, 0, 0, 0, 0});
+    CHECK((cluster.days() == Days{-1, -1, -1}) == (bug == node::Bug::kNone));
   }
 }
 

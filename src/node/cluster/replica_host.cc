@@ -291,10 +291,14 @@ Eligibility ReplicaHost::eligibility(const MemberInfo& peer, Instant now) const 
     return Eligibility::kLost;
   }
   const auto missed = missed_since_.find(peer.id);
-  const bool over =
-      missed != missed_since_.end() &&
-      (now.slow - missed->second >= node_.config.replace_after ||
-       (node_.config.newcomers_replace && newcomer_at_ >= missed->second - kMissedWithin));
+  if (missed == missed_since_.end()) {
+    return Eligibility::kKept;
+  }
+  // A rolling restart stops one node at a time.
+  const bool scales_down = peer.state == "left" && missed_since_.size() > 1;
+  const bool is_replaced = scales_down || newcomer_at_ >= missed->second - kMissedWithin;
+  const bool over = now.slow - missed->second >= node_.config.replace_after ||
+                    (node_.config.newcomers_replace && is_replaced);
   return over ? Eligibility::kLost : Eligibility::kKept;
 }
 
