@@ -309,7 +309,8 @@ void Node::loaded(const LoadReport& load, Instant now) {
 std::map<NodeId, Duration> Node::links_to(const std::set<NodeId>& voters) {
   std::map<NodeId, Duration> links;
   for (const auto& [id, peer] : members_.peers()) {
-    if (peer.live && voters.contains(id) && config_.rules.bug != Bug::kSlowNodeLeads &&
+    if (peer.live && (voters.contains(id) || links_.matters(id)) &&
+        config_.rules.bug != Bug::kSlowNodeLeads &&
         std::min(peer.version, config_.version) >= kLinksVersion) {
       links[id] = limits_.peers().distance(id);
     }

@@ -16,7 +16,11 @@ constexpr int kLagSamples = 4;
 constexpr int kWellSamples = 10;
 // Samples of so many times the least threshold count also if good ones lie between them.
 constexpr double kStallFactor = 5;
-constexpr double kStallFades = 1.0 / 12;
+// One weighs more if it is longer, but never enough by itself. They fade so slowly that a node
+// which stands still for over 2 % of the time comes to be slow.
+constexpr double kStallWeighsMost = 3;
+constexpr double kStallFades = 1.0 / 25;
+constexpr int kLongestGap = 100;
 constexpr int kLoopDoublings = 7;
 constexpr base::Duration kLoopMovesKept = std::chrono::minutes(30);
 
@@ -26,15 +30,31 @@ double median_of(std::vector<double> values) {
   return values[values.size() / 2];
 }
 
+double with_stall(double stalls, double value, double least) {
+  const double stall = kStallFactor * least;
+  return value >= stall ? stalls + std::clamp(value / (2 * stall), 1.0, kStallWeighsMost)
+                        : std::max(0.0, stalls - kStallFades);
+}
+
 }  // namespace
 
 void LagDetector::Sign::observe(double value, double least, double others, int begins_after) {
   const double threshold = std::max(least, kLagFactor * others);
   const bool lags = value >= (on ? threshold / 2 : threshold);
   against = lags == on ? 0 : against + 1;
-  stalls = lags && value >= kStallFactor * least ? stalls + 1 : std::max(0.0, stalls - kStallFades);
-  if (on ? against >= kWellSamples : against >= begins_after || stalls >= begins_after) {
-    *this = {.on = !on};
+  const double before = std::exchange(stalls, with_stall(stalls, lags ? value : 0, least));
+  usual_stalls = std::min(with_stall(usual_stalls, others, least), stalls + begins_after);
+  if (stalls > before) {
+    gap = before > 0 ? since_stall : 0;
+  }
+  since_stall = stalls > before ? 0 : std::min(since_stall + 1, kLongestGap);
+  const bool has_stalled = stalls > before && stalls >= begins_after + 2 * usual_stalls;
+  // A node that stalls now and then stays slow until its next stall is overdue.
+  if (on && against >= kWellSamples + 2 * gap) {
+    *this = {};
+  } else if (!on && (against >= begins_after || has_stalled)) {
+    on = true;
+    against = 0;
   }
 }
 

@@ -22,8 +22,11 @@ class LagDetector {
  private:
   struct Sign {
     bool on = false;
-    int against = 0;    // samples in a row that say otherwise
-    double stalls = 0;  // samples far above the least threshold; they fade
+    int against = 0;          // samples in a row that say otherwise
+    double stalls = 0;        // the weight of samples far above the least threshold; it fades
+    double usual_stalls = 0;  // the same of the other voters' median
+    int since_stall = 0;      // samples
+    int gap = 0;              // samples between the last two stalls
     void observe(double value, double least, double others, int begins_after);
   };
 

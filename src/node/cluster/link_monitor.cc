@@ -56,17 +56,33 @@ const std::vector<NodeId>& LinkMonitor::late_peers_of(NodeId node) const {
   return node == members_.self().id ? late_peers_ : digest != nullptr ? digest->late_peers : kNone;
 }
 
+bool LinkMonitor::calls_late(NodeId node, NodeId peer) const {
+  return std::ranges::count(late_peers_of(node), peer) > 0;
+}
+
 std::ptrdiff_t LinkMonitor::bad_links_of(NodeId node) const {
+  return std::ranges::count_if(late_peers_of(node),
+                               [&](NodeId peer) { return calls_late(peer, node); });
+}
+
+std::ptrdiff_t LinkMonitor::own_bad_links_of(NodeId node) const {
   return std::ranges::count_if(late_peers_of(node), [&](NodeId peer) {
-    return std::ranges::count(late_peers_of(peer), node) > 0;
+    return calls_late(peer, node) && bad_links_of(peer) <= bad_links_of(node);
   });
 }
 
-void LinkMonitor::observe(LoadReport& own, const std::map<NodeId, base::Duration>& voters,
+bool LinkMonitor::matters(NodeId peer) const {
+  const NodeDigest* const digest = members_.digest(peer);
+  const auto link = links_.find(peer);
+  return (digest != nullptr && digest->leading > 0) || calls_late(peer, members_.self().id) ||
+         (link != links_.end() && link->second.late.any());
+}
+
+void LinkMonitor::observe(LoadReport& own, const std::map<NodeId, base::Duration>& peers,
                           base::TimePoint now) {
-  std::erase_if(links_, [&](const auto& one) { return !voters.contains(one.first); });
+  std::erase_if(links_, [&](const auto& one) { return !peers.contains(one.first); });
   late_peers_.clear();
-  for (const auto& [peer, distance] : voters) {
+  for (const auto& [peer, distance] : peers) {
     Link& link = links_[peer];
     link.allowed = kLateAfter + 2 * distance;
     const auto lost = std::erase_if(link.probes, [&](auto at) { return at + link.allowed < now; });
@@ -78,9 +94,9 @@ void LinkMonitor::observe(LoadReport& own, const std::map<NodeId, base::Duration
       late_peers_.push_back(peer);
     }
   }
-  const std::ptrdiff_t bad = bad_links_of(members_.self().id);
-  const bool is_worse =
-      std::ranges::any_of(voters, [&](const auto& one) { return bad_links_of(one.first) < bad; });
+  const std::ptrdiff_t bad = own_bad_links_of(members_.self().id);
+  const bool is_worse = std::ranges::any_of(
+      peers, [&](const auto& one) { return own_bad_links_of(one.first) < bad; });
   against_ = is_worse == is_slow_ ? 0 : against_ + 1;
   if (against_ >= (is_slow_ ? kMendedSamples : kSlowSamples)) {
     is_slow_ = is_worse;

@@ -1,5 +1,5 @@
-// Probes the links to the other voters, and finds out whether this node is reached worse than one
-// of them (protocol 8.8).
+// Probes the links to the other voters and to leaders, and finds out whether this node is reached
+// worse than one of them (protocol 8.8).
 //
 // Threads: single-threaded (owner: node). Times are on the slow line.
 #pragma once
@@ -19,10 +19,11 @@ class LinkMonitor {
   // `members` must outlive this.
   explicit LinkMonitor(const Members& members) : members_(members) {}
 
-  // Call once a second. Sets `slow_network` in `own`. `voters`: the nodes that vote with this one,
+  // Call once a second. Sets `slow_network` in `own`. `peers`: those to probe,
   // and the usual round trip to each if it is in another region.
-  void observe(LoadReport& own, const std::map<NodeId, base::Duration>& voters,
-               base::TimePoint now);
+  void observe(LoadReport& own, const std::map<NodeId, base::Duration>& peers, base::TimePoint now);
+  // Whether to probe a peer that does not vote with this node: it leads, or the link is in doubt.
+  [[nodiscard]] bool matters(NodeId peer) const;
   // The peers that are sent a probe now.
   std::vector<NodeId> probe(base::TimePoint now);
   // False: no probe was sent to this peer at that time.
@@ -45,6 +46,9 @@ class LinkMonitor {
 
   // How many of its links both ends call late.
   [[nodiscard]] std::ptrdiff_t bad_links_of(NodeId node) const;
+  // Of those, the ones whose other end has no more bad links, and so is no more likely the cause.
+  [[nodiscard]] std::ptrdiff_t own_bad_links_of(NodeId node) const;
+  [[nodiscard]] bool calls_late(NodeId node, NodeId peer) const;
   [[nodiscard]] const std::vector<NodeId>& late_peers_of(NodeId node) const;
 
   const Members& members_;

@@ -123,6 +123,7 @@ struct Machine {
   std::int64_t slow_ppm = 0;  // of true time, within rho
   std::int64_t fast_ppm = 0;
   TimePoint paused_until{};
+  Duration stood_still{0};  // its longest pause since the last sample of its load
   TimePoint disk_hangs_until{};
   Duration slow_disk{0};                         // each commit takes so much longer
   TimePoint busy_until{};                        // with messages

@@ -377,9 +377,13 @@ void World::gossip() {
       machine->sampled_at = now_;
       const std::chrono::duration<double, std::milli> sync =
           machine->slow_disk + config_.faults.disk_max / 2;
-      machine->node->loaded(
-          {.sync_ms = sync.count(), .server = mean_of(std::exchange(machine->server_loads, {}))},
-          clock(*machine));
+      const std::chrono::duration<double, std::milli> stood =
+          std::exchange(machine->stood_still, {});
+      machine->node->loaded({.queue_ms = stood.count(),
+                             .sync_ms = sync.count(),
+                             .server = mean_of(std::exchange(machine->server_loads, {}))},
+                            clock(*machine));
+      machine->members_expected = machine->node->members_expected();
     }
     const node::NodeDigest digest = machine->node->digest(clock(*machine));
     for (const auto& other : machines_) {

@@ -104,6 +104,7 @@ void World::cut_region(std::size_t number, Duration lasts) {
 
 void World::pause(std::size_t number, Duration lasts) {
   machines_[number]->paused_until = std::max(machines_[number]->paused_until, now_ + lasts);
+  machines_[number]->stood_still = std::max(machines_[number]->stood_still, lasts);
 }
 
 void World::crash_leader(node::ShardId shard) {

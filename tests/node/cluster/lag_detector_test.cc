@@ -48,6 +48,18 @@ TEST_CASE("long stalls count although good seconds lie between them") {
   CHECK(is_slow_with(250, 3));
 }
 
+TEST_CASE("a node that pauses now and then is slow from its second pause on, unless all pause") {
+  for (const bool all_pause : {false, true}) {
+    Watched node;
+    for (int second = 0; second < 100; ++second) {
+      LoadReport own{.queue_ms = second % 13 == 0 ? 1500.0 : 1};
+      const LoadReport other{.queue_ms = all_pause && second % 13 == 1 ? 1500.0 : 1};
+      node.detector.observe(own, std::vector(2, other), node.now += base::seconds(1));
+      REQUIRE(own.is_slow() == (!all_pause && second >= 13));
+    }
+  }
+}
+
 TEST_CASE("each move for a lagging loop, of any voter, doubles the wait for the next") {
   const LoadReport lagging{.queue_ms = 80};
   Watched node;
