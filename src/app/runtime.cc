@@ -502,6 +502,9 @@ void Runtime::publish(base::Instant now) {
                           .users = users_ ? users_->hash() : 0};
   gateway_.report_failures(report);
   node_->loaded(report, now);
+  if (facts_.members_expected != node_->members_expected()) {
+    remember_members();
+  }
   // After loaded(), so that a jump of all clocks is agreed before it can show as an offset.
   node_->wall_clock(wall_ms, now);
   load_warnings_.follow(node_->load(), now.slow);

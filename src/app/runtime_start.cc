@@ -391,6 +391,7 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
                           .memory_max = options_.memory_max};
   config.regional_throttle = options_.regional_throttle;
   config.breaker = breaker_settings(options_);
+  config.members_expected = facts_.members_expected;
   config.held_slots = std::exchange(facts_.held_slots, std::nullopt);
   node_ =
       std::make_unique<node::Node>(std::move(config), codec_, base::Prng(host::draw_seed()), now);
@@ -502,14 +503,20 @@ void Runtime::join_members() {
 
 // Once it has met one of them, this node knows where all are.
 void Runtime::remember_members() {
+  const auto store = [&](std::vector<storage::IdentityWrite> writes) {
+    storage::CommitBatch turn;
+    turn.identity = std::move(writes);
+    storage_->submit(std::move(turn), [] {});
+  };
   std::vector<std::string> addresses = membership_->core().addresses();
-  if (addresses.empty() || addresses == facts_.addresses) {
-    return;
+  if (!addresses.empty() && addresses != facts_.addresses) {
+    facts_.addresses = std::move(addresses);
+    store(met(facts_.addresses));
   }
-  facts_.addresses = std::move(addresses);
-  storage::CommitBatch turn;
-  turn.identity = met(facts_.addresses);
-  storage_->submit(std::move(turn), [] {});
+  if (facts_.members_expected != node_->members_expected()) {
+    facts_.members_expected = node_->members_expected();
+    store(expects(facts_.members_expected));
+  }
 }
 
 void Runtime::fail(const std::string& problem) {

@@ -13,7 +13,7 @@ namespace {
 // Messages of one settle that this node sends to itself and that cause further ones.
 constexpr int kPasses = 16;
 constexpr std::size_t kClocksAsked = 4;
-constexpr const char* kNoAgreedTime = "no other member has told its time yet";
+constexpr const char* kNoAgreedTime = "most members have not told their time yet";
 
 template <class Message, class... Kinds>
 concept AnyOf = (std::is_same_v<Message, Kinds> || ...);
@@ -28,7 +28,7 @@ bool is_of_key(const LedgerId& id) {
 Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
     : config_(std::move(config)),
       rng_(rng),
-      members_(config_),
+      members_(config_, now.slow),
       outbox_(members_, replicas_, rng_),
       context_{config_, members_, replicas_, outbox_, rng_, now.slow},
       sessions_(context_),
@@ -276,6 +276,7 @@ void Node::heard(NodeId peer, const NodeDigest& digest, Instant now) {
 
 void Node::loaded(const LoadReport& load, Instant now) {
   load_ = load;
+  members_.count_present(now.slow);
   overload_.observe(load);
   load_.strained = ceilings_.follow_peers();
   load_.pressed = overload_.pressed() || load_.strained;
@@ -360,13 +361,15 @@ void Node::ask_clocks(Instant now) {
     return;
   }
   std::vector<NodeId> sources = clock_sources();
-  const bool are_all = agreed_clock_.needs_all() || sources.size() <= kClocksAsked;
-  sources.resize(are_all ? sources.size() : kClocksAsked);
+  const bool counts_absent = !sources.empty() && config_.rules.bug != Bug::kAbsentClocksIgnored;
+  const std::size_t all = std::max(sources.size(), counts_absent ? members_.expected() : 0);
+  const bool are_all = agreed_clock_.needs_all() || all <= kClocksAsked;
+  sources.resize(std::min(sources.size(), are_all ? all : kClocksAsked));
   const bool cut_off =
       replicas_.empty() &&
       std::ranges::none_of(members_.peers(), [](const auto& one) { return one.second.live; });
   const ClockQuery query = agreed_clock_.begin_round(
-      {.others = sources.size(),
+      {.others = are_all ? all : sources.size(),
        .are_all = are_all,
        .waits = cut_off,
        .not_before_ms = wall_clock_.known() ? 0 : replica_host_.logged_wall_ms()},

@@ -167,6 +167,8 @@ class Node {
     return quotas_.find(limit);
   }
   [[nodiscard]] const WallClock& agreed_time() const { return wall_clock_; }
+  // For the NodeConfig of the next process.
+  [[nodiscard]] std::size_t members_expected() const { return members_.expected(); }
   [[nodiscard]] const LoadReport& load() const { return load_; }
   [[nodiscard]] const std::map<NodeId, MemberInfo>& peers() const { return members_.peers(); }
   [[nodiscard]] const NodeDigest* digest_of(NodeId peer) const { return members_.digest(peer); }

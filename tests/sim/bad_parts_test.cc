@@ -162,6 +162,13 @@ TEST_CASE("a node that is cut off answers no command from the limits that it had
   CHECK(!cluster.is_unavailable(0, node::GetStatus{}));
 }
 
+TEST_CASE("to answer from the limits that a node had is caught") {
+  Cluster cluster(3, 0, node::Bug::kGateOpen);
+  cluster.world.isolate(0, true);
+  cluster.pass(3);
+  CHECK(!cluster.is_unavailable(0, node::ListUsage{.limit = "new"}));
+}
+
 TEST_CASE("a node that joins after a death takes the dead one's place within seconds") {
   Cluster cluster(3, 1);
   cluster.world.destroy(0);

@@ -27,6 +27,7 @@ enum Part : std::uint8_t {
   kBrokenLink,
   kClocks,
   kDeaths,
+  kPauses,
   kParts
 };
 
@@ -41,7 +42,8 @@ class Day {
       : dice_(seed),
         part_(static_cast<Part>(seed % kParts)),
         count_(draw_count()),
-        shards_(static_cast<std::uint32_t>(5 + dice_.index(4))),
+        shards_(
+            static_cast<std::uint32_t>(part_ == kDeaths ? 5 + dice_.index(4) : 1 + dice_.index(8))),
         bad_(dice_.index(count_)),
         world_(
             {.machines = count_, .founders = count_, .shards = shards_, .seed = seed, .bug = bug},
@@ -57,7 +59,7 @@ class Day {
   double play() {
     go_bad();
     pass(base::seconds(20));
-    for (int call = 0; call < 500; ++call) {
+    for (int call = 0; call < 1000; ++call) {
       ask("limit" + std::to_string(dice_.index(kLimits)), "key" + std::to_string(dice_.index(200)));
       pass(base::milliseconds(20));
     }
@@ -67,14 +69,7 @@ class Day {
   }
 
  private:
-  std::size_t draw_count() {
-    // Each shard needs a voter that all nodes reach, and a node that starts knows only the clocks
-    // of those that vote with it.
-    return part_ == kBrokenLink ? 3
-           : part_ == kClocks   ? 3 + dice_.index(3)
-           : part_ == kDeaths   ? 5 + dice_.index(3)
-                                : 3 + dice_.index(5);
-  }
+  std::size_t draw_count() { return part_ == kDeaths ? 5 + dice_.index(3) : 3 + dice_.index(5); }
 
   static std::vector<bucket::LimitSpec> limits() {
     std::vector<bucket::LimitSpec> all(kLimits);
@@ -98,7 +93,8 @@ class Day {
 
   void go_bad() {
     const std::size_t other = (bad_ + 1 + dice_.index(count_ - 1)) % count_;
-    avoided_ = part_ == kLoss || part_ == kLateLink ? std::set{bad_} : std::set<std::size_t>{};
+    avoided_ = part_ == kLoss || part_ == kLateLink || part_ == kPauses ? std::set{bad_}
+                                                                        : std::set<std::size_t>{};
     switch (part_) {
       case kStutter:
         for (int second = 0; base::seconds(second) < kLasts; ++second) {
@@ -115,6 +111,11 @@ class Day {
         return world_.delay(bad_, base::milliseconds(150));
       case kBrokenLink:
         return world_.cut(bad_, other, kLasts);
+      case kPauses:
+        for (Duration at{0}; at < kLasts; at += base::milliseconds(12'500)) {
+          world_.at(world_.now() + at, [this] { world_.pause(bad_, base::milliseconds(1500)); });
+        }
+        return;
       case kClocks:
         return start_with_wrong_clocks();
       case kDeaths:
@@ -135,6 +136,9 @@ class Day {
       start(i);
       world_.set_wall_clocks(clocks);
       pass(base::milliseconds(i + 1 == wrong ? 4000 : 50));
+      world_.at_node(0, [](node::Node& node, Instant now) {
+        CHECK((!node.agreed_time().known() || node.agreed_time().ms_at(now) < kStartMs + 60'000));
+      });
     }
     pass(base::seconds(3));
     for (std::size_t i = 0; i < count_; ++i) {
@@ -220,12 +224,12 @@ TEST_CASE("one bad part harms no customer whose shard has a healthy majority") {
   }
 }
 
-TEST_CASE("a bad disk or link whose node goes on leading is caught") {
-  for (const Part part : {kStutter, kLoss, kLateLink, kBrokenLink}) {
+TEST_CASE("a bad disk, link or process whose node goes on leading is caught") {
+  for (const Part part : {kStutter, kLoss, kLateLink, kBrokenLink, kPauses}) {
     CAPTURE(part);
     CHECK(some_seed(
         [&](std::uint64_t seed) {
-          return Day(seed * kParts + part, node::Bug::kSlowNodeLeads).play() < 0.97;
+          return Day(seed * kParts + part, node::Bug::kSlowNodeLeads).play() < 0.99;
         },
         20));
   }

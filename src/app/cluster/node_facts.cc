@@ -23,6 +23,7 @@ constexpr const char* kInitialClusterRecord = "charter";
 constexpr const char* kLeft = "left";
 constexpr const char* kRejoins = "left.rejoins";
 constexpr const char* kAddresses = "members.addresses";  // one a line
+constexpr const char* kExpected = "members.expected";
 constexpr const char* kHeldSlots = "slots.held";
 constexpr const char* kLimitsFile = "limits.file";
 
@@ -110,6 +111,7 @@ base::Result<NodeFacts> read_facts(const storage::StoredState& contents) {
   std::optional<gossip::Ballot> promised;
   reading.number(kNode, id);
   reading.number(kStarts, starts);
+  reading.number(kExpected, facts.members_expected);
   reading.value(kPromised, wire::decode_ballot, promised);
   reading.value(kAccepted, wire::decode_vote, facts.bootstrap.accepted);
   reading.value(kFounded, wire::decode_initial_cluster, facts.bootstrap.founded);
@@ -213,6 +215,10 @@ storage::CommitBatch forget_former_node(storage::StoredState& contents, base::No
 
 std::vector<storage::IdentityWrite> applied_limits(std::string text) {
   return {{.name = kLimitsFile, .value = bytes_of(std::move(text))}};
+}
+
+std::vector<storage::IdentityWrite> expects(std::uint64_t members) {
+  return {{.name = kExpected, .value = bytes_of(pack(members))}};
 }
 
 std::vector<storage::IdentityWrite> met(const std::vector<std::string>& addresses) {

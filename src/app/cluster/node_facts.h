@@ -33,6 +33,7 @@ struct NodeFacts {
   bool left = false;                                      // that cluster, for good
   bool rejoins = false;  // it left because it was stopped: the next start joins as a new node
   std::vector<std::string> addresses;  // where other members were last: a hint, may be outdated
+  std::uint64_t members_expected = 0;  // as in NodeConfig
   std::optional<node::SlotsReport> held_slots;  // of the last process, if it stopped cleanly
   std::optional<std::string> limits_file;       // the text of --limits that was last applied
 };
@@ -52,6 +53,7 @@ std::vector<storage::IdentityWrite> left_to_rejoin();
 storage::CommitBatch forget_former_node(storage::StoredState& contents, base::NodeId new_id,
                                         base::ClusterId cluster);
 std::vector<storage::IdentityWrite> applied_limits(std::string text);
+std::vector<storage::IdentityWrite> expects(std::uint64_t members);
 std::vector<storage::IdentityWrite> met(const std::vector<std::string>& addresses);
 
 // Shard s of a cluster with founders f0..fn-1 (by ascending id) is voted on by f[s], f[s+1], ...

@@ -7,6 +7,7 @@
 #include "base/one_of.h"
 #include "base/overloaded.h"
 #include "node/decide/sessions.h"
+#include "node/types/injected_bugs.h"
 
 namespace brigade::node {
 namespace {
@@ -43,7 +44,7 @@ Need need_of(const AdminRequest& request) {
 
 std::optional<ShardId> unknown_shard(const AdminContext& context, const AdminRequest& request) {
   const Need need = need_of(request);
-  if (!need || *need == bucket::kThrottleName) {
+  if (!need || *need == bucket::kThrottleName || context.node.config.rules.bug == Bug::kGateOpen) {
     return std::nullopt;
   }
   if (context.declared(*need) != nullptr && context.sessions.is_missing(context.home_of(*need))) {

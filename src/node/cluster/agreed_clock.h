@@ -27,7 +27,7 @@ class AgreedClock {
   // The next round must ask all clocks: there is no agreed time, or a few would move it far.
   [[nodiscard]] bool needs_all() const { return !agreed_.known() || is_disputed_; }
   struct Round {
-    std::size_t others = 0;  // that are asked
+    std::size_t others = 0;  // that count, whether or not they answer
     bool are_all = true;
     bool waits = false;              // without others, the own clock does not count alone
     std::int64_t not_before_ms = 0;  // by the log

@@ -19,6 +19,24 @@ void Members::forgotten(NodeId peer) {
   digests_.erase(peer);
 }
 
+void Members::count_present(base::TimePoint now) {
+  for (const auto& [id, digest] : digests_) {
+    if (digest.leaving) {
+      present_at_.erase(id);
+    } else if (const auto peer = peers_.find(id); peer != peers_.end() && peer->second.live) {
+      present_at_[id] = now;
+    }
+  }
+  std::erase_if(present_at_, [&](const auto& one) {
+    const auto peer = peers_.find(one.first);
+    return now - one.second > config_.replace_after || peer == peers_.end() ||
+           (!peer->second.live && succeeded(peer->second));
+  });
+  if (present_at_.size() >= of_last_process_ || now - started_ > config_.replace_after) {
+    of_last_process_ = 0;
+  }
+}
+
 const NodeDigest* Members::digest(NodeId peer) const {
   const auto found = digests_.find(peer);
   return found == digests_.end() ? nullptr : &found->second;

@@ -3,6 +3,8 @@
 // Threads: single-threaded (owner: node).
 #pragma once
 
+#include <algorithm>
+#include <cstddef>
 #include <map>
 #include <string>
 
@@ -13,11 +15,20 @@ namespace brigade::node {
 class Members {
  public:
   // `config` must outlive this.
-  explicit Members(const NodeConfig& config) : config_(config) {}
+  Members(const NodeConfig& config, base::TimePoint now)
+      : config_(config), started_(now), of_last_process_(config.members_expected) {}
 
   void seen(const MemberInfo& peer);
   void forgotten(NodeId peer);
   void heard(NodeId peer, const NodeDigest& digest) { digests_[peer] = digest; }
+
+  // Call once a second.
+  void count_present(base::TimePoint now);
+  // How many others have been members within `replace_after`, before this process too, and have not
+  // left for good.
+  [[nodiscard]] std::size_t expected() const {
+    return std::max(present_at_.size(), of_last_process_);
+  }
 
   [[nodiscard]] const NodeConfig& self() const { return config_; }
   // Without this node.
@@ -44,6 +55,9 @@ class Members {
   const NodeConfig& config_;
   std::map<NodeId, MemberInfo> peers_;
   std::map<NodeId, NodeDigest> digests_;
+  std::map<NodeId, base::TimePoint> present_at_;
+  base::TimePoint started_;
+  std::size_t of_last_process_;
 };
 
 }  // namespace brigade::node

@@ -39,6 +39,7 @@ struct NodeConfig {
   std::optional<SlotsReport> held_slots = {};
   bool regional_throttle = false;  // CL.THROTTLE's limits count as `regional`
   base::BreakerSettings breaker = {};
+  std::size_t members_expected = 0;  // Node::members_expected() of the last process
 };
 
 }  // namespace brigade::node

@@ -246,6 +246,8 @@ namespace brigade::node {
   BUG(kRoomUnlimited, kDirected, "O1: a node begins every request at once") \
   BUG(kSlowNodeLeads, kSlowDisk, "a node keeps its shards, however slow it is") \
   BUG(kOwnClockTrusted, kWrongClock, "a node follows its own wall clock") \
+  BUG(kAbsentClocksIgnored, kDirected, "a starting node counts only the clocks that it has met") \
+  BUG(kGateOpen, kDirected, "a node answers commands from a part of the limits") \
   BUG(kOtherKeysRate, kPlans, "keys of a blocked limit all drain at the first one's rate") \
   /* Ceilings */ \
   BUG(kCeilingAdmits, kCeilings, "a request that passes a ceiling takes no tokens") \

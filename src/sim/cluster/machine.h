@@ -119,6 +119,7 @@ struct Machine {
   node::ClusterVersion version = node::kNewestVersion;  // that its next process knows
   Process node;
   std::optional<node::SlotsReport> held_slots;  // what a clean stop leaves for the next process
+  std::size_t members_expected = 0;             // as its last process stored it
   std::uint64_t life = 0;     // counts boots: late events of an earlier life are void
   std::int64_t slow_ppm = 0;  // of true time, within rho
   std::int64_t fast_ppm = 0;

@@ -132,6 +132,7 @@ void World::boot(Machine& machine) {
   config.snapshot_part = config_.regions > 1 ? 16'000 : 700;
   config.replace_after = config_.replace_after;
   config.check_every = config_.check_every;
+  config.members_expected = machine.members_expected;
   config.held_slots = std::exchange(machine.held_slots, std::nullopt);
   machine.node.begin(
       std::make_unique<node::Node>(std::move(config), codec_of(machine), Prng(rng_.next()), now));

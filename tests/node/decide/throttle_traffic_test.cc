@@ -85,7 +85,7 @@ TEST_CASE("a node counts the CL.THROTTLE requests that another node decides") {
 
 TEST_CASE("the status names the members whose program does not count CL.THROTTLE") {
   const NodeConfig config{.id = kSelf, .boot = {1, 1}, .name = "n1", .shards = 1};
-  Members members(config);
+  Members members(config, {});
   members.seen({.id = NodeId(2),
                 .name = "old",
                 .state = "alive",
