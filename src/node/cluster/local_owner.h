@@ -6,6 +6,7 @@
 
 #include "node/cluster/outbox.h"
 #include "node/shard/replica.h"
+#include "node/types/key_request.h"
 
 namespace brigade::node {
 

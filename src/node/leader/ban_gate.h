@@ -26,6 +26,7 @@
 #include "bucket/refusal_counter.h"
 #include "node/leader/leader_context.h"
 #include "node/leader/recent_ids.h"
+#include "node/types/key_request.h"
 #include "node/types/wall_clock.h"
 
 namespace brigade::node {

@@ -31,6 +31,7 @@
 #include "node/owner/owned_buckets.h"
 #include "node/owner/strict_batches.h"
 #include "node/types/actions.h"
+#include "node/types/key_request.h"
 #include "node/types/replica_id.h"
 
 namespace brigade::node {

@@ -22,6 +22,7 @@
 #include "node/owner/owner_term.h"
 #include "node/owner/shard_clock.h"
 #include "node/store/token_store.h"
+#include "node/types/key_request.h"
 #include "node/types/messages.h"
 #include "node/types/reservations.h"
 

@@ -28,6 +28,7 @@
 #include "node/owner/prepaid_buckets.h"
 #include "node/store/token_store.h"
 #include "node/types/injected_bugs.h"
+#include "node/types/key_request.h"
 #include "node/types/messages.h"
 #include "node/types/reservations.h"
 

@@ -41,6 +41,7 @@
 #include "node/owner/v9/bucket_quotas.h"
 #include "node/store/token_store.h"
 #include "node/types/injected_bugs.h"
+#include "node/types/key_request.h"
 #include "node/types/messages.h"
 
 namespace brigade::node {

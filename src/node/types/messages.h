@@ -225,25 +225,6 @@ struct DecisionRequest {
   base::Boxed<QueueAsk> queue = {};                   // of a request that may wait, or has waited
   base::Boxed<HeldBack> held_back = {};
 };
-// The same of an owner that is here; the views and the pointer live for the call.
-struct KeyRequest {
-  base::HashedName limit;
-  KeyHash key;
-  Tokens cost;
-  std::string_view priority;
-  bool peek = false;
-  const bucket::LimitSpec* implicit = nullptr;
-  bool reserve = false;
-  KeyHash id;
-  bool charge = false;
-  std::string_view text = {};  // as DecisionRequest::key_text, but may be set for any limit
-  bool only_counts = false;
-  bool advance = false;
-  CallName call = {};
-  const UseReport* report = nullptr;
-  base::Duration in_doubt_for{0};  // not 0: a lost leader may have counted a copy within this time
-  bool waits = false;              // it is a try of a request that may wait
-};
 struct DecisionReply {
   Ticket ticket = 0;
   bool elsewhere = false;  // not the leader: nothing was taken, ask `leader`

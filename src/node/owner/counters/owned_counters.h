@@ -17,6 +17,7 @@
 #include "node/owner/counters/counter_log.h"
 #include "node/owner/memory_room.h"
 #include "node/store/token_store.h"
+#include "node/types/key_request.h"
 #include "node/types/quota_calls.h"
 
 namespace brigade::node {
