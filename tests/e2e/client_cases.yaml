@@ -88,19 +88,22 @@ waits:
   - {fault: crash, fallback: true, left: {wait-bill: 900}}
   - {fault: outage, undecided: admit, left: {wait-bill: 900, wait-quota: 900}}
   - {fault: unavailable, undecided: refuse, left: {wait-quota: 900}}
-  # A rate may be charged twice, but a strict quota bills once, and no slot stays behind.
+  # A rate may be charged twice, but a quota bills once, and no slot stays behind.
   - {fault: lost, left: {wait-rate: 800}}
   - {fault: lost, undecided: admit, left: {wait-bill: 900}}
   - {fault: lost, with: {id: order 6}, left: {wait-bill: 900}}
   - {fault: lost, with: {reserve: true}, settle: 30, left: {wait-bill: 970}}
-  - {fault: uncertain, left: {wait-bill: 900}}
+  - {fault: lost, left: {wait-quota: 900}}
+  - {fault: lost, with: {reserve: true}, settle: 30, left: {wait-quota: 970}}
+  - {fault: lost, scope: true, left: {wait-slot-quota: 900}}
+  - {fault: uncertain, left: {wait-bill: 900, wait-quota: 900}}
   - {fault: uncertain, left: {wait-rate: 800, wait-bill: 900}}
   - {fault: lost, scope: true, left: {wait-bill: 900}}
   - {fault: lost, scope: true, left: {wait-slots: 900}}
   # It is not refused for tokens that its lost request still holds.
   - {fault: lost, with: {cost: 600}, slow_reports: true, left: {wait-bill: 400}}
   # It leaves a node that answers nothing, whatever that does when it wakes.
-  - {fault: frozen, undecided: admit, left: {wait-bill: 900}}
+  - {fault: frozen, undecided: admit, left: {wait-bill: 900, wait-quota: 900}}
   - {fault: frozen late, scope: true, left: {wait-slots: 900}}
 
 # A client asks three nodes with a token. The first node has an older users file. `others` says what is in place of the other two.

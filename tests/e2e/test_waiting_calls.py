@@ -23,6 +23,7 @@ LIMITS = f"""limits:
   - {{name: wait-quota, per: key, window: year, burst: {BURST}, {QUEUE}}}
   - {{name: wait-bill, per: key, mode: strict, window: year, burst: {BURST}, {QUEUE}}}
   - {{name: wait-slots, per: key, rate: 1/d, burst: {BURST}, in_flight: 1, hold: 10m, {QUEUE}}}
+  - {{name: wait-slot-quota, per: key, window: year, burst: {BURST}, in_flight: 1, hold: 10m, {QUEUE}}}
   - {{name: wait-turn, per: key, rate: 1/s, burst: 1, {QUEUE}}}
   - {{name: wait-few, per: key, in_flight: 1, hold: 10m, queue: {{max_wait: 10m, max_waiting: 1}}}}
 """
