@@ -91,7 +91,8 @@ def test_a_node_without_a_majority_denies_no_limit(restarts):
 
 def test_beside_a_lost_shard_restarted_nodes_get_ready_and_decide_every_limit():
     names = [f"calls{i}" for i in range(12)]
-    with cluster(5, "--shards", "8", limits=f"limits: [{', '.join(QUOTA % name for name in names)}]") as nodes:
+    served = [f"{{name: served{i}, per: key, rate: 9/s, burst: 9, adapt: {{per: node}}}}" for i in range(12)]
+    with cluster(5, "--shards", "8", limits=f"limits: [{', '.join([QUOTA % name for name in names] + served)}]") as nodes:
         homes = {limit["shard"] for limit in nodes[0].get("/v1/status")["limits"]}
         shards = shards_of(nodes[0])
         lost_with = {pair: {shard["id"] for shard in shards if all(node.name in shard["voters"] for node in pair)}
@@ -106,6 +107,9 @@ def test_beside_a_lost_shard_restarted_nodes_get_ready_and_decide_every_limit():
             node.await_ready()
         for name in names:
             until(lambda name=name: any(ask(back[0], {"limit": name, "key": key})[0] == 200 for key in KEYS), f"{name} decides")
+        for limit in (f"served{i}" for i in range(12)):  # only a limit with a ceiling asks for reports
+            until(lambda limit=limit: any(ask(back[0], {"limit": limit, "key": key})[2].get("report") for key in KEYS),
+                  f"{limit} has a ceiling")
         for node in back:
             node.end(signal.SIGKILL)
 

@@ -64,6 +64,17 @@ class Pair {
     return settling;
   }
 
+  // How many settlements for a silent node it takes.
+  std::size_t fill_for(NodeId silent) {
+    asked_.seen({.id = silent, .name = "n3", .state = "alive", .live = true}, keeper.now());
+    const ReservationId id{.node = silent.value(), .boot = 1, .sequence = 1, .secret = 1};
+    std::size_t taken = 0;
+    while (!asked_.settle_reservation(id, Tokens{}, ++last_ticket_, keeper.now())) {
+      ++taken;
+    }
+    return taken;
+  }
+
   Alone keeper;
   bool reached = true;
   int answers_to_lose = 0;
@@ -190,6 +201,13 @@ TEST_CASE("whoever does not know the whole id, or is another user, settles nothi
   CHECK(settles([](ReservationId& one) { one.node = 9; }) == SettleVerdict::kUnknown);
   CHECK(settles([](ReservationId& one) { ++one.sequence; }) == SettleVerdict::kUnknown);
   CHECK(settles([](ReservationId&) {}) == SettleVerdict::kSettled);
+}
+
+TEST_CASE("the settlements for a silent node leave room for those of another") {
+  Pair pair;
+  const ReservationId id = reserved(pair.keeper, kKinds.front());
+  CHECK(pair.fill_for(NodeId(3)) == ReservationClient::kForwardedMax);
+  CHECK(pair.settle(id, 1).reply.verdict == SettleVerdict::kSettled);
 }
 
 }  // namespace brigade::node::forwarded_settle_test
