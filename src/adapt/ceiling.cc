@@ -21,6 +21,7 @@ constexpr double kIdleAfter = 10;
 // requests cause is seen sooner, and cut more exactly, by their latency.
 constexpr double kFull = 0.93;
 constexpr double kAimedWork = 0.9;
+constexpr double kHasRoom = 0.7;
 constexpr double kFullFor = 1.5;
 constexpr double kFullForWithReports = 2.5;
 constexpr double kAsUsual = 0.75;  // of the capacity that the server had when it was calm
@@ -243,6 +244,8 @@ void Ceiling::move_rate(double seconds) {
   } else if (trouble_ || since_refusal_ > kLiftedAfter || rate_ > kNeedless * (use_ + refusing_)) {
     rate_ = ahead_ = 0;
   } else if (rate_ > 0 && is_work(cause_) && !flight_.informed()) {
+    // A large cost would hold up all requests long after the server has done its work.
+    ahead_ -= work_of(load_) < kHasRoom ? std::max(0.0, ahead_ - rate_) * kGrowth * seconds : 0;
     // The last sample lags behind admissions, so a raise would seem to call for another.
     const double growth = work_of(load_) < kAimedWork / 2 ? kGrowth : kCarefulGrowth;
     const double most =
