@@ -47,7 +47,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     16384398886072302090U,  // StateChecked
     2827224637177658639U,   // MarkSlots
     17125995701650873703U,  // ChangeBans
-    1259609958965342080U,   // LogCounters
+    10820152586457879180U,  // LogCounters
 };
 constexpr std::array<std::uint64_t, 21> kRecords{
     16198133095817024063U,  // MetaRecord
@@ -85,7 +85,7 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     13846697379202387686U,  // LeaseReply
     4194514889951043377U,   // DecisionRequests
     6841779148221754573U,   // DecisionReplies
-    1565559291831984526U,   // ProposeRequest
+    7868850382584364981U,   // ProposeRequest
     17786174930743200800U,  // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply

@@ -81,8 +81,8 @@ class Pair {
 
  private:
   void pass(const Send& send) {
-    CHECK(send.to == kSelf);
-    if (reached) {
+    CHECK(send.to != kOther);
+    if (reached && send.to == kSelf) {
       keeper.node().received(kOther, send.message, keeper.now());
     }
   }

@@ -236,7 +236,7 @@ DecisionRequest strict_request(Alone& leader, Ticket ticket) {
   return request;
 }
 
-TEST_CASE("a quota refunds the open reservation of a call that its client withdraws") {
+TEST_CASE("a quota refunds a waiting call that its client withdraws") {
   bucket::LimitSpec quota = slow_key(false);
   quota.window = bucket::Window::kYear;
   quota.set_quota(Tokens::whole(1000));
@@ -246,10 +246,12 @@ TEST_CASE("a quota refunds the open reservation of a call that its client withdr
   DecisionRequest lost = request_for(1, 100);
   lost.reserve = true;
   lost.call = {.number = 9, .user = 0};
+  lost.queue.set({.arrival = {.micros = 1, .process = 1}});
   REQUIRE(forward(leader, lost).remaining == Tokens::whole(900));
 
   DecisionRequest withdrawal = lost;
   withdrawal.ticket = withdrawal.attempt.number = 2;
+  withdrawal.queue = {};
   withdrawal.reserve = false;
   withdrawal.charge = true;
   withdrawal.report.set(UseReport{.age = base::seconds(1)});

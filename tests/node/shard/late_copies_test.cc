@@ -116,7 +116,7 @@ TEST_CASE("a command that is repeated during a slow commit is applied and answer
 
 TEST_CASE("a proposal keeps its ticket until it is refused or the term changes") {
   const NodeConfig config{.id = kSelf, .boot = {1, 1}, .name = "n1", .shards = 1};
-  const Members members(config);
+  const Members members(config, {});
   const Replicas replicas;
   base::Prng rng(1);
   Outbox outbox(members, replicas, rng);
