@@ -40,13 +40,14 @@ def settled(relays: Relays) -> int:
 
 
 def test_in_lambda_a_response_ends_after_its_settlements(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
-    """Behind a real HTTP server. The path has no handler, so the framework writes the response."""
-    with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as shop, slow_settlements(shop[1]):
-        key = next(KEYS)
-        assert exchange(shop, "GET", "/nosuch", {"X-Api-Key": key})[1].status == 404
-        assert settled(shop[1]) >= 2
-    until(lambda: [billed(node, limit, key) for limit in ("shop-fixed", "shop-used")] == [1, 0], "the bill is right")
-    assert would_admit(node, "shop-busy", key)
+    """Behind a real HTTP server. /sized declares its length, and flushes its last byte before it ends."""
+    with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as shop:
+        for path, status, used in (("/nosuch", 404, 0), ("/answer?status=200&used=30", 200, 30), ("/sized", 200, 100)):
+            key, before = next(KEYS), settled(shop[1])
+            with slow_settlements(shop[1]):
+                _, reply, text = exchange(shop, "GET", path, {"X-Api-Key": key})
+            assert settled(shop[1]) >= before + 2 and reply.status == status and (text == "paid") == (status == 200), path
+            until(lambda key=key, used=used: billed(node, "shop-used", key) == used and would_admit(node, "shop-busy", key), "it is settled")
 
 
 @pytest.fixture

@@ -13,7 +13,7 @@ import (
 // serve runs the handler, and ends its request when the handler returns or panics.
 func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http.Handler, w http.ResponseWriter, r *http.Request) {
 	costs := &usedCosts{}
-	response, returned := &watchedResponse{ResponseWriter: w}, false
+	response, returned := &watchedResponse{ResponseWriter: w, dropsLength: g.Serverless && r.Method != http.MethodHead}, false
 	inner := costs.with(r)
 	defer func() {
 		r.MultipartForm = inner.MultipartForm // the server deletes the files of its own request
@@ -59,12 +59,15 @@ func outcomeOf(ctx context.Context, client *brigade.Client, status int, returned
 // watchedResponse notes the status.
 type watchedResponse struct {
 	http.ResponseWriter
-	status int // 0: none yet
+	status      int  // 0: none yet
+	dropsLength bool // with Content-Length, the last byte would complete the response before it is settled
 }
 
 func (w *watchedResponse) note(status int) {
 	if w.status == 0 {
-		w.status = status
+		if w.status = status; w.dropsLength {
+			w.Header().Del("Content-Length")
+		}
 	}
 }
 

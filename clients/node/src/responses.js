@@ -32,6 +32,7 @@ function watchResponse(res, {graceMs, overloaded, serverless}, watchers) {
   if (serverless || isAdapted) {
     holdEnd(res, (isAnswered) => endOnce(isAnswered ? outcomeOfStatus(res.statusCode, false, overloaded) : 'ignore'));
   }
+  if (serverless && !isAdapted && res.req.method !== 'HEAD') dropLength(res);
   if (isAdapted) { // Express gives up on an answer that has begun by closing the socket
     const {destroy} = socket;
     socket.destroy = (/** @type {unknown} */ error) => {
@@ -84,6 +85,20 @@ function holdEnd(res, settle) {
       return res;
     };
   }
+}
+
+/**
+ * With Content-Length, the last byte would complete the response before it is settled.
+ * @param {any} res a ServerResponse
+ */
+function dropLength(res) {
+  const {writeHead} = res;
+  const without = (/** @type {any} */ part) => (part && typeof part === 'object' && !Array.isArray(part)
+    ? Object.fromEntries(Object.entries(part).filter(([name]) => name.toLowerCase() !== 'content-length')) : part);
+  res.writeHead = (/** @type {unknown[]} */ ...parts) => {
+    res.removeHeader('Content-Length');
+    return writeHead.apply(res, parts.map(without));
+  };
 }
 
 module.exports = {watchResponse};

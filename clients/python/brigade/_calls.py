@@ -90,6 +90,10 @@ def _taking_status(used: Callable[..., object]) -> Callable[[int | None], object
     return lambda _status: used()
 
 
+def is_serverless(calls: Sequence[Call]) -> bool:
+    return any(call._is_serverless for call in calls)
+
+
 def end_calls(calls: Sequence[Call], error: BaseException | None = None) -> None:
     """Ends the calls of one request. They block its response for the client's timeout at most, unless they are serverless."""
     begun = time.monotonic()

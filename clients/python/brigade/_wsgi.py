@@ -1,10 +1,9 @@
 """Ends the calls of a WSGI request when its response has been sent, has failed, or has lost its visitor."""
 
-import contextlib
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-from ._calls import Call, end_calls
+from ._calls import Call, end_calls, is_serverless
 from ._outcomes import BUSY
 
 CALLS = "brigade.calls"  # in a request's environ: a list with a Call for each limit that wants to know the end
@@ -21,11 +20,10 @@ class EndsCalls:
     def __call__(self, environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
         calls: list[Call] = []
         environ[CALLS] = calls
-        has_length = False
 
         def note_status(status: str, headers: list[tuple[str, str]], *rest: Any) -> Any:
-            nonlocal has_length
-            has_length = any(name.lower() == "content-length" for name, _ in headers) if calls else False
+            if is_serverless(calls) and environ["REQUEST_METHOD"] != "HEAD":  # its last byte must not complete it
+                headers = [(name, value) for name, value in headers if name.lower() != "content-length"]
             for call in calls:
                 call.status = int(status[:3])
                 if ("Brigade-Reason", BUSY) in headers:
@@ -39,10 +37,7 @@ class EndsCalls:
             raise
         if not calls:
             return body
-        if has_length and any(call._is_serverless for call in calls):  # its last byte would complete it before it is settled
-            with contextlib.closing(_Body(body, calls)) as chunks:
-                return list(chunks)
-        return body if _is_file(body, environ) and _ends_at_close(body, calls) else _Body(body, calls)
+        return body if _is_file(body, environ) and not is_serverless(calls) and _ends_at_close(body, calls) else _Body(body, calls)
 
 
 class _Body:

@@ -11,7 +11,7 @@ import threading
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from typing import Any
 
-from ._calls import Call, end_calls
+from ._calls import Call, end_calls, is_serverless
 from ._django_visits import Visit
 from ._exemptions import is_preflight
 from ._http import HttpLimit, Verdict
@@ -54,13 +54,15 @@ class RateLimit(HttpLimit):
         for name, value in verdict.headers.items():
             response.headers[name] = value
         if verdict.calls and response.streaming:
+            if self._serverless and request.method != "HEAD":  # its last byte must not complete it
+                del response.headers["Content-Length"]
             _end_at_close(response, verdict.calls)
             _end_at_close(request, verdict.calls)  # Django closes it with the response that it finally sends
             if hasattr(request, "scope"):  # under ASGI, it closes neither after a stream has failed
                 watch = _watch_async if getattr(response, "is_async", False) else _watch
                 response.streaming_content = watch(response.streaming_content, verdict.calls)
                 _streaming.calls = verdict.calls
-            elif not (getattr(response, "is_async", False) or getattr(response, "file_to_stream", None)):  # a file keeps sendfile
+            elif not (getattr(response, "is_async", False) or (getattr(response, "file_to_stream", None) and not self._serverless)):  # a file keeps sendfile
                 response.streaming_content = _watch(response.streaming_content, verdict.calls)
         else:  # a middleware before this one may replace the response, and never close it
             end_calls(verdict.calls)
@@ -102,6 +104,8 @@ def _watch(content: Iterator[bytes], calls: Sequence[Call]) -> Iterator[bytes]:
     except Exception as error:
         end_calls(calls, error)
         raise
+    if is_serverless(calls):
+        end_calls(calls)
 
 
 async def _watch_async(content: AsyncIterator[bytes], calls: Sequence[Call]) -> AsyncIterator[bytes]:
@@ -111,6 +115,8 @@ async def _watch_async(content: AsyncIterator[bytes], calls: Sequence[Call]) -> 
     except BaseException as error:
         await asyncio.shield(asyncio.to_thread(end_calls, calls, error))  # the client blocks
         raise
+    if is_serverless(calls):
+        await asyncio.shield(asyncio.to_thread(end_calls, calls))
 
 
 def _end_at_close(closed: Any, calls: Sequence[Call]) -> None:

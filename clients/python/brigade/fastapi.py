@@ -129,6 +129,10 @@ class RateLimit(HttpLimit):
                 tell("status", message["status"])
                 if message["status"] == 503 and (b"brigade-reason", BUSY.encode()) in message.get("headers", ()):
                     tell("outcome", "ignore")
+                if self._serverless and (scope["method"] == "HEAD" or message["status"] in (204, 304)):  # its headers complete it
+                    await ended()
+                elif self._serverless:  # its last byte must not
+                    message = {**message, "headers": [line for line in message.get("headers", ()) if line[0].lower() != b"content-length"]}
             is_last = message["type"] in ("http.response.body", "http.response.pathsend") and not message.get("more_body")
             if is_last and self._serverless:
                 await ended()

@@ -77,6 +77,10 @@ public final class Shop extends HttpServlet {
             response.setStatus(Integer.parseInt(request.getParameter("status")));
             response.setContentLength(4);
             response.getWriter().write("paid");
+        } else if (request.getRequestURI().equals("/sized")) {
+            response.setContentLength(4);
+            response.getWriter().write("paid");
+            response.flushBuffer();
         } else if (request.getRequestURI().startsWith("/chosen/")) {
             System.err.println("ran " + request.getRequestURI());
             String body = Objects.toString(request.getParameter("body"), "");

@@ -24,6 +24,12 @@ func answer(w http.ResponseWriter, r *http.Request) {
 	io.WriteString(w, "paid")
 }
 
+func sized(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Length", "4")
+	io.WriteString(w, "paid")
+	w.(http.Flusher).Flush()
+}
+
 func chosen(w http.ResponseWriter, r *http.Request) {
 	log.Print("ran ", r.URL.Path)
 	brigadehttp.SetUsed(r, "shop-used", 0)
@@ -80,6 +86,7 @@ func main() {
 	http.HandleFunc("/answer", answer)
 	http.HandleFunc("/chosen/", chosen)
 	http.HandleFunc("/cors/paid", cors)
+	http.HandleFunc("/sized", sized)
 	http.HandleFunc("/piped", piped)
 	http.HandleFunc("/stream", stream)
 	http.HandleFunc("/failing-stream", stream)

@@ -22,6 +22,11 @@ app.get('/answer', (request, reply) => {
   reply.status(Number(request.query.status)).send('paid');
 });
 
+app.get('/sized', (request, reply) => {
+  const raw = framework === 'fastify' ? reply.hijack().raw : reply;
+  raw.writeHead(200, {'Content-Length': 4}).write('paid', () => raw.end());
+});
+
 function chosen(request, reply) {
   console.error(`ran ${request.originalUrl.split('?')[0]}`);
   request.used = 0;

@@ -10,6 +10,7 @@ from brigade import AsyncClient, Client, Limit
 
 framework, port, nodes, timeout_ms = sys.argv[1:]
 ORIGINS, METHODS = ["https://app.example"], ["GET", "OPTIONS"]
+SIZED = {"Content-Length": "4"}
 
 
 def options(kind, used):
@@ -70,6 +71,7 @@ def with_fastapi():
     app.add_middleware(RateLimit, **options(AsyncClient, lambda request: request.state.used))
     app.add_route("/answer", lambda request: Response("paid", answer(request.state, request.query_params)))
     app.add_route("/chosen/{any}", lambda request: Response(*chosen(request.state, request.url.path, request.query_params)), METHODS)
+    app.add_route("/sized", lambda _: StreamingResponse(iter(["paid"]), headers=SIZED))
     shared = FastAPI()
     shared.add_middleware(CORSMiddleware, allow_origins=ORIGINS)
     shared.add_route("/paid", lambda _: Response("paid"), METHODS)
@@ -89,6 +91,7 @@ def with_flask():
     RateLimit(app, **options(Client, lambda request: request.used))
     app.add_url_rule("/answer", "answer", lambda: ("paid", answer(request, request.args)))
     app.add_url_rule("/chosen/<any>", "chosen", lambda **_: chosen(request, request.path, request.args), methods=METHODS)
+    app.add_url_rule("/sized", "sized", lambda: (iter(["paid"]), SIZED))
     shared = Blueprint("shared", __name__)
     CORS(shared, origins=ORIGINS)
     shared.add_url_rule("/paid", "paid", lambda: "paid", methods=METHODS)
@@ -117,6 +120,7 @@ def with_django():
 
     stream = words if framework == "django" else later_words
     urlpatterns.extend([path("answer", lambda request: HttpResponse("paid", status=answer(request, request.GET))),
+                        path("sized", lambda _: StreamingHttpResponse(iter(["paid"]), headers=SIZED)),
                         re_path("^chosen/", as_chosen), path("cors/paid", lambda _: HttpResponse("paid")),
                         re_path("^(?:health$|static$|static/)", lambda _: HttpResponse("free")),
                         re_path("stream", lambda request: StreamingHttpResponse(stream(request, request.path)))])

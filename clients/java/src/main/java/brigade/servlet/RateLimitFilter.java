@@ -149,7 +149,8 @@ public final class RateLimitFilter implements Filter {
         boolean endsLater = false;
         try {
             if (exempt.isEmpty()) {
-                chain.doFilter(request, response);
+                boolean mustSettleFirst = serverless && running.stream().anyMatch(one -> one.getValue().decision().reservation() != null);
+                chain.doFilter(request, mustSettleFirst && !request.getMethod().equals("HEAD") ? new Unsized(response) : response);
             } else if (!preflights.tryOut(request, response, chain, () -> charge(exempt, request))) {
                 guard(exempt, false, request, response, chain);
             }
