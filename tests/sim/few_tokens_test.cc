@@ -107,7 +107,8 @@ bool holds_while_a_part_is_out(base::Rate rate, node::Bug bug) {
   REQUIRE(run(3, 0.2, base::seconds(20)));
   world.isolate(3, true);
   world.change(together);
-  bool held = run(0, 0.2, base::milliseconds(1500));  // until the others have heard of it
+  world.ask(0, node::PutLimits{.limits = {together}});  // change() may ask the one that is cut off
+  bool held = run(0, 0.2, base::milliseconds(1500));    // until the others have heard of it
   const Tokens before = world.totals().admitted;
   const bool injected = bug != node::Bug::kNone;
   held = held && run(0, injected ? 0.2 : 5, base::milliseconds(700));
