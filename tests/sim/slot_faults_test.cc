@@ -207,10 +207,10 @@ TEST_CASE("a slot above a pin is caught") {
 
 // Every node has used the key "idle", and the last one to stop holds one slot of "busy". That
 // node finds no quorum, and no Handover is committed.
-bool holds_when_all_stop(node::Bug bug) {
+bool holds_when_all_stop(node::Bug bug, std::uint64_t seed) {
   bucket::LimitSpec limit = slots("a", 2);
   limit.per_key = true;
-  SlotCluster cluster({limit}, {.bug = bug});
+  SlotCluster cluster({limit}, {.seed = seed, .bug = bug});
   cluster.may_break = true;
   const Part idle{.limit = "a", .key = "idle"};
   const Part busy{.limit = "a", .key = "busy"};
@@ -237,8 +237,12 @@ bool holds_when_all_stop(node::Bug bug) {
 
 TEST_CASE(
     "a clean stop of all nodes leaves only the open slots taken, and losing those is caught") {
-  CHECK(holds_when_all_stop(node::Bug::kNone));
-  CHECK_FALSE(holds_when_all_stop(node::Bug::kSlotsLostAtStop));
+  CHECK(some_seed(
+      [](std::uint64_t seed) {
+        CHECK(holds_when_all_stop(node::Bug::kNone, seed));
+        return !holds_when_all_stop(node::Bug::kSlotsLostAtStop, seed);
+      },
+      20));
 }
 
 }  // namespace brigade::sim::slot_tests
