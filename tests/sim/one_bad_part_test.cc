@@ -45,9 +45,13 @@ class Day {
         shards_(
             static_cast<std::uint32_t>(part_ == kDeaths ? 5 + dice_.index(4) : 1 + dice_.index(8))),
         bad_(dice_.index(count_)),
-        world_(
-            {.machines = count_, .founders = count_, .shards = shards_, .seed = seed, .bug = bug},
-            codec_) {
+        world_({.machines = count_,
+                .founders = count_,
+                .shards = shards_,
+                .seed = seed,
+                .bms_term = base::seconds(60),
+                .bug = bug},
+               codec_) {
     world_.listen([this](const node::Actions& actions) { hear(actions); });
     world_.set_wall_clocks(kStartMs);
     pass(base::seconds(5));
