@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdlib>
+#include <utility>
 
 #include <spdlog/spdlog.h>
 
@@ -13,11 +14,13 @@ namespace {
 constexpr int kHungAfterS = 20;
 // With the 5.5 s that a stop may take before, this fits into the 15 s of the unit.
 constexpr int kHungAtStopAfterS = 8;
+constexpr std::chrono::seconds kFarewellTakes(1);  // several rounds of gossip
 constexpr int kExitMayWorkLater = 3;
 
 }  // namespace
 
-DiskWatchdog::DiskWatchdog() : thread_([this] { watch(); }) {}
+DiskWatchdog::DiskWatchdog(std::function<void()> farewell)
+    : farewell_(std::move(farewell)), thread_([this] { watch(); }) {}
 
 DiskWatchdog::~DiskWatchdog() {
   {
@@ -42,6 +45,10 @@ void DiskWatchdog::watch() {
           "--data: a write has hung for {} s, so this node ends. Nothing that it acknowledged is "
           "lost: repair the disk, and start the node again",
           seconds);
+      if (!hurries_) {
+        farewell_();
+        std::this_thread::sleep_for(kFarewellTakes);
+      }
       await_log();
       std::_Exit(kExitMayWorkLater);  // destructors would wait for that write
     }

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <mutex>
 #include <thread>
 
@@ -14,7 +15,8 @@ namespace brigade::app {
 
 class DiskWatchdog {
  public:
-  DiskWatchdog();
+  // `farewell` is called on the watchdog's thread, a moment before it ends the process.
+  explicit DiskWatchdog(std::function<void()> farewell);
   ~DiskWatchdog();
   DiskWatchdog(const DiskWatchdog&) = delete;
   DiskWatchdog& operator=(const DiskWatchdog&) = delete;
@@ -28,6 +30,7 @@ class DiskWatchdog {
  private:
   void watch();
 
+  std::function<void()> farewell_;
   std::atomic<std::uint64_t> writes_{0};
   std::atomic<std::uint64_t> under_way_{0};  // the write's number; 0: none
   std::atomic<bool> hurries_{false};

@@ -69,6 +69,7 @@ class Runtime final : public PeerInbox {
   // Stores that this node is a member, then starts the node; `groups` are its shards' first states.
   void become_member(const gossip::InitialCluster& initial_cluster,
                      std::vector<storage::GroupBatch> groups);
+  void start_storage(std::unique_ptr<storage::Disk> disk);
   void start_node(const gossip::InitialCluster& initial_cluster,
                   std::map<base::ShardId, storage::GroupContents> groups);
   void start_membership(const gossip::InitialCluster& initial_cluster);

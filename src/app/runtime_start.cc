@@ -190,6 +190,20 @@ base::Status Runtime::open_peers() {
   return base::ok();
 }
 
+void Runtime::start_storage(std::unique_ptr<storage::Disk> disk) {
+  const auto failed = [this](const base::Error& error) {
+    spdlog::critical("{}", error.message);
+    stop(kMayWorkLater);
+  };
+  // Otherwise the others would take seconds to miss this node.
+  const auto hung = [this] {
+    if (membership_) {
+      membership_->leave();
+    }
+  };
+  storage_ = std::make_unique<StorageThread>(io_, std::move(disk), failed, hung);
+}
+
 base::Status Runtime::open() {
   // What is wrong with the files of --keys, --limits, --users, --tls-cert and --data stays wrong.
   exit_code_ = kCannotWork;
@@ -231,11 +245,7 @@ base::Status Runtime::open() {
     return refused(status.error());
   }
   timer_ = std::make_unique<net::DeadlineTimer>(io_, [this] { turn(); });
-  storage_ = std::make_unique<StorageThread>(io_, std::move(disk).value(),
-                                             [this](const base::Error& error) {
-                                               spdlog::critical("{}", error.message);
-                                               stop(kMayWorkLater);
-                                             });
+  start_storage(std::move(disk).value());
   // An address that belongs to another process, or is not there yet, may be free or there later.
   exit_code_ = kMayWorkLater;
   if (auto status = open_peers(); !status) {

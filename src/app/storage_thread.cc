@@ -21,8 +21,13 @@ base::Duration time_off_cpu() {
 }  // namespace
 
 StorageThread::StorageThread(asio::io_context& io, std::unique_ptr<storage::Disk> disk,
-                             std::function<void(const base::Error&)> failed)
-    : io_(io), disk_(std::move(disk)), failed_(std::move(failed)), thread_([this] { run(); }) {}
+                             std::function<void(const base::Error&)> failed,
+                             std::function<void()> hung)
+    : io_(io),
+      watchdog_([&io, hung = std::move(hung)] { asio::post(io, hung); }),
+      disk_(std::move(disk)),
+      failed_(std::move(failed)),
+      thread_([this] { run(); }) {}
 
 StorageThread::~StorageThread() {
   *alive_ = false;

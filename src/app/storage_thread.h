@@ -3,6 +3,7 @@
 //
 // Threads: submit() on the loop's; completions run there too. Limits: bounded by what the node has
 // in flight. A failed write is final (storage/disk.h): `failed` is called once, on the loop.
+// So is `hung`, just before the process ends for a write that hangs.
 #pragma once
 
 #include <chrono>
@@ -25,7 +26,7 @@ namespace brigade::app {
 class StorageThread {
  public:
   StorageThread(asio::io_context& io, std::unique_ptr<storage::Disk> disk,
-                std::function<void(const base::Error&)> failed);
+                std::function<void(const base::Error&)> failed, std::function<void()> hung);
   // Writes what was submitted, then ends; completions that are not delivered yet are dropped.
   ~StorageThread();
   StorageThread(const StorageThread&) = delete;

@@ -43,6 +43,21 @@ def test_a_hung_write_ends_the_node_and_a_stop_does_not_wait_as_long(tmp_path):
         assert "api" in nodes[0].cli("limit", "get")
 
 
+def test_a_node_that_ends_for_a_hung_write_tells_the_others(tmp_path):
+    ports = free_ports(9)
+    seeds = ",".join(f"{HOST}:{port}" for port in ports[:3])
+    kinds = {"hanging": NodeOnBadDisk, "n2": Node, "n3": Node}
+    with running([kind(tmp_path, name, seeds, ports[i::3], "--shards", "1") for i, (name, kind) in enumerate(kinds.items())]) as (hanging, other, _):
+        (tmp_path / "hung").touch()
+        other.run("limit", "apply", "-", stdin=LIMITS)
+        assert hanging.process.wait(timeout=ENDS_WITHIN) == 3
+        until(lambda: "hanging is stopped" in other.cli("status"), "the others have heard its goodbye")
+
+        (tmp_path / "hung").unlink()
+        hanging.start()
+        until(lambda: other.run("health", "--cluster")[0] == 0, "it votes again")
+
+
 @pytest.fixture
 def unread(tmp_path):
     """A node whose standard error is a small pipe that nobody reads."""
