@@ -43,6 +43,25 @@ std::string listed(const std::vector<std::string>& texts) {
   return texts.size() <= kMost ? all : all + " and others";
 }
 
+// Returns whether any is news.
+bool learn_names(MemberNames& names, const std::map<base::NodeId, node::MemberInfo>& peers) {
+  bool news = false;
+  for (const auto& [id, peer] : peers) {
+    news = (peer.live && learn_name(names, peer.name, id)) || news;
+  }
+  return news;
+}
+
+// A directory of an earlier release has only the founders' names.
+std::map<std::string, base::NodeId> former_members(const gossip::InitialCluster& initial_cluster,
+                                                   const MemberNames& names) {
+  std::map<std::string, base::NodeId> all(names.begin(), names.end());
+  for (const gossip::Founder& founder : initial_cluster.founders) {
+    all.try_emplace(founder.name, founder.id);
+  }
+  return all;
+}
+
 }  // namespace
 
 base::Status Runtime::read_limits() {
@@ -399,6 +418,7 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
                           .start = facts_.starts,
                           .key_seed = initial_cluster.cluster.low,
                           .memory_max = options_.memory_max};
+  config.former_members = former_members(initial_cluster, facts_.names);
   config.regional_throttle = options_.regional_throttle;
   config.breaker = breaker_settings(options_);
   config.members_expected = facts_.members_expected;
@@ -522,6 +542,9 @@ void Runtime::remember_members() {
   if (!addresses.empty() && addresses != facts_.addresses) {
     facts_.addresses = std::move(addresses);
     store(met(facts_.addresses));
+  }
+  if (learn_names(facts_.names, node_->peers())) {
+    store(met(facts_.names));
   }
   if (facts_.members_expected != node_->members_expected()) {
     facts_.members_expected = node_->members_expected();

@@ -20,6 +20,7 @@ constexpr const char* kAccepted = "founding.accepted";
 constexpr const char* kFounded = "founding.founded";
 constexpr const char* kJoined = "founding.joined";
 constexpr const char* kInitialClusterRecord = "charter";
+constexpr const char* kNames = "members.names";  // an id and a name a line
 constexpr const char* kLeft = "left";
 constexpr const char* kRejoins = "left.rejoins";
 constexpr const char* kAddresses = "members.addresses";  // one a line
@@ -122,6 +123,13 @@ base::Result<NodeFacts> read_facts(const storage::StoredState& contents) {
     std::istringstream lines{std::string(addresses->view())};
     for (std::string line; std::getline(lines, line);) {
       facts.addresses.push_back(line);
+    }
+  }
+  if (const base::Bytes* names = reading.find(kNames)) {
+    std::istringstream lines{std::string(names->view())};
+    std::uint64_t member = 0;
+    for (std::string name; lines >> member && lines.ignore() && std::getline(lines, name);) {
+      facts.names.emplace_back(name, base::NodeId(member));
     }
   }
   if (const base::Bytes* held = reading.find(kHeldSlots)) {
@@ -227,6 +235,27 @@ std::vector<storage::IdentityWrite> met(const std::vector<std::string>& addresse
     lines += address + '\n';
   }
   return {{.name = kAddresses, .value = bytes_of(std::move(lines))}};
+}
+
+std::vector<storage::IdentityWrite> met(const MemberNames& names) {
+  std::string lines;
+  for (const auto& [name, id] : names) {
+    lines += std::to_string(id.value()) + ' ' + name + '\n';
+  }
+  return {{.name = kNames, .value = bytes_of(std::move(lines))}};
+}
+
+bool learn_name(MemberNames& names, const std::string& name, base::NodeId id) {
+  constexpr std::size_t kNamesMax = 1024;
+  if (std::ranges::find(names, std::pair(name, id)) != names.end()) {
+    return false;
+  }
+  std::erase_if(names, [&](const auto& one) { return one.first == name || one.second == id; });
+  if (names.size() >= kNamesMax) {
+    names.erase(names.begin());
+  }
+  names.emplace_back(name, id);
+  return true;
 }
 
 std::vector<base::NodeId> first_voters(const gossip::InitialCluster& initial_cluster,

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -25,6 +26,9 @@ struct ClusterSettings {
 base::Bytes encode(const ClusterSettings& settings);
 base::Result<ClusterSettings> decode_settings(std::string_view bytes);
 
+// Each name once, with its latest holder. Those that were learnt last come last.
+using MemberNames = std::vector<std::pair<std::string, base::NodeId>>;
+
 struct NodeFacts {
   base::NodeId id;           // zero: the directory is new
   std::uint32_t starts = 0;  // of processes, the present one not included
@@ -36,6 +40,7 @@ struct NodeFacts {
   std::uint64_t members_expected = 0;  // as in NodeConfig
   std::optional<node::SlotsReport> held_slots;  // of the last process, if it stopped cleanly
   std::optional<std::string> limits_file;       // the text of --limits that was last applied
+  MemberNames names;                            // of other members
 };
 
 // An error names the fact that makes no sense: the directory is damaged or of another version.
@@ -55,6 +60,9 @@ storage::CommitBatch forget_former_node(storage::StoredState& contents, base::No
 std::vector<storage::IdentityWrite> applied_limits(std::string text);
 std::vector<storage::IdentityWrite> expects(std::uint64_t members);
 std::vector<storage::IdentityWrite> met(const std::vector<std::string>& addresses);
+std::vector<storage::IdentityWrite> met(const MemberNames& names);
+// Returns whether that is news. Beyond a bound, the oldest name goes.
+bool learn_name(MemberNames& names, const std::string& name, base::NodeId id);
 
 // Shard s of a cluster with founders f0..fn-1 (by ascending id) is voted on by f[s], f[s+1], ...
 std::vector<base::NodeId> first_voters(const gossip::InitialCluster& initial_cluster,

@@ -74,6 +74,10 @@ NodeId Members::gone(const std::string& name) const {
       return id;
     }
   }
+  if (const auto former = config_.former_members.find(name);
+      former != config_.former_members.end() && former_name(former->second) == name) {
+    return former->second;
+  }
   std::uint64_t number = 0;
   const char* const end = name.data() + name.size();
   const auto parsed = std::from_chars(name.data(), end, number, 16);
@@ -97,7 +101,16 @@ std::string Members::name_of(NodeId id) const {
     return config_.name;
   }
   const auto found = peers_.find(id);
-  return found == peers_.end() ? base::text(id) : found->second.name;
+  return found == peers_.end() ? former_name(id).value_or(base::text(id)) : found->second.name;
+}
+
+std::optional<std::string> Members::former_name(NodeId id) const {
+  for (const auto& [name, holder] : config_.former_members) {
+    if (holder == id && id != config_.id && !peers_.contains(id) && !named(name)) {
+      return name;
+    }
+  }
+  return std::nullopt;
 }
 
 std::string Members::voter_name(NodeId id) const {

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "node/cluster/node_config.h"
@@ -52,6 +53,9 @@ class Members {
   [[nodiscard]] std::string voter_name(NodeId id) const;
 
  private:
+  // Of a node that gossip does not know, unless a member has that name now.
+  [[nodiscard]] std::optional<std::string> former_name(NodeId id) const;
+
   const NodeConfig& config_;
   std::map<NodeId, MemberInfo> peers_;
   std::map<NodeId, NodeDigest> digests_;

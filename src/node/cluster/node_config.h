@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -34,6 +35,8 @@ struct NodeConfig {
   std::uint64_t key_seed = 0;
   std::size_t memory_max = 0;         // bytes; 0: no limit
   std::uint64_t seed_generation = 0;  // of key_seed; see KeySeed
+  // The members that earlier processes knew, by name. Gossip never hears of one that stays away.
+  std::map<std::string, NodeId> former_members = {};
   // Node::held_slots() of the last process, if it stopped cleanly. Requires: no other process has
   // been given it, or will be (protocol 9.5, S10).
   std::optional<SlotsReport> held_slots = {};
