@@ -2156,6 +2156,7 @@ components:
             uncounted: {type: array, items: {type: string}, description: Members whose older program does not count it.}
         breakers: {$ref: "#/components/schemas/Breakers"}
         limits_total: {type: integer, description: Only with `top` or `search`. How many limits match.}
+        limits_incomplete: {type: boolean, description: "Only if true. The node has just started or is cut off, so `limits` may lack some or be out of date."}
         limits: {type: array, items: {$ref: "#/components/schemas/LimitState"}}
         events: {type: array, items: {$ref: "#/components/schemas/Event"}}
     Addresses:
@@ -2189,6 +2190,7 @@ components:
         version: {type: string, nullable: true, description: The version of its program.}
         cluster_version: {type: integer, description: The newest cluster version that its program supports.}
         troubles: {type: array, items: {type: string}, description: "Any of `overloaded`, `slow_disk`, `slow_loop`, `slow_network`, `wrong_clock`, `undecided`, `unknown_limits`, `wrong_tokens` and `other_users`."}
+        unknown_limit: {type: string, description: "With `unknown_limits`, the latest such name. It is cut to 64 characters, and has `?` for those that no name may have."}
     Load:
       description: monitoring.md explains each value.
       type: object

@@ -57,6 +57,7 @@ struct NodeDigest {
     unknownLimits @23 :Bool;
     wrongTokens @24 :Bool;
     users @25 :UInt32;
+    unknownLimit @26 :Text;  # null: none
   }
 
   struct Lead {

@@ -41,7 +41,31 @@ bool has_left_for_good(const json& member) {
   return text_at(member, "state") == "left" && number_at(member, "votes") == 0;
 }
 
+std::vector<std::string> absent_voters(const json& status) {
+  std::set<std::string> voters;
+  for (const json& shard : list_at(status, "shards")) {
+    const auto own = texts_at(shard, "voters");
+    voters.insert(own.begin(), own.end());
+  }
+  for (const json& member : list_at(at(status, "cluster"), "members")) {
+    const std::string name = text_at(member, "name");
+    std::erase_if(voters, [&](const std::string& voter) {
+      return !has_left_for_good(member) && (voter == name || voter.starts_with(name + " ("));
+    });
+  }
+  return {voters.begin(), voters.end()};
+}
+
+std::string lacks_limits_text(const std::string& node) {
+  return node + " does not know all limits yet";
+}
+
+bool is_only_a_note(const std::string& trouble) {
+  return trouble == "wrong_tokens";
+}
+
 std::vector<std::string> troubles_of(const json& member) {
+  const std::string unknown = text_at(member, "unknown_limit");
   const json& load = at(member, "load");
   const auto whole = [](double value) { return std::to_string(std::llround(std::abs(value))); };
   const double offset_ms = number_at(load, "clock_offset_ms");
@@ -51,7 +75,8 @@ std::vector<std::string> troubles_of(const json& member) {
       {"slow_loop", " has a slow event loop"},
       {"slow_network", " has a bad link to another node"},
       {"undecided", " gives over 1 % of its requests no decision"},
-      {"unknown_limits", " is asked for limits that do not exist"},
+      {"unknown_limits",
+       " is asked for limits that do not exist" + (unknown.empty() ? "" : ", such as " + unknown)},
       {"wrong_tokens", " rejects access tokens"},
       {"other_users", " has other users or tokens than its peers"},
       {"wrong_clock", " has a wrong clock: " + whole(offset_ms / 1000) +

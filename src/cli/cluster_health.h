@@ -10,6 +10,12 @@ namespace brigade::cli {
 
 // After `brigade leave` or `brigade remove`. A node that was only stopped keeps its votes.
 bool has_left_for_good(const json& member);
+// The voters of which the node has not heard since its start, so that they are no members.
+std::vector<std::string> absent_voters(const json& status);
+// What to say of the limits of a status that has `limits_incomplete`.
+std::string lacks_limits_text(const std::string& node);
+// Whether any stranger can cause this trouble. It is then named, but judges nothing.
+bool is_only_a_note(const std::string& trouble);
 // One sentence for each trouble of a member in a status, such as "n2 has a slow disk".
 std::vector<std::string> troubles_of(const json& member);
 // Whether every shard keeps a healthy majority if any one node stops now.

@@ -202,6 +202,15 @@ std::string region_warnings(const std::vector<json>& shards) {
   return text;
 }
 
+// `text` tells of the limits that the node has.
+std::string as_far_as_known(const json& status, const std::string& text) {
+  if (!flag_at(status, "limits_incomplete")) {
+    return text;
+  }
+  const std::string lacks = printable(lacks_limits_text(text_at(at(status, "node"), "name")));
+  return list_at(status, "limits").empty() ? lacks + '\n' : lacks + ", only these:\n" + text;
+}
+
 std::string brief_limits(const json& status) {
   const auto& limits = list_at(status, "limits");
   if (limits.empty()) {
@@ -253,16 +262,17 @@ std::string shards_text(const std::vector<json>& shards) {
 
 std::string status_text(const json& status) {
   return node_line(status) + verdict_text(status) + region_warnings(list_at(status, "shards")) +
-         '\n' + brief_limits(status) + throttle_text(at(status, "throttle")) + '\n' +
+         '\n' + as_far_as_known(status, brief_limits(status)) +
+         throttle_text(at(status, "throttle")) + '\n' +
          brief_members(list_at(at(status, "cluster"), "members")) +
          "\n`brigade status --all` adds each node's buckets, fairness and the shards\n";
 }
 
 std::string whole_status_text(const json& status) {
   const auto& limits = list_at(status, "limits");
-  return node_line(status) + verdict_text(status) + '\n' + limits_text(limits) +
-         all_buckets_text(limits) + paragraph_of(fairness_table(limits)) +
-         throttle_text(at(status, "throttle")) + '\n' +
+  return node_line(status) + verdict_text(status) + '\n' +
+         as_far_as_known(status, limits_text(limits)) + all_buckets_text(limits) +
+         paragraph_of(fairness_table(limits)) + throttle_text(at(status, "throttle")) + '\n' +
          members_text(list_at(at(status, "cluster"), "members")) + '\n' +
          shards_text(list_at(status, "shards"));
 }

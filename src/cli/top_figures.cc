@@ -7,6 +7,8 @@
 #include <tuple>
 #include <utility>
 
+#include "cli/cluster_health.h"
+
 namespace brigade::cli {
 namespace {
 
@@ -121,7 +123,7 @@ json members_of(const json& now, const json& history) {
   const JsonIndex seen = indexed(list_at(history, "members"), "id");
   json members = json::array();
   for (const json& member : list_at(at(now, "cluster"), "members")) {
-    if (text_at(member, "state") == "left" && number_at(member, "votes") == 0) {
+    if (has_left_for_good(member)) {
       continue;
     }
     json one = member;
@@ -191,6 +193,12 @@ json top_figures(const json& before, const json& now, const json& history) {
         std::clamp(static_cast<long long>(number_at(history, "limits_total")), shown, total);
     figures["idle_limits"] = total - asked;
     figures["unlisted_limits"] = asked - shown;
+  }
+  if (flag_at(now, "limits_incomplete")) {
+    figures["limits_incomplete"] = true;
+  }
+  if (const auto absent = absent_voters(now); !absent.empty()) {
+    figures["absent_voters"] = absent;
   }
   if (json throttle = measured_throttle(before, now, seconds, history); throttle.is_object()) {
     figures["throttle"] = std::move(throttle);

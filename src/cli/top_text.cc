@@ -11,6 +11,7 @@
 
 #include "base/printable.h"
 #include "cli/adaptation_table.h"
+#include "cli/cluster_health.h"
 #include "cli/event_groups.h"
 #include "cli/table.h"
 
@@ -62,19 +63,22 @@ bool is_well(const json& member) {
   return text_at(member, "state") == "alive" && !flag_at(member, "draining");
 }
 
-std::string health_text(const json& figures) {
+void add_first(std::vector<std::string>& parts, const std::vector<std::string>& some) {
+  const std::size_t named = std::min(some.size(), kMembersNamed);
+  std::copy_n(some.begin(), named, std::back_inserter(parts));
+  if (some.size() > named) {
+    parts.push_back(std::to_string(some.size() - named) + " more");
+  }
+}
+
+// Those that are not well, or else how many are alive.
+std::vector<std::string> member_states(const json& figures) {
   const double now_ms = number_at(figures, "as_of_ms");
   const auto& members = list_at(figures, "members");
   std::vector<std::string> parts;
-  const auto odd = static_cast<std::size_t>(
-      std::count_if(members.begin(), members.end(), [](const json& one) { return !is_well(one); }));
   for (const json& member : members) {
     if (is_well(member)) {
       continue;
-    }
-    if (parts.size() == kMembersNamed) {
-      parts.push_back(std::to_string(odd - kMembersNamed) + " more");
-      break;
     }
     const bool drains = flag_at(member, "draining");
     std::string part =
@@ -84,9 +88,33 @@ std::string health_text(const json& figures) {
     }
     parts.push_back(std::move(part));
   }
+  for (const std::string& voter : texts_at(figures, "absent_voters")) {
+    parts.push_back(voter + " is gone");
+  }
   if (parts.empty()) {
     parts.push_back(amount_of(static_cast<long long>(members.size()), "node", "nodes") + " alive");
   }
+  return parts;
+}
+
+// What strangers can cause must push nothing else off the line, so it is asked for apart.
+std::vector<std::string> member_troubles(const json& figures, bool notes) {
+  std::vector<std::string> parts;
+  for (const json& member : list_at(figures, "members")) {
+    const auto troubles = texts_at(member, "troubles");
+    const auto sentences = troubles_of(member);
+    for (std::size_t i = 0; text_at(member, "state") == "alive" && i < troubles.size(); ++i) {
+      if (is_only_a_note(troubles[i]) == notes) {
+        parts.push_back(sentences[i]);
+      }
+    }
+  }
+  return parts;
+}
+
+std::string health_text(const json& figures) {
+  std::vector<std::string> parts;
+  add_first(parts, member_states(figures));
   const auto leaderless = static_cast<long long>(number_at(figures, "leaderless_shards"));
   parts.push_back(leaderless == 0
                       ? "every shard led"
@@ -94,6 +122,11 @@ std::string health_text(const json& figures) {
   const auto broken = static_cast<long long>(number_at(figures, "broken_copies"));
   if (broken > 0) {
     parts.push_back(amount_of(broken, "copy of a shard is broken", "copies of shards are broken"));
+  }
+  add_first(parts, member_troubles(figures, false));
+  const bool incomplete = flag_at(figures, "limits_incomplete");
+  if (incomplete) {
+    parts.push_back(lacks_limits_text(text_at(figures, "node")));
   }
   const auto& limits = list_at(figures, "limits");
   const auto refusing = std::count_if(limits.begin(), limits.end(), [](const json& limit) {
@@ -105,7 +138,7 @@ std::string health_text(const json& figures) {
   if (undecided > 0) {
     parts.push_back(amount_of(undecided, "limit gives", "limits give") + " no decision");
   }
-  if (refusing > 0 || (!throttle_refuses && undecided == 0)) {
+  if (refusing > 0 || (!throttle_refuses && undecided == 0 && !incomplete)) {
     parts.push_back(amount_of(refusing, "limit refuses", "limits refuse"));
   }
   if (throttle_refuses) {
@@ -119,6 +152,7 @@ std::string health_text(const json& figures) {
   if (waiting > 0) {
     parts.push_back(amount_of(std::llround(waiting), "request waits", "requests wait"));
   }
+  add_first(parts, member_troubles(figures, true));
   return joined(parts);
 }
 
@@ -329,6 +363,9 @@ void add_table(std::vector<TopLine>& lines, Table table, std::size_t columns, st
 std::string left_out_text(const json& figures, std::size_t below) {
   std::string text = below == 0 ? "" : std::to_string(below) + " more below";
   const auto add = [&text](const std::string& part) { text += (text.empty() ? "" : "; ") + part; };
+  if (flag_at(figures, "limits_incomplete")) {
+    add(printable(lacks_limits_text(text_at(figures, "node"))));
+  }
   if (const auto unlisted = static_cast<long long>(number_at(figures, "unlisted_limits"))) {
     add(std::to_string(unlisted) + " less busy not listed");
   }

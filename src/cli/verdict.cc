@@ -21,6 +21,7 @@ constexpr const char* kForDead =
     "Start it again. If it is gone for good, add a node and run `brigade remove NAME`.";
 constexpr const char* kForReplaced = "Run `brigade remove NAME`: it removes only the dead one.";
 constexpr const char* kForSilent = "If this lasts, check its process, its log and the network.";
+constexpr const char* kForLackingLimits = "Ask another node, or this one in a few seconds.";
 constexpr const char* kForDraining =
     "Stop it, or put it back with `brigade drain --undo --node ADDRESS`.";
 
@@ -36,7 +37,7 @@ std::string remedy_for(const std::string& trouble) {
       {"unknown_limits",
        "Middlewares let those requests pass. Compare their names with `brigade limit list`."},
       {"wrong_tokens",
-       "Middlewares let those requests pass. Compare their tokens with the users file."},
+       "Strangers cause that too. If it is your middlewares, they let those requests pass."},
       {"other_users", "Copy the same users file to every node."},
       {"wrong_clock", "Repair NTP on that machine before a second clock fails."}};
   const auto known = remedies.find(trouble);
@@ -85,9 +86,8 @@ class Findings {
 };
 
 struct ShardCensus {
-  std::size_t lost = 0;      // without a leader, and without a majority that could elect one
-  std::size_t electing = 0;  // without a leader for now
-  std::set<std::string> voters;
+  std::size_t lost = 0;           // without a leader, and without a majority that could elect one
+  std::size_t electing = 0;       // without a leader for now
   std::set<std::string> broken;   // members with a broken replica
   std::set<std::string> behind;   // living members that have not caught up in some shard
   std::set<std::string> current;  // members that have in some shard
@@ -100,7 +100,6 @@ ShardCensus census_of(const std::vector<json>& shards, const std::set<std::strin
     // An older release does not say who has caught up.
     const auto caught_up =
         at(shard, "caught_up").is_array() ? texts_at(shard, "caught_up") : voters;
-    census.voters.insert(voters.begin(), voters.end());
     std::size_t ready = 0;
     for (const std::string& voter : voters) {
       if (std::ranges::find(caught_up, voter) != caught_up.end()) {
@@ -121,7 +120,7 @@ ShardCensus census_of(const std::vector<json>& shards, const std::set<std::strin
 }
 
 void add_member_findings(const json& member, const std::set<std::string>& alive,
-                         const ShardCensus& census, Findings& findings) {
+                         const ShardCensus& census, Findings& findings, Findings& notes) {
   const std::string name = text_at(member, "name");
   const std::string state = text_at(member, "state");
   if (state == "suspect") {
@@ -147,7 +146,11 @@ void add_member_findings(const json& member, const std::set<std::string>& alive,
   const auto troubles = texts_at(member, "troubles");
   const auto sentences = troubles_of(member);
   for (std::size_t i = 0; i < troubles.size(); ++i) {
-    findings.add(sentences[i], remedy_for(troubles[i]));
+    if (is_only_a_note(troubles[i])) {
+      notes.add("note: " + sentences[i], remedy_for(troubles[i]));
+    } else {
+      findings.add(sentences[i], remedy_for(troubles[i]));
+    }
   }
 }
 
@@ -184,40 +187,42 @@ std::string verdict_text(const json& status) {
     return std::to_string(count) + " of " + std::to_string(shards.size()) + " shards";
   };
   Findings findings;
+  Findings notes;
   if (census.lost > 0) {
     findings.add("no leader and no majority in " + of_shards(census.lost), kForLostShards);
   }
   for (const json& member : members) {
-    add_member_findings(member, alive, census, findings);
+    add_member_findings(member, alive, census, findings, notes);
   }
-  for (const std::string& voter : census.voters) {
-    const auto is_named = [&](const json& one) {
-      return voter == text_at(one, "name") || voter.starts_with(text_at(one, "name") + " (");
-    };
-    if (std::ranges::none_of(members, is_named)) {
-      findings.add("the voter " + voter + " is gone", kForDead);
-    }
+  const std::vector<std::string> absent = absent_voters(status);
+  for (const std::string& voter : absent) {
+    findings.add("the voter " + voter + " is gone", kForDead);
   }
   if (census.electing > 0) {
     findings.add("an election is under way in " + of_shards(census.electing), kForElections);
+  }
+  if (flag_at(status, "limits_incomplete")) {
+    findings.add(lacks_limits_text(text_at(at(status, "node"), "name")), kForLackingLimits);
   }
   // Gossip takes some seconds to miss a node.
   const auto silent = std::ranges::count_if(census.behind, [&census](const std::string& name) {
     return !census.current.contains(name) && !census.broken.contains(name);
   });
-  const std::string up =
-      nodes_up_text(alive.size() - static_cast<std::size_t>(silent), members.size());
+  const std::string up = nodes_up_text(alive.size() - static_cast<std::size_t>(silent),
+                                       members.size() + absent.size());
   if (findings.empty()) {
-    return "healthy: " + up + reserve_text(status, alive.size()) + '\n';
+    return "healthy: " + up + reserve_text(status, alive.size()) + '\n' + notes.text();
   }
   if (census.lost > 0) {
-    return "failing: " + up + ", and some requests get no decision\n" + findings.text();
+    return "failing: " + up + ", and some requests get no decision\n" + findings.text() +
+           notes.text();
   }
   return "degraded: " + up + (census.electing == 0 ? ", and every shard has a leader\n" : "\n") +
          findings.text() +
          (alive.size() > 1 && cluster_health(status).exit_code == kNegative
               ? "  Stop no other node until `brigade health --cluster` says that it is safe.\n"
-              : "");
+              : "") +
+         notes.text();
 }
 
 }  // namespace brigade::cli

@@ -69,6 +69,7 @@ void fields(auto io, Is<node::LoadReport> auto& load) {
   FIELD(UnknownLimits, load.unknown_limits);
   FIELD(WrongTokens, load.wrong_tokens);
   FIELD(Users, load.users);
+  FIELD_IF_ANY(UnknownLimit, load.unknown_limit);
   THOUSANDTHS(ServerCpuPermille, load.server.cpu);
   THOUSANDTHS(ServerMemoryPermille, load.server.memory);
   THOUSANDTHS(ServerNetworkPermille, load.server.network);
@@ -93,7 +94,9 @@ void fields(auto io, Is<node::NodeDigest> auto& digest) {
 
 // False when there is nothing left to leave out.
 static bool shorten(node::NodeDigest& digest) {
-  if (!digest.free.empty()) {
+  if (!digest.load.unknown_limit.empty()) {
+    digest.load.unknown_limit.clear();  // a client chose it, so it must displace nothing
+  } else if (!digest.free.empty()) {
     digest.free.pop_back();
   } else if (!digest.leads.empty()) {
     digest.leads.pop_back();

@@ -336,8 +336,8 @@ TEST_SUITE("wire/golden") {
     digest.leading = 9;
     digest.free = {{.limit = 6, .own = {.level = base::Tokens::micro(7)}}};
     CHECK(base::hex(encode(digest).view()) ==
-          "1021500205110108010911100e114517114d0d114d1700001101010102000b11"
-          "0402010301040105510401010106100401070002");
+          "1022500205110108010951100e0111491711510d11511700001101010102000c"
+          "110402010301040105510401010106100401070002");
     // As version 10 sent it.
     const auto before =
         decode_digest(unhex("101c5002041101080109110c0a11311711390d11391711010101020007110402"

@@ -226,7 +226,7 @@ TEST_SUITE("wire/pinned") {
     CHECK(hash_of<gossip::Vote>(decode_vote) == 4006705658039948651U);
     CHECK(hash_of<gossip::Ballot>(decode_ballot) == 8254326230421419855U);
     CHECK(hash_of<node::MemberMeta>(decode_meta) == 9008732890770817589U);
-    CHECK(hash_of<node::NodeDigest>(decode_digest) == 13614851583900306841U);
+    CHECK(hash_of<node::NodeDigest>(decode_digest) == 11853221605602172218U);
   }
 }
 

@@ -53,6 +53,9 @@ ordered_json member_json(const node::MemberView& member) {
       out["troubles"].push_back(name);
     }
   }
+  if (!member.load.unknown_limit.empty()) {
+    out["unknown_limit"] = member.load.unknown_limit;
+  }
   return out;
 }
 
@@ -277,6 +280,9 @@ std::string status_text(const node::StatusView& status, std::int64_t as_of_ms) {
   }
   if (status.limits_total) {
     out["limits_total"] = *status.limits_total;
+  }
+  if (status.limits_incomplete) {
+    out["limits_incomplete"] = true;
   }
   std::string text = dump(out);
   text.back() = ',';

@@ -96,7 +96,7 @@ void DecisionMetrics::decided(Protocol protocol, std::string_view limit,
         (cost - refused).as_double();
     counters.tokens.at(1) += refused.as_double();
   }
-  failures_.count(decision);
+  failures_.count(limit, decision);
   forwarded_ += decision.decided_by ? 1U : 0U;
   latency_.at(index(protocol)).record(took);
   recent_.at(index(protocol)).record(took);

@@ -5,8 +5,13 @@
 
 #include <algorithm>
 #include <array>
+#include <cstddef>
 #include <cstdint>
+#include <string>
+#include <string_view>
 
+#include "base/printable.h"
+#include "bucket/limit_spec.h"
 #include "node/types/decision.h"
 #include "node/types/published.h"
 
@@ -14,16 +19,17 @@ namespace brigade::api {
 
 class RecentFailures {
  public:
-  void count(const node::Decision& decision) {
+  void count(std::string_view limit, const node::Decision& decision) {
     Counts& now = seconds_.front();
     ++now.all;
     now.undecided += decision.is_undecided() ? 1U : 0U;
-    now.unknown += decision.verdict == node::Verdict::kUnknownLimit ? 1U : 0U;
+    if (decision.verdict == node::Verdict::kUnknownLimit) [[unlikely]] {
+      ++now.unknown;
+      unknown_ = limit.substr(0, kNameMax + 1);
+    }
   }
-  void count_wrong_token() {
-    ++seconds_.front().all;
-    ++seconds_.front().wrong_tokens;
-  }
+  // Anybody can send one, so it must not make the other failures look rare.
+  void count_wrong_token() { ++seconds_.front().wrong_tokens; }
 
   // Call once a second.
   void report(node::LoadReport& load) {
@@ -39,6 +45,7 @@ class RecentFailures {
     };
     load.undecided = are_many(sum.undecided);
     load.unknown_limits = are_many(sum.unknown);
+    load.unknown_limit = load.unknown_limits ? harmless(unknown_) : "";
     load.wrong_tokens = are_many(sum.wrong_tokens);
     std::shift_right(seconds_.begin(), seconds_.end(), 1);
     seconds_.front() = {};
@@ -46,6 +53,13 @@ class RecentFailures {
 
  private:
   static constexpr std::uint64_t kLeast = 3;  // fewer may be a slip of the hand
+  static constexpr std::size_t kNameMax = 64;
+
+  // A client chose the name, and operators read it.
+  static std::string harmless(std::string name) {
+    std::ranges::replace_if(name, [](char c) { return !bucket::is_name_char(c); }, '?');
+    return base::shortened(name, kNameMax);
+  }
 
   struct Counts {
     std::uint64_t all = 0;
@@ -55,6 +69,7 @@ class RecentFailures {
   };
 
   std::array<Counts, 5> seconds_{};
+  std::string unknown_;  // the latest name that no limit has
 };
 
 }  // namespace brigade::api

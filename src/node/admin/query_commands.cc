@@ -10,6 +10,7 @@
 #include "node/admin/key_survey.h"
 #include "node/admin/lifecycle.h"
 #include "node/admin/limit_views.h"
+#include "node/admin/limits_gate.h"
 #include "node/decide/local_limits.h"
 
 namespace brigade::node {
@@ -24,6 +25,7 @@ class StatusCommand final : public KeyListingCommand {
 
   std::optional<Refusal> start(Ticket ticket, Instant now) override {
     ticket_ = ticket;
+    incomplete_ = unknown_shard(context_, GetStatus{.buckets = false}).has_value();
     chosen_ = matching_limits(request_, context_.limits.configs());
     if (chosen_ && !request_.buckets && chosen_->names.size() > request_.most) {
       chosen_->names.resize(request_.most);
@@ -99,6 +101,7 @@ class StatusCommand final : public KeyListingCommand {
                                    .load = context_.load,
                                    .draining = context_.lifecycle.draining()});
     views_->move_to(status);
+    status.limits_incomplete = incomplete_;
     for (LimitView& limit : status.limits) {
       add_keys(limit.spec);
     }
@@ -112,6 +115,7 @@ class StatusCommand final : public KeyListingCommand {
   GetStatus request_;
   Ticket ticket_ = 0;
   std::optional<ChosenLimits> chosen_;  // nullopt: all limits
+  bool incomplete_ = false;             // when they were chosen
   bool ranking_ = false;                // the survey in flight looks for the busiest limits
   std::optional<LimitViews> views_;     // set once the members have replied
   std::map<std::string, std::map<std::string, bucket::KeyTerms>> keys_;  // declared; by limit

@@ -111,6 +111,7 @@ struct StatusView {
   // CL.THROTTLE, unless the request or the user's permissions leave it out.
   std::optional<ThrottleView> throttle = {};
   std::optional<BreakersView> breakers = {};  // unless the user's permissions leave them out
+  bool limits_incomplete = false;  // the node may lack limits, or have old ones (protocol 4.14)
 };
 
 struct Explanation {

@@ -184,7 +184,10 @@ async function look() {
       const {code, message} = (await reply.json()).error;
       if (code === 'unauthorized' || code === 'forbidden') return askForToken(message);
     }
-    if (!reply.ok) throw new Error(`it answers ${reply.status}`);
+    if (!reply.ok) {
+      const told = await reply.json().catch(() => ({}));
+      throw new Error(told.error?.message ?? `it answers ${reply.status}`);
+    }
     const status = await reply.json();
     if (looks++ % HISTORY_EVERY === 0) {
       const told = await ask(`v1/history?top=${HOURS_MOST}`);

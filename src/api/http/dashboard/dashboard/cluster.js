@@ -39,40 +39,55 @@ function limitLink(name) {
   return link(fragment({limits: [name]}), name);
 }
 
-/** @param {Member[]} all @param {ClusterHistory} history */
-function nodesMark(all, history) {
-  const members = byUrgency(all).filter((member) => member.state !== 'left' || member.votes > 0);
+/** @param {Status} status @param {ClusterHistory} history */
+function nodesMark({cluster, shards}, history) {
+  const members = byUrgency(cluster.members).filter((member) => member.state !== 'left' || member.votes > 0);
+  // A voter of which the node has not heard since its start is no member.
+  const absent = [...new Set(shards.flatMap(({voters}) => voters))]
+      .filter((voter) => !members.some(({name}) => voter === name || voter.startsWith(`${name} (`)));
   const unwell = members.filter((member) => member.state !== 'alive' || member.draining);
-  if (!unwell.length) {
+  if (!unwell.length && !absent.length) {
     return healthMark('good', `${count(members.length, 'node is', 'nodes are')} up`,
         ...someOf(members.map(({name}) => name)));
   }
   const up = members.filter(({state}) => state === 'alive').length;
-  const failed = unwell.some(({state}) => state === 'dead' || state === 'suspect');
+  const failed = absent.length || unwell.some(({state}) => state === 'dead' || state === 'suspect');
   const told = unwell.map(({id, name, state}) => {
     const since = history.members.find((seen) => seen.id === id && seen.state === state)?.since_ms;
     return state === 'alive' ? `${name} is draining` :
         `${name} ${stateText(state)}${since ? ` since ${clock(since)}` : ''}`;
   });
   return healthMark(failed ? 'bad' : 'warn',
-      `${up} of ${members.length} nodes ${up === 1 ? 'is' : 'are'} up`, ...someOf(told));
+      `${up} of ${members.length + absent.length} nodes ${up === 1 ? 'is' : 'are'} up`,
+      ...someOf([...told, ...absent.map((voter) => `${voter} is gone`)]));
+}
+
+/** Any stranger can send a wrong token. @param {Member['troubles'][number]} trouble */
+function judges(trouble) {
+  return trouble !== 'wrong_tokens';
+}
+
+/** @param {Member[]} members */
+function tokensMark(members) {
+  const names = members.filter(({troubles}) => !troubles.every(judges)).map(({name}) => name);
+  return names.length ? healthMark('info', 'Access tokens are rejected', 'By ', ...someOf(names), '. Strangers cause that too.') : '';
 }
 
 /** @param {Member[]} members */
 function troublesMark(members) {
-  const told = members.flatMap(({name, load, troubles}) => troubles.map((trouble) => name + {
+  const told = members.flatMap(({name, load, troubles, unknown_limit: unknown}) => troubles.filter(judges).map((trouble) => name + {
     overloaded: ' is overloaded',
     slow_disk: ` has a slow disk (${exact(Math.round(load.sync_ms))} ms a sync)`,
     slow_loop: ' has a slow event loop',
     slow_network: ' has a bad link to another node',
     undecided: ' gives over 1 % of its requests no decision',
-    unknown_limits: ' is asked for limits that do not exist',
-    wrong_tokens: ' rejects access tokens',
+    unknown_limits: ` is asked for limits that do not exist${unknown ? `, such as ${unknown}` : ''}`,
+    wrong_tokens: '',
     other_users: ' has other users or tokens than its peers',
     wrong_clock: ` has a clock that is ${exact(Math.round(Math.abs(load.clock_offset_ms) / 1000))} s ` +
         (load.clock_offset_ms > 0 ? 'ahead' : 'behind'),
   }[trouble]));
-  const troubled = members.filter(({troubles}) => troubles.length).length;
+  const troubled = members.filter(({troubles}) => troubles.some(judges)).length;
   return troubled ? healthMark('warn', count(troubled, 'node needs attention', 'nodes need attention'),
       ...someOf(told)) : '';
 }
@@ -136,8 +151,12 @@ function quotasMark({names, withheld, unchecked, unlisted, at, fresh}) {
  * @param {MeasuredLimit[]} [limits] Missing if their rates are not known.
  */
 export function drawHealth(status, history, checked, limits) {
-  update(by('health'), nodesMark(status.cluster.members, history), answersMark(status.shards),
-      limits ? refusalsMark(limits) : '', quotasMark(checked), troublesMark(status.cluster.members), ceilingsMark(status));
+  const ofLimits = status.limits_incomplete ?
+      [healthMark('warn', 'This node does not know all limits yet', 'Some may be missing below. Ask another node, or wait a few seconds.'),
+       quotasMark({...checked, fresh: false})] :
+      [limits ? refusalsMark(limits) : '', quotasMark(checked)];
+  update(by('health'), nodesMark(status, history), answersMark(status.shards), ...ofLimits,
+      troublesMark(status.cluster.members), ceilingsMark(status), tokensMark(status.cluster.members));
 }
 
 /** A link to the same view at another member. @param {Member} member */

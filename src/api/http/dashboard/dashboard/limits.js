@@ -123,6 +123,7 @@ export class LimitList {
       }), ...left > 0 ? [note(`${left} more: the search finds them.`)] : []];
     };
     update(this.#notes, ...open.flatMap((name) => status.missing?.has(name) ? [element('p', 'alarm', ...prose(`${name}: ${status.missing.get(name)}`))] : []),
+        status.limits_incomplete ? note('This node does not know all limits yet.') :
         found.length ? '' : emptyNote(search.trim(), known, status.limits_total));
     place(by('limits'), [this.#notes, ...boxes(found, total)]);
     this.#fold.hidden = idleTotal <= 0;

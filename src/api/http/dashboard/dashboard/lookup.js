@@ -123,6 +123,7 @@ async function findings(key, lookup) {
   /** @type {Reply<Status>} */
   const {value: status, problem} = await get(`v1/status?top=${LIMITS_READ}`);
   if (!status) return {summary: `The lookup failed: ${problem}`, results: []};
+  if (status.limits_incomplete) return {summary: 'This node does not know all limits yet. Look the key up at another one.', results: []};
   const {names, all} = choose(status);
   // CL.THROTTLE has no declared terms, so it can tell only its last refusal of the key.
   const throttle = status.throttle && asked(status.throttle) && !names.includes(THROTTLE) ? [THROTTLE] : [];

@@ -19,6 +19,7 @@ export interface Member {
          sync_ms: number, clock_offset_ms: number, server: Server};
   troubles: ('overloaded' | 'slow_disk' | 'slow_loop' | 'slow_network' | 'wrong_clock' |
              'undecided' | 'unknown_limits' | 'wrong_tokens' | 'other_users')[];
+  unknown_limit?: string;
 }
 
 export interface Shard {
@@ -127,6 +128,7 @@ export interface Status {
   node: {name: string, version: string, uptime_s: number};
   cluster: {name: string, members: Member[]};
   shards: Shard[];
+  limits_incomplete?: boolean;
   limits: Limit[];
   limits_total: number;
   throttle?: Limit;
