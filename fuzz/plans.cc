@@ -15,7 +15,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     fuzz::require(file.error().message.starts_with("file:"));
     return 0;
   }
-  fuzz::require(file->keys <= file->lines.size());
+  fuzz::require(file->keys->size() <= file->lines.size());
   for (const recording::PlanLine& line : file->lines) {
     fuzz::require(line.line > 1 && !line.key.empty() && line.key.size() <= bucket::kKeyMax &&
                   !line.plan.empty());

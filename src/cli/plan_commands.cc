@@ -123,6 +123,13 @@ void add_plan_import(CLI::App& parent, int& exit_code) {
       ->required();
   command->add_flag("--diff", wanted->diff,
                     "change nothing, show what would change: exit code 1 if anything does");
+  recording::PlanTitles& titles = wanted->titles;
+  command->add_option("--key-column", titles.key, "name of the column with the key");
+  command->add_option("--plan-column", titles.plan, "name of the column with the plan");
+  command->add_option("--starts-on-column", titles.starts_on,
+                      "name of the column with the billing day");
+  command->add_option("--time-zone-column", titles.time_zone,
+                      "name of the column with the time zone");
   command->add_option("--reason", wanted->reason, "the reason, for the audit log");
   command->add_option("--author", wanted->author, "who made the change (default: USER)");
   const auto flags = add_node_flags(*command);

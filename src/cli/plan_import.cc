@@ -17,6 +17,7 @@
 #include "cli/plan_listing.h"
 #include "cli/progress_line.h"
 #include "cli/table.h"
+#include "recording/altered_keys.h"
 #include "recording/plan_file.h"
 #include "recording/record_reader.h"
 
@@ -37,12 +38,63 @@ struct PlanChange {
   [[nodiscard]] bucket::KeyStart start() const { return after->terms.start->over(before->start); }
 };
 
+// Tells the keys of a file that the cluster knows from new ones, and from known ones that a
+// spreadsheet has rewritten.
+class NewKeys {
+ public:
+  // Both must outlive this.
+  NewKeys(const ClusterPlans& plans, const recording::PlanFile& file) {
+    for (const node::PlanEntry& one : plans.entries) {
+      known_.insert(one.key);
+    }
+    for (const bucket::LimitSpec& limit : plans.limits) {
+      for (const bucket::NamedKeyTerms& one : limit.keys) {
+        known_.insert(one.key);
+      }
+    }
+    count_ = file.keys->size();
+    for (const std::string_view key : known_) {
+      if (file.keys->contains(std::string(key))) {
+        --count_;  // and a like key beside it is meant as another customer
+        continue;
+      }
+      for (std::string& number : recording::numbers_made_of(key)) {
+        by_number_.emplace(std::move(number), key);
+      }
+    }
+  }
+
+  [[nodiscard]] std::size_t count() const { return count_; }
+  // Empty if there is none.
+  [[nodiscard]] std::string mistake_in(const PlanLine& line) const {
+    if (line.is_encoded || known_.contains(line.key)) {
+      return {};
+    }
+    for (const std::string& number : recording::numbers_in(line.key)) {
+      if (const auto like = by_number_.find(number); like != by_number_.end()) {
+        return "the key " + shown_key(line.key) + " is new, but as a number it is the known key " +
+               shown_key(like->second) +
+               ": write that one, in a column formatted as text. If it is another customer, use "
+               "`brigade plan set`";
+      }
+    }
+    return {};
+  }
+
+ private:
+  std::set<std::string_view> known_;
+  std::map<std::string, std::string_view> by_number_;  // the known keys that the file lacks
+  std::size_t count_ = 0;
+};
+
 // What a file changes, or why the cluster cannot take it.
 class PlanComparison {
  public:
-  // `plans` must outlive this.
-  PlanComparison(const ClusterPlans& plans, const std::string& source)
+  // `plans` and `file` must outlive this.
+  PlanComparison(const ClusterPlans& plans, const recording::PlanFile& file,
+                 const std::string& source)
       : entries_(plans.entries),
+        new_keys_(plans, file),
         mistakes_(source),
         pending_(source),
         hidden_(source),
@@ -66,6 +118,9 @@ class PlanComparison {
     if (!all) {
       return mistakes_.add(line.line, all.error().message);
     }
+    if (const std::string mistake = new_keys_.mistake_in(line); !mistake.empty()) {
+      return mistakes_.add(line.line, mistake);
+    }
     const auto known = entries_of(entries_, line.key);
     for (const api::PlannedTerms& after : *all) {
       static const node::PlanEntry kNothing;
@@ -85,6 +140,7 @@ class PlanComparison {
 
   [[nodiscard]] const std::vector<PlanChange>& changes() const { return changes_; }
   [[nodiscard]] std::size_t changed_keys() const { return changed_keys_.size(); }
+  [[nodiscard]] std::size_t new_keys() const { return new_keys_.count(); }
   [[nodiscard]] const recording::LineNotes& mistakes() const { return mistakes_; }
   [[nodiscard]] std::vector<std::string> warnings() const {
     std::vector<std::string> all = pending_.all();
@@ -181,6 +237,7 @@ class PlanComparison {
   }
 
   std::span<const node::PlanEntry> entries_;
+  NewKeys new_keys_;
   std::vector<const bucket::LimitSpec*> limits_;
   std::map<std::string, std::set<std::string>> spellings_;  // of plans, by their lower case
   std::map<api::PlanRow, base::Result<std::vector<api::PlannedTerms>>> terms_;
@@ -281,6 +338,12 @@ int send_plans(const NodeFlags& flags, const WantedImport& wanted,
   return kOk;
 }
 
+std::string new_keys_text(std::size_t count) {
+  return count == 0 ? ""
+                    : "brigade: " + grouped_text(static_cast<double>(count)) +
+                          (count == 1 ? " key is" : " keys are") + " new, with no plan so far\n";
+}
+
 int refuse_import(const base::Error& mistakes) {
   return tell(failed_file({mistakes.message + "\nnothing was changed"}));
 }
@@ -292,7 +355,7 @@ int import_plans(const NodeFlags& flags, const WantedImport& wanted) {
   if (const auto status = input.open(wanted.file); !status) {
     return tell(failed(status.error().message));
   }
-  auto file = recording::read_plan_file(input.stream(), input.name());
+  auto file = recording::read_plan_file(input.stream(), input.name(), wanted.titles);
   if (!file) {
     return refuse_import(file.error());
   }
@@ -300,18 +363,21 @@ int import_plans(const NodeFlags& flags, const WantedImport& wanted) {
   if (fetch_plans(flags, plans) != kOk) {
     return kFailed;
   }
-  PlanComparison comparison(plans, input.name());
+  PlanComparison comparison(plans, *file, input.name());
   for (const PlanLine& line : file->lines) {
     comparison.add(line);
   }
   if (!comparison.mistakes().empty()) {
     return refuse_import(comparison.mistakes().error());
   }
-  tell({.err = warnings_text(file->warnings) + warnings_text(comparison.warnings())});
+  const std::size_t keys = file->keys->size();
+  const std::size_t unknown = comparison.new_keys();
+  tell({.err = warnings_text(file->warnings) + warnings_text(comparison.warnings()) +
+               (flags.as_json ? "" : new_keys_text(unknown))});
   const std::size_t changed = comparison.changed_keys();
   const std::string counts = grouped_text(static_cast<double>(changed)) + " of " +
-                             grouped_text(static_cast<double>(file->keys)) +
-                             (file->keys == 1 ? " key\n" : " keys\n");
+                             grouped_text(static_cast<double>(keys)) +
+                             (keys == 1 ? " key\n" : " keys\n");
   if (wanted.diff) {
     const std::string sum = changed == 0 ? "nothing to change\n" : "this would change " + counts;
     return tell(
@@ -323,9 +389,11 @@ int import_plans(const NodeFlags& flags, const WantedImport& wanted) {
       code != kOk) {
     return code;
   }
-  return tell({.out = flags.as_json ? json{{"keys", file->keys}, {"changed", changed}}.dump() + '\n'
-                                    : "changed " + counts,
-               .err = warnings_text(warnings)});
+  return tell(
+      {.out = flags.as_json
+                  ? json{{"keys", keys}, {"changed", changed}, {"new", unknown}}.dump() + '\n'
+                  : "changed " + counts,
+       .err = warnings_text(warnings)});
 }
 
 }  // namespace brigade::cli

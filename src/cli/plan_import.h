@@ -4,11 +4,13 @@
 #include <string>
 
 #include "cli/flags.h"
+#include "recording/plan_file.h"
 
 namespace brigade::cli {
 
 struct WantedImport {
   std::string file;
+  recording::PlanTitles titles;
   bool diff = false;
   std::string reason;
   std::string author = user_name();

@@ -4,6 +4,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <new>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -78,6 +79,9 @@ int run_program(int argc, char** argv, const std::string& version) {
   const std::vector<std::string> words = words_of(argc, argv);
   try {
     app.parse(std::vector<std::string>(words.rbegin(), words.rend()));
+  } catch (const std::bad_alloc&) {  // the client commands run in there, and a node does not
+    std::fputs("brigade: out of memory: give the command more, or split its input\n", stderr);
+    return 2;
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) {
       return app.exit(error);  // --help, --version

@@ -1,6 +1,7 @@
 brigade_room(recording
   SOURCES
     access_log.cc
+    altered_keys.cc
     client_keys.cc
     csv_row.cc
     date_text.cc

@@ -6,12 +6,12 @@
 #include <charconv>
 #include <cstdint>
 #include <optional>
-#include <unordered_set>
 
 #include "base/did_you_mean.h"
 #include "base/printable.h"
 #include "base/value_text.h"
 #include "bucket/key_terms.h"
+#include "recording/altered_keys.h"
 #include "recording/csv_row.h"
 #include "recording/field_choice.h"
 #include "recording/line_source.h"
@@ -35,14 +35,6 @@ std::string bare_name(std::string_view name) {
   return bare;
 }
 
-std::optional<std::size_t> plan_column_named(std::string_view name) {
-  const auto* const found = name.empty()
-                                ? kPlanColumns.end()
-                                : std::ranges::find(kPlanColumns, bare_name(name), bare_name);
-  return found == kPlanColumns.end() ? std::nullopt
-                                     : std::optional<std::size_t>(found - kPlanColumns.begin());
-}
-
 // Without the no-break and zero-width spaces that come with text from a web page, and without the
 // formula ="0042" by which an export keeps zeros.
 std::string_view cell_text(std::string_view cell) {
@@ -57,11 +49,11 @@ std::string_view cell_text(std::string_view cell) {
   return is_formula ? cell.substr(2, cell.size() - 3) : cell;
 }
 
-// Such as 1.23457E+11 or #N/A.
+// Such as 1.23457E+11, 1e+05 or #N/A.
 bool is_spreadsheets_doing(std::string_view key) {
   constexpr std::array<std::string_view, 7> kErrors{"#N/A",    "#REF!", "#VALUE!", "#NAME?",
                                                     "#DIV/0!", "#NUM!", "#NULL!"};
-  const std::size_t exponent = key.find("E+");
+  const std::size_t exponent = std::min(key.find("E+"), key.find("e+"));
   const auto has_only = [](std::string_view text, std::string_view signs) {
     return !text.empty() && text.find_first_not_of(signs) == std::string_view::npos;
   };
@@ -72,6 +64,29 @@ bool is_spreadsheets_doing(std::string_view key) {
 
 bool is_doubtful_key(std::string_view key) {
   return key.starts_with('\'') || base::trim_blanks(key) != key || base::escaped(key) != key;
+}
+
+// pandas and R write whole numbers so if their column has an empty cell.
+bool has_needless_decimals(std::string_view key) {
+  return key.size() > 2 && key.ends_with(".0") &&
+         key.find_first_not_of("0123456789") == key.size() - 2;
+}
+
+// Without what `plan list` adds to keep a formula from running, and what an editor may drop.
+std::string bare_key(std::string_view key) {
+  key = base::trim_blanks(cell_text(key));
+  key.remove_prefix(std::min(key.find_first_not_of("' "), key.size()));
+  std::string bare = base::escaped(key);
+  std::erase(bare, '\\');
+  return bare;
+}
+
+// Whether the cell `key` can be what `plan list` wrote for the key in `encoded_key`.
+Likeness likeness_of_cell(std::string_view cell, std::string_view key) {
+  const std::string bare = bare_key(cell);
+  return cell.empty() || bare == bare_key(key) || bare == bare_key(base::escaped(key))
+             ? Likeness::kSame
+             : likeness(bare, key);
 }
 
 std::optional<std::string> decoded_key(std::string_view text) {
@@ -89,8 +104,11 @@ std::optional<std::string> decoded_key(std::string_view text) {
 
 class PlanReader {
  public:
-  PlanReader(std::istream& in, const std::string& source)
-      : lines_(in), mistakes_(source), doubts_(source) {}
+  PlanReader(std::istream& in, const std::string& source, const PlanTitles& titles)
+      : lines_(in),
+        mistakes_(source),
+        doubts_(source),
+        named_{titles.key, titles.plan, titles.starts_on, titles.time_zone} {}
 
   base::Result<PlanFile> read() {
     while (read_line()) {
@@ -99,20 +117,42 @@ class PlanReader {
       mistakes_.add(row_line_, "a quote does not end");
     }
     if (mistakes_.empty() && !row_) {
-      mistakes_.add(std::max<std::size_t>(1, first_line_),
-                    "expected a header with the columns key and plan, and perhaps starts_on and "
-                    "time_zone" +
-                        (header_.empty() ? "" : ", got " + excerpt(header_)));
+      mistakes_.add(
+          std::max<std::size_t>(1, first_line_),
+          "expected a header with the columns " + title_of(kKey) + " and " + title_of(kPlan) +
+              ", and perhaps starts_on and time_zone" +
+              (header_.empty() ? ""
+                               : ", got " + excerpt(header_) +
+                                     "; --key-column and --plan-column name other columns"));
     }
     if (!mistakes_.empty()) {
       return mistakes_.error();
     }
-    file_.keys = keys_.size();
     file_.warnings = doubts_.all();
     return std::move(file_);
   }
 
  private:
+  [[nodiscard]] std::string title_of(std::size_t column) const {
+    return named_.at(column).empty() ? std::string(kPlanColumns.at(column)) : named_.at(column);
+  }
+
+  // What the user has named comes first: `--key-column plan` must work too.
+  [[nodiscard]] std::optional<std::size_t> plan_column_named(std::string_view cell) const {
+    const std::string lower = base::ascii_lower(base::trim_blanks(cell_text(cell)));
+    for (std::size_t i = 0; i < named_.size(); ++i) {
+      if (!named_.at(i).empty() && lower == base::ascii_lower(named_.at(i))) {
+        return i;
+      }
+    }
+    for (std::size_t i = 0; i < named_.size(); ++i) {
+      if (named_.at(i).empty() && bare_name(cell) == bare_name(kPlanColumns.at(i))) {
+        return i;
+      }
+    }
+    return std::nullopt;
+  }
+
   // Each of these returns whether to go on.
   bool stop(std::size_t line, const std::string& why) {
     mistakes_.add(line, why);
@@ -136,13 +176,37 @@ class PlanReader {
     }
     if (!row_->is_open()) {
       row_line_ = number_;
-      if (line == header_ || line == "#" || line.starts_with("# ") || line == "\x1A") {
+      if (line == header_ || line == "\x1A" || is_remark(line)) {
         return true;
       }
     }
     const CsvRow::State state = row_->add_line(line);
     return state == CsvRow::State::kBroken ? stop(row_line_, "a quote does not end")
                                            : state == CsvRow::State::kOpen || read_row();
+  }
+
+  // A spreadsheet saves the key "# 17" without quotes, so that its row looks like a remark.
+  bool is_remark(std::string_view line) {
+    if (line != "#" && !line.starts_with("# ")) {
+      return false;
+    }
+    CsvRow row(separator_);
+    row.add_line(line);
+    const auto has = [&](PlanColumn column) {
+      const std::optional<std::size_t>& place = places_.at(column);
+      return place && !row.cell(*place).empty();
+    };
+    if (has(kEncodedKey) && places_[kKey] == 0 &&
+        decoded_key(row.cell(places_[kEncodedKey].value_or(0))).value_or("").starts_with('#')) {
+      return false;
+    }
+    if (has(kKey) && has(kPlan)) {
+      doubts_.add(
+          number_,
+          excerpt(line) +
+              " is skipped as a remark; if it is a customer's row, put its first cell in quotes");
+    }
+    return true;
   }
 
   bool look_for_header(std::string_view line) {
@@ -161,6 +225,7 @@ class PlanReader {
       }
       if (has[kKey] && has[kPlan]) {
         header_ = line;
+        separator_ = separator;
         row_.emplace(separator);
         return read_header(row);
       }
@@ -181,6 +246,9 @@ class PlanReader {
       }
     }
     for (const PlanColumn column : {kStartsOn, kTimeZone}) {
+      if (!named_.at(column).empty() && !places_.at(column)) {
+        return stop(number_, "no column is named " + excerpt(named_.at(column)));
+      }
       const std::array wanted{bare_name(kPlanColumns.at(column))};
       for (const Field& one : places_.at(column) ? std::vector<Field>() : unused) {
         if (!base::nearest(bare_name(one.name), wanted).empty()) {
@@ -212,22 +280,41 @@ class PlanReader {
       mistakes_.add(row_line_, mistake);
       return true;
     }
-    if (keys_.insert(*key).second && keys_.size() > bucket::kPlanKeysMax) {
+    const std::string& kept = *file_.keys->insert(*key).first;
+    if (file_.keys->size() > bucket::kPlanKeysMax) {
       return stop(row_line_, "expected at most " + std::to_string(bucket::kPlanKeysMax) +
                                  " keys: so many of a limit can have a plan");
     }
-    if (cell(kEncodedKey).empty() && is_doubtful_key(*key)) {
-      doubts_.add(row_line_, "the key " + excerpt(*key) +
-                                 " is taken as it is, with its blanks, apostrophe or invisible "
-                                 "characters");
+    if (const std::string doubt = doubt_in_key(kept); !doubt.empty()) {
+      doubts_.add(row_line_, doubt);
     }
+    const auto text = [&](PlanColumn column) -> const std::string& {
+      return *file_.other_cells->emplace(cell(column)).first;
+    };
     file_.lines.push_back({.line = row_line_,
-                           .key = *key,
-                           .plan = std::string(cell(kPlan)),
-                           .starts_on = std::string(cell(kStartsOn)),
-                           .time_zone = std::string(cell(kTimeZone)),
-                           .only_in = std::string(cell(kOnlyIn))});
+                           .is_encoded = !cell(kEncodedKey).empty(),
+                           .key = kept,
+                           .plan = text(kPlan),
+                           .starts_on = text(kStartsOn),
+                           .time_zone = text(kTimeZone),
+                           .only_in = text(kOnlyIn)});
     return true;
+  }
+
+  [[nodiscard]] std::string doubt_in_key(const std::string& key) const {
+    if (!cell(kEncodedKey).empty()) {
+      return likeness_of_cell(cell(kKey), key) == Likeness::kSame
+                 ? ""
+                 : "the key " + excerpt(cell(kKey)) + " is taken for " + excerpt(key) +
+                       ", as encoded_key says";
+    }
+    if (has_needless_decimals(key)) {
+      return "the key " + excerpt(key) + " is taken as it is, with its .0";
+    }
+    return is_doubtful_key(key)
+               ? "the key " + excerpt(key) +
+                     " is taken as it is, with its blanks, apostrophe or invisible characters"
+               : "";
   }
 
   [[nodiscard]] std::string mistake_in_row(const std::string& key) const {
@@ -245,6 +332,10 @@ class PlanReader {
       return "key: a spreadsheet has put " + excerpt(key) +
              " in its place: format the column as text, and export it again";
     }
+    if (!cell(kEncodedKey).empty() && likeness_of_cell(cell(kKey), key) == Likeness::kNone) {
+      return "key is " + excerpt(cell(kKey)) + ", but encoded_key is " + excerpt(key) +
+             ": empty the cell that is wrong";
+    }
     if (cell(kPlan).empty()) {
       return "the key " + excerpt(key) +
              " has no plan: fill it in, or remove the row; `brigade plan clear` ends a plan";
@@ -260,14 +351,15 @@ class PlanReader {
   LineSource lines_;
   LineNotes mistakes_;
   LineNotes doubts_;
-  std::size_t number_ = 0;      // of the last line
-  std::size_t first_line_ = 0;  // that is not empty
-  std::size_t row_line_ = 0;    // where the last row began
-  std::string header_;          // until it is found, the first line
-  std::optional<CsvRow> row_;   // set once the header is found
+  std::array<std::string, kPlanColumns.size()> named_;  // by the user; empty: the usual title
+  std::size_t number_ = 0;                              // of the last line
+  std::size_t first_line_ = 0;                          // that is not empty
+  std::size_t row_line_ = 0;                            // where the last row began
+  std::string header_;                                  // until it is found, the first line
+  std::optional<CsvRow> row_;                           // set once the header is found
+  char separator_ = ',';
   std::size_t width_ = 0;
   std::array<std::optional<std::size_t>, kPlanColumns.size()> places_;
-  std::unordered_set<std::string> keys_;
   PlanFile file_;
 };
 
@@ -295,12 +387,14 @@ base::Error LineNotes::error() const {
   return error;
 }
 
-base::Result<PlanFile> read_plan_file(std::istream& in, const std::string& source) {
-  return PlanReader(in, source).read();
+base::Result<PlanFile> read_plan_file(std::istream& in, const std::string& source,
+                                      const PlanTitles& titles) {
+  return PlanReader(in, source, titles).read();
 }
 
 bool is_plain_key(std::string_view key) {
-  return cell_text(key) == key && !is_spreadsheets_doing(key) && !is_doubtful_key(key);
+  return cell_text(key) == key && !is_spreadsheets_doing(key) && !is_doubtful_key(key) &&
+         !reads_as_value(key) && !key.starts_with('#');
 }
 
 }  // namespace brigade::recording

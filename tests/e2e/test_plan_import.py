@@ -1,5 +1,7 @@
 """`plan import` and `plan list` on real nodes. tests/recording/plan_file_test.cc has the forms of the file."""
 
+import csv
+import json
 import pathlib
 import signal
 import subprocess
@@ -125,3 +127,41 @@ def test_an_import_that_a_crash_cuts_short_can_be_repeated(tmp_path: pathlib.Pat
         until(lambda: second.run("plan", "import", str(file))[0] == 0, "the import succeeds again")
         assert second.cli("plan", "list", "--csv") == file.read_text()
         assert len(second.get("/v1/plans")["plans"]) == 10_000
+
+
+def test_keys_that_a_spreadsheet_has_rewritten_reach_their_customers() -> None:
+    rewritten = {"00042": "42", "1e5": "100000", "1-2": "2027/01/02", "true": "TRUE", "+15550100": "15550100", "# 17": "# 17",
+                 "12345678901234567890": "1.23457E+19", "NA": "", "acme": "acme"}
+    with cluster(1, limits=LIMITS) as (node,):
+        for key in rewritten:
+            node.cli("plan", "set", key, "free")
+        header, *rows = csv.reader(node.cli("plan", "list", "--csv").splitlines())
+        saved = [header] + [[rewritten[key.lstrip("'")], "gold", *rest] for key, _, *rest in rows]
+        code, said, warned = node.run("plan", "import", "-", stdin="".join(",".join(row) + "\n" for row in saved))
+        assert (code, said) == (0, "changed 9 of 9 keys\n") and warned.count("as encoded_key says") == 2 and "new" not in warned
+        assert {one["key"]: one["plan"] for one in node.get("/v1/plans")["plans"]} == dict.fromkeys(rewritten, "gold")
+
+
+def test_a_new_key_is_counted_and_may_not_be_a_known_one_as_a_number() -> None:
+    with cluster(1, limits=LIMITS) as (node,):
+        node.cli("plan", "import", "-", stdin="key,plan\n00042,free\n1042,free\n100000,free\n1234567890123456789,free\n")
+        for key, known in (("42", "00042"), ("1042.0", "1042"), ('"1,042"', "1042"), ("1e5", "100000"), ("1234567890123450000", "1234567890123456789")):
+            code, _, warned = node.run("plan", "import", "-", stdin=f"key,plan\n{key},gold\n")
+            assert code == 2 and f"is new, but as a number it is the known key {known}:" in warned
+        both = "Customer ID,Tier\n42,gold\n00042,gold\n43,gold\n"
+        named = ("plan", "import", "-", "--key-column", "customer id", "--plan-column", "Tier")
+        assert "--key-column and --plan-column" in node.run("plan", "import", "-", stdin=both)[2]
+        assert node.run(*named, "--diff", stdin=both)[2] == "brigade: 2 keys are new, with no plan so far\n"
+        assert json.loads(node.cli(*named, "--json", stdin=both)) == {"keys": 3, "changed": 3, "new": 2}
+
+
+def test_a_huge_file_gets_an_error_also_in_little_memory(tmp_path: pathlib.Path) -> None:
+    file = tmp_path / "huge.csv"
+    for rows, cause in ((("acme,gold\n" for _ in range(3_000_000)), "expected at most 2000000 lines"),
+                        ((f"acme,{i:0120},{i:0121},{i:0122}\n" for i in range(500_000)), "out of memory")):
+        with file.open("w") as out:
+            out.write("key,plan,starts_on,time_zone\n")
+            out.writelines(rows)
+        done = subprocess.run(["prlimit", f"--as={300 * 2**20}", BRIGADE, "plan", "import", file], capture_output=True, text=True, check=False)
+        assert done.returncode == 2 and cause in done.stderr
+    file.unlink()

@@ -33,7 +33,7 @@ TEST_CASE("a file of plans is read as spreadsheets save it") {
            "key\tplan\tstarts_on\ttime_zone\r=\"01\"\t gold \t17\tUTC\r# "
            "gone\rb\xC2\xA0\tfree\t\t\r"
            "key\tplan\tstarts_on\ttime_zone\r",
-           "key,plan,starts_on,time_zone,encoded_key\nx,gold,17,UTC,%301\nb,free,,,\n",
+           "key,plan,starts_on,time_zone,encoded_key\n1,gold,17,UTC,%301\nb,free,,,\n",
        }) {
     CAPTURE(text);
     CHECK(rows_of(text) == "01/gold/17/UTC|b/free//|");
@@ -56,6 +56,72 @@ TEST_CASE("a mistake in a file of plans has its line and its cause") {
   fails("key,plan\n1.23457E+11,gold\n", "f:2: key: a spreadsheet has put");
   fails("key,plan\na,gold\n\"b,gold\nc,gold\n", "f:3: a quote does not end");
   fails("key,plan,encoded_key\na,gold,%4\n", "f:2: encoded_key: expected %XX");
+  fails("key,plan\n1e+05,gold\n", "f:2: key: a spreadsheet has put");
+}
+
+// "same", "warning" or "error".
+std::string verdict_on(const std::string& cell, const std::string& encoded) {
+  std::istringstream in("key,plan,encoded_key\n\"" + cell + "\",gold," + encoded + '\n');
+  const auto file = read_plan_file(in, "f");
+  return !file ? "error" : file->warnings.empty() ? "same" : "warning";
+}
+
+TEST_CASE("the cell of a key must be what a spreadsheet may make of its encoded_key") {
+  for (const char* cell :
+       {"", "01042", "1042", "1042.0", "1.042,00", "1 042", "1.042e+03", "'01042"}) {
+    CAPTURE(cell);
+    CHECK(verdict_on(cell, "01042") == "same");
+  }
+  for (const char* cell : {"1043", "-1042", "10420", "2e+03x", "acme", "1e+999"}) {
+    CAPTURE(cell);
+    CHECK(verdict_on(cell, "01042") == "error");
+  }
+  CHECK(verdict_on("1.23457E+11", "123456789012") == "warning");
+  CHECK(verdict_on("1.23467E+11", "123456789012") == "error");
+  CHECK(verdict_on("1234567890123450000", "1234567890123456789") == "warning");
+  CHECK(verdict_on("1234567890123456788", "1234567890123456789") == "error");
+  CHECK(verdict_on("5-Jan-24", "2024-01-05") == "warning");
+  CHECK(verdict_on("2024-01-06", "2024-01-05") == "error");
+  CHECK(verdict_on("10.0.1.0", "10.0.0.1") == "error");
+  CHECK(verdict_on("555-0199", "555-0100") == "error");
+  CHECK(verdict_on("'+15550199", "+15550100") == "error");
+  CHECK(verdict_on("WAHR", "true") == "warning");
+  CHECK(verdict_on("=1+1", "=1+1") == "same");
+}
+
+TEST_CASE("a key that reads as a value is not plain") {
+  for (const char* key :
+       {"42", "1e5", "1,5", "5%", "12:30", "1/2", "Sept2", "3 pm", "TRUE", "null", "#7"}) {
+    CAPTURE(key);
+    CHECK_FALSE(is_plain_key(key));
+  }
+  for (const char* key : {"7", "acme", "c00042", "t1", "may", "user-17", "a@example.com"}) {
+    CAPTURE(key);
+    CHECK(is_plain_key(key));
+  }
+}
+
+TEST_CASE("a remark that may be a customer's row gets a warning") {
+  std::istringstream in("key,plan\n# a remark\n# 17,gold\n\"# 18\",gold\n");
+  const auto file = read_plan_file(in, "f");
+  REQUIRE(file);
+  CHECK(file->lines.size() == 1);
+  REQUIRE(file->warnings.size() == 1);
+  CHECK(file->warnings.front().starts_with("f:3: '# 17,gold' is skipped as a remark"));
+}
+
+TEST_CASE("the user may name the columns, also by each other's names") {
+  const std::string text = "plan,Größe,Tag\nacme,gold,17\n";
+  std::istringstream in(text);
+  const auto file = read_plan_file(in, "f", {.key = "plan", .plan = "größe", .starts_on = "tag"});
+  REQUIRE(file);
+  const PlanLine& line = file->lines.at(0);
+  CHECK(line.key + line.plan + line.starts_on == "acmegold17");
+  std::istringstream again(text);
+  const auto wrong =
+      read_plan_file(again, "f", {.key = "plan", .plan = "tag", .time_zone = "Zone"});
+  REQUIRE_FALSE(wrong);
+  CHECK(wrong.error().message == "f:1: no column is named 'Zone'");
 }
 
 TEST_CASE("a file of plans is read no further than its bound") {
