@@ -191,7 +191,7 @@ void add_override_set(CLI::App& parent, int& exit_code) {
     settings->get_option(name)->transform(CLI::Validator(base::sign_error, ""));
   }
   command->add_option("--for", wanted->lasting, "how long it lasts (default: until cleared)")
-      ->check(duration_validator());
+      ->check(duration_validator(kLastsMax));
   command->add_option("--reason", wanted->reason, "the reason, for the audit log")->required();
   command->add_option("--author", wanted->author, "who made the change (default: USER)");
   command->callback([flags, wanted, &exit_code] { exit_code = set_override(*flags, *wanted); });

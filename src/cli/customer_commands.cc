@@ -64,7 +64,7 @@ void add_block(CLI::App& app, int& exit_code) {
       app, "block", "refuse a key in all limits, and keep its plan, use and credit", *wanted);
   command.add_option("--reason", wanted->reason, "the reason, for the audit log")->required();
   command.add_option("--for", wanted->lasting, "how long it lasts (default: until `unblock`)")
-      ->check(duration_validator());
+      ->check(duration_validator(kLastsMax));
   command.add_option("--author", wanted->author, "who made the change (default: USER)");
   const auto flags = add_node_flags(command);
   command.callback([flags, wanted, &exit_code] {

@@ -71,7 +71,7 @@ void add_acquire(CLI::App& app, int& exit_code) {
   command
       ->add_option("--wait", wanted->wait,
                    "how long to wait for tokens; capped by the limit's queue.max_wait")
-      ->check(duration_validator())
+      ->check(duration_validator("1h"))
       ->capture_default_str();
   command->add_option("--priority", wanted->priority, "priority class of the limit");
   command->add_option("--id", wanted->id, "strict limits only: the same id is charged once");

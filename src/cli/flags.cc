@@ -302,6 +302,16 @@ CLI::Validator duration_validator() {
   return {base::duration_error, "DURATION"};
 }
 
+CLI::Validator duration_validator(const std::string& most) {
+  return {[most](const std::string& text) {
+            const std::string error = base::duration_error(text);
+            return error.empty() && milliseconds_of(text) > milliseconds_of(most)
+                       ? "expected at most " + most + ", got " + text
+                       : error;
+          },
+          "DURATION"};
+}
+
 long long milliseconds_of(const std::string& text) {
   const auto duration = base::parse_duration(text).value_or(std::chrono::nanoseconds(0));
   return std::chrono::ceil<std::chrono::milliseconds>(duration).count();

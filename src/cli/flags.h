@@ -88,6 +88,9 @@ CLI::Validator amount();
 json amount_json(const std::string& text);
 // Validates a duration such as 200ms.
 CLI::Validator duration_validator();
+// Up to the bound of the node, whose own refusal would name a field of JSON and milliseconds.
+CLI::Validator duration_validator(const std::string& most);
+constexpr const char* kLastsMax = "366d";  // of --for
 // Whole milliseconds, rounded up. Requires: it passed duration_validator().
 long long milliseconds_of(const std::string& text);
 

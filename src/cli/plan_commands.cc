@@ -55,7 +55,7 @@ void add_plan_set(CLI::App& parent, int& exit_code) {
   command->add_option("PLAN", wanted->plan, "name of the plan")->required();
   wanted->start.add_to(*command);
   command->add_option("--for", wanted->lasting, "a trial: afterwards its plan is as before")
-      ->check(duration_validator());
+      ->check(duration_validator(kLastsMax));
   command->add_flag("--at-period-end", wanted->at_period_end, "when the key's period ends")
       ->excludes("--for", "--starts-on", "--time-zone");
   command->add_option("--reason", wanted->reason, "the reason, for the audit log");
