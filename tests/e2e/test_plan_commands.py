@@ -73,3 +73,30 @@ def test_a_user_reaches_only_its_limits_and_keys(tmp_path: pathlib.Path) -> None
         for words in (("plan", "set", "us:1", "gold"), ("plan", "clear", "us:1"), ("explain", "--key", "us:1")):
             assert node.run(*words, *own)[0] == 2
         assert [one["author"] for one in json.loads(node.cli("override", "list", "--json"))["overrides"]] == ["eu"]
+
+
+def test_a_time_beyond_the_nodes_bound_is_refused_as_it_was_written() -> None:
+    with cluster(1, limits=LIMITS) as (node,):
+        for words in (["block", "acme", "--reason", "unpaid"], ["plan", "set", "acme", "gold"],
+                      ["override", "set", "calls", "--key", "acme", "--burst", "5", "--reason", "trial"]):
+            node.cli(*words, "--for", "366d")
+            code, _, warned = node.run(*words, "--for", "367d")
+            assert code == 2 and "--for: expected at most 366d, got 367d" in warned
+        assert "--wait: expected at most 1h" in node.run("acquire", "whole", "--wait", "61m")[2]
+
+
+def cpu_for_a_customer(count: int, times: int) -> int:
+    """In ticks: what a node with so many limits spends on these commands."""
+    limits = "limits:\n" + "".join(f"  - {{name: l{i}, per: key, window: month, burst: 1, plans: {{gold: {{burst: 9}}}}}}\n" for i in range(count))
+    with cluster(1, limits=limits) as (node,):
+        def ticks() -> int:
+            return sum(map(int, pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().split()[13:15]))
+
+        before = ticks()
+        for words in (["plan", "set", "acme", "gold"], ["block", "acme", "--reason", "unpaid"], ["unblock", "acme"], ["plan", "clear", "acme"]) * times:
+            assert len(json.loads(node.cli(*words, "--json", "--timeout", "100s"))["limits"]) == count
+        return ticks() - before
+
+
+def test_the_work_for_a_customer_grows_only_as_the_limits_do() -> None:
+    assert cpu_for_a_customer(2000, 1) < 2.5 * cpu_for_a_customer(100, 20)

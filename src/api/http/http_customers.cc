@@ -6,6 +6,7 @@
 #include <iterator>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -25,6 +26,8 @@ using KeyedLimits = std::vector<const bucket::LimitSpec*>;
 
 constexpr std::size_t kPlanReasonMax = 1024;
 constexpr std::size_t kExplainedLimitsMax = 200;
+// Different shards commit side by side. The node's room for commands lasts for 16 such calls.
+constexpr std::size_t kStepsAtOnce = 16;
 constexpr const char* kPlanClearReason = "plan clear";
 constexpr std::int64_t kLastsMaxMs = 366 * bucket::kMsPerDay;
 
@@ -39,6 +42,10 @@ struct CustomerStep {
   bool keeps_plan = false;   // likewise: the command leaves the key's plan in this limit
   bucket::Plans plans = {};  // likewise: the limit's
   ordered_json ending = {};  // the plan's layer, if it has an end that is not from `plan clear`
+  bool is_sent = false;
+  std::optional<HttpResponse> got = {};
+
+  [[nodiscard]] bool went_well() const { return got && (got->status == 200 || got->status == 404); }
 };
 
 // Explanations come before a command's changes if it depends on them, and otherwise after them.
@@ -108,6 +115,8 @@ CustomerPlan steps_of(const CustomerCall& call, const KeyedLimits& limits,
       plan.steps.push_back(explain_step(*limit, false, true));
     }
   }
+  std::ranges::stable_partition(
+      plan.steps, [](const CustomerStep& step) { return step.route != Route::kExplain; });
   return plan;
 }
 
@@ -151,6 +160,12 @@ std::string worth_keeping(const ordered_json& explanation, const bucket::Plans& 
   return text;
 }
 
+struct StepFailure {
+  int status = 0;
+  std::string code;
+  std::string message;
+};
+
 class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
  public:
   CustomerSteps(CustomerCall call, CustomerPlan plan, AskAsUser ask, AnswerHttp answer)
@@ -167,28 +182,65 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
 
   // A route may answer at once, so this loops where it would otherwise recurse.
   void go_on() {
-    for (is_looping_ = true; !is_waiting_ && !failure_ && has_step();) {
-      is_waiting_ = true;
-      send(plan_.steps.front());
+    if (std::exchange(is_looping_, true)) {
+      return;
+    }
+    while (hear_first() || send_next()) {
     }
     is_looping_ = false;
-    if (!is_waiting_) {
-      failure_ ? answer_(*failure_) : call_.route == Route::kForget ? forget() : answer_(result());
+    if (plan_.steps.empty()) {
+      failure_                        ? answer_(with_changes(*failure_))
+      : call_.route == Route::kForget ? forget()
+                                      : answer_(result());
     }
   }
 
  private:
-  bool has_step() {
-    if (plan_.steps.empty() && call_.at_period_end && !std::exchange(is_dated_, true)) {
+  // Answers are heard in the order of the steps. After a failure, those that are still to come
+  // tell what has changed. Returns whether a step has ended.
+  bool hear_first() {
+    if (plan_.steps.empty()) {
+      return false;
+    }
+    const CustomerStep& step = plan_.steps.front();
+    if (step.got) {
+      hear(step, *step.got);
+    } else if (step.is_sent || !failure_) {
+      return false;
+    }
+    plan_.steps.pop_front();
+    return true;
+  }
+
+  // A step waits for the earlier ones of its limit, and an explanation for all changes: a leader
+  // tells no use while it changes a key.
+  bool send_next() {
+    if (plan_.steps.empty() && !failure_ && call_.at_period_end &&
+        !std::exchange(is_dated_, true)) {
       date_steps();
     }
-    return !plan_.steps.empty();
+    for (std::size_t i = 0; !failure_ && i < std::min(plan_.steps.size(), kStepsAtOnce); ++i) {
+      CustomerStep& step = plan_.steps[i];
+      const auto holds_up = [&](const CustomerStep& earlier) {
+        return !earlier.went_well() &&
+               (earlier.limit == step.limit ||
+                (step.route == Route::kExplain && earlier.route != step.route));
+      };
+      if (!step.is_sent && std::ranges::none_of(plan_.steps | std::views::take(i), holds_up)) {
+        send(step);
+        return true;
+      }
+    }
+    return false;
   }
 
   void date_steps() {
     const std::int64_t ends_ms = std::get<std::int64_t>(period_);
     if (ends_ms == 0) {
-      failure_ = bad_request("at_period_end: no limit with plans has a `window`, so no period");
+      failure_ =
+          StepFailure{.status = 400,
+                      .code = "bad_request",
+                      .message = "at_period_end: no limit with plans has a `window`, so no period"};
       return;
     }
     std::int64_t last_ms = 0;
@@ -207,7 +259,9 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
     std::get<std::int64_t>(period_) = last_ms != 0 ? last_ms : ends_ms;
   }
 
-  void send(const CustomerStep& step) {
+  // `step` stays in its place until it is answered.
+  void send(CustomerStep& step) {
+    step.is_sent = true;
     const std::string query = "key=" + encoded_key(call_.key) +
                               (step.route == Route::kDeleteOverride ? "&layer=" + step.layer : "");
     const std::string body = step.body.is_null() ? "" : dump(step.body);
@@ -217,13 +271,9 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
     const char* const method = reads ? "GET" : step.route == Route::kPutOverride ? "PUT" : "DELETE";
     ask_.route(std::get<Routed>(find_route(method, path)),
                {.method = method, .query = query, .body = body},
-               [self = shared_from_this()](const HttpResponse& got) {
-                 self->hear(self->plan_.steps.front(), got);
-                 self->plan_.steps.pop_front();
-                 self->is_waiting_ = false;
-                 if (!self->is_looping_) {
-                   self->go_on();
-                 }
+               [self = shared_from_this(), &step](HttpResponse got) {
+                 step.got = std::move(got);
+                 self->go_on();
                });
   }
 
@@ -238,7 +288,7 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
       hear_change(step, body);
     } else if (call_.route == Route::kExplainKey) {
       limits_.push_back(std::move(body));
-    } else {
+    } else if (!failure_) {
       hear_explanation(step, body);
     }
   }
@@ -273,9 +323,11 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
     const bool is_quota = step.rank.second > base::Duration::zero();
     const bool is_known = !body.at("terms").is_null() && (!is_quota || body.contains("use"));
     if (!is_known && (call_.at_period_end || (call_.route == Route::kForget && !call_.force))) {
-      failure_ = error_response(503, "unavailable",
-                                step.limit + ": the key's shard has no leader that answers, so " +
-                                    "nothing was changed; look at `brigade shards`");
+      failure_ = StepFailure{.status = 503,
+                             .code = "unavailable",
+                             .message = step.limit +
+                                        ": the key's shard has no leader that answers, so nothing "
+                                        "was changed; look at `brigade shards`"};
       return;
     }
     const ordered_json layers = explained_layers(body);
@@ -377,13 +429,21 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
   }
 
   void fail(const CustomerStep& step, const HttpResponse& got, const ordered_json& error) {
-    std::string message = error.value("message", "");
+    const std::string message = error.value("message", "");
     if (got.status == 400) {  // the key does not have the form of this limit's keys
       warnings_.push_back(message);
       rejection_ = got;
       return;
     }
-    message = step.limit + ": " + message;
+    if (!failure_) {
+      failure_ = StepFailure{.status = got.status,
+                             .code = error.value("code", ""),
+                             .message = step.limit + ": " + message};
+    }
+  }
+
+  [[nodiscard]] HttpResponse with_changes(const StepFailure& failure) const {
+    std::string message = failure.message;
     if (call_.route != Route::kExplainKey && call_.route != Route::kForget && !limits_.empty()) {
       message += ". Changed before that: ";
       for (const ordered_json& limit : limits_) {
@@ -391,7 +451,7 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
       }
       message += ". Repeat the command for the others";
     }
-    failure_ = error_response(got.status, error.value("code", ""), message);
+    return error_response(failure.status, failure.code, message);
   }
 
   [[nodiscard]] HttpResponse result() const {
@@ -438,7 +498,6 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
   CustomerPlan plan_;
   AskAsUser ask_;
   AnswerHttp answer_;
-  bool is_waiting_ = false;
   bool is_looping_ = false;
   bool is_dated_ = false;
   Period period_{false, base::Duration::zero(), 0};
@@ -446,7 +505,7 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
   ordered_json warnings_ = ordered_json::array();
   std::vector<std::string> kept_;  // plans
   std::string objections_;         // to forgetting the key
-  std::optional<HttpResponse> failure_;
+  std::optional<StepFailure> failure_;
   std::optional<HttpResponse> rejection_;
 };
 

@@ -1,8 +1,8 @@
 // The routes about one key in all its limits: /v1/plan, /v1/block, /v1/forget and /v1/explain
 // (docs/reference/http.md).
 //
-// Each asks the routes of single limits, one after the other. So permissions, warnings and audit
-// events are those of these routes.
+// Each asks the routes of single limits, several limits at a time. So permissions, warnings and
+// audit events are those of these routes.
 #pragma once
 
 #include <cstdint>

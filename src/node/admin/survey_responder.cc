@@ -62,12 +62,24 @@ void SurveyResponder::report_limits(const SurveyRequest& request, Instant now,
       answer.buckets.push_back(*std::move(bucket));
     }
   }
-  answer.slots = slots_of(replicas_);
+  // Each of these reports looks at all limits, and a command about a customer asks for each limit.
+  const auto some_may = [&](bool (*has)(const bucket::LimitSpec&)) {
+    return !request.partial || std::ranges::any_of(request.limits, [&](const std::string& name) {
+      const auto found = limits_.configs().find(name);
+      return found == limits_.configs().end() || has(found->second.spec);
+    });
+  };
+  const bool has_pool = some_may([](const bucket::LimitSpec& spec) { return !spec.per_key; });
+  const bool adapts = some_may(
+      [](const bucket::LimitSpec& spec) { return spec.adapts_slots() || spec.adapts_rate(); });
+  if (some_may([](const bucket::LimitSpec& spec) { return spec.has_slots(); })) {
+    answer.slots = slots_of(replicas_);
+  }
   std::erase_if(answer.slots, [&](const SlotsStatus& one) {
     return request.partial && !named.contains(one.limit);
   });
   for (const auto& [shard, replica] : replicas_) {
-    for (PoolReport& pool : replica->pools(now)) {
+    for (PoolReport& pool : has_pool ? replica->pools(now) : std::vector<PoolReport>()) {
       if (!request.partial || named.contains(pool.ledger.limit)) {
         answer.pools.push_back(std::move(pool));
       }
@@ -77,7 +89,7 @@ void SurveyResponder::report_limits(const SurveyRequest& request, Instant now,
         answer.watches.push_back(std::move(watch));
       }
     }
-    for (AdaptStatus& status : replica->adapting(now)) {
+    for (AdaptStatus& status : adapts ? replica->adapting(now) : std::vector<AdaptStatus>()) {
       if (!request.partial || named.contains(status.limit)) {
         answer.adapting.push_back(std::move(status));
       }

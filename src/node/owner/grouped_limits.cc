@@ -39,11 +39,17 @@ void GroupedLimits::follow() {
   for (const std::string& table : store_.buckets().mixed()) {
     add(TableId(table).limit()).mixed = true;
   }
-  mixed_tables_ = store_.buckets().mixed().size();
+  mixed_tables_ = store_.buckets().mixed();
+}
+
+void GroupedLimits::follow_keys() {
+  if (store_.buckets().mixed() != mixed_tables_) {
+    follow();
+  }
 }
 
 void GroupedLimits::sweep() {
-  if (store_.buckets().mixed().size() != mixed_tables_) {
+  if (store_.buckets().mixed().size() != mixed_tables_.size()) {
     follow();
   }
 }

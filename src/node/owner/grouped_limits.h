@@ -7,6 +7,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -62,6 +64,8 @@ class GroupedLimits {
   // The names of its groups as of the last follow().
   [[nodiscard]] std::vector<std::string> groups_of(std::string_view limit) const;
   void follow();
+  // The same after a change of single keys, which leaves the groups and their tables as they are.
+  void follow_keys();
   // Follows the store if tables have stopped being mixed.
   void sweep();
 
@@ -82,7 +86,7 @@ class GroupedLimits {
   base::NameMap<Limit> limits_;
   std::vector<Matched> matched_;  // empty unless some limit has patterns
   std::uint64_t filter_ = 0;      // has the bit of each of them
-  std::size_t mixed_tables_ = 0;
+  std::set<std::string, std::less<>> mixed_tables_;
 };
 
 }  // namespace brigade::node

@@ -232,7 +232,12 @@ void OwnedBuckets::follow(const Configure& change, Instant now) {
   for (const std::string& name : names) {
     in_memory_.follow(name, now);
   }
-  grouped_.follow();
+  if (change.limits.empty() && change.dropped.empty() && !change.restore && guarded_.empty() &&
+      regrouped_.empty()) {
+    grouped_.follow_keys();
+  } else {
+    grouped_.follow();
+  }
   reload_regrouped(now);
   follow_shares(now);
 }
