@@ -2640,6 +2640,7 @@ components:
             cost: {type: number, format: double}
             node: {type: string, description: The node that the client asked.}
             shadow: {type: boolean, description: Shadow mode admitted the request.}
+            by: {type: string, nullable: true, description: "Only if another part of the request was refused: its limit. It is null if that is deleted, or the user may not see it."}
         refusals_since_ms: {type: integer, format: int64, description: "`last_refusal` covers all refusals after this time, except at the `silent_nodes`."}
         silent_nodes: {type: array, items: {type: string}, description: Members that did not answer or run an earlier release.}
         decided_by:

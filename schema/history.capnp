@@ -16,6 +16,7 @@ struct ExplainReport {
   purse @6 :Common.Purse;
   advances @7 :List(Advances.OpenAdvance);
   resizes @8 :List(ShareResize);
+  by @9 :Text;  # the limit that refused another part of the request; null: this one refused
 
   struct PlannedShare {
     node @0 :UInt64;

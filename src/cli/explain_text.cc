@@ -215,10 +215,14 @@ std::string explained_refusal(const json& answer) {
     return "none since " + utc_time_text(number_at(answer, "refusals_since_ms"));
   }
   const double at_ms = number_at(last, "at_ms");
-  return reason_text(text_at(last, "reason")) + ", cost " + number_text(number_at(last, "cost")) +
-         ", at " + text_at(last, "node") + ", " + utc_time_text(at_ms) + " (" +
-         span_text((number_at(answer, "as_of_ms") - at_ms) / 1000) + " ago)" +
-         (flag_at(last, "shadow") ? ", admitted by shadow mode" : "");
+  const std::string by = text_at(last, "by");
+  const std::string other =
+      !last.contains("by") ? ""
+                           : "by " + (by.empty() ? "another limit" : by) + " in the same request: ";
+  return other + reason_text(text_at(last, "reason")) + ", cost " +
+         number_text(number_at(last, "cost")) + ", at " + text_at(last, "node") + ", " +
+         utc_time_text(at_ms) + " (" + span_text((number_at(answer, "as_of_ms") - at_ms) / 1000) +
+         " ago)" + (flag_at(last, "shadow") ? ", admitted by shadow mode" : "");
 }
 
 std::string explained_owner(const json& answer) {

@@ -67,6 +67,7 @@ void fields(auto io, Is<node::ExplainReport> auto& report) {
   STRUCT_IF_ANY(Purse, report.purse);
   LIST(Advances, report.advances);
   LIST(Resizes, report.resizes);
+  FIELD_IF_ANY(By, report.last.by);
 }
 
 void fields(auto io, Is<node::KeyCount> auto& count) {

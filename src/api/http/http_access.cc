@@ -239,6 +239,9 @@ struct ReplyFilter {
       explanation.refused_by.clear();
       explanation.refusals_since_ms = explanation.as_of_ms;
     }
+    if (std::string& by = explanation.last_refusal.by; !by.empty() && !sees_limit(by)) {
+      by = node::LastRefusal::kUnnamed;
+    }
     if (explanation.view) {
       filter(*explanation.view);
     }

@@ -170,11 +170,15 @@ ordered_json last_refusal_json(const Explanation& explanation) {
   if (last.reason == node::Reason::kNone) {
     return nullptr;
   }
-  return {{"at_ms", explanation.as_of_ms - last.ago / base::milliseconds(1)},
-          {"reason", to_text(last.reason)},
-          {"cost", last.cost.as_double()},
-          {"node", explanation.refused_by},
-          {"shadow", last.shadow}};
+  ordered_json out{{"at_ms", explanation.as_of_ms - last.ago / base::milliseconds(1)},
+                   {"reason", to_text(last.reason)},
+                   {"cost", last.cost.as_double()},
+                   {"node", explanation.refused_by},
+                   {"shadow", last.shadow}};
+  if (!last.by.empty()) {
+    out["by"] = name_or_null(last.by == node::LastRefusal::kUnnamed ? "" : last.by);
+  }
+  return out;
 }
 
 ordered_json resize_json(const node::ShareResize& resize, std::int64_t as_of_ms) {

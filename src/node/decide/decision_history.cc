@@ -4,6 +4,14 @@
 #include <utility>
 
 namespace brigade::node {
+namespace {
+
+// Never 0.
+std::uint32_t short_hash_of(std::string_view limit) {
+  return static_cast<std::uint32_t>(base::HashedName(limit).hash) | 1U;
+}
+
+}  // namespace
 
 DecisionHistory::DecisionHistory(const NodeContext& node, LocalLimits& limits,
                                  const WallClock& clock)
@@ -68,9 +76,21 @@ void DecisionHistory::note_parts(std::span<const Part> parts, const Decision& de
     const bool counts =
         decision.admitted() || i == decision.refused_by || (has_each && !own.had_enough());
     const Part& part = parts[i];
-    if (ServedLimit* const served = counts && !part.peek ? limits_.find(part.limit) : nullptr) {
+    ServedLimit* const served = part.peek ? nullptr : limits_.find(part.limit);
+    if (served == nullptr) {
+      continue;
+    }
+    if (counts) {
       note(served->history, served->keys.named(part.limit), {.key = part.key, .cost = part.cost},
            own, now);
+    } else if (!part.key.empty() && decision.why() != Reason::kNone &&
+               decision.refused_by < parts.size()) {
+      // Support knows the customer, and not the address that was refused.
+      refusals_.put(id_of(served->keys.named(part.limit), part.key),
+                    {.at = now.slow,
+                     .cost = part.cost,
+                     .reason = decision.why(),
+                     .by = short_hash_of(parts[decision.refused_by].limit)});
     }
   }
 }
@@ -155,6 +175,12 @@ ExplainReport DecisionHistory::last_refusal(std::string_view limit, std::uint64_
   if (note.reason != Reason::kNone) {
     report.last = {
         .reason = note.reason, .shadow = note.shadow, .cost = note.cost, .ago = age(note.at)};
+  }
+  if (note.by != 0) {
+    const auto& all = limits_.configs();
+    const auto found =
+        std::ranges::find(all, note.by, [](const auto& one) { return short_hash_of(one.first); });
+    report.last.by = found != all.end() ? found->first : LastRefusal::kUnnamed;
   }
   return report;
 }

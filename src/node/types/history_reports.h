@@ -28,6 +28,11 @@ struct LastRefusal {
   bool shadow = false;            // the limit let the request through
   Tokens cost;
   base::Duration ago{0};
+  // The limit that refused, if it was for another part of the request.
+  std::string by = {};
+
+  // Stands for a limit that is deleted, or that the user may not see. No limit can have this name.
+  static constexpr const char* kUnnamed = "?";
 };
 
 // What set the size that the leader plans for a node's share. The numbers are sent between nodes.

@@ -205,13 +205,15 @@ TEST_CASE("requests are counted whatever they cost, and peeks are not") {
   CHECK((status.throttle->nodes.at(0).second.requests == RequestCounts{.refused = 1}));
 }
 
-TEST_CASE("of several limits, only those that refuse have a last refusal, and none has a use") {
+TEST_CASE("of several limits, the others name the one that refused, and none has a use") {
   Alone alone;
   alone.node().wall_clock(kWallMs, alone.now());
   alone.declare(keyed_kinds());
   CHECK(alone.acquire_all({of_key("quick", "ann", 3), of_key("strict", "ann", 40)}).admitted());
   CHECK(alone.acquire_all({of_key("quick", "ann", 2), of_key("strict", "ann", 30)}).refused());
-  CHECK(explain(alone, "quick", "ann").last_refusal.reason == Reason::kNone);
+  CHECK(explain(alone, "quick", "ann").last_refusal.by == "strict");
+  CHECK(explain(alone, "quick").last_refusal.reason == Reason::kNone);
+  CHECK(explain(alone, "strict", "ann").last_refusal.by.empty());
   CHECK(explain(alone, "strict", "ann").last_refusal.cost == Tokens::whole(30));
   CHECK(usage(alone, {.limit = "quick"}).keys.at(0).used == Tokens::whole(3));
   CHECK(usage(alone, {.limit = "strict"}).keys.at(0).used == Tokens::whole(40));

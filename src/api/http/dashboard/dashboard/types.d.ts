@@ -265,7 +265,7 @@ export interface Explanation {
   ban: null | {ends_ms: number};
   pause?: {ends_ms: number};
   waiting?: Waiting;
-  last_refusal: null | {at_ms: number, reason: string, cost: number, node: string, shadow: boolean};
+  last_refusal: null | {at_ms: number, reason: string, cost: number, node: string, shadow: boolean, by?: string | null};
   refusals_since_ms: number;
   silent_nodes: string[];
   decided_by: {shard: number, leader: string | null};
