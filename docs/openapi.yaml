@@ -2270,6 +2270,7 @@ components:
         per: {type: string, nullable: true, enum: [key, null]}
         spread: {type: boolean, description: Whether every node has a share.}
         divided: {type: boolean, deprecated: true, description: An older name for `spread`.}
+        kind: {type: string, enum: [spread, in-memory, slow, strict, slots], description: A key with terms of its own may have another.}
         shadow: {type: boolean}
         overdraft: {type: string, enum: [free, charge]}
         rate: {type: string, description: It is `none` for a limit with only slots.}

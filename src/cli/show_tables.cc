@@ -60,7 +60,8 @@ Table limits_table(const std::vector<json>& limits) {
                {"EFF. RATE", kRight},
                {"EFF. BURST", kRight},
                {"SHARD", kRight},
-               {"POOL LEVEL", kRight}});
+               {"POOL LEVEL", kRight},
+               {"KIND", kLeft}});
   for (const json& limit : limits) {
     static const json kNoTokens;
     const bool only_slots = text_at(limit, "rate") == "none";
@@ -78,7 +79,8 @@ Table limits_table(const std::vector<json>& limits) {
                number(effective, "burst"), number(limit, "shard"),
                number_at(at(limit, "pool"), "size") > 0 || !is_elsewhere(limit)
                    ? number(at(limit, "pool"), "level")
-                   : "-"});
+                   : "-",
+               kind_text(limit)});
   }
   return table;
 }
@@ -131,6 +133,11 @@ Table buckets_table(bool named, bool shadow) {
 }
 
 }  // namespace
+
+std::string kind_text(const json& limit) {
+  const std::string kind = text_at(limit, "kind");
+  return kind == "slots" ? "slots only" : or_dash(kind);
+}
 
 std::string limits_text(const std::vector<json>& limits) {
   if (limits.empty()) {

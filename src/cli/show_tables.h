@@ -7,6 +7,8 @@
 
 namespace brigade::cli {
 
+// The cell of the column KIND, in the words of docs/concepts.md.
+std::string kind_text(const json& limit);
 // An empty line and a row for each limit and node, or nothing if there is no bucket.
 std::string all_buckets_text(const std::vector<json>& limits);
 // `limits` is a list, as inside the status.

@@ -159,6 +159,7 @@ Table traffic_table(const std::vector<json>& limits) {
   for (const char* title : {"RATE", "BURST", "OFFERED/S", "ADMITTED", "REFUSED", "BORROWED"}) {
     columns.push_back({title, Align::kRight});
   }
+  columns.push_back({"KIND"});
   Table table(std::move(columns));
   for (const json& limit : limits) {
     const bool only_slots = text_at(limit, "rate") == "none";
@@ -175,6 +176,7 @@ Table traffic_table(const std::vector<json>& limits) {
       cells.push_back(list_at(limit, "buckets").empty() ? "-"
                                                         : number_text(std::round(10 * sum) / 10));
     }
+    cells.push_back(kind_text(limit));
     table.row(std::move(cells));
   }
   return table;

@@ -67,7 +67,7 @@ Pressed measured_limit(const json& before, const json& now, double seconds, cons
   const double declared = number_at(at(now, "effective"), "rate_per_s");
   const bool has_one_rate = !at(now, "per").is_string() && declared > 0;
   json limit;
-  for (const char* key : {"name", "mode", "per", "shadow", "rate"}) {
+  for (const char* key : {"name", "kind", "mode", "per", "shadow", "rate"}) {
     limit[key] = at(now, key);
   }
   for (const char* key : {"slots", "adapt", "ceilings", "waiting"}) {

@@ -13,6 +13,7 @@
 #include "cli/adaptation_table.h"
 #include "cli/cluster_health.h"
 #include "cli/event_groups.h"
+#include "cli/show_tables.h"
 #include "cli/table.h"
 
 namespace brigade::cli {
@@ -217,7 +218,8 @@ Table pressed_table(const std::vector<json>& limits, std::size_t columns) {
   if (shadow) {
     titles.push_back({"WOULD REFUSE/S", Align::kRight});
   }
-  titles.insert(titles.end(), {{"LENT/S", Align::kRight}, {"BORROWED/S", Align::kRight}, {"MODE"}});
+  titles.insert(titles.end(),
+                {{"LENT/S", Align::kRight}, {"BORROWED/S", Align::kRight}, {"MODE"}, {"KIND"}});
   Table table(std::move(titles));
   const std::size_t name_most = columns == 0 ? 0 : std::max<std::size_t>(10, columns / 3);
   for (const json& limit : limits) {
@@ -244,6 +246,7 @@ Table pressed_table(const std::vector<json>& limits, std::size_t columns) {
     cells.push_back(measured_text(limit, "lent_per_s"));
     cells.push_back(measured_text(limit, "borrowed_per_s"));
     cells.push_back(mode_text(limit));
+    cells.push_back(kind_text(limit));
     table.row(std::move(cells));
   }
   return table;

@@ -24,7 +24,8 @@ const char* const kStatus = R"({
    {"id":1,"leader":null,"term":4,"leader_since_s":0,"voters":["n2"],"learners":["n3"],
     "outgoing":["n1"],"commit":null,"applied":null}],
  "limits": [
-   {"name":"api","mode":"shared","per":null,"configured":{"rate_per_s":100.0,"burst":200.0},
+   {"name":"api","kind":"spread","mode":"shared","per":null,
+    "configured":{"rate_per_s":100.0,"burst":200.0},
     "effective":{"rate_per_s":60.0,"burst":120.0},"shard":1,
     "pool":{"rate_per_s":5.0,"size":10.0,"level":2.5},
     "fairness":{"policy":"maxmin","jain":0.993,"max_min_gap":0.25,"lend_balance":0.5},
@@ -37,8 +38,8 @@ TEST_CASE("status --all has the verdict, then limits, buckets, members and shard
   CHECK(text.starts_with("node n1 in eu/a, cluster prod, up 3m12s, version 1.2.3\nfailing: "));
   CHECK(text.substr(text.find("\n\n")) == R"(
 
-LIMIT  MODE    PER   RATE  BURST  EFF. RATE  EFF. BURST  SHARD  POOL LEVEL
-api    shared  -    100/s    200       60/s         120      1         2.5
+LIMIT  MODE    PER   RATE  BURST  EFF. RATE  EFF. BURST  SHARD  POOL LEVEL  KIND
+api    shared  -    100/s    200       60/s         120      1         2.5  spread
 
 BUCKET  NODE  RATE  SIZE  LEVEL  LENT  BORROWED  ADMITTED  REFUSED
 api     n1    50/s   100  12.25     1         2         3        4
@@ -93,8 +94,8 @@ TEST_CASE("what shard leaders decide shows no tokens where none are, only what w
     "buckets":[{"node":"n1","rate_per_s":0.0,"size":0.0,"level":0.0,"lent_total":0.0,
                 "borrowed_total":0.0,"admitted_total":3.0,"refused_total":4.0}]})");
   CHECK(buckets_text(limit) ==
-        R"(LIMIT  MODE    PER  RATE  BURST  EFF. RATE  EFF. BURST  SHARD  POOL LEVEL
-quota  strict  -     6/m     60        6/m          60      3           -
+        R"(LIMIT  MODE    PER  RATE  BURST  EFF. RATE  EFF. BURST  SHARD  POOL LEVEL  KIND
+quota  strict  -     6/m     60        6/m          60      3           -  -
 
 kept by shard leaders; what each node was asked for:
 

@@ -109,10 +109,21 @@ TEST_CASE("each trouble of a living node has its own remedy") {
   CHECK(has(text, "  n1: new\\u001b[2J\n    Read its log.\n"));
 }
 
+TEST_CASE("a part of the limits is not shown as all") {
+  json status = well(3);
+  status["limits_incomplete"] = true;
+  status["limits"] = json::parse(R"([{"name":"api"}])");
+  for (const std::string& text : {status_text(status), whole_status_text(status)}) {
+    CHECK(has(text, "\ndegraded: "));
+    CHECK(has(text, "\nn1 does not know all limits yet, only these:\nLIMIT"));
+  }
+}
+
 TEST_CASE("status sums each limit over the nodes, and shows it before the members") {
   json status = well(3);
   status["limits"] = json::parse(R"([
-    {"name":"api","mode":"shared","rate":"100/s","configured":{"burst":200},"buckets":[
+    {"name":"api","kind":"spread","mode":"shared","rate":"100/s","configured":{"burst":200},
+     "buckets":[
       {"offered_per_s":1.25,"admitted_total":3,"refused_total":4,"borrowed_total":0},
       {"offered_per_s":2.5,"admitted_total":30,"refused_total":1,"borrowed_total":7}]},
     {"name":"jobs","mode":"shared","per":"key","shadow":true,"rate":"none","buckets":[]}])");
@@ -120,9 +131,9 @@ TEST_CASE("status sums each limit over the nodes, and shows it before the member
   CHECK(text.substr(0, text.find("MEMBER")) == R"(node n1, cluster prod, up 5s
 healthy: 3 nodes are up, and any one of them may fail
 
-LIMIT  MODE            PER   RATE  BURST  OFFERED/S  ADMITTED  REFUSED  BORROWED
-api    shared          -    100/s    200        3.8        33        5         7
-jobs   shared, shadow  key      -      -          -         -        -         -
+LIMIT  MODE            PER   RATE  BURST  OFFERED/S  ADMITTED  REFUSED  BORROWED  KIND
+api    shared          -    100/s    200        3.8        33        5         7  spread
+jobs   shared, shadow  key      -      -          -         -        -         -  -
 
 )");
   CHECK(!has(text, "SHARD"));

@@ -21,6 +21,7 @@ json bucket(const std::string& node, double admitted, double refused, double len
 
 json limit(const std::string& name, double rate, const std::vector<json>& buckets) {
   return {{"name", name},
+          {"kind", "spread"},
           {"mode", "shared"},
           {"per", nullptr},
           {"shadow", false},
@@ -113,9 +114,12 @@ TEST_CASE("one screen says what is wrong, then shows limits, nodes and events") 
   CHECK(all.starts_with("n2 dead since "));
   for (const char* part :
        {", 1 shard has no leader, 1 copy of a shard is broken, 1 limit refuses\n",
-        "\nLIMIT  REFUSED/S  ADMITTED/S  OFFERED/S  PRESSURE   RATE  LENT/S  BORROWED/S  MODE\n"
-        "full           5          10         15      150%  600/m     0.5           0  shared\n"
-        "api            0          10         10      100%  600/m       0           0  shared\n"
+        "\nLIMIT  REFUSED/S  ADMITTED/S  OFFERED/S  PRESSURE   RATE  LENT/S  BORROWED/S  MODE    "
+        "KIND\n"
+        "full           5          10         15      150%  600/m     0.5           0  shared  "
+        "spread\n"
+        "api            0          10         10      100%  600/m       0           0  shared  "
+        "spread\n"
         "1 limit had no requests in the last hour\n",
         "shards 1, 4: led by n1, was n2", "n2 is dead, was alive", "api: new, rate 600/m  "}) {
     CAPTURE(all);
@@ -191,7 +195,7 @@ TEST_CASE("a limit with slots in use is shown with them, and no line is about ze
        top_lines(top_figures(status(0, limits), status(1000, limits), {}), {})) {
     all += line.text + '\n';
   }
-  CHECK(all.find("shared\n\nLIMIT   NOW        WHY\norders  3/5 slots  -\n") != std::string::npos);
+  CHECK(all.find("spread\n\nLIMIT   NOW        WHY\norders  3/5 slots  -\n") != std::string::npos);
   CHECK(all.find("last hour") == std::string::npos);
 }
 

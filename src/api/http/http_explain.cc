@@ -11,7 +11,6 @@
 #include "api/http/json_adaptation.h"
 #include "api/http/json_limits.h"
 #include "api/http/json_views.h"
-#include "bucket/limit_kind.h"
 
 namespace brigade::api {
 namespace {
@@ -36,22 +35,6 @@ ordered_json milliseconds_or_null(const std::optional<base::Duration>& time,
                     from +
                     std::chrono::ceil<std::chrono::milliseconds>(std::min(*time, kLongest)).count())
               : ordered_json();
-}
-
-const char* kind_name(bucket::LimitKind kind) {
-  switch (kind) {
-    case bucket::LimitKind::kSpread:
-      return "spread";
-    case bucket::LimitKind::kInMemory:
-      return "in-memory";
-    case bucket::LimitKind::kPrepaid:
-      return "slow";
-    case bucket::LimitKind::kStrict:
-      return "strict";
-    case bucket::LimitKind::kOnlySlots:
-      break;
-  }
-  return "slots";
 }
 
 const char* terms_source_name(node::ExplainedTerms::Source source) {
@@ -222,7 +205,7 @@ ordered_json explanation_json(const Explanation& explanation) {
   out["limit"] = explanation.limit;
   out["key"] = name_or_null(explanation.key);
   out["as_of_ms"] = explanation.as_of_ms;
-  out["kind"] = name_or_null(terms ? kind_name(bucket::kind_of(terms->policy)) : "");
+  out["kind"] = name_or_null(terms ? kind_name(terms->policy) : "");
   out["shadow"] = spec != nullptr && spec->shadow;
   out["state"] = state_name(explanation);
   out["summary"] = summary_sentence(explanation);

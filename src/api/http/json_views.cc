@@ -144,6 +144,7 @@ ordered_json limit_view_json(const node::LimitView& limit) {
   out["per"] = limit.spec.per_key ? ordered_json("key") : ordered_json();
   out["spread"] = bucket::has_shares(bucket::kind_of(limit.spec));
   out["divided"] = bucket::has_shares(bucket::kind_of(limit.spec));  // the older name
+  out["kind"] = kind_name(limit.spec);
   out["shadow"] = limit.spec.shadow;
   out["overdraft"] = limit.spec.charges ? "charge" : "free";
   out["rate"] = rate_text(limit.spec);
@@ -185,6 +186,22 @@ ordered_json throttle_json(const node::ThrottleView& throttle) {
 }
 
 }  // namespace
+
+const char* kind_name(const bucket::LimitSpec& spec) {
+  switch (bucket::kind_of(spec)) {
+    case bucket::LimitKind::kSpread:
+      return "spread";
+    case bucket::LimitKind::kInMemory:
+      return "in-memory";
+    case bucket::LimitKind::kPrepaid:
+      return "slow";
+    case bucket::LimitKind::kStrict:
+      return "strict";
+    case bucket::LimitKind::kOnlySlots:
+      break;
+  }
+  return "slots";
+}
 
 void add_waiting(ordered_json& out, const node::LimitView& limit) {
   node::WaitReport all;

@@ -16,6 +16,8 @@ namespace brigade::api {
 
 // GET /v1/status and `brigade status --json`.
 std::string status_text(const node::StatusView& status, std::int64_t as_of_ms);
+// As docs/concepts.md names it; "slots" stands for slots only.
+const char* kind_name(const bucket::LimitSpec& spec);
 // Adds `waiting`, if requests wait for the limit at any node that answered.
 void add_waiting(nlohmann::ordered_json& out, const node::LimitView& limit);
 nlohmann::ordered_json load_json(const node::LoadReport& load);

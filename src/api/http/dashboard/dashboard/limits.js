@@ -12,7 +12,7 @@ const LINES_SPARE = 20;  // limits that are requested beyond those in use
 
 /** @param {MeasuredLimit} limit */
 function titleOf(limit) {
-  const marks = [limit.shadow && 'shadow', limit.mode === 'strict' && 'strict', limit.overdraft === 'charge' && 'charge',
+  const marks = [limit.shadow && 'shadow', limit.kind === 'slots' ? 'slots only' : limit.kind, limit.overdraft === 'charge' && 'charge',
                  limit.per && `per ${limit.per}`];
   const declared = isThrottle(limit) ? 'all calls of CL.THROTTLE' :
       limit.rate === 'none' ? '' : termsText({rate: limit.rate, burst: limit.configured?.burst}, limit.window);

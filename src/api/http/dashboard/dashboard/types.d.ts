@@ -82,7 +82,7 @@ export type Waiting = {requests: number, longest_ms: number};
 export interface Limit {
   name: string;
   buckets: Bucket[];
-  mode?: string;
+  kind?: string;
   per?: string | null;
   rate?: string;
   window?: string | null;
