@@ -120,3 +120,19 @@ def test_the_page_shows_waiting_requests_and_a_pause(page: Page) -> None:
             page.shows("3 waiting, the longest for")
             page.run("document.querySelector('#limits summary').click()")
             page.shows("the whole limit")
+
+
+def test_a_starting_node_says_what_it_lacks_and_who_is_absent(page: Page) -> None:
+    with cluster(2, "--shards", "2", limits=LIMITS) as (node, other):
+        for one in (other, node):
+            one.end(signal.SIGKILL)
+        node.start()
+        until(lambda: node.run("status")[0] == 0, "it answers")
+        page.open(f"http://{node.http}/#limit=calls")
+        page.shows("This node does not know all limits yet", "1 of 2 nodes is up", "n2 is gone")
+        assert "No limit is declared" not in page.text()
+        other.start()
+        page.shows("2 nodes are up", "calls slow per key")
+        until(lambda: "know all limits" not in page.text(), "the warning goes")
+        until(lambda: ask(node, {"limit": "<b>cals"}) and "do not exist, such as ?b?cals" in page.text(), "the unknown limit is named")
+        page.open("about:blank")
