@@ -295,7 +295,8 @@ bool Runtime::may_stop(base::TimePoint now) {
     stop_deadline_ = now + kLeavePatience;
     membership_->leave();
   }
-  return leaving_ && (membership_->left() || now >= stop_deadline_);
+  // It may have been handed a shard meanwhile.
+  return leaving_ && ((done && membership_->left()) || now >= stop_deadline_);
 }
 
 void Runtime::stop(int exit_code) {

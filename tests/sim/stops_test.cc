@@ -231,4 +231,41 @@ TEST_CASE("a stop that returns a share while its leases are out is caught") {
                "take more room"));
 }
 
+// Leaders rotate so often that some shard is on its way to the node that stops.
+TEST_CASE("a node that stops as it is handed a shard costs no tokens") {
+  const wire::StoreCodec codec;
+  World world({.machines = 3,
+               .founders = 3,
+               .shards = 16,
+               .bms_term = base::seconds(1),
+               .looks_every = 4096,
+               .faults = {}},
+              codec);
+  bucket::LimitSpec spec;
+  spec.name = "keys";
+  spec.per_key = true;
+  spec.rate = base::Rate::per_second(1);
+  spec.burst = Tokens::whole(9);
+  world.declare(spec);
+  const auto pass = [&](Duration time) {
+    world.at(world.now() + time, [] {});
+    REQUIRE_MESSAGE(world.run(world.now() + time), world.broken());
+  };
+  pass(base::seconds(15));
+  for (std::size_t stop = 0; stop < 45; ++stop) {
+    CAPTURE(stop);
+    const std::size_t machine = stop % 3;
+    world.stop(machine);
+    pass(base::seconds(3));
+    REQUIRE(world.stopped(machine));
+    for (int key = 0; key < 48; ++key) {
+      world.look({.limit = "keys", .key = std::to_string(key)}, (machine + 1) % 3);
+      pass(base::milliseconds(15));
+      REQUIRE(world.looked().value_or(spec.burst) == spec.burst);
+    }
+    world.restart(machine);
+    pass(base::milliseconds(2013));
+  }
+}
+
 }  // namespace brigade::sim::stops_test

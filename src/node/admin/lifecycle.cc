@@ -17,6 +17,12 @@ constexpr Duration kHandoverCommits = base::milliseconds(500);
 // Where there are spares, nodes that stop at the same time must hear of each other.
 constexpr Duration kStopsHeard = base::seconds(1);
 
+// The first entry of its term makes the last Handover void, so it must lead and hand over again.
+bool takes_over(const Replica& replica) {
+  const raft::Role role = replica.core().role();
+  return !replica.serves() && (role == raft::Role::kCandidate || role == raft::Role::kLeader);
+}
+
 }  // namespace
 
 // ---- drain ----
@@ -116,8 +122,9 @@ bool Lifecycle::drained() const {
          decisions_.holds_nothing() && !awaits_spare() &&
          std::all_of(sessions.begin(), sessions.end(),
                      [](const SessionClient& one) { return one.clear(); }) &&
-         std::all_of(node_.replicas.begin(), node_.replicas.end(),
-                     [](const auto& one) { return one.second->stepped_down(); });
+         std::all_of(node_.replicas.begin(), node_.replicas.end(), [](const auto& one) {
+           return one.second->stepped_down() && !takes_over(*one.second);
+         });
 }
 
 // ---- leave ----
