@@ -102,11 +102,11 @@ class Exchange {
                    (to_node_ ? tls_->advice() : of_receiver)};
     }
     if (error || result != Result::kDone) {
-      return failure(
-          "it does not speak TLS",
-          "what listens at " + address_.text() +
-              " does not speak TLS: leave --tls out, or start the node with --tls-cert or "
-              "--tls auto");
+      return failure("it does not speak TLS",
+                     "what listens at " + address_.text() +
+                         " does not speak TLS: leave --tls out and unset BRIGADE_TLS_CA, or start "
+                         "the node with --tls-cert or "
+                         "--tls auto");
     }
     return base::ok();
   }

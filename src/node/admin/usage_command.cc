@@ -114,8 +114,8 @@ struct WindowDoubts {
         view.exact && !lost && omitted == 0 && !estimated && !recovered && !advanced && !open;
     if (open) {
       view.notes.push_back("In " + which +
-                           " some calls are not settled: they are running, or their end was lost. "
-                           "They count with their estimates, which each key's error includes.");
+                           " some calls are not settled: they are running, or their end or answer "
+                           "was lost. Each key's error includes their estimates.");
     }
     if (uncharged) {
       view.notes.push_back(
