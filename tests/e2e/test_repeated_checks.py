@@ -2,13 +2,15 @@
 
 import contextlib
 import json
+import pathlib
 import signal
 from collections.abc import Iterator
 
 import pytest
 from decisions import decided, peek
-from held_service import begin_visit, visit, would_admit
+from held_service import begin_visit, end_visit, visit, would_admit
 from nodes import Node, cluster, until
+from slow_disk import slow_disk_environment
 
 BURST = 1000
 KINDS = {"strict-quota": "window: year, mode: strict", "second-quota": "window: year, mode: strict", "quota": "window: year",
@@ -91,3 +93,17 @@ def test_a_check_that_is_given_up_at_its_owner_is_not_billed(nodes: list[Node], 
         asked.get("/healthz")  # by now it has forwarded the check
     assert check(asked, f"{limit}&key=left&id=served") == 200
     until(lambda: billed() == 1, "only the served call is billed")
+
+
+def test_a_call_behind_its_keys_full_refund_keeps_the_keys_text(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    for name, value in slow_disk_environment(tmp_path / "slow").items():
+        monkeypatch.setenv(name, value)
+    with cluster(1, "--shards", "1", limits=LIMITS) as (node,):
+        first = decided(node, {"limit": "strict-quota", "key": "acme", "reserve": True, "id": "first"})[2]["reservation"]
+        (tmp_path / "slow").touch()
+        refund = begin_visit(node.ports["http"], "/v1/settle", body=json.dumps({"reservation": first, "cost": 0}))
+        node.get("/healthz")  # by now the refund is on its way to the disk
+        assert check(node, "strict-quota&key=acme&id=second") == 200
+        end_visit(refund)
+        (tmp_path / "slow").unlink()
+        assert [one["key"] for one in json.loads(node.cli("usage", "strict-quota", "--json"))["keys"]] == ["acme"]

@@ -67,11 +67,15 @@ void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens f
   const ConfigRecord* limit =
       request.key_text.empty() ? nullptr : store.limit(request.ledger.limit);
   const CounterTables::Table* counted = store.counters().counting(request.ledger.limit);
+  // A refund that is applied first may erase the key's counter, and its text with it.
+  const bool may_lose_text =
+      counted != nullptr && counted->head.keeps_keys && (may_refund_ || takes_.size() > kBatchMax);
+  may_refund_ = may_refund_ || takes_.back().command.report.has_value();
   if (limit != nullptr &&
       (!limit->spec.match.empty() ||
        (!request.peek && !no_room &&
         (counted != nullptr
-             ? counted->lacks_text(request.ledger.key)
+             ? may_lose_text || counted->lacks_text(request.ledger.key)
              : store.buckets().usage().lacks_text(request.ledger.limit, request.ledger.key))))) {
     takes_.back().command.key_text = request.key_text;
   }
@@ -156,6 +160,9 @@ std::optional<StrictBatches::Batch> StrictBatches::next(ShardTime now) {
   Batch batch{.command = {.stamp = now}};
   take_first(takes_, kBatchMax, batch.takes, batch.command.takes);
   take_first(settles_, kBatchMax, batch.settles, batch.command.settles);
+  const auto is_report = [](const StrictTake& take) { return take.report.has_value(); };
+  may_refund_ = !batch.settles.empty() || std::ranges::any_of(batch.command.takes, is_report) ||
+                (may_refund_ && !takes_.empty());
   for (const Requester& one : batch.settles) {
     settling_.erase(one.ticket);
   }

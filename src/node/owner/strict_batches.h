@@ -76,6 +76,7 @@ class StrictBatches {
   std::deque<Queued<StrictSettle>> settles_;
   std::unordered_set<Ticket> settling_;  // of those
   bool under_way_ = false;
+  bool may_refund_ = false;  // the batch under way, or a report in the queue
 };
 
 }  // namespace brigade::node
