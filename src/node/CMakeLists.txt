@@ -108,7 +108,6 @@ brigade_room(node
     owner/room_waits.cc
     owner/slots/slot_owner.cc
     owner/slots/slot_pool.cc
-    owner/strict_preview.cc
     owner/v9/usage_notes.cc
     shard/converted_entry.cc
     shard/recovered_shard.cc

@@ -8,7 +8,6 @@
 #include "bucket/limit_kind.h"
 #include "node/leader/shard_backup.h"
 #include "node/leader/usage_page.h"
-#include "node/owner/strict_preview.h"
 #include "node/store/strict_calls.h"
 #include "node/types/key_space.h"
 #include "node/types/replica_id.h"
@@ -708,7 +707,7 @@ void ShardLeader::thin_strict(Instant now) {
   }
   Outcome outcome;
   const StrictBatches::Batch unlogged = strict_.take_unchanging([&](const StrictTake& take) {
-    const auto answer = preview_strict(take, context_.store, stamp(now));
+    const auto answer = context_.store.preview(take, stamp(now));
     if (!answer) {
       return false;
     }

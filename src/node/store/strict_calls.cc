@@ -284,7 +284,7 @@ void StrictCalls::report(const StrictTake& take, const bucket::LimitSpec& policy
   if (is_doubtful || report.used > Tokens{}) {
     const CounterTables::Table& table = *shard_.counters.counting(take.ledger.limit);
     if (!has_place(take, policy, strict_.counter_to_change(table, take.ledger.key, shard_),
-                   shard_)) {
+                   shard_.view())) {
       answer.applied = Applied::kNoRoom;
       return;
     }

@@ -1,5 +1,6 @@
 // How the log decides and settles a strict limit that has counters (protocol 6.7, 6.13).
 #include "node/store/counters/counter_conversion.h"
+#include "node/store/strict_calls.h"
 #include "node/store/strict_limits.h"
 #include "node/types/quota_calls.h"
 
@@ -21,7 +22,7 @@ void StrictLimits::follow_counters(const Context& shard) {
 }
 
 bool has_place(const StrictTake& take, const bucket::LimitSpec& policy,
-               const bucket::Counter& counter, const StrictLimits::Context& shard) {
+               const bucket::Counter& counter, const StrictLimits::View& shard) {
   if (counter.group != 0 || counter.calendar != 0) {
     return true;
   }
@@ -33,48 +34,67 @@ bool has_place(const StrictTake& take, const bucket::LimitSpec& policy,
 }
 
 // The leader adds the wait, which needs its clock.
-void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy,
-                         StrictAnswer& answer, const Context& shard) {
-  const CounterTables::Table& table = *shard.counters.counting(take.ledger.limit);
-  const KeyHash& key = take.ledger.key;
-  bucket::Counter counter = counter_to_change(table, key, shard);
-  const bucket::CounterAge& age = table.head.age_of(counter);
-  const QuotaKey quota{table.head, policy, key, counter, shard.buckets.version(), bug_};
-  const auto left = [&] { return policy.blocked() ? Tokens{} : counter.left(policy, age); };
-  const bool looks = take.peek || take.cost == Tokens{};
-  answer.remaining = left();
+StrictLimits::Judged StrictLimits::judge(const StrictTake& take, const bucket::LimitSpec& policy,
+                                         bucket::Counter& counter, const View& shard) const {
+  const CounterTableRecord& head = shard.counters.counting(take.ledger.limit)->head;
+  const bucket::CounterAge& age = head.age_of(counter);
+  StrictAnswer answer = answer_under(policy, take);
+  answer.remaining = policy.blocked() ? Tokens{} : counter.left(policy, age);
   if (take.peek && take.call.number != 0 && has_admitted(take.id)) {
     answer.applied = Applied::kDuplicate;
     answer.admitted = true;
-    return;
+    return {answer};
   }
   answer.admitted = take.only_counts || counter.fits(policy, age, take.cost, take.floor_in(policy));
   answer.retry_after = answer.admitted ? base::Duration::zero() : base::Duration::max();
-  if (!answer.admitted && (looks || !take.charge)) {
-    if (!looks && quota.bill(reservations_).notice_refusal(take.cost)) {
-      shard.counters.count(table.head.limit, key, counter, take.key_text, shard.wall_ms);
-    }
-    return;
+  if (const bool looks = take.peek || take.cost == Tokens{};
+      !answer.admitted && (looks || !take.charge)) {
+    const QuotaKey quota{head, policy, take.ledger.key, counter, shard.buckets.version(), bug_};
+    return {.answer = answer,
+            .has_effect = !looks && quota.bill(reservations_).notice_refusal(take.cost)};
   }
   if (!has_place(take, policy, counter, shard)) {
     answer.applied = Applied::kNoRoom;
     answer.admitted = false;
-    return;
+    return {answer};
+  }
+  return {.answer = answer, .has_effect = !take.peek};
+}
+
+StrictAnswer StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy,
+                                 const Context& shard) {
+  if (take.report) {
+    StrictAnswer answer = answer_under(policy, take);
+    StrictCalls(*this, shard).report(take, policy, answer);
+    return answer;
+  }
+  const CounterTables::Table& table = *shard.counters.counting(take.ledger.limit);
+  const KeyHash& key = take.ledger.key;
+  bucket::Counter counter = counter_to_change(table, key, shard);
+  auto [answer, has_effect] = judge(take, policy, counter, shard.view());
+  if (!has_effect) {
+    return answer;
+  }
+  if (!answer.admitted && !take.charge) {  // its refusal has given a notice
+    shard.counters.count(table.head.limit, key, counter, take.key_text, shard.wall_ms);
+    return answer;
   }
   bucket::CounterMark made = counter.mark_since(*counter.purse, counting_of(take));
-  if (!looks) {
+  if (take.cost != Tokens{}) {
+    const QuotaKey quota{table.head, policy, key, counter, shard.buckets.version(), bug_};
     answer.overdraft = quota.count(reservations_, take.cost, counting_of(take),
                                    take.reserve && take.call.number != 0, made);
     counter.group = CounterTables::group_of(policy.name);
     shard.counters.count(table.head.limit, key, counter, take.key_text, shard.wall_ms);
+    const Tokens left =
+        policy.blocked() ? Tokens{} : counter.left(policy, table.head.age_of(counter));
     // Credit may have hidden a debt, and an admission tells of none.
-    answer.remaining = answer.admitted ? std::max(Tokens{}, left()) : left();
+    answer.remaining = answer.admitted ? std::max(Tokens{}, left) : left;
     // A wait of zero tells the node that a blocked key's charge is counted.
     answer.retry_after = policy.blocked() ? base::Duration::zero() : answer.retry_after;
   }
-  if (!take.peek) {
-    remember_take(take, take.ledger, made, answer, shard);
-  }
+  remember_take(take, take.ledger, made, answer, shard);
+  return answer;
 }
 
 Settled StrictLimits::settle_counted(const StrictSettle& settle, const LedgerId& id,

@@ -25,7 +25,7 @@ bool decided_in_log(const bucket::LimitSpec& spec) {
 }
 
 // The bucket's level, but not lower than `debt` below zero.
-Tokens strict_level(const StrictLimits::Context& shard, const LedgerId& id, Tokens debt = {}) {
+Tokens strict_level(const StrictLimits::View& shard, const LedgerId& id, Tokens debt = {}) {
   return std::max(-debt, shard.buckets.level(id, shard.now));
 }
 
@@ -171,58 +171,46 @@ std::optional<StrictAnswer> StrictLimits::taken_before(const StrictTake& take,
   return std::nullopt;
 }
 
-StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) {
-  const ConfigRecord* config =
-      shard.catalog.policy_of(take.ledger.limit, take.ledger.key, take.key_text);
-  const bool has_counters = shard.counters.counting(take.ledger.limit) != nullptr;
+StrictAnswer answer_under(const bucket::LimitSpec& policy, const StrictTake& take) {
+  StrictAnswer answer{.applied = Applied::kDone};
+  if (policy.name != take.ledger.limit) {
+    answer.own = {.rate = policy.rate, .size = policy.burst};
+  }
+  return answer;
+}
+
+std::optional<StrictAnswer> StrictLimits::decline(const StrictTake& take,
+                                                  const ConfigRecord* config,
+                                                  bool has_counters) const {
   const bool sound = config != nullptr && take.cost >= Tokens{} && take.floor >= Tokens{};
   // The limit has changed since the leader queued the take. The leader answers exempt keys itself.
   if (!sound || !decided_in_log(config->spec) ||
       (take.only_counts ? !has_counters : config->spec.exempt) ||
       (lacks_text(config, take.key_text) && bug_ != Bug::kMatchedWithoutText)) {
-    return {.applied = sound ? Applied::kNotStrict : Applied::kRefused};
+    return StrictAnswer{.applied = sound ? Applied::kNotStrict : Applied::kRefused};
   }
-  const bucket::LimitSpec& spec = config->spec;
-  const LedgerId id{.limit = spec.name, .key = take.ledger.key};
-  const auto wait_for = [&](Tokens tokens) { return spec.steady_rate().time_for(tokens); };
-  StrictAnswer answer{.applied = Applied::kDone};
-  if (spec.name != take.ledger.limit) {
-    answer.own = {.rate = spec.rate, .size = spec.burst};
-  }
-  if (auto before = take.peek || take.report ? std::nullopt : taken_before(take, shard)) {
-    before->own = answer.own;
-    const bool awaits_window = has_counters && !before->admitted && !spec.blocked();
-    before->retry_after = awaits_window ? base::Duration::max() : wait_for(-before->remaining);
-    return *before;
-  }
-  if (has_counters) {
-    if (spec.per_key == KeySpace::is_whole(id.key)) {
-      return {.applied = Applied::kNotYet};  // it was made before the limit's `per` changed
-    }
-    take.report ? StrictCalls(*this, shard).report(take, spec, answer)
-                : count(take, spec, answer, shard);
-    return answer;
-  }
+  return std::nullopt;
+}
+
+StrictLimits::Judged StrictLimits::judge(const StrictTake& take, const bucket::LimitSpec& spec,
+                                         const View& shard) const {
+  StrictAnswer answer = answer_under(spec, take);
   if (spec.blocked() || take.report) {
     answer.retry_after = base::Duration::max();
-    return answer;
+    return {answer};
   }
-  for (const std::string& table : shard.buckets.left_behind(spec.name, id.key, shard.now)) {
-    LimitTables({shard.catalog, shard.buckets, *this, shard.now, bug_}, table)
-        .move_key({.limit = table, .key = id.key}, spec);
-  }
+  const LedgerId id{.limit = spec.name, .key = take.ledger.key};
   const LoggedBuckets::Limit* known = shard.buckets.find(spec.name, id.key);
-  const auto most_keys = static_cast<std::size_t>(spec.max_keys);
   if (known == nullptr || shard.ledgers.outstanding(spec) || spec.overage > Tokens{} ||
       (spec.has_windows() && shard.counters.find(TableId(spec.name).limit()) != nullptr)) {
-    return {.applied = Applied::kNotYet};
+    return {{.applied = Applied::kNotYet}};
   }
   const Tokens level = strict_level(shard, id, spec.debt());
   answer.remaining = level;
   if (!known->keys.contains(id.key) &&
-      (take.no_room || !shard.buckets.has_room(*known, most_keys))) {
+      (take.no_room || !shard.buckets.has_room(*known, static_cast<std::size_t>(spec.max_keys)))) {
     answer.applied = Applied::kNoRoom;
-    return answer;
+    return {answer};
   }
   const Tokens floor = take.floor_in(spec);
   const Tokens needed = spec.needed(take.cost) + floor;
@@ -231,13 +219,70 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
   if (!answer.admitted && !take.charge) {
     // The key may be deeper in debt than its limit allows now.
     const Tokens lowest = std::min(level, shard.buckets.level(id, shard.now));
-    answer.retry_after = needed > spec.burst ? base::Duration::max() : wait_for(needed - lowest);
-    return answer;
+    answer.retry_after =
+        needed > spec.burst ? base::Duration::max() : spec.steady_rate().time_for(needed - lowest);
+    return {answer};
   }
-  if (take.peek) {
-    return answer;
+  return {.answer = answer, .has_effect = !take.peek};
+}
+
+std::optional<StrictAnswer> StrictLimits::preview(const StrictTake& take, const View& shard) const {
+  const auto& [limit, key] = take.ledger;
+  const ConfigRecord* config = shard.catalog.policy_of(limit, key, take.key_text);
+  const CounterTables::Table* const table = shard.counters.counting(limit);
+  if (take.charge || take.only_counts || take.no_room || decline(take, config, table != nullptr)) {
+    return std::nullopt;
   }
-  charge(take, spec, answer, shard);
+  const bucket::LimitSpec& spec = config->spec;
+  Judged judged{.answer = {}, .has_effect = true};
+  if (table == nullptr &&
+      (spec.blocked() ||
+       (!spec.has_windows() && shard.buckets.left_behind(spec.name, key, shard.now).empty()))) {
+    judged = judge(take, spec, shard);
+  } else if (table != nullptr && !table->is_converting() &&
+             spec.per_key != KeySpace::is_whole(key)) {
+    bucket::Counter counter = table->stored(key);
+    judged = judge(take, spec, counter, shard);
+  }
+  const Applied applied = judged.answer.applied;
+  if (judged.has_effect || applied == Applied::kNotYet || applied == Applied::kNoRoom ||
+      (!take.peek && (reservations_.find(take.id) != nullptr || ids_.find(take.id)))) {
+    return std::nullopt;
+  }
+  return judged.answer;
+}
+
+StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) {
+  const auto& [limit, key] = take.ledger;
+  const ConfigRecord* config = shard.catalog.policy_of(limit, key, take.key_text);
+  const bool has_counters = shard.counters.counting(limit) != nullptr;
+  if (const auto declined = decline(take, config, has_counters)) {
+    return *declined;
+  }
+  const bucket::LimitSpec& spec = config->spec;
+  if (auto before = take.peek || take.report ? std::nullopt : taken_before(take, shard)) {
+    before->own = answer_under(spec, take).own;
+    const bool awaits_window = has_counters && !before->admitted && !spec.blocked();
+    before->retry_after =
+        awaits_window ? base::Duration::max() : spec.steady_rate().time_for(-before->remaining);
+    return *before;
+  }
+  if (has_counters) {
+    if (spec.per_key == KeySpace::is_whole(key)) {
+      return {.applied = Applied::kNotYet};  // it was made before the limit's `per` changed
+    }
+    return count(take, spec, shard);
+  }
+  if (!spec.blocked() && !take.report) {
+    for (const std::string& table : shard.buckets.left_behind(spec.name, key, shard.now)) {
+      LimitTables({shard.catalog, shard.buckets, *this, shard.now, bug_}, table)
+          .move_key({.limit = table, .key = key}, spec);
+    }
+  }
+  auto [answer, has_effect] = judge(take, spec, shard.view());
+  if (has_effect) {
+    charge(take, spec, answer, shard);
+  }
   return answer;
 }
 
@@ -361,7 +406,7 @@ StrictRefundsRecord StrictLimits::cut_refundable(const LedgerId& id, Tokens burs
   if (found != refunds_.end()) {
     refunds = found->second;
   }
-  const Tokens level = strict_level(shard, id);
+  const Tokens level = strict_level(shard.view(), id);
   Tokens over = level + refunds.older.amount + refunds.newer.amount +
                 reservations_.refundable(id.limit, id.key) - burst;
   if (over <= Tokens{}) {

@@ -31,7 +31,15 @@ class StrictLimits {
   // Settled reservations count too; each is kept for Reservations::kWindow.
   static constexpr std::size_t kMaxReservations = 65'536;
 
-  // The other parts of the store that a decision reads or changes.
+  // The other parts of the store that a decision reads.
+  struct View {
+    const LimitCatalog& catalog;
+    const ShareLedgers& ledgers;
+    const LoggedBuckets& buckets;
+    const CounterTables& counters;
+    ShardTime now;
+  };
+  // The same for those that it changes.
   struct Context {
     const LimitCatalog& catalog;
     const ShareLedgers& ledgers;
@@ -40,6 +48,12 @@ class StrictLimits {
     ShardTime now;
     std::int64_t wall_ms = 0;      // of a StrictBatch
     ShardTime calls_forgotten{0};  // likewise: as in MetaRecord
+
+    [[nodiscard]] View view() const { return {catalog, ledgers, buckets, counters, now}; }
+  };
+  struct Judged {
+    StrictAnswer answer;
+    bool has_effect = false;  // the take changes the store
   };
 
   explicit StrictLimits(Bug bug) : bug_(bug), reservations_(kMaxReservations, true, bug) {}
@@ -50,6 +64,9 @@ class StrictLimits {
   void expire(std::size_t takes, const MetaRecord& meta);
   // Decides all takes of the batch, then all its settlements.
   Outcome apply(const StrictBatch& batch, const Context& shard);
+  // What apply() would answer. Nullopt: the take may change something, or is a rare case.
+  [[nodiscard]] std::optional<StrictAnswer> preview(const StrictTake& take,
+                                                    const View& shard) const;
 
   // ---- changes of limits and keys ----
 
@@ -117,14 +134,22 @@ class StrictLimits {
  private:
   void forget_old_ids(std::size_t takes, const MetaRecord& meta);
   void drop_ids(ShardTime now, std::size_t most);
+  // Nullopt: the take is for the log to decide.
+  [[nodiscard]] std::optional<StrictAnswer> decline(const StrictTake& take,
+                                                    const ConfigRecord* config,
+                                                    bool has_counters) const;
+  // Neither changes the store. `counter` is a copy of the key's, and gets a refusal's notice.
+  [[nodiscard]] Judged judge(const StrictTake& take, const bucket::LimitSpec& spec,
+                             const View& shard) const;
+  [[nodiscard]] Judged judge(const StrictTake& take, const bucket::LimitSpec& policy,
+                             bucket::Counter& counter, const View& shard) const;
   StrictAnswer decide(const StrictTake& take, const Context& shard);
   void charge(const StrictTake& take, const bucket::LimitSpec& spec, StrictAnswer& answer,
               const Context& shard);
   void remember_take(const StrictTake& take, const LedgerId& id, const bucket::CounterMark& mark,
                      StrictAnswer& answer, const Context& shard);
   // The same for a limit with counters.
-  void count(const StrictTake& take, const bucket::LimitSpec& policy, StrictAnswer& answer,
-             const Context& shard);
+  StrictAnswer count(const StrictTake& take, const bucket::LimitSpec& policy, const Context& shard);
   Settled settle_counted(const StrictSettle& settle, const LedgerId& id, const Context& shard);
   Settled give_back_counted(const StrictSettle& settle, ShardTime taken, const Context& shard);
   std::optional<StrictAnswer> taken_before(const StrictTake& take, const Context& shard);
@@ -142,6 +167,8 @@ class StrictLimits {
   ShardTime forgotten_{0};
 };
 
+// An answer that tells the key's own terms, if it has any.
+[[nodiscard]] StrictAnswer answer_under(const bucket::LimitSpec& policy, const StrictTake& take);
 // Where the counter stood when a request without a reservation was counted. Nullopt: its bill is
 // void, or its window is not known.
 [[nodiscard]] std::optional<bucket::CounterMark> mark_at(const CounterTableRecord& table,
@@ -149,6 +176,6 @@ class StrictLimits {
                                                          ShardTime taken);
 // Whether the take's key has a place among `max_keys`, or gets one.
 [[nodiscard]] bool has_place(const StrictTake& take, const bucket::LimitSpec& policy,
-                             const bucket::Counter& counter, const StrictLimits::Context& shard);
+                             const bucket::Counter& counter, const StrictLimits::View& shard);
 
 }  // namespace brigade::node

@@ -134,6 +134,10 @@ class TokenStore {
   [[nodiscard]] std::optional<std::string> mistake_in(const Configure& command) const;
 
   // ---- buckets that an owner decides ----
+  // As StrictLimits::preview().
+  [[nodiscard]] std::optional<StrictAnswer> preview(const StrictTake& take, ShardTime now) const {
+    return strict_.preview(take, {catalog_, ledgers_, buckets_, counters_, now});
+  }
   [[nodiscard]] const StrictLimits& strict() const { return strict_; }
   [[nodiscard]] const RequestIds& request_ids() const { return strict_.ids(); }
   [[nodiscard]] std::size_t refundable_buckets() const { return strict_.refunds().size(); }
@@ -145,10 +149,10 @@ class TokenStore {
     return table.is_converting() ? converted_counter(table, key, catalog_, buckets_, meta_.stamp)
                                  : table.stored(key);
   }
-  // Whether the limit of the policy with this name has counters, and so no buckets to spend from.
   // Whether a quota's key has a plan that ends by then, for which its requests wait (Y3).
   [[nodiscard]] bool awaits_plan(const std::string& limit, const KeyHash& key,
                                  std::int64_t wall_ms) const;
+  // Whether the limit of the policy with this name has counters, and so no buckets to spend from.
   [[nodiscard]] bool has_counters(std::string_view policy) const {
     return counters_.counting(TableId(policy).limit()) != nullptr;
   }

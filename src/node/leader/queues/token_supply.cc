@@ -5,7 +5,6 @@
 
 #include "bucket/limit_kind.h"
 #include "node/owner/strict_batches.h"
-#include "node/owner/strict_preview.h"
 
 namespace brigade::node {
 namespace {
@@ -67,7 +66,7 @@ std::optional<DecisionReply> TokenSupply::peek(const Need& need, Tokens amount, 
                   .peek = true};
   take.key_text = need.key_text;
   // Where only the log can tell, the request must ask it.
-  const auto answer = preview_strict(take, context_.store, sessions_.stamp(now.slow));
+  const auto answer = context_.store.preview(take, sessions_.stamp(now.slow));
   return answer ? StrictBatches::reply_to(0, *answer)
                 : DecisionReply{.verdict = Verdict::kAdmitted};
 }
