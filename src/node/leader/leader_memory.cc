@@ -18,14 +18,14 @@ void LeaderMemory::add_use(MemoryUse& use) const {
                sampled_text_bytes(slots_.pools(), text_of);
 }
 
-bool LeaderMemory::claim_strict_key(const DecisionRequest& request, const bucket::LimitSpec& spec) {
+bool LeaderMemory::claim_strict_key(const DecisionRequest& request, const KeyEngine& found) {
   const TokenStore& store = context_.store;
-  if (const CounterTables::Table* counted = store.counters().counting(request.ledger.limit)) {
+  if (const CounterTables::Table* counted = found.table) {
     return !store.counter(*counted, request.ledger.key).is_blank() ||
            owned_.counters().claim_memory(*counted, request.ledger.key, request.key_text,
                                           request.peek);
   }
-  const MemoryRoom::NewKey key{.table = spec.name, .key = request.ledger.key};
+  const MemoryRoom::NewKey key{.table = found.policy->spec.name, .key = request.ledger.key};
   const LoggedBuckets::Limit* table = store.buckets().find(key.table, key.key);
   if (store.meta().version < kMemoryVersion || table == nullptr || table->keys.contains(key.key)) {
     return true;

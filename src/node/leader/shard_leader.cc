@@ -19,9 +19,9 @@ constexpr base::Duration kCountedAgain = base::milliseconds(1);
 
 // A limit that nobody declared is one of CL.THROTTLE or an unknown one: the owners answer both.
 // They also answer exempt keys, which need no log entry.
-bucket::LimitKind kind_of(const ConfigRecord* config, bool only_counts = false) {
-  return config != nullptr && (only_counts || !config->spec.exempt) ? bucket::kind_of(config->spec)
-                                                                    : bucket::LimitKind::kInMemory;
+bucket::LimitKind kind_of(const ConfigRecord* config) {
+  return config != nullptr && !config->spec.exempt ? bucket::kind_of(config->spec)
+                                                   : bucket::LimitKind::kInMemory;
 }
 
 bool changes_pin(const Command& command) {
@@ -213,9 +213,10 @@ void ShardLeader::on(NodeId from, const DecisionRequest& request, Instant now) {
 void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   const DecisionRequest& request = held.request;
   waiting_.remove(from, request.ticket);  // the same request waits once
+  const KeyEngine found =
+      context_.store.engine_of(request.ledger, request.key_text, request.only_counts);
   if (!decides_keys_of(request.seed_generation) ||
-      ((request.only_counts || request.report) &&
-       !context_.store.has_counters(request.ledger.limit)) ||
+      ((request.only_counts || request.report) && found.table == nullptr) ||
       (request.report && context_.store.meta().version < kCallsVersion) ||
       (request.advance &&
        kind_of(context_.store.limit(request.ledger.limit)) == bucket::LimitKind::kStrict)) {
@@ -225,50 +226,55 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   }
   bool taken = false;
   if (!rotating()) {
-    const ConfigRecord* config =
-        context_.store.policy_of(request.ledger.limit, request.ledger.key, request.key_text);
+    const ConfigRecord* const config = found.policy;
     if (const auto reply = repeated_.screen(request, config, stamp(now))) {
       return send(from, *reply);
     }
     if (!request.only_counts) {
       bans_.screen(held.request, config, now);
     }
-    switch (kind_of(config, request.only_counts)) {
-      case bucket::LimitKind::kStrict:
+    switch (found.engine) {
+      case Engine::kStrictBucket:
+      case Engine::kStrictCounter:
+      case Engine::kStrictOldQuota:
         taken = owned_.has_charged(request.ticket)  // the log may have forgotten it
                     ? decide_owned(from, held, config, now)
-                    : decide_strict(from, held, *config, now);
+                    : decide_strict(from, held, found, now);
         break;
-      case bucket::LimitKind::kInMemory:
-      case bucket::LimitKind::kPrepaid:
-      case bucket::LimitKind::kOnlySlots:
-      case bucket::LimitKind::kSpread:  // it has just become that: the owners say so
+      case Engine::kOwnedBucket:
+      case Engine::kOwnedCounter:
         taken = decide_owned(from, held, config, now);
         break;
     }
   }
   if (!taken) {
-    const bool is_quota = context_.store.has_counters(request.ledger.limit);
-    waiting_.add(is_quota ? Wait::kCounters : Wait::kLog, from, std::move(held));
+    waiting_.add(found.table != nullptr ? Wait::kCounters : Wait::kLog, from, std::move(held));
   }
 }
 
-bool ShardLeader::has_logged_window(const bucket::LimitSpec& policy, const KeyHash& key,
-                                    Instant now) {
-  const auto* const table = context_.store.counters().counting(TableId(policy.name).limit());
-  return table != nullptr ? owned_.counters().is_logged(*table, key, now)
-                          : owned_.ahead().old_quotas().windows().is_logged(policy, now);
+bool ShardLeader::has_logged_window(const KeyEngine& found, const KeyHash& key, Instant now) {
+  switch (found.engine) {
+    case Engine::kStrictCounter:
+      return owned_.counters().is_logged(*found.table, key, now);
+    case Engine::kStrictOldQuota:
+      return owned_.ahead().old_quotas().windows().is_logged(found.policy->spec, now);
+    case Engine::kStrictBucket:
+    case Engine::kOwnedBucket:
+    case Engine::kOwnedCounter:
+      break;
+  }
+  return true;
 }
 
-bool ShardLeader::decide_strict(NodeId from, HeldRequest& held, const ConfigRecord& policy,
+bool ShardLeader::decide_strict(NodeId from, HeldRequest& held, const KeyEngine& found,
                                 Instant now) {
   const DecisionRequest& request = held.request;
-  const bucket::LimitSpec& spec = policy.spec;
-  if (spec.has_windows() && !has_logged_window(spec, request.ledger.key, now)) {
+  const bucket::LimitSpec& spec = found.policy->spec;
+  if (!has_logged_window(found, request.ledger.key, now)) {
     owned_.want(now);
     return false;
   }
-  if (!queues_.screen(from, held.request, &policy, now)) {
+  if (!queues_.screen(from, held.request, found.policy, now)) {
     waiting_.add(Wait::kQueue, from, std::move(held));
     return true;
   }
@@ -276,13 +282,11 @@ bool ShardLeader::decide_strict(NodeId from, HeldRequest& held, const ConfigReco
     return true;  // it is asked again
   }
   const std::optional<UseReport>& report = *request.report;
-  const std::int64_t window = report
-                                  ? owned_.counters().window_before(
-                                        *context_.store.counters().counting(request.ledger.limit),
-                                        request.ledger.key, report->age, now)
-                                  : 0;
+  const std::int64_t window =
+      report ? owned_.counters().window_before(*found.table, request.ledger.key, report->age, now)
+             : 0;
   strict_.decide(from, request, spec.kept_from(request.priority, spec.burst), context_.store,
-                 context_.memory->is_limited() && !memory_.claim_strict_key(request, spec),
+                 context_.memory->is_limited() && !memory_.claim_strict_key(request, found),
                  now.slow, window);
   return true;
 }

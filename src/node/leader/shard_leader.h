@@ -167,7 +167,7 @@ class ShardLeader {
   bool sends_back(NodeId from, const ProposeRequest& submit);
   // These return false if the request must wait for the log.
   bool decide_owned(NodeId from, HeldRequest& held, const ConfigRecord* policy, Instant now);
-  bool decide_strict(NodeId from, HeldRequest& held, const ConfigRecord& policy, Instant now);
+  bool decide_strict(NodeId from, HeldRequest& held, const KeyEngine& found, Instant now);
   bool refuses_slot_for_memory(NodeId from, const DecisionRequest& request,
                                const bucket::LimitSpec& spec, Instant now);
   [[nodiscard]] RoomWaits room_waits(Instant now) const { return owned_.ahead().room_waits(now); }
@@ -194,9 +194,8 @@ class ShardLeader {
   [[nodiscard]] base::TimePoint counters_deadline(Instant now) const;
   // Sends the replies whose spends are logged now.
   void send_released(Instant now);
-  // Whether the log may decide a strict request under this policy, which has windows.
-  [[nodiscard]] bool has_logged_window(const bucket::LimitSpec& policy, const KeyHash& key,
-                                       Instant now);
+  // False: a strict quota's request must wait until the log has its window.
+  [[nodiscard]] bool has_logged_window(const KeyEngine& found, const KeyHash& key, Instant now);
   void run_slots(Instant now);
   void begin_read(Instant now);
   void finish_read(Instant now);

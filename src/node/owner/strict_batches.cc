@@ -206,30 +206,23 @@ void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits,
     const StrictTake& take = batch.takes[i];
     StrictAnswer& one = outcome.answers[i];
     one.window_left = counters.window_left(take.ledger, waits.now);
-    const ConfigRecord* config =
-        one.retry_after == base::Duration::max() || one.applied == Applied::kNoRoom
-            ? waits.store.policy_of(take.ledger.limit, take.ledger.key, take.key_text)
-            : nullptr;
-    if (const auto* table =
-            config != nullptr ? waits.store.counters().counting(take.ledger.limit) : nullptr) {
-      const Tokens needed =
-          config->spec.needed(take.charge ? Tokens{} : take.cost) + take.floor_in(config->spec);
-      one.retry_after =
-          one.applied == Applied::kNoRoom
-              ? counters.wait_for_room(*table, config->spec, waits.now)
-              : counters.wait_for(*table, config->spec, take.ledger.key, needed, waits.now);
+    const bool lacks_room = one.applied == Applied::kNoRoom;
+    if (one.retry_after != base::Duration::max() && !lacks_room) {
       continue;
     }
-    if (config != nullptr && one.applied == Applied::kNoRoom) {
-      one.retry_after = waits.of(config->spec, config->spec.name, take.ledger.key);
-      continue;
-    }
-    if (config == nullptr || !config->spec.has_windows() || config->spec.blocked()) {
+    const auto [engine, config, table] = waits.store.engine_of(take.ledger, take.key_text, true);
+    if (config == nullptr) {
       continue;
     }
     const bucket::LimitSpec& spec = config->spec;
     const Tokens needed = spec.needed(take.charge ? Tokens{} : take.cost) + take.floor_in(spec);
-    if (needed <= spec.burst) {
+    if (table != nullptr) {
+      one.retry_after = lacks_room
+                            ? counters.wait_for_room(*table, spec, waits.now)
+                            : counters.wait_for(*table, spec, take.ledger.key, needed, waits.now);
+    } else if (lacks_room) {
+      one.retry_after = waits.of(spec, spec.name, take.ledger.key);
+    } else if (engine == Engine::kStrictOldQuota && !spec.blocked() && needed <= spec.burst) {
       one.retry_after =
           waits.old_quotas.windows().wait_for(spec, needed - one.remaining, waits.now);
     }

@@ -34,9 +34,10 @@ bool has_place(const StrictTake& take, const bucket::LimitSpec& policy,
 }
 
 // The leader adds the wait, which needs its clock.
-StrictLimits::Judged StrictLimits::judge(const StrictTake& take, const bucket::LimitSpec& policy,
+StrictLimits::Judged StrictLimits::judge(const StrictTake& take, const KeyEngine& found,
                                          bucket::Counter& counter, const View& shard) const {
-  const CounterTableRecord& head = shard.counters.counting(take.ledger.limit)->head;
+  const bucket::LimitSpec& policy = found.policy->spec;
+  const CounterTableRecord& head = found.table->head;
   const bucket::CounterAge& age = head.age_of(counter);
   StrictAnswer answer = answer_under(policy, take);
   answer.remaining = policy.blocked() ? Tokens{} : counter.left(policy, age);
@@ -61,17 +62,21 @@ StrictLimits::Judged StrictLimits::judge(const StrictTake& take, const bucket::L
   return {.answer = answer, .has_effect = !take.peek};
 }
 
-StrictAnswer StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy,
+StrictAnswer StrictLimits::count(const StrictTake& take, const KeyEngine& found,
                                  const Context& shard) {
+  const bucket::LimitSpec& policy = found.policy->spec;
+  if (policy.per_key == KeySpace::is_whole(take.ledger.key)) {
+    return {.applied = Applied::kNotYet};  // it was made before the limit's `per` changed
+  }
   if (take.report) {
     StrictAnswer answer = answer_under(policy, take);
     StrictCalls(*this, shard).report(take, policy, answer);
     return answer;
   }
-  const CounterTables::Table& table = *shard.counters.counting(take.ledger.limit);
+  const CounterTables::Table& table = *found.table;
   const KeyHash& key = take.ledger.key;
   bucket::Counter counter = counter_to_change(table, key, shard);
-  auto [answer, has_effect] = judge(take, policy, counter, shard.view());
+  auto [answer, has_effect] = judge(take, found, counter, shard.view());
   if (!has_effect) {
     return answer;
   }

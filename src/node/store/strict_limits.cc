@@ -11,19 +11,6 @@ namespace brigade::node {
 
 namespace {
 
-bool decided_in_log(const bucket::LimitSpec& spec) {
-  switch (bucket::kind_of(spec)) {
-    case bucket::LimitKind::kStrict:
-      return true;
-    case bucket::LimitKind::kSpread:
-    case bucket::LimitKind::kInMemory:
-    case bucket::LimitKind::kPrepaid:
-    case bucket::LimitKind::kOnlySlots:
-      break;
-  }
-  return false;
-}
-
 // The bucket's level, but not lower than `debt` below zero.
 Tokens strict_level(const StrictLimits::View& shard, const LedgerId& id, Tokens debt = {}) {
   return std::max(-debt, shard.buckets.level(id, shard.now));
@@ -180,14 +167,15 @@ StrictAnswer answer_under(const bucket::LimitSpec& policy, const StrictTake& tak
 }
 
 std::optional<StrictAnswer> StrictLimits::decline(const StrictTake& take,
-                                                  const ConfigRecord* config,
-                                                  bool has_counters) const {
-  const bool sound = config != nullptr && take.cost >= Tokens{} && take.floor >= Tokens{};
-  // The limit has changed since the leader queued the take. The leader answers exempt keys itself.
-  if (!sound || !decided_in_log(config->spec) ||
-      (take.only_counts ? !has_counters : config->spec.exempt) ||
-      (lacks_text(config, take.key_text) && bug_ != Bug::kMatchedWithoutText)) {
-    return StrictAnswer{.applied = sound ? Applied::kNotStrict : Applied::kRefused};
+                                                  const KeyEngine& found) const {
+  if (found.policy == nullptr || take.cost < Tokens{} || take.floor < Tokens{}) {
+    return StrictAnswer{.applied = Applied::kRefused};
+  }
+  // The limit has changed since the leader queued the take.
+  if (found.engine == Engine::kOwnedBucket || found.engine == Engine::kOwnedCounter ||
+      (take.only_counts && found.engine != Engine::kStrictCounter) ||
+      (lacks_text(found.policy, take.key_text) && bug_ != Bug::kMatchedWithoutText)) {
+    return StrictAnswer{.applied = Applied::kNotStrict};
   }
   return std::nullopt;
 }
@@ -227,22 +215,32 @@ StrictLimits::Judged StrictLimits::judge(const StrictTake& take, const bucket::L
 }
 
 std::optional<StrictAnswer> StrictLimits::preview(const StrictTake& take, const View& shard) const {
-  const auto& [limit, key] = take.ledger;
-  const ConfigRecord* config = shard.catalog.policy_of(limit, key, take.key_text);
-  const CounterTables::Table* const table = shard.counters.counting(limit);
-  if (take.charge || take.only_counts || take.no_room || decline(take, config, table != nullptr)) {
+  const KeyEngine found =
+      engine_of(shard.catalog, shard.counters, take.ledger, take.key_text, take.only_counts);
+  if (take.charge || take.only_counts || take.no_room || decline(take, found)) {
     return std::nullopt;
   }
-  const bucket::LimitSpec& spec = config->spec;
+  const bucket::LimitSpec& spec = found.policy->spec;
+  const KeyHash& key = take.ledger.key;
   Judged judged{.answer = {}, .has_effect = true};
-  if (table == nullptr &&
-      (spec.blocked() ||
-       (!spec.has_windows() && shard.buckets.left_behind(spec.name, key, shard.now).empty()))) {
-    judged = judge(take, spec, shard);
-  } else if (table != nullptr && !table->is_converting() &&
-             spec.per_key != KeySpace::is_whole(key)) {
-    bucket::Counter counter = table->stored(key);
-    judged = judge(take, spec, counter, shard);
+  switch (found.engine) {
+    case Engine::kStrictCounter:
+      if (!found.table->is_converting() && spec.per_key != KeySpace::is_whole(key)) {
+        bucket::Counter counter = found.table->stored(key);
+        judged = judge(take, found, counter, shard);
+      }
+      break;
+    case Engine::kStrictBucket:
+      if (spec.blocked() || shard.buckets.left_behind(spec.name, key, shard.now).empty()) {
+        judged = judge(take, spec, shard);
+      }
+      break;
+    case Engine::kStrictOldQuota:
+      judged = spec.blocked() ? judge(take, spec, shard) : judged;
+      break;
+    case Engine::kOwnedBucket:
+    case Engine::kOwnedCounter:
+      break;
   }
   const Applied applied = judged.answer.applied;
   if (judged.has_effect || applied == Applied::kNotYet || applied == Applied::kNoRoom ||
@@ -253,26 +251,35 @@ std::optional<StrictAnswer> StrictLimits::preview(const StrictTake& take, const 
 }
 
 StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) {
-  const auto& [limit, key] = take.ledger;
-  const ConfigRecord* config = shard.catalog.policy_of(limit, key, take.key_text);
-  const bool has_counters = shard.counters.counting(limit) != nullptr;
-  if (const auto declined = decline(take, config, has_counters)) {
+  const KeyEngine found =
+      engine_of(shard.catalog, shard.counters, take.ledger, take.key_text, take.only_counts);
+  if (const auto declined = decline(take, found)) {
     return *declined;
   }
-  const bucket::LimitSpec& spec = config->spec;
+  const bucket::LimitSpec& spec = found.policy->spec;
   if (auto before = take.peek || take.report ? std::nullopt : taken_before(take, shard)) {
     before->own = answer_under(spec, take).own;
-    const bool awaits_window = has_counters && !before->admitted && !spec.blocked();
+    const bool awaits_window = found.table != nullptr && !before->admitted && !spec.blocked();
     before->retry_after =
         awaits_window ? base::Duration::max() : spec.steady_rate().time_for(-before->remaining);
     return *before;
   }
-  if (has_counters) {
-    if (spec.per_key == KeySpace::is_whole(key)) {
-      return {.applied = Applied::kNotYet};  // it was made before the limit's `per` changed
-    }
-    return count(take, spec, shard);
+  switch (found.engine) {
+    case Engine::kStrictCounter:
+      return count(take, found, shard);
+    case Engine::kStrictBucket:
+    case Engine::kStrictOldQuota:
+      return take_tokens(take, spec, shard);
+    case Engine::kOwnedBucket:
+    case Engine::kOwnedCounter:
+      break;
   }
+  return {.applied = Applied::kNotStrict};
+}
+
+StrictAnswer StrictLimits::take_tokens(const StrictTake& take, const bucket::LimitSpec& spec,
+                                       const Context& shard) {
+  const KeyHash& key = take.ledger.key;
   if (!spec.blocked() && !take.report) {
     for (const std::string& table : shard.buckets.left_behind(spec.name, key, shard.now)) {
       LimitTables({shard.catalog, shard.buckets, *this, shard.now, bug_}, table)

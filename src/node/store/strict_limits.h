@@ -14,7 +14,7 @@
 #include <string>
 #include <utility>
 
-#include "node/store/counters/counter_tables.h"
+#include "node/store/engine.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/logged_buckets.h"
 #include "node/store/pending_writes.h"
@@ -136,20 +136,21 @@ class StrictLimits {
   void drop_ids(ShardTime now, std::size_t most);
   // Nullopt: the take is for the log to decide.
   [[nodiscard]] std::optional<StrictAnswer> decline(const StrictTake& take,
-                                                    const ConfigRecord* config,
-                                                    bool has_counters) const;
+                                                    const KeyEngine& found) const;
   // Neither changes the store. `counter` is a copy of the key's, and gets a refusal's notice.
   [[nodiscard]] Judged judge(const StrictTake& take, const bucket::LimitSpec& spec,
                              const View& shard) const;
-  [[nodiscard]] Judged judge(const StrictTake& take, const bucket::LimitSpec& policy,
+  [[nodiscard]] Judged judge(const StrictTake& take, const KeyEngine& found,
                              bucket::Counter& counter, const View& shard) const;
   StrictAnswer decide(const StrictTake& take, const Context& shard);
+  StrictAnswer take_tokens(const StrictTake& take, const bucket::LimitSpec& spec,
+                           const Context& shard);
   void charge(const StrictTake& take, const bucket::LimitSpec& spec, StrictAnswer& answer,
               const Context& shard);
   void remember_take(const StrictTake& take, const LedgerId& id, const bucket::CounterMark& mark,
                      StrictAnswer& answer, const Context& shard);
   // The same for a limit with counters.
-  StrictAnswer count(const StrictTake& take, const bucket::LimitSpec& policy, const Context& shard);
+  StrictAnswer count(const StrictTake& take, const KeyEngine& found, const Context& shard);
   Settled settle_counted(const StrictSettle& settle, const LedgerId& id, const Context& shard);
   Settled give_back_counted(const StrictSettle& settle, ShardTime taken, const Context& shard);
   std::optional<StrictAnswer> taken_before(const StrictTake& take, const Context& shard);

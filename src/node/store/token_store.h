@@ -121,6 +121,10 @@ class TokenStore {
                                               std::string_view text = {}) const {
     return catalog_.policy_of(limit, key, text);
   }
+  [[nodiscard]] KeyEngine engine_of(const LedgerId& id, std::string_view text,
+                                    bool only_counts = false) const {
+    return node::engine_of(catalog_, counters_, id, text, only_counts);
+  }
   // The name of a key's bucket: that of its policy.
   [[nodiscard]] LedgerId bucket_of(const LedgerId& id, std::string_view text = {}) const {
     return catalog_.bucket_of(id, text);
