@@ -75,10 +75,12 @@ FORBIDDEN = [
      "the path of a request reaches a leader only through LocalOwner"),
     (re.compile(r'#include "(?!sim/model/)'), "sim/model/", (), "the model shares no code with what it judges"),
 ]
-# Each folder of frozen code has one header for others, and only these files may include it.
+# Others may include only these headers of a fenced folder, each from the files that begin like this. "": any header.
 FENCES = {
-    "node/store/v9/": ("usage_tables.h", ("node/store/logged_buckets.h",)),
-    "node/owner/v9/": ("bucket_quotas.h", ("node/owner/prepaid_buckets.h", "node/owner/room_waits.h")),
+    "node/store/v9/": {"usage_tables.h": ("node/store/logged_buckets.h",)},
+    "node/owner/v9/": {"bucket_quotas.h": ("node/owner/prepaid_buckets.h", "node/owner/room_waits.h")},
+    "node/store/counters/": {"quota_log.h": ("node/store/", "node/owner/"), "counter_tables.h": ("node/store/engine.h", "node/store/v9/"),
+                             "": ("node/owner/counters/",)},
 }
 QUOTED = re.compile(r'^\s*#\s*include\s+"([^"]+)"')
 ANGLED = re.compile(r"^\s*#\s*include\s+<([^>]+)>")
@@ -86,9 +88,9 @@ ANGLED = re.compile(r"^\s*#\s*include\s+<([^>]+)>")
 
 def allowed(here, target):
     """Whether a file of one folder may include one of another; both below src/."""
-    for folder, (gate, users) in FENCES.items():
+    for folder, gates in FENCES.items():
         if "/".join(target).startswith(folder) and not "/".join(here).startswith(folder):
-            return target[-1] == gate and "/".join(here) in users
+            return "/".join(here).startswith(gates.get(target[-1], ()) + gates.get("", ()))
     if target[0] != here[0]:
         return target[0] not in ROOMS or target[0] in ROOMS[here[0]]
     if here[0] != "node" or len(here) == 2:  # node.h and node.cc compose all rooms of src/node

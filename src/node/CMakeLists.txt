@@ -123,6 +123,7 @@ brigade_room(node
     store/change_plan.cc
     store/counters/counter_conversion.cc
     store/counters/key_calendars.cc
+    store/counters/quota_changes.cc
     store/key_groups.cc
     store/key_limits.cc
     store/limit_tables.cc
@@ -195,8 +196,8 @@ brigade_room(node
     store/pending_writes.cc
     store/request_ids.cc
     store/share_ledgers.cc
-    store/strict_calls.cc
-    store/strict_counters.cc
+    store/counters/strict_calls.cc
+    store/counters/quota_log.cc
     store/strict_limits.cc
     store/sweep_pace.cc
     store/token_store.cc

@@ -8,7 +8,6 @@
 #include "bucket/limit_kind.h"
 #include "node/leader/shard_backup.h"
 #include "node/leader/usage_page.h"
-#include "node/store/strict_calls.h"
 #include "node/types/key_space.h"
 #include "node/types/replica_id.h"
 
@@ -400,7 +399,7 @@ void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now)
   if (const auto call =
           open == nullptr ? context_.store.request_ids().find(request.id) : std::nullopt) {
     return send(from, SettlementReply{.ticket = request.ticket,
-                                      .settled = StrictCalls::settled_before(
+                                      .settled = QuotaLog::settled_before(
                                           *call, request.call, request.actual, request.settler)});
   }
   SettlementRequest addressed = request;

@@ -68,13 +68,6 @@ bool is_answered_by_terms(const bucket::LimitSpec& policy, const KeyRequest& tak
   return policy.exempt;
 }
 
-// Only counters know overage, and the credit in the table that a former quota has left. A limit
-// that was spread gets them when its shares are back.
-bool needs_counters(const bucket::LimitSpec& policy, const TokenStore& store) {
-  return policy.overage > Tokens{} ||
-         (policy.has_windows() && store.counters().find(TableId(policy.name).limit()) != nullptr);
-}
-
 }  // namespace
 
 OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Instant now)
@@ -299,7 +292,7 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
     reply.retry_after = base::Duration::max();
     return answer(Verdict::kRefused);
   }
-  if (awaiting_shares_.contains(take.limit.text) || needs_counters(*spec, store_)) {
+  if (awaiting_shares_.contains(take.limit.text) || needs_counters(*spec, store_.counters())) {
     COVERED("a limit of few tokens waits until its parts are back");
     return answer(Verdict::kNoRights);
   }

@@ -6,7 +6,7 @@
 #include "base/coverage.h"
 #include "bucket/key_policy.h"
 #include "node/owner/chunk_sizes.h"
-#include "node/store/counters/counter_conversion.h"
+#include "node/store/counters/quota_log.h"
 #include "node/store/limit_tables.h"
 #include "node/types/key_layers.h"
 

@@ -8,7 +8,6 @@
 
 #include "base/coverage.h"
 #include "bucket/key_policy.h"
-#include "node/store/counters/top_ups.h"
 #include "node/types/key_layers.h"
 
 namespace brigade::node {
@@ -17,20 +16,6 @@ namespace {
 
 // While nodes have shares still, all of the limit's one bucket counts as spent, however long.
 constexpr bucket::Spent kNothingLeft{.spent = Tokens::micro(Tokens::kMaxMicro), .owed = {}};
-
-// A bill names the plan that a key had, also if the limit has it no more.
-void keep_removed_plans(const bucket::Plans& before, const bucket::Plans& after,
-                        std::vector<std::string>& former) {
-  std::erase_if(former, [&](const std::string& name) { return after.find(name) != nullptr; });
-  for (const bucket::Plan& plan : before.list()) {
-    if (after.find(plan.name) == nullptr) {
-      former.push_back(plan.name);
-    }
-  }
-  if (former.size() > bucket::kPlansMax) {
-    former.erase(former.begin(), former.end() - bucket::kPlansMax);
-  }
-}
 
 }  // namespace
 
@@ -53,11 +38,11 @@ Outcome LimitTransitions::apply(std::uint64_t index, const Configure& command) {
     }
   }
   if (converted_) {
-    strict_.follow_counters(context());
+    quotas().adopt_reservations();
   }
   Outcome outcome{.version = meta_.config_version};
   change_keys(index, command, outcome);
-  calendars().note_change(command);
+  quotas().note(command);
   return outcome;
 }
 
@@ -128,8 +113,7 @@ void LimitTransitions::convert_quotas(const Configure& command) {
     counted_.insert(limit);
     const ConfigRecord* const known = catalog_.declared(limit);
     if (known != nullptr && known->spec.has_windows() && !has_counters(limit)) {
-      conversion().begin(&known->spec, known->spec);
-      calendars().follow_all(limit);
+      quotas().convert(known->spec);
       converted_ = true;
     }
   }
@@ -145,30 +129,13 @@ void LimitTransitions::set_counted_limit(const ConfigRecord& config) {
     catalog_.erase_key(key);
   }
   catalog_.put(config);
-  const bool had_counters = has_counters(spec.name);
-  if (had_counters) {
-    counters_.declare(spec, meta_.stamp);
-    counters_.edit(spec.name, [&](CounterTableRecord& head) {
-      keep_removed_plans(before->plans, spec.plans, head.former_plans);
-    });
-  } else {
-    std::size_t all = SIZE_MAX;
-    conversion().work(spec.name, all);  // of the limit as it was before it was deleted
-    conversion().begin(before ? &*before : nullptr, spec);
-    converted_ = true;
-    if (before && kept_for(*before).reservations && !kept_for(spec).reservations) {
-      strict_.follow_counters(context());
-    }
-  }
-  if (!had_counters || before->per_key != spec.per_key) {
-    calendars().follow_all(spec.name);
-  }
+  converted_ = quotas().declare(before, spec) || converted_;
   if (before) {
     follow_settings(*before, spec);
   }
   follow_limit(config);
   if (before && before->charges) {
-    conversion().cancel_debts(spec.name);
+    quotas().cancel_debts(spec.name);
   }
 }
 
@@ -177,10 +144,7 @@ void LimitTransitions::set_limit(const ConfigRecord& config) {
   if (spec.has_windows() && (has_counters(spec.name) || counted_.contains(spec.name))) {
     return set_counted_limit(config);
   }
-  // The buckets of a conversion must not be taken for the limit's new ones.
-  std::size_t all = SIZE_MAX;
-  conversion().work(spec.name, all);
-  counters_.end(spec.name, meta_.stamp);
+  quotas().end(spec.name);
   const ConfigRecord* known = catalog_.declared(spec.name);
   const LimitTables::Change change = tables_of(spec.name).begin_change(&spec);
   if (known == nullptr) {
@@ -249,8 +213,7 @@ void LimitTransitions::change_buckets(const bucket::LimitSpec* before,
 void LimitTransitions::change_keys(std::uint64_t index, const Configure& command,
                                    Outcome& outcome) {
   if (command.top_up) {
-    conversion().move(command.top_up->key.limit, command.top_up->key.key);
-    apply_top_up(*command.top_up, meta_.version, counters_, outcome);
+    quotas().top_up(*command.top_up, meta_.version, outcome);
   }
   const std::vector<KeyChange> changes =
       catalog_.key_changes(command, strict_.ids(), meta_.version);
@@ -283,13 +246,10 @@ void LimitTransitions::forget_texts(const Configure& command) {
   std::vector<LedgerId> keys;
   for (const KeyChange& change : command.keys) {
     if (change.act == KeyChange::Act::kForget) {
-      conversion().move(change.id.limit, change.id.key);
       keys.push_back(change.id);
     }
   }
-  if (!keys.empty()) {
-    counters_.forget_texts(keys);
-  }
+  quotas().forget_texts(keys);
 }
 
 KeyLayers LimitTransitions::layers_of(const KeyHash& key) const {
@@ -332,11 +292,11 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
     return limit + " has terms for " + std::to_string(bucket::kKeyTermsMax) +
            " keys, or plans for " + std::to_string(bucket::kPlanKeysMax) + ": no more have a place";
   }
-  if (!calendars().has_room(next)) {
+  if (!quotas().has_room(next)) {
     return limit + " has keys with " + std::to_string(bucket::kKeyStartsMax) +
            " different pairs of starts_on and time_zone: no more have a place";
   }
-  conversion().move(limit, change.id.key);  // while its terms still say what its bucket means
+  quotas().prepare(change.id);
   const bucket::LimitSpec before = catalog_.policy_of(limit, change.id.key, next.key)->spec;
   if (!next.is_empty()) {
     next.version = Version(index);
@@ -346,8 +306,7 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
   }
   const bucket::LimitSpec& after = catalog_.policy_of(limit, change.id.key, next.key)->spec;
   if (has_counters(limit)) {
-    calendars().follow(change.id);
-    conversion().cancel_debt(limit, change.id.key);
+    quotas().follow(change.id);
     return {};
   }
   if (before.name != after.name || !TableId(after).is_of_key()) {
@@ -379,8 +338,7 @@ std::string LimitTransitions::reset_bucket(const KeyChange& change) {
            "`brigade override set --in-flight`)";
   }
   if (has_counters(change.id.limit)) {
-    conversion().move(change.id.limit, change.id.key);
-    counters_.reset(change.id.limit, change.id.key, meta_.stamp);
+    quotas().reset(change.id);
     return {};
   }
   const LedgerId bucket = catalog_.bucket_of(change.id, change.key);

@@ -9,8 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/store/counters/counter_conversion.h"
-#include "node/store/counters/key_calendars.h"
+#include "node/store/counters/quota_log.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/limit_tables.h"
 #include "node/store/logged_buckets.h"
@@ -54,13 +53,9 @@ class LimitTransitions {
   // `before` is null for a new limit, `after` for a deleted one.
   void change_buckets(const bucket::LimitSpec* before, const bucket::LimitSpec* after);
 
-  [[nodiscard]] CounterConversion conversion() const {
-    return {counters_, buckets_, strict_, catalog_, meta_.stamp};
+  [[nodiscard]] QuotaChanges quotas() const {
+    return {strict_, {catalog_, ledgers_, buckets_, counters_, meta_.stamp}};
   }
-  [[nodiscard]] StrictLimits::Context context() const {
-    return {catalog_, ledgers_, buckets_, counters_, meta_.stamp};
-  }
-  [[nodiscard]] KeyCalendars calendars() const { return {strict_, context()}; }
   // Whether the policy's limit has counters, which no change of terms touches.
   [[nodiscard]] bool has_counters(std::string_view policy) const {
     return counters_.counting(TableId(policy).limit()) != nullptr;

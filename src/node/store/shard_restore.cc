@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "bucket/limit_kind.h"
-#include "node/store/counters/counter_conversion.h"
+#include "node/store/counters/quota_log.h"
 #include "node/store/limit_tables.h"
 #include "node/types/backup_page.h"
 
@@ -172,17 +172,10 @@ void load_step(const Restore& step, const RestoredParts& shard) {
   for (const SavedUsage& saved : step.usage) {
     shard.buckets.usage().load(saved);
   }
-  CounterConversion conversion(shard.counters, shard.buckets, shard.strict, shard.catalog,
-                               shard.meta.stamp);
+  const QuotaChanges quotas(shard.strict, {shard.catalog, shard.ledgers, shard.buckets,
+                                           shard.counters, shard.meta.stamp});
   for (const SavedCounters& saved : step.counters) {
-    shard.counters.load(saved, shard.meta.stamp);
-    // An earlier page has the same keys as buckets if the limit was converted during the backup.
-    const ConfigRecord* const config = shard.catalog.declared(saved.table.limit);
-    if (config != nullptr && config->spec.has_windows()) {
-      for (const KeyCounter& one : saved.keys) {
-        conversion.forget(saved.table.limit, one.key);
-      }
-    }
+    quotas.restore(saved);
   }
   for (const Notice& notice : step.notices) {
     shard.counters.notices().load(notice);

@@ -4,8 +4,8 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
+#include "node/store/counters/quota_log.h"
 #include "node/store/limit_tables.h"
-#include "node/store/strict_calls.h"
 
 namespace brigade::node {
 
@@ -38,7 +38,7 @@ Outcome StrictLimits::apply(const StrictBatch& batch, const Context& shard) {
   }
   outcome.settled.reserve(batch.settles.size());
   for (const StrictSettle& settle : batch.settles) {
-    const auto of_call = StrictCalls(*this, shard).settle(settle);
+    const auto of_call = QuotaLog(*this, shard).settle_call(settle);
     outcome.settled.push_back(of_call ? *of_call : settle_one(settle, shard));
   }
   return outcome;
@@ -132,7 +132,7 @@ void StrictLimits::forget_ids(std::size_t most, ShardTime now) {
 
 std::optional<StrictAnswer> StrictLimits::taken_before(const StrictTake& take,
                                                        const Context& shard) {
-  if (auto again = StrictCalls(*this, shard).repeat(take)) {
+  if (auto again = QuotaLog(*this, shard).repeat(take)) {
     return again;
   }
   const Reservation* one = reservations_.find(take.id);
@@ -189,8 +189,7 @@ StrictLimits::Judged StrictLimits::judge(const StrictTake& take, const bucket::L
   }
   const LedgerId id{.limit = spec.name, .key = take.ledger.key};
   const LoggedBuckets::Limit* known = shard.buckets.find(spec.name, id.key);
-  if (known == nullptr || shard.ledgers.outstanding(spec) || spec.overage > Tokens{} ||
-      (spec.has_windows() && shard.counters.find(TableId(spec.name).limit()) != nullptr)) {
+  if (known == nullptr || shard.ledgers.outstanding(spec) || needs_counters(spec, shard.counters)) {
     return {{.applied = Applied::kNotYet}};
   }
   const Tokens level = strict_level(shard, id, spec.debt());
@@ -225,10 +224,7 @@ std::optional<StrictAnswer> StrictLimits::preview(const StrictTake& take, const 
   Judged judged{.answer = {}, .has_effect = true};
   switch (found.engine) {
     case Engine::kStrictCounter:
-      if (!found.table->is_converting() && spec.per_key != KeySpace::is_whole(key)) {
-        bucket::Counter counter = found.table->stored(key);
-        judged = judge(take, found, counter, shard);
-      }
+      judged = QuotaLog::preview(take, found, *this, shard).value_or(judged);
       break;
     case Engine::kStrictBucket:
       if (spec.blocked() || shard.buckets.left_behind(spec.name, key, shard.now).empty()) {
@@ -266,7 +262,7 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
   }
   switch (found.engine) {
     case Engine::kStrictCounter:
-      return count(take, found, shard);
+      return QuotaLog(*this, shard).decide(take, found);
     case Engine::kStrictBucket:
     case Engine::kStrictOldQuota:
       return take_tokens(take, spec, shard);
@@ -322,7 +318,7 @@ void StrictLimits::remember_take(const StrictTake& take, const LedgerId& id,
   answer.call = call.number;
   if (take.reserve) {
     if (shard.buckets.version() >= kCallsVersion) {
-      StrictCalls(*this, shard).make_room();
+      QuotaLog(*this, shard).make_room();
     }
     reservations_.add({.id = take.id,
                        .bucket = id,
@@ -451,8 +447,8 @@ LedgerId StrictLimits::refunded_bucket(const LedgerId& ledger, const Context& sh
 Settled StrictLimits::give_back(const StrictSettle& settle, const Context& shard) {
   const auto taken = ids_.give_back(settle.id, shard.now);
   writes_.touch(*ids_.find(settle.id));
-  if (shard.counters.counting(settle.ledger.limit) != nullptr) {
-    return taken ? give_back_counted(settle, *taken, shard) : Settled();
+  if (const auto of_quota = QuotaLog(*this, shard).give_back(settle, taken)) {
+    return *of_quota;
   }
   const LedgerId id = refunded_bucket(settle.ledger, shard);
   const ConfigRecord* config = shard.catalog.limit(id.limit);
@@ -490,8 +486,8 @@ Settled StrictLimits::settle_one(const StrictSettle& settle, const Context& shar
   }
   const LedgerId bucket = one->bucket;
   Settled told;
-  if (shard.counters.counting(bucket.limit) != nullptr) {
-    told = settle_counted(settle, bucket, shard);
+  if (const auto of_quota = QuotaLog(*this, shard).settle(settle, bucket)) {
+    told = *of_quota;
   } else {
     (void)cut_refundable(bucket, config->spec.burst, shard);
     const Reservations::Settlement made = reservations_.settle(settle.id, settle.actual);

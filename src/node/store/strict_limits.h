@@ -79,8 +79,6 @@ class StrictLimits {
   void forget_refunds(const LedgerId& id);
   // Nothing that was taken from this bucket can be given back any more.
   void end_refunds(const LedgerId& id);
-  // Call when limits have got counters: their reservations follow.
-  void follow_counters(const Context& shard);
   // The key's counter has changed its calendar.
   void follow_calendar(const CounterTables::Table& table, const KeyHash& key) {
     reservations_.follow_calendar(table.head, key, table.calendar_of(key));
@@ -105,10 +103,11 @@ class StrictLimits {
   // Keeps the calls of a quota that is not strict among the ids.
   void remember(const std::vector<WaitedCall>& calls, const MetaRecord& meta);
   [[nodiscard]] std::optional<WaitedCall> waited_call(const KeyHash& id) const;
+  // Keeps the id or the reservation of a take that was admitted. `mark`: if a counter has it.
+  void remember_take(const StrictTake& take, const LedgerId& id, const bucket::CounterMark& mark,
+                     StrictAnswer& answer, const Context& shard);
   // Adds the record, or replaces that of its id.
   void put(const StrictIdRecord& record);
-  bucket::Counter counter_to_change(const CounterTables::Table& table, const KeyHash& key,
-                                    const Context& shard);
   // Whether a repeat of this id would be admitted.
   [[nodiscard]] bool has_admitted(const KeyHash& id) const;
   // The number of the call that has this id; 0: none.
@@ -137,22 +136,14 @@ class StrictLimits {
   // Nullopt: the take is for the log to decide.
   [[nodiscard]] std::optional<StrictAnswer> decline(const StrictTake& take,
                                                     const KeyEngine& found) const;
-  // Neither changes the store. `counter` is a copy of the key's, and gets a refusal's notice.
+  // Changes nothing.
   [[nodiscard]] Judged judge(const StrictTake& take, const bucket::LimitSpec& spec,
                              const View& shard) const;
-  [[nodiscard]] Judged judge(const StrictTake& take, const KeyEngine& found,
-                             bucket::Counter& counter, const View& shard) const;
   StrictAnswer decide(const StrictTake& take, const Context& shard);
   StrictAnswer take_tokens(const StrictTake& take, const bucket::LimitSpec& spec,
                            const Context& shard);
   void charge(const StrictTake& take, const bucket::LimitSpec& spec, StrictAnswer& answer,
               const Context& shard);
-  void remember_take(const StrictTake& take, const LedgerId& id, const bucket::CounterMark& mark,
-                     StrictAnswer& answer, const Context& shard);
-  // The same for a limit with counters.
-  StrictAnswer count(const StrictTake& take, const KeyEngine& found, const Context& shard);
-  Settled settle_counted(const StrictSettle& settle, const LedgerId& id, const Context& shard);
-  Settled give_back_counted(const StrictSettle& settle, ShardTime taken, const Context& shard);
   std::optional<StrictAnswer> taken_before(const StrictTake& take, const Context& shard);
   StrictRefundsRecord cut_refundable(const LedgerId& id, Tokens burst, const Context& shard);
   void put_refunds(const StrictRefundsRecord& refunds);
@@ -170,13 +161,5 @@ class StrictLimits {
 
 // An answer that tells the key's own terms, if it has any.
 [[nodiscard]] StrictAnswer answer_under(const bucket::LimitSpec& policy, const StrictTake& take);
-// Where the counter stood when a request without a reservation was counted. Nullopt: its bill is
-// void, or its window is not known.
-[[nodiscard]] std::optional<bucket::CounterMark> mark_at(const CounterTableRecord& table,
-                                                         const bucket::Counter& counter,
-                                                         ShardTime taken);
-// Whether the take's key has a place among `max_keys`, or gets one.
-[[nodiscard]] bool has_place(const StrictTake& take, const bucket::LimitSpec& policy,
-                             const bucket::Counter& counter, const StrictLimits::View& shard);
 
 }  // namespace brigade::node

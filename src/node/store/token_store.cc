@@ -198,7 +198,7 @@ Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
   follow_declared(declared);
   note_returned(command.buckets, command.credits);
   if (!command.counted.empty()) {
-    work_on_counters();
+    quotas().work();
   }
   learned_.follow(catalog_);
   bans_.follow(catalog_);
@@ -319,38 +319,12 @@ Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
   return outcome;
 }
 
-void TokenStore::work_on_counters() {
-  CounterConversion conversion(counters_, buckets_, strict_, catalog_, meta_.stamp);
-  for (std::size_t most = CounterTables::kLookedAt; most > 0 && !counters_.passing().empty();
-       most -= std::min<std::size_t>(most, 1)) {
-    // Listings wait for conversions, so those go first.
-    if (!counters_.converting().empty()) {
-      conversion.work(std::string(*counters_.converting().begin()), most);
-    } else {
-      counters_.tidy(std::string(*counters_.passing().begin()), most);
-    }
-  }
-}
-
 Outcome TokenStore::apply_one(std::uint64_t, const LogCounters& command) {
   advance(command.stamp);
   if (meta_.restore.unfinished()) {
     return {.applied = Applied::kRefused};
   }
-  CounterConversion conversion(counters_, buckets_, strict_, catalog_, meta_.stamp);
-  for (const CounterUpdate& update : command.updates) {
-    const CounterTables::Table* const table = counters_.find(update.limit);
-    for (std::size_t i = 0; table != nullptr && i < update.keys.size(); ++i) {
-      constexpr std::size_t kAhead = 4;
-      table->keys.prefetch(update.keys[std::min(i + kAhead, update.keys.size() - 1)].key);
-      const KeyCounter& one = update.keys[i];
-      conversion.move(update.limit, one.key);
-      counters_.count(update.limit, one.key, one.counter, one.text, command.wall_ms);
-    }
-    counters_.apply(update, meta_.stamp);
-    strict_.remember(update.calls, meta_);
-  }
-  work_on_counters();
+  quotas().apply(command, meta_);
   return {};
 }
 

@@ -17,7 +17,7 @@
 
 #include "node/store/ban_table.h"
 #include "node/store/change_plan.h"
-#include "node/store/counters/counter_conversion.h"
+#include "node/store/counters/quota_log.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/limit_tables.h"
 #include "node/store/logged_buckets.h"
@@ -201,8 +201,7 @@ class TokenStore {
   }
   // Moves shard time forward, and sweeps for the time that has passed.
   void advance(ShardTime stamp);
-  // Goes on with the passes of the tables of counters.
-  void work_on_counters();
+  QuotaLog quotas() { return {strict_, {catalog_, ledgers_, buckets_, counters_, meta_.stamp}}; }
   void end_session(Account account, const std::vector<ReturnedTokens>& returned);
   // Sweeps before a command that can add so many keys.
   void sweep_buckets(std::size_t spends);

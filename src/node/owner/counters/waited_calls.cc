@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/endian.h"
-#include "node/store/strict_limits.h"
+#include "node/store/counters/strict_calls.h"
 
 namespace brigade::node {
 

@@ -10,32 +10,29 @@
 #include <string>
 #include <string_view>
 
-#include "node/store/counters/counter_tables.h"
-#include "node/store/limit_catalog.h"
-#include "node/store/logged_buckets.h"
-#include "node/store/strict_limits.h"
+#include "node/store/counters/quota_log.h"
 
 namespace brigade::node {
-
-// Whether the table is of in-memory buckets. What a crash took from those is not converted (G7).
-[[nodiscard]] bool is_passing(const LoggedBuckets::Limit& table);
-
-// The key's counter, up to date, with whatever of it has yet to be converted.
-[[nodiscard]] bucket::Counter converted_counter(const CounterTables::Table& table,
-                                                const KeyHash& key, const LimitCatalog& catalog,
-                                                const LoggedBuckets& buckets, ShardTime now);
 
 // Has no state of its own, and lives for one command.
 class CounterConversion {
  public:
-  CounterConversion(CounterTables& counters, LoggedBuckets& buckets, StrictLimits& strict,
-                    const LimitCatalog& catalog, ShardTime now)
-      : counters_(counters), buckets_(buckets), strict_(strict), catalog_(catalog), now_(now) {}
+  CounterConversion(StrictLimits& strict, const StrictLimits::Context& shard)
+      : counters_(shard.counters),
+        buckets_(shard.buckets),
+        strict_(strict),
+        catalog_(shard.catalog),
+        now_(shard.now) {}
 
   // Gives the limit counters. `before`: what it was until now; null if it was not declared.
   void begin(const bucket::LimitSpec* before, const bucket::LimitSpec& spec);
   // Call before the key's counter is written. Does nothing unless the limit is being converted.
   void move(std::string_view limit, const KeyHash& key);
+  // The same, and returns the counter.
+  bucket::Counter counter_to_change(const CounterTables::Table& table, const KeyHash& key) {
+    move(table.head.limit, key);
+    return table.stored(key);
+  }
   // The same for a key whose counter says all: it only erases the key's buckets and tally.
   void forget(const std::string& limit, const KeyHash& key);
   // Call after the terms of a key, or of a limit, have changed. A bucket cannot tell a debt from

@@ -27,8 +27,7 @@ void KeyCalendars::follow(const LedgerId& key) const {
     return;
   }
   COVERED("a key changes its calendar");
-  CounterConversion(counters, shard_.buckets, strict_, shard_.catalog, shard_.now)
-      .move(key.limit, key.key);
+  CounterConversion(strict_, shard_).move(key.limit, key.key);
   const std::uint16_t id = counters.open_calendar(key.limit, start, shard_.now);
   const bucket::Counter before = table->stored(key.key);
   const LoggedCalendar& from = table->head.logged(before.calendar);

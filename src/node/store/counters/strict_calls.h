@@ -1,13 +1,13 @@
 // The calls of strict quotas, from their admission to their end (protocol 6.27). An open one is a
 // reservation, and a finished one is among the request ids.
 //
-// Threads: single-threaded. It lives for one step of StrictLimits.
+// Threads: single-threaded. It lives for one step of QuotaLog.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 
-#include "node/store/strict_limits.h"
+#include "node/store/counters/quota_log.h"
 #include "node/types/quota_calls.h"
 
 namespace brigade::node {
@@ -25,10 +25,6 @@ class StrictCalls {
   void report(const StrictTake& take, const bucket::LimitSpec& policy, StrictAnswer& answer);
   // Before a reservation is added: the one that must go keeps its id.
   void make_room();
-
-  // What a settlement is told of a call that has ended, or whose id another call has now.
-  [[nodiscard]] static Settled settled_before(const StrictIdRecord& call, const CallName& name,
-                                              Tokens actual, std::uint64_t settler);
 
  private:
   // Lets `change` work on the key's counter, and stores that.
@@ -51,5 +47,14 @@ class StrictCalls {
   StrictLimits& strict_;
   const StrictLimits::Context& shard_;
 };
+
+// Where the counter stood when a request without a reservation was counted. Nullopt: its bill is
+// void, or its window is not known.
+[[nodiscard]] std::optional<bucket::CounterMark> mark_at(const CounterTableRecord& table,
+                                                         const bucket::Counter& counter,
+                                                         ShardTime taken);
+// Whether the take's key has a place among `max_keys`, or gets one.
+[[nodiscard]] bool has_place(const StrictTake& take, const bucket::LimitSpec& policy,
+                             const bucket::Counter& counter, const StrictLimits::View& shard);
 
 }  // namespace brigade::node

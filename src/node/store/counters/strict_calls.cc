@@ -1,10 +1,11 @@
-#include "node/store/strict_calls.h"
+#include "node/store/counters/strict_calls.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 
 #include "base/coverage.h"
+#include "node/store/counters/counter_conversion.h"
 
 namespace brigade::node {
 namespace {
@@ -24,7 +25,7 @@ void StrictCalls::change_counter(const LedgerId& id, std::string_view text, cons
   if (table == nullptr) {
     return;
   }
-  bucket::Counter counter = strict_.counter_to_change(*table, id.key, shard_);
+  bucket::Counter counter = CounterConversion(strict_, shard_).counter_to_change(*table, id.key);
   const Tokens used = counter.used;
   const bool was_blank = counter.is_blank();
   const CounterTables::Entry* const stored =
@@ -189,10 +190,12 @@ Settled StrictCalls::withdraw(StrictIdRecord call, std::uint64_t number, const L
              : Settled{.refunded = correct(call, ledger, text, {.by = by})};
 }
 
-Settled StrictCalls::settled_before(const StrictIdRecord& call, const CallName& name, Tokens actual,
-                                    std::uint64_t settler) {
+Settled QuotaLog::settled_before(const StrictIdRecord& call, const CallName& name, Tokens actual,
+                                 std::uint64_t settler) {
   // The first request and a repeat may each settle their reservation, with one cost.
-  const bool agrees = call.end.by == By::kSettlement && (call.end.settler ^ settler) % 2 != 0 &&
+  const auto is_of_repeat = [](std::uint64_t number) { return number % 2 != 0; };
+  const bool agrees = call.end.by == By::kSettlement &&
+                      is_of_repeat(call.end.settler) != is_of_repeat(settler) &&
                       call.end.used == actual;
   if (call.call != name.number || (call.end.settler != settler && !agrees)) {
     return {.conflict = true};
@@ -215,7 +218,7 @@ std::optional<Settled> StrictCalls::settle(const StrictSettle& settle) {
       return finish(settle.id,
                     {.by = By::kSettlement, .used = settle.actual, .settler = settle.settler});
     }
-    return call ? settled_before(*call, settle.call, settle.actual, settle.settler)
+    return call ? QuotaLog::settled_before(*call, settle.call, settle.actual, settle.settler)
                 : Settled{.unknown = true};
   }
   const bool is_quota = shard_.counters.counting(settle.ledger.limit) != nullptr;
@@ -283,7 +286,8 @@ void StrictCalls::report(const StrictTake& take, const bucket::LimitSpec& policy
   const bool is_doubtful = is_older || (!was_refunded && may_be_forgotten && !report.uncharged);
   if (is_doubtful || report.used > Tokens{}) {
     const CounterTables::Table& table = *shard_.counters.counting(take.ledger.limit);
-    if (!has_place(take, policy, strict_.counter_to_change(table, take.ledger.key, shard_),
+    if (!has_place(take, policy,
+                   CounterConversion(strict_, shard_).counter_to_change(table, take.ledger.key),
                    shard_.view())) {
       answer.applied = Applied::kNoRoom;
       return;

@@ -1,0 +1,101 @@
+// What the rest of a shard's store may do with its quotas (protocol 6.7, 6.13). No other header of
+// this folder is included outside it, but for the tables that engine.h hands out.
+//
+// Threads: single-threaded. Both classes have no state, and live for one step of a command.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/store/strict_limits.h"
+
+namespace brigade::node {
+
+// Decides and settles strict quotas, and applies what the owners of the others have counted.
+class QuotaLog {
+ public:
+  QuotaLog(StrictLimits& strict, const StrictLimits::Context& shard)
+      : strict_(strict), shard_(shard) {}
+
+  // Changes nothing. Nullopt: the key's counter is not ready to be read.
+  [[nodiscard]] static std::optional<StrictLimits::Judged> preview(const StrictTake& take,
+                                                                   const KeyEngine& found,
+                                                                   const StrictLimits& strict,
+                                                                   const StrictLimits::View& shard);
+  // Requires: the engine is kStrictCounter, and the take repeats none.
+  StrictAnswer decide(const StrictTake& take, const KeyEngine& found);
+  // The answer to a take whose id belongs to a call. Nullopt: it has none, or counts anew.
+  std::optional<StrictAnswer> repeat(const StrictTake& take);
+  // Before a reservation is added: the one that must go keeps its id.
+  void make_room();
+
+  // Each of these returns nullopt if the settlement is not of its kind. They are for a call that is
+  // kept, for another reservation, and for an acquire without one, which was `taken` then.
+  std::optional<Settled> settle_call(const StrictSettle& settle);
+  std::optional<Settled> settle(const StrictSettle& settle, const LedgerId& id);
+  std::optional<Settled> give_back(const StrictSettle& settle, std::optional<ShardTime> taken);
+  // What a settlement is told of a call that has ended, or whose id another call has now.
+  [[nodiscard]] static Settled settled_before(const StrictIdRecord& call, const CallName& name,
+                                              Tokens actual, std::uint64_t settler);
+
+  void apply(const LogCounters& command, const MetaRecord& meta);
+  // Goes on with the tables' passes.
+  void work();
+
+ private:
+  StrictLimits& strict_;
+  StrictLimits::Context shard_;
+};
+
+// Keeps the counters in step with changes of limits and keys (protocol 6.18, 6.21). Each function
+// does nothing for a limit that has no counters, unless it gives it some.
+class QuotaChanges {
+ public:
+  QuotaChanges(StrictLimits& strict, const StrictLimits::Context& shard)
+      : strict_(strict), shard_(shard) {}
+
+  // ---- limits ----
+
+  // Gives counters to a quota as it is declared now.
+  void convert(const bucket::LimitSpec& spec) const;
+  // The catalog has `spec` now. Returns whether the limit gets its counters by that.
+  [[nodiscard]] bool declare(const std::optional<bucket::LimitSpec>& before,
+                             const bucket::LimitSpec& spec) const;
+  // Call after limits have got counters: their reservations follow.
+  void adopt_reservations() const;
+  // Call after the keys have followed a limit that charged overdrafts.
+  void cancel_debts(const std::string& limit) const;
+  // The limit is declared without windows.
+  void end(const std::string& limit) const;
+  // Call last in each Configure.
+  void note(const Configure& command) const;
+
+  // ---- keys ----
+
+  // Whether the limit has a place for the calendar of a key with this record.
+  [[nodiscard]] bool has_room(const KeyRecord& record) const;
+  // Call these two before and after the key's record changes.
+  void prepare(const LedgerId& key) const;
+  void follow(const LedgerId& key) const;
+  void reset(const LedgerId& key) const;
+  void top_up(const TopUp& top_up, ClusterVersion version, Outcome& outcome) const;
+  void forget_texts(const std::vector<LedgerId>& keys) const;
+  void restore(const SavedCounters& saved) const;
+
+ private:
+  StrictLimits& strict_;
+  StrictLimits::Context shard_;
+};
+
+// Only counters know overage, and the credit in the table that a former quota has left. Such a
+// policy decides nothing from buckets.
+[[nodiscard]] bool needs_counters(const bucket::LimitSpec& policy, const CounterTables& counters);
+// The key's counter, up to date, with whatever of it has yet to be converted.
+[[nodiscard]] bucket::Counter converted_counter(const CounterTables::Table& table,
+                                                const KeyHash& key, const LimitCatalog& catalog,
+                                                const LoggedBuckets& buckets, ShardTime now);
+// Whether the table is of in-memory buckets. What a crash took from those is not converted (G7).
+[[nodiscard]] bool is_passing(const LoggedBuckets::Limit& table);
+
+}  // namespace brigade::node
