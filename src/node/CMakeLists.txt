@@ -68,7 +68,7 @@ brigade_room(node
     decide/waiters.cc
     leader/ban_gate.cc
     leader/changed_keys.cc
-    leader/counter_reader.cc
+    owner/counters/counter_reader.cc
     leader/given_advances.cc
     leader/queues/queue_server.cc
     leader/queues/token_supply.cc
@@ -179,7 +179,7 @@ brigade_room(node
     owner/counters/counter_windows.cc
     owner/in_memory_buckets.cc
     owner/owned_buckets.cc
-    owner/counters/owned_counters.cc
+    owner/counters/quota_owner.cc
     owner/prepaid_buckets.cc
     owner/slots/slot_controller.cc
     owner/slots/slot_controllers.cc

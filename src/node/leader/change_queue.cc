@@ -56,7 +56,7 @@ void ChangeQueue::expire_overrides(std::int64_t wall_ms, ShardTime stamp, Instan
 }
 
 void ChangeQueue::hurry_expiries(ShardTime stamp, Instant now) {
-  const std::int64_t wall_ms = owned_.counters().log().windows().wall_ms(now);
+  const std::int64_t wall_ms = owned_.quotas().wall_ms(now);
   const TokenStore& store = context_.store;
   if (now.slow < next_hurry_ || rotation_.under_way() || owned_.change_under_way() ||
       !store.key_limits().has_ended(wall_ms)) {
@@ -87,7 +87,7 @@ void ChangeQueue::hurry_expiries(ShardTime stamp, Instant now) {
 void ChangeQueue::look_for_quotas(const Command& command, std::size_t ledgers) {
   const auto* const change = std::get_if<Configure>(&command);
   const auto lacks_counters = [&](const bucket::LimitSpec& spec) {
-    return owned_.counters().lacks_counters(spec);
+    return owned_.quotas().lacks_counters(spec);
   };
   may_lack_counters_ = may_lack_counters_ || context_.store.ledgers().size() < ledgers ||
                        std::holds_alternative<RaiseVersion>(command) ||
@@ -101,7 +101,7 @@ void ChangeQueue::convert_quotas() {
   }
   Configure change;
   for (const auto& [name, config] : context_.store.limits()) {
-    if (change.counted.size() < kConvertedAtOnce && owned_.counters().lacks_counters(config.spec)) {
+    if (change.counted.size() < kConvertedAtOnce && owned_.quotas().lacks_counters(config.spec)) {
       change.counted.push_back(name);
     }
   }
@@ -121,7 +121,7 @@ bool ChangeQueue::prepare_first(Instant now) {
   }
   Configure& first = changes_.front().command;
   const bool wound_down = advances_.wind_down(first, now) && owned_.wind_down_for_change(now) &&
-                          !owned_.counters().awaits_window(first, now);
+                          !owned_.quotas().awaits_window(first, now);
   look_again_ = wound_down ? base::kNever : now.slow + Rotation::kLookAgain;
   return wound_down && !owned_.ahead().in_flight() &&
          !owned_.ahead().old_quotas().windows().has_due();

@@ -150,11 +150,10 @@ base::Duration GivenAdvances::lifetime(const DecisionRequest& request,
   const KeyHash& key = request.ledger.key;
   const auto* const table = context_.store.counters().counting(request.ledger.limit);
   // Another region would draw credit while this advance is unspent.
-  if (table == nullptr || owned_.counters().counter(*table, key).purse->room({}) > Tokens{}) {
+  if (table == nullptr || owned_.quotas().counter(*table, key).purse->room({}) > Tokens{}) {
     return {};
   }
-  window_left = owned_.counters().log().windows().wait_for(
-      table->head, table->head.logged(table->calendar_of(key)), 1, now);
+  window_left = owned_.quotas().next_window_in(*table, key, now);
   return context_.rules.bug == Bug::kAdvanceOutlastsWindow
              ? bucket::kAdvanceLasts
              : std::min(bucket::kAdvanceLasts, window_left - kEndsBeforeWindow);

@@ -22,8 +22,8 @@ bool LeaderMemory::claim_strict_key(const DecisionRequest& request, const KeyEng
   const TokenStore& store = context_.store;
   if (const CounterTables::Table* counted = found.table) {
     return !store.counter(*counted, request.ledger.key).is_blank() ||
-           owned_.counters().claim_memory(*counted, request.ledger.key, request.key_text,
-                                          request.peek);
+           owned_.quotas().claim_memory(*counted, request.ledger.key, request.key_text,
+                                        request.peek);
   }
   const MemoryRoom::NewKey key{.table = found.policy->spec.name, .key = request.ledger.key};
   const LoggedBuckets::Limit* table = store.buckets().find(key.table, key.key);

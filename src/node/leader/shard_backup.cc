@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "bucket/limit_kind.h"
-#include "node/leader/counter_reader.h"
 #include "node/leader/usage_page.h"
 
 namespace brigade::node {
@@ -402,8 +401,7 @@ class PageReader {
         return stop_at(limit, first);
       }
       SavedCounters& saved = reply_.page.counters.emplace_back(SavedCounters{.table = table.head});
-      const CounterReader reader(store_, owned_.counters(), table, bug_ != Bug::kBackupFromLog);
-      if (const auto next = reader.read(first, room, saved.keys)) {
+      if (const auto next = owned_.quotas().save(table, first, room, saved.keys)) {
         stop_at(limit, *next);
       }
       room -= std::min(room, kTableCost);
@@ -482,8 +480,7 @@ std::optional<BackupReply> read_backup(const LeaderContext& context, OwnedBucket
   };
   const auto lacks_window = [&](const SavedCounters& saved) {
     return context.rules.bug != Bug::kBackupBeforeWindow &&
-           owned.counters().log().windows().awaits_any(
-               *context.store.counters().find(saved.table.limit), now);
+           owned.quotas().awaits_window(*context.store.counters().find(saved.table.limit), now);
   };
   if (std::ranges::any_of(reply.page.limits, lacks_counters) ||
       std::ranges::any_of(reply.page.counters, lacks_window)) {

@@ -71,10 +71,7 @@ void ShardLeader::stop() {
   StrictBatches::Batch strict = strict_.clear();
   answer_not_here({.takes = std::move(strict.takes), .settles = std::move(strict.settles)}, false);
   answer_not_here({.takes = slots_.unanswered()}, true);
-  // Nobody knows whether the spends behind the withheld replies will be in the log.
-  WithheldReplies& withheld = owned_.counters().log().replies();
-  withheld.release_all();
-  for (const WithheldReplies::Reply& one : withheld.take_released()) {
+  for (const auto& one : owned_.quotas().take_withheld()) {
     send(one.to, not_here<DecisionReply>(one.reply.ticket, true));
   }
   refuse_waiting({Wait::kLog, Wait::kChange, Wait::kRecall, Wait::kCounters, Wait::kQueue});
@@ -148,7 +145,8 @@ void ShardLeader::on(NodeId from, const LeaseReturn& back, Instant now) {
   }
 }
 
-// The credit of a limit is nowhere while a change or a handover takes it back to the log.
+// Usage is unknown while a change or a Handover returns prepaid tokens to the log: neither memory
+// nor the store has them.
 bool ShardLeader::knows_use(Instant now) {
   owned_.want(now);
   return owned_.in_authority(now) && !rotating() && !owned_.change_under_way();
@@ -254,7 +252,7 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
 bool ShardLeader::has_logged_window(const KeyEngine& found, const KeyHash& key, Instant now) {
   switch (found.engine) {
     case Engine::kStrictCounter:
-      return owned_.counters().is_logged(*found.table, key, now);
+      return owned_.quotas().is_logged(*found.table, key, now);
     case Engine::kStrictOldQuota:
       return owned_.ahead().old_quotas().windows().is_logged(found.policy->spec, now);
     case Engine::kStrictBucket:
@@ -282,7 +280,7 @@ bool ShardLeader::decide_strict(NodeId from, HeldRequest& held, const KeyEngine&
   }
   const std::optional<UseReport>& report = *request.report;
   const std::int64_t window =
-      report ? owned_.counters().window_before(*found.table, request.ledger.key, report->age, now)
+      report ? owned_.quotas().window_before(*found.table, request.ledger.key, report->age, now)
              : 0;
   strict_.decide(from, request, spec.kept_from(request.priority, spec.burst), context_.store,
                  context_.memory->is_limited() && !memory_.claim_strict_key(request, found),
@@ -332,7 +330,7 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
                                           : reply->again;
     repeated_.note(request, *reply);
     context_.counters.decided += request.advance ? 0 : 1;
-    if (!owned_.counters().log().replies().withhold(from, *reply, now.slow)) {
+    if (!owned_.quotas().withhold(from, *reply, now.slow)) {
       send(from, *reply, owned_.until());
     }
   }
@@ -500,12 +498,12 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
   const auto* change = std::get_if<Configure>(&command);
   const bool hands_over = std::holds_alternative<Handover>(command);
   if (const auto* batch = std::get_if<StrictBatch>(&command)) {
-    StrictBatches::add_waits(*batch, room_waits(now), owned_.counters(), outcome);
+    StrictBatches::add_waits(*batch, room_waits(now), owned_.quotas(), outcome);
   }
   if (change != nullptr) {
     owned_.follow_keys(now);
     if (change->top_up && outcome.applied == Applied::kDone) {
-      owned_.counters().follow(*change->top_up, outcome);
+      owned_.quotas().follow(*change->top_up, outcome);
     }
   }
   if (change != nullptr || changes_pin(command)) {
@@ -525,7 +523,7 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
     slots_.applied(now);
   }
   if (ours.kind == Proposal::Kind::kCounters) {
-    owned_.counters().log().applied(now);
+    owned_.quotas().applied(now);
     next_counted_ = now.slow;
   }
   if (hands_over) {
@@ -554,7 +552,7 @@ void ShardLeader::refuse(const Proposal& proposal, bool unknown) {
     slots_.refused();
   }
   if (proposal.kind == Proposal::Kind::kCounters) {
-    owned_.counters().log().failed();
+    owned_.quotas().failed();
   }
   if (proposal.kind == Proposal::Kind::kAhead) {
     owned_.ahead().failed();
@@ -614,7 +612,7 @@ void ShardLeader::answer_not_here(const Proposal& proposal, bool unknown) {
 }
 
 void ShardLeader::send_released(Instant now) {
-  for (auto& [to, reply, since] : owned_.counters().log().replies().take_released()) {
+  for (auto& [to, reply, since] : owned_.quotas().take_released()) {
     const bool is_slot = reply.slots.allowed > 0;
     reply.logged = true;
     reply.slots.hold -= std::min(reply.slots.hold, now.slow - since);
@@ -644,7 +642,7 @@ void ShardLeader::run(Instant now) {
   if (!rotating()) {
     if (waiting_.any(Wait::kCounters) && now.slow >= next_counted_ && owned_.in_authority(now)) {
       next_counted_ =
-          now.slow + (owned_.counters().is_paused(now) ? Rotation::kLookAgain : kCountedAgain);
+          now.slow + (owned_.quotas().is_paused(now) ? Rotation::kLookAgain : kCountedAgain);
       decide_waiting(Wait::kCounters, now);
       changes_.hurry_expiries(stamp(now), now);
     }
@@ -687,8 +685,8 @@ void ShardLeader::begin_read(Instant now) {
   context_.core.step(raft::ReadIndex{.ticket = ticket}, now.slow);
 }
 
-// What is committed and not applied yet, as while this machine's disk stalls, is its own: it is
-// heeded from its proposal on (protocol 3.4).
+// No need to wait for committed entries to be applied: this leader proposed each of them, and
+// already obeys it (protocol 3.4).
 void ShardLeader::finish_read(Instant now) {
   const auto round = rounds_.finish();
   if (!round) {
@@ -721,7 +719,7 @@ void ShardLeader::thin_strict(Instant now) {
     outcome.answers.push_back(*answer);
     return true;
   });
-  StrictBatches::add_waits(unlogged.command, room_waits(now), owned_.counters(), outcome);
+  StrictBatches::add_waits(unlogged.command, room_waits(now), owned_.quotas(), outcome);
   for (std::size_t i = 0; i < unlogged.takes.size(); ++i) {
     answer_take(unlogged.takes[i], outcome.answers[i], now);
     repeated_.end_logging(unlogged.takes[i].ticket);
@@ -740,7 +738,7 @@ void ShardLeader::flush_strict(Instant now) {
   }
   if (auto batch = strict_.next(sessions_.stamp(now.slow))) {
     const bool counts = !context_.store.counters().all().empty();
-    batch->command.wall_ms = counts ? owned_.counters().log().windows().wall_ms(now) : 0;
+    batch->command.wall_ms = counts ? owned_.quotas().wall_ms(now) : 0;
     propose(std::move(batch->command),
             {.takes = std::move(batch->takes), .settles = std::move(batch->settles)}, now);
   }
@@ -769,8 +767,7 @@ void ShardLeader::flush_counters(Instant now) {
   if (!may_log_counters()) {
     return;
   }
-  OwnedCounters& counters = owned_.counters();
-  if (auto entry = counters.log().flush(stamp(now), !counters.is_paused(now), now)) {
+  if (auto entry = owned_.quotas().next_entry(stamp(now), now)) {
     propose(*std::move(entry), {.kind = Proposal::Kind::kCounters}, now);
   }
   changes_.convert_quotas();
@@ -845,9 +842,8 @@ void ShardLeader::free_memory(Instant now) {
 }
 
 base::TimePoint ShardLeader::counters_deadline(Instant now) const {
-  const OwnedCounters& counters = owned_.counters();
   return std::min(
-      may_log_counters() ? counters.log().next_deadline(!counters.is_paused(now)) : base::kNever,
+      may_log_counters() ? owned_.quotas().next_deadline(now) : base::kNever,
       waiting_.any(Wait::kCounters) && owned_.in_authority(now) ? next_counted_ : base::kNever);
 }
 

@@ -118,7 +118,7 @@ class ShardLeader {
   }
   void follow_calendar(const WallClock& clock, Instant now) {
     owned_.ahead().old_quotas().windows().follow(clock, now);
-    owned_.counters().log().windows().follow(clock, now);
+    owned_.quotas().follow_clock(clock, now);
     bans_.follow_clock(clock);
     queues_.follow_clock(clock);
   }

@@ -75,7 +75,7 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, const bucke
     bans_.review(request, *tokens, now);
     repeated_.note(request, *tokens);
     describe(*pool, *tokens);
-    if (!buckets_.counters().log().replies().withhold(from, *tokens, now.slow)) {
+    if (!buckets_.quotas().withhold(from, *tokens, now.slow)) {
       send(from, *tokens, nullptr);
     }
   }
@@ -114,7 +114,7 @@ void SlotServer::refuse(NodeId from, const DecisionRequest& request, Verdict ver
                           : base::milliseconds(1);
   if (spec != nullptr && !spec->has_only_slots()) {
     reply.remaining = buckets_.level(ledger, now, request.key_text);
-    reply.window_left = buckets_.counters().window_left(ledger, now);
+    reply.window_left = buckets_.quotas().window_left(ledger, now);
     reply.own = {.rate = spec->rate, .size = spec->burst};
   }
   ++context_.counters.decided;
@@ -135,9 +135,9 @@ void SlotServer::send_grant(const SlotPool& pool, const Slot& slot, Ticket ticke
     reply.remaining = buckets_.level(pool.ledger(), now, pool.key_text());
   }
   reply.slots.hold = std::max(Duration::zero(), slot.ends - now.slow);
-  reply.window_left = buckets_.counters().window_left(pool.ledger(), now);
+  reply.window_left = buckets_.quotas().window_left(pool.ledger(), now);
   describe(pool, reply);
-  if (!buckets_.counters().log().replies().withhold(slot.holder.node, reply, now.slow)) {
+  if (!buckets_.quotas().withhold(slot.holder.node, reply, now.slow)) {
     send(slot.holder.node, reply, nullptr);
   }
 }

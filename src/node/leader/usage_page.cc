@@ -3,43 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/leader/counter_reader.h"
-#include "node/types/key_space.h"
-
 namespace brigade::node {
 namespace {
 
 // The most keys that one request has a leader look at.
 constexpr std::size_t kUsageLooksMax = 2048;
-
-void list_counters(const LeaderContext& context, const OwnedBuckets& owned,
-                   const CounterTables::Table& table, const UsageRequest& request, std::size_t room,
-                   UsageReply& reply) {
-  const CounterReader reader(context.store, owned.counters(), table,
-                             context.rules.bug != Bug::kUseFromLog);
-  reply.present = table.head.own.present;
-  reply.previous = table.head.own.previous;
-  reply.lost = table.head.own.age.lost;
-  if (!table.head.per_key) {
-    if (context.store.is_home(request.limit)) {
-      reply.rows.push_back(
-          reader.row_of(reader.key_of(LoggedBuckets::whole_of(request.limit).key)));
-    }
-    return;
-  }
-  std::vector<KeyCounter> keys;
-  const auto next = reader.read(request.from, room, keys);
-  reply.more = next.has_value();
-  reply.next = next.value_or(KeyHash{});
-  for (KeyCounter& key : keys) {
-    const bucket::Counter& counter = key.counter;
-    if (counter.used >= request.at_least &&
-        (counter.used + counter.previous > Tokens{} || counter.purse) &&
-        !KeySpace::is_whole(key.key)) {
-      reply.rows.push_back(reader.row_of(std::move(key)));
-    }
-  }
-}
 
 }  // namespace
 
@@ -60,7 +28,7 @@ std::optional<UsageReply> read_usage(const LeaderContext& context, OwnedBuckets&
                             : config != nullptr && awaits_counters(store, config->spec);
   // The node that asks can move only the limit's own calendar on to its next window.
   const bool lags = counted != nullptr && !counted->head.of_keys.empty() &&
-                    owned.counters().log().windows().awaits_any(*counted, now);
+                    owned.quotas().awaits_window(*counted, now);
   if (!same_calendar || converts || lags) {
     return std::nullopt;
   }
@@ -72,7 +40,7 @@ std::optional<UsageReply> read_usage(const LeaderContext& context, OwnedBuckets&
   const UsageTables::Table* usage = store.buckets().usage().find(request.limit);
   std::size_t room = std::clamp<std::size_t>(request.most, 1, kUsageLooksMax);
   if (counted != nullptr && !reply.restoring) {
-    list_counters(context, owned, *counted, request, room, reply);
+    owned.quotas().list(*counted, request, room, reply);
   } else if (usage != nullptr && !reply.restoring) {
     owned.ahead().old_quotas().list(*usage, request, room, now, reply);
   }

@@ -80,7 +80,7 @@ OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Insta
       unbroken_(unbroken_before(term)),
       in_memory_(store, term, reservations_, awaiting_shares_, now),
       ahead_(store, term.drift, term.bug, now, term.memory),
-      counters_(store, reservations_, term.bug, term.memory),
+      quotas_(store, reservations_, term.bug, term.memory),
       grouped_(store, in_memory_) {
   if (term.handover != nullptr) {
     COVERED("a leader goes on where the last one handed over");
@@ -128,7 +128,7 @@ void OwnedBuckets::hand_over(Handover& handover, Instant now) {
 void OwnedBuckets::resume(Instant now) {
   authority_.resume(now);
   ahead_.resume();
-  counters_.resume();
+  quotas_.resume();
 }
 
 void OwnedBuckets::sweep(Instant now) {
@@ -147,7 +147,7 @@ void OwnedBuckets::add_memory_use(MemoryUse& use) const {
           : unlogged * MemoryUse::kTallyBytes + ahead_.old_quotas().notes().waiting_bytes();
   use.bytes += in_memory_.bytes() + unlogged * MemoryUse::kBucketBytes + of_quotas;
   // An unlogged counter takes about twice what it will take in the store.
-  use.bytes += counters_.log().keys() * 3 * MemoryUse::kCounterBytes;
+  use.bytes += quotas_.unlogged_keys() * 3 * MemoryUse::kCounterBytes;
   use.quota_bytes += of_quotas;
   use.reservations += reservations_.count();
 }
@@ -217,7 +217,7 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   const auto tell_window = [&] {
     reply.window_left = table.calendar_of(take.key) == 0
                             ? base::Duration::zero()
-                            : counters_.window_left({table.head.limit, take.key}, now);
+                            : quotas_.window_left({table.head.limit, take.key}, now);
   };
   if (policy.name.size() != take.limit.text.size() && !take.only_counts &&
       is_answered_by_terms(policy, take, reply)) {
@@ -233,7 +233,7 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   named.call = store_.meta().version >= kCallsVersion ? take.call : CallName();
   named.waits = take.waits && take.reserve && named.call.number != 0 &&
                 store_.meta().version >= kQueuesVersion;
-  const OwnedCounters::Ask ask{.table = table, .policy = policy, .take = named, .ticket = ticket};
+  const QuotaOwner::Ask ask{.table = table, .policy = policy, .take = named, .ticket = ticket};
   if (const Reservation* made = take.reserve ? reservations_.find(take.id) : nullptr) {
     tell_window();
     reply.remaining = made->remaining;
@@ -242,10 +242,10 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
     const bool was_admitted =
         reply.call != 0 ? !made->settled && take.cost <= made->reserved : made->reserved > Tokens{};
     reply.verdict = was_admitted ? Verdict::kAdmitted : Verdict::kRefused;
-    return !was_admitted || counters_.confirm(ask, now);
+    return !was_admitted || quotas_.confirm(ask, now);
   }
   bucket::CounterMark made;
-  if (!counters_.decide(ask, now, reply, made)) {
+  if (!quotas_.decide(ask, now, reply, made)) {
     return false;
   }
   if (take.reserve) {
@@ -395,7 +395,7 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
   if (const ChargedRequest* before = charged_.find(request.ticket)) {
     COVERED("a request that is repeated is charged once");
     DecisionReply reply = reply_again(*before);
-    reply.window_left = counters_.window_left(request.ledger, now);
+    reply.window_left = quotas_.window_left(request.ledger, now);
     reply.call = request.call.number != 0 ? call_of(request.id) : 0;
     return reply;
   }
@@ -465,7 +465,7 @@ SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant n
       reservations_.forget(KeyHash(surplus->id));
     }
     const CounterTables::Table* const counted = store_.counters().counting(request.ledger.limit);
-    auto lost = counted != nullptr ? counters_.lost_reservation(*counted, request) : std::nullopt;
+    auto lost = counted != nullptr ? quotas_.lost_reservation(*counted, request) : std::nullopt;
     if (!lost) {
       reservations_.call_off(request.id, request.ledger, request.actual, clock_of(now));
       reply.settled = store_.counters().unreserved(request.ledger.limit);
@@ -476,7 +476,7 @@ SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant n
     one = reservations_.find(request.id);
   }
   if (const CounterTables::Table* counted = store_.counters().counting(one->bucket.limit)) {
-    reply.settled = counters_.settle(*counted, request, now);
+    reply.settled = quotas_.settle(*counted, request, now);
     if (request.forgets && !is_clients(request.id)) {
       close(request.id);
     }
@@ -529,7 +529,7 @@ LeaseReply OwnedBuckets::lend(NodeId holder, const LeaseRequest& request, Instan
 
 Tokens OwnedBuckets::level(const LedgerId& of, Instant now, std::string_view text) const {
   if (const CounterTables::Table* table = store_.counters().counting(of.limit)) {
-    return counters_.left(*table, store_.policy_of(of.limit, of.key, text)->spec, of.key, now);
+    return quotas_.left(*table, store_.policy_of(of.limit, of.key, text)->spec, of.key, now);
   }
   const LedgerId id = store_.bucket_of(of, text);
   const auto in_memory = in_memory_.level(id, now);
@@ -549,7 +549,7 @@ Tokens OwnedBuckets::level(const LedgerId& of, Instant now, std::string_view tex
 
 bool OwnedBuckets::has_bucket(const std::string& table, const KeyHash& key) const {
   if (const CounterTables::Table* counted = store_.counters().counting(TableId(table).limit())) {
-    return !counters_.counter(*counted, key).is_blank();
+    return !quotas_.counter(*counted, key).is_blank();
   }
   const auto held = in_memory_.tables().find(table);
   if (held != in_memory_.tables().end()) {

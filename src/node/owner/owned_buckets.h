@@ -2,7 +2,7 @@
 // bucket of a limit that is not spread (protocol 3.8, 3.9 and 6.8).
 //
 // This class routes each request to the owner of its kind, InMemoryBuckets, PrepaidBuckets or
-// OwnedCounters, and keeps what they share: the authority, reservations, answers to repeated
+// QuotaOwner, and keeps what they share: the authority, reservations, answers to repeated
 // requests, and which limits are being changed.
 //
 // Threads: single-threaded (owner: ShardLeader). Limits: kReservations; kHandoverKeys and
@@ -22,7 +22,7 @@
 #include "base/time.h"
 #include "node/owner/authority.h"
 #include "node/owner/charged_requests.h"
-#include "node/owner/counters/owned_counters.h"
+#include "node/owner/counters/quota_owner.h"
 #include "node/owner/grouped_limits.h"
 #include "node/owner/in_memory_buckets.h"
 #include "node/owner/prepaid_buckets.h"
@@ -87,7 +87,7 @@ class OwnedBuckets {
   // Decides one take. Requires: in_authority(now). The caller reads its clock again before the
   // answer leaves; past until() it must not. Allocates only for keys and limits not seen before.
   // Nothing: it waits for the log, for a chunk, a move to the key's group or a change of its limit.
-  // With a ticket, the reply may be one that counters().log().replies() withholds.
+  // With a ticket, the reply may be one that quotas() withholds.
   std::optional<DecisionReply> decide(const KeyRequest& take, Instant now, Ticket ticket = 0);
   // Another node's, which is charged once however often it is repeated.
   std::optional<DecisionReply> decide(const DecisionRequest& request, Instant now);
@@ -118,7 +118,7 @@ class OwnedBuckets {
   // Returns whether all leases have ended and all allowances are closed; call again until then.
   bool wind_down_for_handover(Instant now) {
     const bool ready = wind_down(now);
-    return counters_.wind_down(ready, now) && ready;
+    return quotas_.wind_down(ready, now) && ready;
   }
   bool wind_down_for_change(Instant now) {
     return bug_ == Bug::kAllowanceBesideChange ? in_memory_.stop_lending(now) : wind_down(now);
@@ -151,7 +151,7 @@ class OwnedBuckets {
   // Whether a refund must wait: the key's terms are changing, its record is moving, or a Handover
   // waits for its counter.
   [[nodiscard]] bool holds_refunds(std::string_view limit, const KeyHash& key, Instant now) {
-    return changing(limit, key) || (counters_.is_paused(now) && store_.has_counters(limit)) ||
+    return changing(limit, key) || (quotas_.is_paused(now) && store_.has_counters(limit)) ||
            (ahead_.in_flight() && ahead_.moves().is_planned(key));
   }
   // This leader's entry is applied: the requests that waited for it can be decided.
@@ -184,8 +184,8 @@ class OwnedBuckets {
 
   [[nodiscard]] bool has_bucket(const std::string& table, const KeyHash& key) const;
   [[nodiscard]] const InMemoryBuckets& in_memory() const { return in_memory_; }
-  [[nodiscard]] OwnedCounters& counters() { return counters_; }
-  [[nodiscard]] const OwnedCounters& counters() const { return counters_; }
+  [[nodiscard]] QuotaOwner& quotas() { return quotas_; }
+  [[nodiscard]] const QuotaOwner& quotas() const { return quotas_; }
   [[nodiscard]] PrepaidBuckets& ahead() { return ahead_; }
   [[nodiscard]] const PrepaidBuckets& ahead() const { return ahead_; }
   // A key's level (and credit), below zero in debt; zero where the limit is unknown.
@@ -254,7 +254,7 @@ class OwnedBuckets {
   Names awaiting_shares_;
   InMemoryBuckets in_memory_;
   PrepaidBuckets ahead_;
-  OwnedCounters counters_;
+  QuotaOwner quotas_;
   GroupedLimits grouped_;
   std::optional<Names> changed_;  // limits whose buckets the change under way changes
   // Keys whose buckets it moves or changes.

@@ -56,7 +56,7 @@ OwnedBuckets::Names OwnedBuckets::plan_limits(const Configure& entry) {
 }
 
 void OwnedBuckets::begin_change(Configure& entry, Instant now) {
-  counters_.begin_change(entry, now);
+  quotas_.begin_change(entry, now);
   changed_ = plan_limits(entry);
   ahead_.old_quotas().windows().begin_change(now);
   ahead_.allowances().set_changing(true);
@@ -201,7 +201,7 @@ void OwnedBuckets::reload_regrouped(Instant now) {
 }
 
 void OwnedBuckets::follow(const Configure& change, Instant now) {
-  counters_.follow(change);
+  quotas_.follow(change);
   if (std::ranges::any_of(change.limits, &bucket::LimitSpec::has_windows)) {
     ahead_.old_quotas().windows().scan_now(now);
   }

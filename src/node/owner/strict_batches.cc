@@ -201,7 +201,7 @@ DecisionReply StrictBatches::reply_to(Ticket ticket, const StrictAnswer& answer)
 }
 
 void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits,
-                              const OwnedCounters& counters, Outcome& outcome) {
+                              const QuotaOwner& counters, Outcome& outcome) {
   for (std::size_t i = 0; i < batch.takes.size(); ++i) {
     const StrictTake& take = batch.takes[i];
     StrictAnswer& one = outcome.answers[i];

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/owner/counters/owned_counters.h"
+#include "node/owner/counters/quota_owner.h"
 #include "node/owner/held_requests.h"
 #include "node/owner/room_waits.h"
 #include "node/types/commands.h"
@@ -62,7 +62,7 @@ class StrictBatches {
   // The store has no calendar: adds to its refusals when a window brings what they lack, or when
   // there is room for their keys.
   static void add_waits(const StrictBatch& batch, const RoomWaits& waits,
-                        const OwnedCounters& counters, Outcome& outcome);
+                        const QuotaOwner& counters, Outcome& outcome);
 
  private:
   template <class One>

@@ -55,7 +55,7 @@ std::optional<DecisionReply> TokenSupply::peek(const Need& need, Tokens amount, 
                                       : std::nullopt;
   }
   const auto* const table = context_.store.counters().counting(id.limit);
-  if (table != nullptr && !buckets_.counters().is_logged(*table, id.key, now)) {
+  if (table != nullptr && !buckets_.quotas().is_logged(*table, id.key, now)) {
     buckets_.want(now);
     return std::nullopt;
   }
@@ -80,7 +80,7 @@ Duration TokenSupply::beyond_burst(const Need& need, Tokens missing, Instant now
   if (need.cost + policy.kept_from(need.priority, policy.burst) > each) {
     return Duration::max();
   }
-  Duration first = buckets_.counters().window_left(need.ledger, now);
+  Duration first = buckets_.quotas().window_left(need.ledger, now);
   if (first == Duration::zero()) {
     const std::int64_t wall_ms = clock_.ms_at(now);
     first = base::milliseconds(policy.calendar().at(wall_ms).ends_ms - wall_ms);

@@ -2,7 +2,7 @@
 //
 // A key whose request waits goes into the next entry. The others follow in passes, four a second.
 //
-// Threads: single-threaded (owner: OwnedCounters). Limits: kKeysMax keys in an entry.
+// Threads: single-threaded (owner: QuotaOwner). Limits: kKeysMax keys in an entry.
 #pragma once
 
 #include <cstddef>

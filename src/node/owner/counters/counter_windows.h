@@ -4,7 +4,7 @@
 // that has ended. A scan finds the windows of limits that nobody asks for, and the tables of
 // deleted limits that can go.
 //
-// Threads: single-threaded (owner: OwnedCounters).
+// Threads: single-threaded (owner: QuotaOwner).
 #pragma once
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // The counters of one limit that its owner has changed and the log has not heard of yet, and the
 // state of the limit's allowance (protocol 6.15).
 //
-// Threads: single-threaded (owner: OwnedCounters). Invariant: a changed key is in the queue.
+// Threads: single-threaded (owner: QuotaOwner). Invariant: a changed key is in the queue.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // Replies that may leave only when the spend that they admit is logged (protocol 6.15).
 //
-// Threads: single-threaded (owner: OwnedCounters).
+// Threads: single-threaded (owner: QuotaOwner).
 #pragma once
 
 #include <algorithm>

@@ -25,7 +25,7 @@ Tokens level_at(const node::Replica& leader, const node::LedgerId& id, Instant n
   if (table == nullptr) {
     return leader.owned()->level(id, now);
   }
-  const bucket::Counter counter = leader.owned()->counters().counter(*table, id.key);
+  const bucket::Counter counter = leader.owned()->quotas().counter(*table, id.key);
   return counter.left(leader.store().policy_of(id.limit, id.key, {})->spec,
                       table->head.age_of(counter));
 }

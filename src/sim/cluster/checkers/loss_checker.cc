@@ -54,7 +54,7 @@ const bucket::LimitSpec* LossChecker::prepaid_spec(const Watched& one,
   // Until the key's record has moved to this table, its tokens are out of reach but not lost (G3).
   const bool unmoved = !store.buckets().left_behind(spec->name, id.key, store.meta().stamp).empty();
   // A counter has the cost of a request before its answer leaves.
-  const node::UnloggedCounters* const unlogged = owned.counters().log().find(id.limit);
+  const node::UnloggedCounters* const unlogged = owned.quotas().log().find(id.limit);
   const bool waits = unmoved || (unlogged != nullptr && unlogged->waiting > 0) ||
                      owned.changing(id.limit, id.key) || store.shares_outstanding(id.limit) ||
                      owned.ahead().allowances().inherited(spec->name) > Tokens{};

@@ -13,7 +13,7 @@ constexpr Duration kLostAfter = std::chrono::minutes(2);
 
 // The request of a new reservation, if its answer waits for the log. Otherwise 0.
 node::Ticket withheld_request(const node::Replica& leader, const node::Reservation& made) {
-  node::WithheldReplies copy = leader.owned()->counters().log().replies();
+  node::WithheldReplies copy = leader.owned()->quotas().log().replies();
   copy.release_all();
   for (const node::WithheldReplies::Reply& one : copy.take_released()) {
     if (one.since.time_since_epoch() == made.since && one.reply.remaining == made.remaining) {
@@ -185,7 +185,7 @@ void ReservationTracker::note_leaders_reservations() {
           note_reservation(reservation_owner, one, fresh, decides);
         }
         if (owned->in_authority(now)) {
-          note_withheld(reservation_owner, owned->counters().log().replies());
+          note_withheld(reservation_owner, owned->quotas().log().replies());
         }
       }
     }

@@ -20,7 +20,7 @@ Tokens refundable_at(const node::OwnedBuckets& owned, const node::TokenStore& st
     return open;
   }
   const bucket::Counter counter =
-      table != nullptr ? owned.counters().counter(*table, bucket.key) : bucket::Counter();
+      table != nullptr ? owned.quotas().counter(*table, bucket.key) : bucket::Counter();
   Tokens sum;
   for (const auto& [id, one] : all.all()) {
     const bool refunds = table != nullptr ? counter.refunds(one.counted) : one.bucket == bucket;

@@ -11,15 +11,15 @@
 #include <string_view>
 #include <vector>
 
-#include "node/owner/counters/owned_counters.h"
+#include "node/owner/counters/quota_owner.h"
 
 namespace brigade::node {
 
 class CounterReader {
  public:
   // `with_unlogged` is false only for an injected bug.
-  CounterReader(const TokenStore& store, const OwnedCounters& owner,
-                const CounterTables::Table& table, bool with_unlogged);
+  CounterReader(const TokenStore& store, const QuotaOwner& owner, const CounterTables::Table& table,
+                bool with_unlogged);
 
   // Adds the keys from there on, and counts `room` down. Returns the next key if it ran out.
   std::optional<KeyHash> read(const KeyHash& from, std::size_t& room,

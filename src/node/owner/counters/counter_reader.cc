@@ -1,4 +1,4 @@
-#include "node/leader/counter_reader.h"
+#include "node/owner/counters/counter_reader.h"
 
 #include <algorithm>
 #include <utility>
@@ -43,7 +43,7 @@ std::optional<OwnWindows> own_windows(const CounterTableRecord& head,
 
 }  // namespace
 
-CounterReader::CounterReader(const TokenStore& store, const OwnedCounters& owner,
+CounterReader::CounterReader(const TokenStore& store, const QuotaOwner& owner,
                              const CounterTables::Table& table, bool with_unlogged)
     : store_(store),
       table_(table),

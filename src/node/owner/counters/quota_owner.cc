@@ -1,4 +1,4 @@
-#include "node/owner/counters/owned_counters.h"
+#include "node/owner/counters/quota_owner.h"
 
 #include <algorithm>
 #include <map>
@@ -6,6 +6,7 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
+#include "node/owner/counters/counter_reader.h"
 #include "node/owner/counters/waited_calls.h"
 #include "node/store/counters/key_calendars.h"
 #include "node/store/counters/top_ups.h"
@@ -33,7 +34,7 @@ bool has_notice(const bucket::Counter& next, const bucket::Counter& logged) {
 
 }  // namespace
 
-UnloggedCounters& OwnedCounters::unlogged_of(const Table& table) {
+UnloggedCounters& QuotaOwner::unlogged_of(const Table& table) {
   UnloggedCounters& unlogged = log_.of(table.head.limit);
   if (std::exchange(unlogged.checked_at_change, changes_) != changes_) {
     unlogged.windows.clear();  // another calendar may have a window with the same number
@@ -41,8 +42,8 @@ UnloggedCounters& OwnedCounters::unlogged_of(const Table& table) {
   return unlogged;
 }
 
-const bucket::WindowSpan* OwnedCounters::window_of(const Table& table, std::uint16_t calendar,
-                                                   UnloggedCounters& unlogged, Instant now) {
+const bucket::WindowSpan* QuotaOwner::window_of(const Table& table, std::uint16_t calendar,
+                                                UnloggedCounters& unlogged, Instant now) {
   if (calendar >= unlogged.windows.size()) {
     unlogged.windows.resize(std::size_t{calendar} + 1);
   }
@@ -51,12 +52,12 @@ const bucket::WindowSpan* OwnedCounters::window_of(const Table& table, std::uint
                                                                                       : nullptr;
 }
 
-bool OwnedCounters::awaits_plan(const Table& table, const KeyHash& key, Instant now) const {
+bool QuotaOwner::awaits_plan(const Table& table, const KeyHash& key, Instant now) const {
   return store_.key_limits().has_ends() && bug_ != Bug::kEndedPlanCounts &&
          store_.awaits_plan(table.head.limit, key, log_.windows().wall_ms(now));
 }
 
-bucket::Counter OwnedCounters::counter(const Table& table, const KeyHash& key) const {
+bucket::Counter QuotaOwner::counter(const Table& table, const KeyHash& key) const {
   const UnloggedCounters* const unlogged = log_.find(table.head.limit);
   const UnloggedCounters::Key* const known =
       unlogged != nullptr ? unlogged->keys().find(key) : nullptr;
@@ -65,8 +66,8 @@ bucket::Counter OwnedCounters::counter(const Table& table, const KeyHash& key) c
 
 // ---- decisions ----
 
-bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply,
-                           bucket::CounterMark& made) {
+bool QuotaOwner::decide(const Ask& ask, Instant now, DecisionReply& reply,
+                        bucket::CounterMark& made) {
   const auto& [table, policy, take, ticket] = ask;
   reply.verdict = Verdict::kRefused;
   reply.retry_after = policy.blocked() ? base::Duration::max() : base::Duration::zero();
@@ -135,8 +136,8 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply,
   return true;
 }
 
-Tokens OwnedCounters::admit(const KeyRequest& take, const QuotaKey& key,
-                            std::optional<WaitedCall>& call, bucket::CounterMark& made) const {
+Tokens QuotaOwner::admit(const KeyRequest& take, const QuotaKey& key,
+                         std::optional<WaitedCall>& call, bucket::CounterMark& made) const {
   if (call) {
     correct(*call, key, reservations_, {}, CallEnd::By::kNode);  // its node's refund may be late
   }
@@ -154,8 +155,8 @@ Tokens OwnedCounters::admit(const KeyRequest& take, const QuotaKey& key,
   return overdraft;
 }
 
-std::optional<WaitedCall> OwnedCounters::waited_call(const Table& table, const KeyHash& key,
-                                                     const CallName& name) const {
+std::optional<WaitedCall> QuotaOwner::waited_call(const Table& table, const KeyHash& key,
+                                                  const CallName& name) const {
   if (name.number == 0) {
     return std::nullopt;
   }
@@ -165,8 +166,8 @@ std::optional<WaitedCall> OwnedCounters::waited_call(const Table& table, const K
   return call != nullptr ? *call : store_.strict().waited_call(id);
 }
 
-bool OwnedCounters::repeat(const Ask& ask, const WaitedCall& call, const QuotaKey& key, Instant now,
-                           DecisionReply& reply, bucket::CounterMark& made) {
+bool QuotaOwner::repeat(const Ask& ask, const WaitedCall& call, const QuotaKey& key, Instant now,
+                        DecisionReply& reply, bucket::CounterMark& made) {
   const std::optional<bucket::CounterMark> mark = mark_of(call, key);
   if (call.number != ask.take.call.number || !mark || !mark->open) {
     reply.retry_after = base::Duration::zero();  // a node that still waits makes another try
@@ -179,8 +180,8 @@ bool OwnedCounters::repeat(const Ask& ask, const WaitedCall& call, const QuotaKe
   return confirm(ask, now);
 }
 
-std::optional<Reservation> OwnedCounters::lost_reservation(const Table& table,
-                                                           const SettlementRequest& request) const {
+std::optional<Reservation> QuotaOwner::lost_reservation(const Table& table,
+                                                        const SettlementRequest& request) const {
   const KeyHash& key = request.ledger.key;
   const std::optional<WaitedCall> call = waited_call(table, key, request.call);
   bucket::Counter present = counter(table, key);
@@ -200,7 +201,7 @@ std::optional<Reservation> OwnedCounters::lost_reservation(const Table& table,
                      .key_text = request.key_text};
 }
 
-bool OwnedCounters::doubt_earlier_copy(const Ask& ask, const QuotaKey& key, Instant now) const {
+bool QuotaOwner::doubt_earlier_copy(const Ask& ask, const QuotaKey& key, Instant now) const {
   const Tokens cost = ask.take.cost;
   const UseReport first{.window = window_before(ask.table, key.key, ask.take.in_doubt_for, now)};
   const Tokens present = std::min(cost, key.counter.used);
@@ -217,8 +218,8 @@ bool OwnedCounters::doubt_earlier_copy(const Ask& ask, const QuotaKey& key, Inst
 
 // Only a waiting call's record tells whether a call was counted. Unless that or its client does, it
 // adds to the error.
-bool OwnedCounters::report(const Ask& ask, const bucket::Counter& logged, bucket::Counter next,
-                           Instant now, DecisionReply& reply) {
+bool QuotaOwner::report(const Ask& ask, const bucket::Counter& logged, bucket::Counter next,
+                        Instant now, DecisionReply& reply) {
   const auto& [table, policy, take, ticket] = ask;
   if (next.group == 0 && next.calendar == 0 && !has_room(ask, next, unlogged_of(table))) {
     reply.verdict = Verdict::kNever;
@@ -253,15 +254,15 @@ bool OwnedCounters::report(const Ask& ask, const bucket::Counter& logged, bucket
   return count(ask, logged, next, now, call);
 }
 
-std::int64_t OwnedCounters::window_before(const Table& table, const KeyHash& key,
-                                          base::Duration age, Instant now) const {
+std::int64_t QuotaOwner::window_before(const Table& table, const KeyHash& key, base::Duration age,
+                                       Instant now) const {
   const LoggedCalendar& calendar = table.head.logged(table.calendar_of(key));
   const std::int64_t at_ms = log_.windows().wall_ms(now) - age / base::milliseconds(1);
   return table.head.calendar(calendar).at(std::max<std::int64_t>(0, at_ms)).number;
 }
 
-bool OwnedCounters::has_room(const Ask& ask, const bucket::Counter& counter,
-                             const UnloggedCounters& unlogged) {
+bool QuotaOwner::has_room(const Ask& ask, const bucket::Counter& counter,
+                          const UnloggedCounters& unlogged) {
   const auto& [table, policy, take, ticket] = ask;
   const bool known = !counter.is_blank() || store_.key_limits().record(take.key) != nullptr;
   const std::size_t places = unlogged.places(CounterTables::group_of(policy.name));
@@ -270,8 +271,8 @@ bool OwnedCounters::has_room(const Ask& ask, const bucket::Counter& counter,
          (!counter.is_blank() || claim_memory(table, take.key, take.text, true));
 }
 
-bool OwnedCounters::claim_memory(const Table& table, const KeyHash& key, std::string_view text,
-                                 bool peek) {
+bool QuotaOwner::claim_memory(const Table& table, const KeyHash& key, std::string_view text,
+                              bool peek) {
   if (!memory_->is_limited()) {
     return true;
   }
@@ -286,9 +287,8 @@ bool OwnedCounters::claim_memory(const Table& table, const KeyHash& key, std::st
   return fits;
 }
 
-bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
-                          const bucket::Counter& next, Instant now,
-                          const std::optional<WaitedCall>& call) {
+bool QuotaOwner::count(const Ask& ask, const bucket::Counter& logged, const bucket::Counter& next,
+                       Instant now, const std::optional<WaitedCall>& call) {
   const auto& [table, policy, take, ticket] = ask;
   UnloggedCounters& unlogged = log_.of(table.head.limit);
   const Tokens allowance =
@@ -343,7 +343,7 @@ bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
   return true;
 }
 
-bool OwnedCounters::confirm(const Ask& ask, Instant now) {
+bool QuotaOwner::confirm(const Ask& ask, Instant now) {
   UnloggedCounters& unlogged = log_.of(ask.table.head.limit);
   if (log_.replies().size() == 0 || unlogged.find(ask.take.key) == nullptr) {
     return true;
@@ -354,7 +354,7 @@ bool OwnedCounters::confirm(const Ask& ask, Instant now) {
   return ask.ticket != 0;
 }
 
-Settled OwnedCounters::settle(const Table& table, const SettlementRequest& request, Instant now) {
+Settled QuotaOwner::settle(const Table& table, const SettlementRequest& request, Instant now) {
   const Reservation made = *reservations_.find(request.id);
   const KeyHash& key = made.bucket.key;
   const bucket::LimitSpec& limit = store_.limit(table.head.limit)->spec;
@@ -408,14 +408,14 @@ Settled OwnedCounters::settle(const Table& table, const SettlementRequest& reque
   return told;
 }
 
-bool OwnedCounters::is_logged(const Table& table, const KeyHash& key, Instant now) {
+bool QuotaOwner::is_logged(const Table& table, const KeyHash& key, Instant now) {
   UnloggedCounters& unlogged = unlogged_of(table);
   return window_of(table, table.calendar_of(key), unlogged, now) != nullptr &&
          !awaits_plan(table, key, now) &&
          (unlogged.is_idle() || bug_ == Bug::kStrictBesideCounters);
 }
 
-base::Duration OwnedCounters::window_left(const LedgerId& key, Instant now) const {
+base::Duration QuotaOwner::window_left(const LedgerId& key, Instant now) const {
   const Table* const table = store_.counters().counting(key.limit);
   const std::uint16_t id = table != nullptr ? table->calendar_of(key.key) : 0;
   if (id == 0) {
@@ -427,8 +427,8 @@ base::Duration OwnedCounters::window_left(const LedgerId& key, Instant now) cons
       table->head.calendar(calendar).numbered(std::max(begun, calendar.present.number)), now);
 }
 
-Tokens OwnedCounters::left(const Table& table, const bucket::LimitSpec& policy, const KeyHash& key,
-                           Instant now) const {
+Tokens QuotaOwner::left(const Table& table, const bucket::LimitSpec& policy, const KeyHash& key,
+                        Instant now) const {
   const bucket::Counter present = counter(table, key);
   const LoggedCalendar& calendar = table.head.logged(present.calendar);
   const bool has_ended =
@@ -437,8 +437,8 @@ Tokens OwnedCounters::left(const Table& table, const bucket::LimitSpec& policy, 
   return present.at(age).left(policy, age);
 }
 
-base::Duration OwnedCounters::wait_for(const Table& table, const bucket::LimitSpec& policy,
-                                       const KeyHash& key, Tokens tokens, Instant now) const {
+base::Duration QuotaOwner::wait_for(const Table& table, const bucket::LimitSpec& policy,
+                                    const KeyHash& key, Tokens tokens, Instant now) const {
   const bucket::Counter present = counter(table, key);
   const Tokens of_quota = tokens - present.purse->credit - policy.overage;
   if (of_quota > bucket::quota_of(policy) || policy.blocked()) {
@@ -449,8 +449,8 @@ base::Duration OwnedCounters::wait_for(const Table& table, const bucket::LimitSp
                                  now);
 }
 
-base::Duration OwnedCounters::wait_for_room(const Table& table, const bucket::LimitSpec& policy,
-                                            Instant now) const {
+base::Duration QuotaOwner::wait_for_room(const Table& table, const bucket::LimitSpec& policy,
+                                         Instant now) const {
   const UnloggedCounters* const unlogged = log_.find(table.head.limit);
   const std::size_t places =
       unlogged != nullptr ? unlogged->places(CounterTables::group_of(policy.name)) : 0;
@@ -460,16 +460,50 @@ base::Duration OwnedCounters::wait_for_room(const Table& table, const bucket::Li
              : base::Duration::zero();
 }
 
+// ---- listings and backups ----
+
+void QuotaOwner::list(const Table& table, const UsageRequest& request, std::size_t room,
+                      UsageReply& reply) const {
+  const CounterReader reader(store_, *this, table, bug_ != Bug::kUseFromLog);
+  reply.present = table.head.own.present;
+  reply.previous = table.head.own.previous;
+  reply.lost = table.head.own.age.lost;
+  if (!table.head.per_key) {
+    if (store_.is_home(request.limit)) {
+      reply.rows.push_back(
+          reader.row_of(reader.key_of(LoggedBuckets::whole_of(request.limit).key)));
+    }
+    return;
+  }
+  std::vector<KeyCounter> keys;
+  const auto next = reader.read(request.from, room, keys);
+  reply.more = next.has_value();
+  reply.next = next.value_or(KeyHash{});
+  for (KeyCounter& key : keys) {
+    const bucket::Counter& counter = key.counter;
+    if (counter.used >= request.at_least &&
+        (counter.used + counter.previous > Tokens{} || counter.purse) &&
+        !KeySpace::is_whole(key.key)) {
+      reply.rows.push_back(reader.row_of(std::move(key)));
+    }
+  }
+}
+
+std::optional<KeyHash> QuotaOwner::save(const Table& table, const KeyHash& from, std::size_t& room,
+                                        std::vector<KeyCounter>& keys) const {
+  return CounterReader(store_, *this, table, bug_ != Bug::kBackupFromLog).read(from, room, keys);
+}
+
 // ---- changes and handovers ----
 
-bool OwnedCounters::lacks_counters(const bucket::LimitSpec& spec) const {
+bool QuotaOwner::lacks_counters(const bucket::LimitSpec& spec) const {
   // What a limit that was spread has spent is known only when its shares are back.
   return spec.has_windows() && store_.meta().version >= kCountersVersion &&
          store_.counters().counting(spec.name) == nullptr &&
          store_.ledger({.limit = spec.name, .key = {}}) == nullptr;
 }
 
-bool OwnedCounters::awaits_window(const Configure& change, Instant now) {
+bool QuotaOwner::awaits_window(const Configure& change, Instant now) {
   const auto awaits = [&](const std::string& limit) {
     const Table* const table = store_.counters().find(limit);
     return table != nullptr && log_.windows().awaits_any(*table, now);
@@ -479,7 +513,7 @@ bool OwnedCounters::awaits_window(const Configure& change, Instant now) {
           (change.top_up && awaits(change.top_up->key.limit)));
 }
 
-void OwnedCounters::begin_change(Configure& change, Instant now) {
+void QuotaOwner::begin_change(Configure& change, Instant now) {
   const bool has_time = store_.meta().version >= kCountersVersion && bug_ != Bug::kChangeTimeLost;
   change.wall_ms = has_time ? log_.windows().wall_ms(now) : 0;
   for (const KeyChange& one : change.keys) {
@@ -510,7 +544,7 @@ void OwnedCounters::begin_change(Configure& change, Instant now) {
   }
 }
 
-void OwnedCounters::follow_calendar(const Table& table, const KeyHash& key) {
+void QuotaOwner::follow_calendar(const Table& table, const KeyHash& key) {
   const std::uint16_t id = table.calendar_of(key);
   reservations_.follow_calendar(table.head, key, id);
   UnloggedCounters::Key* const known = log_.of(table.head.limit).find(key);
@@ -521,7 +555,7 @@ void OwnedCounters::follow_calendar(const Table& table, const KeyHash& key) {
   }
 }
 
-void OwnedCounters::follow_calendars(const Configure& change) {
+void QuotaOwner::follow_calendars(const Configure& change) {
   std::map<std::string, std::vector<KeyHash>> changed;
   for (const KeyChange& one : change.keys) {
     changed[one.id.limit].push_back(one.id.key);
@@ -546,7 +580,7 @@ void OwnedCounters::follow_calendars(const Configure& change) {
 }
 
 // A change may have cancelled a converted debt in the log (CounterConversion::cancel_debt).
-void OwnedCounters::follow_old_debts(const std::string& limit) {
+void QuotaOwner::follow_old_debts(const std::string& limit) {
   const Table* const table = store_.counters().counting(limit);
   if (table == nullptr || !table->head.was_converted_in_window() || log_.find(limit) == nullptr) {
     return;
@@ -565,7 +599,7 @@ void OwnedCounters::follow_old_debts(const std::string& limit) {
   });
 }
 
-void OwnedCounters::follow(const Configure& change) {
+void QuotaOwner::follow(const Configure& change) {
   ++changes_;
   log_.windows().changed();
   if (store_.meta().restore.unfinished()) {
@@ -606,7 +640,7 @@ void OwnedCounters::follow(const Configure& change) {
   }
 }
 
-void OwnedCounters::follow(const TopUp& top_up, Outcome& outcome) {
+void QuotaOwner::follow(const TopUp& top_up, Outcome& outcome) {
   const auto& [limit, key] = top_up.key;
   UnloggedCounters::Key* const known = log_.of(limit).find(key);
   if (known != nullptr && bug_ != Bug::kTopUpOverwritten) {
@@ -615,7 +649,7 @@ void OwnedCounters::follow(const TopUp& top_up, Outcome& outcome) {
   }
 }
 
-bool OwnedCounters::wind_down(bool last, Instant now) {
+bool QuotaOwner::wind_down(bool last, Instant now) {
   if (log_.close_all(now) && last) {
     paused_until_ = now.slow + kCountersPauseFor;
   }

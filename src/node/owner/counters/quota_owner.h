@@ -1,4 +1,5 @@
-// Decides the calendar quotas of a shard at its leader, from their counters (protocol 6.13, 6.15).
+// All that a shard's leader does with its quotas, which it decides from their counters
+// (protocol 6.13, 6.15). No other header of this folder is included outside it.
 //
 // A request is counted at once. Its reply leaves at once too if the limit's allowance covers it,
 // and otherwise when the counter is logged. Nothing is logged ahead, so use is a sum of real costs.
@@ -22,7 +23,7 @@
 
 namespace brigade::node {
 
-class OwnedCounters {
+class QuotaOwner {
  public:
   using Table = CounterTables::Table;
   static constexpr std::size_t kWaitingMax = 8192;
@@ -39,8 +40,8 @@ class OwnedCounters {
   };
 
   // `reservations` are the owner's, and must outlive this.
-  OwnedCounters(const TokenStore& store, Reservations& reservations, Bug bug,
-                std::shared_ptr<MemoryRoom> memory)
+  QuotaOwner(const TokenStore& store, Reservations& reservations, Bug bug,
+             std::shared_ptr<MemoryRoom> memory)
       : store_(store),
         reservations_(reservations),
         bug_(bug),
@@ -98,13 +99,57 @@ class OwnedCounters {
 
   // ---- the log ----
 
-  [[nodiscard]] CounterLog& log() { return log_; }
-  [[nodiscard]] const CounterLog& log() const { return log_; }
+  // Call in every turn.
+  void follow_clock(const WallClock& clock, Instant now) { log_.windows().follow(clock, now); }
+  // Keeps the reply if its spend is not logged yet, until take_released() has it.
+  bool withhold(NodeId to, const DecisionReply& reply, base::TimePoint now) {
+    return log_.replies().withhold(to, reply, now);
+  }
+  [[nodiscard]] std::vector<WithheldReplies::Reply> take_released() {
+    return log_.replies().take_released();
+  }
+  // At the end of the term, when nobody knows whether their spends will be in the log.
+  [[nodiscard]] std::vector<WithheldReplies::Reply> take_withheld() {
+    log_.replies().release_all();
+    return take_released();
+  }
+  // One entry is under way at a time, until applied() or failed().
+  std::optional<LogCounters> next_entry(ShardTime stamp, Instant now) {
+    return log_.flush(stamp, !is_paused(now), now);
+  }
+  void applied(Instant now) { log_.applied(now); }
+  void failed() { log_.failed(); }
+  [[nodiscard]] base::TimePoint next_deadline(Instant now) const {
+    return log_.next_deadline(!is_paused(now));
+  }
+
+  // ---- listings and backups; each requires that the table is not being converted ----
+
+  // Whether a window of the table has begun and is not logged. It is then logged soon.
+  [[nodiscard]] bool awaits_window(const Table& table, Instant now) {
+    return log_.windows().awaits_any(table, now);
+  }
+  // Adds up to `room` keys to the reply.
+  void list(const Table& table, const UsageRequest& request, std::size_t room,
+            UsageReply& reply) const;
+  // Adds the keys from there on, and counts `room` down. Returns the next key if it ran out.
+  std::optional<KeyHash> save(const Table& table, const KeyHash& from, std::size_t& room,
+                              std::vector<KeyCounter>& keys) const;
 
   // ---- state ----
 
   // Up to date, with what is not logged yet.
   [[nodiscard]] bucket::Counter counter(const Table& table, const KeyHash& key) const;
+  // Until the key's next window begins.
+  [[nodiscard]] base::Duration next_window_in(const Table& table, const KeyHash& key,
+                                              Instant now) const {
+    return log_.windows().wait_for(table.head, table.head.logged(table.calendar_of(key)), 1, now);
+  }
+  // 0: it is not known yet.
+  [[nodiscard]] std::int64_t wall_ms(Instant now) const { return log_.windows().wall_ms(now); }
+  [[nodiscard]] std::size_t unlogged_keys() const { return log_.keys(); }
+  // For this folder, and for the simulator's checkers.
+  [[nodiscard]] const CounterLog& log() const { return log_; }
 
  private:
   // Whether the key's plan is about to change, so that it must not be counted under the old one.
