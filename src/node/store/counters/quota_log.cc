@@ -76,7 +76,14 @@ std::optional<StrictLimits::Judged> QuotaLog::preview(const StrictTake& take,
     return std::nullopt;
   }
   bucket::Counter counter = found.table->stored(take.ledger.key);
-  return judge_counter(take, found, counter, strict, shard);
+  const StrictLimits::Judged judged = judge_counter(take, found, counter, strict, shard);
+  const bool is_new =
+      judged.answer.admitted && judged.answer.applied == Applied::kDone && counter.group == 0;
+  // Only the log gives away the places beyond `max_keys`.
+  if (is_new && !shard.counters.has_room(*found.table, {.policy = found.policy->spec})) {
+    return std::nullopt;
+  }
+  return judged;
 }
 
 StrictAnswer QuotaLog::decide(const StrictTake& take, const KeyEngine& found) {
