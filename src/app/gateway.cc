@@ -460,9 +460,8 @@ std::vector<api::ClusterNode> Gateway::cluster_nodes() const {
 }
 
 bool Gateway::all_lift_veils() const {
-  constexpr node::ClusterVersion kVeiledIdsVersion = 12;
   return node_ != nullptr && std::ranges::all_of(node_->peers(), [](const auto& peer) {
-           return peer.second.state == "left" || peer.second.version >= kVeiledIdsVersion;
+           return peer.second.state == "left" || peer.second.version >= node::kVeiledIdsVersion;
          });
 }
 

@@ -21,8 +21,8 @@ struct RefusalNote {
   base::Tokens cost;
   Reason reason = Reason::kNone;  // kNone: there was no refusal
   bool shadow = false;
-  std::uint32_t by =
-      0;  // a hash of the limit that refused, if it was for another part of the request
+  // A hash of the limit that refused, if it was for another part of the request.
+  std::uint32_t by = 0;
 };
 
 class LastRefusals {

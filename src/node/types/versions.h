@@ -96,5 +96,7 @@ constexpr ClusterVersion kCeilingsVersion = 12;
 constexpr ClusterVersion kQueuesVersion = 12;
 // Voters probe their links, and tell which are late.
 constexpr ClusterVersion kLinksVersion = 12;
+// Any node settles a reservation by the veiled id that a restricted user gets.
+constexpr ClusterVersion kVeiledIdsVersion = 12;
 
 }  // namespace brigade::node
