@@ -42,6 +42,7 @@ class PaidService(http.server.ThreadingHTTPServer):
         self.address = f"{HOST}:{self.server_port}"
         self.customers = {f"sk_{name}": name for name in customers}
         self.served: list[str] = []
+        self.told: set[str | None] = set()  # in X-Customer
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def ledger(self) -> collections.Counter[str]:
@@ -58,6 +59,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         customer = self.server.customers.get(self.headers["X-Api-Key"], "")
         if self.path != "/auth":
             self.server.served.append(customer)
+            self.server.told.update(self.headers.get_all("X-Customer", [None]))
         self.send_response(200 if customer else 401)
         self.send_header("X-Customer", customer)
         self.send_header("X-Tokens", "1")

@@ -65,4 +65,5 @@ def test_proxy(page, node, tmp_path, name):
     service = PaidService([name])
     with paid_proxy(name, Site(tmp_path, service, [address] * 3, origin=page.run("origin"), own_timeouts=False)) as port:
         check(page, port, node, limit, name, wait_header)
+    assert service.told == {name} or name == "envoy"
     service.shutdown()
