@@ -198,7 +198,13 @@ struct ReplyFilter {
     status.cluster_id = {};  // the seed of the key hash follows from it
     // The load of members and the length of logs follow the traffic of all limits and keys.
     for (node::MemberView& member : status.members) {
-      member.load = {};
+      // Without these, `status` would call the cluster healthy while requests get no decision.
+      const node::LoadReport& all = member.load;
+      member.load = {.sync_ms = all.slow_disk ? all.sync_ms : 0,
+                     .slow_disk = all.slow_disk,
+                     .slow_loop = all.slow_loop,
+                     .slow_network = all.slow_network,
+                     .undecided = all.undecided};
     }
     status.breakers.reset();
     for (node::ShardView& shard : status.shards) {

@@ -143,6 +143,14 @@ TEST_CASE("a status is the same for a user of some keys, whatever the other keys
   }
 }
 
+TEST_CASE("a user of some keys sees that a member gives no decisions") {
+  node::StatusView status;
+  status.members.emplace_back().load = {.undecided = true, .unknown_limits = true};
+  const auto seen = std::get<node::StatusView>(seen_by(europe(), status));
+  CHECK(seen.members.front().load.undecided);
+  CHECK(!seen.members.front().load.unknown_limits);
+}
+
 TEST_CASE("an explanation has no refusal, controller or reason that may be another key's") {
   node::Explanation whole{.limit = "jobs", .as_of_ms = 9, .view = node::LimitView()};
   whole.view->spec.per_key = true;
