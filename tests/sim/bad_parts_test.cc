@@ -193,7 +193,7 @@ TEST_CASE("the votes of two stopped nodes move, so that a third may crash; those
   Cluster cluster(5);
   const auto stop = [&](std::size_t machine) {
     cluster.world.stop(machine);
-    cluster.pass(5);
+    cluster.pass(3);
     for (std::size_t i = 0; i < 5; ++i) {
       cluster.world.at_node(i, [&](node::Node& node, Instant now) {
         node::MemberInfo gone = node.peers().at(cluster.world.machine(machine).id);
@@ -202,11 +202,15 @@ TEST_CASE("the votes of two stopped nodes move, so that a third may crash; those
         node.seen(gone, now);
       });
     }
-    cluster.pass(20);
   };
   stop(4);
-  CHECK(cluster.voters().size() == 5);
+  SUBCASE("long after each other") {
+    cluster.pass(22);
+    CHECK(cluster.voters().size() == 5);
+  }
+  SUBCASE("the first is replaced before the second has been silent long enough") {}
   stop(3);
+  cluster.pass(22);
   CHECK(cluster.voters() == Machines{0, 1, 2});
 }
 

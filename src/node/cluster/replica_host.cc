@@ -295,7 +295,7 @@ Eligibility ReplicaHost::eligibility(const MemberInfo& peer, Instant now) const 
     return Eligibility::kKept;
   }
   // A rolling restart stops one node at a time.
-  const bool scales_down = peer.state == "left" && missed_since_.size() > 1;
+  const bool scales_down = peer.state == "left" && several_missed_at_ >= missed->second;
   const bool is_replaced = scales_down || newcomer_at_ >= missed->second - kMissedWithin;
   const bool over = now.slow - missed->second >= node_.config.replace_after ||
                     (node_.config.newcomers_replace && is_replaced);
@@ -357,6 +357,7 @@ std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Inst
     }
   }
   std::erase_if(missed_since_, [&](const auto& one) { return !placed.contains(one.first); });
+  several_missed_at_ = missed_since_.size() > 1 ? now.slow : several_missed_at_;
   std::erase_if(newcomers_, [&](NodeId id) { return !node_.members.peers().contains(id); });
   return all;
 }

@@ -101,6 +101,8 @@ class ReplicaHost {
   std::map<NodeId, TimePoint> missed_since_;  // with replicas, but not live; slow line
   std::set<NodeId> newcomers_;                // members that were seen without replicas
   TimePoint newcomer_at_ = TimePoint::min();  // when the last one first was
+  // The last time. One of them may be replaced before the others have been missed long enough.
+  TimePoint several_missed_at_ = TimePoint::min();
   TimePoint next_placement_{};
   TimePoint next_balance_{};
   TimePoint next_removal_probe_{};
