@@ -12,6 +12,7 @@
 namespace brigade::cli {
 namespace {
 
+constexpr double kHearsOthersWithinS = 3;
 constexpr const char* kForLostShards =
     "Their limits and keys get no decision. Start the missing nodes, or repair the network.\n"
     "If their disks are gone, `brigade recover --all` says what a recovery would lose.";
@@ -21,7 +22,7 @@ constexpr const char* kForDead =
     "Start it again. If it is gone for good, add a node and run `brigade remove NAME`.";
 constexpr const char* kForReplaced = "Run `brigade remove NAME`: it removes only the dead one.";
 constexpr const char* kForSilent = "If this lasts, check its process, its log and the network.";
-constexpr const char* kForLackingLimits = "Ask another node, or this one in a few seconds.";
+constexpr const char* kForStartingNode = "Ask another node, or this one in a few seconds.";
 constexpr const char* kForDraining =
     "Stop it, or put it back with `brigade drain --undo --node ADDRESS`.";
 
@@ -183,6 +184,10 @@ std::string verdict_text(const json& status) {
     }
   }
   const ShardCensus census = census_of(shards, alive);
+  if (census.lost > 0 && number_at(at(status, "node"), "uptime_s") < kHearsOthersWithinS) {
+    return std::string("starting: this node has not heard from enough others yet\n    ") +
+           kForStartingNode + '\n';
+  }
   const auto of_shards = [&shards](std::size_t count) {
     return std::to_string(count) + " of " + std::to_string(shards.size()) + " shards";
   };
@@ -202,7 +207,7 @@ std::string verdict_text(const json& status) {
     findings.add("an election is under way in " + of_shards(census.electing), kForElections);
   }
   if (flag_at(status, "limits_incomplete")) {
-    findings.add(lacks_limits_text(text_at(at(status, "node"), "name")), kForLackingLimits);
+    findings.add(lacks_limits_text(text_at(at(status, "node"), "name")), kForStartingNode);
   }
   // Gossip takes some seconds to miss a node.
   const auto silent = std::ranges::count_if(census.behind, [&census](const std::string& name) {

@@ -84,8 +84,10 @@ void Node::admin(AdminRequest request, Ticket ticket, Instant now) {
     return AnyOf<Request, PutOverride, AddCredit, ReadBackup, RestoreBackup, ListUsage>;
   };
   if (wall_clock_.awaited && std::visit(is_dated, request)) {
-    return outbox_.answer(
-        AdminAnswer{.ticket = ticket, .reply = Refusal::unavailable(kNoAgreedTime)});
+    return outbox_.answer(AdminAnswer{
+        .ticket = ticket,
+        .reply = Refusal::unavailable(std::string(kNoAgreedTime) +
+                                      ": ask another node, or this one in a few seconds")});
   }
   admin_.begin(std::move(request), ticket, now);
 }

@@ -89,6 +89,8 @@ TEST_CASE("a shard without a leader fails only if no majority can elect one") {
   CHECK(has(text, "\n  no leader and no majority in 1 of 2 shards\n"));
   CHECK(has(text, "`brigade recover --all`"));
   CHECK(has(text, "\n  n2 does not answer, or has not caught up\n  n3 does not answer"));
+  status["node"]["uptime_s"] = 0.2;
+  CHECK(verdict_text(status).starts_with("starting: "));
 }
 
 TEST_CASE("each trouble of a living node has its own remedy") {
