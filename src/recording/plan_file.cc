@@ -66,6 +66,11 @@ bool is_doubtful_key(std::string_view key) {
   return key.starts_with('\'') || base::trim_blanks(key) != key || base::escaped(key) != key;
 }
 
+// `usage --csv` writes the key +49 as '+49, so that no spreadsheet runs it.
+bool is_guarded_formula(std::string_view key) {
+  return key.starts_with('\'') && key.find_first_of("=+-@") == 1;
+}
+
 // pandas and R write whole numbers so if their column has an empty cell.
 bool has_needless_decimals(std::string_view key) {
   return key.size() > 2 && key.ends_with(".0") &&
@@ -331,6 +336,10 @@ class PlanReader {
     if (cell(kEncodedKey).empty() && is_spreadsheets_doing(key)) {
       return "key: a spreadsheet has put " + excerpt(key) +
              " in its place: format the column as text, and export it again";
+    }
+    if (cell(kEncodedKey).empty() && is_guarded_formula(key)) {
+      return "key: an export has put an apostrophe before " + excerpt(key.substr(1)) +
+             ": remove it, or give the key in encoded_key";
     }
     if (!cell(kEncodedKey).empty() && likeness_of_cell(cell(kKey), key) == Likeness::kNone) {
       return "key is " + excerpt(cell(kKey)) + ", but encoded_key is " + excerpt(key) +

@@ -57,6 +57,7 @@ TEST_CASE("a mistake in a file of plans has its line and its cause") {
   fails("key,plan\na,gold\n\"b,gold\nc,gold\n", "f:3: a quote does not end");
   fails("key,plan,encoded_key\na,gold,%4\n", "f:2: encoded_key: expected %XX");
   fails("key,plan\n1e+05,gold\n", "f:2: key: a spreadsheet has put");
+  fails("key,plan\n\"'+49\",gold\n", "f:2: key: an export has put an apostrophe before '+49'");
 }
 
 // "same", "warning" or "error".
