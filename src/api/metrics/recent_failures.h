@@ -31,7 +31,7 @@ class RecentFailures {
   // Anybody can send one, so it must not make the other failures look rare.
   void count_wrong_token() { ++seconds_.front().wrong_tokens; }
 
-  // Call once a second.
+  // Call once a second. Reads `queue_ms`.
   void report(node::LoadReport& load) {
     Counts sum;
     for (const Counts& one : seconds_) {
@@ -39,6 +39,12 @@ class RecentFailures {
              .undecided = sum.undecided + one.undecided,
              .unknown = sum.unknown + one.unknown,
              .wrong_tokens = sum.wrong_tokens + one.wrong_tokens};
+    }
+    if (load.queue_ms >= kPauseMs) {  // clients gave up requests that it had not read yet
+      const double share = (load.queue_ms - kClientsWaitMs) / (1000.0 * kSeconds);
+      const auto given_up = static_cast<std::uint64_t>(share * static_cast<double>(sum.all));
+      seconds_.front().undecided += given_up;
+      sum.undecided += given_up;
     }
     const auto are_many = [&](std::uint64_t count) {
       return count >= kLeast && 100 * count > sum.all;
@@ -54,6 +60,9 @@ class RecentFailures {
  private:
   static constexpr std::uint64_t kLeast = 3;  // fewer may be a slip of the hand
   static constexpr std::size_t kNameMax = 64;
+  static constexpr std::size_t kSeconds = 5;
+  static constexpr double kPauseMs = 250;
+  static constexpr double kClientsWaitMs = 80;  // by default
 
   // A client chose the name, and operators read it.
   static std::string harmless(std::string name) {
@@ -68,7 +77,7 @@ class RecentFailures {
     std::uint64_t wrong_tokens = 0;
   };
 
-  std::array<Counts, 5> seconds_{};
+  std::array<Counts, kSeconds> seconds_{};
   std::string unknown_;  // the latest name that no limit has
 };
 

@@ -47,6 +47,27 @@ std::vector<SampledFamily> tokens_of(std::size_t limits) {
   return {family};
 }
 
+TEST_CASE("a pause of a node with clients counts as requests without a decision, for 5 s") {
+  RecentFailures failures;
+  const auto after_second = [&](int requests, double queue_ms) {
+    for (int i = 0; i < requests; ++i) {
+      failures.count("api", {.verdict = Verdict::kAdmitted});
+    }
+    node::LoadReport load;
+    load.queue_ms = queue_ms;
+    failures.report(load);
+    return load.undecided;
+  };
+  CHECK_FALSE(after_second(1, 500));
+  for (int second = 0; second < 5; ++second) {
+    CHECK_FALSE(after_second(30, 60));
+  }
+  CHECK(after_second(30, 500));
+  for (int second = 1; second < 6; ++second) {
+    CHECK(after_second(30, 0) == (second < 5));
+  }
+}
+
 TEST_CASE("decisions are counted by limit, result and source") {
   const std::string text = busy().text({});
   CHECK(
