@@ -47,7 +47,7 @@ bool take_sign(std::string_view& text) {
 }
 
 // Without the marks between its thousands. Nullopt: it has others.
-std::optional<std::string> ungrouped(std::string whole) {
+std::optional<std::string> ungrouped(const std::string& whole) {
   for (const std::string_view mark : {",", ".", " ", "'", "\xC2\xA0", "\xE2\x80\xAF"}) {
     std::string digits = whole;
     for (std::size_t after = 3; digits.size() > after + mark.size(); after += 3) {

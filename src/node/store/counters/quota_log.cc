@@ -145,8 +145,8 @@ std::optional<Settled> QuotaLog::settle(const StrictSettle& settle, const Ledger
     return std::nullopt;
   }
   bucket::Counter counter = CounterConversion(strict_, shard_).counter_to_change(*table, id.key);
-  const Settled told = strict_.reservations().settle(
-      settle.id, settle.actual, shard_.catalog.declared(id.limit)->spec, counter);
+  Settled told = strict_.reservations().settle(settle.id, settle.actual,
+                                               shard_.catalog.declared(id.limit)->spec, counter);
   shard_.counters.count(id.limit, id.key, counter, {}, shard_.wall_ms);
   return told;
 }
