@@ -53,7 +53,9 @@ class Gateway final : public api::DecisionService {
   void deliver(const std::vector<node::SettleAnswer>& answers);
   // The latency of all protocols together since the last call.
   [[nodiscard]] api::DecisionMetrics::RequestTime take_p99() { return metrics_.take_p99(); }
-  void report_failures(node::LoadReport& load) { metrics_.failures().report(load); }
+  void report_failures(node::LoadReport& load, std::uint64_t as_leader) {
+    metrics_.failures().report(load, as_leader);
+  }
   // Metrics tell of the limits that are declared now, and of no other.
   void follow_limits();
   // Makes the next scrape render the metrics anew.

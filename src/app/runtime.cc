@@ -501,7 +501,7 @@ void Runtime::publish(base::Instant now) {
                           .overloaded = client_listeners_.intake().take_overloaded(),
                           .server = server_of(load),
                           .users = users_ ? users_->hash() : 0};
-  gateway_.report_failures(report);
+  gateway_.report_failures(report, node_->decided());
   node_->loaded(report, now);
   if (facts_.members_expected != node_->members_expected()) {
     remember_members();

@@ -31,18 +31,23 @@ class RecentFailures {
   // Anybody can send one, so it must not make the other failures look rare.
   void count_wrong_token() { ++seconds_.front().wrong_tokens; }
 
-  // Call once a second. Reads `queue_ms`.
-  void report(node::LoadReport& load) {
+  // Call once a second. Reads `queue_ms`. `as_leader`: all that the node has decided as one, also
+  // for the clients of other nodes.
+  void report(node::LoadReport& load, std::uint64_t as_leader) {
+    seconds_.front().as_leader = as_leader - std::min(as_leader, as_leader_);
+    as_leader_ = as_leader;
     Counts sum;
     for (const Counts& one : seconds_) {
       sum = {.all = sum.all + one.all,
+             .as_leader = sum.as_leader + one.as_leader,
              .undecided = sum.undecided + one.undecided,
              .unknown = sum.unknown + one.unknown,
              .wrong_tokens = sum.wrong_tokens + one.wrong_tokens};
     }
     if (load.queue_ms >= kPauseMs) {  // clients gave up requests that it had not read yet
       const double share = (load.queue_ms - kClientsWaitMs) / (1000.0 * kSeconds);
-      const auto given_up = static_cast<std::uint64_t>(share * static_cast<double>(sum.all));
+      const auto asked = static_cast<double>(std::max(sum.all, sum.as_leader));
+      const auto given_up = static_cast<std::uint64_t>(share * asked);
       seconds_.front().undecided += given_up;
       sum.undecided += given_up;
     }
@@ -72,12 +77,14 @@ class RecentFailures {
 
   struct Counts {
     std::uint64_t all = 0;
+    std::uint64_t as_leader = 0;
     std::uint64_t undecided = 0;
     std::uint64_t unknown = 0;
     std::uint64_t wrong_tokens = 0;
   };
 
   std::array<Counts, kSeconds> seconds_{};
+  std::uint64_t as_leader_ = 0;
   std::string unknown_;  // the latest name that no limit has
 };
 

@@ -48,14 +48,21 @@ std::vector<SampledFamily> tokens_of(std::size_t limits) {
 }
 
 TEST_CASE("a pause of a node with clients counts as requests without a decision, for 5 s") {
+  bool are_own = true;
+  SUBCASE("its own clients") {}
+  SUBCASE("those of other nodes") {
+    are_own = false;
+  }
   RecentFailures failures;
-  const auto after_second = [&](int requests, double queue_ms) {
-    for (int i = 0; i < requests; ++i) {
+  std::uint64_t as_leader = 0;
+  const auto after_second = [&](unsigned requests, double queue_ms) {
+    as_leader += are_own ? 0 : requests;
+    for (unsigned i = 0; are_own && i < requests; ++i) {
       failures.count("api", {.verdict = Verdict::kAdmitted});
     }
     node::LoadReport load;
     load.queue_ms = queue_ms;
-    failures.report(load);
+    failures.report(load, as_leader);
     return load.undecided;
   };
   CHECK_FALSE(after_second(1, 500));
