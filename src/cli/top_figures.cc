@@ -194,6 +194,9 @@ json top_figures(const json& before, const json& now, const json& history) {
     figures["idle_limits"] = total - asked;
     figures["unlisted_limits"] = asked - shown;
   }
+  if (const json& up = at(at(now, "node"), "uptime_s"); up.is_number() && up < 3600) {
+    figures["idle_since_start"] = true;  // its history is shorter than an hour
+  }
   if (flag_at(now, "limits_incomplete")) {
     figures["limits_incomplete"] = true;
   }

@@ -373,7 +373,8 @@ std::string left_out_text(const json& figures, std::size_t below) {
     add(std::to_string(unlisted) + " less busy not listed");
   }
   if (const auto idle = static_cast<long long>(number_at(figures, "idle_limits"))) {
-    add(amount_of(idle, "limit", "limits") + " had no requests in the last hour");
+    add(amount_of(idle, "limit", "limits") + " had no requests " +
+        (flag_at(figures, "idle_since_start") ? "since this node started" : "in the last hour"));
   }
   if (const auto older = texts_at(at(figures, "throttle"), "uncounted"); !older.empty()) {
     add(printable("CL.THROTTLE is not counted on " + joined(older) + " (older program)"));

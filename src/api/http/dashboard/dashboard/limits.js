@@ -124,10 +124,10 @@ export class LimitList {
     };
     update(this.#notes, ...open.flatMap((name) => status.missing?.has(name) ? [element('p', 'alarm', ...prose(`${name}: ${status.missing.get(name)}`))] : []),
         status.limits_incomplete ? note('This node does not know all limits yet.') :
-        found.length ? '' : emptyNote(search.trim(), known, status.limits_total));
+        found.length ? '' : emptyNote(search.trim(), known, status));
     place(by('limits'), [this.#notes, ...boxes(found, total)]);
     this.#fold.hidden = idleTotal <= 0;
-    update(by('idle-count'), `${count(idleTotal, 'limit', 'limits')} had no requests in the last hour`);
+    update(by('idle-count'), `${count(idleTotal, 'limit', 'limits')} had no requests ${knownTime(status)}`);
     place(by('idle-limits'), this.#fold.open ? boxes(idle, idleTotal) : []);
     this.#lines = lines;
     if (lines.has(this.#reveal)) {
@@ -137,11 +137,16 @@ export class LimitList {
   }
 }
 
-/** @param {string} search @param {boolean} known Whether the search has been answered. @param {number} declared */
-function emptyNote(search, known, declared) {
+/** The time that the node's history covers. @param {Status} status */
+function knownTime({node}) {
+  return node.uptime_s < 3600 ? 'since this node started' : 'in the last hour';
+}
+
+/** @param {string} search @param {boolean} known Whether the search has been answered. @param {Status} status */
+function emptyNote(search, known, status) {
   if (search) {
     return known ? note('No limit has this in its name. ', link(fragment({key: search}), `Look up the key ${search}`)) : note('Searching.');
   }
-  return declared ? note('No limit had requests in the last hour.') :
+  return status.limits_total ? note(`No limit had requests ${knownTime(status)}.`) :
       note('No limit is declared. ', element('code', '', 'brigade limit apply FILE'), ' declares some.');
 }
