@@ -28,7 +28,7 @@ def test_after_a_restart_of_all_a_node_tells_what_it_lacks_and_names_the_absent(
         for node in (late, second, first):
             node.end(signal.SIGKILL)
         first.start()
-        until(lambda: first.run("status")[0] == 0, "it answers")
+        until(lambda: "\nfailing: " in first.run("status")[1], "it has given the others time to answer")
         for words in (["status"], ["status", "--all"], ["top", "--once"]):
             said = first.cli(*words)
             assert LACKS in said and "no limit" not in said and "late is gone" in said and "n2 is gone" in said
