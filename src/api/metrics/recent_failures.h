@@ -44,7 +44,7 @@ class RecentFailures {
              .unknown = sum.unknown + one.unknown,
              .wrong_tokens = sum.wrong_tokens + one.wrong_tokens};
     }
-    if (load.queue_ms >= kPauseMs) {  // clients gave up requests that it had not read yet
+    if (load.queue_ms > kClientsWaitMs) {  // clients gave up requests that it had not read yet
       const double share = (load.queue_ms - kClientsWaitMs) / (1000.0 * kSeconds);
       const auto asked = static_cast<double>(std::max(sum.all, sum.as_leader));
       const auto given_up = static_cast<std::uint64_t>(share * asked);
@@ -66,7 +66,6 @@ class RecentFailures {
   static constexpr std::uint64_t kLeast = 3;  // fewer may be a slip of the hand
   static constexpr std::size_t kNameMax = 64;
   static constexpr std::size_t kSeconds = 5;
-  static constexpr double kPauseMs = 250;
   static constexpr double kClientsWaitMs = 80;  // by default
 
   // A client chose the name, and operators read it.

@@ -73,6 +73,7 @@ TEST_CASE("a pause of a node with clients counts as requests without a decision,
   for (int second = 1; second < 6; ++second) {
     CHECK(after_second(30, 0) == (second < 5));
   }
+  CHECK(after_second(30, 200));
 }
 
 TEST_CASE("decisions are counted by limit, result and source") {
