@@ -19,6 +19,7 @@ const (
 	claimed   = time.Second      // in which the caller may hold a call that was just let in, or take it back
 	repeated  = time.Second      // after which a command that failed is sent again
 	noQuota   = time.Second      // for so long, the answer `no_quota` stands for later calls, too
+	waitsMax  = 3                // responses of a serverless function that one job may hold up
 	bytesMax  = 32 << 20
 	jobBytes  = 512 // besides a key and an id
 	reporting = "BRIGADE.USED"
@@ -54,6 +55,7 @@ type job struct {
 	size       int
 	isUnderWay bool
 	copies     int   // that may have arrived
+	waits      int   // responses that it has held up
 	rejectedBy *node // it may be out of date
 
 	command []string
@@ -235,6 +237,32 @@ func (b *backlog) endAll(now time.Time) {
 			b.end(name, "", Ignore, now)
 		}
 	}
+}
+
+// urgent returns those that a response should wait for: their calls have ended, and few responses have waited for them.
+func (b *backlog) urgent() (found []*job) {
+	for at := b.order.Front(); at != nil; at = at.Next() {
+		if j := at.Value.(*job); j.waits < waitsMax && (j.claimedUntil.IsZero() || j.copies > 0) {
+			j.waits++
+			found = append(found, j)
+		}
+	}
+	return found
+}
+
+// hurry makes them due, and returns whether any is left. Unless it awaits late answers, they count as lost.
+func (b *backlog) hurry(jobs []*job, now time.Time, awaits bool) (isLeft bool) {
+	for _, j := range jobs {
+		if b.find(j.name) == nil || b.words(j, now) == nil {
+			continue
+		}
+		if isLeft = true; j.attempt == nil || j.attempt.answer != nil {
+			j.due = now
+		} else if !awaits {
+			b.hear(j.attempt, silence{sent: true}, now)
+		}
+	}
+	return isLeft
 }
 
 // due also forgets those that are needless or too old.

@@ -3,6 +3,7 @@ package brigade
 import (
 	"context"
 	"log"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,7 +15,8 @@ const (
 	answering      = 5 * time.Second        // for a batch
 	pauseMin       = 100 * time.Millisecond // between batches; it doubles while none gets through
 	pauseMax       = 2 * time.Second
-	draining       = 3 * time.Second // that closing may take
+	draining       = 3 * time.Second      // that closing may take
+	polling        = 5 * time.Millisecond // between looks at what a flush waits for
 	saidAgainAfter = time.Minute
 	refusedToOpen  = -1
 )
@@ -76,13 +78,46 @@ func (c *courier) drain() {
 	}
 }
 
-func (c *courier) work(ends time.Time, drains bool) {
-	nodes, at, failures, refusals, pause := c.client.nodes, 0, 0, 0, pauseMin
-	for i, n := range nodes {
-		if best := nodes[at]; n.failed().Before(best.failed()) || n.failed().Equal(best.failed()) && !best.takesNames() {
-			at = i
+// Flush is for a middleware whose process may be frozen: it tries to deliver the backlog, for Timeout at most.
+func (c *Client) Flush() {
+	c.courier.flush(c.Timeout())
+}
+
+// flush offers what has ended to each node once. Late answers get half of the time.
+func (c *courier) flush(span time.Duration) {
+	var urgent, jobs []*job
+	c.change(func(b *backlog, _ time.Time) { urgent = b.urgent() })
+	ends, nodes := time.Now().Add(span), c.bestFirst()
+	for left := span; len(nodes) > 0 && left > 0; left = time.Until(ends) {
+		isLeft := false
+		c.change(func(b *backlog, now time.Time) {
+			isLeft, jobs = b.hurry(urgent, now, left > span/2), b.due(now, batchMax)
+		})
+		if !isLeft {
+			return
+		}
+		if len(nodes) > 1 {
+			left /= 2
+		}
+		if len(jobs) == 0 {
+			time.Sleep(polling)
+		} else if c.deliver(nodes[0], jobs, left, ends) < len(jobs) {
+			nodes = nodes[1:]
 		}
 	}
+}
+
+func (c *courier) bestFirst() []*node {
+	nodes := append([]*node{}, c.client.nodes...)
+	sort.SliceStable(nodes, func(i, j int) bool {
+		one, other := nodes[i].failed(), nodes[j].failed()
+		return one.Before(other) || one.Equal(other) && nodes[i].takesNames() && !nodes[j].takesNames()
+	})
+	return nodes
+}
+
+func (c *courier) work(ends time.Time, drains bool) {
+	nodes, at, failures, refusals, pause := c.bestFirst(), 0, 0, 0, pauseMin
 	for time.Now().Before(ends) {
 		var jobs []*job
 		if !c.change(func(b *backlog, now time.Time) { jobs = b.due(now, batchMax) }) {

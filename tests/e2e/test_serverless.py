@@ -2,8 +2,10 @@
 
 import asyncio
 import contextlib
+import itertools
 import pathlib
 import signal
+import subprocess
 import threading
 from collections.abc import AsyncIterator, Iterator
 
@@ -12,8 +14,8 @@ from audit_functions import ADAPTERS, Instance
 from faulty_relay import Relays
 from frameworks import INSTALLED, REASON
 from held_service import would_admit
-from nodes import PATIENCE, Node, until
-from test_billing_shops import ENVIRONMENT, KEYS, billed, exchange, folder, node, open_shop
+from nodes import HOST, PATIENCE, Node, free_ports, until
+from test_billing_shops import ENVIRONMENT, HERE, KEYS, billed, exchange, folder, node, open_shop
 
 __all__ = ["folder", "node"]  # fixtures
 
@@ -23,13 +25,14 @@ LIMITS = """limits:
 """
 ROUTE = "/paid-reserved/running"
 SLOW = 0.3  # seconds that a settlement takes: far more than the default timeout
+SILENCE_MS = 3000  # a timeout in half of which a busy machine delivers a report
 
 
 @contextlib.contextmanager
-def slow_settlements(relays: Relays) -> Iterator[None]:
-    """Those that are still held at the end stay so."""
-    relays.settles.clear()
-    timer = threading.Timer(SLOW, relays.settles.set)
+def slowly(passes: threading.Event) -> Iterator[None]:
+    """Commands that are still held at the end stay so."""
+    passes.clear()
+    timer = threading.Timer(SLOW, passes.set)
     timer.start()
     yield
     timer.cancel()
@@ -44,10 +47,76 @@ def test_in_lambda_a_response_ends_after_its_settlements(folder: pathlib.Path, n
     with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as shop:
         for path, status, used in (("/nosuch", 404, 0), ("/answer?status=200&used=30", 200, 30), ("/sized", 200, 100)):
             key, before = next(KEYS), settled(shop[1])
-            with slow_settlements(shop[1]):
+            with slowly(shop[1].settles):
                 _, reply, text = exchange(shop, "GET", path, {"X-Api-Key": key})
             assert settled(shop[1]) >= before + 2 and reply.status == status and (text == "paid") == (status == 200), path
             until(lambda key=key, used=used: billed(node, "shop-used", key) == used and would_admit(node, "shop-busy", key), "it is settled")
+
+
+def test_in_lambda_a_handler_cannot_complete_its_response(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
+    """/early flushes its response, and in a servlet closes its stream, or with `text` its writer."""
+    with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as shop:
+        for (method, status), more in itertools.product((("GET", 200), ("GET", 204), ("GET", 304), ("HEAD", 200)), ("", "&text=1")):
+            before, has_body = settled(shop[1]), (method, status) == ("GET", 200)
+            with slowly(shop[1].settles):
+                _, reply, text = exchange(shop, method, f"/early?status={status}{more}", {"X-Api-Key": next(KEYS)})
+            assert settled(shop[1]) >= before + (1 if method == "HEAD" else 2), (method, status, more)  # a HEAD takes no slot
+            assert (reply.status, text) == (status, "paid" * has_body)
+
+
+def test_nor_can_it_over_http2(node: Node, shared_nodes: list[Node]) -> None:
+    """Node then sends headers as soon as they are written."""
+    if not INSTALLED["node"]:
+        pytest.skip(REASON)
+    (port,) = free_ports(1)
+    curl = ["curl", "--silent", "--include", "--http2-prior-knowledge", "--max-time", str(PATIENCE), "--header"]
+    with contextlib.closing(Relays([shared_nodes[0].redis])) as relays, subprocess.Popen(
+            ["node", HERE / "shop.js", "fastify", str(port), relays.addresses[0], str(int(1000 * PATIENCE))],
+            env={**ENVIRONMENT, "ONLY": "", "HTTP2": "yes", "AWS_LAMBDA_FUNCTION_NAME": "shop"}) as shop:
+        def get(path: str, *flags: str) -> str:
+            command = [*curl, f"X-Api-Key: {next(KEYS)}", *flags, f"{HOST}:{port}{path}"]
+            return subprocess.run(command, capture_output=True, text=True, check=False).stdout
+
+        try:
+            until(lambda: get("/health"), "it is up")
+            for status, flags in ((200, []), (204, []), (304, []), (200, ["--head"])):
+                before = settled(relays)
+                with slowly(relays.settles):
+                    text = get(f"/early?status={status}", *flags)
+                assert settled(relays) >= before + (1 if flags else 2) and text.startswith(f"HTTP/2 {status}") and "x-early: yes" in text
+                assert text.endswith("paid") == (status == 200 and not flags)
+        finally:
+            shop.kill()
+
+
+def test_in_lambda_a_response_ends_after_the_pending_reports(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
+    def is_reported(key: str) -> bool:
+        reports = b"".join(one.command for one in shop[1].exchanges if b"BRIGADE.USED" in one.command and key.encode() in one.command)
+        return b"shop-used" in reports and b"shop-fixed" in reports
+
+    with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as shop:
+        for fault in ("dropped", "lost", "down"):
+            key = next(KEYS)
+            if fault == "down":  # nobody can take the report, so the next request delivers it
+                shop[1].is_down = True
+                assert exchange(shop, "GET", "/answer?status=200&used=30", {"X-Api-Key": key})[1].status == 200
+                shop[1].is_down = False
+            else:
+                shop[1].arm(fault)
+            with slowly(shop[1].reports):
+                _, reply, text = exchange(shop, "GET", "/answer?status=200&used=30", {"X-Api-Key": next(KEYS) if fault == "down" else key})
+            assert (reply.status, text) == (200, "paid") and is_reported(key), fault
+            until(lambda key=key: billed(node, "shop-used", key) == 30 and would_admit(node, "shop-busy", key), "it is billed")
+
+
+def test_in_lambda_a_report_does_not_wait_for_a_silent_node(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
+    """The node has decided, and its answer never comes. Another one takes the report, and frees the slot."""
+    with open_shop(folder, shared_nodes, SILENCE_MS, AWS_LAMBDA_FUNCTION_NAME="shop") as shop:
+        key, fault = next(KEYS), shop[1].arm("frozen late")
+        assert exchange(shop, "GET", "/answer?status=200&used=30", {"X-Api-Key": key})[1].status == 200
+        shop[1].is_down = True  # as good as frozen
+        until(lambda: billed(node, "shop-used", key) == 30 and would_admit(node, "shop-busy", key), "it is billed")
+        fault.release()
 
 
 @pytest.fixture
@@ -86,7 +155,7 @@ def test_an_adapter_returns_after_the_settlements(relays: Relays, shared_nodes: 
         async with function(adapter, relays) as instance:
             while True:
                 key, before = next(KEYS), settled(relays)
-                with slow_settlements(relays):
+                with slowly(relays.settles):
                     result = await instance.invoke("GET", target(key, words))
                 assert result["statusCode"] == 200
                 if "ratelimit" in result["headers"]:
@@ -106,6 +175,20 @@ def test_a_stream_that_fails_is_settled(relays: Relays, shared_nodes: list[Node]
             await asyncio.to_thread(until, lambda: billed(shared_nodes[0], "paid", key) == 6, "it is settled")
 
     asyncio.run(fail(next(KEYS)))
+
+
+@pytest.mark.parametrize("adapter", ADAPTERS)
+def test_an_adapter_returns_after_the_report_of_an_undecided_call(relays: Relays, shared_nodes: list[Node], adapter: str,
+                                                                  monkeypatch: pytest.MonkeyPatch) -> None:
+    async def last_call(key: str) -> None:
+        async with function(adapter, relays) as instance:
+            relays.arm("lost")
+            with slowly(relays.reports):
+                assert "ratelimit" not in (await instance.invoke("GET", target(key)))["headers"]
+
+    monkeypatch.setenv("TIMEOUT_MS", str(int(1000 * PATIENCE)))
+    asyncio.run(last_call(key := next(KEYS)))
+    until(lambda: billed(shared_nodes[0], "paid", key) == 2 and would_admit(shared_nodes[0], "running", key), "it is billed")
 
 
 def test_mangum_keeps_the_reports_of_undecided_calls_for_later_requests(relays: Relays, shared_nodes: list[Node]) -> None:

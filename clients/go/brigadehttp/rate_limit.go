@@ -189,6 +189,11 @@ func (g *gate) decide(parts []brigade.Part, next http.Handler, w http.ResponseWr
 			w.Header().Add(name, value)
 		}
 	}
+	if g.Serverless && decisions.Admitted && !decisions.Decided {
+		defer g.client.Flush() // its own report comes when it ends
+	} else if g.Serverless {
+		g.client.Flush()
+	}
 	switch {
 	case !decisions.Admitted:
 		g.refuse(w, r, decisions)

@@ -13,7 +13,7 @@ import (
 // serve runs the handler, and ends its request when the handler returns or panics.
 func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http.Handler, w http.ResponseWriter, r *http.Request) {
 	costs := &usedCosts{}
-	response, returned := &watchedResponse{ResponseWriter: w, dropsLength: g.Serverless && r.Method != http.MethodHead}, false
+	response, returned := &watchedResponse{ResponseWriter: w, staysOpen: g.Serverless, isHead: r.Method == http.MethodHead}, false
 	inner := costs.with(r)
 	defer func() {
 		r.MultipartForm = inner.MultipartForm // the server deletes the files of its own request
@@ -59,13 +59,19 @@ func outcomeOf(ctx context.Context, client *brigade.Client, status int, returned
 // watchedResponse notes the status.
 type watchedResponse struct {
 	http.ResponseWriter
-	status      int  // 0: none yet
-	dropsLength bool // with Content-Length, the last byte would complete the response before it is settled
+	status int // 0: none yet
+	// Only the middleware's return may complete the response. With Content-Length its last byte would, and without a body its headers.
+	staysOpen bool
+	isHead    bool
+}
+
+func (w *watchedResponse) holdsHeaders() bool {
+	return w.staysOpen && (w.isHead || w.status == http.StatusNoContent || w.status == http.StatusNotModified)
 }
 
 func (w *watchedResponse) note(status int) {
 	if w.status == 0 {
-		if w.status = status; w.dropsLength {
+		if w.status = status; w.staysOpen && !w.isHead {
 			w.Header().Del("Content-Length")
 		}
 	}
@@ -86,6 +92,9 @@ func (w *watchedResponse) Write(bytes []byte) (int, error) {
 // ReadFrom keeps sendfile working.
 func (w *watchedResponse) ReadFrom(source io.Reader) (int64, error) {
 	w.note(http.StatusOK)
+	if w.holdsHeaders() { // the server's own ReadFrom flushes
+		return io.Copy(struct{ io.Writer }{w.ResponseWriter}, source)
+	}
 	return io.Copy(w.ResponseWriter, source)
 }
 
@@ -95,6 +104,10 @@ func (w *watchedResponse) Flush() {
 
 // FlushError does what http.ResponseController does, which Go 1.19 lacks. That would stop at this writer's Flush.
 func (w *watchedResponse) FlushError() error {
+	if w.holdsHeaders() {
+		w.note(http.StatusOK)
+		return nil
+	}
 	for inner := w.ResponseWriter; ; {
 		switch writer := inner.(type) {
 		case interface{ FlushError() error }:

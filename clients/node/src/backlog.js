@@ -15,6 +15,7 @@ const AWAITED_MS = 2000; // for which a report waits for the late answer, which 
 const CLAIMED_MS = 1000; // in which the caller may hold a call that was just let in, or take it back
 const REPEATED_MS = 1000; // after which a command that failed is sent again
 const NO_QUOTA_MS = 1000; // for which the answer `no_quota` stands for later calls, too
+const WAITS_MAX = 3; // responses of a serverless function that one job may hold up
 const BYTES_MAX = 32 << 20;
 const JOB_BYTES = 512; // besides a key and an id
 
@@ -52,6 +53,7 @@ class Job {
   isUnclaimed = false; // a call that was let in, but that the program may drop or ask for again
   due = 0; // infinite while it is under way
   copies = 0; // that may have arrived
+  waits = 0; // responses that it has held up
   rejectedBy = ''; // the address of a node that may be out of date
 
   /**
@@ -243,6 +245,30 @@ class Backlog {
       if (job.isUnclaimed) this.#remove(job);
       else this.end(job.name, undefined, 'ignore', now);
     }
+  }
+
+  // Those that a response should wait for: their calls have ended, and few responses have waited for them.
+  urgent() {
+    return [...this.#jobs.values()]
+      .filter((job) => !(job instanceof Call && job.claimedUntil > 0 && job.copies === 0) && job.waits++ < WAITS_MAX);
+  }
+
+  /**
+   * Makes them due, and returns whether any is left.
+   * @param {Job[]} jobs
+   * @param {number} now
+   * @param {boolean} awaits otherwise late answers count as lost
+   */
+  hurry(jobs, now, awaits) {
+    const left = jobs.filter((job) => this.#jobs.has(job.name) && this.#words(job, now).length > 0);
+    for (const job of left) {
+      if (job instanceof Call && job.attempt.answer === undefined) {
+        if (!awaits) this.hear(job.attempt, new Silence(true, false), now);
+      } else if (job.due < Infinity) {
+        job.due = now;
+      }
+    }
+    return left.length > 0;
   }
 
   /**

@@ -99,5 +99,6 @@ export class Client {
   begin(limit: string, decision: Decision, begun?: number): ((outcome: Outcome, cost?: number) => Promise<void>) | undefined;
   undecided(): Decision;
   undecidedAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[]): Decisions;
+  flush(): Promise<void>;
   close(): Promise<void>;
 }

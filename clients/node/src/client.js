@@ -211,6 +211,11 @@ class Client {
     return undecidedAll(this.undecided(), calls);
   }
 
+  // For a middleware whose process may be frozen: tries to deliver the backlog, for `timeoutMs` at most. Never rejects.
+  flush() {
+    return this.#courier.flush(this.timeoutMs);
+  }
+
   // Resolves when the backlog is empty, or after a few seconds.
   async close() {
     if (this.#charges.size > 0) await Promise.allSettled(this.#charges);

@@ -14,6 +14,7 @@ const ANSWERING_MS = 5000; // for a batch
 const PAUSE_MS = 100; // between batches; it doubles while none gets through
 const PAUSE_MAX_MS = 2000;
 const DRAINING_MS = 3000; // that closing may take
+const POLLING_MS = 5; // between looks at what a flush waits for
 const REFUSED = -1;
 
 /** @type {Set<Courier>} */
@@ -62,6 +63,24 @@ class Courier {
     for (const connection of this.#connections) connection.close();
   }
 
+  /**
+   * For a process that may be frozen: offers what has ended to each node once. Late answers get half of the time.
+   * @param {number} ms
+   */
+  async flush(ms) {
+    const [ends, nodes, urgent] = [performance.now() + ms, this.#bestFirst(), this.#backlog.urgent()];
+    for (let left = ms; nodes.length > 0 && left > 0; left = ends - performance.now()) {
+      if (!this.change((backlog, now) => backlog.hurry(urgent, now, left > ms / 2))) return;
+      const jobs = this.change((backlog, now) => backlog.due(now, BATCH));
+      if (jobs.length === 0) await sleep(POLLING_MS);
+      else if (await this.#deliver(nodes[0], jobs, left / Math.min(2, nodes.length), ends) < jobs.length) nodes.shift();
+    }
+  }
+
+  #bestFirst() {
+    return [...this.#client.nodes].sort((a, b) => a.failedUntil - b.failedUntil || a.unnamedUntil - b.unnamedUntil);
+  }
+
   async #run() {
     if (working.add(this).size === 1) process.on('beforeExit', drainAll);
     await undefined; // the client may be about to note which node has failed
@@ -72,7 +91,7 @@ class Courier {
   /** @param {number} ends only a drain keeps the program alive between batches */
   async #work(ends) {
     const {nodes} = this.#client;
-    let [node] = [...nodes].sort((a, b) => a.failedUntil - b.failedUntil || a.unnamedUntil - b.unnamedUntil);
+    let [node] = this.#bestFirst();
     let pause = PAUSE_MS;
     let failures = 0;
     let refusals = 0;

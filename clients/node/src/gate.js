@@ -7,7 +7,7 @@ const {Freeing} = require('./freeing');
 const {forbidsKey, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
 const {Preflights, isPreflight} = require('./preflights');
-const {watchResponse} = require('./responses');
+const {isMadeUp, watchResponse} = require('./responses');
 const {RareWarning, Warnings} = require('./warnings');
 
 /**
@@ -124,6 +124,8 @@ class Gate {
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
     const asked = performance.now();
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
+    const isLetIn = decisions.admitted && !decisions.decided; // its own report comes when it ends
+    if (!isLetIn && (this.#serverless || isMadeUp(raw.req))) await this.#client.flush?.();
     for (const {limit, key} of wanted) if (key === '-') this.#warnIfQuota(limit, decisions.headers?.['RateLimit-Policy']);
     const isBusy = !decisions.admitted && decisions.reason === BUSY; // this server is full, not the visitor's quota
     const headers = this.#headers && !isBusy ? {...decisions.headers} : {};
@@ -141,7 +143,8 @@ class Gate {
           await settlement;
         },
       }));
-      watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses, serverless: this.#serverless}, watchers);
+      const flush = () => isLetIn && this.#client.flush?.();
+      watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses, serverless: this.#serverless, flush}, watchers);
     }
     return {headers};
   }

@@ -11,12 +11,12 @@ const SENT = ['headersSent', 'writableEnded'];
  * Calls each `end` once. A handler goes on after its visitor has left, so its request ends only when it answers. Some handlers
  * notice the visitor's leaving and never answer: their request ends after `graceMs`. A stream that was piped never ends
  * either, so once an answer has begun, only a limit that `needsCost` waits. A `serverless` process may be frozen once it has
- * answered, so its response ends only after each `end` has resolved.
+ * answered, so its response ends only after each `end` has resolved, and then `flush`.
  * @param {import('node:http').ServerResponse} res
- * @param {{graceMs: number, overloaded: number[], serverless: boolean}} settings
+ * @param {{graceMs: number, overloaded: number[], serverless: boolean, flush: () => unknown}} settings
  * @param {{end: import('./calls').End, needsCost: boolean}[]} watchers
  */
-function watchResponse(res, {graceMs, overloaded, serverless}, watchers) {
+function watchResponse(res, {graceMs, overloaded, serverless, flush}, watchers) {
   const open = new Set(watchers);
   /** @type {NodeJS.Timeout | undefined} */
   let grace;
@@ -28,11 +28,12 @@ function watchResponse(res, {graceMs, overloaded, serverless}, watchers) {
 
   /** @type {any} */
   const socket = res.req.socket;
-  const isAdapted = !(socket instanceof Socket) && res.req.httpVersionMajor !== 2; // an adapter has made up the request
+  const isAdapted = isMadeUp(res.req);
+  if (serverless && !isAdapted) keepOpen(res);
   if (serverless || isAdapted) {
-    holdEnd(res, (isAnswered) => endOnce(isAnswered ? outcomeOfStatus(res.statusCode, false, overloaded) : 'ignore'));
+    const release = res.req.httpVersionMajor === 2 ? holdHeaders(res) : undefined;
+    holdEnd(res, (isAnswered) => endOnce(isAnswered ? outcomeOfStatus(res.statusCode, false, overloaded) : 'ignore').then(flush).then(release));
   }
-  if (serverless && !isAdapted && res.req.method !== 'HEAD') dropLength(res);
   if (isAdapted) { // Express gives up on an answer that has begun by closing the socket
     const {destroy} = socket;
     socket.destroy = (/** @type {unknown} */ error) => {
@@ -64,6 +65,14 @@ function watchResponse(res, {graceMs, overloaded, serverless}, watchers) {
 }
 
 /**
+ * Whether an adapter has made up the request.
+ * @param {import('node:http').IncomingMessage | undefined} request
+ */
+function isMadeUp(request) {
+  return request !== undefined && !(request.socket instanceof Socket) && request.httpVersionMajor !== 2;
+}
+
+/**
  * Holds back the end of the response until `settle` has resolved.
  * @param {any} res a ServerResponse
  * @param {(isAnswered: boolean) => Promise<unknown>} settle
@@ -88,17 +97,47 @@ function holdEnd(res, settle) {
 }
 
 /**
- * With Content-Length, the last byte would complete the response before it is settled.
+ * Lets only its end complete the response. With Content-Length its last byte would, and without a body its headers.
  * @param {any} res a ServerResponse
  */
-function dropLength(res) {
-  const {writeHead} = res;
+function keepOpen(res) {
+  const {writeHead, flushHeaders} = res;
   const without = (/** @type {any} */ part) => (part && typeof part === 'object' && !Array.isArray(part)
     ? Object.fromEntries(Object.entries(part).filter(([name]) => name.toLowerCase() !== 'content-length')) : part);
   res.writeHead = (/** @type {unknown[]} */ ...parts) => {
+    if (res.req.method === 'HEAD') return writeHead.apply(res, parts);
     res.removeHeader('Content-Length');
     return writeHead.apply(res, parts.map(without));
   };
+  res.flushHeaders = () => hasBody(res) && flushHeaders.call(res);
 }
 
-module.exports = {watchResponse};
+/**
+ * HTTP/2 sends headers as soon as they are written. This holds back those without a body, until the returned function is called.
+ * @param {any} res an Http2ServerResponse
+ */
+function holdHeaders(res) {
+  const {writeHead, write} = res;
+  let holds = true;
+  res.writeHead = (/** @type {any[]} */ ...parts) => {
+    if (!holds || hasBody(res, parts[0])) return writeHead.apply(res, parts);
+    const headers = parts.find((part) => typeof part === 'object') ?? {};
+    const pairs = Array.isArray(headers) ? headers : Object.entries(headers);
+    const flat = Array.isArray(pairs[0]) ? pairs.flat() : pairs;
+    for (let i = 0; i < flat.length; i += 2) res.setHeader(flat[i], flat[i + 1]);
+    return Object.assign(res, {statusCode: parts[0]});
+  };
+  res.write = (/** @type {any[]} */ ...parts) => {
+    if (hasBody(res)) return write.apply(res, parts);
+    if (typeof parts.at(-1) === 'function') setImmediate(parts.at(-1));
+    return true;
+  };
+  return () => { holds = false; };
+}
+
+/** @param {import('node:http').ServerResponse} res */
+function hasBody(res, status = res.statusCode) {
+  return res.req.method !== 'HEAD' && status !== 204 && status !== 304;
+}
+
+module.exports = {isMadeUp, watchResponse};

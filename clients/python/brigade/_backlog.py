@@ -18,6 +18,7 @@ AWAITED = 2.0  # seconds for which a report waits for the late answer, which may
 CLAIMED = 1.0  # seconds in which the caller may hold a call that was just let in, or take it back
 REPEATED = 1.0  # seconds after which a command that failed is sent again
 NO_QUOTA = 1.0  # seconds for which the answer `no_quota` stands for later calls, too
+WAITS_MAX = 3  # responses of a serverless function that one job may hold up
 BYTES_MAX = 32 << 20
 JOB_BYTES = 512  # besides a key and an id
 UNSENT = Failure("UNAVAILABLE")
@@ -47,6 +48,7 @@ class Job:
     copies: int = 0  # that may have arrived
     rejected_by: object = None  # a node that may be out of date
     is_unclaimed: bool = False  # a call that was let in, but that the program may drop or ask for again
+    waits: int = 0  # responses that it has held up
 
     def words(self, _now: float) -> list[object]:
         """Empty if there is nothing to tell."""
@@ -69,6 +71,9 @@ class _Call(Job):
 
     def claim(self) -> None:
         self.is_unclaimed, self._attempt.is_claimed = False, True
+
+    def unanswered(self) -> Attempt | None:
+        return self._attempt if self._attempt.answer is None else None
 
     def give_back(self) -> list[object]:
         """The command that frees what an unclaimed call holds. If it is claimed after all, it is one that no node has got."""
@@ -170,6 +175,25 @@ class Backlog:
                 self._remove(job)
             else:
                 self.end(job.name, None, "ignore", now)
+
+    def urgent(self) -> list[Job]:
+        """Those that a response should wait for: their calls have ended, and few responses have waited for them."""
+        jobs = [job for job in self._jobs.values()
+                if job.waits < WAITS_MAX and not (isinstance(job, _Call) and job.claimed_until and not job.copies)]
+        for job in jobs:
+            job.waits += 1
+        return jobs
+
+    def hurry(self, jobs: Sequence[Job], now: float, *, awaits: bool) -> bool:
+        """Makes them due, and returns whether any is left. Unless it `awaits` late answers, they count as lost."""
+        left = [job for job in jobs if job.name in self._jobs and self._words(job, now)]
+        for job in left:
+            if isinstance(job, _Call) and (attempt := job.unanswered()):
+                if not awaits:
+                    self.hear(attempt, Silence(sent=True, closed=False), now)
+            elif job.due < math.inf:
+                job.due = now
+        return bool(left)
 
     def due(self, now: float, most: int) -> list[Job]:
         """Also forgets those that are needless or too old."""

@@ -1,5 +1,6 @@
 """What Client and AsyncClient share: the commands, which node is asked next, what its answer means. No socket."""
 
+import asyncio
 import contextlib
 import dataclasses
 import functools
@@ -241,6 +242,14 @@ class BaseClient:
 
     def _backlog(self):
         return self._own_courier().backlog()
+
+    def _flush(self):
+        """Blocks for the timeout at most."""
+        self._own_courier().flush(self._timeout)
+
+    async def _flush_async(self):
+        if not self._own_courier().is_idle():
+            await asyncio.to_thread(self._flush)
 
     def _begin_call(self, decision):
         with self._backlog() as backlog:

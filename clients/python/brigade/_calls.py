@@ -94,13 +94,20 @@ def is_serverless(calls: Sequence[Call]) -> bool:
     return any(call._is_serverless for call in calls)
 
 
+def must_flush(calls: Sequence[Call]) -> set[Any]:
+    """The clients that will have the report of an undecided call when these have ended, and may then be frozen."""
+    return {call._client for call in calls if call._is_serverless and not call._ended and getattr(call.decision, "call", None)}
+
+
 def end_calls(calls: Sequence[Call], error: BaseException | None = None) -> None:
     """Ends the calls of one request. They block its response for the client's timeout at most, unless they are serverless."""
-    begun = time.monotonic()
+    begun, clients = time.monotonic(), must_flush(calls)
     for call in calls:
         call._announce_end()
     for call in calls:
         call.end(error, since=None if call._is_serverless else begun)
+    for client in clients:
+        client._flush()
 
 
 class _Scope:

@@ -21,6 +21,7 @@ GREETING = 1.0  # seconds for a node to answer a PING
 ANSWERING = 5.0  # seconds for a batch
 PAUSE, PAUSE_MAX = 0.1, 2.0  # seconds between batches; it doubles while none gets through
 DRAINING = 3.0  # seconds that closing may take
+POLLING = 0.005  # seconds between looks at what a flush waits for
 REFUSED = -1
 
 _working: set["Courier"] = set()
@@ -66,6 +67,21 @@ class Courier:
         self._work((begun or time.monotonic()) + DRAINING, PAUSE)
         with self.backlog(closing=True) as backlog:
             backlog.drop_all(time.monotonic())
+
+    def flush(self, seconds: float) -> None:
+        """For a process that may be frozen: offers what has ended to each node once. Late answers get half of the time."""
+        ends, nodes = time.monotonic() + seconds, sorted(self._nodes, key=lambda node: (node.failed_until, node.unnamed_until))
+        with self.backlog() as backlog:
+            urgent = backlog.urgent()
+        while nodes and (left := ends - time.monotonic()) > 0:
+            with self.backlog() as backlog:
+                if not backlog.hurry(urgent, time.monotonic(), awaits=left > seconds / 2):
+                    return
+                jobs = backlog.due(time.monotonic(), BATCH)
+            if not jobs:
+                time.sleep(POLLING)
+            elif self._deliver(nodes[0], jobs, left / min(2, len(nodes)), ends) < len(jobs):
+                nodes.pop(0)
 
     def _run(self) -> None:
         try:

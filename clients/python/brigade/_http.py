@@ -100,6 +100,8 @@ class HttpLimit:
                     value = self._rejected(error)
             elif value is _Pause:
                 time.sleep(PAUSE)
+            elif value is _Flush:
+                self.client._flush()
             elif is_pending(value):
                 value = wait_for(value)
 
@@ -118,6 +120,8 @@ class HttpLimit:
                     value = self._rejected(error)
             elif value is _Pause:
                 await asyncio.sleep(PAUSE)
+            elif value is _Flush:
+                await self.client._flush_async()
             elif is_pending(value):
                 value = await value
 
@@ -143,6 +147,8 @@ class HttpLimit:
         decisions = (yield from self._decide_patiently(wanted)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
         if len(wanted) > 1 and isinstance(decisions, _Rejected) and isinstance(self.client, BaseClient):
             decisions = self.client._let_in(Decision(decided=False, admitted=True), wanted)  # the other limits still count it
+        if self._serverless and issubclass(type(self.client), BaseClient) and (decisions.decided or not decisions.admitted):
+            yield _Flush  # a request that is let in undecided does so when it ends
         for one in wanted:
             if one["key"] == b"-" and one["limit"] not in self._warned:
                 self._warn_if_quota(one["limit"], str(decisions.headers.get("RateLimit-Policy")))  # it may be a mock's
@@ -235,6 +241,10 @@ class _Acquire(functools.partial):
 
 class _Pause:
     """Stands for a sleep of PAUSE."""
+
+
+class _Flush:
+    """Stands for the delivery of the client's backlog."""
 
 
 class _Rejected(Decisions):

@@ -53,8 +53,9 @@ class RateLimit(HttpLimit):
             raise
         for name, value in verdict.headers.items():
             response.headers[name] = value
-        if verdict.calls and response.streaming:
-            if self._serverless and request.method != "HEAD":  # its last byte must not complete it
+        headers_complete_it = request.method == "HEAD" or response.status_code in (204, 304)
+        if verdict.calls and response.streaming and not (self._serverless and headers_complete_it):
+            if self._serverless:  # its last byte must not complete it
                 del response.headers["Content-Length"]
             _end_at_close(response, verdict.calls)
             _end_at_close(request, verdict.calls)  # Django closes it with the response that it finally sends

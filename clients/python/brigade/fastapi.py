@@ -12,6 +12,7 @@ import time
 
 from ._base import BaseClient
 from ._asgi_preflights import defer
+from ._calls import must_flush
 from ._exemptions import is_preflight
 from ._http import HttpLimit
 from ._outcomes import BUSY
@@ -89,6 +90,7 @@ class RateLimit(HttpLimit):
         import anyio
         from starlette.requests import ClientDisconnect
         has_begun, began, receiving, unread = False, time.monotonic(), 0, []
+        unflushed = must_flush(calls)
 
         def tell(name, value):
             for call in calls:
@@ -102,6 +104,8 @@ class RateLimit(HttpLimit):
             end()
             for call in calls:
                 await call.ended()
+            while unflushed:
+                await unflushed.pop()._flush_async()
 
         async def watched_receive():
             nonlocal receiving

@@ -8,7 +8,7 @@ const {Client} = require('../../../clients/node/src/client');
 
 const [framework, port, nodes, ...routes] = process.argv.slice(2);
 const {rateLimit} = require(`../../../clients/node/src/${framework}`);
-const client = new Client(nodes);
+const client = new Client(nodes, {timeoutMs: Number(process.env.TIMEOUT_MS) || undefined});
 const app = require(framework)();
 
 function limited(route) {

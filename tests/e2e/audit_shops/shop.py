@@ -9,7 +9,8 @@ import time
 from brigade import AsyncClient, Client, Limit
 
 framework, port, nodes, *routes = sys.argv[1:]
-client = (AsyncClient if framework == "fastapi" else Client)(nodes)
+patience = {"timeout_ms": int(os.environ["TIMEOUT_MS"])} if "TIMEOUT_MS" in os.environ else {}
+client = (AsyncClient if framework == "fastapi" else Client)(nodes, **patience)
 told = {}
 urlpatterns = []
 

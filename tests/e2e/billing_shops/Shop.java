@@ -81,6 +81,16 @@ public final class Shop extends HttpServlet {
             response.setContentLength(4);
             response.getWriter().write("paid");
             response.flushBuffer();
+        } else if (request.getRequestURI().equals("/early")) {
+            response.setStatus(Integer.parseInt(request.getParameter("status")));
+            if (request.getParameter("text") == null) {
+                response.getOutputStream().print("paid");
+                response.flushBuffer();
+                response.getOutputStream().close();
+            } else {
+                response.getWriter().append("paid").flush();
+                response.getWriter().close();
+            }
         } else if (request.getRequestURI().startsWith("/chosen/")) {
             System.err.println("ran " + request.getRequestURI());
             String body = Objects.toString(request.getParameter("body"), "");

@@ -30,6 +30,13 @@ func sized(w http.ResponseWriter, _ *http.Request) {
 	w.(http.Flusher).Flush()
 }
 
+func early(w http.ResponseWriter, r *http.Request) {
+	status, _ := strconv.Atoi(r.FormValue("status"))
+	w.WriteHeader(status)
+	io.WriteString(w, "paid")
+	w.(http.Flusher).Flush()
+}
+
 func chosen(w http.ResponseWriter, r *http.Request) {
 	log.Print("ran ", r.URL.Path)
 	brigadehttp.SetUsed(r, "shop-used", 0)
@@ -87,6 +94,7 @@ func main() {
 	http.HandleFunc("/chosen/", chosen)
 	http.HandleFunc("/cors/paid", cors)
 	http.HandleFunc("/sized", sized)
+	http.HandleFunc("/early", early)
 	http.HandleFunc("/piped", piped)
 	http.HandleFunc("/stream", stream)
 	http.HandleFunc("/failing-stream", stream)

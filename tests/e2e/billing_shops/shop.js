@@ -13,7 +13,7 @@ const limits = [{name: 'shop-used', key, cost: 100, used: (request) => request.u
 const limited = rateLimit({client: new Client(nodes, {timeoutMs: Number(timeoutMs)}), skip: ['/health', '/static/**'], graceMs: 600_000,
   refusal: (request, {reason}) => request.headers['x-own-refusal'] && `own ${reason}`,
   ...(process.env.ONLY ? {limit: process.env.ONLY} : {limits})});
-const app = require(framework)();
+const app = require(framework)({http2: Boolean(process.env.HTTP2)});
 if (framework === 'fastify') app.addHook('onRequest', limited);
 else app.use(limited);
 
@@ -25,6 +25,12 @@ app.get('/answer', (request, reply) => {
 app.get('/sized', (request, reply) => {
   const raw = framework === 'fastify' ? reply.hijack().raw : reply;
   raw.writeHead(200, {'Content-Length': 4}).write('paid', () => raw.end());
+});
+
+app.get('/early', (request, reply) => {
+  const raw = framework === 'fastify' ? reply.hijack().raw : reply;
+  raw.writeHead(Number(request.query.status), {'X-Early': 'yes'}).flushHeaders();
+  raw.write('pa', () => raw.end('id'));
 });
 
 function chosen(request, reply) {

@@ -122,6 +122,10 @@ public final class AsyncClient implements AutoCloseable {
         return new Running(cluster, limit, decision);
     }
 
+    void flush() {
+        cluster.courier().flush(cluster.options().timeoutMs() * Background.MILLISECOND);
+    }
+
     public Decision undecided() {
         return cluster.undecided();
     }

@@ -98,6 +98,26 @@ final class Backlog {
         jobs.values().forEach(job -> job.end(null, Outcome.IGNORE, now));
     }
 
+    /** Those that a response should wait for. */
+    List<Job> urgent() {
+        return jobs.values().stream().filter(Job::holdsUpResponse).toList();
+    }
+
+    /** Makes them due, and returns whether any is left. Unless it awaits late answers, they count as lost. */
+    boolean hurry(List<Job> urgent, long now, boolean awaits) {
+        List<Job> left = urgent.stream().filter(job -> jobs.get(job.name()) == job && !words(job, now).isEmpty()).toList();
+        for (Job job : left) {
+            if (job.unanswered() != null) {
+                if (!awaits) {
+                    hear(job.unanswered(), new Silence(true, false), now);
+                }
+            } else if (!job.isUnderWay()) {
+                job.schedule(now);
+            }
+        }
+        return !left.isEmpty();
+    }
+
     /** Also forgets those that are needless or too old. */
     List<Job> due(long now, int most) {
         List<Job> found = new ArrayList<>();

@@ -108,6 +108,11 @@ public final class Client implements AutoCloseable {
         return direct.begin(limit, decision);
     }
 
+    /** For a middleware whose process may be frozen: tries to deliver the backlog, for the timeout at most. */
+    public void flush() {
+        direct.flush();
+    }
+
     /** Counts and returns the answer for when no node decides. */
     public Decision undecided() {
         return direct.undecided();

@@ -3,7 +3,7 @@ package brigade;
 import static brigade.Background.SECOND;
 import static brigade.Background.now;
 
-import java.util.Collections;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,6 +22,7 @@ final class Courier {
     private static final long PAUSE = SECOND / 10; // between batches; it doubles while none gets through
     private static final long PAUSE_MAX = 2 * SECOND;
     private static final long DRAINING = 3 * SECOND; // that closing may take
+    private static final long POLLING = SECOND / 200; // between looks at what a flush waits for
     private static final int REFUSED = -1;
 
     private final List<Node> nodes;
@@ -74,6 +75,31 @@ final class Courier {
         });
     }
 
+    /** For a process that may be frozen: offers what has ended to each node once. Late answers get half of the time. */
+    void flush(long span) {
+        long ends = now() + span;
+        List<Node> untried = bestFirst();
+        List<Job> urgent = with(false, Backlog::urgent);
+        for (long left = span; !untried.isEmpty() && left > 0; left = ends - now()) {
+            boolean awaits = left > span / 2;
+            if (!with(false, lent -> lent.hurry(urgent, now(), awaits))) {
+                return;
+            }
+            List<Job> jobs = with(false, lent -> lent.due(now(), BATCH));
+            if (jobs.isEmpty()) {
+                LockSupport.parkNanos(POLLING);
+            } else if (deliver(untried.get(0), jobs, left / Math.min(2, untried.size()), ends) < jobs.size()) {
+                untried.remove(0);
+            }
+        }
+    }
+
+    private List<Node> bestFirst() {
+        List<Node> sorted = new ArrayList<>(nodes);
+        sorted.sort(Comparator.comparingLong(Node::failedUntil).thenComparing(one -> !one.takesNames()));
+        return sorted;
+    }
+
     private void run() {
         Thread hook = new Thread(this::beforeExit);
         unlessEnding(() -> Runtime.getRuntime().addShutdownHook(hook));
@@ -102,7 +128,7 @@ final class Courier {
     }
 
     private void work(long ends, long pauseMax) {
-        Node node = Collections.min(nodes, Comparator.comparingLong(Node::failedUntil).thenComparing(one -> !one.takesNames()));
+        Node node = bestFirst().get(0);
         long pause = PAUSE;
         long failures = 0;
         long refusals = 0;

@@ -19,6 +19,7 @@ final class Job {
     // For so long, the caller may hold a call that was just let in, or take it back.
     static final long CLAIMED = SECOND;
     private static final long UNDER_WAY = Long.MAX_VALUE;
+    private static final int WAITS_MAX = 3; // responses of a serverless function that one job may hold up
     private static final int BYTES = 512; // besides a key and an id
 
     private final String name;
@@ -36,6 +37,7 @@ final class Job {
     private Outcome outcome = Outcome.IGNORE;
     private long due;
     private int copies; // that may have arrived
+    private int waits; // responses that it has held up
     private Node rejectedBy; // it may be out of date
 
     Job(List<String> command, long now) {
@@ -148,6 +150,16 @@ final class Job {
             outcome = how;
             schedule(now);
         }
+    }
+
+    /** Whether one more response should wait for it: its call has ended, and few responses have waited for it. */
+    boolean holdsUpResponse() {
+        return (claimedUntil == 0 || copies > 0) && waits++ < WAITS_MAX;
+    }
+
+    /** Null unless the answer to its acquire may still come. */
+    Attempt unanswered() {
+        return attempt != null && attempt.answer() == null ? attempt : null;
     }
 
     void leave() {

@@ -1,6 +1,6 @@
 package brigade.servlet;
 
-import brigade.Options;
+import brigade.Client;
 import brigade.Outcome;
 import brigade.Request;
 import brigade.Running;
@@ -28,7 +28,7 @@ final class Ending implements AsyncListener {
     private static final Executor IN_A_SECOND = CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
 
     private final List<Map.Entry<Request, Running>> limits;
-    private final Options options;
+    private final Client client;
     private final Freeing freeing;
     private final boolean serverless;
     private final HttpServletResponse response;
@@ -38,10 +38,10 @@ final class Ending implements AsyncListener {
     private volatile Outcome failure;
     private volatile AsyncContext context;
 
-    private Ending(List<Map.Entry<Request, Running>> limits, Options options, Freeing freeing, boolean serverless,
+    private Ending(List<Map.Entry<Request, Running>> limits, Client client, Freeing freeing, boolean serverless,
             HttpServletResponse response, Ending outer) {
         this.limits = limits;
-        this.options = options;
+        this.client = client;
         this.freeing = freeing;
         this.serverless = serverless;
         this.response = response;
@@ -49,8 +49,8 @@ final class Ending implements AsyncListener {
     }
 
     static Ending attach(HttpServletRequest request, HttpServletResponse response, List<Map.Entry<Request, Running>> limits,
-            Options options, Freeing freeing, boolean serverless) {
-        Ending ending = new Ending(limits, options, freeing, serverless, response, (Ending) request.getAttribute(ATTRIBUTE));
+            Client client, Freeing freeing, boolean serverless) {
+        Ending ending = new Ending(limits, client, freeing, serverless, response, (Ending) request.getAttribute(ATTRIBUTE));
         request.setAttribute(ATTRIBUTE, ending);
         return ending;
     }
@@ -121,7 +121,7 @@ final class Ending implements AsyncListener {
         if (ended.getAndSet(true)) {
             return;
         }
-        Outcome outcome = failure != null ? failure : options.outcomeOf(status);
+        Outcome outcome = failure != null ? failure : client.options().outcomeOf(status);
         boolean isFree = status >= HttpServletResponse.SC_MULTIPLE_CHOICES && status < HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
         List<CompletableFuture<?>> settlements = new ArrayList<>();
         for (Map.Entry<Request, Running> one : limits) {
@@ -136,6 +136,9 @@ final class Ending implements AsyncListener {
         }
         if (serverless) {
             settlements.forEach(CompletableFuture::join);
+            if (limits.stream().anyMatch(one -> !one.getValue().decision().decided())) {
+                client.flush();
+            }
         }
     }
 

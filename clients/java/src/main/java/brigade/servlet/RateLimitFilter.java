@@ -130,6 +130,9 @@ public final class RateLimitFilter implements Filter {
         long begun = System.nanoTime();
         Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(requests);
         requests.stream().filter(one -> one.key().equals(Limit.NO_KEY)).forEach(one -> warnIfQuota(one.limit(), decisions));
+        if (serverless && (decisions.decided() || !decisions.admitted())) { // a request that is let in undecided does so when it ends
+            client.flush();
+        }
         if (headers && !SERVER_BUSY.equals(decisions.reason())) {
             decisions.headers().forEach(response::addHeader);
         }
@@ -145,12 +148,12 @@ public final class RateLimitFilter implements Filter {
         if (decisions.results().stream().allMatch(one -> "local".equals(one.source()))) {
             running.forEach(one -> one.getValue().backdate(Duration.ofNanos(System.nanoTime() - begun)));
         }
-        Ending ending = Ending.attach(request, response, running, client.options(), freeing, serverless);
+        Ending ending = Ending.attach(request, response, running, client, freeing, serverless);
         boolean endsLater = false;
         try {
             if (exempt.isEmpty()) {
-                boolean mustSettleFirst = serverless && running.stream().anyMatch(one -> one.getValue().decision().reservation() != null);
-                chain.doFilter(request, mustSettleFirst && !request.getMethod().equals("HEAD") ? new Unsized(response) : response);
+                boolean mustSettleFirst = serverless && decisions.results().stream().anyMatch(one -> one.reservation() != null || !one.decided());
+                chain.doFilter(request, mustSettleFirst ? new KeptOpen(response, request.getMethod().equals("HEAD")) : response);
             } else if (!preflights.tryOut(request, response, chain, () -> charge(exempt, request))) {
                 guard(exempt, false, request, response, chain);
             }
