@@ -67,6 +67,13 @@ base::Result<net::HostPort> first_to_answer(std::vector<net::HostPort> nodes,
   return base::Error{"no node of --node or BRIGADE_NODE answers: " + problems};
 }
 
+// A node may have an old users file, or may not yet have heard of a new limit. It has then done
+// nothing, so another one can be asked.
+bool may_be_outdated(const ApiCall& call, const HttpReply& reply) {
+  return reply.status == 401 ||
+         (call.may_be_refused && (reply.status == 403 || reply.status == 404));
+}
+
 base::Result<double> read_amount(const std::string& text) {
   constexpr std::string_view kWhat = "a number of tokens from 0 to 1e12";
   auto value = base::parse_number(text, kWhat);
@@ -217,7 +224,17 @@ int run(const NodeFlags& flags, const ApiCall& call, base::Duration longer) {
   ClientRequest ask = call.ask;
   ask.token = access->token;
   ask.trust = access->trust;
-  const auto reply = http_request(access->address, ask, patience);
+  auto reply = http_request(access->address, ask, patience);
+  std::vector<net::HostPort> others = named_nodes(flags.node).value();
+  std::erase(others, access->address);
+  while (reply && may_be_outdated(call, *reply)) {
+    const auto next = first_to_answer(others, access->trust);
+    if (!next) {
+      break;
+    }
+    std::erase(others, *next);
+    reply = http_request(*next, ask, patience);
+  }
   if (!reply) {
     const Outcome outcome = failed(reply.error().message);
     return call.complains ? tell(outcome) : outcome.exit_code;

@@ -100,3 +100,14 @@ def test_the_backlog_goes_on_to_a_node_that_takes_it(client: Driver, nodes: list
         relays.unreachable = set()
         until(lambda: left(nodes[1], "bill", key) == BURST - COST, "the call is billed")
     assert client.do("counts")["unsettled"] == 0
+
+
+@pytest.mark.parametrize("user", [*AT_THE_FIRST, "unknown to the first"])
+def test_the_command_line_asks_the_next_node_too(nodes: list[Node], stand_ins: dict[str, str], tmp_path: pathlib.Path, user: str) -> None:
+    (tmp_path / "token").write_text(token_of(user))
+    key = next(KEYS)
+    words = ("acquire", "bill", "--key", key, "--cost", str(COST), "--token-file", str(tmp_path / "token"), "--node")
+    alone, beside_a_dead_one = (nodes[0].run(*words, listed) for listed in (nodes[0].http, f"{nodes[0].http},{stand_ins['dead']}"))
+    assert alone[0] == 2 and beside_a_dead_one == alone
+    assert nodes[0].run(*words, f"{nodes[0].http},{stand_ins['dead']},{nodes[1].http},{nodes[2].http}")[0] == 0
+    assert left(nodes[1], "bill", key) == BURST - COST
