@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cmath>
 #include <cstddef>
+#include <initializer_list>
 #include <optional>
 #include <set>
 
@@ -102,6 +103,73 @@ std::vector<Decimal> decimals_in(std::string_view text) {
   return all;
 }
 
+// Removes the first of these signs that stands at either end, and returns it.
+std::string_view take_mark(std::string_view& text, std::initializer_list<std::string_view> marks) {
+  for (const std::string_view mark : marks) {
+    if (text.starts_with(mark) || text.ends_with(mark)) {
+      text = base::trim_blanks(
+          text.substr(text.starts_with(mark) ? mark.size() : 0, text.size() - mark.size()));
+      return mark;
+    }
+  }
+  return {};
+}
+
+// A number as a cell's format shows it: $12, 5%, 1 1/2, or (12) and 12- for -12.
+struct Amount {
+  std::string_view unit;
+  std::vector<Decimal> values;
+};
+
+// "1 1/2" as "1.5". Any other text stays.
+std::string without_fraction(std::string_view text) {
+  constexpr std::size_t kSizeMax = 12;
+  const std::size_t blank = text.find(' ');
+  const std::size_t slash = text.find('/');
+  if (text.size() > kSizeMax || slash == std::string_view::npos || blank > slash) {
+    return std::string(text);
+  }
+  const auto whole = [&](std::size_t begin, std::size_t end) {
+    const auto value = base::parse_whole(text.substr(begin, end - begin), 0, INT32_MAX);
+    return value ? static_cast<double>(*value) : std::nan("");
+  };
+  std::array<char, 32> written{};
+  std::to_chars(written.data(), &written.back(),
+                whole(0, blank) + whole(blank + 1, slash) / whole(slash + 1, text.size()));
+  return written.data();
+}
+
+Amount amount_in(std::string_view text) {
+  const bool has_brackets = text.starts_with('(') && text.ends_with(')');
+  text = has_brackets ? text.substr(1, text.size() - 2) : text;
+  const bool negative = take_mark(text, {"-", "+"}) == "-" || has_brackets;
+  // The signs of the euro, the pound and the yen.
+  const std::string_view unit = take_mark(text, {"%", "$", "\xE2\x82\xAC", "\xC2\xA3", "\xC2\xA5"});
+  Amount amount{.unit = unit, .values = decimals_in(without_fraction(text))};
+  for (Decimal& one : amount.values) {
+    one.negative = one.negative != negative;
+    one.point -= unit == "%" ? 2 : 0;
+  }
+  return amount;
+}
+
+// Whether `cell` has the value of `key` in another format, or as a floating-point number has it:
+// 0.0049999999999999999999 for 0.5%.
+bool has_same_amount(std::string_view cell, std::string_view key) {
+  const Amount got = amount_in(cell);
+  const Amount wanted = amount_in(key);
+  const auto is_same = [](const Decimal& one, const Decimal& other) {
+    constexpr double kNoise = 5e-15;
+    const double scaled = one.fraction() * std::pow(10.0, one.point - other.point);
+    const bool is_inexact = static_cast<int>(one.digits.size()) > one.point &&
+                            one.digits.size() >= kDigitsKept && one.negative == other.negative;
+    return one.text() == other.text() ||
+           (is_inexact && std::abs(scaled - other.fraction()) < kNoise);
+  };
+  return (got.unit.empty() || got.unit == wanted.unit) &&
+         std::ranges::find_first_of(got.values, wanted.values, is_same) != got.values.end();
+}
+
 bool is_truth_value(const std::string& lower) {
   constexpr std::array<std::string_view, 12> kWords{"true",      "false", "wahr",   "falsch",
                                                     "vrai",      "faux",  "vero",   "falso",
@@ -142,6 +210,22 @@ std::optional<std::multiset<std::string>> parts_of_value(std::string_view lower)
   return parts;
 }
 
+// "3:30 pm" as "15:30". Any other text stays.
+std::string in_24_hours(const std::string& lower) {
+  constexpr int kNoon = 12;
+  std::string_view time = lower;
+  const std::string_view half = take_mark(time, {"am", "pm"});
+  const std::size_t end = std::min(time.find(':'), time.size());
+  const std::size_t begin = time.substr(0, end).find_last_not_of(kDecimalDigits) + 1;
+  const auto hour = base::parse_whole(time.substr(begin, end - begin), 1, kNoon);
+  if (half.empty() || !hour) {
+    return lower;
+  }
+  return std::string(time.substr(0, begin)) +
+         std::to_string(*hour % kNoon + (half == "pm" ? kNoon : 0)) +
+         std::string(end == time.size() ? ":00" : time.substr(end));
+}
+
 // `cell` has fewer digits of `key`, as a narrow column or a floating-point number has.
 bool is_rounded(const Decimal& cell, const Decimal& key, bool has_exponent) {
   // Beyond the digits that are kept, it has zeros or an exponent.
@@ -175,7 +259,7 @@ std::vector<std::string> numbers_in(std::string_view key) {
 
 std::vector<std::string> numbers_made_of(std::string_view key) {
   std::vector<std::string> all;
-  for (Decimal& one : decimals_in(key)) {
+  for (Decimal& one : amount_in(key).values) {
     all.push_back(one.text());
     if (one.digits.size() > kDigitsKept) {
       one.digits.resize(kDigitsKept);
@@ -201,12 +285,13 @@ Likeness likeness(std::string_view cell, std::string_view key) {
                                                        : Likeness::kNone);
     }
   }
-  const auto parts = parts_of_value(lower);
-  const auto key_parts = parts_of_value(lower_key);
+  const auto parts = parts_of_value(in_24_hours(lower));
+  const auto key_parts = parts_of_value(in_24_hours(lower_key));
   const bool is_address = std::ranges::count(key, '.') > 2;
   const bool is_date = !is_address && parts && key_parts && key_parts->size() > 1 &&
                        std::ranges::includes(*parts, *key_parts);
-  return std::max(best, is_date ? Likeness::kPerhaps : Likeness::kNone);
+  return std::max(best,
+                  is_date || has_same_amount(cell, key) ? Likeness::kPerhaps : Likeness::kNone);
 }
 
 }  // namespace brigade::recording

@@ -15,12 +15,13 @@ namespace brigade::recording {
 // One text for each value that the key may stand for: 1.042 has two, and what is no number has
 // none. 42, 00042, 42.0 and 4.2e+01 have the same.
 [[nodiscard]] std::vector<std::string> numbers_in(std::string_view key);
-// The same, and also with only the 15 digits that a spreadsheet keeps.
+// The same, also of an amount such as $12 or 5%, and with only the 15 digits that a spreadsheet
+// keeps.
 [[nodiscard]] std::vector<std::string> numbers_made_of(std::string_view key);
 
 enum class Likeness : std::uint8_t {
   kNone,
-  kPerhaps,  // rounded, or a date in another form
+  kPerhaps,  // rounded, or a date or an amount in another form
   kSame,
 };
 // Whether such a tool may have made `cell` of `key`.

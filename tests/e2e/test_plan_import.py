@@ -131,21 +131,22 @@ def test_an_import_that_a_crash_cuts_short_can_be_repeated(tmp_path: pathlib.Pat
 
 def test_keys_that_a_spreadsheet_has_rewritten_reach_their_customers() -> None:
     rewritten = {"00042": "42", "1e5": "100000", "1-2": "2027/01/02", "true": "TRUE", "+15550100": "15550100", "# 17": "# 17",
-                 "12345678901234567890": "1.23457E+19", "NA": "", "acme": "acme"}
+                 "12345678901234567890": "1.23457E+19", "NA": "", "acme": "acme", "$12": "12", "5%": "0.05"}
     with cluster(1, limits=LIMITS) as (node,):
         for key in rewritten:
             node.cli("plan", "set", key, "free")
         header, *rows = csv.reader(node.cli("plan", "list", "--csv").splitlines())
         saved = [header] + [[rewritten[key.lstrip("'")], "gold", *rest] for key, _, *rest in rows]
         code, said, warned = node.run("plan", "import", "-", stdin="".join(",".join(row) + "\n" for row in saved))
-        assert (code, said) == (0, "changed 9 of 9 keys\n") and warned.count("as encoded_key says") == 2 and "new" not in warned
+        assert (code, said) == (0, "changed 11 of 11 keys\n") and warned.count("as encoded_key says") == 4 and "new" not in warned
         assert {one["key"]: one["plan"] for one in node.get("/v1/plans")["plans"]} == dict.fromkeys(rewritten, "gold")
 
 
 def test_a_new_key_is_counted_and_may_not_be_a_known_one_as_a_number() -> None:
     with cluster(1, limits=LIMITS) as (node,):
-        node.cli("plan", "import", "-", stdin="key,plan\n00042,free\n1042,free\n100000,free\n1234567890123456789,free\n")
-        for key, known in (("42", "00042"), ("1042.0", "1042"), ('"1,042"', "1042"), ("1e5", "100000"), ("1234567890123450000", "1234567890123456789")):
+        node.cli("plan", "import", "-", stdin="key,plan\n00042,free\n1042,free\n100000,free\n1234567890123456789,free\n5%,free\n")
+        for key, known in (("42", "00042"), ("1042.0", "1042"), ('"1,042"', "1042"), ("1e5", "100000"), ("0.05", "5%"),
+                           ("1234567890123450000", "1234567890123456789")):
             code, _, warned = node.run("plan", "import", "-", stdin=f"key,plan\n{key},gold\n")
             assert code == 2 and f"is new, but as a number it is the known key {known}:" in warned
         both = "Customer ID,Tier\n42,gold\n00042,gold\n43,gold\n"

@@ -90,6 +90,44 @@ TEST_CASE("the cell of a key must be what a spreadsheet may make of its encoded_
   CHECK(verdict_on("=1+1", "=1+1") == "same");
 }
 
+TEST_CASE("a spreadsheet may write an amount or a time in another format") {
+  using Pairs = std::vector<std::pair<std::string, std::string>>;  // a cell, and its encoded_key
+  for (const auto& pair : Pairs{{"12", "$12"},
+                                {"$12.00", "$12"},
+                                {"1200", "%241%2C200"},
+                                {"-4", "-$4"},
+                                {"5", "5 %E2%82%AC"},
+                                {"0.05", "5%25"},
+                                {"5.00%", "5%25"},
+                                {"0.0049999999999999999999", "0.5%25"},
+                                {"-12", "(12)"},
+                                {"-12", "12-"},
+                                {"1.5", "1 1/2"},
+                                {"15:00:00", "3 pm"},
+                                {"3:00 PM", "3 pm"},
+                                {"00:30:00", "12:30am"}}) {
+    CAPTURE(pair.second);
+    CHECK(verdict_on(pair.first, pair.second) == "warning");
+  }
+  for (const auto& pair : Pairs{{"13", "$12"},
+                                {"$13", "$12"},
+                                {"\xE2\x82\xAC"
+                                 "12",
+                                 "$12"},
+                                {"$12", "012"},
+                                {"5", "5%25"},
+                                {"6%", "5%25"},
+                                {"12", "(12)"},
+                                {"1.25", "1 1/2"},
+                                {"1", "1 1/0"},
+                                {"3 am", "3 pm"},
+                                {"$", "%25"},
+                                {"123456789012346", "123456789012345"}}) {
+    CAPTURE(pair.second);
+    CHECK(verdict_on(pair.first, pair.second) == "error");
+  }
+}
+
 TEST_CASE("a key that reads as a value is not plain") {
   for (const char* key :
        {"42", "1e5", "1,5", "5%", "12:30", "1/2", "Sept2", "3 pm", "TRUE", "null", "#7"}) {
