@@ -6,6 +6,7 @@ import signal
 import subprocess
 from typing import Any
 
+import pytest
 from nodes import BRIGADE, cluster, until
 
 LIMITS = """limits:
@@ -85,9 +86,9 @@ def test_a_time_beyond_the_nodes_bound_is_refused_as_it_was_written() -> None:
         assert "--wait: expected at most 1h" in node.run("acquire", "whole", "--wait", "61m")[2]
 
 
-def cpu_for_a_customer(count: int, times: int) -> int:
+def cpu_for_a_customer(terms: str, count: int, times: int) -> int:
     """In ticks: what a node with so many limits spends on these commands."""
-    limits = "limits:\n" + "".join(f"  - {{name: l{i}, per: key, window: month, burst: 1, plans: {{gold: {{burst: 9}}}}}}\n" for i in range(count))
+    limits = "limits:\n" + "".join(f"  - {{name: l{i}, per: key, {terms}}}\n" for i in range(count))
     with cluster(1, limits=limits) as (node,):
         def ticks() -> int:
             return sum(map(int, pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().split()[13:15]))
@@ -98,5 +99,6 @@ def cpu_for_a_customer(count: int, times: int) -> int:
         return ticks() - before
 
 
-def test_the_work_for_a_customer_grows_only_as_the_limits_do() -> None:
-    assert cpu_for_a_customer(2000, 1) < 2.5 * cpu_for_a_customer(100, 20)
+@pytest.mark.parametrize("terms", ["window: month, burst: 1, plans: {gold: {burst: 9}}", "in_flight: 4, adapt: {min: 2}, plans: {gold: {in_flight: 9}}"])
+def test_the_work_for_a_customer_grows_only_as_the_limits_do(terms: str) -> None:
+    assert cpu_for_a_customer(terms, 2000, 1) < 2.5 * cpu_for_a_customer(terms, 100, 20)

@@ -70,8 +70,11 @@ void SurveyResponder::report_limits(const SurveyRequest& request, Instant now,
     });
   };
   const bool has_pool = some_may([](const bucket::LimitSpec& spec) { return !spec.per_key; });
-  const bool adapts = some_may(
-      [](const bucket::LimitSpec& spec) { return spec.adapts_slots() || spec.adapts_rate(); });
+  const bool adapts_whole = some_may([](const bucket::LimitSpec& spec) {
+    return !spec.per_key && (spec.adapts_slots() || spec.adapts_rate());
+  });
+  const bool adapts_keys =
+      some_may([](const bucket::LimitSpec& spec) { return spec.adapts_slots(); });
   if (some_may([](const bucket::LimitSpec& spec) { return spec.has_slots(); })) {
     answer.slots = slots_of(replicas_);
   }
@@ -89,6 +92,13 @@ void SurveyResponder::report_limits(const SurveyRequest& request, Instant now,
         answer.watches.push_back(std::move(watch));
       }
     }
+    // A key's controller is reported only while it has a pool.
+    const bool adapts =
+        adapts_whole ||
+        (adapts_keys && replica->serves() &&
+         std::ranges::any_of(replica->leading()->slots().pools(), [&](const auto& pool) {
+           return named.contains(pool.second.ledger().limit);
+         }));
     for (AdaptStatus& status : adapts ? replica->adapting(now) : std::vector<AdaptStatus>()) {
       if (!request.partial || named.contains(status.limit)) {
         answer.adapting.push_back(std::move(status));
