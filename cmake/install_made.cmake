@@ -20,6 +20,22 @@ if(notices)
   made(share/doc/brigade/THIRD_PARTY python3 ${source}/scripts/third_party ${build})
 endif()
 
+# The pages of docs/, the alerts and the dashboard are installed beside README.md, so links into and out of docs/ change.
+file(GLOB_RECURSE pages RELATIVE ${source} ${source}/docs/*.md)
+file(GLOB others RELATIVE ${source} ${source}/*.md ${source}/clients/*/README.md)
+foreach(page ${pages} ${others})
+  string(REGEX REPLACE "^docs/" "" place ${page})
+  string(REGEX REPLACE "[^/]+$" "" folder ${place})
+  string(REGEX REPLACE "[^/]+" ".." top "${folder}")
+  file(READ ${source}/${page} text)
+  string(REPLACE "](${top}../" "](${top}" text "${text}")
+  string(REPLACE "](${top}docs/" "](${top}" text "${text}")
+  string(REGEX REPLACE "]\\(${top}deploy/(alerts.yml|grafana.json)" "](${top}\\1" text "${text}")
+  if(EXISTS ${root}/share/doc/brigade/${place})
+    file(WRITE ${root}/share/doc/brigade/${place} "${text}")
+  endif()
+endforeach()
+
 # The unit reads /etc/brigade, wherever below /usr the program is. Settings that are there stay as they are.
 if(CMAKE_INSTALL_PREFIX MATCHES "^/usr(/local)?/?$")
   set(settings "$ENV{DESTDIR}/etc/brigade")
