@@ -199,6 +199,20 @@ TEST_CASE("a limit with slots in use is shown with them, and no line is about ze
   CHECK(all.find("last hour") == std::string::npos);
 }
 
+TEST_CASE("a node that started less than an hour ago says how far back it knows of idle limits") {
+  const auto has = [](double uptime_s, const std::string& sentence) {
+    json now = status(1000, json::array({limit("idle", 1, {bucket("n1", 0, 0)})}));
+    now["node"]["uptime_s"] = uptime_s;
+    std::string all;
+    for (const TopLine& line : top_lines(top_figures(status(0, now["limits"]), now, {}), {})) {
+      all += line.text + '\n';
+    }
+    return all.find(sentence) != std::string::npos;
+  };
+  CHECK(has(3599, "1 limit had no requests since this node started\n"));
+  CHECK(has(3600, "1 limit had no requests in the last hour\n"));
+}
+
 TEST_CASE("it fits every terminal") {
   for (const std::size_t rows : {1U, 2U, 5U, 10U, 24U, 100U}) {
     for (const std::size_t columns : {1U, 10U, 40U, 200U}) {
