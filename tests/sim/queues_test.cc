@@ -136,6 +136,14 @@ TEST_CASE("a low class collects half of the burst while a higher one uses anothe
   CHECK(beside_owner(plan, [](const Worker& one) { return one.is_low; }) > 0.75);
 }
 
+TEST_CASE("a low class collects most of the burst while a higher one uses all other shares") {
+  Plan plan{.seed = 47, .nodes = 5, .limits = {limit_of("tokens", 1000, 500)}, .seconds = 10};
+  plan = with(plan, 4, {.parts = {{.cost = 8}}, .wait = 1, .rest = 0.1});
+  plan.workers.insert(plan.workers.begin(),
+                      {.parts = {{.cost = 320}}, .wait = 20, .rest = 0.1, .is_low = true});
+  CHECK(judge(plan, play(plan)).latest < 0.25);
+}
+
 TEST_CASE("the refunds of a spread limit reach its waiters") {
   Plan plan{.limits = {limit_of("tokens", 200, 1000)}, .seconds = 40};
   plan = with(plan, 6, {.parts = {{.cost = 50}}, .wait = 30, .work = 0.5});

@@ -243,8 +243,9 @@ void TokenBorrower::borrow(const Needs& needs, bucket::HeldLeases& held, PeerTab
   if (paused || (needs.idle && needs.waiting == Tokens{})) {
     return;
   }
+  // Unless a lease covers its next request, the node pays that from its own share.
   const Tokens want = bucket::borrow_want({.has = needs.spares_own ? held.available(0) : needs.has,
-                                           .waiting = needs.waiting,
+                                           .waiting = needs.spares_own ? needs.unit : needs.waiting,
                                            .demand = needs.own.demand - needs.lower_demand,
                                            .rate = needs.spares_own ? Rate{} : needs.own.rate,
                                            .rtt = peers.rtt_p99(),

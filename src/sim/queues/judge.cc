@@ -319,8 +319,8 @@ class Judge {
       };
       const bool is_due = is_open && has_tokens && (slots == 0 || free > ahead.count) &&
                           others(call, part, may_keep_turn).count == 0;
-      // Most of the burst may take as long to collect as to refill (protocol 6.6).
-      if (bucket.is_spread && call.worker->is_low && need > bucket.burst / 2) {
+      // This needs nearly all shares to be full, and a full one refills nothing (protocol 6.6).
+      if (bucket.is_spread && call.worker->is_low && need > 0.75 * bucket.burst) {
         collecting = std::max(collecting, time_for(bucket, need));
       }
       watch.due = is_due ? watch.due : now_;
