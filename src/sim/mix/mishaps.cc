@@ -1,6 +1,7 @@
 #include "sim/mix/mishaps.h"
 
 #include <algorithm>
+#include <array>
 
 #include "sim/cluster/checkers/cluster_view.h"
 #include "sim/cluster/machine.h"
@@ -60,7 +61,8 @@ bool Mishaps::perform(const Step& step) {
   } else if (step.verb == "skew") {
     begin_skew(machine, step.fields.seconds("by"), lasts);
   } else if (step.verb == "wrong_clock") {
-    begin_wrong_clock(machine, static_cast<double>(step.fields.number("days")) * 86'400, lasts);
+    begin_wrong_clock(machine, static_cast<double>(step.fields.number("days")) * 86'400, lasts,
+                      step.fields.has("two"));
   } else if (step.verb == "slow_disk") {
     begin_slow_disk(machine, base::milliseconds(step.fields.number("sync", 100)), lasts,
                     step.fields.has("stutters"));
@@ -169,12 +171,17 @@ bool Mishaps::has_three_voters() const {
 }
 
 // This is no fault to the model: it expects every answer and bill to be as with a right clock.
-void Mishaps::begin_wrong_clock(std::size_t machine, double error, double lasts) {
+void Mishaps::begin_wrong_clock(std::size_t machine, double error, double lasts, bool two) {
   if (stage_.has_wrong_clock || stage_.conditions.below_version_11 || !has_three_voters()) {
     return;
   }
   stage_.has_wrong_clock = true;
   wrong_clock_[machine] = error;
+  const auto runs = [&](std::int64_t one) { return stage_.running(one) == std::size_t(one); };
+  if (two && stage_.world.machines() == 5 && stage_.config.founders == 5 &&
+      std::ranges::all_of(std::array{0, 1, 2, 3, 4}, runs)) {
+    wrong_clock_[(machine + 1) % 5] = error;
+  }
   show_wall_clocks();
   stage_.after(lasts, [this] {
     wrong_clock_.clear();
