@@ -381,6 +381,7 @@ struct DecisionRequests {
     call @25 :Common.CallName;
     report @26 :Common.UseReport;  # null: it is none
     queue @27 :Queues.QueueAsk;  # null: it does not wait
+    repeatable @28 :Bool;
   }
 }
 

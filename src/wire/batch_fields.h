@@ -35,6 +35,7 @@ void fields(auto io, Is<node::DecisionRequest> auto& ask) {
   STRUCT_IF_ANY(FormerId, ask.former_id);
   FIELD(Shard, ask.shard);
   FIELD(OnlyCounts, ask.only_counts);
+  FIELD(Repeatable, ask.repeatable);
   FIELD(Peek, ask.peek);
   FIELD(Reserve, ask.reserve);
   FIELD(Charge, ask.charge);

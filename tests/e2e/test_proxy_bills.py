@@ -12,12 +12,12 @@ from held_service import visit, would_admit
 from nodes import HOST, Node, cluster, until
 from paid_recipes import ENVOY_QUOTA, PROXIES, PaidService, Site, envoy_blocks, envoy_flags, is_installed, paid_proxy
 
-LIMITS = "limits: [{name: calls, per: key, window: year, burst: 1000, mode: strict}]"
+LIMITS = "limits: [{{name: calls, per: key, window: year, burst: 1000{}}}]"
 
 
-@pytest.fixture(scope="module")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    with cluster(1, "--shards", "1", *envoy_flags(tmp_path_factory.mktemp("node"), 1000), limits=LIMITS) as (one,):
+@pytest.fixture(scope="module", params=[", mode: strict", ""], ids=["strict", "plain"])
+def node(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
+    with cluster(1, "--shards", "1", *envoy_flags(tmp_path_factory.mktemp("node"), 1000), limits=LIMITS.format(request.param)) as (one,):
         until(lambda: all(would_admit(one, limit, "first") for limit in ("calls", ENVOY_QUOTA)), "the limits are served")
         yield one
 

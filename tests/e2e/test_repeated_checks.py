@@ -16,13 +16,14 @@ BURST = 1000
 KINDS = {"strict-quota": "window: year, mode: strict", "second-quota": "window: year, mode: strict", "quota": "window: year",
          "strict-rate": "rate: 1/d, mode: strict", "slow-rate": "rate: 1/d"}
 LIMITS = "limits:\n" + "".join(f"- {{name: {name}, per: key, burst: {BURST}, {fields}}}\n" for name, fields in KINDS.items())
+LIMITS += f"- {{name: one-slot, per: key, burst: {BURST}, window: year, in_flight: 1, hold: 10m}}\n"
 LIMITS += "- {name: pace, per: key, rate: 1/d, burst: 1}\n"
 
 
 @pytest.fixture(scope="module")
 def nodes() -> Iterator[list[Node]]:
     with cluster(3, "--shards", "1", limits=LIMITS) as three:
-        until(lambda: all(would_admit(node, limit, "first") for node in three for limit in (*KINDS, "pace")), "the limits are served")
+        until(lambda: all(would_admit(node, limit, "first") for node in three for limit in (*KINDS, "one-slot", "pace")), "the limits are served")
         yield three
 
 
@@ -46,8 +47,8 @@ def paused(*nodes: Node) -> Iterator[None]:
             node.process.send_signal(signal.SIGCONT)
 
 
-@pytest.mark.parametrize("limits", ["strict-quota", "strict-rate", "strict-quota,second-quota,strict-rate"])
-def test_strict_limits_charge_an_id_once(nodes: list[Node], limits: str) -> None:
+@pytest.mark.parametrize("limits", ["quota", "strict-quota", "strict-rate", "quota,strict-quota,second-quota,strict-rate"])
+def test_quotas_and_strict_limits_charge_an_id_once(nodes: list[Node], limits: str) -> None:
     for name in ("first", "second"):
         assert [check(node, f"{limits}&key={limits}&id={name}") for node in nodes] == [200] * 3
     assert {spent(nodes[0], limit, limits) for limit in limits.split(",")} == {2}
@@ -59,11 +60,17 @@ def test_an_id_is_no_repeat_of_a_programs_id_nor_of_another_part(nodes: list[Nod
     assert spent(nodes[0], "strict-quota", "twins") == 3
 
 
-@pytest.mark.parametrize("limits", ["pace,strict-quota", "pace,strict-quota,second-quota"])
+@pytest.mark.parametrize("limits", ["pace,strict-quota", "pace,strict-quota,second-quota", "pace,quota,strict-quota"])
 def test_another_limit_does_not_refuse_the_repeat_of_a_billed_call(nodes: list[Node], limits: str) -> None:
     assert [check(node, f"{limits}&key={limits}&id=billed") for node in nodes] == [200] * 3
     assert [check(node, f"{limits}&key={limits}&id=next") for node in nodes] == [429] * 3
     until(lambda: spent(nodes[0], "strict-quota", limits) == 1, "only the admitted call is billed")
+
+
+def test_a_repeat_that_finds_no_slot_takes_the_first_try_off_the_bill(nodes: list[Node]) -> None:
+    assert [check(node, "one-slot&key=busy&id=7") for node in nodes[:2]] == [200, 429]
+    assert visit(nodes[2].ports["http"], "/v1/done/one-slot&key=busy&id=7") == 200
+    until(lambda: spent(nodes[0], "one-slot", "busy") == 0, "the refused call is not billed")
 
 
 def test_a_repeat_needs_all_of_its_quotas(nodes: list[Node]) -> None:

@@ -83,7 +83,7 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     14257526156055647890U,  // ShrunkNotice
     6842721803619998696U,   // LeaseRequest
     13846697379202387686U,  // LeaseReply
-    4194514889951043377U,   // DecisionRequests
+    2082927066905544523U,   // DecisionRequests
     6841779148221754573U,   // DecisionReplies
     7868850382584364981U,   // ProposeRequest
     17786174930743200800U,  // ProposeReply

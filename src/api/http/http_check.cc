@@ -176,12 +176,6 @@ void list_limits(CheckRequest& check) {
   }
 }
 
-// A request for a slot has the slot's id.
-bool takes_ids(const bucket::LimitSpec* spec) {
-  return spec != nullptr && bucket::kind_of(*spec) == bucket::LimitKind::kStrict &&
-         !spec->has_slots();
-}
-
 }  // namespace
 
 std::optional<std::string> read_check(std::string_view rest, const HttpRequest& request,
@@ -236,35 +230,28 @@ std::optional<std::string> lacks_id(const CheckRequest& check, const DecisionSer
 }
 
 bool name_requests(const CheckRequest& check, const DecisionService& service,
-                   std::span<node::AcquireRequest> requests, std::vector<std::string>& ids) {
+                   std::span<node::AcquireRequest> requests, std::vector<std::string>& names) {
   bool has_quota = false;
   for (std::size_t i = 0; !check.options.id.empty() && i < requests.size(); ++i) {
     const bucket::LimitSpec* const spec = service.declared_limit(check.limits[i]);
-    has_quota = has_quota || (spec != nullptr && spec->has_windows());
-    if (takes_ids(spec)) {
-      ids.resize(requests.size());
-      // Apart from the ids of programs and of other users. A check may name one bucket twice.
-      ids[i] =
+    const bool is_strict = spec != nullptr && bucket::kind_of(*spec) == bucket::LimitKind::kStrict;
+    if (is_strict || (spec != nullptr && spec->has_windows())) {
+      has_quota = has_quota || spec->has_windows();
+      names.resize(requests.size());
+      // Apart from the names of programs and of other users. A check may name one bucket twice.
+      names[i] =
           " check " + std::to_string(check.user) + ' ' + std::to_string(i) + ' ' + check.options.id;
-      requests[i].id = ids[i];
+      if (is_strict) {
+        requests[i].id = names[i];
+      } else {  // the log compares the costs of an id, and an owner does not
+        requests[i].call = names[i] += ' ' + std::to_string(requests[i].cost.micro());
+      }
     }
+  }
+  for (node::AcquireRequest& request : requests) {
+    request.repeatable = !check.options.id.empty() && (has_quota || requests.size() > 1);
   }
   return has_quota;
-}
-
-bool was_billed_before(std::span<const std::string> limits, const node::Decision& decision,
-                       const DecisionService& service) {
-  bool is_billed = false;
-  for (std::size_t i = 0; decision.repeated && i < decision.each.size(); ++i) {
-    const bucket::LimitSpec* const spec = service.declared_limit(limits[i]);
-    if (takes_ids(spec) && spec->has_windows() && !spec->shadow) {
-      if (!decision.each[i].repeated) {
-        return false;
-      }
-      is_billed = true;
-    }
-  }
-  return is_billed;
 }
 
 HttpResponse check_response(std::span<const std::string> limits, const node::Decision& decision,

@@ -44,15 +44,11 @@ std::optional<std::string> read_done(std::string_view rest, const HttpRequest& r
 // Why the check cannot hold the slots of one of its limits; nullopt if it can.
 std::optional<std::string> lacks_id(const CheckRequest& check, const DecisionService& service);
 
-// Proxies repeat a check that is late. Gives each request of a strict limit an id that follows from
-// the check's, so that it is charged once. `ids` keeps the texts. Returns whether a limit is a
+// Proxies repeat a check that is late. Names each request of a quota or a strict limit by the
+// check's id, so that it is charged once. `names` keeps the texts. Returns whether a limit is a
 // quota.
 bool name_requests(const CheckRequest& check, const DecisionService& service,
-                   std::span<node::AcquireRequest> requests, std::vector<std::string>& ids);
-// Whether the check's strict quotas have all billed an earlier check with its id. That one had
-// passed the other limits too, and only its answer was lost.
-bool was_billed_before(std::span<const std::string> limits, const node::Decision& decision,
-                       const DecisionService& service);
+                   std::span<node::AcquireRequest> requests, std::vector<std::string>& names);
 
 // Requires: `decision` is one, admitted or refused.
 HttpResponse check_response(std::span<const std::string> limits, const node::Decision& decision,

@@ -331,8 +331,8 @@ std::optional<node::Decision> HttpSession::charge(const CheckRequest& check, std
   const std::span requests = parts.size() == 1 ? std::span(&alone, 1) : std::span(several);
   std::ranges::transform(parts, requests.begin(), request_of);
   // Only acquire_all() gives a quota's tokens back if the proxy leaves before the answer.
-  std::vector<std::string> ids;
-  const bool has_quota = name_requests(check, service_, requests, ids);
+  std::vector<std::string> names;
+  const bool has_quota = name_requests(check, service_, requests, names);
   return parts.size() == 1 && !has_quota
              ? service_.acquire(Protocol::kHttp, alone, *this, token)
              : service_.acquire_all(Protocol::kHttp, requests, *this, token);
@@ -378,7 +378,8 @@ std::optional<std::string> HttpSession::refuse_proxy(const HttpRequest& request,
 HttpResponse HttpSession::checked(const std::vector<std::string>& limits,
                                   const node::Decision& decision, CheckStatuses statuses,
                                   std::string_view client) {
-  if (!decision.admitted() && was_billed_before(limits, decision, service_)) {
+  // Its quotas have billed an earlier try, and only the answer to that was lost (protocol 6.29).
+  if (!decision.admitted() && decision.repeated && !decision.each.empty()) {
     return check_response({}, {.verdict = node::Verdict::kAdmitted}, statuses.refused);
   }
   if (const auto error = decision_error(limits, decision)) {

@@ -163,6 +163,9 @@ std::optional<Decision> DecisionClient::look_at_part(const ServedLimit& served,
                             .priority = request.priority,
                             .peek = true,
                             .id = spec.has_windows() ? request.id : std::string_view(),
+                            .user = request.repeatable ? request.user : 0,
+                            .call = request.repeatable ? request.call : std::string_view(),
+                            .repeatable = request.repeatable,
                             .queueing = request.queueing};
   static constexpr BanAsk kCounts{.counts = true};
   const Question question{.spec = spec,

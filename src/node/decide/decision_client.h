@@ -73,6 +73,8 @@ class DecisionClient {
   // Nullopt: it ends at on_part().
   std::optional<Decision> look_at_part(const ServedLimit& served, const AcquireRequest& request,
                                        const PartId& part, Instant now);
+  // Has the owner refund whatever try of this repeatable request it has billed.
+  void withdraw(const ServedLimit& served, AcquireRequest request, Instant now);
   // Stops waiting for a request in flight, and calls off what it may have taken.
   void cancel(Ticket request, Instant now);
   // `ours`: it was charged for this acquire, not for another one with the same id.

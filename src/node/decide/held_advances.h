@@ -42,8 +42,8 @@ class HeldAdvances {
   [[nodiscard]] bool may_decide(const Question& question) const {
     const AcquireRequest& request = question.request;
     // Only a quota's owner can take back a call whose answer was lost (protocol 15.8).
-    const bool may_be_withdrawn =
-        may_queue(request) && !request.call.empty() && question.spec.has_windows();
+    const bool may_be_withdrawn = (may_queue(request) || request.repeatable) &&
+                                  !request.call.empty() && question.spec.has_windows();
     return regions_.is_regional(question.spec, question.implicit != nullptr) && !request.peek &&
            !may_be_withdrawn && !request.reserve && !request.charge && request.cost > Tokens{} &&
            question.spec.reserved(request.priority) == 0;

@@ -26,10 +26,11 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
   const bool reserve = request.reserve && !request.peek;
   KeyHash id;
   CallName call;
-  if (reserve && spec.has_windows()) {
+  const bool is_repeatable = request.repeatable && !request.call.empty();
+  if ((reserve || is_repeatable) && spec.has_windows()) {
     id = nodes_id({reservations_.new_secret(), reservations_.new_secret()});
-    call = may_queue(request) && !request.call.empty()
-               ? name_of_call(request, seed_of_names(node_.config.key_seed, key))
+    call = is_repeatable || (may_queue(request) && !request.call.empty())
+               ? name_of_call(request, seed_of_names(node_.config.key_seed, key), node_.rng)
                : CallName{.number = reservations_.new_secret() | 1U, .user = request.user};
   } else if (reserve) {
     id = {node_.rng.next(), node_.rng.next()};
@@ -45,7 +46,8 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
                                     .charge = request.charge,
                                     .text = request.key.substr(0, bucket::kKeyMax),
                                     .call = call,
-                                    .waits = reserve && may_queue(request)},
+                                    .waits = reserve && may_queue(request),
+                                    .repeatable = is_repeatable},
                                    now);
   if (!reply) {
     return false;
@@ -63,6 +65,7 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
   }
   // The next leader withholds what a quota has spent unlogged, so that admission never expires.
   out.valid_until = spec.has_windows() ? base::kNever : owner->until();
+  out.repeated = reply->again;
   if (reserve && out.admitted()) {
     SettlementRequest settlement{
         .shard = shard,

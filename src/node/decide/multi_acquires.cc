@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/coverage.h"
+#include "node/decide/repeated_check.h"
 
 namespace brigade::node {
 namespace {
@@ -264,7 +265,7 @@ std::optional<Decision> MultiAcquires::refuse(Ticket ticket, Acquire& multi, std
   multi.refused_by = at;
   if (!is_refusal(multi.decisions[at])) {
     cancel_in_flight(multi, now);
-    return sum_up_refusal(multi);
+    return sum_up_refusal(multi, now);
   }
   multi.answer_by = now.slow + kOtherPartsTimeout + 2 * limits_.peers().farthest();
   for (std::size_t i = 0; i < multi.decisions.size(); ++i) {
@@ -275,7 +276,7 @@ std::optional<Decision> MultiAcquires::refuse(Ticket ticket, Acquire& multi, std
       look_at(ticket, multi, i, now);
     }
   }
-  return multi.in_flight == 0 ? std::optional(sum_up_refusal(multi)) : std::nullopt;
+  return multi.in_flight == 0 ? std::optional(sum_up_refusal(multi, now)) : std::nullopt;
 }
 
 void MultiAcquires::look_at(Ticket ticket, Acquire& multi, std::size_t at, Instant now) {
@@ -306,7 +307,7 @@ void MultiAcquires::cancel_in_flight(Acquire& multi, Instant now) {
   multi.in_flight = 0;
 }
 
-Decision MultiAcquires::sum_up_refusal(const Acquire& multi) {
+Decision MultiAcquires::sum_up_refusal(const Acquire& multi, Instant now) {
   std::size_t at = *multi.refused_by;
   for (std::size_t i = 0; i < multi.decisions.size() && is_refusal(multi.decisions[at]); ++i) {
     const Decision& part = multi.decisions[i];
@@ -320,6 +321,13 @@ Decision MultiAcquires::sum_up_refusal(const Acquire& multi) {
     if (one.admitted()) {
       one.verdict = Verdict::kRefused;  // it had enough, but nothing was kept
       one.reservation = {};
+    }
+  }
+  if (multi.requests.front().repeatable) {
+    const RepeatedCheck check(limits_, multi.requests, multi.decisions);
+    refusal.repeated = check.was_billed();
+    if (!refusal.repeated && is_refusal(refusal)) {
+      check.withdraw(decisions_, now);
     }
   }
   return refusal;
@@ -575,7 +583,8 @@ bool MultiAcquires::ask(Ticket ticket, Acquire& multi, std::size_t at, Instant n
     if (here.admitted()) {
       multi.taken = now.fast;
       const std::uint64_t call = kept.call.number;
-      multi.parts.push_back({.index = at, .settle = std::move(kept), .call = call});
+      multi.parts.push_back(
+          {.index = at, .settle = std::move(kept), .ours = !here.repeated, .call = call});
     } else if (is_refusal(here)) {
       refusals_.add(served->keys.hash(request.key), now.slow);
     }
@@ -641,7 +650,7 @@ void MultiAcquires::on_part(const PendingDecision& pending, Decision decision, b
       give_back(multi, now);
     }
     keep_look(multi.decisions[at], std::move(decision));
-    decided = multi.in_flight == 0 ? std::optional(sum_up_refusal(multi)) : std::nullopt;
+    decided = multi.in_flight == 0 ? std::optional(sum_up_refusal(multi, now)) : std::nullopt;
   } else if (decision.admitted()) {
     multi.decisions[at] = std::move(decision);
     decided = ask_next(found->first, multi, now);
@@ -706,7 +715,7 @@ void MultiAcquires::run(Instant now) {
     if (timed_out) {
       cancel_in_flight(multi, now);
     }
-    auto decided = timed_out ? sum_up_refusal(multi) : advance(it->first, multi, now);
+    auto decided = timed_out ? sum_up_refusal(multi, now) : advance(it->first, multi, now);
     if (decided) {
       outbox_.answer(Answer{.ticket = it->first, .decision = std::move(*decided)});
       it = acquires_.erase(it);

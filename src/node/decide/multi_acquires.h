@@ -136,7 +136,7 @@ class MultiAcquires {
   // Part `at` was not admitted, and nothing is held. Nullopt: replies about other parts are due.
   std::optional<Decision> refuse(Ticket ticket, Acquire& multi, std::size_t at, Instant now);
   void look_at(Ticket ticket, Acquire& multi, std::size_t at, Instant now);
-  [[nodiscard]] static Decision sum_up_refusal(const Acquire& multi);
+  Decision sum_up_refusal(const Acquire& multi, Instant now);
   void on_part(const PendingDecision& pending, Decision decision, bool ours, Instant now);
 
   LocalLimits& limits_;

@@ -34,7 +34,8 @@ void DecisionClient::name(PendingDecision& pending, const Question& question) {
   const bool is_strict = pending.terms.source == Source::kStrict;
   const bool is_quota = question.spec.has_windows();
   pending.clients_id = !request.id.empty();
-  pending.named = is_quota && !request.call.empty();
+  ask.repeatable = request.repeatable && is_quota && !request.call.empty();
+  pending.named = is_quota && !request.call.empty() && !ask.repeatable;
   if (pending.clients_id) {
     ask.id = clients_id(base::hash_key(request.id, seed));
     if (is_strict && KeySpace::is_whole(key)) {
@@ -50,10 +51,25 @@ void DecisionClient::name(PendingDecision& pending, const Question& question) {
     // Its leader may know already that the limit is strict, where one id has one effect.
     ask.id = nodes_id({node_.rng.next(), node_.rng.next()});
   }
-  if (pending.named) {
-    ask.call = name_of_call(request, seed);
+  if (pending.named || ask.repeatable) {
+    ask.call = name_of_call(request, seed, node_.rng);
   } else if (is_quota && (is_strict || ask.reserve || question.spec.has_slots())) {
     ask.call = {.number = reservations_.new_secret() | 1U, .user = request.user};
+  }
+}
+
+void DecisionClient::withdraw(const ServedLimit& served, AcquireRequest request, Instant now) {
+  request.peek = true;
+  SettlementRequest refund =
+      pending_for({.spec = served.config.spec, .keys = served.keys, .request = request}, now)
+          .settlement();
+  refund.call.number = every_try_of(refund.call.number);
+  refund.holder = 0;
+  refund.cost = Tokens{};
+  if (reservations_.settling(refund.shard) < ShardCounts::kOwn / 2 &&
+      node_.config.rules.bug != Bug::kRefusedCheckBilled) {
+    COVERED("a refused check withdraws the call of an earlier try");
+    reservations_.call_off(std::move(refund), false, now);
   }
 }
 

@@ -3,6 +3,7 @@
 
 #include <optional>
 
+#include "base/prng.h"
 #include "bucket/limit_spec.h"
 #include "node/types/decision.h"
 #include "node/types/messages.h"
@@ -34,7 +35,8 @@ struct DecisionTerms {
 // The seed of the hashes of a client's ids and names. One has an effect on each bucket.
 [[nodiscard]] std::uint64_t seed_of_names(std::uint64_t key_seed, const KeyHash& key);
 // Requires: the client has named the call.
-[[nodiscard]] CallName name_of_call(const AcquireRequest& request, std::uint64_t seed);
+[[nodiscard]] CallName name_of_call(const AcquireRequest& request, std::uint64_t seed,
+                                    base::Prng& rng);
 
 // No time helps. A key may have terms of its own, and a quota credit, which only its leader knows.
 // A blocked quota still admits the repeat of an id.

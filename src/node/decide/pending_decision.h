@@ -105,7 +105,8 @@ struct PendingDecision {
   }
   // Notes what the reply says of the call. Returns whether another request with its id was counted.
   bool note_call(const DecisionReply& reply, Decision& decision) {
-    const bool repeats = reply.again && clients_id;
+    const bool repeats =
+        reply.again && (clients_id || (request.repeatable && reply.call != request.call.number));
     decision.repeated = repeats && reply.verdict != Verdict::kBadRequest;
     decision.verdict = repeats && !decision.repeated ? Verdict::kIdCostlier : decision.verdict;
     kept_as = reply.call;

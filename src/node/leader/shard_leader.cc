@@ -343,6 +343,7 @@ bool ShardLeader::refuses_slot_for_memory(NodeId from, const DecisionRequest& re
     return false;
   }
   DecisionReply reply{.ticket = request.ticket, .verdict = Verdict::kTooManyKeys};
+  reply.again = owned_.quotas().has_billed(request);
   if (!spec.has_only_slots()) {
     reply.remaining = owned_.level(request.ledger, now, request.key_text);
     reply.own = {.rate = spec.rate, .size = spec.burst};

@@ -108,6 +108,7 @@ void SlotServer::refuse(NodeId from, const DecisionRequest& request, Verdict ver
   const SlotPool* pool = found == owner_.pools().end() ? nullptr : &found->second;
   DecisionReply reply{.ticket = request.ticket, .verdict = verdict};
   reply.reason = verdict == Verdict::kRefused ? Reason::kNoSlot : Reason::kNone;
+  reply.again = buckets_.quotas().has_billed(request);
   const bucket::LimitSpec* spec = owner_.spec_of(ledger, request.key_text);
   reply.retry_after = pool != nullptr && spec != nullptr
                           ? pool->retry_after(spec->reserved(request.priority), now.slow)

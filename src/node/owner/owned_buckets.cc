@@ -231,8 +231,9 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   }
   KeyRequest named = take;
   named.call = store_.meta().version >= kCallsVersion ? take.call : CallName();
-  named.waits = take.waits && take.reserve && named.call.number != 0 &&
-                store_.meta().version >= kQueuesVersion;
+  const bool keeps_tries = named.call.number != 0 && store_.meta().version >= kQueuesVersion;
+  named.repeatable = take.repeatable && keeps_tries && bug_ != Bug::kRepeatedCheckBilled;
+  named.waits = (take.waits || named.repeatable) && take.reserve && keeps_tries;
   const QuotaOwner::Ask ask{.table = table, .policy = policy, .take = named, .ticket = ticket};
   if (const Reservation* made = take.reserve ? reservations_.find(take.id) : nullptr) {
     tell_window();
@@ -248,7 +249,7 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   if (!quotas_.decide(ask, now, reply, made)) {
     return false;
   }
-  if (take.reserve) {
+  if (take.reserve && !reply.again) {
     const bool needs_text =
         table.lacks_text(take.key) || !store_.limit(take.limit.text)->spec.match.empty();
     named.text = needs_text ? take.text : std::string_view();
@@ -414,7 +415,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
                                  .call = request.call,
                                  .report = report ? &*report : nullptr,
                                  .in_doubt_for = in_doubt_for(request),
-                                 .waits = bool(request.queue)},
+                                 .waits = bool(request.queue),
+                                 .repeatable = request.repeatable},
                       now, request.ticket);
   if (reply) {
     reply->ticket = request.ticket;
@@ -455,6 +457,10 @@ void OwnedBuckets::cut_ahead(std::string_view limit, const KeyHash& key, Instant
 
 SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant now) {
   SettlementReply reply{.ticket = request.ticket};
+  if (request.settler == 0 && is_every_try(request.call.number)) {
+    quotas_.withdraw(request, now);
+    return reply;
+  }
   const Reservation* one = reservations_.find(request.id);
   if (request.settler != 0 && (one == nullptr || one->call != request.call)) {
     reply.settled.unknown = true;

@@ -38,7 +38,7 @@ namespace brigade::node {
 // processor when the fields have just been written one by one.
 [[nodiscard]] inline KeyRequest copy_by_fields(const KeyRequest& take) {
   const auto& [limit, key, cost, priority, peek, implicit, reserve, id, charge, text, only_counts,
-               advance, call, report, in_doubt_for, waits] = take;
+               advance, call, report, in_doubt_for, waits, repeatable] = take;
   return {.limit = {{limit.text.data(), limit.text.size()}, limit.hash},
           .key = {.high = key.high, .low = key.low},
           .cost = cost,
@@ -54,7 +54,8 @@ namespace brigade::node {
           .call = {.number = call.number, .user = call.user},
           .report = report,
           .in_doubt_for = in_doubt_for,
-          .waits = waits};
+          .waits = waits,
+          .repeatable = repeatable};
 }
 
 class OwnedBuckets {

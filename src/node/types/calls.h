@@ -41,6 +41,14 @@ constexpr std::uint64_t kTryBits = 0xffff;
   return static_cast<std::int16_t>((number - other) & kTryBits) > 0;
 }
 
+// A settlement with such a number refunds the call, whichever try was billed (protocol 6.29).
+[[nodiscard]] constexpr std::uint64_t every_try_of(std::uint64_t number) {
+  return number & ~kTryBits;
+}
+[[nodiscard]] constexpr bool is_every_try(std::uint64_t number) {
+  return number != 0 && number == every_try_of(number);
+}
+
 // The requests that were told of a call's admission and have not withdrawn, if its id was repeated.
 struct ToldRequests {
   static constexpr std::size_t kMost = 8;  // beyond that, the call stays charged

@@ -139,7 +139,8 @@ struct ToppedUp {
   Tokens reserved = {};               // is removed too, if open reservations give it back
 };
 
-// The latest try that a quota has counted of a request that may wait (protocol 15.8).
+// The latest try that a quota has counted of a request that may wait, or of a proxy's check
+// (protocol 15.8, 6.29).
 struct WaitedCall {
   KeyHash id;
   std::uint64_t number = 0;               // of that try

@@ -69,6 +69,8 @@ struct AcquireRequest {
   std::uint64_t user = 0;      // who alone may settle or report it (access::Caller::number)
   std::string_view call = {};  // a client's random name for this one request, to report it by
   bool remote = false;         // it is not for this node's server, so no ceiling here applies
+  // A proxy may repeat it with the same `id` or `call`. Only for acquire_all() (protocol 6.29).
+  bool repeatable = false;
   const Queueing* queueing = nullptr;  // only Waiters sets it
 };
 

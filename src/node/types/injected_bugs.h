@@ -265,6 +265,8 @@ namespace brigade::node {
   BUG(kQueuesNotHandedOver, kDirected, "a new leader serves the places that reach it first") \
   BUG(kQueueOverfilled, kDirected, "a request waits although its queue is full") \
   BUG(kWaitedCallUnlogged, kDirected, "a quota logs the cost of a waiting call without the call") \
+  BUG(kRepeatedCheckBilled, kDirected, "a quota bills each try of a proxy's check") \
+  BUG(kRefusedCheckBilled, kDirected, "a quota keeps the earlier try of a check that is refused") \
   BUG(kKeysShareRoom, kDirected, "the waiters of one key take the places of the others")
 // clang-format on
 

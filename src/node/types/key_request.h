@@ -27,6 +27,7 @@ struct KeyRequest {
   const UseReport* report = nullptr;
   base::Duration in_doubt_for{0};  // not 0: a lost leader may have counted a copy within this time
   bool waits = false;              // it is a try of a request that may wait
+  bool repeatable = false;         // it is a try of a proxy's check
 };
 
 }  // namespace brigade::node

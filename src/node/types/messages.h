@@ -224,6 +224,7 @@ struct DecisionRequest {
   base::Boxed<std::optional<UseReport>> report = {};  // it then has `charge`, and admits nothing
   base::Boxed<QueueAsk> queue = {};                   // of a request that may wait, or has waited
   base::Boxed<HeldBack> held_back = {};
+  bool repeatable = false;  // a proxy may send other tries of `call`
 };
 struct DecisionReply {
   Ticket ticket = 0;

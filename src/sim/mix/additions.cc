@@ -108,6 +108,9 @@ void add_calls(Story& story, Dice dice, Features& used) {
       limit = step.fields;
     } else if (step.verb == "ask" && limit.has("window") && step.fields.has("key")) {
       used.emplace("calls");
+      if (step.at_ms % 3 == 0 && !limit.has("strict")) {
+        step.fields.set("proxy", "");
+      }
       if (dice.chance(10)) {
         add_overlap(more, step, limit, dice);
       } else if (step.fields.number("times") < 30 && dice.chance(35)) {
@@ -286,6 +289,9 @@ void add_bad_parts(Story& story, Dice dice, Features& used) {
   // A recovery can leave one node, which has no other clock to go by.
   if (Fields* const clock = used.contains("recover") ? nullptr : add("wrong_clock")) {
     clock->set("days", dice.pick({1, 31, 365, -365}));
+    if (dice.chance(60)) {
+      clock->set("two", "");
+    }
   }
 }
 

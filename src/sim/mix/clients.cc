@@ -151,6 +151,11 @@ void Clients::begin(Call call) {
   if (step.has("id") && takes_id && call.id.empty()) {
     call.id = "id" + std::to_string(call.parts.front().request);
   }
+  call.is_check = step.has("proxy") && is_kept && call.id.empty() && !call.ask.peek &&
+                  !call.ask.charge && !call.ask.reserves && call.ask.pause == 0 &&
+                  !step.has("wait") && !step.has("served") && !limit.has("in_flight");
+  call.ask.returnable = call.ask.returnable || call.is_check;
+  stage_.has_refunded = stage_.has_refunded || call.is_check;
   plan_parts(call);
   for (const Part& part : call.parts) {
     model::Key& key = stage_.keys.at(part.bucket);
@@ -173,11 +178,12 @@ void Clients::plan_parts(Call& call) {
     // Unless it is strict, a quota holds a waiting request like one for several (protocol 15.3).
     const bool is_held =
         part.is_quota && !limit.has("strict") && limit.has("max_wait") && call.step.has("wait");
-    part.ask.with_others = call.parts.size() > 1 || is_held;
+    const bool is_part = call.parts.size() > 1 || call.is_check;
+    part.ask.with_others = is_part || is_held;
     part.ask.returnable = part.ask.returnable || is_held;
     part.ask.repeats = call.ask.repeats && part.has_id;
     part.ask.costlier = call.ask.costlier && part.has_id;
-    const bool is_closed = call.parts.size() > 1 && !limit.has("strict") && !call.step.has("stays");
+    const bool is_closed = is_part && !limit.has("strict") && !call.step.has("stays");
     part.ask.stays_open =
         (call.ask.reserves || is_closed) && !call.ask.charge && !limit.has("in_flight");
     if (limit.has("in_flight") || call.step.has("wait")) {
@@ -245,10 +251,11 @@ std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& cal
                         .charge = ask.charge,
                         .slot_name = call.step.has("named") ? call.name : std::string_view(),
                         .call = call.name,
-                        .remote = ask.remote});
+                        .remote = ask.remote,
+                        .repeatable = call.is_check});
   }
-  return requests.size() == 1 ? node.acquire(requests.front(), ticket, now)
-                              : node.acquire_all(requests, ticket, now);
+  return requests.size() == 1 && !call.is_check ? node.acquire(requests.front(), ticket, now)
+                                                : node.acquire_all(requests, ticket, now);
 }
 
 void Clients::crowd(const Fields& step) {

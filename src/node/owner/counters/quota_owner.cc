@@ -72,8 +72,11 @@ bool QuotaOwner::decide(const Ask& ask, Instant now, DecisionReply& reply,
   reply.verdict = Verdict::kRefused;
   reply.retry_after = policy.blocked() ? base::Duration::max() : base::Duration::zero();
   const bool looks = take.peek || take.cost == Tokens{};
+  std::optional<WaitedCall> call =
+      take.waits || take.repeatable ? waited_call(table, take.key, take.call) : std::nullopt;
+  const bool repeats_check = take.repeatable && call && is_billed(*call);
   if (policy.blocked() && (looks || !take.charge) && !take.only_counts && take.report == nullptr &&
-      take.in_doubt_for == base::Duration::zero()) {
+      take.in_doubt_for == base::Duration::zero() && !repeats_check) {
     return true;
   }
   UnloggedCounters& unlogged = unlogged_of(table);
@@ -92,10 +95,12 @@ bool QuotaOwner::decide(const Ask& ask, Instant now, DecisionReply& reply,
     return report(ask, logged, next, now, reply);
   }
   const QuotaKey key = quota_key(table, policy, take.key, next);
-  std::optional<WaitedCall> call =
-      take.waits ? waited_call(table, take.key, take.call) : std::nullopt;
-  if (call &&
-      (CallEnd{.by = call->end}.is_reported() || !is_later_try(take.call.number, call->number))) {
+  if (repeats_check) {
+    return repeat_check(ask, *call, key, now, reply, made);
+  }
+  if (call && (take.repeatable ? take.call.number == call->number
+                               : CallEnd{.by = call->end}.is_reported() ||
+                                     !is_later_try(take.call.number, call->number))) {
     return repeat(ask, *call, key, now, reply, made);
   }
   const bool doubts =
@@ -178,6 +183,45 @@ bool QuotaOwner::repeat(const Ask& ask, const WaitedCall& call, const QuotaKey& 
   reply.verdict = Verdict::kAdmitted;
   reply.remaining = std::max(Tokens{}, key.counter.left(ask.policy, key.table.age_of(key.counter)));
   return confirm(ask, now);
+}
+
+// An open call passes to this try, since the node of the other may yet call that one off.
+bool QuotaOwner::repeat_check(const Ask& ask, WaitedCall call, const QuotaKey& key, Instant now,
+                              DecisionReply& reply, bucket::CounterMark& made) {
+  COVERED("a proxy repeats a check that is billed");
+  const std::optional<bucket::CounterMark> mark = mark_of(call, key);
+  reply.verdict = Verdict::kAdmitted;
+  reply.remaining = std::max(Tokens{}, key.counter.left(ask.policy, key.table.age_of(key.counter)));
+  reply.again = !ask.take.reserve || !mark || !mark->open;
+  if (reply.again) {
+    return true;
+  }
+  made = *mark;
+  call.number = ask.take.call.number;
+  return count(ask, store_.counter(ask.table, key.key), key.counter, now, call);
+}
+
+bool QuotaOwner::has_billed(const DecisionRequest& request) const {
+  const Table* const table =
+      request.repeatable ? store_.counters().counting(request.ledger.limit) : nullptr;
+  const auto call =
+      table != nullptr ? waited_call(*table, request.ledger.key, request.call) : std::nullopt;
+  return call && is_billed(*call) && call->number != request.call.number;
+}
+
+void QuotaOwner::withdraw(const SettlementRequest& request, Instant now) {
+  const auto& [limit, id] = request.ledger;
+  const Table* const table = store_.counters().counting(limit);
+  auto call = table != nullptr ? waited_call(*table, id, request.call) : std::nullopt;
+  if (!call) {
+    return;
+  }
+  bucket::Counter next = counter(*table, id);
+  const QuotaKey key =
+      quota_key(*table, store_.policy_of(limit, id, request.key_text)->spec, id, next);
+  if (correct(*call, key, reservations_, {}, CallEnd::By::kNode)) {
+    note_settled(*table, key, request.key_text, call, now);
+  }
 }
 
 std::optional<Reservation> QuotaOwner::lost_reservation(const Table& table,
@@ -385,27 +429,36 @@ Settled QuotaOwner::settle(const Table& table, const SettlementRequest& request,
   if (next.group == 0 && next.used > before.used && made.reserved == Tokens{}) {
     next.group = CounterTables::group_of(policy.name);
   }
+  if (call) {
+    call->end = actual == Tokens{}        ? CallEnd::By::kNode
+                : actual == made.reserved ? CallEnd::By::kNobody
+                                          : CallEnd::By::kSettlement;
+  }
   if (next != before || call) {
-    UnloggedCounters& unlogged = log_.of(table.head.limit);
-    if (call) {
-      call->end = actual == Tokens{}        ? CallEnd::By::kNode
-                  : actual == made.reserved ? CallEnd::By::kNobody
-                                            : CallEnd::By::kSettlement;
-      unlogged.set(key, *call);
-    }
-    UnloggedCounters::Key& known = unlogged.set(key, next, store_.counter(table, key));
-    if (known.text.empty() && table.lacks_text(key)) {
-      known.text = made.key_text;
-    }
-    // The bill of an excess is bounded by no allowance.
-    if (next.used > before.used || next.previous > before.previous || has_notice(next, before) ||
-        next.purse->differs_in_tokens(*before.purse)) {
-      log_.log_now(unlogged, key, 0, now);
-    } else if (!unlogged.may_spend() || next.previous != before.previous) {
-      log_.log_soon(unlogged, key, now);
-    }
+    note_settled(table, quota_key(table, policy, key, next), made.key_text, call, now);
   }
   return told;
+}
+
+void QuotaOwner::note_settled(const Table& table, const QuotaKey& key, std::string_view text,
+                              const std::optional<WaitedCall>& call, Instant now) {
+  const bucket::Counter before = counter(table, key.key);
+  const bucket::Counter& next = key.counter;
+  UnloggedCounters& unlogged = log_.of(table.head.limit);
+  if (call) {
+    unlogged.set(key.key, *call);
+  }
+  UnloggedCounters::Key& known = unlogged.set(key.key, next, store_.counter(table, key.key));
+  if (known.text.empty() && table.lacks_text(key.key)) {
+    known.text = text;
+  }
+  // The bill of an excess is bounded by no allowance.
+  if (next.used > before.used || next.previous > before.previous || has_notice(next, before) ||
+      next.purse->differs_in_tokens(*before.purse)) {
+    log_.log_now(unlogged, key.key, 0, now);
+  } else if (!unlogged.may_spend() || next.previous != before.previous) {
+    log_.log_soon(unlogged, key.key, now);
+  }
 }
 
 bool QuotaOwner::is_logged(const Table& table, const KeyHash& key, Instant now) {

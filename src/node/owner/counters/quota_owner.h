@@ -57,6 +57,10 @@ class QuotaOwner {
   bool confirm(const Ask& ask, Instant now);
   // Settles a reservation that a counter has counted.
   Settled settle(const Table& table, const SettlementRequest& request, Instant now);
+  // Whether the request is a try of a proxy's check, and another try is billed.
+  [[nodiscard]] bool has_billed(const DecisionRequest& request) const;
+  // Refunds whichever try of the call is billed.
+  void withdraw(const SettlementRequest& request, Instant now);
   // The reservation of a waiting call that an earlier leader has counted, and left open.
   [[nodiscard]] std::optional<Reservation> lost_reservation(const Table& table,
                                                             const SettlementRequest& request) const;
@@ -172,6 +176,12 @@ class QuotaOwner {
   // Answers a try that comes after the call's own, a later one, or its report.
   bool repeat(const Ask& ask, const WaitedCall& call, const QuotaKey& key, Instant now,
               DecisionReply& reply, bucket::CounterMark& made);
+  // Admits a try of a proxy's check whose call is billed.
+  bool repeat_check(const Ask& ask, WaitedCall call, const QuotaKey& key, Instant now,
+                    DecisionReply& reply, bucket::CounterMark& made);
+  // Stores the counter that a settlement leaves, and has it logged in time.
+  void note_settled(const Table& table, const QuotaKey& key, std::string_view text,
+                    const std::optional<WaitedCall>& call, Instant now);
   // Counts an admitted request. `call` is the record of its earlier try, and then of this one.
   Tokens admit(const KeyRequest& take, const QuotaKey& key, std::optional<WaitedCall>& call,
                bucket::CounterMark& made) const;

@@ -208,6 +208,15 @@ std::optional<Settled> StrictCalls::settle(const StrictSettle& settle) {
   if (settle.call.number == 0 && strict_.call_of(settle.id) == 0) {
     return std::nullopt;
   }
+  if (settle.settler == 0 && is_every_try(settle.call.number) &&
+      shard_.buckets.version() >= kQueuesVersion) {
+    std::optional<StrictIdRecord> billed = find(settle.id);
+    if (!billed || billed->call == 0 || billed->end.by != By::kNobody) {
+      return Settled();
+    }
+    billed->told = {};
+    return withdraw(*billed, billed->call, settle.ledger, {}, By::kNode);
+  }
   if (settle.settler == 0 && !follow_tries(settle.id, settle.call.number, settle.ledger, {})) {
     return Settled();
   }
