@@ -81,6 +81,7 @@ FENCES = {
     "node/owner/v9/": {"bucket_quotas.h": ("node/owner/prepaid_buckets.h", "node/owner/room_waits.h")},
     "node/store/counters/": {"quota_log.h": ("node/store/", "node/owner/"), "counter_tables.h": ("node/store/engine.h", "node/store/v9/"),
                              "": ("node/owner/counters/",)},
+    "node/decide/quotas/": {"quota_requests.h": ("node/decide/",)},
     "node/owner/counters/": {"quota_owner.h": ("node/owner/",)},
 }
 QUOTED = re.compile(r'^\s*#\s*include\s+"([^"]+)"')

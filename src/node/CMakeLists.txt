@@ -162,6 +162,7 @@ brigade_room(node
     decide/multi_acquires.cc
     decide/named_requests.cc
     decide/owner_decision.cc
+    decide/quotas/quota_requests.cc
     decide/throttle_limits.cc
     decide/throttle_requests.cc
     decide/throttle_traffic.cc

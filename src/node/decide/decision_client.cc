@@ -156,17 +156,7 @@ std::optional<Decision> DecisionClient::look_at_part(const ServedLimit& served,
   if (auto refusal = refusal_for_good(spec, request)) {
     return refusal;
   }
-  const AcquireRequest look{.limit = request.limit,
-                            .key = request.key,
-                            .cost = request.cost,
-                            .wait = request.wait,
-                            .priority = request.priority,
-                            .peek = true,
-                            .id = spec.has_windows() ? request.id : std::string_view(),
-                            .user = request.repeatable ? request.user : 0,
-                            .call = request.repeatable ? request.call : std::string_view(),
-                            .repeatable = request.repeatable,
-                            .queueing = request.queueing};
+  const AcquireRequest look = look_for(spec, request);
   static constexpr BanAsk kCounts{.counts = true};
   const Question question{.spec = spec,
                           .keys = served.keys,

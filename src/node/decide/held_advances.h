@@ -41,12 +41,9 @@ class HeldAdvances {
   // Whether an advance could decide the request.
   [[nodiscard]] bool may_decide(const Question& question) const {
     const AcquireRequest& request = question.request;
-    // Only a quota's owner can take back a call whose answer was lost (protocol 15.8).
-    const bool may_be_withdrawn = (may_queue(request) || request.repeatable) &&
-                                  !request.call.empty() && question.spec.has_windows();
     return regions_.is_regional(question.spec, question.implicit != nullptr) && !request.peek &&
-           !may_be_withdrawn && !request.reserve && !request.charge && request.cost > Tokens{} &&
-           question.spec.reserved(request.priority) == 0;
+           !needs_owner(question.spec, request) && !request.reserve && !request.charge &&
+           request.cost > Tokens{} && question.spec.reserved(request.priority) == 0;
   }
   // Counts the request as demand, and returns covers(). Requires: may_decide().
   bool ask(const Question& question, Instant now);

@@ -24,15 +24,10 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
     return false;
   }
   const bool reserve = request.reserve && !request.peek;
-  KeyHash id;
-  CallName call;
-  const bool is_repeatable = request.repeatable && !request.call.empty();
-  if ((reserve || is_repeatable) && spec.has_windows()) {
-    id = nodes_id({reservations_.new_secret(), reservations_.new_secret()});
-    call = is_repeatable || (may_queue(request) && !request.call.empty())
-               ? name_of_call(request, seed_of_names(node_.config.key_seed, key), node_.rng)
-               : CallName{.number = reservations_.new_secret() | 1U, .user = request.user};
-  } else if (reserve) {
+  const auto of_call =
+      name_local_call(spec, request, seed_of_names(node_.config.key_seed, key), node_.rng);
+  auto [id, call, repeatable] = of_call.value_or(LocalNames());
+  if (reserve && !of_call) {
     id = {node_.rng.next(), node_.rng.next()};
   }
   const auto reply = owner->decide({.limit = keys.named(spec.name),
@@ -47,7 +42,7 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
                                     .text = request.key.substr(0, bucket::kKeyMax),
                                     .call = call,
                                     .waits = reserve && may_queue(request),
-                                    .repeatable = is_repeatable},
+                                    .repeatable = repeatable},
                                    now);
   if (!reply) {
     return false;

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/coverage.h"
-#include "node/decide/repeated_check.h"
+#include "node/decide/quotas/quota_requests.h"
 
 namespace brigade::node {
 namespace {
@@ -324,10 +324,12 @@ Decision MultiAcquires::sum_up_refusal(const Acquire& multi, Instant now) {
     }
   }
   if (multi.requests.front().repeatable) {
-    const RepeatedCheck check(limits_, multi.requests, multi.decisions);
-    refusal.repeated = check.was_billed();
-    if (!refusal.repeated && is_refusal(refusal)) {
-      check.withdraw(decisions_, now);
+    const EarlierTries earlier = earlier_tries(limits_, multi.requests, multi.decisions);
+    refusal.repeated = earlier.are_billed;
+    for (const std::size_t i : earlier.may_be_billed) {
+      if (!earlier.are_billed && is_refusal(refusal)) {
+        decisions_.withdraw(*limits_.find(multi.requests[i].limit), multi.requests[i], now);
+      }
     }
   }
   return refusal;
@@ -489,7 +491,7 @@ void MultiAcquires::plan_last(Acquire& multi) const {
   const ServedLimit& served = *limits_.find(request.limit);
   const bool is_first = std::cmp_less(found - remote.begin(), multi.one_by_one);
   // Without a reservation, only a call that its owner keeps frees a client's id again.
-  if (!is_first && served.config.spec.has_windows() && !served.config.spec.shadow &&
+  if (!is_first && can_be_asked_last(served.config.spec) && !served.config.spec.shadow &&
       (request.id.empty() || keeps_calls_())) {
     multi.last = *found;
     std::rotate(found, found + 1, remote.end());
@@ -575,8 +577,7 @@ bool MultiAcquires::ask(Ticket ticket, Acquire& multi, std::size_t at, Instant n
   if (is_new && !request.peek && served->demand) {
     served->demand->offer(request.cost, now.slow);
   }
-  const bool is_last = at == multi.last && source_of(served->config.spec) == Source::kStrict &&
-                       served->config.spec.has_windows();
+  const bool is_last = at == multi.last && can_be_asked_last(served->config.spec);
   request.reserve = request.reserve || !is_last;  // so that it can be given back
   Decision& here = multi.decisions[at];
   if (SettlementRequest kept; decisions_.take_part_here(*served, request, now, here, kept)) {

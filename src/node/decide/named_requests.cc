@@ -7,24 +7,6 @@
 #include "node/types/injected_bugs.h"
 
 namespace brigade::node {
-namespace {
-
-SettleVerdict verdict_of_report(Verdict verdict) {
-  switch (verdict) {
-    case Verdict::kAdmitted:
-      return SettleVerdict::kSettled;
-    case Verdict::kRefused:
-    case Verdict::kNever:
-    case Verdict::kTooManyKeys:
-      return SettleVerdict::kConflict;
-    case Verdict::kUnknownLimit:
-      return SettleVerdict::kUnknown;
-    default:
-      return SettleVerdict::kNoWay;
-  }
-}
-
-}  // namespace
 
 void DecisionClient::name(PendingDecision& pending, const Question& question) {
   const AcquireRequest& request = question.request;
@@ -32,30 +14,18 @@ void DecisionClient::name(PendingDecision& pending, const Question& question) {
   const KeyHash& key = ask.ledger.key;
   const std::uint64_t seed = seed_of_names(node_.config.key_seed, key);
   const bool is_strict = pending.terms.source == Source::kStrict;
-  const bool is_quota = question.spec.has_windows();
   pending.clients_id = !request.id.empty();
-  ask.repeatable = request.repeatable && is_quota && !request.call.empty();
-  pending.named = is_quota && !request.call.empty() && !ask.repeatable;
   if (pending.clients_id) {
     ask.id = clients_id(base::hash_key(request.id, seed));
     if (is_strict && KeySpace::is_whole(key)) {
       ask.former_id = clients_id(base::hash_key(request.id, seed ^ key.low));
     }
-  } else if (pending.named) {
-    ask.id = nodes_id(base::hash_key(request.call, seed + request.user + 1));
-    // The log tells a call's tries apart by their numbers, and an owner by their reservations.
-    ask.id.high += !is_strict && may_queue(request) ? request.queueing->tries : 0U;
-  } else if (is_quota && ask.reserve) {  // its client will see it
-    ask.id = nodes_id({reservations_.new_secret(), reservations_.new_secret()});
-  } else if (ask.reserve || is_strict || node_.config.rules.bug != Bug::kSameRequestId) {
+  } else if (!name_quota_request(pending, question.spec, request, seed, node_.rng) &&
+             (ask.reserve || is_strict || node_.config.rules.bug != Bug::kSameRequestId)) {
     // Its leader may know already that the limit is strict, where one id has one effect.
     ask.id = nodes_id({node_.rng.next(), node_.rng.next()});
   }
-  if (pending.named || ask.repeatable) {
-    ask.call = name_of_call(request, seed, node_.rng);
-  } else if (is_quota && (is_strict || ask.reserve || question.spec.has_slots())) {
-    ask.call = {.number = reservations_.new_secret() | 1U, .user = request.user};
-  }
+  name_call(pending, question.spec, request, seed, node_.rng);
 }
 
 void DecisionClient::withdraw(const ServedLimit& served, AcquireRequest request, Instant now) {
@@ -120,14 +90,8 @@ std::optional<SettleReply> DecisionClient::report(const SettleRequest& request, 
                                                        : SettleVerdict::kBadRequest);
   }
   const bucket::LimitSpec& spec = served->config.spec;
-  if (!spec.has_windows()) {
-    return answer(SettleVerdict::kNoQuota);
-  }
-  if (report.age > Reservations::kWindow) {
-    return answer(SettleVerdict::kConflict);
-  }
-  if (source_of(spec) != Source::kStrict && report.uncharged && used == Tokens{}) {
-    return answer(SettleVerdict::kSettled);
+  if (const auto verdict = answer_without_owner(spec, report, used)) {
+    return answer(*verdict);
   }
   call.charge = true;  // so it passes no ban, takes no slot, and is never called off
   PendingDecision pending = pending_for({.spec = spec, .keys = served->keys, .request = call}, now);
@@ -146,15 +110,7 @@ void DecisionClient::finish_settlement(const PendingDecision& pending, const Dec
   const auto used = pending.settles.value_or(ReservationClient::Overdraft());
   SettleReply reply = used.reply;
   if (pending.request.report && !used.lost) {
-    // The use of an exempt key may have found no leader.
-    const bool is_lost = pending.is(State::kCounting);
-    reply.verdict = is_lost ? SettleVerdict::kNoWay : verdict_of_report(decision.verdict);
-    const bool is_in_error = decision.source != Source::kStrict && !decision.exempt &&
-                             pending.kept_as == 0 &&
-                             !pending.request.report->value_or(UseReport()).uncharged;
-    if (reply.verdict == SettleVerdict::kSettled && is_in_error) {
-      reply.verdict = SettleVerdict::kConflict;
-    }
+    reply.verdict = verdict_of_report(pending, decision);
   } else if (!used.lost) {
     reply.overdraft = decision.overdraft.value_or(reply.overdraft);
   }

@@ -1,5 +1,8 @@
 #include "node/decide/owner_decision.h"
 
+#include <string>
+
+#include "base/endian.h"
 #include "bucket/limit_kind.h"
 
 namespace brigade::node {
@@ -76,14 +79,11 @@ std::uint64_t seed_of_names(std::uint64_t key_seed, const KeyHash& key) {
   return 0x6b65792d68617368 ^ key_seed ^ key.high ^ key.low;
 }
 
-CallName name_of_call(const AcquireRequest& request, std::uint64_t seed, base::Prng& rng) {
-  std::uint64_t number = base::hash_key(request.call, ~seed).high | 1U;
-  if (request.repeatable) {  // the nodes that a proxy asks know nothing of each other's tries
-    number = number_of_try(number, static_cast<std::uint16_t>(rng.next()));
-  } else if (may_queue(request) && request.id.empty()) {
-    number = number_of_try(number, request.queueing->tries);
-  }
-  return {.number = number, .user = request.user};
+std::uint64_t new_secret(base::Prng& rng) {
+  std::string rolled;
+  base::append_le(rolled, rng.next());
+  base::append_le(rolled, rng.next());
+  return base::hash_key(rolled, rng.next()).high;
 }
 
 std::optional<Decision> refusal_for_good(const bucket::LimitSpec& spec,

@@ -34,9 +34,8 @@ struct DecisionTerms {
 }
 // The seed of the hashes of a client's ids and names. One has an effect on each bucket.
 [[nodiscard]] std::uint64_t seed_of_names(std::uint64_t key_seed, const KeyHash& key);
-// Requires: the client has named the call.
-[[nodiscard]] CallName name_of_call(const AcquireRequest& request, std::uint64_t seed,
-                                    base::Prng& rng);
+// A random number that does not tell the generator's next ones to whoever has seen a few.
+[[nodiscard]] std::uint64_t new_secret(base::Prng& rng);
 
 // No time helps. A key may have terms of its own, and a quota credit, which only its leader knows.
 // A blocked quota still admits the repeat of an id.
@@ -49,17 +48,6 @@ struct DecisionTerms {
 // The refusal of a cost that this limit can never admit; nullopt: it can.
 [[nodiscard]] std::optional<Decision> refusal_for_good(const bucket::LimitSpec& spec,
                                                        const AcquireRequest& request);
-
-// Whether the request is served without tokens, and the limit counts such use (protocol 6.23).
-// `decision` is the owner's, before shadow mode changes it.
-[[nodiscard]] inline bool is_free_use(const DecisionTerms& terms, const Decision& decision) {
-  if (!terms.count_all || terms.cost == Tokens{}) [[likely]] {
-    return false;
-  }
-  const bool refused = decision.refused() || decision.verdict == Verdict::kNever ||
-                       decision.verdict == Verdict::kTooManyWaiting;
-  return decision.exempt || (terms.shadow && refused && !decision.overdraft);
-}
 
 // Who decides the limit, if it is not spread.
 [[nodiscard]] Source source_of(const bucket::LimitSpec& spec);

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/coverage.h"
-#include "base/endian.h"
 #include "bucket/limit_kind.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/quota_calls.h"
@@ -37,14 +36,6 @@ ReservationClient::ReservationClient(const NodeContext& node, LocalLimits& limit
     : node_(node), limits_(limits), keys_(keys), told_to_others_(2 * kClientPatience) {}
 
 // ---- reservations of clients ----
-
-// The generator's own numbers would tell the next ones to whoever has seen a few.
-std::uint64_t ReservationClient::new_secret() {
-  std::string rolled;
-  base::append_le(rolled, node_.rng.next());
-  base::append_le(rolled, node_.rng.next());
-  return base::hash_key(rolled, node_.rng.next()).high;
-}
 
 ReservationId ReservationClient::give_out(IssuedReservation given, Instant now) {
   const ReservationId id{.node = node_.config.id.value(),

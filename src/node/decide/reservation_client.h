@@ -20,6 +20,7 @@
 #include "base/schedule.h"
 #include "node/decide/local_limits.h"
 #include "node/decide/price.h"
+#include "node/decide/quotas/quota_requests.h"
 #include "node/decide/shard_counts.h"
 #include "node/lease/key_borrower.h"
 #include "node/types/completion.h"
@@ -28,14 +29,6 @@
 #include "node/types/wall_clock.h"
 
 namespace brigade::node {
-
-// Sets `uncharged_by` if the reply's overdraft is billed by this limit, and not charged.
-inline void note_uncharged(const ServedLimit* served, SettleReply& reply) {
-  if (served != nullptr && reply.overdraft > Tokens{} && served->config.spec.has_windows() &&
-      !served->config.spec.charges) {
-    reply.uncharged_by = served->config.spec.name;
-  }
-}
 
 class ReservationClient {
  public:
@@ -60,7 +53,7 @@ class ReservationClient {
   ReservationId give_out(IssuedReservation given, std::uint64_t call, Instant now);
   void wall_clock(const WallClock& clock) { wall_clock_ = clock; }
   // A random number that tells nothing about the next ones.
-  std::uint64_t new_secret();
+  std::uint64_t new_secret() { return node::new_secret(node_.rng); }
   // Of what was taken from a spread limit here.
   ReservationId reserve(const LedgerId& bucket, const Decision& decision, Tokens cost, Instant now);
   // Settles at once, or lets a shard's leader or another node and answers `ticket` later.

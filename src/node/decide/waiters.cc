@@ -34,12 +34,6 @@ Duration longest_wait(const ServedLimit* served, const AcquireRequest& request) 
              : std::clamp(request.wait, Duration::zero(), served->config.spec.queue.max_wait);
 }
 
-// The owner of a quota keeps only the calls that are reservations (protocol 15.8).
-bool needs_reservation(const bucket::LimitSpec& spec, const AcquireRequest& request) {
-  return !request.reserve && spec.has_windows() && !spec.has_slots() &&
-         source_of(spec) != Source::kStrict;
-}
-
 const Decision& part_of(const Decision& decision, std::size_t index) {
   return decision.each.empty() ? decision : decision.each[index];
 }

@@ -32,6 +32,13 @@ bool has_notice(const bucket::Counter& next, const bucket::Counter& logged) {
   return next.noticed > logged.noticed || next.rearmed > logged.rearmed;
 }
 
+// Whether the call's own try, a later one or its report came first. A proxy's tries have no order.
+bool comes_late(const KeyRequest& take, const WaitedCall& call) {
+  return take.repeatable ? take.call.number == call.number
+                         : CallEnd{.by = call.end}.is_reported() ||
+                               !is_later_try(take.call.number, call.number);
+}
+
 }  // namespace
 
 UnloggedCounters& QuotaOwner::unlogged_of(const Table& table) {
@@ -95,13 +102,9 @@ bool QuotaOwner::decide(const Ask& ask, Instant now, DecisionReply& reply,
     return report(ask, logged, next, now, reply);
   }
   const QuotaKey key = quota_key(table, policy, take.key, next);
-  if (repeats_check) {
-    return repeat_check(ask, *call, key, now, reply, made);
-  }
-  if (call && (take.repeatable ? take.call.number == call->number
-                               : CallEnd{.by = call->end}.is_reported() ||
-                                     !is_later_try(take.call.number, call->number))) {
-    return repeat(ask, *call, key, now, reply, made);
+  if (repeats_check || (call && comes_late(take, *call))) {
+    return repeats_check ? repeat_check(ask, *call, key, now, reply, made)
+                         : repeat(ask, *call, key, now, reply, made);
   }
   const bool doubts =
       take.in_doubt_for > base::Duration::zero() && doubt_earlier_copy(ask, key, now);
