@@ -78,7 +78,7 @@ FORBIDDEN = [
 # Others may include only these headers of a fenced folder, each from the files that begin like this. "": any header.
 FENCES = {
     "node/store/v9/": {"usage_tables.h": ("node/store/logged_buckets.h",)},
-    "node/owner/v9/": {"bucket_quotas.h": ("node/owner/prepaid_buckets.h", "node/owner/room_waits.h")},
+    "node/owner/v9/": {"bucket_quotas.h": ("node/owner/prepaid_buckets.h", "node/owner/room_waits.h", "node/owner/counters/")},
     "node/store/counters/": {"quota_log.h": ("node/store/", "node/owner/"), "counter_tables.h": ("node/store/engine.h", "node/store/v9/"),
                              "": ("node/owner/counters/",)},
     "node/decide/quotas/": {"quota_requests.h": ("node/decide/",)},

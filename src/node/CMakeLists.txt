@@ -80,7 +80,8 @@ brigade_room(node
     leader/shard_backup.cc
     leader/slot_recovery.cc
     leader/slot_server.cc
-    leader/usage_page.cc
+    owner/counters/quota_owner_changes.cc
+    owner/counters/quota_owner_listings.cc
     leader/change_queue.cc
     leader/leader_memory.cc
     leader/service_watchers.cc

@@ -123,8 +123,7 @@ bool ChangeQueue::prepare_first(Instant now) {
   const bool wound_down = advances_.wind_down(first, now) && owned_.wind_down_for_change(now) &&
                           !owned_.quotas().awaits_window(first, now);
   look_again_ = wound_down ? base::kNever : now.slow + Rotation::kLookAgain;
-  return wound_down && !owned_.ahead().in_flight() &&
-         !owned_.ahead().old_quotas().windows().has_due();
+  return wound_down && !owned_.ahead().in_flight() && !owned_.quotas().has_windows_due();
 }
 
 std::optional<ChangeQueue::Change> ChangeQueue::next(ShardTime stamp, Instant now) {

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "bucket/limit_kind.h"
-#include "node/leader/usage_page.h"
 
 namespace brigade::node {
 namespace {
@@ -70,10 +69,10 @@ class PageReader {
         read_by_name(from);
         break;
       case BackupPosition::Part::kUsage:
-        read_usage(from);
+        owned_.quotas().save_tallies(from, {reply_, kPageRoom, kTableCost}, now_);
         break;
       case BackupPosition::Part::kCounters:
-        read_counters(from);
+        owned_.quotas().save_counters(from, {reply_, kPageRoom, kTableCost});
         break;
       case BackupPosition::Part::kNotices:
         read_notices(from.key.low);
@@ -365,49 +364,6 @@ class PageReader {
     }
   }
 
-  void read_usage(const BackupPosition& from) {
-    const UsageTables& all = store_.buckets().usage();
-    std::size_t room = kPageRoom;
-    for (const auto* usage = all.first_from(from.limit); usage != nullptr && !reply_.more;
-         usage = all.first_from(usage->head.limit + '\0')) {
-      const UsageTableRecord& head = usage->head;
-      std::vector<UsageRow> rows;
-      const KeyHash first = head.limit == from.limit ? from.key : KeyHash{};
-      if (room == 0) {
-        stop_at(head.limit, first);
-      } else if (const auto next =
-                     owned_.ahead().old_quotas().save(*usage, first, room, now_, rows)) {
-        stop_at(head.limit, *next);
-      }
-      if (rows.empty()) {
-        continue;
-      }
-      room -= std::min(room, kTableCost);
-      SavedUsage& saved = reply_.page.usage.emplace_back(
-          SavedUsage{.limit = head.limit, .present = head.present, .previous = head.previous});
-      for (UsageRow& row : rows) {
-        saved.keys.push_back(std::move(row.use));
-      }
-    }
-  }
-
-  void read_counters(const BackupPosition& from) {
-    const CounterTables::Tables& all = store_.counters().all();
-    std::size_t room = kPageRoom;
-    for (auto one = all.lower_bound(from.limit); one != all.end() && !reply_.more; ++one) {
-      const auto& [limit, table] = *one;
-      const KeyHash first = limit == from.limit ? from.key : KeyHash{};
-      if (room == 0) {
-        return stop_at(limit, first);
-      }
-      SavedCounters& saved = reply_.page.counters.emplace_back(SavedCounters{.table = table.head});
-      if (const auto next = owned_.quotas().save(table, first, room, saved.keys)) {
-        stop_at(limit, *next);
-      }
-      room -= std::min(room, kTableCost);
-    }
-  }
-
   void read_notices(std::uint64_t from) {
     const NoticeFeed::ByNumber& all = store_.counters().notices().all();
     for (auto one = all.lower_bound(from); one != all.end(); ++one) {
@@ -475,18 +431,8 @@ std::optional<BackupReply> read_backup(const LeaderContext& context, OwnedBucket
   }
   BackupReply reply = PageReader(context.store, owned, context.rules.bug, now).read(request.from);
   reply.ticket = request.ticket;
-  const auto lacks_counters = [&](const bucket::LimitSpec& spec) {
-    return awaits_counters(context.store, spec);
-  };
-  const auto lacks_window = [&](const SavedCounters& saved) {
-    return context.rules.bug != Bug::kBackupBeforeWindow &&
-           owned.quotas().awaits_window(*context.store.counters().find(saved.table.limit), now);
-  };
-  if (std::ranges::any_of(reply.page.limits, lacks_counters) ||
-      std::ranges::any_of(reply.page.counters, lacks_window)) {
-    return std::nullopt;
-  }
-  return reply;
+  return owned.quotas().is_complete(reply.page, now) ? std::optional(std::move(reply))
+                                                     : std::nullopt;
 }
 
 }  // namespace brigade::node

@@ -7,7 +7,6 @@
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
 #include "node/leader/shard_backup.h"
-#include "node/leader/usage_page.h"
 #include "node/types/key_space.h"
 #include "node/types/replica_id.h"
 
@@ -153,7 +152,7 @@ bool ShardLeader::knows_use(Instant now) {
 }
 
 void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
-  if (auto reply = knows_use(now) ? read_usage(context_, owned_, request, now) : std::nullopt) {
+  if (auto reply = knows_use(now) ? owned_.quotas().read_usage(request, now) : std::nullopt) {
     send(from, *std::move(reply));
   }
 }
@@ -249,25 +248,11 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   }
 }
 
-bool ShardLeader::has_logged_window(const KeyEngine& found, const KeyHash& key, Instant now) {
-  switch (found.engine) {
-    case Engine::kStrictCounter:
-      return owned_.quotas().is_logged(*found.table, key, now);
-    case Engine::kStrictOldQuota:
-      return owned_.ahead().old_quotas().windows().is_logged(found.policy->spec, now);
-    case Engine::kStrictBucket:
-    case Engine::kOwnedBucket:
-    case Engine::kOwnedCounter:
-      break;
-  }
-  return true;
-}
-
 bool ShardLeader::decide_strict(NodeId from, HeldRequest& held, const KeyEngine& found,
                                 Instant now) {
   const DecisionRequest& request = held.request;
   const bucket::LimitSpec& spec = found.policy->spec;
-  if (!has_logged_window(found, request.ledger.key, now)) {
+  if (!owned_.quotas().is_logged(found, request.ledger.key, now)) {
     owned_.want(now);
     return false;
   }

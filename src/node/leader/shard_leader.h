@@ -117,7 +117,6 @@ class ShardLeader {
     changes_.expire_overrides(wall_ms, stamp(now), now);
   }
   void follow_calendar(const WallClock& clock, Instant now) {
-    owned_.ahead().old_quotas().windows().follow(clock, now);
     owned_.quotas().follow_clock(clock, now);
     bans_.follow_clock(clock);
     queues_.follow_clock(clock);
@@ -194,8 +193,6 @@ class ShardLeader {
   [[nodiscard]] base::TimePoint counters_deadline(Instant now) const;
   // Sends the replies whose spends are logged now.
   void send_released(Instant now);
-  // False: a strict quota's request must wait until the log has its window.
-  [[nodiscard]] bool has_logged_window(const KeyEngine& found, const KeyHash& key, Instant now);
   void run_slots(Instant now);
   void begin_read(Instant now);
   void finish_read(Instant now);

@@ -13,11 +13,6 @@
 namespace brigade::node {
 namespace {
 
-// The clock of reservations: it need not mean anything to others.
-ShardTime clock_of(Instant now) {
-  return now.slow.time_since_epoch();
-}
-
 // d * (1 - rho) / (1 + rho), rounded down: when another clock has counted that, this one has not
 // counted d yet.
 base::Duration nested(base::Duration d, Drift drift) {
@@ -55,19 +50,6 @@ DecisionReply reply_again(const ChargedRequest& charge) {
   return reply;
 }
 
-// For a key whose policy is not its limit's. Returns whether it is exempt.
-bool is_answered_by_terms(const bucket::LimitSpec& policy, const KeyRequest& take,
-                          DecisionReply& reply) {
-  reply.own = {.rate = policy.rate, .size = policy.burst};
-  if (policy.exempt) {
-    reply.verdict = Verdict::kAdmitted;
-    reply.exempt = true;
-    reply.remaining = policy.burst;
-    reply.slots.allowed = reply.slots.free = take.charge ? 0 : policy.in_flight;
-  }
-  return policy.exempt;
-}
-
 }  // namespace
 
 OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Instant now)
@@ -80,7 +62,7 @@ OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Insta
       unbroken_(unbroken_before(term)),
       in_memory_(store, term, reservations_, awaiting_shares_, now),
       ahead_(store, term.drift, term.bug, now, term.memory),
-      quotas_(store, reservations_, term.bug, term.memory),
+      quotas_(store, reservations_, ahead_.old_quotas(), term.bug, term.memory),
       grouped_(store, in_memory_) {
   if (term.handover != nullptr) {
     COVERED("a leader goes on where the last one handed over");
@@ -141,14 +123,8 @@ void OwnedBuckets::sweep(Instant now) {
 void OwnedBuckets::add_memory_use(MemoryUse& use) const {
   // A key with unlogged spends will soon have a record, and perhaps a tally.
   const std::size_t unlogged = ahead_.allowances().keys();
-  const std::size_t of_quotas =
-      store_.buckets().usage().empty()
-          ? 0
-          : unlogged * MemoryUse::kTallyBytes + ahead_.old_quotas().notes().waiting_bytes();
-  use.bytes += in_memory_.bytes() + unlogged * MemoryUse::kBucketBytes + of_quotas;
-  // An unlogged counter takes about twice what it will take in the store.
-  use.bytes += quotas_.unlogged_keys() * 3 * MemoryUse::kCounterBytes;
-  use.quota_bytes += of_quotas;
+  use.bytes += in_memory_.bytes() + unlogged * MemoryUse::kBucketBytes;
+  quotas_.add_memory_use(unlogged, use);
   use.reservations += reservations_.count();
 }
 
@@ -170,10 +146,10 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   bool decided = !changing(take.limit, take.key);
   const bool plain = own == nullptr && grouped == nullptr;
   InMemoryBuckets::Table* const table = plain ? in_memory_.find(take.limit) : nullptr;
-  const CounterTables::Table* const counted =
-      table == nullptr ? store_.counters().counting(take.limit.text) : nullptr;
-  if (counted != nullptr) {
-    decided = decided && decide_counted(*counted, copy_by_fields(take), ticket, now, *reply);
+  const auto by_quota =
+      decided && table == nullptr ? quotas_.decide(take, ticket, now, *reply) : std::nullopt;
+  if (by_quota) {
+    decided = *by_quota;
   } else if (decided && plain) [[likely]] {
     decided = decide_here(take, {.table = table}, now, *reply);
   } else if (decided) {
@@ -208,55 +184,6 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   }
   found.table = group != nullptr ? group->table : in_memory_.find(take.limit);
   return decide_here(take, found, now, reply);
-}
-
-[[gnu::noinline]] bool OwnedBuckets::decide_counted(const CounterTables::Table& table,
-                                                    const KeyRequest& take, Ticket ticket,
-                                                    Instant now, DecisionReply& reply) {
-  const bucket::LimitSpec& policy = store_.policy_of(take.limit.text, take.key, take.text)->spec;
-  const auto tell_window = [&] {
-    reply.window_left = table.calendar_of(take.key) == 0
-                            ? base::Duration::zero()
-                            : quotas_.window_left({table.head.limit, take.key}, now);
-  };
-  if (policy.name.size() != take.limit.text.size() && !take.only_counts &&
-      is_answered_by_terms(policy, take, reply)) {
-    tell_window();
-    return true;
-  }
-  if (!bucket::is_owned(bucket::kind_of(policy)) ||
-      policy.per_key == KeySpace::is_whole(take.key)) {
-    reply.verdict = Verdict::kNoRights;  // its node will soon know better
-    return true;
-  }
-  KeyRequest named = take;
-  named.call = store_.meta().version >= kCallsVersion ? take.call : CallName();
-  const bool keeps_tries = named.call.number != 0 && store_.meta().version >= kQueuesVersion;
-  named.repeatable = take.repeatable && keeps_tries && bug_ != Bug::kRepeatedCheckBilled;
-  named.waits = (take.waits || named.repeatable) && take.reserve && keeps_tries;
-  const QuotaOwner::Ask ask{.table = table, .policy = policy, .take = named, .ticket = ticket};
-  if (const Reservation* made = take.reserve ? reservations_.find(take.id) : nullptr) {
-    tell_window();
-    reply.remaining = made->remaining;
-    reply.call = made->call.number;
-    // A client may have used its name again.
-    const bool was_admitted =
-        reply.call != 0 ? !made->settled && take.cost <= made->reserved : made->reserved > Tokens{};
-    reply.verdict = was_admitted ? Verdict::kAdmitted : Verdict::kRefused;
-    return !was_admitted || quotas_.confirm(ask, now);
-  }
-  bucket::CounterMark made;
-  if (!quotas_.decide(ask, now, reply, made)) {
-    return false;
-  }
-  if (take.reserve && !reply.again) {
-    const bool needs_text =
-        table.lacks_text(take.key) || !store_.limit(take.limit.text)->spec.match.empty();
-    named.text = needs_text ? take.text : std::string_view();
-    note_reservation(named, reply, now, made);
-    reply.call = reply.verdict == Verdict::kAdmitted ? named.call.number : 0;
-  }
-  return true;
 }
 
 [[gnu::noinline]] bool OwnedBuckets::must_move(const ConfigRecord* policy, const KeyHash& key,
@@ -332,29 +259,8 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
     case bucket::LimitKind::kStrict:
       return answer(Verdict::kNoRights);
   }
-  note_reservation(one, reply, now);
+  note_reservation(reservations_, one, reply, now);
   return true;
-}
-
-void OwnedBuckets::note_reservation(const KeyRequest& take, const DecisionReply& reply, Instant now,
-                                    const bucket::CounterMark& mark) {
-  const CallName call = mark.period != 0 ? take.call : CallName();
-  if (!take.reserve || reply.verdict != Verdict::kAdmitted ||
-      (take.cost == Tokens{} && call.number == 0)) {
-    return;
-  }
-  if (const Reservation* const surplus = reservations_.surplus()) {
-    reservations_.forget(KeyHash(surplus->id));
-  }
-  reservations_.add({.id = take.id,
-                     .bucket = {.limit = std::string(take.limit), .key = take.key},
-                     .since = clock_of(now),
-                     .reserved = take.cost,
-                     .remaining = reply.remaining,
-                     .refundable = take.cost,
-                     .counted = mark,
-                     .call = call,
-                     .key_text = std::string(call.number != 0 ? take.text : "")});
 }
 
 std::uint64_t OwnedBuckets::call_of(const KeyHash& id) const {
@@ -432,21 +338,6 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
   return reply;
 }
 
-void OwnedBuckets::applied(const SpendAhead& command, const Outcome& outcome, Instant now) {
-  ahead_.applied(command, outcome, now);
-  for (const auto& [from, planned] : ahead_.moves().planned()) {
-    if (store_.has_counters(from.limit)) {
-      continue;
-    }
-    // Reservations from an earlier stay in the new table must not refund what the key brings.
-    reservations_.cut(planned.move.to, from.key, Tokens{});
-    reservations_.cut(from.limit, from.key, planned.spent);
-    reservations_.move(from, {.limit = planned.move.to, .key = from.key});
-    (void)ahead_.give_up(from, now);
-    in_memory_.follow_move(planned.move, now);
-  }
-}
-
 // ---- reservations ----
 
 void OwnedBuckets::cut_ahead(std::string_view limit, const KeyHash& key, Instant now) {
@@ -457,8 +348,7 @@ void OwnedBuckets::cut_ahead(std::string_view limit, const KeyHash& key, Instant
 
 SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant now) {
   SettlementReply reply{.ticket = request.ticket};
-  if (request.settler == 0 && is_every_try(request.call.number)) {
-    quotas_.withdraw(request, now);
+  if (quotas_.withdraws(request, now)) {
     return reply;
   }
   const Reservation* one = reservations_.find(request.id);
@@ -467,22 +357,16 @@ SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant n
     return reply;
   }
   if (one == nullptr) {
-    if (const Reservation* const surplus = reservations_.surplus()) {
-      reservations_.forget(KeyHash(surplus->id));
-    }
-    const CounterTables::Table* const counted = store_.counters().counting(request.ledger.limit);
-    auto lost = counted != nullptr ? quotas_.lost_reservation(*counted, request) : std::nullopt;
-    if (!lost) {
-      reservations_.call_off(request.id, request.ledger, request.actual, clock_of(now));
-      reply.settled = store_.counters().unreserved(request.ledger.limit);
-      return reply;
-    }
-    lost->since = clock_of(now);
-    reservations_.add(*std::move(lost));
-    one = reservations_.find(request.id);
+    forget_surplus(reservations_);
+    one = quotas_.regain_reservation(request, now);
   }
-  if (const CounterTables::Table* counted = store_.counters().counting(one->bucket.limit)) {
-    reply.settled = quotas_.settle(*counted, request, now);
+  if (one == nullptr) {
+    reservations_.call_off(request.id, request.ledger, request.actual, clock_of(now));
+    reply.settled = store_.counters().unreserved(request.ledger.limit);
+    return reply;
+  }
+  if (const auto settled = quotas_.settle(*one, request, now)) {
+    reply.settled = *settled;
     if (request.forgets && !is_clients(request.id)) {
       close(request.id);
     }
@@ -534,8 +418,8 @@ LeaseReply OwnedBuckets::lend(NodeId holder, const LeaseRequest& request, Instan
 // ---- state ----
 
 Tokens OwnedBuckets::level(const LedgerId& of, Instant now, std::string_view text) const {
-  if (const CounterTables::Table* table = store_.counters().counting(of.limit)) {
-    return quotas_.left(*table, store_.policy_of(of.limit, of.key, text)->spec, of.key, now);
+  if (const auto left = quotas_.left(of, text, now)) {
+    return *left;
   }
   const LedgerId id = store_.bucket_of(of, text);
   const auto in_memory = in_memory_.level(id, now);
@@ -554,8 +438,8 @@ Tokens OwnedBuckets::level(const LedgerId& of, Instant now, std::string_view tex
 }
 
 bool OwnedBuckets::has_bucket(const std::string& table, const KeyHash& key) const {
-  if (const CounterTables::Table* counted = store_.counters().counting(TableId(table).limit())) {
-    return !quotas_.counter(*counted, key).is_blank();
+  if (const auto has = quotas_.has_counter(TableId(table).limit(), key)) {
+    return *has;
   }
   const auto held = in_memory_.tables().find(table);
   if (held != in_memory_.tables().end()) {

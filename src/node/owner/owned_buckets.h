@@ -34,30 +34,6 @@
 
 namespace brigade::node {
 
-// For functions that are not inlined. A plain copy reads 16 bytes at a time, which stalls the
-// processor when the fields have just been written one by one.
-[[nodiscard]] inline KeyRequest copy_by_fields(const KeyRequest& take) {
-  const auto& [limit, key, cost, priority, peek, implicit, reserve, id, charge, text, only_counts,
-               advance, call, report, in_doubt_for, waits, repeatable] = take;
-  return {.limit = {{limit.text.data(), limit.text.size()}, limit.hash},
-          .key = {.high = key.high, .low = key.low},
-          .cost = cost,
-          .priority = {priority.data(), priority.size()},
-          .peek = peek,
-          .implicit = implicit,
-          .reserve = reserve,
-          .id = {.high = id.high, .low = id.low},
-          .charge = charge,
-          .text = {text.data(), text.size()},
-          .only_counts = only_counts,
-          .advance = advance,
-          .call = {.number = call.number, .user = call.user},
-          .report = report,
-          .in_doubt_for = in_doubt_for,
-          .waits = waits,
-          .repeatable = repeatable};
-}
-
 class OwnedBuckets {
  public:
   using Names = LimitNames;
@@ -135,7 +111,7 @@ class OwnedBuckets {
     changed_.reset();
     changed_keys_.clear();
     ahead_.moves().set_changing({});
-    ahead_.old_quotas().windows().end_change();
+    quotas_.end_change();
     ahead_.allowances().set_changing(false);
   }
   [[nodiscard]] bool change_under_way() const { return changed_.has_value(); }
@@ -152,7 +128,7 @@ class OwnedBuckets {
   // Whether a refund must wait: the key's terms are changing, its record is moving, or a Handover
   // waits for its counter.
   [[nodiscard]] bool holds_refunds(std::string_view limit, const KeyHash& key, Instant now) {
-    return changing(limit, key) || (quotas_.is_paused(now) && store_.has_counters(limit)) ||
+    return changing(limit, key) || quotas_.holds_refunds(limit, now) ||
            (ahead_.in_flight() && ahead_.moves().is_planned(key));
   }
   // This leader's entry is applied: the requests that waited for it can be decided.
@@ -211,8 +187,6 @@ class OwnedBuckets {
     const bool closed = ahead_.allowances().close_all(now);
     return in_memory_.stop_lending(now) && closed;
   }
-  bool decide_counted(const CounterTables::Table& table, const KeyRequest& take, Ticket ticket,
-                      Instant now, DecisionReply& reply);
   void inherit(const Handover& handover, Instant now);
   // As in KeyRequest, for a request that this leader has not charged.
   [[nodiscard]] base::Duration in_doubt_for(const DecisionRequest& request) const;
@@ -220,8 +194,6 @@ class OwnedBuckets {
   Names plan_limits(const Configure& entry);
   // Before a slow key is touched: keeps level + refundable <= size.
   void cut_ahead(std::string_view limit, const KeyHash& key, Instant now);
-  void note_reservation(const KeyRequest& take, const DecisionReply& reply, Instant now,
-                        const bucket::CounterMark& mark = {});
   // The number of the call that the owner or the log keeps under this id; 0: none.
   [[nodiscard]] std::uint64_t call_of(const KeyHash& id) const;
   void follow_limits(bool known, Instant now);

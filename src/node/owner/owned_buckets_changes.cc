@@ -58,7 +58,6 @@ OwnedBuckets::Names OwnedBuckets::plan_limits(const Configure& entry) {
 void OwnedBuckets::begin_change(Configure& entry, Instant now) {
   quotas_.begin_change(entry, now);
   changed_ = plan_limits(entry);
-  ahead_.old_quotas().windows().begin_change(now);
   ahead_.allowances().set_changing(true);
   for (const KeyChange& change : store_.key_changes(entry)) {
     changed_keys_.emplace(change.id.key, ChangedKey{change.id.limit, change.key,
@@ -178,6 +177,21 @@ void OwnedBuckets::follow_key(const LedgerId& id, const ChangedKey& changed, Ins
   in_memory_.follow_key(next, now);
 }
 
+void OwnedBuckets::applied(const SpendAhead& command, const Outcome& outcome, Instant now) {
+  ahead_.applied(command, outcome, now);
+  for (const auto& [from, planned] : ahead_.moves().planned()) {
+    if (store_.has_counters(from.limit)) {
+      continue;
+    }
+    // Reservations from an earlier stay in the new table must not refund what the key brings.
+    reservations_.cut(planned.move.to, from.key, Tokens{});
+    reservations_.cut(from.limit, from.key, planned.spent);
+    reservations_.move(from, {.limit = planned.move.to, .key = from.key});
+    (void)ahead_.give_up(from, now);
+    in_memory_.follow_move(planned.move, now);
+  }
+}
+
 void OwnedBuckets::follow(Instant now) {
   moved_keys_.clear();
   ahead_.follow();
@@ -201,10 +215,7 @@ void OwnedBuckets::reload_regrouped(Instant now) {
 }
 
 void OwnedBuckets::follow(const Configure& change, Instant now) {
-  quotas_.follow(change);
-  if (std::ranges::any_of(change.limits, &bucket::LimitSpec::has_windows)) {
-    ahead_.old_quotas().windows().scan_now(now);
-  }
+  quotas_.follow(change, now);
   if (change.prune) {
     follow(now);  // it does not name what it deleted
     return;

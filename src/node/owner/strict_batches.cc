@@ -224,8 +224,7 @@ void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits,
     } else if (lacks_room) {
       one.retry_after = waits.of(spec, spec.name, take.ledger.key);
     } else if (engine == Engine::kStrictOldQuota && !spec.blocked() && needed <= spec.burst) {
-      one.retry_after =
-          waits.old_quotas.windows().wait_for(spec, needed - one.remaining, waits.now);
+      one.retry_after = counters.wait_for(spec, needed - one.remaining, waits.now);
     }
   }
 }

@@ -1,22 +1,14 @@
 #include "node/owner/counters/quota_owner.h"
 
 #include <algorithm>
-#include <map>
-#include <set>
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
-#include "node/owner/counters/counter_reader.h"
 #include "node/owner/counters/waited_calls.h"
-#include "node/store/counters/key_calendars.h"
-#include "node/store/counters/top_ups.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
 namespace {
-
-// Longer than the pause between two calls of wind_down().
-constexpr base::Duration kCountersPauseFor = base::milliseconds(100);
 
 // How far a counter is ahead of the lowest that the log may come to have (A2, A3).
 Tokens ahead_of_log(const bucket::Counter& next, const bucket::Counter& logged,
@@ -73,8 +65,57 @@ bucket::Counter QuotaOwner::counter(const Table& table, const KeyHash& key) cons
 
 // ---- decisions ----
 
-bool QuotaOwner::decide(const Ask& ask, Instant now, DecisionReply& reply,
-                        bucket::CounterMark& made) {
+[[gnu::noinline]] bool QuotaOwner::decide_counted(const Table& table, const KeyRequest& take,
+                                                  Ticket ticket, Instant now,
+                                                  DecisionReply& reply) {
+  const bucket::LimitSpec& policy = store_.policy_of(take.limit.text, take.key, take.text)->spec;
+  const auto tell_window = [&] {
+    reply.window_left = table.calendar_of(take.key) == 0
+                            ? base::Duration::zero()
+                            : window_left({table.head.limit, take.key}, now);
+  };
+  if (policy.name.size() != take.limit.text.size() && !take.only_counts &&
+      is_answered_by_terms(policy, take, reply)) {
+    tell_window();
+    return true;
+  }
+  if (!bucket::is_owned(bucket::kind_of(policy)) ||
+      policy.per_key == KeySpace::is_whole(take.key)) {
+    reply.verdict = Verdict::kNoRights;  // its node will soon know better
+    return true;
+  }
+  KeyRequest named = take;
+  named.call = store_.meta().version >= kCallsVersion ? take.call : CallName();
+  const bool keeps_tries = named.call.number != 0 && store_.meta().version >= kQueuesVersion;
+  named.repeatable = take.repeatable && keeps_tries && bug_ != Bug::kRepeatedCheckBilled;
+  named.waits = (take.waits || named.repeatable) && take.reserve && keeps_tries;
+  const Ask ask{.table = table, .policy = policy, .take = named, .ticket = ticket};
+  if (const Reservation* made = take.reserve ? reservations_.find(take.id) : nullptr) {
+    tell_window();
+    reply.remaining = made->remaining;
+    reply.call = made->call.number;
+    // A client may have used its name again.
+    const bool was_admitted =
+        reply.call != 0 ? !made->settled && take.cost <= made->reserved : made->reserved > Tokens{};
+    reply.verdict = was_admitted ? Verdict::kAdmitted : Verdict::kRefused;
+    return !was_admitted || confirm(ask, now);
+  }
+  bucket::CounterMark made;
+  if (!decide_new(ask, now, reply, made)) {
+    return false;
+  }
+  if (take.reserve && !reply.again) {
+    const bool needs_text =
+        table.lacks_text(take.key) || !store_.limit(take.limit.text)->spec.match.empty();
+    named.text = needs_text ? take.text : std::string_view();
+    note_reservation(reservations_, named, reply, now, made);
+    reply.call = reply.verdict == Verdict::kAdmitted ? named.call.number : 0;
+  }
+  return true;
+}
+
+bool QuotaOwner::decide_new(const Ask& ask, Instant now, DecisionReply& reply,
+                            bucket::CounterMark& made) {
   const auto& [table, policy, take, ticket] = ask;
   reply.verdict = Verdict::kRefused;
   reply.retry_after = policy.blocked() ? base::Duration::max() : base::Duration::zero();
@@ -212,40 +253,44 @@ bool QuotaOwner::has_billed(const DecisionRequest& request) const {
   return call && is_billed(*call) && call->number != request.call.number;
 }
 
-void QuotaOwner::withdraw(const SettlementRequest& request, Instant now) {
+bool QuotaOwner::withdraws(const SettlementRequest& request, Instant now) {
+  if (request.settler != 0 || !is_every_try(request.call.number)) {
+    return false;
+  }
   const auto& [limit, id] = request.ledger;
   const Table* const table = store_.counters().counting(limit);
-  auto call = table != nullptr ? waited_call(*table, id, request.call) : std::nullopt;
-  if (!call) {
-    return;
+  if (auto call = table != nullptr ? waited_call(*table, id, request.call) : std::nullopt) {
+    bucket::Counter next = counter(*table, id);
+    const QuotaKey key =
+        quota_key(*table, store_.policy_of(limit, id, request.key_text)->spec, id, next);
+    if (correct(*call, key, reservations_, {}, CallEnd::By::kNode)) {
+      note_settled(*table, key, request.key_text, call, now);
+    }
   }
-  bucket::Counter next = counter(*table, id);
-  const QuotaKey key =
-      quota_key(*table, store_.policy_of(limit, id, request.key_text)->spec, id, next);
-  if (correct(*call, key, reservations_, {}, CallEnd::By::kNode)) {
-    note_settled(*table, key, request.key_text, call, now);
-  }
+  return true;
 }
 
-std::optional<Reservation> QuotaOwner::lost_reservation(const Table& table,
-                                                        const SettlementRequest& request) const {
-  const KeyHash& key = request.ledger.key;
-  const std::optional<WaitedCall> call = waited_call(table, key, request.call);
-  bucket::Counter present = counter(table, key);
-  const auto made =
-      call && call->number == request.call.number
-          ? mark_of(*call, quota_key(table, store_.limit(table.head.limit)->spec, key, present))
-          : std::nullopt;
-  if (!made || !made->open) {
-    return std::nullopt;
+const Reservation* QuotaOwner::regain_reservation(const SettlementRequest& request, Instant now) {
+  const auto& [limit, key] = request.ledger;
+  const Table* const table = store_.counters().counting(limit);
+  const auto call = table != nullptr ? waited_call(*table, key, request.call) : std::nullopt;
+  if (!call || call->number != request.call.number) {
+    return nullptr;
   }
-  return Reservation{.id = request.id,
+  bucket::Counter present = counter(*table, key);
+  const auto made = mark_of(*call, quota_key(*table, store_.limit(limit)->spec, key, present));
+  if (!made || !made->open) {
+    return nullptr;
+  }
+  reservations_.add({.id = request.id,
                      .bucket = request.ledger,
+                     .since = clock_of(now),
                      .reserved = call->cost,
                      .refundable = call->cost,
                      .counted = *made,
                      .call = request.call,
-                     .key_text = request.key_text};
+                     .key_text = request.key_text});
+  return reservations_.find(request.id);
 }
 
 bool QuotaOwner::doubt_earlier_copy(const Ask& ask, const QuotaKey& key, Instant now) const {
@@ -401,8 +446,14 @@ bool QuotaOwner::confirm(const Ask& ask, Instant now) {
   return ask.ticket != 0;
 }
 
-Settled QuotaOwner::settle(const Table& table, const SettlementRequest& request, Instant now) {
-  const Reservation made = *reservations_.find(request.id);
+std::optional<Settled> QuotaOwner::settle(const Reservation& open, const SettlementRequest& request,
+                                          Instant now) {
+  const Table* const counted = store_.counters().counting(open.bucket.limit);
+  if (counted == nullptr) {
+    return std::nullopt;
+  }
+  const Table& table = *counted;
+  const Reservation made = open;  // NOLINT(performance-unnecessary-copy-initialization): it ends
   const KeyHash& key = made.bucket.key;
   const bucket::LimitSpec& limit = store_.limit(table.head.limit)->spec;
   const bucket::LimitSpec& policy = store_.policy_of(table.head.limit, key, made.key_text)->spec;
@@ -412,8 +463,8 @@ Settled QuotaOwner::settle(const Table& table, const SettlementRequest& request,
   if (call && call->cost == Tokens{}) {
     call.reset();  // its request did not wait
   } else if (call && (call->number != made.call.number || call->end != CallEnd::By::kLapse)) {
-    const Settled told{.excess =
-                           Excess::kTaken};  // its report or a later try has corrected the bill
+    // Its report or another try has taken the call over.
+    const Settled told{.excess = Excess::kTaken};
     reservations_.end(made.id, actual, told, request.settler);
     return told;
   }
@@ -471,6 +522,20 @@ bool QuotaOwner::is_logged(const Table& table, const KeyHash& key, Instant now) 
          (unlogged.is_idle() || bug_ == Bug::kStrictBesideCounters);
 }
 
+bool QuotaOwner::is_logged(const KeyEngine& found, const KeyHash& key, Instant now) {
+  switch (found.engine) {
+    case Engine::kStrictCounter:
+      return is_logged(*found.table, key, now);
+    case Engine::kStrictOldQuota:
+      return old_.windows().is_logged(found.policy->spec, now);
+    case Engine::kStrictBucket:
+    case Engine::kOwnedBucket:
+    case Engine::kOwnedCounter:
+      break;
+  }
+  return true;
+}
+
 base::Duration QuotaOwner::window_left(const LedgerId& key, Instant now) const {
   const Table* const table = store_.counters().counting(key.limit);
   const std::uint16_t id = table != nullptr ? table->calendar_of(key.key) : 0;
@@ -483,14 +548,23 @@ base::Duration QuotaOwner::window_left(const LedgerId& key, Instant now) const {
       table->head.calendar(calendar).numbered(std::max(begun, calendar.present.number)), now);
 }
 
-Tokens QuotaOwner::left(const Table& table, const bucket::LimitSpec& policy, const KeyHash& key,
-                        Instant now) const {
-  const bucket::Counter present = counter(table, key);
-  const LoggedCalendar& calendar = table.head.logged(present.calendar);
+std::optional<Tokens> QuotaOwner::left(const LedgerId& id, std::string_view text,
+                                       Instant now) const {
+  const Table* const table = store_.counters().counting(id.limit);
+  if (table == nullptr) {
+    return std::nullopt;
+  }
+  const bucket::Counter present = counter(*table, id.key);
+  const LoggedCalendar& calendar = table->head.logged(present.calendar);
   const bool has_ended =
-      calendar.present.number != 0 && log_.windows().unlogged(table.head, calendar, now) != 0;
+      calendar.present.number != 0 && log_.windows().unlogged(table->head, calendar, now) != 0;
   const bucket::CounterAge age = has_ended ? calendar.age.next() : calendar.age;
-  return present.at(age).left(policy, age);
+  return present.at(age).left(store_.policy_of(id.limit, id.key, text)->spec, age);
+}
+
+std::optional<bool> QuotaOwner::has_counter(std::string_view limit, const KeyHash& key) const {
+  const Table* const table = store_.counters().counting(limit);
+  return table != nullptr ? std::optional(!counter(*table, key).is_blank()) : std::nullopt;
 }
 
 base::Duration QuotaOwner::wait_for(const Table& table, const bucket::LimitSpec& policy,
@@ -514,202 +588,6 @@ base::Duration QuotaOwner::wait_for_room(const Table& table, const bucket::Limit
   return is_full || memory_->is_held_by_quotas()
              ? log_.windows().wait_for(table.head, table.head.own, 1, now)
              : base::Duration::zero();
-}
-
-// ---- listings and backups ----
-
-void QuotaOwner::list(const Table& table, const UsageRequest& request, std::size_t room,
-                      UsageReply& reply) const {
-  const CounterReader reader(store_, *this, table, bug_ != Bug::kUseFromLog);
-  reply.present = table.head.own.present;
-  reply.previous = table.head.own.previous;
-  reply.lost = table.head.own.age.lost;
-  if (!table.head.per_key) {
-    if (store_.is_home(request.limit)) {
-      reply.rows.push_back(
-          reader.row_of(reader.key_of(LoggedBuckets::whole_of(request.limit).key)));
-    }
-    return;
-  }
-  std::vector<KeyCounter> keys;
-  const auto next = reader.read(request.from, room, keys);
-  reply.more = next.has_value();
-  reply.next = next.value_or(KeyHash{});
-  for (KeyCounter& key : keys) {
-    const bucket::Counter& counter = key.counter;
-    if (counter.used >= request.at_least &&
-        (counter.used + counter.previous > Tokens{} || counter.purse) &&
-        !KeySpace::is_whole(key.key)) {
-      reply.rows.push_back(reader.row_of(std::move(key)));
-    }
-  }
-}
-
-std::optional<KeyHash> QuotaOwner::save(const Table& table, const KeyHash& from, std::size_t& room,
-                                        std::vector<KeyCounter>& keys) const {
-  return CounterReader(store_, *this, table, bug_ != Bug::kBackupFromLog).read(from, room, keys);
-}
-
-// ---- changes and handovers ----
-
-bool QuotaOwner::lacks_counters(const bucket::LimitSpec& spec) const {
-  // What a limit that was spread has spent is known only when its shares are back.
-  return spec.has_windows() && store_.meta().version >= kCountersVersion &&
-         store_.counters().counting(spec.name) == nullptr &&
-         store_.ledger({.limit = spec.name, .key = {}}) == nullptr;
-}
-
-bool QuotaOwner::awaits_window(const Configure& change, Instant now) {
-  const auto awaits = [&](const std::string& limit) {
-    const Table* const table = store_.counters().find(limit);
-    return table != nullptr && log_.windows().awaits_any(*table, now);
-  };
-  return !store_.meta().restore.unfinished() &&
-         (std::ranges::any_of(limits_of(change), awaits) ||
-          (change.top_up && awaits(change.top_up->key.limit)));
-}
-
-void QuotaOwner::begin_change(Configure& change, Instant now) {
-  const bool has_time = store_.meta().version >= kCountersVersion && bug_ != Bug::kChangeTimeLost;
-  change.wall_ms = has_time ? log_.windows().wall_ms(now) : 0;
-  for (const KeyChange& one : change.keys) {
-    if (one.act == KeyChange::Act::kForget && log_.find(one.id.limit) != nullptr) {
-      if (UnloggedCounters::Key* const known = log_.of(one.id.limit).find(one.id.key)) {
-        known->text.clear();
-      }
-    }
-  }
-  const auto add = [&](const bucket::LimitSpec& spec) {
-    if (lacks_counters(spec)) {
-      change.counted.push_back(spec.name);
-    }
-  };
-  for (const std::string& limit : std::exchange(change.counted, {})) {
-    if (const ConfigRecord* const config = store_.limit(limit);
-        config != nullptr && !change.restore) {
-      add(config->spec);
-    }
-  }
-  // A restore loads buckets as they were saved, and converts them at its end.
-  if (!change.restore) {
-    std::ranges::for_each(change.limits, add);
-  } else if (change.restore->step == Restore::Step::kFinish) {
-    for (const auto& [name, config] : store_.limits()) {
-      add(config.spec);
-    }
-  }
-}
-
-void QuotaOwner::follow_calendar(const Table& table, const KeyHash& key) {
-  const std::uint16_t id = table.calendar_of(key);
-  reservations_.follow_calendar(table.head, key, id);
-  UnloggedCounters::Key* const known = log_.of(table.head.limit).find(key);
-  if (known != nullptr && known->counter.calendar != id && bug_ != Bug::kCalendarChangeLost) {
-    COVERED("a key changes its calendar while its counter is not logged");
-    const LoggedCalendar& from = table.head.logged(known->counter.calendar);
-    known->counter = moved(known->counter, from, table.head.logged(id), id);
-  }
-}
-
-void QuotaOwner::follow_calendars(const Configure& change) {
-  std::map<std::string, std::vector<KeyHash>> changed;
-  for (const KeyChange& one : change.keys) {
-    changed[one.id.limit].push_back(one.id.key);
-  }
-  const std::set<std::string> whole = whole_limits_of(change);
-  for (const std::string& limit : limits_of(change)) {
-    std::vector<KeyHash>& keys = changed[limit];
-    const Table* const table = store_.counters().counting(limit);
-    if (table == nullptr || table->head.of_keys.empty()) {
-      continue;
-    }
-    if (whole.contains(limit)) {
-      keys = reservations_.keys_of(limit);
-      log_.of(limit).keys().for_each(
-          [&all = keys](const KeyHash& key, const auto&) { all.push_back(key); });
-    }
-    for (const KeyHash& key : keys) {
-      follow_calendar(*table, key);
-    }
-    log_.windows().look_at(limit);
-  }
-}
-
-// A change may have cancelled a converted debt in the log (CounterConversion::cancel_debt).
-void QuotaOwner::follow_old_debts(const std::string& limit) {
-  const Table* const table = store_.counters().counting(limit);
-  if (table == nullptr || !table->head.was_converted_in_window() || log_.find(limit) == nullptr) {
-    return;
-  }
-  UnloggedCounters& unlogged = log_.of(limit);
-  unlogged.keys().for_each([&](const KeyHash& key, const UnloggedCounters::Key& known) {
-    if (known.counter.debt == Tokens{}) {
-      return;
-    }
-    const bucket::Counter logged = store_.counter(*table, key);
-    bucket::Counter& counter = unlogged.find(key)->counter;
-    if (counter.period == logged.period) {
-      counter.debt =
-          std::min(counter.debt, logged.debt + std::max(Tokens{}, counter.spent - logged.spent));
-    }
-  });
-}
-
-void QuotaOwner::follow(const Configure& change) {
-  ++changes_;
-  log_.windows().changed();
-  if (store_.meta().restore.unfinished()) {
-    return log_.clear();
-  }
-  follow_calendars(change);
-  for (const KeyChange& one : change.keys) {
-    const Table* const table =
-        one.act == KeyChange::Act::kReset ? store_.counters().find(one.id.limit) : nullptr;
-    UnloggedCounters::Key* const known =
-        table != nullptr ? log_.of(one.id.limit).find(one.id.key) : nullptr;
-    if (known != nullptr && bug_ != Bug::kCounterResetLost &&
-        table->head.up_to_date(known->counter).resets != table->stored(one.id.key).resets) {
-      COVERED("a key is reset while its counter is not logged");
-      known->counter = table->head.up_to_date(known->counter);
-      known->counter.reset(table->head.age_of(known->counter));
-    }
-  }
-  for (const std::string& limit : limits_of(change)) {
-    follow_old_debts(limit);
-  }
-  for (const bucket::LimitSpec& spec : change.limits) {
-    log_.windows().look_at(spec.name);
-  }
-  for (const std::string& limit : change.counted) {
-    log_.windows().look_at(limit);
-  }
-  log_.close_where([&](const std::string& limit) {
-    const ConfigRecord* const config = store_.limit(limit);
-    return store_.counters().counting(limit) == nullptr ||
-           bucket::kind_of(config->spec) == bucket::LimitKind::kStrict;
-  });
-  if (!change.counted.empty()) {
-    reservations_.adopt([&](const LedgerId& id) -> std::optional<bucket::Counter> {
-      const Table* const table = store_.counters().counting(id.limit);
-      return table != nullptr ? std::optional(counter(*table, id.key)) : std::nullopt;
-    });
-  }
-}
-
-void QuotaOwner::follow(const TopUp& top_up, Outcome& outcome) {
-  const auto& [limit, key] = top_up.key;
-  UnloggedCounters::Key* const known = log_.of(limit).find(key);
-  if (known != nullptr && bug_ != Bug::kTopUpOverwritten) {
-    known->counter = store_.counters().find(limit)->head.up_to_date(known->counter);
-    outcome.topped_up = top_up_counter(known->counter, top_up.order);
-  }
-}
-
-bool QuotaOwner::wind_down(bool last, Instant now) {
-  if (log_.close_all(now) && last) {
-    paused_until_ = now.slow + kCountersPauseFor;
-  }
-  return log_.is_idle();
 }
 
 }  // namespace brigade::node

@@ -1,5 +1,6 @@
 // All that a shard's leader does with its quotas, which it decides from their counters
-// (protocol 6.13, 6.15). No other header of this folder is included outside it.
+// (protocol 6.13, 6.15). No other header of this folder is included outside it. The leader also
+// reaches the quotas of older clusters through it, which are buckets (protocol 6.19).
 //
 // A request is counted at once. Its reply leaves at once too if the limit's allowance covers it,
 // and otherwise when the counter is logged. Nothing is logged ahead, so use is a sum of real costs.
@@ -16,7 +17,9 @@
 #include <vector>
 
 #include "node/owner/counters/counter_log.h"
+#include "node/owner/key_decisions.h"
 #include "node/owner/memory_room.h"
+#include "node/owner/v9/bucket_quotas.h"
 #include "node/store/token_store.h"
 #include "node/types/key_request.h"
 #include "node/types/quota_calls.h"
@@ -31,52 +34,67 @@ class QuotaOwner {
   static constexpr std::size_t kUnloggedMax = 131'072;
   static constexpr std::size_t kUnloggedCallsMax = 1024;
 
-  // A request with its key's policy. Without a ticket its reply cannot wait for the log.
-  struct Ask {
-    const Table& table;
-    const bucket::LimitSpec& policy;
-    const KeyRequest& take;
-    Ticket ticket = 0;
+  // Where a page of a backup ends, and what it may hold.
+  struct Page {
+    BackupReply& reply;
+    std::size_t room = 0;
+    std::size_t table_cost = 0;
   };
 
-  // `reservations` are the owner's, and must outlive this.
-  QuotaOwner(const TokenStore& store, Reservations& reservations, Bug bug,
+  // `reservations` and `old` are the owner's, and must outlive this.
+  QuotaOwner(const TokenStore& store, Reservations& reservations, BucketQuotas& old, Bug bug,
              std::shared_ptr<MemoryRoom> memory)
       : store_(store),
         reservations_(reservations),
+        old_(old),
         bug_(bug),
         memory_(std::move(memory)),
         log_(store.counters(), bug) {}
 
-  // ---- decisions ----
+  // ---- decisions; a function that returns nullopt has found no counters for the limit ----
 
-  // False: nothing was counted, and the request must be decided again later. `made` gets the
-  // mark of a request that is admitted.
-  bool decide(const Ask& ask, Instant now, DecisionReply& reply, bucket::CounterMark& made);
-  // For a request that repeats one that was counted. False: it must be decided again later.
-  bool confirm(const Ask& ask, Instant now);
-  // Settles a reservation that a counter has counted.
-  Settled settle(const Table& table, const SettlementRequest& request, Instant now);
+  // False: nothing was counted, and the request must be decided again later. Without a ticket its
+  // reply cannot wait for the log.
+  std::optional<bool> decide(const KeyRequest& take, Ticket ticket, Instant now,
+                             DecisionReply& reply) {
+    const Table* const table = store_.counters().counting(take.limit.text);
+    return table != nullptr
+               ? std::optional(decide_counted(*table, copy_by_fields(take), ticket, now, reply))
+               : std::nullopt;
+  }
+  std::optional<Settled> settle(const Reservation& open, const SettlementRequest& request,
+                                Instant now);
+  // Whether a Handover waits for the limit's counters, so that a refund must wait.
+  [[nodiscard]] bool holds_refunds(std::string_view limit, Instant now) const {
+    return is_paused(now) && store_.has_counters(limit);
+  }
   // Whether the request is a try of a proxy's check, and another try is billed.
   [[nodiscard]] bool has_billed(const DecisionRequest& request) const;
-  // Refunds whichever try of the call is billed.
-  void withdraw(const SettlementRequest& request, Instant now);
-  // The reservation of a waiting call that an earlier leader has counted, and left open.
-  [[nodiscard]] std::optional<Reservation> lost_reservation(const Table& table,
-                                                            const SettlementRequest& request) const;
+  // Whether the request is for whichever try of its call is billed. If so, it refunds that.
+  bool withdraws(const SettlementRequest& request, Instant now);
+  // Adds the reservation of a call that an earlier leader has left open. Null: there is none.
+  const Reservation* regain_reservation(const SettlementRequest& request, Instant now);
   // The number of the key's window of so long ago.
   [[nodiscard]] std::int64_t window_before(const Table& table, const KeyHash& key,
                                            base::Duration age, Instant now) const;
   // Whether the log may decide the limit's requests: it has the window, and all that was counted.
   [[nodiscard]] bool is_logged(const Table& table, const KeyHash& key, Instant now);
+  // The same for a strict limit of any engine.
+  [[nodiscard]] bool is_logged(const KeyEngine& found, const KeyHash& key, Instant now);
   // Until the window of a key with a calendar of its own ends. Zero for other keys.
   [[nodiscard]] base::Duration window_left(const LedgerId& key, Instant now) const;
   // What the key has left, also in a window that is not logged yet.
-  [[nodiscard]] Tokens left(const Table& table, const bucket::LimitSpec& policy, const KeyHash& key,
-                            Instant now) const;
+  [[nodiscard]] std::optional<Tokens> left(const LedgerId& id, std::string_view text,
+                                           Instant now) const;
+  [[nodiscard]] std::optional<bool> has_counter(std::string_view limit, const KeyHash& key) const;
   // Until the key can have so many tokens. Duration::max(): never.
   [[nodiscard]] base::Duration wait_for(const Table& table, const bucket::LimitSpec& policy,
                                         const KeyHash& key, Tokens tokens, Instant now) const;
+  // The same for a quota that is still a bucket, and lacks so many.
+  [[nodiscard]] base::Duration wait_for(const bucket::LimitSpec& policy, Tokens lacking,
+                                        Instant now) const {
+    return old_.windows().wait_for(policy, lacking, now);
+  }
   // Until a new key may find room.
   [[nodiscard]] base::Duration wait_for_room(const Table& table, const bucket::LimitSpec& policy,
                                              Instant now) const;
@@ -89,10 +107,14 @@ class QuotaOwner {
   [[nodiscard]] bool lacks_counters(const bucket::LimitSpec& spec) const;
   // Whether the change must wait for the window of a limit that it changes.
   [[nodiscard]] bool awaits_window(const Configure& change, Instant now);
+  // Whether a quota that is still a bucket has a window to log, which goes before any change.
+  [[nodiscard]] bool has_windows_due() const { return old_.windows().has_due(); }
   // Lists the limits that get counters with the change.
   void begin_change(Configure& change, Instant now);
   // The change is applied.
-  void follow(const Configure& change);
+  void follow(const Configure& change, Instant now);
+  // It is applied, or in no log.
+  void end_change() { old_.windows().end_change(); }
   // The log has added the credit. Corrects the outcome if the key has drawn some unlogged.
   void follow(const TopUp& top_up, Outcome& outcome);
   // Before a handover: closes all allowances. With `last`, it then counts nothing for a while.
@@ -104,7 +126,10 @@ class QuotaOwner {
   // ---- the log ----
 
   // Call in every turn.
-  void follow_clock(const WallClock& clock, Instant now) { log_.windows().follow(clock, now); }
+  void follow_clock(const WallClock& clock, Instant now) {
+    old_.windows().follow(clock, now);
+    log_.windows().follow(clock, now);
+  }
   // Keeps the reply if its spend is not logged yet, until take_released() has it.
   bool withhold(NodeId to, const DecisionReply& reply, base::TimePoint now) {
     return log_.replies().withhold(to, reply, now);
@@ -127,18 +152,15 @@ class QuotaOwner {
     return log_.next_deadline(!is_paused(now));
   }
 
-  // ---- listings and backups; each requires that the table is not being converted ----
+  // ---- listings and backups ----
 
-  // Whether a window of the table has begun and is not logged. It is then logged soon.
-  [[nodiscard]] bool awaits_window(const Table& table, Instant now) {
-    return log_.windows().awaits_any(table, now);
-  }
-  // Adds up to `room` keys to the reply.
-  void list(const Table& table, const UsageRequest& request, std::size_t room,
-            UsageReply& reply) const;
-  // Adds the keys from there on, and counts `room` down. Returns the next key if it ran out.
-  std::optional<KeyHash> save(const Table& table, const KeyHash& from, std::size_t& room,
-                              std::vector<KeyCounter>& keys) const;
+  // One page of a listing. Nullopt: the limit is changing, and the node has to ask again.
+  [[nodiscard]] std::optional<UsageReply> read_usage(const UsageRequest& request, Instant now);
+  // These add the use of the keys from there on: of quotas that are still buckets, and of counters.
+  void save_tallies(const BackupPosition& from, Page page, Instant now) const;
+  void save_counters(const BackupPosition& from, Page page) const;
+  // Whether the page may be sent: each of its quotas is converted, and has its window in the log.
+  [[nodiscard]] bool is_complete(const BackupPage& page, Instant now);
 
   // ---- state ----
 
@@ -151,11 +173,31 @@ class QuotaOwner {
   }
   // 0: it is not known yet.
   [[nodiscard]] std::int64_t wall_ms(Instant now) const { return log_.windows().wall_ms(now); }
-  [[nodiscard]] std::size_t unlogged_keys() const { return log_.keys(); }
+  // `unlogged_buckets`: the keys of slow limits with unlogged spends, which may get tallies.
+  void add_memory_use(std::size_t unlogged_buckets, MemoryUse& use) const;
   // For this folder, and for the simulator's checkers.
   [[nodiscard]] const CounterLog& log() const { return log_; }
 
  private:
+  // A request with its key's policy.
+  struct Ask {
+    const Table& table;
+    const bucket::LimitSpec& policy;
+    const KeyRequest& take;
+    Ticket ticket = 0;
+  };
+
+  bool decide_counted(const Table& table, const KeyRequest& take, Ticket ticket, Instant now,
+                      DecisionReply& reply);
+  // For a request without a reservation so far. `made` gets the mark of one that is admitted.
+  bool decide_new(const Ask& ask, Instant now, DecisionReply& reply, bucket::CounterMark& made);
+  // For a request that repeats one that was counted. False: it must be decided again later.
+  bool confirm(const Ask& ask, Instant now);
+  // Whether the conversion of this quota has yet to begin (protocol 6.18). Until then, what its
+  // keys have spent and their credit lie in different tables.
+  [[nodiscard]] bool awaits_counters(const bucket::LimitSpec& spec) const;
+  void list(const Table& table, const UsageRequest& request, std::size_t room,
+            UsageReply& reply) const;
   // Whether the key's plan is about to change, so that it must not be counted under the old one.
   [[nodiscard]] bool awaits_plan(const Table& table, const KeyHash& key, Instant now) const;
   UnloggedCounters& unlogged_of(const Table& table);
@@ -195,6 +237,7 @@ class QuotaOwner {
 
   const TokenStore& store_;
   Reservations& reservations_;
+  BucketQuotas& old_;
   Bug bug_;
   std::shared_ptr<MemoryRoom> memory_;
   CounterLog log_;
