@@ -74,6 +74,10 @@ FORBIDDEN = [
     (re.compile(r"\.replicas\b|\b(Replica|ShardLeader|OwnedBuckets)\b"), "node/decide/", (),
      "the path of a request reaches a leader only through LocalOwner"),
     (re.compile(r'#include "(?!sim/model/)'), "sim/model/", (), "the model shares no code with what it judges"),
+    (re.compile(r"\b(UsageTables|BucketQuotas|old_quotas)\b|\.usage\(\)"), ("node/",),
+     ("node/store/v9/", "node/store/counters/", "node/store/logged_buckets", "node/owner/v9/", "node/owner/counters/",
+      "node/owner/prepaid_buckets", "node/owner/room_waits", "node/owner/owned_buckets.cc"),
+     "reach the frozen quotas of version 9 through quota_log.h or quota_owner.h"),
 ]
 # Others may include only these headers of a fenced folder, each from the files that begin like this. "": any header.
 FENCES = {

@@ -200,6 +200,7 @@ brigade_room(node
     store/share_ledgers.cc
     store/counters/strict_calls.cc
     store/counters/quota_log.cc
+    store/counters/quota_records.cc
     store/strict_limits.cc
     store/sweep_pace.cc
     store/token_store.cc

@@ -30,15 +30,15 @@ constexpr base::Duration kMeasuresApart = base::milliseconds(5);
 
 void MemoryUse::add(const TokenStore& store) {
   const LoggedBuckets& buckets = store.buckets();
-  const UsageTables& usage = buckets.usage();
-  const std::size_t of_use = usage.keys() * kTallyBytes + usage.text_bytes();
+  const TallySizes usage = tally_sizes(buckets);
+  const std::size_t of_use = usage.keys * kTallyBytes + usage.text_bytes;
   const BanTable::ByKey& bans = store.bans().all();
   bytes += buckets.keys() * kBucketBytes + buckets.implicit_limits() * kTableBytes + of_use +
            store.refundable_buckets() * kRefundsBytes + store.slot_marks().size() * kMarkBytes +
            bans.size() * kBanBytes +
            sampled_text_bytes(bans, [](const BanRecord& ban) { return std::string_view(ban.key); });
-  quota_bytes += of_use + std::min(usage.keys(), buckets.keys()) * kBucketBytes +
-                 std::min(usage.keys(), store.refundable_buckets()) * kRefundsBytes;
+  quota_bytes += of_use + std::min(usage.keys, buckets.keys()) * kBucketBytes +
+                 std::min(usage.keys, store.refundable_buckets()) * kRefundsBytes;
   const NoticeFeed::ByNumber& notices = store.counters().notices().all();
   bytes += notices.size() * (sizeof(Notice) + kNodeBytes) +
            sampled_text_bytes(notices, [](const Notice& one) { return std::string_view(one.key); });
@@ -60,17 +60,13 @@ MemoryRoom::MemoryRoom(std::size_t memory_max)
 // ---- keys ----
 
 bool MemoryRoom::admits_when_short(const TokenStore& store, const NewKey& key) const {
-  const UsageTables::Table* usage = store.buckets().usage().find(key.table);
-  const CounterTables::Table* counted = store.counters().counting(TableId(key.table).limit());
-  if (KeySpace::is_whole(key.key) || (counted != nullptr && counted->keys.contains(key.key)) ||
-      store.key_limits().record(key.key) != nullptr ||
-      (usage != nullptr && usage->keys.contains(key.key))) {
+  const QuotaKeys of_quota = quota_keys(store.buckets(), store.counters(), key.table, key.key);
+  if (KeySpace::is_whole(key.key) || of_quota.has_key ||
+      store.key_limits().record(key.key) != nullptr) {
     return true;
   }
   const LoggedBuckets::Limit* logged = store.buckets().find(key.table, key.key);
-  const std::size_t keys = std::max({logged != nullptr ? logged->keys.size() : 0,
-                                     usage != nullptr ? usage->keys.size() : 0,
-                                     counted != nullptr ? counted->keys.size() : 0});
+  const std::size_t keys = std::max(logged != nullptr ? logged->keys.size() : 0, of_quota.count);
   const std::size_t few =
       memory_max_ / kReservedPart / kUsualKeyBytes / std::max<std::size_t>(1, use_.replicas);
   return !is_full() && keys + key.unlogged < few;
@@ -84,10 +80,10 @@ void MemoryRoom::take_logged(const TokenStore& store, const NewKey& key, std::st
   } else if (!table->ahead) {
     take(kRefundsBytes);
   }
-  const UsageTables::Table* usage = store.buckets().usage().find(key.table);
-  if (usage != nullptr && !usage->keys.contains(key.key)) {
+  const QuotaKeys of_quota = quota_keys(store.buckets(), store.counters(), key.table, key.key);
+  if (of_quota.adds_tally) {
     const std::size_t bytes =
-        MemoryUse::kTallyBytes + (usage->head.keeps_keys ? heap_bytes_of(text) : 0);
+        MemoryUse::kTallyBytes + (of_quota.keeps_texts ? heap_bytes_of(text) : 0);
     take(bytes);
     use_.quota_bytes += MemoryUse::kBucketBytes + bytes;
   }

@@ -66,18 +66,14 @@ void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens f
   }
   const ConfigRecord* limit =
       request.key_text.empty() ? nullptr : store.limit(request.ledger.limit);
-  const CounterTables::Table* counted = store.counters().counting(request.ledger.limit);
   // A refund that is applied first may erase the key's counter, and its text with it. So may that
   // of a waiting request's earlier try.
-  const bool may_lose_text = counted != nullptr && counted->head.keeps_keys &&
-                             (may_refund_ || takes_.size() > kBatchMax || request.queue);
+  const bool may_erase = may_refund_ || takes_.size() > kBatchMax || request.queue;
   may_refund_ = may_refund_ || takes_.back().command.report.has_value();
   if (limit != nullptr &&
       (!limit->spec.match.empty() ||
        (!request.peek && !no_room &&
-        (counted != nullptr
-             ? may_lose_text || counted->lacks_text(request.ledger.key)
-             : store.buckets().usage().lacks_text(request.ledger.limit, request.ledger.key))))) {
+        lacks_key_text(store.buckets(), store.counters(), request.ledger, may_erase)))) {
     takes_.back().command.key_text = request.key_text;
   }
 }

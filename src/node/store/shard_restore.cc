@@ -34,13 +34,9 @@ Applied clear_some(const RestoredParts& shard) {
     return Applied::kNotYet;
   }
   shard.buckets.erase_some(kClearedAtOnce);
-  shard.buckets.usage().erase_some(kClearedAtOnce);
-  shard.counters.erase_some(kClearedAtOnce);
-  shard.counters.notices().erase_some(kClearedAtOnce);
+  const bool has_use = !QuotaRecords(shard.buckets, shard.counters).clear_some(kClearedAtOnce);
   shard.strict.forget_ids(kClearedAtOnce, shard.meta.stamp);
-  if (shard.buckets.limits() > 0 || !shard.buckets.usage().empty() ||
-      !shard.counters.all().empty() || !shard.counters.notices().all().empty() ||
-      shard.strict.ids().count() > 0) {
+  if (shard.buckets.limits() > 0 || has_use || shard.strict.ids().count() > 0) {
     return Applied::kNotYet;
   }
   shard.meta.restore.phase = RestorePhase::kLoading;
@@ -169,9 +165,7 @@ void load_step(const Restore& step, const RestoredParts& shard) {
       load_saved(saved, shard);
     }
   }
-  for (const SavedUsage& saved : step.usage) {
-    shard.buckets.usage().load(saved);
-  }
+  QuotaRecords(shard.buckets, shard.counters).load(step.usage);
   const QuotaChanges quotas(shard.strict, {shard.catalog, shard.ledgers, shard.buckets,
                                            shard.counters, shard.meta.stamp});
   for (const SavedCounters& saved : step.counters) {
@@ -250,7 +244,7 @@ Applied apply_restore(std::uint64_t index, const Restore& step, const RestoredPa
         .finish_restore();
   }
   meta.restore.phase = RestorePhase::kFinished;
-  shard.buckets.usage().adopt_all(shard.buckets);
+  QuotaRecords(shard.buckets, shard.counters).finish_restore();
   meta.seed = {.generation = step.number, .value = step.seed};
   meta.config_version = Version(index);  // a node that serves this version has the seed
   return Applied::kDone;

@@ -297,7 +297,7 @@ void StrictLimits::charge(const StrictTake& take, const bucket::LimitSpec& spec,
   StrictRefundsRecord refunds = cut_refundable(id, spec.burst, shard);
   const Tokens cost = std::min(take.cost, level + spec.debt());
   shard.buckets.use(id, cost, spec.debt(), static_cast<std::size_t>(spec.max_keys), shard.now);
-  shard.buckets.usage().name(id.limit, id.key, take.key_text);
+  QuotaRecords(shard.buckets, shard.counters).name(id, take.key_text);
   answer.remaining = level - cost;
   if (!answer.admitted) {
     answer.overdraft = take.cost - cost;

@@ -224,15 +224,12 @@ Outcome TokenStore::apply_one(std::uint64_t, const ClearOverride& command) {
 // ---- buckets ----
 
 void TokenStore::begin_term() {
-  counters_.lose_leader();
-  if (!buckets_.usage().empty() && bug_ != Bug::kLossUnannounced) {
-    buckets_.usage().note_loss(buckets_.allowances(), meta_.stamp);
-  }
+  quota_records().lose_leader(meta_.stamp, bug_);
 }
 
 void TokenStore::follow_declared(const std::vector<std::string_view>& declared, bool counts_use) {
   if (meta_.version >= kCustomersVersion && counts_use) {
-    buckets_.usage().follow(declared, catalog_, buckets_, counters_);
+    quota_records().follow_declared(declared, catalog_);
   }
   // Otherwise a replica that has restarted knows other rooms, and sweeps other keys.
   if (meta_.version >= kRecountedRoomVersion) {
@@ -252,7 +249,7 @@ void TokenStore::note_returned(const std::vector<LimitBuckets>& buckets,
     keys += limit.keys.size();
   }
   if (keys >= Handover::kKeysMax) {
-    buckets_.usage().note_loss({}, meta_.stamp);
+    quota_records().lose_unlisted(meta_.stamp);
   }
 }
 
@@ -296,12 +293,7 @@ Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
   for (const LimitCredits& spent : command.spent) {
     buckets_.log_spent(spent, meta_.stamp);
   }
-  UsageTables& usage = buckets_.usage();
-  for (const WindowCorrections& window : command.corrections) {
-    if (bug_ != Bug::kUseUncorrected) {
-      usage.correct(window, buckets_);
-    }
-  }
+  quota_records().correct(command, bug_);
   Outcome outcome;
   outcome.changes.reserve(command.spends.size());
   for (const AheadSpend& spend : command.spends) {
@@ -312,10 +304,7 @@ Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
       tables_of(move.to).move_key(move.from, to->spec);
     }
   }
-  for (const KeyText& one : command.texts) {
-    usage.name(one.id.limit, one.id.key, one.text);
-  }
-  usage.work(catalog_, buckets_);
+  quota_records().complete(command, catalog_);
   return outcome;
 }
 
@@ -351,7 +340,7 @@ Outcome TokenStore::apply_one(std::uint64_t, const Handover& command) {
   for (const LimitBuckets& listed : command.limits) {
     buckets_.note_paid(listed, meta_.stamp);
   }
-  buckets_.usage().note_settled();
+  quota_records().note_handover();
   return {};
 }
 

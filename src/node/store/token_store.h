@@ -201,6 +201,7 @@ class TokenStore {
   }
   // Moves shard time forward, and sweeps for the time that has passed.
   void advance(ShardTime stamp);
+  QuotaRecords quota_records() { return {buckets_, counters_}; }
   QuotaLog quotas() { return {strict_, {catalog_, ledgers_, buckets_, counters_, meta_.stamp}}; }
   void end_session(Account account, const std::vector<ReturnedTokens>& returned);
   // Sweeps before a command that can add so many keys.

@@ -27,10 +27,7 @@ void TokenStore::visit_others(const RecordVisit& visit) const {
   visit_all(slot_marks_.all());
   visit_all(learned_.all());
   visit_all(bans_.all());
-  buckets_.usage().visit_heads(visit);
-  for (const auto& [limit, table] : counters_.all()) {
-    visit(table.head);
-  }
+  visit_quota_tables(buckets_, counters_, visit);
   catalog_.key_limits().visit_own_records(visit);
 }
 
@@ -82,21 +79,7 @@ bool TokenStore::visit_records(RecordPosition& from, std::size_t most,
     }
     from = {.part = Part::kUsage};
   }
-  // Without such keys no walk stops in the next parts either.
-  if (from.part == Part::kUsage) {
-    if (buckets_.usage().keys() > 0 &&
-        buckets_.usage().visit_keys(buckets_, from.bucket, most, visit)) {
-      return true;
-    }
-    from = {.part = Part::kCounters};
-  }
-  if (from.part == Part::kCounters) {
-    if (counters_.visit_keys(from.bucket, most, visit)) {
-      return true;
-    }
-    from = {.part = Part::kNotices};
-  }
-  return counters_.notices().visit(from.key.low, most, visit);
+  return visit_quota_keys(buckets_, counters_, from, most, visit);
 }
 
 std::vector<StateRecord> TokenStore::records() const {
@@ -126,7 +109,7 @@ bool TokenStore::restore(const StateRecord& record) {
           [&](const NodeRecord& one) { return nodes_.restore(one); },
           [&](const OneOf<BucketsRecord, BucketRecord> auto& one) { return buckets_.restore(one); },
           [&](const OneOf<UsageTableRecord, UsageRecord> auto& one) {
-            return buckets_.usage().restore(one);
+            return quota_records().restore(one);
           },
           [&](const OneOf<CounterTableRecord, CounterPage> auto& one) {
             return counters_.restore(one);

@@ -26,9 +26,9 @@ void TokenStore::recover(int withhold, std::int64_t wall_ms) {
   }
   catalog_.key_limits().for_each(add_window);
   catalog_.key_groups().for_each(add_window);
-  buckets_.usage().note_recovery();
+  quota_records().note_recovery();
   apply_one(0, entry);
-  buckets_.usage().note_recovery();
+  quota_records().note_recovery();
   buckets_.withhold(withhold, catalog_, meta_.stamp);
   counters_.recover(withhold, wall_ms, meta_.stamp);
 }

@@ -1,7 +1,7 @@
 // What the rest of a shard's store may do with its quotas (protocol 6.7, 6.13). No other header of
 // this folder is included outside it, but for the tables that engine.h hands out.
 //
-// Threads: single-threaded. Both classes have no state, and live for one step of a command.
+// Threads: single-threaded. The classes have no state, and live for one step of a command.
 #pragma once
 
 #include <optional>
@@ -87,6 +87,67 @@ class QuotaChanges {
   StrictLimits& strict_;
   StrictLimits::Context shard_;
 };
+
+// The stored use of a shard's quotas in both forms: counters, and the tallies that buckets have
+// before cluster version 10 (protocol 6.19).
+class QuotaRecords {
+ public:
+  QuotaRecords(LoggedBuckets& buckets, CounterTables& counters)
+      : buckets_(buckets), counters_(counters) {}
+
+  // ---- what bills may have lost ----
+
+  void lose_leader(ShardTime now, Bug bug);
+  // A Handover or a change could not list all prepaid tokens.
+  void lose_unlisted(ShardTime now);
+  void note_handover();
+  void note_recovery();
+
+  // ---- entries about buckets ----
+
+  void follow_declared(const std::vector<std::string_view>& limits, const LimitCatalog& catalog);
+  // Call these two before and after the entry's spends and moves.
+  void correct(const SpendAhead& command, Bug bug);
+  void complete(const SpendAhead& command, const LimitCatalog& catalog);
+  void name(const LedgerId& key, const std::string& text);
+
+  // ---- records and backups ----
+
+  bool restore(const UsageTableRecord& record);
+  bool restore(const UsageRecord& record);
+  // Erases so many keys of each kind, and returns whether none is left.
+  bool clear_some(std::size_t keys);
+  void load(const std::vector<SavedUsage>& saved);
+  void finish_restore();
+
+ private:
+  LoggedBuckets& buckets_;
+  CounterTables& counters_;
+};
+
+void visit_quota_tables(const LoggedBuckets& buckets, const CounterTables& counters,
+                        const RecordVisit& visit);
+// Goes on from a position in kUsage or a later part. Returns whether there are more records.
+bool visit_quota_keys(const LoggedBuckets& buckets, const CounterTables& counters,
+                      RecordPosition& from, std::size_t most, const RecordVisit& visit);
+
+// What a table of a quota has, in either form. Other limits have nothing.
+struct QuotaKeys {
+  std::size_t count = 0;
+  bool has_key = false;
+  bool adds_tally = false;   // for that key, when it spends
+  bool keeps_texts = false;  // with its tallies
+};
+[[nodiscard]] QuotaKeys quota_keys(const LoggedBuckets& buckets, const CounterTables& counters,
+                                   std::string_view table, const KeyHash& key);
+// Whether the log needs the key's text with its next take. `may_erase`: a refund may come first.
+[[nodiscard]] bool lacks_key_text(const LoggedBuckets& buckets, const CounterTables& counters,
+                                  const LedgerId& key, bool may_erase);
+struct TallySizes {
+  std::size_t keys = 0;
+  std::size_t text_bytes = 0;
+};
+[[nodiscard]] TallySizes tally_sizes(const LoggedBuckets& buckets);
 
 // Only counters know overage, and the credit in the table that a former quota has left. Such a
 // policy decides nothing from buckets.
