@@ -144,11 +144,11 @@ brigade_room(node
     store/counters/top_ups.cc
     types/backup_page.cc
     types/adapt_messages.cc
-    types/customers_version.cc
     types/decision.cc
     types/key_layers.cc
     types/ledger.cc
     types/logged_calendar.cc
+    types/needed_version.cc
     types/slots.cc
     types/table_id.cc
   HOT

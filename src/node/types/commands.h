@@ -379,94 +379,9 @@ using Command =
          std::holds_alternative<LogCounters>(command) || std::holds_alternative<MarkSlots>(command);
 }
 
-// Whether the command has to do with `in_flight` or `adapt`.
-[[nodiscard]] bool needs_slots_version(const Command& command);
-// Whether the command uses anything that kCustomersVersion introduced.
-[[nodiscard]] bool needs_customers_version(const Command& command);
-
-// Whether the command uses anything that kBillingVersion introduced.
-[[nodiscard]] bool needs_billing_version(const Command& command);
-// It declares a limit with `bucket.predict`.
-bool predicts(const Command& command);
-// Whether the command uses anything that kCallsVersion introduced.
-[[nodiscard]] bool needs_calls_version(const Command& command);
-// The same for kSupportVersion.
-[[nodiscard]] bool needs_support_version(const Command& command);
-// The same for kCeilingsVersion, which is also kQueuesVersion.
-[[nodiscard]] bool needs_ceilings_version(const Command& command);
-
 // The first version of the cluster in which this may be logged (protocol 8.5). RaiseVersion is
 // known to whoever knows what it raises to.
-inline ClusterVersion needed_version(const Command& command) {
-  if (needs_ceilings_version(command)) {
-    return kCeilingsVersion;
-  }
-  if (predicts(command) || needs_calls_version(command) || needs_support_version(command)) {
-    return std::max({kPredictVersion, kCallsVersion, kSupportVersion});
-  }
-  const auto* batch = std::get_if<StrictBatch>(&command);
-  if (batch != nullptr && batch->saves_memory()) {
-    return kMemoryVersion;
-  }
-  if (batch != nullptr &&
-      std::any_of(batch->takes.begin(), batch->takes.end(),
-                  [](const StrictTake& take) { return !take.priority.empty(); })) {
-    return kStrictClassVersion;
-  }
-  const auto* change = std::get_if<Configure>(&command);
-  if (std::holds_alternative<LogCounters>(command) ||
-      (change != nullptr &&
-       (!change->counted.empty() || (change->restore && !change->restore->counters.empty())))) {
-    return kCountersVersion;
-  }
-  if (needs_billing_version(command)) {
-    return kBillingVersion;
-  }
-  if (const auto* last = std::get_if<Handover>(&command);
-      last != nullptr &&
-      (!last->charges.empty() || !last->forgotten.empty() || !last->waiting.empty())) {
-    return kHandedChargesVersion;
-  }
-  const auto names_layer = [](const KeyChange& one) { return one.rule.layer != KeyLayer::kNone; };
-  if (change != nullptr && std::any_of(change->keys.begin(), change->keys.end(), names_layer)) {
-    return kLayersVersion;
-  }
-  if (needs_customers_version(command)) {
-    return kCustomersVersion;
-  }
-  if (needs_slots_version(command)) {
-    return kSlotsVersion;
-  }
-  const auto* ahead = std::get_if<SpendAhead>(&command);
-  if (ahead != nullptr && (!ahead->spent.empty() || !ahead->allowances.empty())) {
-    return kAllowanceVersion;
-  }
-  if (change != nullptr && change->restore) {
-    return kBackupVersion;
-  }
-  const auto retired = [](const bucket::LimitSpec& limit) {
-    return !bucket::retired_settings(limit).empty() || bucket::is_spread_on_request(limit);
-  };
-  if (change != nullptr && std::any_of(change->limits.begin(), change->limits.end(), retired)) {
-    return kRetiredSettingsVersion;
-  }
-  const auto owes = [](const bucket::LimitSpec& one) { return one.charges || one.has_windows(); };
-  const bool charges = change != nullptr && std::ranges::any_of(change->limits, owes);
-  const auto keeps_rate = [](const ShareChange& one) {
-    const auto* ack = std::get_if<AckShrink>(&one);
-    return ack != nullptr && ack->rate > Rate{};
-  };
-  const auto* open = std::get_if<OpenSession>(&command);
-  const auto* shares = std::get_if<ChangeShares>(&command);
-  if ((open != nullptr && open->linger > base::Duration::zero()) ||
-      (shares != nullptr &&
-       std::any_of(shares->changes.begin(), shares->changes.end(), keeps_rate))) {
-    return 3;
-  }
-  const bool checks =
-      std::holds_alternative<CheckState>(command) || std::holds_alternative<StateChecked>(command);
-  return charges || checks ? 2 : kOldestVersion;
-}
+[[nodiscard]] ClusterVersion needed_version(const Command& command);
 
 // ---- what applying them answers ----
 

@@ -1,9 +1,6 @@
 #include "node/types/slots.h"
 
 #include <algorithm>
-#include <variant>
-
-#include "node/types/commands.h"
 
 namespace brigade::node {
 
@@ -19,20 +16,6 @@ void SlotsStatus::add(const SlotsStatus& other) {
   totals.settled += other.totals.settled;
   totals.overloaded += other.totals.overloaded;
   totals.expired += other.totals.expired;
-}
-
-bool needs_slots_version(const Command& command) {
-  if (const auto* change = std::get_if<Configure>(&command)) {
-    const auto of_limit = [](const bucket::LimitSpec& spec) {
-      return spec.has_slots() || spec.adapt != bucket::AdaptSpec();
-    };
-    const auto of_key = [](const KeyChange& key) {
-      return key.rule.terms && key.rule.terms->in_flight > 0;
-    };
-    return std::any_of(change->limits.begin(), change->limits.end(), of_limit) ||
-           std::any_of(change->keys.begin(), change->keys.end(), of_key);
-  }
-  return std::holds_alternative<MarkSlots>(command);
 }
 
 }  // namespace brigade::node

@@ -12,36 +12,51 @@ using ClusterVersion = std::uint16_t;
 
 // Of programs that did not say any.
 constexpr ClusterVersion kOldestVersion = 1;
-// Raise it with whatever an older program could not read, and let needed_version() (commands.h)
-// say which commands need it.
+// Raise it with whatever an older program could not read, and add the commands that need it to the
+// table in needed_version.cc.
 constexpr ClusterVersion kNewestVersion = 12;
+
+// From this one on limits may have windows or charge overdrafts.
+constexpr ClusterVersion kDebtsVersion = 2;
+// From this one on replicas compare their records.
+constexpr ClusterVersion kStateChecksVersion = 2;
+
+// From this one on Envoy's proxies can be assigned parts of a share.
+constexpr ClusterVersion kAssignmentsVersion = 3;
+
 // From this one on nodes pack what they send to each other.
 constexpr ClusterVersion kPackedVersion = 4;
+
 // From this one on nothing is owed in a new calendar window, also of a key that gets terms of its
 // own at that moment; a blocked limit keeps its overrides; and old request ids are forgotten a part
 // at a time.
 constexpr ClusterVersion kFreshWindowVersion = 5;
+
 // From this one on a survey can ask for some limits only, and a change of limits sweeps the buckets
 // of a bounded number of limits, not of all.
 constexpr ClusterVersion kManyLimitsVersion = 6;
+
 // From this one on slow limits have allowances, and buckets are swept by elapsed shard time.
 constexpr ClusterVersion kAllowanceVersion = 7;
-// From this one on the pace of that sweep follows a change of `max_keys` at once.
-constexpr ClusterVersion kRecountedRoomVersion = 10;
+
 // From this one on limits store their retired settings (bucket::retired_settings), and can be
 // spread on request.
 constexpr ClusterVersion kRetiredSettingsVersion = 8;
 // From this one on limits may have `in_flight`, `hold` and `adapt`.
 constexpr ClusterVersion kSlotsVersion = 8;
-// From this one on a Handover names the limit of each count of refusals, and their time.
-constexpr ClusterVersion kRefusalLimitsVersion = 10;
 // What a directory of release b7c2029 is converted to. It never changes.
 constexpr ClusterVersion kConvertedVersion = 8;
 // From this one on a cluster can be backed up and restored.
 constexpr ClusterVersion kBackupVersion = 8;
+
 // From this one on limits may have plans, patterns, bans and time zones, and limits with windows
 // store the text and the use of their keys.
 constexpr ClusterVersion kCustomersVersion = 9;
+
+// From this one on the pace of that sweep follows a change of `max_keys` at once.
+constexpr ClusterVersion kRecountedRoomVersion = 10;
+// From this one on a Handover names the limit of each count of refusals, and their time.
+constexpr ClusterVersion kRefusalLimitsVersion = 10;
 // From this one on a record that is fuller than its table's default level is kept, a default level
 // goes only where keys can go, and a restore keeps the terms of any number of keys. A record keeps
 // its level when it moves, and what one key owes is not charged to others after a crash.
@@ -66,6 +81,7 @@ constexpr ClusterVersion kRenewalVersion = 10;
 constexpr ClusterVersion kLayersVersion = 10;
 // From this one on a leader sends back late copies of commands and of refused requests.
 constexpr ClusterVersion kLateCopiesVersion = 10;
+
 // From this one on nodes agree on the wall time, and heartbeats and votes have a connection of
 // their own.
 constexpr ClusterVersion kAgreedClockVersion = 11;
@@ -89,6 +105,7 @@ constexpr ClusterVersion kBreakersVersion = 11;
 constexpr ClusterVersion kCallsVersion = 11;
 // From this one on limits may have `protect`, and keys may have a next plan or be forgotten.
 constexpr ClusterVersion kSupportVersion = 11;
+
 // From this one on limits may have `adapt.per`, and an override may forbid borrowing.
 constexpr ClusterVersion kCeilingsVersion = 12;
 // From this one on leaders keep the queues of waiting requests, limits may have `max_pause`, and a
