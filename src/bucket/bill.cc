@@ -185,13 +185,13 @@ CounterMark Bill::reserve(Tokens cost, Counting counting) {
   CounterMark made = counter_.mark_since(*before, counting);
   made.open = true;
   made.new_terms = counter_.past->former.has_value();
-  doubt(cost, false);
+  add_error(cost, false);
   unsettled_.present += cost;
   notice();
   return made;
 }
 
-void Bill::doubt(Tokens amount, bool ended) {
+void Bill::add_error(Tokens amount, bool ended) {
   edit(counter_.purse, [&](Purse& purse) {
     add_to_sum(ended ? purse.calls.previous_open : purse.calls.open, amount);
   });

@@ -42,7 +42,7 @@ class Bill {
   // Counts a call that was served without an admission, in the window before if that has `ended`.
   void count_served(base::Tokens estimate, base::Tokens actual, bool ended, Counting counting);
   // The bill of that window may be wrong by so much.
-  void doubt(base::Tokens amount, bool ended);
+  void add_error(base::Tokens amount, bool ended);
   // A key that is refused for lack of tokens has reached 100 %, or the end of its credit, if at
   // most a tenth of that is left. Returns whether this gives a notice.
   bool notice_refusal(base::Tokens cost);

@@ -100,7 +100,7 @@ brigade_room(node
     owner/grouped_limits.cc
     owner/key_lender.cc
     owner/key_moves.cc
-    owner/memory_room.cc
+    owner/memory_budget.cc
     owner/v9/bucket_quotas.cc
     owner/v9/usage_reader.cc
     owner/charged_requests.cc
@@ -153,7 +153,7 @@ brigade_room(node
     types/table_id.cc
   HOT
     cluster/outbox.cc
-    cluster/request_room.cc
+    cluster/backpressure.cc
     decide/decision_client.cc
     decide/decision_history.cc
     decide/largest_users.cc

@@ -305,8 +305,8 @@ void Node::loaded(const LoadReport& load, Instant now) {
   lag_.observe(load_, others, now.slow);
   links_.observe(load_, links_to(voters), now.slow);
   replica_host_.set_load(load_);
-  outbox_.room().set_base(lag_.usual_sync(),
-                          members_.spans_regions() ? Duration::zero() : agreed_clock_.round_trip());
+  outbox_.backpressure().set_base(
+      lag_.usual_sync(), members_.spans_regions() ? Duration::zero() : agreed_clock_.round_trip());
 }
 
 std::map<NodeId, Duration> Node::links_to(const std::set<NodeId>& voters) {
@@ -598,7 +598,7 @@ void Node::on(NodeId from, const LeaseReply& reply, Instant now) {
 // ---- turns ----
 
 void Node::share_memory(Instant now) {
-  MemoryRoom& memory = replica_host_.memory();
+  MemoryBudget& memory = replica_host_.memory();
   if (!memory.is_due(now.slow)) {
     return;
   }

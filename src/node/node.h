@@ -77,7 +77,7 @@ class Node {
   std::optional<Decision> pause(const PauseRequest& request, Ticket ticket, Instant now);
   // From 1 on, the driver should hold further requests back (protocol O1).
   [[nodiscard]] double room_taken(Instant now) {
-    return config_.rules.bug == Bug::kRoomUnlimited ? 0 : outbox_.room().fill(now.slow);
+    return config_.rules.bug == Bug::kRoomUnlimited ? 0 : outbox_.backpressure().fill(now.slow);
   }
 
   // ---- inputs ----

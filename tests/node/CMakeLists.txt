@@ -56,7 +56,7 @@ brigade_test(node
     owner/few_tokens_test.cc
     owner/key_lender_test.cc
     owner/limit_changes_test.cc
-    owner/memory_room_test.cc
+    owner/memory_budget_test.cc
     owner/owned_buckets_reserve_test.cc
     owner/patterns_test.cc
     owner/prepaid_buckets_test.cc

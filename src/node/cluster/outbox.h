@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "base/prng.h"
+#include "node/cluster/backpressure.h"
 #include "node/cluster/leader_cache.h"
 #include "node/cluster/members.h"
-#include "node/cluster/request_room.h"
 #include "node/types/actions.h"
 
 namespace brigade::node {
@@ -55,7 +55,7 @@ class Outbox {
   void answer(SettleAnswer answer) { settled_.push_back(std::move(answer)); }
   void answer(AdminAnswer answer);
 
-  [[nodiscard]] RequestRoom& room() { return room_; }
+  [[nodiscard]] Backpressure& backpressure() { return backpressure_; }
   [[nodiscard]] LeaderCache& leaders() { return leaders_; }
   [[nodiscard]] const LeaderCache& leaders() const { return leaders_; }
 
@@ -82,7 +82,7 @@ class Outbox {
   const Replicas& replicas_;
   base::Prng& rng_;
   LeaderCache leaders_;
-  RequestRoom room_;
+  Backpressure backpressure_;
   Ticket next_ticket_ = Ticket{1} << 62U;
   std::vector<KnownTerm> terms_;  // by shard
   std::set<Ticket> refused_;      // the newest proposals that were refused

@@ -42,7 +42,7 @@ ReplicaHost::ReplicaHost(const NodeContext& node, Replicas& replicas, const Code
     : node_(node),
       replicas_(replicas),
       codec_(codec),
-      memory_(std::make_shared<MemoryRoom>(node.config.memory_max)) {}
+      memory_(std::make_shared<MemoryBudget>(node.config.memory_max)) {}
 
 template <class Message>
 void ReplicaHost::on(NodeId from, const Message& message, Instant now) {

@@ -15,7 +15,7 @@
 
 namespace brigade::node {
 
-class MemoryRoom;
+class MemoryBudget;
 struct ReplicaConfig;
 
 class ReplicaHost {
@@ -24,7 +24,7 @@ class ReplicaHost {
   ReplicaHost(const NodeContext& node, Replicas& replicas, const Codec& codec);
 
   [[nodiscard]] const Codec& codec() const { return codec_; }
-  [[nodiscard]] MemoryRoom& memory() { return *memory_; }
+  [[nodiscard]] MemoryBudget& memory() { return *memory_; }
 
   [[nodiscard]] ReplicaConfig config_of(ShardId shard, raft::ReplicaId self) const;
   // One that storage kept, or that this node founds.
@@ -93,7 +93,7 @@ class ReplicaHost {
   NodeContext node_;
   Replicas& replicas_;
   const Codec& codec_;
-  std::shared_ptr<MemoryRoom> memory_;
+  std::shared_ptr<MemoryBudget> memory_;
   std::map<ShardId, ReplicaSlot> slots_;  // of replicas here, and of removed ones
   std::vector<GroupWrite> slot_writes_;
   std::uint64_t decided_ = 0;                 // by replicas that are here no more

@@ -265,7 +265,7 @@ std::optional<Decision> DecisionClient::begin(PendingDecision&& pending, Instant
   }
   pending.has_room = now.slow - kAskAgain - 3 * limits_.peers().farthest() < unheard.since;
   if (pending.has_room) {
-    node_.outbox.room().enter(now.slow, age);
+    node_.outbox.backpressure().enter(now.slow, age);
   } else if (!pending.request.charge && !may_wait &&
              (++unheard.count > kUnheardMax ||
               (pending.wait_until <= pending.begun && limits_.is_leaderless(shard)))) {
@@ -285,7 +285,7 @@ std::optional<Decision> DecisionClient::begin(PendingDecision&& pending, Instant
 
 DecisionClient::InRoom::InRoom(const PendingDecision& pending)
     : begun(pending.begun),
-      age(pending.request.slot.wanted && pending.wait_until > begun ? RequestRoom::kAgeOfWaiters
+      age(pending.request.slot.wanted && pending.wait_until > begun ? Backpressure::kAgeOfWaiters
                                                                     : Duration::zero()),
       shard(pending.request.shard),
       logged(pending.request.strict),
@@ -309,13 +309,13 @@ void DecisionClient::note_reply(PendingDecision& pending, NodeId from, const Dec
 }
 
 void DecisionClient::leave_room(const InRoom& request, NodeId from, bool tells_load, Instant now) {
-  node_.outbox.room().leave(request.begun - request.age, now.slow);
+  node_.outbox.backpressure().leave(request.begun - request.age, now.slow);
   if (tells_load) {
     unheard_[request.shard.value()] = {};
     // A commit may have gone to another region, however near its leader is.
     const Duration far =
         request.in_memory ? limits_.peers().distance(from) : limits_.peers().farthest();
-    node_.outbox.room().note_delay(now.slow - request.begun - 3 * far, request.logged);
+    node_.outbox.backpressure().note_delay(now.slow - request.begun - 3 * far, request.logged);
   }
 }
 

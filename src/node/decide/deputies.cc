@@ -98,7 +98,7 @@ bool Deputies::pass_on(DeputyRequest request, NodeId deputy, Ticket client, Inst
   }
   const std::uint64_t ticket = request.ticket = node_.outbox.new_ticket();
   request.sender = node_.config.boot.low;
-  node_.outbox.room().enter(now.slow);
+  node_.outbox.backpressure().enter(now.slow);
   send(passed_[ticket] = {.request = std::move(request),
                           .client = client,
                           .deputy = deputy,
@@ -120,11 +120,11 @@ void Deputies::on(NodeId from, const DeputyReply& reply, Instant now) {
     return;
   }
   if (!std::exchange(found->second.is_heard, true)) {
-    node_.outbox.room().leave(found->second.since, now.slow);
+    node_.outbox.backpressure().leave(found->second.since, now.slow);
     const bool from_advance =
         reply.state == DeputyReply::State::kDecided && reply.source == Source::kBorrowed;
     const Duration far = from_advance ? Duration::zero() : limits_.peers().farthest();
-    node_.outbox.room().note_delay(now.slow - found->second.since - 3 * far, false);
+    node_.outbox.backpressure().note_delay(now.slow - found->second.since - 3 * far, false);
   }
   if (reply.state == DeputyReply::State::kWaiting) {
     return;

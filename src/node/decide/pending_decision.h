@@ -34,7 +34,7 @@ struct PendingDecision {
   bool clients_id = false;       // the id was given by the client, and may be used again
   std::uint32_t unanswered = 0;  // requests of which nobody said that nothing was taken for them
   std::uint32_t misses = 0;      // copies since a leader last decided one
-  bool has_room = false;         // it is in the RequestRoom, until its first reply
+  bool has_room = false;         // it is in the Backpressure, until its first reply
   bool in_memory = false;        // its limit's owner answers without the log
   bool dated = true;             // its copies say when they were sent
   bool pointed = false;          // asked where the last answer pointed to

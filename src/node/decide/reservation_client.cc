@@ -312,7 +312,7 @@ void ReservationClient::on(NodeId from, const ForwardedSettleReply& reply, Insta
   if (found == settlements_.end() || found->second.forwarded.node != from.value()) {
     return;
   }
-  node_.outbox.room().leave(found->second.begun, now.slow);
+  node_.outbox.backpressure().leave(found->second.begun, now.slow);
   node_.outbox.answer(SettleAnswer{.ticket = found->second.client.ticket, .reply = reply.reply});
   settlements_.erase(found);
   end_forwarded(from.value());
@@ -347,7 +347,7 @@ Ticket ReservationClient::begin(Settlement settlement, Instant now) {
   }
   if (settlement.client.ticket != 0) {
     settlement.begun = now.slow;
-    node_.outbox.room().enter(now.slow);
+    node_.outbox.backpressure().enter(now.slow);
   }
   ask(settlements_.emplace(ticket, std::move(settlement)).first->second, now);
   return ticket;
@@ -411,7 +411,7 @@ void ReservationClient::on(NodeId from, const SettlementReply& reply, Instant no
     due_.set(reply.ticket, std::min(found->second.deadline, now.slow + found->second.pause));
     return;
   }
-  node_.outbox.room().leave(found->second.begun, now.slow);
+  node_.outbox.backpressure().leave(found->second.begun, now.slow);
   keys_.doubt(request.ledger.key);
   ServedLimit* const served = limits_.find(request.ledger.limit);
   if (served != nullptr && found->second.counted) {

@@ -184,7 +184,7 @@ std::optional<SettleReply> SlotClient::settle(const SettleRequest& request, Tick
   const bool is_orphan =
       request.renews && holder != node_.members.peers().end() && !holder->second.live;
   settlement.client = is_orphan ? 0 : ticket;
-  node_.outbox.room().enter(now.slow);
+  node_.outbox.backpressure().enter(now.slow);
   counts_.add(settlement.request.shard);
   ask(settlements_.emplace(settlement.request.ticket, settlement).first->second, now);
   return is_orphan ? std::optional(SettleReply{.verdict = SettleVerdict::kNoWay}) : std::nullopt;
@@ -217,7 +217,7 @@ void SlotClient::on(NodeId from, const SlotSettleReply& reply, Instant now) {
     due_.set(reply.ticket, now.slow + found->second.pause);
     return;
   }
-  node_.outbox.room().leave(found->second.begun, now.slow);
+  node_.outbox.backpressure().leave(found->second.begun, now.slow);
   due_.erase(reply.ticket);
   counts_.remove(found->second.request.shard);
   finish(settlements_.extract(found).mapped(), reply, now);

@@ -209,10 +209,10 @@ void BanGate::begin(const DecisionRequest& request, const bucket::BanSpec& rule,
   if (table.find(id.key) == nullptr && !unlogged_.contains(id.key) &&
       !(table.has_room(id.limit, unlogged_.size()) &&
         context_.memory->claim_ban(request.key_text, unlogged_.size()))) {
-    ++context_.counters.bans.skipped;
+    ++context_.totals.bans.skipped;
     return;
   }
-  ++context_.counters.bans.begun;
+  ++context_.totals.bans.begun;
   counter_.forget(id.key);
   mark(id.limit);
   const bool keeps_text = declared == nullptr || declared->spec.keep_keys;

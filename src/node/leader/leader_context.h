@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "node/allocator/session_server.h"
-#include "node/owner/memory_room.h"
+#include "node/owner/memory_budget.h"
 #include "node/owner/slots/slot_owner.h"
 #include "node/store/token_store.h"
 #include "node/types/rules.h"
@@ -38,8 +38,8 @@ struct StepDown {
   base::TimePoint since;
 };
 
-// Counters that run on from one term to the next.
-struct LeaderCounters {
+// Numbers that run on from one term to the next.
+struct LeaderTotals {
   std::uint64_t next_ticket = 1;  // of proposals and read rounds
   std::uint64_t decided = 0;      // requests, for this node and for others
   SlotTotalsByLimit slots;
@@ -56,9 +56,9 @@ struct LeaderContext {
   const TokenStore& store;
   const Successors& successors;
   const StepDown& step_down;
-  LeaderCounters& counters;
+  LeaderTotals& totals;
   SessionWork& work;  // what leaves with this turn
-  std::shared_ptr<MemoryRoom> memory;
+  std::shared_ptr<MemoryBudget> memory;
 };
 
 }  // namespace brigade::node

@@ -25,7 +25,7 @@ bool LeaderMemory::claim_strict_key(const DecisionRequest& request, const KeyEng
            owned_.quotas().claim_memory(*counted, request.ledger.key, request.key_text,
                                         request.peek);
   }
-  const MemoryRoom::NewKey key{.table = found.policy->spec.name, .key = request.ledger.key};
+  const MemoryBudget::NewKey key{.table = found.policy->spec.name, .key = request.ledger.key};
   const LoggedBuckets::Limit* table = store.buckets().find(key.table, key.key);
   if (store.meta().version < kMemoryVersion || table == nullptr || table->keys.contains(key.key)) {
     return true;
@@ -39,7 +39,7 @@ bool LeaderMemory::claim_strict_key(const DecisionRequest& request, const KeyEng
 }
 
 bool LeaderMemory::claim_slot(const DecisionRequest& request, const bucket::LimitSpec& spec) {
-  MemoryRoom& memory = *context_.memory;
+  MemoryBudget& memory = *context_.memory;
   const KeyHash& key = request.ledger.key;
   const auto found = slots_.pools().find(key);
   const SlotPool* const pool = found == slots_.pools().end() ? nullptr : &found->second;
@@ -48,7 +48,7 @@ bool LeaderMemory::claim_slot(const DecisionRequest& request, const bucket::Limi
       context_.store.key_limits().record(key) != nullptr) {
     return true;
   }
-  const MemoryRoom::NewKey unseen{
+  const MemoryBudget::NewKey unseen{
       .table = spec.name, .key = key, .unlogged = slots_.pools().size()};
   const bool fits = memory.is_overrun() ? pool != nullptr && pool->in_use() == 0
                                         : pool != nullptr || owned_.has_bucket(spec.name, key) ||

@@ -314,7 +314,7 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
     reply->again = is_clients(request.id) ? reply->call != 0 && reply->call != request.call.number
                                           : reply->again;
     repeated_.note(request, *reply);
-    context_.counters.decided += request.advance ? 0 : 1;
+    context_.totals.decided += request.advance ? 0 : 1;
     if (!owned_.quotas().withhold(from, *reply, now.slow)) {
       send(from, *reply, owned_.until());
     }
@@ -335,7 +335,7 @@ bool ShardLeader::refuses_slot_for_memory(NodeId from, const DecisionRequest& re
     reply.retry_after = room_waits(now).of(spec, spec.name, request.ledger.key);
   }
   bans_.review(request, reply, now);
-  ++context_.counters.decided;
+  ++context_.totals.decided;
   repeated_.note(request, reply);
   send(from, reply);
   return true;
@@ -440,7 +440,7 @@ void ShardLeader::propose(Command command, Proposal proposal, Instant now) {
     owned_.begin_change(*configure, now);
     proposal.kind = Proposal::Kind::kChange;
   }
-  const std::uint64_t ticket = context_.counters.next_ticket++;
+  const std::uint64_t ticket = context_.totals.next_ticket++;
   proposal.term = context_.core.term();
   proposals_.add(ticket, std::move(proposal));
   context_.core.step(raft::Propose{.data = base::Bytes(context_.codec.encode(command)),
@@ -565,7 +565,7 @@ void ShardLeader::answer_take(const Requester& to, const StrictAnswer& one, Inst
     owned_.note_charge(reply, *attempt, now);
   }
   send(to.node, reply);
-  ++context_.counters.decided;
+  ++context_.totals.decided;
 }
 
 void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Instant now) {
@@ -665,7 +665,7 @@ void ShardLeader::begin_read(Instant now) {
     owned_.sweep(now);
     advances_.sweep(now);
   }
-  const std::uint64_t ticket = context_.counters.next_ticket++;
+  const std::uint64_t ticket = context_.totals.next_ticket++;
   sessions_.begin_round(ticket);
   rounds_.begin(due, ticket, context_.successors.has_far_voter(), now);
   context_.core.step(raft::ReadIndex{.ticket = ticket}, now.slow);

@@ -81,7 +81,7 @@ class ShardLeader {
     auto reply = restoring() || advances_.has(take.key) || queues_.has(take.key) ? std::nullopt
                  : bans_.may_concern(take) ? decide_beside_bans(copy_by_fields(take), now)
                                            : owned_.decide(take, now);
-    context_.counters.decided += reply ? 1 : 0;
+    context_.totals.decided += reply ? 1 : 0;
     if (reply && reply->retry_after == base::Duration::max()) [[unlikely]] {
       queues_.tell_block(take.limit.text, take.key, take.charge, *reply, now);
     }

@@ -28,7 +28,7 @@ SlotServer::SlotServer(const LeaderContext& context, const Deciders& deciders,
       repeated_(deciders.repeated),
       queues_(deciders.queues),
       term_(context.core.term().value()),
-      owner_(context.store, context.counters.slots, context.rules.drift, context.rules.bug),
+      owner_(context.store, context.totals.slots, context.rules.drift, context.rules.bug),
       recovery_(taken_over(owner_, handover, now), context.shard, term_, context.rules.bug) {}
 
 // ---- requests ----
@@ -67,7 +67,7 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, const bucke
   if (!tokens) {
     return false;
   }
-  ++context_.counters.decided;
+  ++context_.totals.decided;
   queues_.review(request, *tokens);
   if (tokens->verdict == Verdict::kAdmitted && !request.peek) {
     admit(from, request, *tokens, *pool, now);
@@ -118,7 +118,7 @@ void SlotServer::refuse(NodeId from, const DecisionRequest& request, Verdict ver
     reply.window_left = buckets_.quotas().window_left(ledger, now);
     reply.own = {.rate = spec->rate, .size = spec->burst};
   }
-  ++context_.counters.decided;
+  ++context_.totals.decided;
   bans_.review(request, reply, now, pool != nullptr && pool->is_short_by_unknown());
   repeated_.note(request, reply);
   send(from, reply, pool);

@@ -142,7 +142,7 @@ class InMemoryBuckets {
   base::NameMap<Table> tables_;
   std::string swept_limit_;  // where the next sweep goes on
   KeyLender lender_;
-  std::shared_ptr<MemoryRoom> memory_;
+  std::shared_ptr<MemoryBudget> memory_;
 };
 
 }  // namespace brigade::node

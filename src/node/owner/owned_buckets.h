@@ -217,7 +217,7 @@ class OwnedBuckets {
   const TokenStore& store_;
   Drift drift_;
   Bug bug_;
-  std::shared_ptr<MemoryRoom> memory_;
+  std::shared_ptr<MemoryBudget> memory_;
   Authority authority_;
   Reservations reservations_;
   ChargedRequests charged_;

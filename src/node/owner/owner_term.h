@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "node/owner/memory_room.h"
+#include "node/owner/memory_budget.h"
 #include "node/types/commands.h"
 #include "node/types/injected_bugs.h"
 
@@ -18,7 +18,7 @@ struct OwnerTerm {
   const Handover* handover = nullptr;  // the entry directly before that, if it is one
   Drift drift;
   Bug bug = Bug::kNone;
-  std::shared_ptr<MemoryRoom> memory = std::make_shared<MemoryRoom>();
+  std::shared_ptr<MemoryBudget> memory = std::make_shared<MemoryBudget>();
 
   // Whether nobody led this shard before.
   [[nodiscard]] bool is_first() const { return begins <= kFirstBegins; }

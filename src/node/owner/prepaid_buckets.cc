@@ -23,7 +23,7 @@ BucketTerms implicit_terms(const TokenStore& store, std::string_view limit, cons
 }  // namespace
 
 PrepaidBuckets::PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug bug, Instant now,
-                               std::shared_ptr<MemoryRoom> memory)
+                               std::shared_ptr<MemoryBudget> memory)
     : store_(store),
       drift_(drift),
       bug_(bug),

@@ -35,7 +35,7 @@
 #include "node/owner/chunk_sizes.h"
 #include "node/owner/held_requests.h"
 #include "node/owner/key_moves.h"
-#include "node/owner/memory_room.h"
+#include "node/owner/memory_budget.h"
 #include "node/owner/room_waits.h"
 #include "node/owner/shard_clock.h"
 #include "node/owner/v9/bucket_quotas.h"
@@ -65,7 +65,7 @@ class PrepaidBuckets {
 
   // Starts leading: this term's first entry is applied.
   PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug bug, Instant now,
-                 std::shared_ptr<MemoryRoom> memory = std::make_shared<MemoryRoom>());
+                 std::shared_ptr<MemoryBudget> memory = std::make_shared<MemoryBudget>());
 
   // ---- decisions ----
 
@@ -175,7 +175,7 @@ class PrepaidBuckets {
                                 Instant now);
   // Takes the memory of a key without a record. Returns false if there is none.
   bool claim_memory(const KeyRequest& take, const Holding& key) {
-    const MemoryRoom::NewKey unseen{
+    const MemoryBudget::NewKey unseen{
         .table = take.limit.text,
         .key = take.key,
         .unlogged = key.allowance != nullptr ? key.allowance->keys() : 0};
@@ -227,7 +227,7 @@ class PrepaidBuckets {
   bool returns_credits_ = false;
   bool in_flight_ = false;
   base::TimePoint next_stamp_;
-  std::shared_ptr<MemoryRoom> memory_;
+  std::shared_ptr<MemoryBudget> memory_;
 };
 
 }  // namespace brigade::node

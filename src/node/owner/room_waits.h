@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "bucket/key_buckets.h"
-#include "node/owner/memory_room.h"
+#include "node/owner/memory_budget.h"
 #include "node/owner/v9/bucket_quotas.h"
 
 namespace brigade::node {
@@ -17,7 +17,7 @@ namespace brigade::node {
 struct RoomWaits {
   const TokenStore& store;
   const BucketQuotas& old_quotas;
-  const MemoryRoom& memory;
+  const MemoryBudget& memory;
   ShardTime stamp;
   Instant now;
 

@@ -105,7 +105,7 @@ void Replica::start_leading(Instant now) {
                                 .store = store_,
                                 .successors = placement_,
                                 .step_down = step_down_,
-                                .counters = counters_,
+                                .totals = totals_,
                                 .work = work_,
                                 .memory = config_.memory},
                   handover, wall_clock_, std::exchange(awaiting_election_, {}), now);
@@ -409,7 +409,7 @@ ReplicaReport Replica::report(Instant now) const {
 }
 
 void Replica::add_slots(std::map<std::string, SlotsStatus>& by_limit) const {
-  for (const auto& [limit, totals] : counters_.slots) {
+  for (const auto& [limit, totals] : totals_.slots) {
     if (store_.limit(limit) != nullptr) {
       by_limit[limit].add({.totals = totals});
     }

@@ -35,7 +35,7 @@ struct ReplicaConfig {
   ClusterVersion version = kNewestVersion;        // that this program knows
   std::uint64_t snapshot_every = 10'000;          // entries between compactions
   std::size_t snapshot_part = SnapshotPart::kBytes;
-  std::shared_ptr<MemoryRoom> memory = std::make_shared<MemoryRoom>();  // the node's
+  std::shared_ptr<MemoryBudget> memory = std::make_shared<MemoryBudget>();  // the node's
 };
 
 class Replica {
@@ -57,8 +57,8 @@ class Replica {
   // Null unless serves().
   [[nodiscard]] ShardLeader* leading() { return leader_ ? &*leader_ : nullptr; }
   // Requests decided as this shard's leader, for this node and for others.
-  [[nodiscard]] std::uint64_t decided() const { return counters_.decided; }
-  [[nodiscard]] const BanTotals& ban_totals() const { return counters_.bans; }
+  [[nodiscard]] std::uint64_t decided() const { return totals_.decided; }
+  [[nodiscard]] const BanTotals& ban_totals() const { return totals_.bans; }
   // This node drains: leadership goes to another voter that is fit for it and up to date, as soon
   // as there is one; until then this replica goes on leading. Where the process ends and no voter
   // is fit, its Handover is for whoever leads next, perhaps this replica when it is back.
@@ -188,7 +188,7 @@ class Replica {
   base::TimePoint leader_since_{};
   WallClock wall_clock_;
   StepDown step_down_;
-  LeaderCounters counters_;
+  LeaderTotals totals_;
   ResizeLog former_resizes_;  // of its earlier terms as the leader
   HeldRequests awaiting_election_;
   std::optional<LastHandover> handover_;  // until an entry after its successor's first is applied

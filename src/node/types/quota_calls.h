@@ -32,7 +32,7 @@ struct QuotaKey {
   // The same for one that may be counted already: it adds to the error.
   void doubt_reported(const Reservations& reservations, Tokens cost,
                       const UseReport& report) const {
-    bill(reservations).doubt(std::max(cost, report.used), has_ended(report));
+    bill(reservations).add_error(std::max(cost, report.used), has_ended(report));
   }
   [[nodiscard]] bool has_ended(const UseReport& report) const {
     return report.window < table.logged(counter.calendar).present.number;

@@ -31,7 +31,7 @@ struct Leader {
   TokenStore store{ShardId(0), 1};
   std::uint64_t index = 2;
   Account account;
-  std::shared_ptr<MemoryRoom> memory = std::make_shared<MemoryRoom>(1000);
+  std::shared_ptr<MemoryBudget> memory = std::make_shared<MemoryBudget>(1000);
   std::optional<OwnedBuckets> owner;
   Ticket ticket = 0;
 

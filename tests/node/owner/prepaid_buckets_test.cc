@@ -367,7 +367,7 @@ TEST_SUITE("node/ahead_desk") {
 
   TEST_CASE("new keys are refused where the node's memory has no room") {
     Leader leader;
-    leader.memory() = MemoryRoom(1000);
+    leader.memory() = MemoryBudget(1000);
     leader.memory().take(500);
     const auto told = leader.take(1);
     REQUIRE(told);

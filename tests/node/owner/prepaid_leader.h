@@ -99,14 +99,14 @@ class Leader {
   [[nodiscard]] LedgerId id() const { return {.limit = spec_.name, .key = kAlice}; }
   [[nodiscard]] Instant now() const { return {.slow = time_, .fast = time_}; }
   PrepaidBuckets& owner() { return *owner_; }
-  MemoryRoom& memory() { return *memory_; }
+  MemoryBudget& memory() { return *memory_; }
   TokenStore& store() { return store_; }
 
  private:
   bucket::LimitSpec spec_;
   Bug bug_;
   TokenStore store_{ShardId(0), 1};
-  std::shared_ptr<MemoryRoom> memory_ = std::make_shared<MemoryRoom>();
+  std::shared_ptr<MemoryBudget> memory_ = std::make_shared<MemoryBudget>();
   std::optional<PrepaidBuckets> owner_;
   HeldRequests waiting_;
   std::uint64_t index_ = 0;

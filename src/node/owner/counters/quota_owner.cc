@@ -303,8 +303,8 @@ bool QuotaOwner::doubt_earlier_copy(const Ask& ask, const QuotaKey& key, Instant
   }
   COVERED("a lost leader may have counted a request, which adds to the error");
   bucket::Bill bill = key.bill(reservations_);
-  bill.doubt(present, false);
-  bill.doubt(previous, true);
+  bill.add_error(present, false);
+  bill.add_error(previous, true);
   return true;
 }
 

@@ -18,7 +18,7 @@
 
 #include "node/owner/counters/counter_log.h"
 #include "node/owner/key_decisions.h"
-#include "node/owner/memory_room.h"
+#include "node/owner/memory_budget.h"
 #include "node/owner/v9/bucket_quotas.h"
 #include "node/store/token_store.h"
 #include "node/types/key_request.h"
@@ -43,7 +43,7 @@ class QuotaOwner {
 
   // `reservations` and `old` are the owner's, and must outlive this.
   QuotaOwner(const TokenStore& store, Reservations& reservations, BucketQuotas& old, Bug bug,
-             std::shared_ptr<MemoryRoom> memory)
+             std::shared_ptr<MemoryBudget> memory)
       : store_(store),
         reservations_(reservations),
         old_(old),
@@ -239,7 +239,7 @@ class QuotaOwner {
   Reservations& reservations_;
   BucketQuotas& old_;
   Bug bug_;
-  std::shared_ptr<MemoryRoom> memory_;
+  std::shared_ptr<MemoryBudget> memory_;
   CounterLog log_;
   std::uint64_t changes_ = 0;
   base::TimePoint paused_until_{};

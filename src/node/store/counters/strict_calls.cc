@@ -167,8 +167,8 @@ Tokens StrictCalls::correct(StrictIdRecord call, const LedgerId& ledger, std::st
       made->drawn = call.drawn;
       end.refunded = bill.settle(*made, call.cost, end.used).refunded;
     } else if (call.cost != end.used) {
-      bill.doubt(std::max(call.cost, end.used), false);
-      bill.doubt(std::max(call.cost, end.used), true);
+      bill.add_error(std::max(call.cost, end.used), false);
+      bill.add_error(std::max(call.cost, end.used), true);
     }
   });
   call.drawn = {};

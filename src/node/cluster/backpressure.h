@@ -13,7 +13,7 @@
 
 namespace brigade::node {
 
-class RequestRoom {
+class Backpressure {
  public:
   static constexpr base::Duration kTarget = base::milliseconds(20);
   static constexpr base::Duration kInterval = base::milliseconds(25);

@@ -48,7 +48,7 @@ template <class Map, class TextOf>
   return seen == 0 ? 0 : bytes * map.size() / seen;
 }
 
-class MemoryRoom {
+class MemoryBudget {
  public:
   // A key without a bucket.
   struct NewKey {
@@ -58,7 +58,7 @@ class MemoryRoom {
   };
 
   // 0: no limit.
-  explicit MemoryRoom(std::size_t memory_max = 0);
+  explicit MemoryBudget(std::size_t memory_max = 0);
 
   // ---- keys ----
 

@@ -1,4 +1,4 @@
-#include "node/owner/memory_room.h"
+#include "node/owner/memory_budget.h"
 
 #include <algorithm>
 
@@ -51,7 +51,7 @@ void MemoryUse::add(const TokenStore& store) {
   ++replicas;
 }
 
-MemoryRoom::MemoryRoom(std::size_t memory_max)
+MemoryBudget::MemoryBudget(std::size_t memory_max)
     : memory_max_(memory_max),
       short_at_(memory_max == 0 ? SIZE_MAX : memory_max / 2 - memory_max / kReservedPart),
       ids_max_(memory_max / 8 / kRequestIdBytes),
@@ -59,7 +59,7 @@ MemoryRoom::MemoryRoom(std::size_t memory_max)
 
 // ---- keys ----
 
-bool MemoryRoom::admits_when_short(const TokenStore& store, const NewKey& key) const {
+bool MemoryBudget::admits_when_short(const TokenStore& store, const NewKey& key) const {
   const QuotaKeys of_quota = quota_keys(store.buckets(), store.counters(), key.table, key.key);
   if (KeySpace::is_whole(key.key) || of_quota.has_key ||
       store.key_limits().record(key.key) != nullptr) {
@@ -72,7 +72,7 @@ bool MemoryRoom::admits_when_short(const TokenStore& store, const NewKey& key) c
   return !is_full() && keys + key.unlogged < few;
 }
 
-void MemoryRoom::take_logged(const TokenStore& store, const NewKey& key, std::string_view text) {
+void MemoryBudget::take_logged(const TokenStore& store, const NewKey& key, std::string_view text) {
   take(MemoryUse::kBucketBytes);
   const LoggedBuckets::Limit* table = store.buckets().find(key.table, key.key);
   if (table == nullptr) {
@@ -89,13 +89,13 @@ void MemoryRoom::take_logged(const TokenStore& store, const NewKey& key, std::st
   }
 }
 
-void MemoryRoom::take_counter(std::string_view text) {
+void MemoryBudget::take_counter(std::string_view text) {
   const std::size_t bytes = MemoryUse::kCounterBytes + heap_bytes_of(text);
   take(bytes);
   use_.quota_bytes += bytes;
 }
 
-bool MemoryRoom::claim_ban(std::string_view text, std::size_t pending) {
+bool MemoryBudget::claim_ban(std::string_view text, std::size_t pending) {
   const std::size_t bytes = kBanBytes + heap_bytes_of(text);
   if (is_overrun(pending * bytes)) {
     return false;
@@ -107,7 +107,7 @@ bool MemoryRoom::claim_ban(std::string_view text, std::size_t pending) {
 // ---- request ids and reservations ----
 
 // A shard keeps at least an equal part, so a busy one does not push out the ids of the others.
-std::uint32_t MemoryRoom::kept(std::size_t count, std::size_t total, std::size_t most) const {
+std::uint32_t MemoryBudget::kept(std::size_t count, std::size_t total, std::size_t most) const {
   const std::size_t part = most / std::max<std::size_t>(1, use_.replicas) + 1;
   if (total <= most || count <= part) {
     return 0;
@@ -115,17 +115,17 @@ std::uint32_t MemoryRoom::kept(std::size_t count, std::size_t total, std::size_t
   return static_cast<std::uint32_t>(std::max(part, count - std::min(count, total - most)));
 }
 
-std::uint32_t MemoryRoom::ids_kept(std::size_t count) const {
+std::uint32_t MemoryBudget::ids_kept(std::size_t count) const {
   return kept(count, use_.ids, ids_max_);
 }
 
-std::uint32_t MemoryRoom::reservations_kept(std::size_t count) const {
+std::uint32_t MemoryBudget::reservations_kept(std::size_t count) const {
   return kept(count, use_.reservations, reservations_max_);
 }
 
 // ---- measuring ----
 
-bool MemoryRoom::is_due(base::TimePoint now) const {
+bool MemoryBudget::is_due(base::TimePoint now) const {
   if (!is_limited()) {
     return false;
   }
@@ -136,7 +136,7 @@ bool MemoryRoom::is_due(base::TimePoint now) const {
   return now >= measured_at_ + (trims ? kTrimEvery : kMeasureEvery);
 }
 
-void MemoryRoom::measured(const MemoryUse& use, base::TimePoint now) {
+void MemoryBudget::measured(const MemoryUse& use, base::TimePoint now) {
   use_ = use;
   measured_bytes_ = use.bytes;
   measured_at_ = now;

@@ -1,4 +1,4 @@
-#include "node/cluster/request_room.h"
+#include "node/cluster/backpressure.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -7,13 +7,13 @@
 
 namespace brigade::node {
 
-void RequestRoom::enter(base::TimePoint now, base::Duration age) {
+void Backpressure::enter(base::TimePoint now, base::Duration age) {
   advance(now);
   ++entered_.at(static_cast<std::size_t>(age / kInterval));
   was_busy_ = was_busy_ || 2 * taken() >= size_;
 }
 
-void RequestRoom::leave(base::TimePoint since, base::TimePoint now) {
+void Backpressure::leave(base::TimePoint since, base::TimePoint now) {
   advance(now);
   const auto age = static_cast<std::size_t>(interval_ - since.time_since_epoch() / kInterval);
   if (age < entered_.size() && entered_[age] > 0) {
@@ -23,30 +23,30 @@ void RequestRoom::leave(base::TimePoint since, base::TimePoint now) {
 
 // A request may wait for the entry before its own, and each entry for the sync before its own. The
 // first milliseconds count less, since load itself adds them.
-void RequestRoom::set_base(base::Duration sync, base::Duration round_trip) {
+void Backpressure::set_base(base::Duration sync, base::Duration round_trip) {
   base_ = 4 * std::max(sync / 2, sync - base::milliseconds(4)) +
           3 * std::max(round_trip / 4, round_trip - base::milliseconds(4));
 }
 
 // A commit passes through about three times as many queues, and must be in time beside a flood that
 // needs none. The cap keeps a few stuck requests from counting for all.
-void RequestRoom::note_delay(base::Duration took, bool logged) {
+void Backpressure::note_delay(base::Duration took, bool logged) {
   Answers& answers = logged ? logged_ : others_;
   ++answers.count;
   answers.delays +=
       std::clamp((took - base_) * (logged ? 1 : 3), base::Duration::zero(), 10 * kTarget);
 }
 
-std::int64_t RequestRoom::taken() const {
+std::int64_t Backpressure::taken() const {
   return std::accumulate(entered_.begin(), entered_.end(), std::int64_t{0});
 }
 
-double RequestRoom::fill(base::TimePoint now) {
+double Backpressure::fill(base::TimePoint now) {
   advance(now);
   return static_cast<double>(taken()) / static_cast<double>(size_);
 }
 
-void RequestRoom::advance(base::TimePoint now) {
+void Backpressure::advance(base::TimePoint now) {
   constexpr std::int64_t kForgottenAfter = 64;  // intervals
   const std::int64_t present = now.time_since_epoch() / kInterval;
   for (interval_ = std::max(interval_, present - kForgottenAfter); interval_ < present;
@@ -57,7 +57,7 @@ void RequestRoom::advance(base::TimePoint now) {
   }
 }
 
-void RequestRoom::resize() {
+void Backpressure::resize() {
   const bool by_logged =
       3 * logged_.count >= others_.count || logged_.delays > logged_.count * kTarget;
   const auto [count, delays] = by_logged ? logged_ : others_;

@@ -1,5 +1,5 @@
 // New keys that find no room, for `--memory-max` or `max_keys` (protocol 6.8 and 6.17).
-#include "node/owner/memory_room.h"
+#include "node/owner/memory_budget.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -12,7 +12,7 @@
 #include "tests/node/alone.h"
 #include "tests/node/patterns.h"
 
-namespace brigade::node::memory_room_test {
+namespace brigade::node::memory_budget_test {
 namespace {
 
 constexpr std::size_t kMemory = std::size_t{64} << 10U;
@@ -290,4 +290,4 @@ TEST_SUITE("node/memory") {
   }
 }
 
-}  // namespace brigade::node::memory_room_test
+}  // namespace brigade::node::memory_budget_test
