@@ -26,10 +26,10 @@ std::vector<BreakerReport> worth_telling(std::vector<BreakerReport> breakers) {
 
 }  // namespace
 
-std::vector<SlotsStatus> slots_of(const Replicas& replicas) {
+std::vector<SlotsStatus> slots_of(const Replicas& replicas, std::string_view only) {
   std::map<std::string, SlotsStatus> by_limit;
   for (const auto& [shard, replica] : replicas) {
-    replica->add_slots(by_limit);
+    replica->add_slots(by_limit, only);
   }
   std::vector<SlotsStatus> all;
   for (auto& [limit, status] : by_limit) {
@@ -70,13 +70,11 @@ void SurveyResponder::report_limits(const SurveyRequest& request, Instant now,
     });
   };
   const bool has_pool = some_may([](const bucket::LimitSpec& spec) { return !spec.per_key; });
-  const bool adapts_whole = some_may([](const bucket::LimitSpec& spec) {
-    return !spec.per_key && (spec.adapts_slots() || spec.adapts_rate());
-  });
-  const bool adapts_keys =
-      some_may([](const bucket::LimitSpec& spec) { return spec.adapts_slots(); });
+  const bool adapts = some_may(
+      [](const bucket::LimitSpec& spec) { return spec.adapts_slots() || spec.adapts_rate(); });
+  const std::string_view only = request.partial && named.size() == 1 ? *named.begin() : "";
   if (some_may([](const bucket::LimitSpec& spec) { return spec.has_slots(); })) {
-    answer.slots = slots_of(replicas_);
+    answer.slots = slots_of(replicas_, only);
   }
   std::erase_if(answer.slots, [&](const SlotsStatus& one) {
     return request.partial && !named.contains(one.limit);
@@ -92,14 +90,7 @@ void SurveyResponder::report_limits(const SurveyRequest& request, Instant now,
         answer.watches.push_back(std::move(watch));
       }
     }
-    // A key's controller is reported only while it has a pool.
-    const bool adapts =
-        adapts_whole ||
-        (adapts_keys && replica->serves() &&
-         std::ranges::any_of(replica->leading()->slots().pools(), [&](const auto& pool) {
-           return named.contains(pool.second.ledger().limit);
-         }));
-    for (AdaptStatus& status : adapts ? replica->adapting(now) : std::vector<AdaptStatus>()) {
+    for (AdaptStatus& status : adapts ? replica->adapting(now, only) : std::vector<AdaptStatus>()) {
       if (!request.partial || named.contains(status.limit)) {
         answer.adapting.push_back(std::move(status));
       }

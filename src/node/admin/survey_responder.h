@@ -10,7 +10,8 @@
 namespace brigade::node {
 
 // By limit: the slots that these replicas own, and their totals.
-[[nodiscard]] std::vector<SlotsStatus> slots_of(const Replicas& replicas);
+[[nodiscard]] std::vector<SlotsStatus> slots_of(const Replicas& replicas,
+                                                std::string_view only = {});
 
 // Sorts bans by their keys' hashes, and keeps the first `most` different ones.
 void keep_first_bans(std::vector<BanRecord>& bans, std::size_t most);

@@ -883,9 +883,9 @@ std::vector<PoolReport> ShardLeader::pools(Instant now) const {
   return pools;
 }
 
-std::vector<AdaptStatus> ShardLeader::adapting(Instant now) const {
+std::vector<AdaptStatus> ShardLeader::adapting(Instant now, std::string_view only) const {
   std::vector<AdaptStatus> all = reported_.rates(now.slow);
-  std::ranges::move(slots().controllers().statuses(now.slow), std::back_inserter(all));
+  std::ranges::move(slots().controllers().statuses(now.slow, only), std::back_inserter(all));
   return all;
 }
 

@@ -142,7 +142,7 @@ class ShardLeader {
   [[nodiscard]] std::vector<PoolReport> pools(Instant now) const;
   [[nodiscard]] const ShareAllocator& shares() const { return sessions_.shares(); }
   // Adaptive limits whose controllers run here.
-  [[nodiscard]] std::vector<AdaptStatus> adapting(Instant now) const;
+  [[nodiscard]] std::vector<AdaptStatus> adapting(Instant now, std::string_view only) const;
   // The services that limits of this shard watch.
   [[nodiscard]] std::vector<WatchStatus> watches(Instant now) const {
     return reported_.watches(now.slow);

@@ -408,15 +408,17 @@ ReplicaReport Replica::report(Instant now) const {
   return view;
 }
 
-void Replica::add_slots(std::map<std::string, SlotsStatus>& by_limit) const {
-  for (const auto& [limit, totals] : totals_.slots) {
+void Replica::add_slots(std::map<std::string, SlotsStatus>& by_limit, std::string_view only) const {
+  for (const auto& [limit, totals] : all_or_only(totals_.slots, only)) {
     if (store_.limit(limit) != nullptr) {
       by_limit[limit].add({.totals = totals});
     }
   }
   if (leader_) {
     for (const auto& [key, pool] : leader_->slots().pools()) {
-      by_limit[pool.ledger().limit].add(pool.status());
+      if (only.empty() || pool.ledger().limit == only) {
+        by_limit[pool.ledger().limit].add(pool.status());
+      }
     }
     leader_->queues().add_waiting(by_limit);
     for (const auto& [subject, pin] : store_.overrides()) {

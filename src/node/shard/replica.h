@@ -124,15 +124,17 @@ class Replica {
   [[nodiscard]] std::vector<PoolReport> pools(Instant now) const {
     return leader_ ? leader_->pools(now) : std::vector<PoolReport>();
   }
-  // Adaptive limits whose controllers run here.
-  [[nodiscard]] std::vector<AdaptStatus> adapting(Instant now) const {
-    return leader_ ? leader_->adapting(now) : std::vector<AdaptStatus>();
+  // Adaptive limits whose controllers run here. With `only`, the slots of other limits are left
+  // out.
+  [[nodiscard]] std::vector<AdaptStatus> adapting(Instant now, std::string_view only = {}) const {
+    return leader_ ? leader_->adapting(now, only) : std::vector<AdaptStatus>();
   }
   [[nodiscard]] std::vector<WatchStatus> watches(Instant now) const {
     return leader_ ? leader_->watches(now) : std::vector<WatchStatus>();
   }
-  // Adds the slots that are owned here, and the totals of this replica's terms, by limit.
-  void add_slots(std::map<std::string, SlotsStatus>& by_limit) const;
+  // Adds the slots that are owned here, and the totals of this replica's terms, by limit. With
+  // `only`, it may leave out other limits.
+  void add_slots(std::map<std::string, SlotsStatus>& by_limit, std::string_view only) const;
   // The last resizes of this limit's shares, as far as this replica made them, in whatever term.
   [[nodiscard]] std::vector<ShareResize> resizes(const std::string& limit, Instant now) const;
   void check_invariants() const;

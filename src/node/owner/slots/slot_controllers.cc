@@ -230,9 +230,9 @@ void SlotControllers::inherit(const HandedSlots& handed, TimePoint now) {
 
 // ---- state ----
 
-std::vector<AdaptStatus> SlotControllers::statuses(TimePoint now) const {
+std::vector<AdaptStatus> SlotControllers::statuses(TimePoint now, std::string_view only) const {
   std::vector<AdaptStatus> all;
-  for (const auto& [name, config] : store_.limits()) {
+  for (const auto& [name, config] : all_or_only(store_.limits(), only)) {
     const bucket::LimitSpec& spec = config.spec;
     if (!spec.adapts_slots()) {
       continue;

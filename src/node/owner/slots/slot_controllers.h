@@ -10,6 +10,7 @@
 #include <list>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -54,7 +55,7 @@ class SlotControllers {
   void inherit(const HandedSlots& handed, TimePoint now);
 
   // Covers the limits without keys whose home this is, and the keys that have a pool.
-  [[nodiscard]] std::vector<AdaptStatus> statuses(TimePoint now) const;
+  [[nodiscard]] std::vector<AdaptStatus> statuses(TimePoint now, std::string_view only = {}) const;
   [[nodiscard]] std::size_t size() const;
 
  private:
@@ -86,5 +87,12 @@ class SlotControllers {
   std::map<std::string, Limit, std::less<>> limits_;
   std::list<LedgerId> idle_keys_;  // in the order in which they make room
 };
+
+// The entries of a map by limit: all, or that of `only` if it is not empty.
+[[nodiscard]] auto all_or_only(const auto& by_limit, std::string_view only) {
+  return only.empty()
+             ? std::ranges::subrange(by_limit.begin(), by_limit.end())
+             : std::ranges::subrange(by_limit.lower_bound(only), by_limit.upper_bound(only));
+}
 
 }  // namespace brigade::node
