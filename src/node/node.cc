@@ -278,7 +278,8 @@ void Node::heard(NodeId peer, const NodeDigest& digest, Instant now) {
 
 void Node::loaded(const LoadReport& load, Instant now) {
   load_ = load;
-  members_.count_present(now.slow);
+  members_.count_present(replicas_.empty() ? nullptr : &replicas_.begin()->second->store().nodes(),
+                         now.slow);
   overload_.observe(load);
   load_.strained = ceilings_.follow_peers();
   load_.pressed = overload_.pressed() || load_.strained;

@@ -19,7 +19,7 @@ void Members::forgotten(NodeId peer) {
   digests_.erase(peer);
 }
 
-void Members::count_present(base::TimePoint now) {
+void Members::count_present(const NodeTable* logged, base::TimePoint now) {
   for (const auto& [id, digest] : digests_) {
     if (digest.leaving) {
       present_at_.erase(id);
@@ -30,8 +30,17 @@ void Members::count_present(base::TimePoint now) {
   std::erase_if(present_at_, [&](const auto& one) {
     const auto peer = peers_.find(one.first);
     return now - one.second > config_.replace_after || peer == peers_.end() ||
-           (!peer->second.live && succeeded(peer->second));
+           (!peer->second.live && succeeded(peer->second)) ||
+           (logged != nullptr && logged->removed(one.first));
   });
+  // The last process has left only a number, so each removal since counts as one of its members.
+  if (logged != nullptr) {
+    const auto removed = static_cast<std::size_t>(std::ranges::count_if(
+        logged->all(), [&](const auto& one) { return logged->removed(one.first); }));
+    const std::size_t before = removed_.value_or(removed);
+    removed_ = std::max(before, removed);
+    of_last_process_ -= std::min(of_last_process_, *removed_ - before);
+  }
   if (present_at_.size() >= of_last_process_ || now - started_ > config_.replace_after) {
     of_last_process_ = 0;
   }

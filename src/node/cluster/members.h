@@ -10,6 +10,7 @@
 #include <string>
 
 #include "node/cluster/node_config.h"
+#include "node/store/node_table.h"
 
 namespace brigade::node {
 
@@ -23,10 +24,10 @@ class Members {
   void forgotten(NodeId peer);
   void heard(NodeId peer, const NodeDigest& digest) { digests_[peer] = digest; }
 
-  // Call once a second.
-  void count_present(base::TimePoint now);
+  // Call once a second. `logged`: the nodes as one of this node's replicas has them, or null.
+  void count_present(const NodeTable* logged, base::TimePoint now);
   // How many others have been members within `replace_after`, before this process too, and have not
-  // left for good.
+  // left for good or been removed.
   [[nodiscard]] std::size_t expected() const {
     return std::max(present_at_.size(), of_last_process_);
   }
@@ -62,6 +63,7 @@ class Members {
   std::map<NodeId, base::TimePoint> present_at_;
   base::TimePoint started_;
   std::size_t of_last_process_;
+  std::optional<std::size_t> removed_;  // so many nodes, at the last count
 };
 
 }  // namespace brigade::node

@@ -106,6 +106,7 @@ class TokenStore {
   [[nodiscard]] std::uint16_t last_generation(NodeId node) const {
     return nodes_.last_generation(node);
   }
+  [[nodiscard]] const NodeTable& nodes() const { return nodes_; }
   [[nodiscard]] bool removed(NodeId node) const { return nodes_.removed(node); }
 
   // ---- keys with terms of their own ----
