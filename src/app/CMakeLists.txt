@@ -23,6 +23,7 @@ brigade_room(app
     own_names.cc
     process_metrics.cc
     run_node.cc
+    runtime.cc
     runtime_start.cc
     service_watcher.cc
     startup_limits.cc
@@ -47,7 +48,7 @@ brigade_room(app
   HOT
     cluster/peers.cc
     gateway.cc
-    runtime.cc
+    runtime_turn.cc
     storage_thread.cc
   DEPS brigade_api brigade_envoy brigade_gossip brigade_node brigade_wire brigade_storage brigade_legacy brigade_host
        brigade_access brigade_secure brigade_net brigade_asio CLI11::CLI11 nlohmann_json::nlohmann_json

@@ -6,7 +6,9 @@
 
 namespace brigade::app {
 
-// Joins the parts into one line.
+// Each joins the parts into one line.
 void log_warning(std::initializer_list<std::string_view> parts);
+void log_info(std::initializer_list<std::string_view> parts);
+void log_debug(std::initializer_list<std::string_view> parts);
 
 }  // namespace brigade::app

@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include <CLI/CLI.hpp>
+
 #include "app/config_flags.h"
 #include "app/watch_flag.h"
 #include "base/duration_text.h"

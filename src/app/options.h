@@ -9,11 +9,13 @@
 #include <string>
 #include <vector>
 
-#include <CLI/CLI.hpp>
-
 #include "base/circuit_breaker.h"
 #include "base/result.h"
 #include "node/types/versions.h"
+
+namespace CLI {  // NOLINT(readability-identifier-naming)
+class App;
+}
 
 namespace brigade::app {
 

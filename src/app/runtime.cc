@@ -16,7 +16,6 @@
 #include "app/watch_flag.h"
 #include "base/printable.h"
 #include "node/shard/replica.h"
-#include "storage/replica_batch.h"
 
 namespace brigade::app {
 namespace {
@@ -27,10 +26,6 @@ constexpr base::Duration kLeavePatience = base::milliseconds(2500);
 // Before those two, for moving the replicas: all three fit into the 30 s that Kubernetes gives a
 // pod.
 constexpr base::Duration kVacatePatience = base::seconds(20);
-// While decisions need nobody, the node looks at demand and levels this often: below the 2 ms ahead
-// that it borrows for (protocol 5.4). When no further request comes, there is no hurry.
-constexpr base::Duration kTurnEveryUnderLoad = base::milliseconds(1);
-constexpr base::Duration kTrailing = base::milliseconds(10);
 // How often a node measures its load and publishes its digest.
 constexpr base::Duration kPublishEvery = base::seconds(1);
 // How often it measures its server for ceilings.
@@ -306,23 +301,6 @@ void Runtime::stop(int exit_code) {
 
 // ---- inbox ----
 
-void Runtime::received(base::NodeId from, const node::PeerMessage& message) {
-  if (node_) {
-    if (std::holds_alternative<node::ClockQuery>(message)) {
-      node_->notice_jump(host::Clock::wall_ms(), clock_.now());
-    }
-    node_->received(from, message, clock_.now());
-    touch();
-  }
-}
-
-void Runtime::received(base::ShardId shard, const raft::Message& message) {
-  if (node_) {
-    node_->received(shard, message, clock_.now());
-    touch();
-  }
-}
-
 void Runtime::received(const gossip::BootstrapMessage& message) {
   if (bootstrap_) {
     bootstrap_->received(message);
@@ -395,81 +373,7 @@ void Runtime::called_by_other_cluster(const std::string& address) {
   mistaken_until_ = now + kJustFounded;
 }
 
-// ---- turns ----
-
-void Runtime::touch() {
-  if (!turn_posted_) {
-    turn_posted_ = true;
-    asio::post(io_, [this] { turn(); });
-  }
-}
-
-void Runtime::schedule_turn(base::TimePoint now) {
-  if (turn_posted_) {
-    return;
-  }
-  if (now - turned_at_ >= kTurnEveryUnderLoad) {
-    touch();
-  } else if (!trailing_) {
-    trailing_ = true;
-    timer_->hasten(now + kTrailing, now);
-  }
-}
-
-void Runtime::turn() {
-  if (closed_) {
-    return;
-  }
-  trailing_ = false;
-  wake_parts();
-  turn_posted_ = false;
-  admin_.deliver_early();
-  const base::Instant now = clock_.now();
-  waited_ = std::max(waited_, now.slow - due_);
-  turned_at_ = now.slow;
-  if (node_) {
-    publish(now);
-    sample_server(now);
-    actions_.clear();
-    node_->settle(now, actions_);
-    perform();
-  }
-  client_listeners_.flush();
-  announce();
-  heed_cluster();
-  follow_stop(now.slow);
-  if (may_stop(now.slow)) {
-    stop(exit_code_);
-    return;
-  }
-  const base::TimePoint done = clock_.now().slow;
-  due_ = std::max(next_deadline(now), done);
-  timer_->arm(due_, done);
-}
-
-void Runtime::wake_parts() {
-  if (bootstrap_) {
-    bootstrap_->wake();
-  }
-  if (membership_) {
-    membership_->wake();
-  }
-}
-
-base::TimePoint Runtime::next_deadline(base::Instant now) const {
-  base::TimePoint next =
-      std::min(stop_deadline_, vacate_ends_ != base::kNever ? vacate_ends_ : grace_ends_);
-  if (bootstrap_) {
-    next = std::min(next, bootstrap_->next_deadline());
-  }
-  if (membership_) {
-    next = std::min({next, membership_->next_deadline(), publish_at_});
-  }
-  if (node_) {
-    next = std::min({next, node_->next_deadline(now), sample_at_});
-  }
-  return announced_ ? next : std::min(next, explain_at_);
-}
+// ---- measurements ----
 
 void Runtime::publish(base::Instant now) {
   if (now.slow < publish_at_) {
@@ -529,40 +433,6 @@ void Runtime::sample_server(base::Instant now) {
   } else if (now.slow >= sample_at_) {
     node_->sampled(server_of(server_load_->sample(now.slow)), now);
     sample_at_ = now.slow + kServerSampleEvery;
-  }
-}
-
-void Runtime::perform() {
-  if (!actions_.writes.empty()) {
-    storage::CommitBatch turn;
-    turn.version = node_->version();
-    peers_->need_version(turn.version);
-    for (node::GroupWrite& write : actions_.writes) {
-      storage::add(write, turn);
-      write.state.clear();  // only what Raft waits for comes back
-    }
-    std::erase_if(actions_.writes, [](const auto& write) { return write.persists.empty(); });
-    storage_->submit(std::move(turn), [this, writes = std::move(actions_.writes)]() mutable {
-      const base::Instant now = clock_.now();
-      for (node::GroupWrite& write : writes) {
-        node_->persisted(std::move(write), now);
-      }
-      touch();
-    });
-    actions_.writes.clear();
-  }
-  for (const node::Send& send : actions_.sends) {
-    peers_->send(send, clock_.now().fast);
-  }
-  for (const node::RaftSend& send : actions_.raft) {
-    peers_->send(send);
-  }
-  gateway_.deliver(actions_.answers);
-  gateway_.deliver(actions_.settled);
-  admin_.deliver(actions_.admin);
-  admin_.report(actions_.problems);
-  for (const base::NodeId removed : actions_.removed) {
-    membership_->removed(removed);
   }
 }
 

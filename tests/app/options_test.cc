@@ -1,5 +1,6 @@
 #include "app/options.h"
 
+#include <CLI/CLI.hpp>
 #include <doctest/doctest.h>
 
 namespace brigade::app::options_test {

@@ -1,5 +1,6 @@
 #include "cli/help.h"
 
+#include <CLI/CLI.hpp>
 #include <doctest/doctest.h>
 
 #include "app/options.h"

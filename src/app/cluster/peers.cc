@@ -5,8 +5,7 @@
 #include <utility>
 #include <variant>
 
-#include <spdlog/spdlog.h>
-
+#include "app/log_warning.h"
 #include "base/hex.h"
 #include "node/types/replica_id.h"
 #include "wire/bootstrap_codec.h"
@@ -67,7 +66,7 @@ Peers::Peers(asio::io_context& io, net::PeerSockets sockets, const net::MeshOpti
               [this](const std::string& from, std::string_view bytes) { datagram(from, bytes); }) {
   resolver_.configure({.changed = [this](const std::string& host, const std::string& problem) {
     if (problem.empty()) {
-      spdlog::info("DNS resolves {} now", host);
+      log_info({"DNS resolves ", host, " now"});
     } else {
       distrusted(problem);  // with its bound on the log: strangers can make names up
     }
@@ -104,7 +103,7 @@ void Peers::distrusted(const std::string& reason) {
     told_.clear();
   }
   if (told_.size() < kToldMax && told_.insert(reason).second) {
-    spdlog::warn("{}", reason);
+    log_warning({reason});
   }
 }
 
@@ -156,7 +155,7 @@ void Peers::ask(const std::string& address, const gossip::StreamMessage& message
   mesh_.ask(address, question(kGossip, wire::encode(message)), patience,
             [this, address, done = std::move(done)](const base::Result<net::Exchanged>& answer) {
               if (!answer) {
-                spdlog::debug("{}: {}", address, answer.error().message);
+                log_debug({address, ": ", answer.error().message});
                 done(std::nullopt);
                 return;
               }
@@ -192,7 +191,7 @@ void Peers::received(base::NodeId from, std::string_view frame) {
   const auto decoded = wire::decode_frame(frame);
   if (!decoded) {
     ++counters_.malformed;
-    spdlog::debug("a frame of {}: {}", base::text(from), decoded.error().message);
+    log_debug({"a frame of ", base::text(from), ": ", decoded.error().message});
     return;
   }
   if (const auto* message = std::get_if<node::PeerMessage>(&*decoded)) {
@@ -227,7 +226,7 @@ void Peers::asked(const net::Handshake& from, std::string_view question, net::An
                    answer = std::move(answer)](const std::optional<net::Refused>& refused) {
                     answer({});
                     if (refused) {
-                      spdlog::debug("founding: {}", refused->reason);
+                      log_debug({"founding: ", refused->reason});
                     } else {
                       inbox_.received(message);
                     }
@@ -250,12 +249,12 @@ void Peers::asked(const net::Handshake& from, std::string_view question, net::An
 }
 
 void Peers::connected(base::NodeId peer) {
-  spdlog::debug("peer {}: connected", base::text(peer));
+  log_debug({"peer ", base::text(peer), ": connected"});
   inbox_.reached(peer);
 }
 
 void Peers::disconnected(base::NodeId peer, const std::string& reason) {
-  spdlog::info("peer {}: {}", base::text(peer), reason);
+  log_info({"peer ", base::text(peer), ": ", reason});
 }
 
 std::optional<std::string> Peers::turn_away(const net::Handshake& from) {
