@@ -210,7 +210,10 @@ std::string judge_level(const Ask& ask, const Outlook& outlook, const Told& told
   } else {
     const double taken = told.outcome == "admitted" ? ask.cost : 0;
     const bool slots = outlook.slots.most > 0;
-    const bool as_before = ask.peek || (slots && outlook.new_leader);
+    // The next leader answers a call of the ended window with the present level (protocol 15.8).
+    const bool of_ended_window = ask.with_others && outlook.may_be(Outlook::kTrouble) &&
+                                 outlook.first.window != outlook.last.window;
+    const bool as_before = ask.peek || (slots && outlook.new_leader) || of_ended_window;
     expected.add(-taken, as_before ? 0 : (slots ? outlook.refill : 0) - taken);
   }
   return expected.contains(std::max(0.0, *told.remaining))
