@@ -58,7 +58,7 @@ endif()
 # What is released has -O2 throughout, and line numbers in a file of their own. That takes twice as long to compile,
 # so the build of the demo and the tests has -O2 only on the acquire path (HOT in room.cmake).
 if(BRIGADE_STATIC)
-  set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
+  set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DBRIGADE_DIST")
 else()
   set(CMAKE_CXX_FLAGS_RELEASE "-O1")
 endif()

@@ -54,22 +54,23 @@ brigade_room(node
     cluster/replica_host.cc
     decide/deputies.cc
     decide/held_advances.cc
-    decide/limit_reporter.cc
     decide/held_slots.cc
+    decide/limit_reporter.cc
     decide/price.cc
     decide/priced_requests.cc
-    decide/server_ceilings.cc
     decide/queue_client.cc
     decide/quota_limits.cc
     decide/refused_keys.cc
     decide/reservation_client.cc
+    decide/server_ceilings.cc
     decide/sessions.cc
     decide/slot_client.cc
     decide/waiters.cc
     leader/ban_gate.cc
+    leader/change_queue.cc
     leader/changed_keys.cc
-    owner/counters/counter_reader.cc
     leader/given_advances.cc
+    leader/leader_memory.cc
     leader/queues/queue_server.cc
     leader/queues/token_supply.cc
     leader/queues/turn_queue.cc
@@ -77,14 +78,11 @@ brigade_room(node
     leader/reported_limit.cc
     leader/reported_limits.cc
     leader/rotation.cc
+    leader/service_watchers.cc
     leader/shard_backup.cc
     leader/slot_recovery.cc
     leader/slot_server.cc
-    owner/counters/quota_owner_changes.cc
-    owner/counters/quota_owner_listings.cc
-    leader/change_queue.cc
-    leader/leader_memory.cc
-    leader/service_watchers.cc
+    leader/waiting_requests.cc
     lease/demand_forecast.cc
     lease/level_estimate.cc
     lease/limit_demand.cc
@@ -96,20 +94,26 @@ brigade_room(node
     lease/shared_limit_turns.cc
     lease/token_borrower.cc
     lease/token_collection.cc
-    owner/v9/calendar_windows.cc
+    owner/charged_requests.cc
+    owner/counters/counter_reader.cc
+    owner/counters/quota_owner_changes.cc
+    owner/counters/quota_owner_listings.cc
+    owner/counters/waited_calls.cc
     owner/grouped_limits.cc
     owner/key_lender.cc
     owner/key_moves.cc
     owner/memory_budget.cc
-    owner/v9/bucket_quotas.cc
-    owner/v9/usage_reader.cc
-    owner/charged_requests.cc
     owner/owned_buckets_changes.cc
     owner/premature_change.cc
     owner/room_waits.cc
+    owner/slots/slot_controller.cc
+    owner/slots/slot_controllers.cc
     owner/slots/slot_owner.cc
     owner/slots/slot_pool.cc
+    owner/v9/bucket_quotas.cc
+    owner/v9/calendar_windows.cc
     owner/v9/usage_notes.cc
+    owner/v9/usage_reader.cc
     shard/converted_entry.cc
     shard/recovered_shard.cc
     shard/replica_checks.cc
@@ -124,26 +128,34 @@ brigade_room(node
     store/change_plan.cc
     store/counters/counter_conversion.cc
     store/counters/key_calendars.cc
+    store/counters/new_notices.cc
+    store/counters/notice_feed.cc
     store/counters/quota_changes.cc
+    store/counters/quota_records.cc
+    store/counters/strict_calls.cc
+    store/counters/top_ups.cc
     store/key_groups.cc
     store/key_limits.cc
+    store/limit_catalog.cc
     store/limit_tables.cc
     store/limit_transitions.cc
     store/logged_buckets_by_hand.cc
-    store/v9/logged_buckets_windows.cc
+    store/logged_buckets_groups.cc
     store/logged_buckets_owed.cc
-    store/counters/new_notices.cc
     store/node_table.cc
-    store/counters/notice_feed.cc
     store/override_table.cc
     store/session_table.cc
     store/shard_restore.cc
+    store/share_ledgers.cc
+    store/sweep_pace.cc
     store/token_store_bans.cc
     store/token_store_image.cc
     store/token_store_recovery.cc
-    store/counters/top_ups.cc
-    types/backup_page.cc
+    store/v9/logged_buckets_windows.cc
+    store/v9/usage_records.cc
+    store/v9/usage_tables.cc
     types/adapt_messages.cc
+    types/backup_page.cc
     types/decision.cc
     types/key_layers.cc
     types/ledger.cc
@@ -152,8 +164,8 @@ brigade_room(node
     types/slots.cc
     types/table_id.cc
   HOT
-    cluster/outbox.cc
     cluster/backpressure.cc
+    cluster/outbox.cc
     decide/decision_client.cc
     decide/decision_history.cc
     decide/largest_users.cc
@@ -169,7 +181,6 @@ brigade_room(node
     decide/throttle_traffic.cc
     leader/repeated_requests.cc
     leader/shard_leader.cc
-    leader/waiting_requests.cc
     lease/key_borrower.cc
     lease/share_bucket.cc
     lease/shared_limit.cc
@@ -179,33 +190,22 @@ brigade_room(node
     owner/chunk_sizes.cc
     owner/counters/counter_log.cc
     owner/counters/counter_windows.cc
+    owner/counters/quota_owner.cc
+    owner/counters/unlogged_counters.cc
     owner/in_memory_buckets.cc
     owner/owned_buckets.cc
-    owner/counters/quota_owner.cc
     owner/prepaid_buckets.cc
-    owner/slots/slot_controller.cc
-    owner/slots/slot_controllers.cc
     owner/strict_batches.cc
-    owner/counters/unlogged_counters.cc
-    owner/counters/waited_calls.cc
     shard/replica.cc
     store/counters/counter_pages.cc
     store/counters/counter_table.cc
     store/counters/counter_tables.cc
-    store/limit_catalog.cc
+    store/counters/quota_log.cc
     store/logged_buckets.cc
-    store/logged_buckets_groups.cc
     store/pending_writes.cc
     store/request_ids.cc
-    store/share_ledgers.cc
-    store/counters/strict_calls.cc
-    store/counters/quota_log.cc
-    store/counters/quota_records.cc
     store/strict_limits.cc
-    store/sweep_pace.cc
     store/token_store.cc
-    store/v9/usage_records.cc
-    store/v9/usage_tables.cc
     types/actions.cc
     types/quota_calls.cc
     types/records.cc

@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "base/flatten.h"
 #include "base/overloaded.h"
 #include "node/shard/replica.h"
 
@@ -97,8 +98,8 @@ void Node::admin(AdminRequest request, Ticket ticket, Instant now) {
 // The decision is written once, in the place where the caller gets it: a copy of it takes as long
 // as the bucket's arithmetic. All that it calls is inlined, except what is marked noinline: the
 // ways of requests that must wait.
-[[gnu::flatten]] std::optional<Decision> Node::acquire(const AcquireRequest& request, Ticket ticket,
-                                                       Instant now) {
+BRIGADE_FLATTEN std::optional<Decision> Node::acquire(const AcquireRequest& request, Ticket ticket,
+                                                      Instant now) {
   std::optional<Decision> decision(std::in_place);
   ServedLimit* const served = limits_.find(request.limit);
   if (const auto refusal = limits_.refusal(served, request)) {
@@ -178,8 +179,8 @@ bool Node::take_here(ServedLimit& served, const AcquireRequest& request, Ticket 
   return true;
 }
 
-[[gnu::flatten]] std::optional<Decision> Node::throttle(const ThrottleRequest& request,
-                                                        Ticket ticket, Instant now) {
+BRIGADE_FLATTEN std::optional<Decision> Node::throttle(const ThrottleRequest& request,
+                                                       Ticket ticket, Instant now) {
   std::optional<Decision> decision(std::in_place);
   if (draining()) {
     decision->verdict = Verdict::kDraining;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "base/flatten.h"
 #include "base/int128.h"
 #include "bucket/advance.h"
 #include "bucket/lease_policy.h"
@@ -163,7 +164,7 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
 }
 
 // Not inlined, so that the path of other keys stays short.
-[[gnu::noinline, gnu::flatten]] bool OwnedBuckets::decide_by_policy(
+[[gnu::noinline]] BRIGADE_FLATTEN bool OwnedBuckets::decide_by_policy(
     const ConfigRecord* own, const GroupedLimits::Limit* grouped, KeyRequest& take, Instant now,
     DecisionReply& reply) {
   const GroupedLimits::Group* const group =

@@ -30,6 +30,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/flatten.h"
 #include "base/time.h"
 #include "node/owner/allowances.h"
 #include "node/owner/chunk_sizes.h"
@@ -72,8 +73,9 @@ class PrepaidBuckets {
   // Decides into `told`. False: it must wait for the log. Requires: home authority; `spec` is the
   // limit's, declared or implicit, and is logged ahead.
   // Not inlined: each flattened caller would compile a copy of all that it calls.
-  [[gnu::noinline, gnu::flatten]] bool decide(const KeyRequest& take, const bucket::LimitSpec& spec,
-                                              Instant now, DecisionReply& reply);
+  [[gnu::noinline]] BRIGADE_FLATTEN bool decide(const KeyRequest& take,
+                                                const bucket::LimitSpec& spec, Instant now,
+                                                DecisionReply& reply);
   // A settled reservation gives this back; what is more than a chunk goes into the bucket.
   void refund(const LedgerId& id, Tokens amount, Instant now);
 
