@@ -52,7 +52,7 @@ def client_lines(options: argparse.Namespace, client: Any, nodes: list[Node]) ->
 
 def row_39(options: argparse.Namespace) -> list[Line]:
     """Nearly every request has a new key of a 100/s limit. A smoke run builds no client."""
-    import language_drivers  # not at the top: it changes this process's PATH and signal handlers
+    from lib import language_drivers  # not at the top: it changes this process's PATH and signal handlers
 
     if not options.smoke:
         language_drivers.build()

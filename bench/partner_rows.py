@@ -15,7 +15,7 @@ from servers import HOST, ROOT, Bench, Node, Server, await_true, program
 
 sys.path.append(str(ROOT / "tests/e2e"))
 
-from mock_partner import MINUTE, REQUESTS, TOKENS, Partner, page_files, serving
+from lib.mock_partner import MINUTE, REQUESTS, TOKENS, Partner, page_files, serving
 
 ROW = 45
 SECONDS = 180

@@ -1,7 +1,7 @@
 """Reports the results of pytest files as scripts/test counts them."""
 
 import pytest
-from e2e.termination import SIGNALS
+from e2e.lib.termination import SIGNALS
 
 
 def pytest_exception_interact(node, call):

@@ -7,9 +7,9 @@ import signal
 import subprocess
 import time
 
+from lib.nodes import ENDS_WITHIN, Node
+from lib.stalls import Stalls
 from network import Network, command
-from nodes import ENDS_WITHIN, Node
-from stalls import Stalls
 
 PORTS = (7420, 7421, 7422)
 READY_WITHIN = 90.0

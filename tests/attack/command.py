@@ -24,7 +24,7 @@ import network
 from campaign import campaign
 from faults import PLANS
 from findings import report
-from nodes import BRIGADE
+from lib.nodes import BRIGADE
 from scenarios import heal, leader
 from several import several
 from storage import storage

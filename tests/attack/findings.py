@@ -5,7 +5,7 @@ import json
 import sys
 from dataclasses import asdict, dataclass, replace
 
-from stalls import STALLED
+from lib.stalls import STALLED
 
 
 @dataclass(frozen=True)

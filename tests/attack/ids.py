@@ -7,7 +7,7 @@ import time
 
 from connection import Connection
 from findings import Finding
-from nodes import Redis
+from lib.nodes import Redis
 from referee import wrongly_charged
 
 # Never empty, and nothing comes back for a day: what it lacks is all that was ever charged.

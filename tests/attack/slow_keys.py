@@ -10,7 +10,7 @@ from fractions import Fraction
 
 from connection import Connection, Failure
 from findings import Finding
-from nodes import wall_time
+from lib.nodes import wall_time
 from referee import Admission, Terms, worst_interval
 
 DAY = 86_400

@@ -6,7 +6,7 @@ import random
 import ids
 from connection import NO_ANSWER, Connection, Failure
 from findings import Finding
-from nodes import Redis
+from lib.nodes import Redis
 
 LIMIT = "once"
 DECLARATION = ids.DECLARATION.replace("name: ids", f"name: {LIMIT}")

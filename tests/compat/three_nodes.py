@@ -21,8 +21,8 @@ from typing import Any, BinaryIO
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e"))
 
-from nodes import HOST, PATIENCE, free_ports
-from shifted_clock import ShiftedClock, can_shift
+from lib.nodes import HOST, PATIENCE, free_ports
+from lib.shifted_clock import ShiftedClock, can_shift
 
 NODES = ("n1", "n2", "n3")
 MID_MONTH = datetime.datetime(2027, 1, 13, 11, 5, tzinfo=datetime.UTC)

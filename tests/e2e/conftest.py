@@ -1,7 +1,7 @@
 """Fixtures for the pytest files of this folder (docs/internals/testing.md)."""
 
 import pytest
-from nodes import cluster
+from lib.nodes import cluster
 
 
 @pytest.fixture(scope="session")

@@ -7,10 +7,10 @@ import urllib.error
 import urllib.request
 from typing import Any
 
-import language_drivers
 import pytest
-from client_cases import CASES
-from nodes import BRIGADE, HOST, PATIENCE, ask, until
+from lib import language_drivers
+from lib.client_cases import CASES
+from lib.nodes import BRIGADE, HOST, PATIENCE, ask, until
 
 SPELLINGS = [("2001:db8:5:6::/64", "2001:db8:5:6::1", "2001:DB8:5:6:7::2"),
              ("192.0.2.1", "::ffff:192.0.2.1", "64:ff9b::c000:201"),

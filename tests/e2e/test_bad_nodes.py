@@ -7,10 +7,10 @@ import signal
 import subprocess
 from pathlib import Path
 
-from decisions import decided
-from nodes import BRIGADE, HOST, PATIENCE, Node, cluster, free_ports, running, until
-from shifted_clock import ShiftedClock
-from slow_disk import slow_disk_environment
+from lib.decisions import decided
+from lib.nodes import BRIGADE, HOST, PATIENCE, Node, cluster, free_ports, running, until
+from lib.shifted_clock import ShiftedClock
+from lib.slow_disk import slow_disk_environment
 
 LIMITS = "limits: [{name: calls, per: key, window: month, burst: 100, mode: strict}]"
 KEYS = [f"customer-{i}" for i in range(20)]

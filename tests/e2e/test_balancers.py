@@ -10,10 +10,10 @@ from dataclasses import dataclass
 from typing import Any
 
 import pytest
-from balanced_servers import ENVOY_LIMIT, ROOT, Server, envoy_arguments, guarded, indented, proxy, three_servers
-from envoy_recipe import DEPLOY
-from nodes import HOST, PATIENCE, free_ports, until
-from proxy_recipes import blocks, filled, nginx_arguments
+from lib.balanced_servers import ENVOY_LIMIT, ROOT, Server, envoy_arguments, guarded, indented, proxy, three_servers
+from lib.envoy_recipe import DEPLOY
+from lib.nodes import HOST, PATIENCE, free_ports, until
+from lib.proxy_recipes import blocks, filled, nginx_arguments
 
 PAGE = (ROOT / "docs/balancers.md").read_text()
 BALANCERS = ("nginx", "haproxy", "envoy")

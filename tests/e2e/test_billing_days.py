@@ -9,7 +9,7 @@ import zoneinfo
 from typing import Any
 
 import pytest
-from nodes import Redis, ask, cluster, until, wall_time
+from lib.nodes import Redis, ask, cluster, until, wall_time
 
 QUOTA = "per: key, window: month, burst: 1000, plans: {paid: {burst: 5000}}, keys: {ann: {starts_on: 17, time_zone: Asia/Tokyo}}"
 LIMITS = f"""limits:

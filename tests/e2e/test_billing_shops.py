@@ -14,13 +14,13 @@ import sys
 import time
 import urllib.parse
 
-import java_programs
 import pytest
-from client_cases import CASES
-from faulty_relay import Relays
-from frameworks import INSTALLED, REASON
-from held_service import answers, begin_visit, would_admit
-from nodes import HOST, LIBRARIES, PATIENCE, free_ports, until
+from lib import java_programs
+from lib.client_cases import CASES
+from lib.faulty_relay import Relays
+from lib.frameworks import INSTALLED, REASON
+from lib.held_service import answers, begin_visit, would_admit
+from lib.nodes import HOST, LIBRARIES, PATIENCE, free_ports, until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 HERE = ROOT / "tests/e2e/billing_shops"

@@ -14,8 +14,8 @@ import urllib.error
 import urllib.request
 
 import pytest
-from nodes import BRIGADE, PATIENCE, cluster, until
-from shifted_clock import ShiftedClock, can_shift
+from lib.nodes import BRIGADE, PATIENCE, cluster, until
+from lib.shifted_clock import ShiftedClock, can_shift
 
 QUOTA = {"per": "key", "window": "month", "burst": 1000, "overage": 500, "notify_at": ["80%", "100%"],
          "plans": {"free": {"burst": 100, "overage": 0}, "business": {"burst": 10_000, "overage": 0}}}

@@ -8,8 +8,8 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from nodes import ENDS_WITHIN, HOST, Node, ask, free_ports, running, until
-from slow_disk import hung_disk_environment
+from lib.nodes import ENDS_WITHIN, HOST, Node, ask, free_ports, running, until
+from lib.slow_disk import hung_disk_environment
 
 LIMITS = "limits: [{name: api, per: key, rate: 1/s, burst: 10}]"
 

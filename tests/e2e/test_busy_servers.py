@@ -7,14 +7,14 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-import language_drivers
 import pytest
-from client_cases import CASES
-from faulty_relay import Relays
-from frameworks import INSTALLED, REASON
-from held_service import begin_visit, would_admit
-from language_drivers import DRIVERS, Driver
-from nodes import PATIENCE, Node, cluster, until
+from lib import language_drivers
+from lib.client_cases import CASES
+from lib.faulty_relay import Relays
+from lib.frameworks import INSTALLED, REASON
+from lib.held_service import begin_visit, would_admit
+from lib.language_drivers import DRIVERS, Driver
+from lib.nodes import PATIENCE, Node, cluster, until
 from test_billing_shops import PREFLIGHT, SHOPS, TIMEOUT_MS, exchange, open_shop, visit
 
 LIMITS = """limits:

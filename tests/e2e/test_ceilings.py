@@ -16,8 +16,8 @@ from email.message import Message
 from typing import Any
 
 import pytest
-from browser import CHROMIUM, browser
-from nodes import HOST, Node, Redis, ask, cluster, free_ports, running, until
+from lib.browser import CHROMIUM, browser
+from lib.nodes import HOST, Node, Redis, ask, cluster, free_ports, running, until
 
 ADAPT = "adapt: {per: node, watch: app}"
 LIMITS = f"""limits:

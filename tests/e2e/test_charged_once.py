@@ -7,13 +7,13 @@ import socket
 import subprocess
 import sys
 
-import language_drivers
 import pytest
-from client_cases import CASES
-from decisions import peek
-from faulty_relay import Relays
-from language_drivers import DRIVERS, ROOT
-from nodes import HOST, PATIENCE, ask, until
+from lib import language_drivers
+from lib.client_cases import CASES
+from lib.decisions import peek
+from lib.faulty_relay import Relays
+from lib.language_drivers import DRIVERS, ROOT
+from lib.nodes import HOST, PATIENCE, ask, until
 
 BURST = 1000
 COST = 100  # far more than a limit refills during a test

@@ -5,12 +5,12 @@ import pathlib
 from collections.abc import Iterator
 
 import pytest
-from client_cases import CASES
-from decisions import peek
-from faulty_relay import Relays
-from frameworks import INSTALLED, REASON
-from language_drivers import Driver
-from nodes import HOST, Node, ask, cluster, free_ports, until
+from lib.client_cases import CASES
+from lib.decisions import peek
+from lib.faulty_relay import Relays
+from lib.frameworks import INSTALLED, REASON
+from lib.language_drivers import Driver
+from lib.nodes import HOST, Node, ask, cluster, free_ports, until
 from test_billing_shops import SHOPS, exchange, open_shop
 from test_waiting_calls import PATIENT_MS, addresses, client, relays
 

@@ -14,11 +14,11 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-import java_programs
 import pytest
-from frameworks import REASON, can_run
-from nodes import HOST, LIBRARIES, Redis, cluster, until
-from shown_commands import parts, shown_file
+from lib import java_programs
+from lib.frameworks import REASON, can_run
+from lib.nodes import HOST, LIBRARIES, Redis, cluster, until
+from lib.shown_commands import parts, shown_file
 
 BLOCKS = [text for _, text, *_ in parts((pathlib.Path(__file__).resolve().parents[2] / "docs/redis-cluster.md").read_text())]
 RECIPES = {shown_file(text): text for text in BLOCKS if shown_file(text)}

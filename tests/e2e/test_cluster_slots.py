@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 import redis
-from nodes import BRIGADE, HOST, PATIENCE, Node, free_ports, running, until
+from lib.nodes import BRIGADE, HOST, PATIENCE, Node, free_ports, running, until
 
 
 def announced(node: Node) -> set[int]:

@@ -3,14 +3,14 @@
 import itertools
 import re
 
-import language_drivers
 import pytest
-from browser import CHROMIUM, browser
-from decisions import decided
-from envoy_recipe import ENVOY, envoy
-from held_service import HeldService, visit
-from nodes import HOST, PATIENCE, cluster, until
-from proxy_recipes import NGINX_CHECK, blocks, listens, nginx, proxies
+from lib import language_drivers
+from lib.browser import CHROMIUM, browser
+from lib.decisions import decided
+from lib.envoy_recipe import ENVOY, envoy
+from lib.held_service import HeldService, visit
+from lib.nodes import HOST, PATIENCE, cluster, until
+from lib.proxy_recipes import NGINX_CHECK, blocks, listens, nginx, proxies
 
 LIMITS = """limits:
   - {name: web, per: key, rate: 1/d, burst: 2}

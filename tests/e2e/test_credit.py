@@ -8,8 +8,8 @@ import signal
 from typing import Any
 
 import pytest
-from decisions import decided
-from nodes import ask, cluster
+from lib.decisions import decided
+from lib.nodes import ask, cluster
 
 LIMITS = """limits:
   - {name: calls, per: key, window: quarter, burst: 1000, overage: 100, plans: {capped: {burst: 1000, overage: 0}}, keys: {bob: capped}}

@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from browser import CHROMIUM, Page, browser
-from decisions import decided
-from nodes import Node, ask, cluster, until
+from lib.browser import CHROMIUM, Page, browser
+from lib.decisions import decided
+from lib.nodes import Node, ask, cluster, until
 from test_bad_nodes import await_safe, three
 from test_overload import flood
 from test_waiting_views import waiters

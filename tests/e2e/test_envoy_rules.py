@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from nodes import HOST, PATIENCE, Node, cluster, until
+from lib.nodes import HOST, PATIENCE, Node, cluster, until
 
 RULES = """domain: d
 descriptors:

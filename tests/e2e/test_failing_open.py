@@ -8,12 +8,12 @@ import subprocess
 import threading
 import time
 
-import language_drivers
 import pytest
-from client_cases import CASES
-from held_service import would_admit
-from language_drivers import DRIVERS
-from nodes import BRIGADE, HOST, PATIENCE, cluster, free_ports, until
+from lib import language_drivers
+from lib.client_cases import CASES
+from lib.held_service import would_admit
+from lib.language_drivers import DRIVERS
+from lib.nodes import BRIGADE, HOST, PATIENCE, cluster, free_ports, until
 
 LIMITS = "limits: [{name: open, per: key, rate: 1000/s, burst: 1000}, {name: bill, per: key, mode: strict, window: year, burst: 1}]"
 CALL = {"limit": "open", "key": "alice"}

@@ -6,8 +6,8 @@ import shutil
 import subprocess
 
 import pytest
-from decisions import decided
-from nodes import LIBRARIES, cluster
+from lib.decisions import decided
+from lib.nodes import LIBRARIES, cluster
 
 MODULE = LIBRARIES / "oapi-codegen"
 DESCRIPTION = pathlib.Path(__file__).resolve().parents[2] / "docs/openapi.yaml"

@@ -5,7 +5,7 @@ import pathlib
 import signal
 from typing import Any
 
-from nodes import ask, cluster, until
+from lib.nodes import ask, cluster, until
 
 LIMITS = "limits: [{name: login, per: key, rate: 1/h, burst: 1, ban: {after: 1, within: 1m, for: 2s, grow: 3, max: 1h}}]"
 

@@ -7,8 +7,8 @@ import struct
 from collections.abc import Iterator
 
 import pytest
-from nodes import HOST, PATIENCE, cluster, free_ports
-from protobuf import field, fields
+from lib.nodes import HOST, PATIENCE, cluster, free_ports
+from lib.protobuf import field, fields
 
 MIB = 2**20
 DATA, HEADERS, SETTINGS, PING, GOAWAY = 0, 1, 4, 6, 7

@@ -4,7 +4,7 @@ import json
 import re
 import subprocess
 
-from nodes import BRIGADE, PATIENCE
+from lib.nodes import BRIGADE, PATIENCE
 
 
 def brigade(*words, code=0):

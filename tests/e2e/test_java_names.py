@@ -4,9 +4,9 @@ import contextlib
 import pathlib
 import socket
 
-import language_drivers
 import pytest
-from nodes import HOST, PATIENCE, Node, until
+from lib import language_drivers
+from lib.nodes import HOST, PATIENCE, Node, until
 
 DOWN = "127.0.0.2"
 

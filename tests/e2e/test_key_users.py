@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 import yaml
-from held_service import would_admit
-from nodes import BRIGADE, Node, cluster, until
+from lib.held_service import would_admit
+from lib.nodes import BRIGADE, Node, cluster, until
 from redis import Redis
 
 LIMITS = """limits:

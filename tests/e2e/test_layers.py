@@ -6,7 +6,7 @@ import urllib.error
 import urllib.request
 from typing import Any
 
-from nodes import PATIENCE, cluster, until
+from lib.nodes import PATIENCE, cluster, until
 
 
 def declare(node: Any, name: str, more: str = "") -> tuple[int, str, str]:

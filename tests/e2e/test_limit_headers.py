@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from nodes import HOST, PATIENCE, Node, ask, cluster, until
+from lib.nodes import HOST, PATIENCE, Node, ask, cluster, until
 
 LIMITS = """limits:
   - {name: pace, per: key, rate: 1/h, burst: 1}

@@ -10,7 +10,7 @@ import urllib.request
 from pathlib import Path
 
 import pytest
-from nodes import BRIGADE, HOST, PATIENCE, ask, cluster, free_ports, until
+from lib.nodes import BRIGADE, HOST, PATIENCE, ask, cluster, free_ports, until
 
 ALERTS = Path(__file__).resolve().parents[2] / "deploy/alerts.yml"
 LIMITS = "limits: [{name: api, per: key, mode: strict, rate: 100/s, burst: 100}]"

@@ -10,8 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import yaml
-from decisions import decided
-from nodes import HOST, PATIENCE, Node, ask, cluster, free_ports, running, until
+from lib.decisions import decided
+from lib.nodes import HOST, PATIENCE, Node, ask, cluster, free_ports, running, until
 
 QUOTA = "{name: %s, per: key, window: month, burst: 1000, mode: strict, plans: {pro: {burst: 2000}}}"
 LIMITS = f"limits: [{QUOTA % 'calls'}]"

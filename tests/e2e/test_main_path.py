@@ -1,9 +1,9 @@
 """The six pages of the main path do what they show, typed in order into one shell. The commands for real machines need
-the package and systemd, so tests/e2e/released.py runs those."""
+the package and systemd, so tests/e2e/lib/released.py runs those."""
 
 import re
 
-from walkthrough import ROOT, shares_are_equal_and_full, terminal
+from lib.walkthrough import ROOT, shares_are_equal_and_full, terminal
 
 PAGES = {name: (ROOT / f"docs/{name}.md").read_text() for name in ("start", "concepts", "limits", "connect", "deploy", "on-call")}
 # A customer's tokens refill in minutes, so these print the same on any machine.

@@ -2,8 +2,8 @@
 
 import socket
 
-from decisions import decided
-from nodes import PATIENCE, Node, cluster
+from lib.decisions import decided
+from lib.nodes import PATIENCE, Node, cluster
 
 MEMORY = 16 << 20
 KEY_BYTES = 1000

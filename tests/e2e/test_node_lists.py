@@ -6,7 +6,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from nodes import BRIGADE, ENDS_WITHIN, HOST, cluster, free_ports, until
+from lib.nodes import BRIGADE, ENDS_WITHIN, HOST, cluster, free_ports, until
 
 
 @pytest.fixture(scope="module")

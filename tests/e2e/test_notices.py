@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from nodes import BRIGADE, HOST, PATIENCE, ask, cluster, until
+from lib.nodes import BRIGADE, HOST, PATIENCE, ask, cluster, until
 
 LIMITS = """limits:
   - {name: calls, per: key, window: year, burst: 100, overage: 50, notify_at: [80%, 100%, 150%]}

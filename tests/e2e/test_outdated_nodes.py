@@ -13,11 +13,11 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from client_cases import CASES
-from decisions import peek
-from faulty_relay import Relays
-from language_drivers import Driver
-from nodes import BRIGADE, HOST, Node, free_ports, running, until
+from lib.client_cases import CASES
+from lib.decisions import peek
+from lib.faulty_relay import Relays
+from lib.language_drivers import Driver
+from lib.nodes import BRIGADE, HOST, Node, free_ports, running, until
 from test_charged_once import BURST, COST, IMPATIENT_MS, left
 from test_waiting_calls import PATIENT_MS, addresses, client
 

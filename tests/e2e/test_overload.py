@@ -5,8 +5,8 @@ import sys
 from pathlib import Path
 
 import pytest
-from decisions import decided, envoy_address
-from nodes import PATIENCE, Redis, cluster, until
+from lib.decisions import decided, envoy_address
+from lib.nodes import PATIENCE, Redis, cluster, until
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "bench"))
 import flood

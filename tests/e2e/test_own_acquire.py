@@ -9,8 +9,8 @@ from types import SimpleNamespace
 from unittest import mock
 
 import pytest
-from decisions import peek
-from nodes import PATIENCE, cluster
+from lib.decisions import peek
+from lib.nodes import PATIENCE, cluster
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients/python"))
 

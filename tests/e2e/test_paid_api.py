@@ -12,9 +12,9 @@ import threading
 from typing import Any
 
 import pytest
-from nodes import BRIGADE, PATIENCE, ask, cluster, until
-from shifted_clock import ShiftedClock, can_shift, unix_time
-from shown_commands import missing_line, parts, shown_file
+from lib.nodes import BRIGADE, PATIENCE, ask, cluster, until
+from lib.shifted_clock import ShiftedClock, can_shift, unix_time
+from lib.shown_commands import missing_line, parts, shown_file
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/paid-api.md"
 MIDNIGHT = unix_time("2027-02-01T00:00:00")

@@ -5,11 +5,11 @@ import http.client
 import json
 
 import pytest
-from browser import CHROMIUM, browser
-from decisions import envoy_address
-from held_service import HeldService, would_admit
-from nodes import HOST, PATIENCE, cluster, until
-from paid_recipes import ENVOY_QUOTA, PROXIES, PaidService, Site, envoy_flags, is_installed, paid_proxy
+from lib.browser import CHROMIUM, browser
+from lib.decisions import envoy_address
+from lib.held_service import HeldService, would_admit
+from lib.nodes import HOST, PATIENCE, cluster, until
+from lib.paid_recipes import ENVOY_QUOTA, PROXIES, PaidService, Site, envoy_flags, is_installed, paid_proxy
 
 METHODS = ("GET", "PUT", "PATCH", "DELETE")
 QUOTA = len(METHODS)

@@ -11,9 +11,9 @@ import sys
 from collections.abc import Callable, Iterator
 
 import pytest
-from mock_partner import PAGE, REQUESTS, ROOT, TOKENS, Partner, page_files, serving
-from nodes import BRIGADE, HOST, PATIENCE, Node, ask, free_ports, until
-from shown_commands import missing_line, parts
+from lib.mock_partner import PAGE, REQUESTS, ROOT, TOKENS, Partner, page_files, serving
+from lib.nodes import BRIGADE, HOST, PATIENCE, Node, ask, free_ports, until
+from lib.shown_commands import missing_line, parts
 
 LIMITS = page_files()["partner.yaml"]
 Complete = Callable[..., str]

@@ -7,7 +7,7 @@ import subprocess
 from typing import Any
 
 import pytest
-from nodes import BRIGADE, cluster, until
+from lib.nodes import BRIGADE, cluster, until
 
 LIMITS = """limits:
   - {name: calls, per: key, window: month, burst: 100, plans: {gold: {burst: 5000}, free: {burst: 10}}}

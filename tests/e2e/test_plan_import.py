@@ -9,7 +9,7 @@ import urllib.parse
 import urllib.request
 from typing import Any
 
-from nodes import BRIGADE, PATIENCE, cluster, until
+from lib.nodes import BRIGADE, PATIENCE, cluster, until
 
 LIMITS = """limits:
   - {name: calls, per: key, window: month, burst: 100, plans: {gold: {burst: 5000}, free: {burst: 10}}}

@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from nodes import HOST, PATIENCE, Node, Redis, cluster, free_ports, running, until
+from lib.nodes import HOST, PATIENCE, Node, Redis, cluster, free_ports, running, until
 
 LIMITS = "limits: [{name: api, per: key, rate: 100/s, burst: 100}]"
 FILES = 512

@@ -6,11 +6,11 @@ import textwrap
 from collections.abc import Iterator
 
 import pytest
-from decisions import envoy_address
-from held_answers import HeldAnswers
-from held_service import visit, would_admit
-from nodes import HOST, Node, cluster, until
-from paid_recipes import ENVOY_QUOTA, PROXIES, PaidService, Site, envoy_blocks, envoy_flags, is_installed, paid_proxy
+from lib.decisions import envoy_address
+from lib.held_answers import HeldAnswers
+from lib.held_service import visit, would_admit
+from lib.nodes import HOST, Node, cluster, until
+from lib.paid_recipes import ENVOY_QUOTA, PROXIES, PaidService, Site, envoy_blocks, envoy_flags, is_installed, paid_proxy
 
 LIMITS = "limits: [{{name: calls, per: key, window: year, burst: 1000{}}}]"
 

@@ -14,10 +14,10 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from held_answers import HeldAnswers
-from held_service import HeldService, answers, begin_visit, end_visit, visit
-from nodes import HOST, PATIENCE, Node, cluster, free_ports, until
-from proxy_recipes import NGINX_CHECK
+from lib.held_answers import HeldAnswers
+from lib.held_service import HeldService, answers, begin_visit, end_visit, visit
+from lib.nodes import HOST, PATIENCE, Node, cluster, free_ports, until
+from lib.proxy_recipes import NGINX_CHECK
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SLOTS = 2

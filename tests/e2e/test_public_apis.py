@@ -19,14 +19,14 @@ import threading
 from collections.abc import Iterator
 from typing import Any
 
-import java_programs
 import pytest
-from browser import CHROMIUM, browser
-from frameworks import INSTALLED, REASON
-from held_service import HeldService, answers, would_admit
-from nodes import HOST, LIBRARIES, PATIENCE, cluster, free_ports, until
-from shown_commands import parts, shown_file
-from skips import skip_part
+from lib import java_programs
+from lib.browser import CHROMIUM, browser
+from lib.frameworks import INSTALLED, REASON
+from lib.held_service import HeldService, answers, would_admit
+from lib.nodes import HOST, LIBRARIES, PATIENCE, cluster, free_ports, until
+from lib.shown_commands import parts, shown_file
+from lib.skips import skip_part
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 QUOTA = 60

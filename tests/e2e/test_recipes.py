@@ -14,10 +14,10 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from decisions import peek
-from faulty_relay import Relays
-from nodes import BRIGADE, HOST, PATIENCE, Node, cluster, until
-from shown_commands import parts, shown_file
+from lib.decisions import peek
+from lib.faulty_relay import Relays
+from lib.nodes import BRIGADE, HOST, PATIENCE, Node, cluster, until
+from lib.shown_commands import parts, shown_file
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "clients/python"))

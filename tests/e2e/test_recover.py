@@ -3,8 +3,8 @@
 import json
 import signal
 
-from decisions import decided
-from nodes import Node, cluster, until
+from lib.decisions import decided
+from lib.nodes import Node, cluster, until
 
 LIMITS = """limits:
   - {name: slow, per: key, window: year, burst: 1000}

@@ -10,7 +10,7 @@ import tempfile
 import time
 
 import pytest
-from nodes import HOST, Node, Redis, ask, free_ports, running, until
+from lib.nodes import HOST, Node, Redis, ask, free_ports, running, until
 from test_envoy_rules import call as call_envoy
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]

@@ -6,11 +6,11 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-import language_drivers
 import pytest
-from held_service import would_admit
-from language_drivers import Driver
-from nodes import HOST, Redis, ask, cluster, until
+from lib import language_drivers
+from lib.held_service import would_admit
+from lib.language_drivers import Driver
+from lib.nodes import HOST, Redis, ask, cluster, until
 
 HOLD_S = 3
 LIMITS = f"""limits:

@@ -7,10 +7,10 @@ import signal
 from collections.abc import Iterator
 
 import pytest
-from decisions import decided, peek
-from held_service import begin_visit, end_visit, visit, would_admit
-from nodes import Node, cluster, until
-from slow_disk import slow_disk_environment
+from lib.decisions import decided, peek
+from lib.held_service import begin_visit, end_visit, visit, would_admit
+from lib.nodes import Node, cluster, until
+from lib.slow_disk import slow_disk_environment
 
 BURST = 1000
 KINDS = {"strict-quota": "window: year, mode: strict", "second-quota": "window: year, mode: strict", "quota": "window: year",

@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 import pytest
-from nodes import PATIENCE, until
+from lib.nodes import PATIENCE, until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 NOTES_ITS_CALL = """#!/bin/sh
@@ -15,7 +15,7 @@ echo "${0##*/} $*" >>"$CALLS"
 """
 MIXED = """
 import pytest
-from skips import skip_part, skip_test
+from lib.skips import skip_part, skip_test
 
 @pytest.fixture
 def bad_end():
@@ -49,9 +49,9 @@ class Copy:
             (folder / name).write_text(NOTES_ITS_CALL)
             (folder / name).chmod(0o755)
         shutil.copytree(ROOT / "scripts", folder / "scripts", dirs_exist_ok=True, ignore=shutil.ignore_patterns("setup"))
-        for path in ("tests/e2e", "build"):
+        for path in ("tests/e2e/lib", "build"):
             (folder / path).mkdir(parents=True)
-        for name in ("conftest", "e2e/skips", "e2e/termination"):
+        for name in ("conftest", "e2e/lib/__init__", "e2e/lib/skips", "e2e/lib/termination"):
             shutil.copy(ROOT / f"tests/{name}.py", folder / f"tests/{name}.py")
         self.write(PIECES)
 
@@ -137,7 +137,7 @@ def test_strict_fails_on_skips_that_are_not_listed(copy):
 # Setup and the build are two of those that pass.
 @pytest.mark.parametrize(("text", "counted"), [
     (MIXED, "3 passed, 3 failed, 4 skipped"),
-    ("import skips\nskips.skip_test('it cannot run')", "2 passed, 0 failed, 1 skipped"),
+    ("from lib import skips\nskips.skip_test('it cannot run')", "2 passed, 0 failed, 1 skipped"),
     ("import nosuch", "2 passed, 1 failed, 0 skipped"),
     ("", "2 passed, 1 failed, 0 skipped"),
 ], ids=["mixed", "all skipped", "broken", "empty"])
@@ -148,7 +148,8 @@ def test_each_test_of_a_pytest_file_counts_once(copy, text, counted):
 
 
 def test_a_signal_ends_all_processes_and_no_test_begins(copy):
-    copy.write(PYTEST_FILE, """import subprocess, termination, time
+    copy.write(PYTEST_FILE, """import subprocess, time
+from lib import termination
 termination.stop_cleanly_at_signals()
 def test_one(): subprocess.Popen("exec flock held sh -c 'touch first; sleep 600'", shell=True); time.sleep(600)
 def test_two(): open('second', 'w')""")

@@ -10,11 +10,11 @@ import threading
 from collections.abc import AsyncIterator, Iterator
 
 import pytest
-from audit_functions import ADAPTERS, Instance
-from faulty_relay import Relays
-from frameworks import INSTALLED, REASON
-from held_service import would_admit
-from nodes import HOST, PATIENCE, Node, free_ports, until
+from lib.audit_functions import ADAPTERS, Instance
+from lib.faulty_relay import Relays
+from lib.frameworks import INSTALLED, REASON
+from lib.held_service import would_admit
+from lib.nodes import HOST, PATIENCE, Node, free_ports, until
 from test_billing_shops import ENVIRONMENT, HERE, KEYS, billed, exchange, folder, node, open_shop
 
 __all__ = ["folder", "node"]  # fixtures

@@ -8,8 +8,8 @@ import threading
 from pathlib import Path
 
 import pytest
-from browser import CHROMIUM, browser
-from nodes import ask, cluster, until
+from lib.browser import CHROMIUM, browser
+from lib.nodes import ask, cluster, until
 
 
 def declare(node, name, more=""):

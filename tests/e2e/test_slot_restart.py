@@ -2,8 +2,8 @@
 
 import signal
 
-from decisions import decided, peek
-from nodes import Node, ask, cluster, until
+from lib.decisions import decided, peek
+from lib.nodes import Node, ask, cluster, until
 
 LIMITS = "limits: [{name: jobs, per: key, in_flight: 1, hold: 10m}]"
 

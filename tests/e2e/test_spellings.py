@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from nodes import HOST, PATIENCE, Node, ask, cluster, until
+from lib.nodes import HOST, PATIENCE, Node, ask, cluster, until
 
 LIMITS = "limits: [{name: calls, per: key, window: month, burst: 100, plans: {starter: {burst: 200}, business: {burst: 300}}}]"
 BAN = "window: day, ban: {after: 1, within: 1m, for: 1m, max: 1h, grow: %s}"

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from nodes import cluster, until
+from lib.nodes import cluster, until
 
 
 def limits(**bursts):

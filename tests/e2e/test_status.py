@@ -10,7 +10,7 @@ import urllib.request
 from collections.abc import Iterator
 
 import pytest
-from nodes import BRIGADE, HOST, PATIENCE, Node, ask, cluster, free_ports, running, until
+from lib.nodes import BRIGADE, HOST, PATIENCE, Node, ask, cluster, free_ports, running, until
 
 LIMITS = "limits: [{name: api, per: key, rate: 1/h, burst: 1}, {name: by_address, per: key, rate: 1/h, burst: 1}]"
 LACKS = "n1 does not know all limits yet"

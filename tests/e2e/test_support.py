@@ -12,9 +12,9 @@ import urllib.request
 from typing import Any
 
 import pytest
-from decisions import decided
-from nodes import BRIGADE, PATIENCE, cluster, until
-from shifted_clock import ShiftedClock, can_shift, unix_time
+from lib.decisions import decided
+from lib.nodes import BRIGADE, PATIENCE, cluster, until
+from lib.shifted_clock import ShiftedClock, can_shift, unix_time
 
 LIMITS = """limits:
   - {name: calls, per: key, window: month, burst: 100, mode: strict, notify_at: [80%],

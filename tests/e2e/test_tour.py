@@ -3,7 +3,7 @@ What the page says about those numbers is in CLAIMS. tests/e2e/readme checks the
 
 import re
 
-from walkthrough import (
+from lib.walkthrough import (
     ROOT,
     by_node,
     column,

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from nodes import PATIENCE, Node, Redis, ask, cluster, until
+from lib.nodes import PATIENCE, Node, Redis, ask, cluster, until
 
 TOKEN_MS = 120_000
 HOUR_MS = 3_600_000

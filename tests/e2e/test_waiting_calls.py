@@ -8,13 +8,13 @@ import signal
 from collections.abc import Iterator
 from typing import Any
 
-import language_drivers
 import pytest
-from client_cases import CASES
-from decisions import peek
-from faulty_relay import Relays
-from language_drivers import DRIVERS, Driver
-from nodes import HOST, PATIENCE, Node, cluster, free_ports, until
+from lib import language_drivers
+from lib.client_cases import CASES
+from lib.decisions import peek
+from lib.faulty_relay import Relays
+from lib.language_drivers import DRIVERS, Driver
+from lib.nodes import HOST, PATIENCE, Node, cluster, free_ports, until
 from test_charged_once import BURST, CANCELLING, COST, left
 
 QUEUE = "queue: {max_wait: 10m}"

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from nodes import PATIENCE, Redis, ask, cluster, until
+from lib.nodes import PATIENCE, Redis, ask, cluster, until
 
 LIMITS = """
 limits:

@@ -6,9 +6,9 @@ import pathlib
 import sys
 
 import pytest
-from frameworks import INSTALLED, REASON
-from nodes import LIBRARIES, cluster
-from webhooks import Sender, accepted, receiver
+from lib.frameworks import INSTALLED, REASON
+from lib.nodes import LIBRARIES, cluster
+from lib.webhooks import Sender, accepted, receiver
 
 NEW, OLD, OTHER = ("whsec_" + base64.b64encode(bytes(range(first, first + size))).decode() for first, size in ((224, 32), (0, 64), (9, 24)))
 

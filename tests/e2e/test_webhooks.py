@@ -13,8 +13,8 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from nodes import HOST, PATIENCE, Node, cluster, until
-from webhooks import Sender, accepted, receiver
+from lib.nodes import HOST, PATIENCE, Node, cluster, until
+from lib.webhooks import Sender, accepted, receiver
 
 
 @pytest.fixture(scope="module")

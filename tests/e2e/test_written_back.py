@@ -1,7 +1,7 @@
 """A program can read an override or a limit, change it, and write it back."""
 
 import pytest
-from nodes import cluster, until
+from lib.nodes import cluster, until
 from test_layers import call, names
 
 DAY_MS = 86_400_000

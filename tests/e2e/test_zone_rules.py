@@ -10,7 +10,7 @@ import urllib.request
 from typing import Any
 
 import pytest
-from nodes import PATIENCE
+from lib.nodes import PATIENCE
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROJECT = """cmake_minimum_required(VERSION 3.20)

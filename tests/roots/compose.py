@@ -6,8 +6,8 @@ import subprocess
 import sys
 
 import yaml
-from decisions import decided
-from nodes import Node, running
+from lib.decisions import decided
+from lib.nodes import Node, running
 
 
 def shell(commands):

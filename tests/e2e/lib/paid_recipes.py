@@ -11,10 +11,10 @@ import textwrap
 import threading
 from collections.abc import Iterator, Sequence
 
-import proxy_recipes
-from envoy_recipe import DEPLOY, ENVOY, envoy
-from nodes import HOST, until
-from proxy_recipes import NGINX_CHECK, blocks, filled, listens, proxies
+from lib import proxy_recipes
+from lib.envoy_recipe import DEPLOY, ENVOY, envoy
+from lib.nodes import HOST, until
+from lib.proxy_recipes import NGINX_CHECK, blocks, filled, listens, proxies
 
 PROXIES = ("nginx", "haproxy", "caddy", "traefik", "envoy")
 ENVOY_QUOTA = "envoy/edge/client"

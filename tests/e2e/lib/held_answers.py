@@ -5,7 +5,7 @@ import socket
 import threading
 from collections.abc import Iterator
 
-from nodes import HOST, PATIENCE
+from lib.nodes import HOST, PATIENCE
 
 
 class HeldAnswers:

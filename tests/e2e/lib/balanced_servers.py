@@ -13,15 +13,16 @@ import threading
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-import proxy_recipes
 import pytest
-from decisions import envoy_address
-from envoy_recipe import DEPLOY, ENVOY
-from held_service import answers
-from nodes import HOST, PATIENCE, Node, free_ports, running, until
-from proxy_recipes import NGINX_CHECK, blocks, filled, listens
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients/python"))
+from lib import proxy_recipes
+from lib.decisions import envoy_address
+from lib.envoy_recipe import DEPLOY, ENVOY
+from lib.held_service import answers
+from lib.nodes import HOST, PATIENCE, Node, free_ports, running, until
+from lib.proxy_recipes import NGINX_CHECK, blocks, filled, listens
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "clients/python"))
 
 import brigade
 from brigade.flask import RateLimit
@@ -29,7 +30,7 @@ from brigade.flask import RateLimit
 flask = pytest.importorskip("flask")
 serving = pytest.importorskip("werkzeug.serving")
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 ENVOY_PAGE = (ROOT / "docs/envoy.md").read_text()
 # Only memory makes a server busy here, and not the speed of the machine.
 ADAPT = "per: node, watch: app, min: 1/h, latency: 60s"

@@ -2,9 +2,9 @@
 
 import shutil
 
-import java_programs
-from nodes import LIBRARIES
-from skips import skip_part
+from lib import java_programs
+from lib.nodes import LIBRARIES
+from lib.skips import skip_part
 
 INSTALLED = {"python": (LIBRARIES / "python").exists(), "node": (LIBRARIES / "node_modules").exists(),
              "go": bool(shutil.which("go")), "go-redis": (LIBRARIES / "go-redis").exists(), "java": java_programs.is_installed()}

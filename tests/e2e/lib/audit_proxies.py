@@ -14,12 +14,12 @@ import signal
 import tempfile
 import time
 
-from audit_faults import Faults, TroubledNode
-from decisions import envoy_address
-from held_service import would_admit
-from nodes import HOST, PATIENCE, free_ports, running, until
-from paid_recipes import ENVOY_QUOTA, PaidService, Site, envoy_flags, paid_proxy
-from shifted_clock import ShiftedClock
+from lib.audit_faults import Faults, TroubledNode
+from lib.decisions import envoy_address
+from lib.held_service import would_admit
+from lib.nodes import HOST, PATIENCE, free_ports, running, until
+from lib.paid_recipes import ENVOY_QUOTA, PaidService, Site, envoy_flags, paid_proxy
+from lib.shifted_clock import ShiftedClock
 
 # Each makes a few calls in a row, so that a call which is missed in one fault cannot hide one that is billed twice in another.
 CUSTOMERS = [f"c{number}" for number in range(800)]

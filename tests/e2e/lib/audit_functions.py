@@ -13,7 +13,7 @@ import signal
 import sys
 from typing import Any
 
-SHOPS = pathlib.Path(__file__).resolve().parent / "audit_shops"
+SHOPS = pathlib.Path(__file__).resolve().parents[1] / "audit_shops"
 ADAPTERS = {"serverless-http": "express", "@codegenie/serverless-express": "express", "@fastify/aws-lambda": "fastify", "mangum": "fastapi"}
 INSTANCES = 8
 OTHERS_EVERY = 0.02  # seconds between the requests of other customers, which thaw an instance for a moment

@@ -4,7 +4,7 @@ import math
 import threading
 import time
 
-from nodes import PATIENCE, Redis
+from lib.nodes import PATIENCE, Redis
 
 ON_THEIR_WAY = 1.0  # tokens between two nodes
 

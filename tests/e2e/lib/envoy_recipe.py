@@ -9,10 +9,10 @@ import shutil
 import subprocess
 import threading
 
-from decisions import envoy_address
-from nodes import HOST, PATIENCE, free_ports
+from lib.decisions import envoy_address
+from lib.nodes import HOST, PATIENCE, free_ports
 
-DEPLOY = pathlib.Path(__file__).resolve().parents[2] / "deploy/envoy"
+DEPLOY = pathlib.Path(__file__).resolve().parents[3] / "deploy/envoy"
 ENVOY = os.environ.get("BRIGADE_ENVOY") or shutil.which("envoy")
 
 

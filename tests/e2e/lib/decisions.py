@@ -6,7 +6,7 @@ import pathlib
 import re
 import urllib.request
 
-from nodes import PATIENCE, Redis, ask, until
+from lib.nodes import PATIENCE, Redis, ask, until
 
 
 def decided(node, body, path="/v1/acquire"):

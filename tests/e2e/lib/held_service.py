@@ -7,7 +7,7 @@ import http.server
 import socket
 import threading
 
-from nodes import HOST, PATIENCE, until
+from lib.nodes import HOST, PATIENCE, until
 
 
 class HeldService(http.server.ThreadingHTTPServer):

@@ -11,9 +11,9 @@ import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from shown_commands import parts, shown_file
+from lib.shown_commands import parts, shown_file
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 PAGE = ROOT / "docs/partner-quota.md"
 REQUESTS, TOKENS = 600, 600_000  # the quota for a minute
 MINUTE = 60

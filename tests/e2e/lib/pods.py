@@ -15,9 +15,9 @@ import sys
 import threading
 import time
 
-from nodes import BRIGADE, ENDS_WITHIN, PATIENCE, READY_WITHIN, until
+from lib.nodes import BRIGADE, ENDS_WITHIN, PATIENCE, READY_WITHIN, until
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "attack"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "attack"))
 from network import CLIENTS, Network, NotPermitted, command, enter_namespaces
 
 __all__ = ["Kubernetes", "NotPermitted", "StatefulSet", "enter_namespaces", "only"]

@@ -7,7 +7,7 @@ import threading
 import typing
 from collections.abc import Iterator
 
-from nodes import HOST, PATIENCE
+from lib.nodes import HOST, PATIENCE
 
 CHARGING = (b"BRIGADE.ACQUIRE", b"CL.THROTTLE")
 INSTEAD = {"unavailable": b"-UNAVAILABLE no leader\r\n", "rejected": b"-ERR no such limit\r\n",

@@ -13,11 +13,10 @@ import tempfile
 import threading
 import time
 
-import debian
-import nodes
-from skips import skip_part
+from lib import debian, nodes
+from lib.skips import skip_part
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 PACKAGES = ROOT / "build/packages"
 USER = 65532
 PROCESSORS = {"x86_64": "amd64", "aarch64": "arm64"}

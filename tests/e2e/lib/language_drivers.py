@@ -8,11 +8,11 @@ import shutil
 import subprocess
 import sys
 
-import java_programs
-from skips import skip_part
+from lib import java_programs
+from lib.skips import skip_part
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-HERE = pathlib.Path(__file__).resolve().parent / "client_drivers"
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+HERE = pathlib.Path(__file__).resolve().parents[1] / "client_drivers"
 GO_DRIVER = ROOT / "build/go_client_driver"
 
 

@@ -15,11 +15,11 @@ import time
 import urllib.error
 import urllib.request
 
-from shifted_clock import can_shift, shifted_environment, unix_time
-from termination import stop_cleanly_at_signals
+from lib.shifted_clock import can_shift, shifted_environment, unix_time
+from lib.termination import stop_cleanly_at_signals
 
 # Links to the programs and libraries that scripts/setup has installed into the cache.
-LIBRARIES = pathlib.Path(__file__).resolve().parents[2] / "build/tools"
+LIBRARIES = pathlib.Path(__file__).resolve().parents[3] / "build/tools"
 os.environ["PATH"] = f"{LIBRARIES}/bin:{os.environ['PATH']}"
 BRIGADE = os.path.abspath(os.environ.get("BRIGADE_BIN", "build/release/brigade"))
 HOST = "127.0.0.1"

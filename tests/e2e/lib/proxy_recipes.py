@@ -9,11 +9,11 @@ import socket
 import subprocess
 import sys
 
-from held_service import answers
-from nodes import HOST, free_ports, until
-from skips import skip_part
+from lib.held_service import answers
+from lib.nodes import HOST, free_ports, until
+from lib.skips import skip_part
 
-PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs/proxies.md").read_text()
+PAGE = (pathlib.Path(__file__).resolve().parents[3] / "docs/proxies.md").read_text()
 NGINX_CHECK = "proxy_pass http://brigade/v1/check/web&refuse=403&id=$request_id;"  # the line that additions replace
 
 

@@ -6,10 +6,10 @@ import pathlib
 import shutil
 import subprocess
 
-from nodes import LIBRARIES
-from shown_commands import parts, shown_file
+from lib.nodes import LIBRARIES
+from lib.shown_commands import parts, shown_file
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 DRIVERS = ROOT / "tests/e2e/client_drivers"
 HOME = ROOT / "build/java"
 CLASS_PATH = f"{HOME}:{HOME}/*:{LIBRARIES}/jars/*"

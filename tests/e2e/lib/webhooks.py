@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from nodes import BRIGADE, HOST, PATIENCE, Node, ask
+from lib.nodes import BRIGADE, HOST, PATIENCE, Node, ask
 
 NAMES = (f"calls{number}" for number in itertools.count())
 

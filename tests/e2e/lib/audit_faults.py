@@ -7,8 +7,8 @@ import os
 import signal
 import time
 
-from nodes import HOST, Node
-from slow_disk import slow_disk_environment
+from lib.nodes import HOST, Node
+from lib.slow_disk import slow_disk_environment
 
 TROUBLES = ("slow syncs", "late answers", "late requests", "lost answers", "no connection")
 

@@ -2,7 +2,7 @@
 
 import pathlib
 
-from shifted_clock import library
+from lib.shifted_clock import library
 
 SOURCE = """
 #include <stdlib.h>

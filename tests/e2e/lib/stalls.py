@@ -12,7 +12,7 @@ import tempfile
 import threading
 import time
 
-from skips import skip_part
+from lib.skips import skip_part
 
 TIMING = "--no-timing" not in sys.argv
 INTERVAL = 0.1  # seconds between samples

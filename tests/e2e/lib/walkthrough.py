@@ -11,10 +11,10 @@ import sys
 import tempfile
 import time
 
-from nodes import BRIGADE, PATIENCE, free_port_row, until
-from shown_commands import missing_line, parts, shown_file
+from lib.nodes import BRIGADE, PATIENCE, free_port_row, until
+from lib.shown_commands import missing_line, parts, shown_file
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 BUILDS = ("scripts/setup", "cmake ")
 # These change nothing, so they are repeated until the cluster has become what the page shows.
 LOOKS = re.compile(r"brigade (status|health|members|shards|limits|buckets|explain|usage)\b")
