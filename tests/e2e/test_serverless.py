@@ -54,13 +54,16 @@ def test_in_lambda_a_response_ends_after_its_settlements(folder: pathlib.Path, n
 
 
 def test_in_lambda_a_handler_cannot_complete_its_response(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
-    """/early flushes its response, and in a servlet closes its stream, or with `text` its writer."""
+    """/early flushes its response, and in a servlet closes its stream, or with `text` its writer. Asynchronous servlets do so
+    with the response of startAsync(), in another thread or after a dispatch."""
+    paths = ["/early", "/async/early", "/dispatched/early"] if folder.name == "tomcat" else ["/early"]
+    answers = (("GET", 200), ("GET", 204), ("GET", 304), ("HEAD", 200))
     with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as shop:
-        for (method, status), more in itertools.product((("GET", 200), ("GET", 204), ("GET", 304), ("HEAD", 200)), ("", "&text=1")):
+        for path, (method, status), more in itertools.product(paths, answers, ("", "&text=1")):
             before, has_body = settled(shop[1]), (method, status) == ("GET", 200)
             with slowly(shop[1].settles):
-                _, reply, text = exchange(shop, method, f"/early?status={status}{more}", {"X-Api-Key": next(KEYS)})
-            assert settled(shop[1]) >= before + (1 if method == "HEAD" else 2), (method, status, more)  # a HEAD takes no slot
+                _, reply, text = exchange(shop, method, f"{path}?status={status}{more}", {"X-Api-Key": next(KEYS)})
+            assert settled(shop[1]) >= before + (1 if method == "HEAD" else 2), (path, method, status, more)  # a HEAD takes no slot
             assert (reply.status, text) == (status, "paid" * has_body)
 
 

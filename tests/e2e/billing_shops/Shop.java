@@ -3,12 +3,15 @@ import brigade.Options;
 import brigade.servlet.Limit;
 import brigade.servlet.RateLimitFilter;
 import brigade.servlet.Refusal;
+import jakarta.servlet.AsyncContext;
 import jakarta.servlet.RequestDispatcher;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServlet;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
+import jakarta.servlet.http.HttpServletResponseWrapper;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -54,6 +57,7 @@ public final class Shop extends HttpServlet {
         tomcat.setPort(Integer.parseInt(arguments[0]));
         tomcat.getConnector().setProperty("address", "127.0.0.1");
         Context context = tomcat.addContext("", null);
+        addEarlierFilter(context);
         context.addFilterDef(filter);
         context.addFilterMap(everywhere);
         Wrapper servlet = Tomcat.addServlet(context, "shop", new Shop());
@@ -62,6 +66,24 @@ public final class Shop extends HttpServlet {
         tomcat.getEngine().getPipeline().addValve(new LateStream());
         tomcat.start();
         tomcat.getServer().await();
+    }
+
+    /** Its wrapper loses the status. The response of startAsync() must bypass it, as it does without a limiter. */
+    private static void addEarlierFilter(Context context) {
+        FilterDef filter = new FilterDef();
+        filter.setFilterName("earlier");
+        filter.setFilter((request, response, chain) -> chain.doFilter(request, new HttpServletResponseWrapper((HttpServletResponse) response) {
+            @Override
+            public void setStatus(int status) {
+            }
+        }));
+        filter.setAsyncSupported("true");
+        FilterMap map = new FilterMap();
+        map.setFilterName("earlier");
+        map.addURLPattern("/async/early");
+        map.addURLPattern("/dispatched/early");
+        context.addFilterDef(filter);
+        context.addFilterMap(map);
     }
 
     @Override
@@ -82,15 +104,11 @@ public final class Shop extends HttpServlet {
             response.getWriter().write("paid");
             response.flushBuffer();
         } else if (request.getRequestURI().equals("/early")) {
-            response.setStatus(Integer.parseInt(request.getParameter("status")));
-            if (request.getParameter("text") == null) {
-                response.getOutputStream().print("paid");
-                response.flushBuffer();
-                response.getOutputStream().close();
-            } else {
-                response.getWriter().append("paid").flush();
-                response.getWriter().close();
-            }
+            early(request, response);
+        } else if (request.getRequestURI().equals("/async/early")) {
+            earlyInAnotherThread(request.startAsync());
+        } else if (request.getRequestURI().equals("/dispatched/early")) {
+            request.startAsync().dispatch("/early");
         } else if (request.getRequestURI().startsWith("/chosen/")) {
             System.err.println("ran " + request.getRequestURI());
             String body = Objects.toString(request.getParameter("body"), "");
@@ -114,6 +132,30 @@ public final class Shop extends HttpServlet {
         }
     }
 
+    private static void early(HttpServletRequest request, HttpServletResponse response) throws IOException {
+        response.setStatus(Integer.parseInt(request.getParameter("status")));
+        if (request.getParameter("text") == null) {
+            response.getOutputStream().print("paid");
+            response.flushBuffer();
+            response.getOutputStream().close();
+        } else {
+            response.getWriter().append("paid").flush();
+            response.getWriter().close();
+        }
+    }
+
+    private static void earlyInAnotherThread(AsyncContext later) {
+        later.start(() -> {
+            try {
+                early((HttpServletRequest) later.getRequest(), (HttpServletResponse) later.getResponse());
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            } finally {
+                later.complete();
+            }
+        });
+    }
+
     /** Loses Tomcat's race every time: an asynchronous write fails just after the request's thread has looked for errors. */
     private static final class LateStream extends ValveBase {
         LateStream() {
@@ -123,7 +165,7 @@ public final class Shop extends HttpServlet {
         @Override
         public void invoke(Request request, Response response) throws IOException, ServletException {
             getNext().invoke(request, response);
-            if (request.isAsync()) {
+            if (request.isAsync() && request.getRequestURI().endsWith("stream")) {
                 CompletableFuture.runAsync(() -> {
                     try {
                         stream(request, response);

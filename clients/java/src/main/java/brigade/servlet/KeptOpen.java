@@ -1,7 +1,10 @@
 package brigade.servlet;
 
+import jakarta.servlet.FilterChain;
+import jakarta.servlet.ServletException;
 import jakarta.servlet.ServletOutputStream;
 import jakarta.servlet.WriteListener;
+import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import jakarta.servlet.http.HttpServletResponseWrapper;
 import java.io.FilterWriter;
@@ -19,9 +22,24 @@ final class KeptOpen extends HttpServletResponseWrapper {
     private ServletOutputStream stream;
     private PrintWriter writer;
 
-    KeptOpen(HttpServletResponse response, boolean isHead) {
+    private KeptOpen(HttpServletResponse response, boolean isHead) {
         super(response);
         this.isHead = isHead;
+    }
+
+    /** Runs the chain with such a response. That of {@code startAsync()} is one too. */
+    static void run(FilterChain chain, HttpServletRequest request, HttpServletResponse response) throws IOException, ServletException {
+        boolean isHead = request.getMethod().equals("HEAD");
+        chain.doFilter(new AnsweredBy(request, new KeptOpen(unwrapped(response), isHead)), new KeptOpen(response, isHead));
+    }
+
+    /** {@code startAsync()} bypasses the wrappers of earlier filters, but for the one that withholds the answer to a preflight. */
+    private static HttpServletResponse unwrapped(HttpServletResponse response) {
+        if (response instanceof HttpServletResponseWrapper wrapper && !(response instanceof Preflights.EmptyResponse)
+                && wrapper.getResponse() instanceof HttpServletResponse inner) {
+            return unwrapped(inner);
+        }
+        return response;
     }
 
     private boolean hasBody() {

@@ -1,12 +1,10 @@
 package brigade.servlet;
 
-import jakarta.servlet.AsyncContext;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.ServletOutputStream;
 import jakarta.servlet.WriteListener;
 import jakarta.servlet.http.HttpServletRequest;
-import jakarta.servlet.http.HttpServletRequestWrapper;
 import jakarta.servlet.http.HttpServletResponse;
 import jakarta.servlet.http.HttpServletResponseWrapper;
 import java.io.IOException;
@@ -69,7 +67,7 @@ final class Preflights {
         };
         EmptyResponse empty = new EmptyResponse(response, () -> conclude.accept(false)); // a stream may never return
         try {
-            chain.doFilter(answeredBy(request, empty), empty);
+            chain.doFilter(new AnsweredBy(request, empty), empty);
             conclude.accept(!request.isAsyncStarted() && empty.isApproval()); // no CORS layer is asynchronous
         } finally {
             conclude.accept(false);
@@ -116,18 +114,8 @@ final class Preflights {
                 && request.getHeader("Authorization") == null && request.getHeader("Cookie") == null;
     }
 
-    /** Otherwise an asynchronous handler would get the container's own response. */
-    private static HttpServletRequest answeredBy(HttpServletRequest request, HttpServletResponse response) {
-        return new HttpServletRequestWrapper(request) {
-            @Override
-            public AsyncContext startAsync() {
-                return startAsync(this, response);
-            }
-        };
-    }
-
     /** Passes on only the status and the headers. */
-    private static final class EmptyResponse extends HttpServletResponseWrapper {
+    static final class EmptyResponse extends HttpServletResponseWrapper {
         private final Runnable onBody;
         private long size; // of the body that it has discarded
 

@@ -152,8 +152,11 @@ public final class RateLimitFilter implements Filter {
         boolean endsLater = false;
         try {
             if (exempt.isEmpty()) {
-                boolean mustSettleFirst = serverless && decisions.results().stream().anyMatch(one -> one.reservation() != null || !one.decided());
-                chain.doFilter(request, mustSettleFirst ? new KeptOpen(response, request.getMethod().equals("HEAD")) : response);
+                if (serverless && decisions.results().stream().anyMatch(one -> one.reservation() != null || !one.decided())) {
+                    KeptOpen.run(chain, request, response);
+                } else {
+                    chain.doFilter(request, response);
+                }
             } else if (!preflights.tryOut(request, response, chain, () -> charge(exempt, request))) {
                 guard(exempt, false, request, response, chain);
             }
