@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import itertools
 import pathlib
+import re
 import signal
 import subprocess
 import threading
@@ -90,6 +91,29 @@ def test_nor_can_it_over_http2(node: Node, shared_nodes: list[Node]) -> None:
                 assert text.endswith("paid") == (status == 200 and not flags)
         finally:
             shop.kill()
+
+
+@pytest.mark.parametrize("folder", ["go"], indirect=True)
+def test_nor_can_the_body_that_it_writes_for_a_head(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
+    """Over HTTP/2, Go ends the response to a HEAD once the body overflows a buffer of 4 KB. /piped writes until that fails."""
+    (port,) = free_ports(1)
+
+    def head(path: str, key: str) -> str:
+        return subprocess.check_output(["curl", "--silent", "--head", "--http2", "--insecure", "--max-time", str(PATIENCE),
+                                        "--header", f"X-Api-Key: {key}", f"https://{HOST}:{port}{path}"], text=True)
+
+    with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop", HTTP2_PORT=str(port)) as (_, relays):
+        for path in ("/page?size=4", "/page?size=5000", "/page?size=5000&copy=1", "/page?size=1000000", "/piped"):
+            before = settled(relays)
+            with slowly(relays.settles):
+                text = head(path, next(KEYS))
+            assert settled(relays) > before and text.startswith("HTTP/2 200") and "content-type: text/plain" in text, path
+            assert re.findall(r"content-length: (\d+)", text) == (["4"] if path == "/page?size=4" else []), path
+        key = next(KEYS)
+        relays.arm("lost")
+        with slowly(relays.reports):
+            head("/page?size=5000", key)
+        assert any(b"BRIGADE.USED" in one.command and key.encode() in one.command for one in relays.exchanges)
 
 
 def test_in_lambda_a_response_ends_after_the_pending_reports(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:

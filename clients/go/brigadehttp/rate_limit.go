@@ -189,6 +189,12 @@ func (g *gate) decide(parts []brigade.Part, next http.Handler, w http.ResponseWr
 			w.Header().Add(name, value)
 		}
 	}
+	var held []byte
+	defer func() { // last of all, since it may complete the response
+		if len(held) > 0 {
+			_, _ = w.Write(held)
+		}
+	}()
 	if g.Serverless && decisions.Admitted && !decisions.Decided {
 		defer g.client.Flush() // its own report comes when it ends
 	} else if g.Serverless {
@@ -198,7 +204,7 @@ func (g *gate) decide(parts []brigade.Part, next http.Handler, w http.ResponseWr
 	case !decisions.Admitted:
 		g.refuse(w, r, decisions)
 	case mustEnd:
-		g.serve(parts, running, next, w, r)
+		held = g.serve(parts, running, next, w, r)
 	default:
 		next.ServeHTTP(w, r)
 	}

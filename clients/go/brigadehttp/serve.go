@@ -10,10 +10,14 @@ import (
 	"brigade"
 )
 
-// serve runs the handler, and ends its request when the handler returns or panics.
-func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http.Handler, w http.ResponseWriter, r *http.Request) {
+// heldMax is how many bytes of a held body are kept. It is more than a server buffers, so none takes them for the whole length.
+const heldMax = 64 << 10
+
+// serve runs the handler, and ends its request when the handler returns or panics. It returns the body that it has held back.
+func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http.Handler, w http.ResponseWriter, r *http.Request) []byte {
 	costs := &usedCosts{}
 	response, returned := &watchedResponse{ResponseWriter: w, staysOpen: g.Serverless, isHead: r.Method == http.MethodHead}, false
+	response.holdsBody = response.staysOpen && response.isHead && r.ProtoMajor > 1
 	inner := costs.with(r)
 	defer func() {
 		r.MultipartForm = inner.MultipartForm // the server deletes the files of its own request
@@ -39,6 +43,7 @@ func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http
 	}()
 	next.ServeHTTP(response.withMethodsOfInner(), inner)
 	returned = true
+	return response.held
 }
 
 func outcomeOf(ctx context.Context, client *brigade.Client, status int, returned bool) brigade.Outcome {
@@ -63,6 +68,9 @@ type watchedResponse struct {
 	// Only the middleware's return may complete the response. With Content-Length its last byte would, and without a body its headers.
 	staysOpen bool
 	isHead    bool
+	// HTTP/2 ends the response to a HEAD when its body overflows the server's buffer. The server needs it for the type and the length.
+	holdsBody bool
+	held      []byte
 }
 
 func (w *watchedResponse) holdsHeaders() bool {
@@ -85,16 +93,35 @@ func (w *watchedResponse) WriteHeader(status int) {
 }
 
 func (w *watchedResponse) Write(bytes []byte) (int, error) {
+	if w.holdsBody {
+		return w.hold(bytes)
+	}
 	w.note(http.StatusOK)
 	return w.ResponseWriter.Write(bytes)
 }
 
+// hold fails in the end, because some streams stop for nothing else.
+func (w *watchedResponse) hold(bytes []byte) (int, error) {
+	if w.status == 0 {
+		w.WriteHeader(http.StatusOK)
+	}
+	kept := heldMax - len(w.held)
+	if kept == 0 {
+		return 0, http.ErrBodyNotAllowed
+	}
+	if kept > len(bytes) {
+		kept = len(bytes)
+	}
+	w.held = append(w.held, bytes[:kept]...)
+	return len(bytes), nil
+}
+
 // ReadFrom keeps sendfile working.
 func (w *watchedResponse) ReadFrom(source io.Reader) (int64, error) {
-	w.note(http.StatusOK)
 	if w.holdsHeaders() { // the server's own ReadFrom flushes
-		return io.Copy(struct{ io.Writer }{w.ResponseWriter}, source)
+		return io.Copy(struct{ io.Writer }{w}, source)
 	}
+	w.note(http.StatusOK)
 	return io.Copy(w.ResponseWriter, source)
 }
 

@@ -6,9 +6,12 @@ package main
 import (
 	"io"
 	"log"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"strconv"
+	"strings"
 
 	"brigade"
 	"brigade/brigadehttp"
@@ -35,6 +38,16 @@ func early(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(status)
 	io.WriteString(w, "paid")
 	w.(http.Flusher).Flush()
+}
+
+// page writes `size` bytes, with `copy` through ReadFrom.
+func page(w http.ResponseWriter, r *http.Request) {
+	size, _ := strconv.Atoi(r.FormValue("size"))
+	if text := strings.Repeat("x", size); r.FormValue("copy") == "" {
+		io.WriteString(w, text)
+	} else {
+		io.Copy(w, struct{ io.Reader }{strings.NewReader(text)})
+	}
 }
 
 func chosen(w http.ResponseWriter, r *http.Request) {
@@ -84,6 +97,16 @@ func refusal(r *http.Request, told brigade.Decisions) any {
 	return "own " + told.Reason
 }
 
+// serveHTTP2 uses TLS, without which Go before 1.24 has no HTTP/2.
+func serveHTTP2(port string, handler http.Handler) {
+	listener, err := net.Listen("tcp", "127.0.0.1:"+port)
+	if err != nil {
+		log.Fatal(err)
+	}
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: handler}, EnableHTTP2: true}
+	server.StartTLS()
+}
+
 func main() {
 	timeoutMs, _ := strconv.Atoi(os.Args[3])
 	client, err := brigade.NewClient(os.Args[2], brigade.Options{TimeoutMs: timeoutMs})
@@ -95,6 +118,7 @@ func main() {
 	http.HandleFunc("/cors/paid", cors)
 	http.HandleFunc("/sized", sized)
 	http.HandleFunc("/early", early)
+	http.HandleFunc("/page", page)
 	http.HandleFunc("/piped", piped)
 	http.HandleFunc("/stream", stream)
 	http.HandleFunc("/failing-stream", stream)
@@ -111,5 +135,8 @@ func main() {
 		limits = []brigadehttp.Limit{{Name: only}}
 	}
 	limited := brigadehttp.New(client, brigadehttp.Options{Skip: []string{"/health", "/static/**"}, Limits: limits, Refusal: refusal})
+	if port := os.Getenv("HTTP2_PORT"); port != "" {
+		serveHTTP2(port, limited(http.DefaultServeMux))
+	}
 	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Args[1], limited(http.DefaultServeMux)))
 }
