@@ -9,28 +9,34 @@ import jakarta.servlet.http.HttpServletResponse;
 import jakarta.servlet.http.HttpServletResponseWrapper;
 import java.io.FilterWriter;
 import java.io.IOException;
+import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
+import java.io.Writer;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * A response that its servlet cannot complete before the filter has settled. Closing it would do that, with Content-Length its last
- * byte, and without a body its headers.
+ * byte, and without a body its headers. A full buffer sends those, so the body of a HEAD is only counted.
  */
 final class KeptOpen extends HttpServletResponseWrapper {
     private static final String LENGTH = "Content-Length";
 
     private final boolean isHead;
+    private final AtomicLong counted; // bytes of a HEAD's body
     private ServletOutputStream stream;
     private PrintWriter writer;
 
-    private KeptOpen(HttpServletResponse response, boolean isHead) {
+    private KeptOpen(HttpServletResponse response, boolean isHead, AtomicLong counted) {
         super(response);
         this.isHead = isHead;
+        this.counted = counted;
     }
 
     /** Runs the chain with such a response. That of {@code startAsync()} is one too. */
     static void run(FilterChain chain, HttpServletRequest request, HttpServletResponse response) throws IOException, ServletException {
         boolean isHead = request.getMethod().equals("HEAD");
-        chain.doFilter(new AnsweredBy(request, new KeptOpen(unwrapped(response), isHead)), new KeptOpen(response, isHead));
+        AtomicLong counted = new AtomicLong();
+        chain.doFilter(new AnsweredBy(request, new KeptOpen(unwrapped(response), isHead, counted)), new KeptOpen(response, isHead, counted));
     }
 
     /** {@code startAsync()} bypasses the wrappers of earlier filters, but for the one that withholds the answer to a preflight. */
@@ -44,6 +50,16 @@ final class KeptOpen extends HttpServletResponseWrapper {
 
     private boolean hasBody() {
         return !isHead && getStatus() != SC_NO_CONTENT && getStatus() != SC_NOT_MODIFIED;
+    }
+
+    private void count(int bytes) {
+        setContentLengthLong(counted.addAndGet(bytes));
+    }
+
+    private void forgetCount() {
+        if (counted.getAndSet(0) > 0) {
+            setContentLengthLong(-1);
+        }
     }
 
     @Override
@@ -90,8 +106,55 @@ final class KeptOpen extends HttpServletResponseWrapper {
     }
 
     @Override
+    public void sendError(int status) throws IOException {
+        forgetCount();
+        super.sendError(status);
+    }
+
+    @Override
+    public void sendError(int status, String message) throws IOException {
+        forgetCount();
+        super.sendError(status, message);
+    }
+
+    @Override
+    public void sendRedirect(String location) throws IOException {
+        forgetCount();
+        super.sendRedirect(location);
+    }
+
+    @Override
+    public void sendRedirect(String location, int status) throws IOException {
+        forgetCount();
+        super.sendRedirect(location, status);
+    }
+
+    @Override
+    public void sendRedirect(String location, boolean clears) throws IOException {
+        if (clears) {
+            forgetCount();
+        }
+        super.sendRedirect(location, clears);
+    }
+
+    @Override
+    public void sendRedirect(String location, int status, boolean clears) throws IOException {
+        if (clears) {
+            forgetCount();
+        }
+        super.sendRedirect(location, status, clears);
+    }
+
+    @Override
+    public void resetBuffer() {
+        super.resetBuffer();
+        forgetCount();
+    }
+
+    @Override
     public void reset() {
         super.reset();
+        forgetCount();
         stream = null;
         writer = null;
     }
@@ -108,7 +171,7 @@ final class KeptOpen extends HttpServletResponseWrapper {
     public PrintWriter getWriter() throws IOException {
         if (writer == null) {
             PrintWriter real = super.getWriter();
-            writer = new PrintWriter(new FilterWriter(real) {
+            writer = new PrintWriter(new FilterWriter(isHead ? counter() : real) {
                 @Override
                 public void flush() throws IOException {
                     if (hasBody() && real.checkError()) { // it flushes
@@ -125,6 +188,26 @@ final class KeptOpen extends HttpServletResponseWrapper {
         return writer;
     }
 
+    /** It flushes each write, because an encoder has a buffer. */
+    private Writer counter() throws IOException {
+        Writer encoder = new OutputStreamWriter(new OpenStream(null), getCharacterEncoding());
+        return new Writer() {
+            @Override
+            public void write(char[] text, int offset, int length) throws IOException {
+                encoder.write(text, offset, length);
+                encoder.flush();
+            }
+
+            @Override
+            public void flush() {
+            }
+
+            @Override
+            public void close() {
+            }
+        };
+    }
+
     private final class OpenStream extends ServletOutputStream {
         private final ServletOutputStream real;
         private boolean isClosed;
@@ -136,14 +219,14 @@ final class KeptOpen extends HttpServletResponseWrapper {
 
         @Override
         public void write(int value) throws IOException {
-            if (!isClosed) {
-                real.write(value);
-            }
+            write(new byte[] {(byte) value}, 0, 1);
         }
 
         @Override
         public void write(byte[] bytes, int offset, int length) throws IOException {
-            if (!isClosed) {
+            if (!isClosed && isHead) {
+                count(length);
+            } else if (!isClosed) {
                 real.write(bytes, offset, length);
             }
         }
