@@ -114,10 +114,20 @@ final class Preflights {
                 && request.getHeader("Authorization") == null && request.getHeader("Cookie") == null;
     }
 
+    /** Stops a handler that goes on writing. */
+    static final class Stopped extends IOException {
+        private static final long serialVersionUID = 1;
+
+        Stopped() {
+            super("brigade: the answer to a preflight has no body");
+        }
+    }
+
     /** Passes on only the status and the headers. */
     static final class EmptyResponse extends HttpServletResponseWrapper {
         private final Runnable onBody;
         private long size; // of the body that it has discarded
+        private boolean isFlushed; // KeptOpen may have held that back
 
         EmptyResponse(HttpServletResponse response, Runnable onBody) {
             super(response);
@@ -138,8 +148,8 @@ final class Preflights {
             if (size > DISCARDED_MAX) {
                 flushBuffer();
             }
-            if (size > 0 && isCommitted()) {
-                throw new IOException("brigade: the answer to a preflight has no body");
+            if (size > 0 && (isFlushed || isCommitted())) {
+                throw new Stopped();
             }
         }
 
@@ -147,6 +157,7 @@ final class Preflights {
         public void flushBuffer() throws IOException {
             super.setContentLength(0);
             super.flushBuffer();
+            isFlushed = true;
         }
 
         @Override

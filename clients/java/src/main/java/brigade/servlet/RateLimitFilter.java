@@ -151,14 +151,11 @@ public final class RateLimitFilter implements Filter {
         Ending ending = Ending.attach(request, response, running, client, freeing, serverless);
         boolean endsLater = false;
         try {
-            if (exempt.isEmpty()) {
-                if (serverless && decisions.results().stream().anyMatch(one -> one.reservation() != null || !one.decided())) {
-                    KeptOpen.run(chain, request, response);
-                } else {
-                    chain.doFilter(request, response);
-                }
-            } else if (!preflights.tryOut(request, response, chain, () -> charge(exempt, request))) {
-                guard(exempt, false, request, response, chain);
+            FilterChain rest = exempt.isEmpty() ? chain : (in, out) -> tryOut(exempt, (HttpServletRequest) in, (HttpServletResponse) out, chain);
+            if (serverless && decisions.results().stream().anyMatch(one -> one.reservation() != null || !one.decided())) {
+                KeptOpen.run(rest, request, response);
+            } else {
+                rest.doFilter(request, response);
             }
             if (request.isAsyncStarted()) {
                 ending.follow(request);
@@ -166,11 +163,20 @@ public final class RateLimitFilter implements Filter {
             }
         } catch (Throwable e) {
             ending.failed(e);
-            throw e;
+            if (!(serverless && e instanceof Preflights.Stopped)) { // the container would spoil the answer that was kept open
+                throw e;
+            }
         } finally {
             if (!endsLater) {
                 ending.end();
             }
+        }
+    }
+
+    private void tryOut(List<Limit> exempt, HttpServletRequest request, HttpServletResponse response, FilterChain chain)
+            throws IOException, ServletException {
+        if (!preflights.tryOut(request, response, chain, () -> charge(exempt, request))) {
+            guard(exempt, false, request, response, chain);
         }
     }
 
