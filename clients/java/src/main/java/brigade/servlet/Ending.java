@@ -20,6 +20,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 
 /** Tells an admitted request's limits how it has ended, also if it ends in another thread. */
 final class Ending implements AsyncListener {
@@ -37,6 +38,7 @@ final class Ending implements AsyncListener {
     private final AtomicBoolean ended = new AtomicBoolean();
     private volatile Outcome failure;
     private volatile AsyncContext context;
+    private volatile BooleanSupplier endsAtTimeout = () -> false;
 
     private Ending(List<Map.Entry<Request, Running>> limits, Client client, Freeing freeing, boolean serverless,
             HttpServletResponse response, Ending outer) {
@@ -79,6 +81,9 @@ final class Ending implements AsyncListener {
     void follow(HttpServletRequest request) {
         context = request.getAsyncContext();
         context.addListener(this);
+        if (serverless && !JettyStream.beforeEnd(request, this::end)) {
+            endsAtTimeout = request::isAsyncStarted; // unless a listener has answered, Tomcat sends its error page before onComplete
+        }
         if (!limits.isEmpty()) {
             watch(request, false);
         }
@@ -150,6 +155,9 @@ final class Ending implements AsyncListener {
     @Override
     public void onTimeout(AsyncEvent event) {
         failure = Outcome.OVERLOAD;
+        if (endsAtTimeout.getAsBoolean()) {
+            end();
+        }
     }
 
     @Override
