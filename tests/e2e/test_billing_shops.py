@@ -43,11 +43,13 @@ def command_of(name, folder):
     if name == "go":
         subprocess.run(["go", "build", "-o", folder / "shop", "."], cwd=HERE, env=ENVIRONMENT, check=True)
         return [folder / "shop"]
-    if name == "tomcat":  # its jars come with Spring Boot
+    if name in ("tomcat", "jetty"):  # their jars come with Spring Boot
         java_programs.build()
         jars = [max(LIBRARIES.glob(f"maven/{path}/*/*.jar"))
-                for path in ("org/apache/tomcat/embed/tomcat-embed-core", "jakarta/annotation/jakarta.annotation-api")]
-        return ["java", *java_programs.QUICK, "-cp", ":".join(map(str, [java_programs.CLASS_PATH, *jars])), HERE / "Shop.java"]
+                for path in ("org/apache/tomcat/embed/tomcat-embed-core", "jakarta/annotation/jakarta.annotation-api", "org/slf4j/slf4j-api",
+                             "org/eclipse/jetty/ee11/jetty-ee11-servlet",
+                             *(f"org/eclipse/jetty/jetty-{part}" for part in ("server", "http", "io", "util", "security", "session")))]
+        return ["java", *java_programs.QUICK, "-cp", ":".join(map(str, [java_programs.CLASS_PATH, *jars])), HERE / "Shop.java", name]
     return [sys.executable, HERE / "shop.py", name] if SHOPS[name] == "python" else ["node", HERE / "shop.js", name]
 
 
@@ -62,7 +64,7 @@ def node(shared_nodes):
 @pytest.fixture(scope="module", params=SHOPS)
 def folder(request, tmp_path_factory):
     """It has the shop's name, and its log."""
-    if not INSTALLED[SHOPS[request.param]]:
+    if not INSTALLED[{**SHOPS, "jetty": "java"}[request.param]]:
         pytest.skip(REASON)
     folder = tmp_path_factory.mktemp("shop") / request.param
     folder.mkdir()

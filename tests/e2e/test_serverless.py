@@ -16,7 +16,7 @@ from lib.faulty_relay import Relays
 from lib.frameworks import INSTALLED, REASON
 from lib.held_service import would_admit
 from lib.nodes import HOST, PATIENCE, Node, free_ports, until
-from test_billing_shops import ENVIRONMENT, HERE, KEYS, billed, exchange, folder, node, open_shop
+from test_billing_shops import ENVIRONMENT, HERE, KEYS, PREFLIGHT, SHOPS, billed, exchange, folder, node, open_shop
 
 __all__ = ["folder", "node"]  # fixtures
 
@@ -25,6 +25,7 @@ LIMITS = """limits:
   - {name: running, per: key, in_flight: 1, hold: 10m}
 """
 ROUTE = "/paid-reserved/running"
+SERVLETS = ["tomcat", "jetty"]
 SLOW = 0.3  # seconds that a settlement takes: far more than the default timeout
 SILENCE_MS = 3000  # a timeout in half of which a busy machine delivers a report
 
@@ -54,10 +55,11 @@ def test_in_lambda_a_response_ends_after_its_settlements(folder: pathlib.Path, n
             until(lambda key=key, used=used: billed(node, "shop-used", key) == used and would_admit(node, "shop-busy", key), "it is settled")
 
 
+@pytest.mark.parametrize("folder", [*SHOPS, "jetty"], indirect=True)
 def test_in_lambda_a_handler_cannot_complete_its_response(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
     """/early flushes its response, and in a servlet closes its stream, or with `text` its writer. Asynchronous servlets do so
     with the response of startAsync(), in another thread or after a dispatch."""
-    paths = ["/early", "/async/early", "/dispatched/early"] if folder.name == "tomcat" else ["/early"]
+    paths = ["/early", "/async/early", "/dispatched/early"] if folder.name in SERVLETS else ["/early"]
     answers = (("GET", 200), ("GET", 204), ("GET", 304), ("HEAD", 200))
     with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as shop:
         for path, (method, status), more in itertools.product(paths, answers, ("", "&text=1")):
@@ -66,6 +68,55 @@ def test_in_lambda_a_handler_cannot_complete_its_response(folder: pathlib.Path, 
                 _, reply, text = exchange(shop, method, f"{path}?status={status}{more}", {"X-Api-Key": next(KEYS)})
             assert settled(shop[1]) >= before + (1 if method == "HEAD" else 2), (path, method, status, more)  # a HEAD takes no slot
             assert (reply.status, text) == (status, "paid" * has_body)
+        before = settled(shop[1])
+        with slowly(shop[1].settles):
+            reply = exchange(shop, "HEAD", "/page?size=1000000", {"X-Api-Key": next(KEYS)})[1]
+        assert settled(shop[1]) > before and reply.status == 200 and reply.getheader("Content-Length") in (None, "1000000")
+
+
+@pytest.mark.parametrize("folder", SERVLETS, indirect=True)
+def test_nor_can_an_asynchronous_timeout(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
+    with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as shop:
+        for path, status, used in (("/async/forgotten", 500, 100), ("/async/rescued", 200, 30)):
+            key, before = next(KEYS), settled(shop[1])
+            with slowly(shop[1].settles):
+                assert exchange(shop, "GET", path, {"X-Api-Key": key})[1].status == status and settled(shop[1]) >= before + 2, path
+            until(lambda key=key, used=used: billed(node, "shop-used", key) == used, "it is billed")
+
+
+@pytest.mark.parametrize("folder", SERVLETS, indirect=True)
+def test_nor_can_a_preflight_on_trial(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
+    """Only shop-busy has a key. /stream writes until that fails."""
+    paths = ["/stream?status=204", "/stream?status=200", "/early?status=204", "/async/early?status=200", "/early?status=200&text=1"]
+    with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as (port, relays):
+        for path in paths:
+            key, before = next(KEYS), settled(relays)
+            with slowly(relays.settles):
+                _, reply, text = exchange((port, relays), "OPTIONS", path, {**PREFLIGHT, "X-Visitor": key})
+            assert settled(relays) > before and text == "" and f"status={reply.status}" in path, path
+
+
+@pytest.mark.parametrize("folder", SERVLETS, indirect=True)
+def test_nor_can_the_body_that_a_servlet_writes_for_a_head(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
+    """A container sends the headers once the body overflows its buffer. Tomcat holds them over HTTP/1.1, but not over HTTP/2."""
+    version = "--http2-prior-knowledge" if folder.name == "tomcat" else "--http1.1"
+
+    def ask(path: str, key: str, *flags: str) -> tuple[str, list[str], int]:
+        reply = subprocess.check_output(["curl", "--silent", "--include", version, "--max-time", str(PATIENCE), *flags,
+                                         "--header", f"X-Api-Key: {key}", f"{HOST}:{port}{path}"])
+        head, _, body = reply.partition(b"\r\n\r\n")
+        return head.decode().split()[1], re.findall(r"(?i)content-length: (\d+)", head.decode()), len(body)
+
+    with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as (port, relays):
+        for path in ("/page?size=4", "/page?size=100000", "/page?size=100000&text=1", "/dispatched/page?size=100000"):
+            key, before = next(KEYS), settled(relays)
+            with slowly(relays.settles):
+                status, length, _ = ask(path, key, "--head")
+            assert settled(relays) > before and status == "200" and length in ([], [str(ask(path, next(KEYS))[2])]), path
+            until(lambda key=key: billed(node, "shop-used", key) == 30, "it is billed")
+        for then in ("reset", "resetBuffer", "error", "redirect", "throw"):
+            path = f"/page?size=4&then={then}"
+            assert ask(path, next(KEYS), "--head")[1] in ([], [str(ask(path, next(KEYS))[2])]), path
 
 
 def test_nor_can_it_over_http2(node: Node, shared_nodes: list[Node]) -> None:
@@ -89,6 +140,9 @@ def test_nor_can_it_over_http2(node: Node, shared_nodes: list[Node]) -> None:
                     text = get(f"/early?status={status}", *flags)
                 assert settled(relays) >= before + (1 if flags else 2) and text.startswith(f"HTTP/2 {status}") and "x-early: yes" in text
                 assert text.endswith("paid") == (status == 200 and not flags)
+            before = settled(relays)
+            with slowly(relays.settles):
+                assert get("/page?size=1000000", "--head").startswith("HTTP/2 200") and settled(relays) > before
         finally:
             shop.kill()
 

@@ -4,6 +4,9 @@ import brigade.servlet.Limit;
 import brigade.servlet.RateLimitFilter;
 import brigade.servlet.Refusal;
 import jakarta.servlet.AsyncContext;
+import jakarta.servlet.AsyncEvent;
+import jakarta.servlet.AsyncListener;
+import jakarta.servlet.DispatcherType;
 import jakarta.servlet.RequestDispatcher;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServlet;
@@ -12,6 +15,8 @@ import jakarta.servlet.http.HttpServletResponse;
 import jakarta.servlet.http.HttpServletResponseWrapper;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetSocketAddress;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -23,39 +28,64 @@ import org.apache.catalina.connector.Request;
 import org.apache.catalina.connector.Response;
 import org.apache.catalina.startup.Tomcat;
 import org.apache.catalina.valves.ValveBase;
+import org.apache.coyote.http2.Http2Protocol;
 import org.apache.tomcat.util.descriptor.web.FilterDef;
 import org.apache.tomcat.util.descriptor.web.FilterMap;
+import org.eclipse.jetty.ee11.servlet.ServletContextHandler;
+import org.eclipse.jetty.server.Server;
 
-/** The shop of test_billing_shops.py with Tomcat: Shop.java PORT NODES TIMEOUT_MS. It writes below its working directory. */
+/** The shop of test_billing_shops.py in Java: Shop.java tomcat|jetty PORT NODES TIMEOUT_MS. It writes below its working directory. */
 public final class Shop extends HttpServlet {
     private static final long serialVersionUID = 1;
+    private static final int TIMEOUT_MS = 500; // Jetty loses a timeout that is due while it is being scheduled
 
     public static void main(String[] arguments) throws Exception {
-        Client client = new Client(arguments[1], Options.DEFAULT.timeoutMs(Long.parseLong(arguments[2])));
+        Client client = new Client(arguments[2], Options.DEFAULT.timeoutMs(Long.parseLong(arguments[3])));
         Function<HttpServletRequest, String> key = request -> request.getHeader("X-Api-Key");
         List<Limit> limits = List.of(
                 Limit.of("shop-used").key(key).cost(request -> 100).reserve(true).skip(request -> request.getHeader("X-Guest") != null),
                 Limit.of("shop-fixed").key(key).skip(List.of("/unpriced/*")),
                 Limit.of("shop-busy").key(request -> Objects.toString(request.getHeader("X-Visitor"), key.apply(request))).skip(List.of("HEAD")));
-        FilterDef filter = new FilterDef();
-        filter.setFilterName("brigade");
         String only = System.getenv("ONLY");
-        filter.setFilter(new RateLimitFilter(client, only.isEmpty() ? limits : List.of(Limit.of(only))).skip(List.of("/health", "/static/**"))
+        RateLimitFilter limiter = new RateLimitFilter(client, only.isEmpty() ? limits : List.of(Limit.of(only)))
+                .skip(List.of("/health", "/static/**"))
                 .refusal((request, response, told) -> {
                     if (request.getHeader("X-Own-Refusal") == null) {
                         Refusal.PLAIN.write(request, response, told);
                     } else {
                         response.getWriter().write("own " + told.reason());
                     }
-                }));
+                });
+        if (arguments[0].equals("jetty")) {
+            withJetty(Integer.parseInt(arguments[1]), limiter);
+        } else {
+            withTomcat(Integer.parseInt(arguments[1]), limiter);
+        }
+    }
+
+    private static void withJetty(int port, RateLimitFilter limiter) throws Exception {
+        ServletContextHandler context = new ServletContextHandler();
+        context.addFilter(limiter, "/*", EnumSet.of(DispatcherType.REQUEST)).setAsyncSupported(true);
+        context.addServlet(new Shop(), "/").setAsyncSupported(true);
+        Server jetty = new Server(new InetSocketAddress("127.0.0.1", port));
+        jetty.setHandler(context);
+        jetty.start();
+        jetty.join();
+    }
+
+    private static void withTomcat(int port, RateLimitFilter limiter) throws Exception {
+        FilterDef filter = new FilterDef();
+        filter.setFilterName("brigade");
+        filter.setFilter(limiter);
         filter.setAsyncSupported("true");
         FilterMap everywhere = new FilterMap();
         everywhere.setFilterName("brigade");
         everywhere.addURLPattern("/*");
 
         Tomcat tomcat = new Tomcat();
-        tomcat.setPort(Integer.parseInt(arguments[0]));
+        tomcat.setPort(port);
         tomcat.getConnector().setProperty("address", "127.0.0.1");
+        tomcat.getConnector().addUpgradeProtocol(new Http2Protocol());
         Context context = tomcat.addContext("", null);
         addEarlierFilter(context);
         context.addFilterDef(filter);
@@ -109,6 +139,16 @@ public final class Shop extends HttpServlet {
             earlyInAnotherThread(request.startAsync());
         } else if (request.getRequestURI().equals("/dispatched/early")) {
             request.startAsync().dispatch("/early");
+        } else if (request.getRequestURI().equals("/async/forgotten")) {
+            request.startAsync().setTimeout(TIMEOUT_MS);
+        } else if (request.getRequestURI().equals("/async/rescued")) {
+            request.startAsync().setTimeout(TIMEOUT_MS);
+            request.getAsyncContext().addListener(new Rescue());
+        } else if (request.getRequestURI().equals("/page")) {
+            page(request, response);
+        } else if (request.getRequestURI().equals("/dispatched/page")) {
+            response.getOutputStream().write('x');
+            request.startAsync().dispatch("/page");
         } else if (request.getRequestURI().startsWith("/chosen/")) {
             System.err.println("ran " + request.getRequestURI());
             String body = Objects.toString(request.getParameter("body"), "");
@@ -144,6 +184,26 @@ public final class Shop extends HttpServlet {
         }
     }
 
+    /** Writes `size` bytes, with `text` as half as many characters. It may `then` take them back. */
+    private static void page(HttpServletRequest request, HttpServletResponse response) throws IOException {
+        int size = Integer.parseInt(request.getParameter("size"));
+        response.setContentType("text/plain;charset=UTF-8");
+        if (request.getParameter("text") == null) {
+            response.getOutputStream().write(new byte[size]);
+        } else {
+            response.getWriter().write("\u00e9".repeat(size / 2));
+        }
+        RateLimitFilter.setUsed(request, "shop-used", 30);
+        switch (Objects.toString(request.getParameter("then"), "")) {
+            case "reset" -> response.reset();
+            case "resetBuffer" -> response.resetBuffer();
+            case "error" -> response.sendError(HttpServletResponse.SC_NOT_FOUND);
+            case "redirect" -> response.sendRedirect("/health");
+            case "throw" -> throw new IOException("on purpose");
+            default -> { }
+        }
+    }
+
     private static void earlyInAnotherThread(AsyncContext later) {
         later.start(() -> {
             try {
@@ -154,6 +214,26 @@ public final class Shop extends HttpServlet {
                 later.complete();
             }
         });
+    }
+
+    /** Answers a timeout by a dispatch, as Spring does. */
+    private static final class Rescue implements AsyncListener {
+        @Override
+        public void onTimeout(AsyncEvent event) {
+            event.getAsyncContext().dispatch("/page?size=4");
+        }
+
+        @Override
+        public void onComplete(AsyncEvent event) {
+        }
+
+        @Override
+        public void onError(AsyncEvent event) {
+        }
+
+        @Override
+        public void onStartAsync(AsyncEvent event) {
+        }
     }
 
     /** Loses Tomcat's race every time: an asynchronous write fails just after the request's thread has looked for errors. */
@@ -178,6 +258,9 @@ public final class Shop extends HttpServlet {
     }
 
     private static void stream(HttpServletRequest request, HttpServletResponse response) throws IOException, ServletException {
+        if (request.getParameter("status") != null) {
+            response.setStatus(Integer.parseInt(request.getParameter("status")));
+        }
         try {
             do {
                 response.getOutputStream().print("word");

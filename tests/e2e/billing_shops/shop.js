@@ -33,6 +33,11 @@ app.get('/early', (request, reply) => {
   raw.write('pa', () => raw.end('id'));
 });
 
+app.get('/page', (request, reply) => {
+  const raw = framework === 'fastify' ? reply.hijack().raw : reply;
+  raw.write('x'.repeat(request.query.size), () => raw.end());
+});
+
 function chosen(request, reply) {
   console.error(`ran ${request.originalUrl.split('?')[0]}`);
   request.used = 0;

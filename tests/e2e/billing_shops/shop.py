@@ -44,6 +44,10 @@ def early(query):
     return iter(["paid" if query["status"] == "200" else ""])
 
 
+def page(query):
+    return iter(["x" * int(query["size"])])
+
+
 def words(state, path):
     try:
         yield "word"
@@ -77,6 +81,7 @@ def with_fastapi():
     app.add_route("/chosen/{any}", lambda request: Response(*chosen(request.state, request.url.path, request.query_params)), METHODS)
     app.add_route("/sized", lambda _: StreamingResponse(iter(["paid"]), headers=SIZED))
     app.add_route("/early", lambda request: StreamingResponse(early(request.query_params), int(request.query_params["status"])))
+    app.add_route("/page", lambda request: StreamingResponse(page(request.query_params)))
     shared = FastAPI()
     shared.add_middleware(CORSMiddleware, allow_origins=ORIGINS)
     shared.add_route("/paid", lambda _: Response("paid"), METHODS)
@@ -98,6 +103,7 @@ def with_flask():
     app.add_url_rule("/chosen/<any>", "chosen", lambda **_: chosen(request, request.path, request.args), methods=METHODS)
     app.add_url_rule("/sized", "sized", lambda: (iter(["paid"]), SIZED))
     app.add_url_rule("/early", "early", lambda: (early(request.args), int(request.args["status"])))
+    app.add_url_rule("/page", "page", lambda: page(request.args))
     shared = Blueprint("shared", __name__)
     CORS(shared, origins=ORIGINS)
     shared.add_url_rule("/paid", "paid", lambda: "paid", methods=METHODS)
@@ -128,6 +134,7 @@ def with_django():
     urlpatterns.extend([path("answer", lambda request: HttpResponse("paid", status=answer(request, request.GET))),
                         path("sized", lambda _: StreamingHttpResponse(iter(["paid"]), headers=SIZED)),
                         path("early", lambda request: StreamingHttpResponse(early(request.GET), status=int(request.GET["status"]))),
+                        path("page", lambda request: StreamingHttpResponse(page(request.GET))),
                         re_path("^chosen/", as_chosen), path("cors/paid", lambda _: HttpResponse("paid")),
                         re_path("^(?:health$|static$|static/)", lambda _: HttpResponse("free")),
                         re_path("stream", lambda request: StreamingHttpResponse(stream(request, request.path)))])
