@@ -73,6 +73,15 @@ def test_a_repeat_that_finds_no_slot_takes_the_first_try_off_the_bill(nodes: lis
     until(lambda: spent(nodes[0], "one-slot", "busy") == 0, "the refused call is not billed")
 
 
+def test_the_end_of_a_refused_check_does_not_bill_it(nodes: list[Node]) -> None:
+    keys = [f"done{number}" for number in range(60)]
+    for number, key in enumerate(keys):
+        for name, status in (("served", 200), ("refused", 429)):
+            assert check(nodes[number % 3], f"pace,one-slot&key={key}&id={name}") == status
+            visit(nodes[(number + 1) % 3].ports["http"], f"/v1/done/one-slot&key={key}&id={name}")
+    until(lambda: all(spent(nodes[0], "one-slot", key) == 1 for key in keys), "only the served calls are billed")
+
+
 def test_a_repeat_needs_all_of_its_quotas(nodes: list[Node]) -> None:
     assert check(nodes[0], f"second-quota&key=spent&cost={BURST}&id=all") == 200
     assert check(nodes[0], "strict-quota&key=spent&id=half") == 200

@@ -111,6 +111,9 @@ class Proxies {
   }
 
   void crash(std::size_t machine) {
+    if (dice_.chance(0.5)) {
+      return world_.pause(machine, duration_of(dice_.uniform(0.3, 1)));
+    }
     world_.crash(machine);
     after(2, [this, machine] { world_.restart(machine); });
   }
@@ -141,9 +144,16 @@ class Proxies {
 
   void hang_up(node::Ticket ticket) {
     if (const auto one = open_.extract(ticket)) {
-      world_.at_node(one.mapped().machine,
-                     [&](node::Node& node, Instant now) { node.abandon(ticket, now); });
+      abandon(one.mapped().machine, ticket);
       one.mapped().tries < 3 ? check(one.mapped()) : end(one.mapped(), true);
+    }
+  }
+
+  // A node that is paused notices when it goes on.
+  void abandon(std::size_t machine, node::Ticket ticket) {
+    if (!world_.at_node(machine,
+                        [&](node::Node& node, Instant now) { node.abandon(ticket, now); })) {
+      after(0.001, [=, this] { abandon(machine, ticket); });
     }
   }
 
@@ -161,7 +171,7 @@ class Proxies {
 
   void end(const Check& one, bool is_served) {
     served_ += is_served ? 1 : 0;
-    after(dice_.uniform(0, 0.1), [this, one] {
+    after(is_served ? dice_.uniform(0, 0.1) : 0, [this, one] {
       world_.at_node(dice_.index(kNodes), [&](node::Node& node, Instant now) {
         for (const bucket::LimitSpec& spec : limits_) {
           if (spec.has_slots()) {
@@ -216,7 +226,7 @@ TEST_CASE("a quota bills exactly the checks that pass, although answers are lost
   }
 }
 
-TEST_CASE("through crashes, a quota bills no more checks than pass") {
+TEST_CASE("through crashes and pauses, a quota bills no more checks than pass") {
   for (const std::uint64_t seed : seeds(1, 30)) {
     CAPTURE(seed);
     CHECK(std::ranges::max(Proxies(seed, true, node::Bug::kNone).play()) <= 0);

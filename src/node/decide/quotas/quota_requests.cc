@@ -147,8 +147,9 @@ EarlierTries earlier_tries(LocalLimits& limits, std::span<const AcquireRequest> 
     }
     const Decision& told = decisions[i];
     is_one_unbilled = is_one_unbilled || !told.repeated || served->config.spec.has_slots();
-    // Only an owner's answer has its source, and the number of its slots.
-    if (told.repeated || told.source == Source::kLocal ||
+    // A part's own refund may come after the proxy has ended its slot. Only an owner's answer has
+    // its source, and the number of its slots.
+    if (told.repeated || told.called_off || told.source == Source::kLocal ||
         (told.reason == Reason::kNoSlot && told.slots == 0)) {
       tries.may_be_billed.push_back(i);
     }

@@ -81,7 +81,7 @@ inline void note_uncharged(const ServedLimit* served, SettleReply& reply) {
 // What the quotas of a proxy's check say of its earlier tries.
 struct EarlierTries {
   bool are_billed = false;  // so one passed the other limits too, and this try needs no slot
-  std::vector<std::size_t> may_be_billed = {};  // the parts that say so, or have not answered
+  std::vector<std::size_t> may_be_billed = {};  // they say so, have admitted, or are silent
 };
 // `decisions` has one for each request.
 [[nodiscard]] EarlierTries earlier_tries(LocalLimits& limits,
