@@ -40,7 +40,7 @@ std::string remedy_for(const std::string& trouble) {
       {"wrong_tokens",
        "Strangers cause that too. If it is your middlewares, they let those requests pass."},
       {"other_users", "Copy the same users file to every node."},
-      {"wrong_clock", "Repair NTP on that machine before a second clock fails."}};
+      {"wrong_clock", "Repair NTP on that machine before half of the clocks are wrong."}};
   const auto known = remedies.find(trouble);
   return known != remedies.end() ? known->second : "Read its log.";
 }
