@@ -162,7 +162,9 @@ class Proxies {
       const Check& one = found.mapped();
       const bool passes = decision.admitted() || decision.repeated || decision.is_undecided();
       if (one.tries < 3 && dice_.chance(0.3)) {  // the answer is lost
-        after(dice_.log_uniform(0.001, 0.3), [this, one] { check(one); });
+        // A refused try's withdrawal may meet a repeat that follows at once.
+        after(dice_.log_uniform(crashes_ || passes ? 0.001 : 0.1, 0.3),
+              [this, one] { check(one); });
       } else {
         end(one, passes);
       }
