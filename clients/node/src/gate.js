@@ -125,7 +125,7 @@ class Gate {
     const asked = performance.now();
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
     const isLetIn = decisions.admitted && !decisions.decided; // its own report comes when it ends
-    if (!isLetIn && (this.#serverless || isMadeUp(raw.req))) await this.#client.flush?.();
+    if (!isLetIn && (this.#serverless || isMadeUp(raw?.req))) await this.#client.flush?.();
     for (const {limit, key} of wanted) if (key === '-') this.#warnIfQuota(limit, decisions.headers?.['RateLimit-Policy']);
     const isBusy = !decisions.admitted && decisions.reason === BUSY; // this server is full, not the visitor's quota
     const headers = this.#headers && !isBusy ? {...decisions.headers} : {};
