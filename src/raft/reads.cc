@@ -27,6 +27,9 @@ void Core::start_read(std::uint64_t ticket) {
   }
   // Rounds are numbered here, so that a late answer to an earlier one never confirms this.
   reads_.push_back({.round = ++read_round_, .ticket = ticket, .index = log_.committed()});
+  if (now_ - heartbeat_since_ >= config_.heartbeat) {  // this is the heartbeat that is due
+    heartbeat_since_ = base::grid_before(now_, config_.heartbeat);
+  }
   broadcast_heartbeat();
 }
 

@@ -39,7 +39,10 @@ class ReadRounds {
   void begin(const Wanted& wanted, std::uint64_t ticket, bool is_far, base::Instant now) {
     open_max_ = is_far ? kOpenMax : 1;
     if (wanted.owners) {
-      next_for_owners_ = now.slow + kOwnersEvery;
+      // On the grid of the heartbeats, a round needs no message and no turn of its own. Between
+      // regions, rounds overlap instead.
+      next_for_owners_ =
+          (is_far ? now.slow : base::grid_before(now.slow, kOwnersEvery)) + kOwnersEvery;
     }
     next_for_sessions_ = now.slow + kSessionsEvery;
     open_.push_back({.ticket = ticket, .started = now});

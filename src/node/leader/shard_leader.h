@@ -109,6 +109,8 @@ class ShardLeader {
 
   // ---- turns ----
 
+  // Begins a read round if one is due. Call before a heartbeat, which it then replaces.
+  void begin_read(Instant now);
   // Answers what can be answered, and proposes what has gathered. Then call rotate().
   void run(Instant now);
   void rotate(Instant now) { take_step(rotation_.run(now), now); }
@@ -194,7 +196,6 @@ class ShardLeader {
   // Sends the replies whose spends are logged now.
   void send_released(Instant now);
   void run_slots(Instant now);
-  void begin_read(Instant now);
   void finish_read(Instant now);
   void take_step(Rotation::Step step, Instant now);
 

@@ -332,6 +332,9 @@ void Replica::settle(Instant now, Actions& out) {
   }
   const auto due = core_.next_deadline();
   if (due && now.slow >= *due) {
+    if (leader_ && !leader_->rotating() && !placement_.has_far_voter()) {
+      leader_->begin_read(now);
+    }
     core_.step(raft::Timeout{}, now.slow);
   }
   run_snapshots(now);
