@@ -11,6 +11,8 @@
 namespace brigade::node {
 namespace {
 
+// In between, a turn visits only the replicas that have input or a deadline.
+constexpr Duration kVisitAllEvery = base::milliseconds(10);
 // Messages of one settle that this node sends to itself and that cause further ones.
 constexpr int kPasses = 16;
 constexpr std::size_t kClocksAsked = 4;
@@ -620,7 +622,13 @@ void Node::share_memory(Instant now) {
 }
 
 void Node::run_replicas(Instant now, Actions& out) {
+  // Some work has no deadline, such as writing the state.
+  const bool visits_all = now.slow >= visited_all_at_ + kVisitAllEvery;
+  visited_all_at_ = visits_all ? now.slow : visited_all_at_;
   for (auto& [shard, replica] : replicas_) {
+    if (!visits_all && replica->rests(now)) {
+      continue;
+    }
     replica->follow_calendar(wall_clock_, now);
     replica->settle(now, out);
     adopt(replica->store().meta().seed);

@@ -258,6 +258,7 @@ class Node {
   ReplicaHost replica_host_;
   Lifecycle lifecycle_;
   WallClock wall_clock_;
+  TimePoint visited_all_at_{};
   LoadReport load_;
   OverloadDetector overload_;
   LagDetector lag_;

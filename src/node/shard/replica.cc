@@ -33,6 +33,7 @@ Replica::Replica(ReplicaConfig config, const Codec& codec, base::Prng rng,
 }
 
 void Replica::persisted(std::vector<raft::Persist> persists, Instant now) {
+  stir();
   if (halted_) {
     return;
   }
@@ -52,6 +53,7 @@ void Replica::persisted(std::vector<raft::Persist> persists, Instant now) {
 }
 
 void Replica::on(NodeId from, const ProposeRequest& submit, Instant now) {
+  stir();
   if (too_new({.node = from, .ticket = submit.ticket}, submit.command)) {
     return;
   }
@@ -64,6 +66,7 @@ void Replica::on(NodeId from, const ProposeRequest& submit, Instant now) {
 }
 
 void Replica::on(NodeId from, const DecisionRequest& request, Instant now) {
+  stir();
   if (leader_) {
     leader_->on(from, request, now);
     return;
@@ -146,6 +149,7 @@ void Replica::recall_handover() {
 }
 
 void Replica::begin_step_down(bool process_ends, Instant now) {
+  stir();
   if (!std::exchange(step_down_.wanted, true)) {
     step_down_.since = now.slow;
     if (leader_) {
@@ -156,6 +160,7 @@ void Replica::begin_step_down(bool process_ends, Instant now) {
 }
 
 void Replica::cancel_step_down(Instant now) {
+  stir();
   step_down_ = {};
   if (leader_) {
     leader_->rotation().plan_full_term(now);
@@ -163,6 +168,7 @@ void Replica::cancel_step_down(Instant now) {
 }
 
 void Replica::follow_calendar(const WallClock& clock, Instant now) {
+  stir();
   if (std::exchange(wall_clock_, clock).awaited) {
     start_leading(now);
   }
@@ -362,9 +368,14 @@ void Replica::settle(Instant now, Actions& out) {
   }
   std::move(work_.sends.begin(), work_.sends.end(), std::back_inserter(out.sends));
   work_.sends.clear();
+  stir();
+  rests_until_ = next_deadline(now);
 }
 
 base::TimePoint Replica::next_deadline(Instant now) const {
+  if (rests_until_ && !halted_) {
+    return *rests_until_;
+  }
   if (halted_) {
     return base::kNever;
   }

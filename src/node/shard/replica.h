@@ -49,13 +49,17 @@ class Replica {
   // A message for the shard's leader. Requires: serves().
   template <class Message>
   void on(NodeId from, const Message& message, Instant now) {
+    stir();
     leader_->on(from, message, now);
   }
   void on(NodeId from, const ProposeRequest& submit, Instant now);
   // May also wait for the outcome of an election. Requires: serves() or may_serve_soon().
   void on(NodeId from, const DecisionRequest& request, Instant now);
   // Null unless serves().
-  [[nodiscard]] ShardLeader* leading() { return leader_ ? &*leader_ : nullptr; }
+  [[nodiscard]] ShardLeader* leading() {
+    stir();
+    return leader_ ? &*leader_ : nullptr;
+  }
   // Requests decided as this shard's leader, for this node and for others.
   [[nodiscard]] std::uint64_t decided() const { return totals_.decided; }
   [[nodiscard]] const BanTotals& ban_totals() const { return totals_.bans; }
@@ -98,6 +102,8 @@ class Replica {
   // Timers, the allocator's turn, then everything that consensus wants done.
   void settle(Instant now, Actions& out);
   [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
+  // It has had no input since settle(), and no deadline has come.
+  [[nodiscard]] bool rests(Instant now) const { return rests_until_ && now.slow < *rests_until_; }
 
   // ---- state ----
   // Leads and has applied its term's first entry.
@@ -145,6 +151,8 @@ class Replica {
     Handover command;
   };
 
+  // Every input calls this.
+  void stir() { rests_until_.reset(); }
   void apply(const std::vector<raft::Entry>& entries, Instant now, Actions& out);
   void apply_one(const raft::Entry& entry, Instant now);
   // Hands the applied state to storage, with the commit index that it needs.
@@ -208,6 +216,7 @@ class Replica {
   VoterChanges placement_;
   ClusterVersion known_by_all_ = 0;  // members; zero: not known yet
   bool halted_ = false;
+  std::optional<base::TimePoint> rests_until_;  // the deadline, as settle() left it
   std::string problem_;
   bool tells_problem_ = false;  // with this turn
 

@@ -70,6 +70,7 @@ std::vector<RaftSend> Replica::removal_probes() const {
 }
 
 bool Replica::place(const PlacementOrder& order, Instant now) {
+  stir();
   placement_.note(order.candidates);
   // Else each step of the handover would wait for the slow disk. Storage keeps the order of writes.
   core_.apply_before_durable(leader_ && placement_.is_outrun());

@@ -21,6 +21,7 @@ constexpr std::uint64_t kSendingMost = std::uint64_t{64} << 20U;
 // ---- what arrives ----
 
 void Replica::received(const raft::Message& message, Instant now) {
+  stir();
   // Snapshots come in parts.
   if (!halted_ && !std::holds_alternative<raft::InstallSnapshot>(message.body)) {
     core_.step(message, now.slow);
@@ -28,6 +29,7 @@ void Replica::received(const raft::Message& message, Instant now) {
 }
 
 void Replica::on(const SnapshotPart& part, Instant now) {
+  stir();
   // No further one while the last is not stored: a disk that hangs would have them pile up.
   if (halted_ || part.to != core_.self() || part.term < core_.term() ||
       core_.log().has_incoming_snapshot()) {
@@ -53,6 +55,7 @@ void Replica::on(const SnapshotPart& part, Instant now) {
 }
 
 void Replica::on(const SnapshotHave& have, Instant now) {
+  stir();
   if (have.to == core_.self()) {
     snapshot_sender_.on(have, now.slow, work_.sends);
   }
