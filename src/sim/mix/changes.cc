@@ -360,6 +360,7 @@ Changes::Change Changes::change_shares(const Step& step) {
                            .rule = {.pin = amount, .no_borrow = fields.has("no_borrow")}}};
   }
   stage_.shares_by_hand = true;
+  stage_.conditions.transferred_at = stage_.conditions.now;
   return change;
 }
 

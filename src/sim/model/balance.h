@@ -31,9 +31,10 @@ struct Conditions {
   double now = 0;
   Range wall;  // what the nodes' wall clocks show
   double wall_jumped_at = -kEndless;
-  double calm_from = 0;           // until then, a fault or its effects may last
-  double troubled_since = 0;      // when the latest run of faults began
-  double holders_lost_until = 0;  // a holder of slots or advances may be dead or out of reach
+  double transferred_at = -kEndless;  // when an operator last moved tokens by hand
+  double calm_from = 0;               // until then, a fault or its effects may last
+  double troubled_since = 0;          // when the latest run of faults began
+  double holders_lost_until = 0;      // a holder of slots or advances may be dead or out of reach
   double handing_over_until = -kEndless;  // some leader has proposed its Handover
   bool crowded = false;                   // more keys have asked than the model follows
   bool memory_cap = false;

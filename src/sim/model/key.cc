@@ -193,7 +193,11 @@ void Key::look(Open& open, double others, double slots) {
     const bool few = limit && limit->has("max_keys") &&
                      (conditions_->crowded || limit->number("max_keys") < kFollowedKeys);
     note(Outlook::kLackRoom, (few || conditions_->memory_cap) && !placed);
-    note(Outlook::kChange, balance.awaits_counters());
+    // A key may be of a limit that had shares, and those wait for the lease of a transfer.
+    const bool awaits_transfer =
+        terms.quota && changed_at_ > conditions_->transferred_at &&
+        now < conditions_->transferred_at + kTransferLasts + change_spreads_;
+    note(Outlook::kChange, balance.awaits_counters() || awaits_transfer);
     note(Outlook::kHideLevel | Outlook::kLackTokens, is_hot() && terms.kind == Kind::kInMemory);
 
     note(Outlook::kCache, is_hot() && terms.kind != Kind::kStrict);
