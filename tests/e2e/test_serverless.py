@@ -75,6 +75,17 @@ def test_in_lambda_a_handler_cannot_complete_its_response(folder: pathlib.Path, 
 
 
 @pytest.mark.parametrize("folder", SERVLETS, indirect=True)
+def test_nor_can_a_redirect_or_an_error(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
+    with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as shop:
+        for then, status in (("redirect", 302), ("error", 404), ("throw", 500)):
+            before = settled(shop[1])
+            with slowly(shop[1].settles):
+                reply = exchange(shop, "GET", f"/page?size=4&then={then}", {"X-Api-Key": next(KEYS)})[1]
+            assert reply.status == status and settled(shop[1]) >= before + 2, then
+            assert status != 302 or reply.getheader("Location", "").endswith("/health")
+
+
+@pytest.mark.parametrize("folder", SERVLETS, indirect=True)
 def test_nor_can_an_asynchronous_timeout(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
     with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as shop:
         for path, status, used in (("/async/forgotten", 500, 100), ("/async/rescued", 200, 30)):

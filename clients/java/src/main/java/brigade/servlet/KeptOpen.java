@@ -118,31 +118,28 @@ final class KeptOpen extends HttpServletResponseWrapper {
     }
 
     @Override
-    public void sendRedirect(String location) throws IOException {
-        forgetCount();
-        super.sendRedirect(location);
+    public void sendRedirect(String location) {
+        sendRedirect(location, SC_FOUND, true);
     }
 
     @Override
-    public void sendRedirect(String location, int status) throws IOException {
-        forgetCount();
-        super.sendRedirect(location, status);
+    public void sendRedirect(String location, int status) {
+        sendRedirect(location, status, true);
     }
 
     @Override
-    public void sendRedirect(String location, boolean clears) throws IOException {
+    public void sendRedirect(String location, boolean clears) {
+        sendRedirect(location, SC_FOUND, clears);
+    }
+
+    /** Jetty's own would complete the response. */
+    @Override
+    public void sendRedirect(String location, int status, boolean clears) {
         if (clears) {
-            forgetCount();
+            resetBuffer();
         }
-        super.sendRedirect(location, clears);
-    }
-
-    @Override
-    public void sendRedirect(String location, int status, boolean clears) throws IOException {
-        if (clears) {
-            forgetCount();
-        }
-        super.sendRedirect(location, status, clears);
+        setStatus(status);
+        setHeader("Location", location);
     }
 
     @Override
