@@ -198,7 +198,11 @@ void ServerCeilings::count_refusal(ServedLimit& served, const AcquireRequest& re
 }
 
 void ServerCeilings::await(Ticket ticket, Requests requests, std::span<const Passed> passed) {
-  const auto waits = [](const AcquireRequest& one) { return one.wait > Duration::zero(); };
+  const auto waits = [&](const AcquireRequest& one) {
+    const ServedLimit* const served =
+        one.wait > Duration::zero() ? parts_.limits.find(one.limit) : nullptr;
+    return served != nullptr && served->config.spec.queue.max_wait > Duration::zero();
+  };
   for (const Passed& part : passed) {
     const std::string_view limit = requests[part.index].limit;
     pending_[ticket].parts.emplace_back(limit, part);
@@ -260,7 +264,8 @@ void ServerCeilings::conclude(std::string_view limit, const Passed& part, Decisi
     return;
   }
   rule.withdraw(paced);
-  if (sent_away && decision.why() == Reason::kEmpty) {
+  // Waiters states the reason of a refusal that stands.
+  if (sent_away && decision.why() == Reason::kEmpty && decision.reason == Reason::kNone) {
     ++served->ceiling->refused;
     const Decision refusal = busy(served->config.spec, kWaiterRetry);
     std::vector<Decision> each(decision.each.size());

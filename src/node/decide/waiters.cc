@@ -258,6 +258,11 @@ bool Waiters::conclude(Waiter& waiter, Decision& decision, Instant now) {
       return false;
     }
   }
+  // Its owner may have counted a refusal that no wait could help towards a ban, so it stands.
+  if (waiter.is_sent_away && decision.why() == Reason::kEmpty &&
+      decision.retry_after > waiter.parts.at(decision.refused_by).until - now.slow) {
+    decision.reason = Reason::kEmpty;
+  }
   end(waiter, decision, now);
   return true;
 }

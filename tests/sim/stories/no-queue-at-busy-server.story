@@ -1,0 +1,7 @@
+# A request would wait, but its limit has no queue. So a ceiling has no wait to end.
+0 cluster regions=3
+0 apply limit=c ban=4 ceilings=1 per=key terms=30/d,30
+1017 ask key=ann limit=c every=400 node=2 times=13
+2517 server memory node=2
+2874 ask key=bob limit=b cost=22 node=2 with=c
+3451 ask key=ann limit=c cost=25 node=2 times=8 wait=2500
