@@ -25,6 +25,14 @@ constexpr double kInUse = 6;
 constexpr double kAskedAgain = 0.199;
 constexpr std::int64_t kFollowedKeys = 8;  // of one limit
 
+// A key may be of a limit that had shares, and those wait for the lease of a transfer.
+bool awaits_counters(const Balance& balance, const Conditions& conditions, double changed_at,
+                     double change_spreads) {
+  return balance.awaits_counters() ||
+         (balance.terms().quota && changed_at > conditions.transferred_at &&
+          conditions.now < conditions.transferred_at + kTransferLasts + change_spreads);
+}
+
 }  // namespace
 
 Key::Key(const Conditions& conditions, const std::string& name)
@@ -193,11 +201,7 @@ void Key::look(Open& open, double others, double slots) {
     const bool few = limit && limit->has("max_keys") &&
                      (conditions_->crowded || limit->number("max_keys") < kFollowedKeys);
     note(Outlook::kLackRoom, (few || conditions_->memory_cap) && !placed);
-    // A key may be of a limit that had shares, and those wait for the lease of a transfer.
-    const bool awaits_transfer =
-        terms.quota && changed_at_ > conditions_->transferred_at &&
-        now < conditions_->transferred_at + kTransferLasts + change_spreads_;
-    note(Outlook::kChange, balance.awaits_counters() || awaits_transfer);
+    note(Outlook::kChange, awaits_counters(balance, *conditions_, changed_at_, change_spreads_));
     note(Outlook::kHideLevel | Outlook::kLackTokens, is_hot() && terms.kind == Kind::kInMemory);
 
     note(Outlook::kCache, is_hot() && terms.kind != Kind::kStrict);
