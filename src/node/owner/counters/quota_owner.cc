@@ -320,23 +320,23 @@ bool QuotaOwner::report(const Ask& ask, const bucket::Counter& logged, bucket::C
   UseReport dated = *take.report;
   dated.window = window_before(table, take.key, dated.age, now);
   const QuotaKey key = quota_key(table, policy, take.key, next);
-  using By = CallEnd::By;
   std::optional<WaitedCall> call = waited_call(table, take.key, take.call);
   const bool is_unserved = dated.used == Tokens{};
-  if (call && (call->end == By::kReport || (call->end == By::kNode && is_unserved) ||
-               correct(*call, key, reservations_, dated.used, By::kReport))) {
+  if (call &&
+      (call->end == CallEnd::By::kReport || (call->end == CallEnd::By::kNode && is_unserved) ||
+       correct(*call, key, reservations_, dated.used, CallEnd::By::kReport))) {
     COVERED("a report corrects a waiting call");
-    call->end = By::kReport;
+    call->end = CallEnd::By::kReport;
     reply.call = take.call.number;
   } else if (dated.uncharged) {
     key.count_reported(reservations_, take.cost, dated, take.only_counts);
-  } else if (!call || call->end != By::kDoubt) {
+  } else if (!call || call->end != CallEnd::By::kDoubt) {
     key.doubt_reported(reservations_, take.cost, dated);
     if (!call && is_unserved && store_.meta().version >= kQueuesVersion) {
       // A try that is still on its way must take nothing.
       call = {.id = waited_id(take.key, take.call),
               .number = take.call.number,
-              .end = By::kDoubt,
+              .end = CallEnd::By::kDoubt,
               .counted = store_.meta().stamp};
     }
   }
