@@ -464,7 +464,7 @@ std::optional<Settled> QuotaOwner::settle(const Reservation& open, const Settlem
     call.reset();  // its request did not wait
   } else if (call && (call->number != made.call.number || call->end != CallEnd::By::kLapse)) {
     // Its report or another try has taken the call over.
-    const Settled told{.excess = Excess::kTaken};
+    Settled told{.excess = Excess::kTaken};
     reservations_.end(made.id, actual, told, request.settler);
     return told;
   }
@@ -474,9 +474,9 @@ std::optional<Settled> QuotaOwner::settle(const Reservation& open, const Settlem
   }
   const bool by_totals =
       made.call.number != 0 || (request.melted && store_.meta().version >= kCallsVersion);
-  const Settled told = by_totals ? quota_key(table, policy, key, next)
-                                       .settle(reservations_, made.id, actual, request.settler)
-                                 : reservations_.settle(made.id, actual, limit, next);
+  Settled told = by_totals ? quota_key(table, policy, key, next)
+                                 .settle(reservations_, made.id, actual, request.settler)
+                           : reservations_.settle(made.id, actual, limit, next);
   if (request.melted && !by_totals) {
     next.notice_use(limit);
   }
