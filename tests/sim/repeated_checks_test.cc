@@ -63,6 +63,7 @@ class Proxies {
     pass(20);
     REQUIRE(served_ > 0);
     std::vector<std::int64_t> surplus;
+    surplus.reserve(quotas_);
     for (std::size_t i = 0; i < quotas_; ++i) {
       surplus.push_back(billed(kQuotas.at(i)) / kCost - served_);
     }
