@@ -26,6 +26,7 @@ struct BackupPage {
   usage @12 :List(Usage.SavedUsage);
   counters @13 :List(Counters.SavedCounters);
   notices @14 :List(Counters.Notice);
+  oneOwner @15 :Bool;
 }
 
 # ---- between nodes ----
@@ -66,6 +67,7 @@ struct BackupReply {
   more @7 :Bool;
   next @8 :BackupPosition;
   protectedLimit @9 :Text;
+  oneOwner @10 :Bool;  # of the seed
 
   struct Granted {
     limit @0 :Text;

@@ -386,6 +386,7 @@ struct Restore {
   usage @8 :List(Usage.SavedUsage);
   counters @9 :List(Counters.SavedCounters);
   notices @10 :List(Counters.Notice);
+  oneOwner @11 :Bool;
 
   enum Step {
     clear @0;

@@ -182,6 +182,7 @@ struct RenewReply {
   seed @17 :Records.KeySeed;  # null: the cluster was never restored
   noBorrow @18 :List(Text);
   levels @19 :List(ClusterLevel);
+  oneOwner @20 :Bool;  # of the seed
 
   struct ClusterLevel {
     limit @0 :Text;

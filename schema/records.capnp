@@ -89,6 +89,7 @@ struct MetaRecord {
   restore @5 :RestoreState;  # null: there was none
   seed @6 :KeySeed;
   callsForgotten @7 :Int64;
+  oneOwner @8 :Bool;  # of the seed, which must keep its size
 }
 
 struct RestoreState {

@@ -411,8 +411,10 @@ std::optional<api::KeyRoute> Gateway::route(std::string_view limit) const {
   }
   const node::NodeConfig& config = node_->config();
   const node::KeySpace keys(limit, config.key_seed);
-  api::KeyRoute route{.node = config.id, .seed = keys.seed(), .placement = keys.placement()};
   const bucket::LimitSpec* const spec = declared_limit(std::string(limit));
+  api::KeyRoute route{.node = config.id,
+                      .seed = keys.seed(),
+                      .placement = keys.placement(spec == nullptr || spec->per_key)};
   // A ceiling must judge its own server's requests, so those go to the client's own node.
   const bool has_owner = spec != nullptr
                              ? !bucket::has_shares(bucket::kind_of(*spec)) && !spec->has_ceilings()

@@ -105,7 +105,7 @@ class Gateway final : public api::DecisionService {
     return node_ != nullptr && !node_->ready(clock_.now());
   }
   [[nodiscard]] std::uint64_t last_restore() const override {
-    return node_ != nullptr ? node_->config().seed_generation : 0;
+    return node_ != nullptr ? node_->config().key_seed.generation : 0;
   }
   [[nodiscard]] bool all_lift_veils() const override;
   void note_replaced(const std::string& limit) override { replaced_at_[limit] = last_.slow; }

@@ -301,8 +301,11 @@ void Runtime::stop(int exit_code) {
 
 // ---- inbox ----
 
-void Runtime::received(const gossip::BootstrapMessage& message) {
+void Runtime::received(const gossip::BootstrapMessage& message, node::ClusterVersion known) {
   if (bootstrap_) {
+    if (known < node::kOneOwnerVersion) {  // it may become a founder
+      bootstrap_->use_settings(encode(wished_settings(known)));
+    }
     bootstrap_->received(message);
   }
 }

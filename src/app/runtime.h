@@ -62,7 +62,7 @@ class Runtime final : public PeerInbox {
   base::Status read_certificate();
   base::Status identify(storage::Disk& disk, storage::StoredState& contents);
   base::Status open_peers();
-  [[nodiscard]] ClusterSettings wished_settings() const;
+  [[nodiscard]] ClusterSettings wished_settings(node::ClusterVersion version) const;
   void compare_settings(const ClusterSettings& founded) const;
   void find_seeds();
   void begin_bootstrap();
@@ -88,7 +88,7 @@ class Runtime final : public PeerInbox {
   // ---- PeerInbox ----
   void received(base::NodeId from, const node::PeerMessage& message) override;
   void received(base::ShardId shard, const raft::Message& message) override;
-  void received(const gossip::BootstrapMessage& message) override;
+  void received(const gossip::BootstrapMessage& message, node::ClusterVersion known) override;
   void received(const std::string& from, gossip::Datagram datagram) override;
   void reached(base::NodeId peer) override;
   void requested(gossip::StreamMessage message, net::Answer answer) override;

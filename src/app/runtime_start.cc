@@ -307,10 +307,11 @@ void Runtime::find_seeds() {
       });
 }
 
-ClusterSettings Runtime::wished_settings() const {
+ClusterSettings Runtime::wished_settings(node::ClusterVersion version) const {
   ClusterSettings settings;
   settings.shards = options_.shards.value_or(settings.shards);
   settings.replicas = options_.replicas.value_or(settings.replicas);
+  settings.one_owner = version >= node::kOneOwnerVersion;
   return settings;
 }
 
@@ -337,7 +338,7 @@ void Runtime::begin_bootstrap() {
       .seeds = seeds_,
       .expect = options_.seed_dns.empty() ? options_.expect.value_or(0) : 0,
       .seeds_min = options_.seed_dns.empty() ? 0 : options_.expect.value_or(0),
-      .settings = encode(wished_settings())};
+      .settings = encode(wished_settings(known_version()))};
   bootstrap_ = std::make_unique<BootstrapDriver>(
       BootstrapDriver::Dependencies{
           .peers = *peers_,
@@ -401,23 +402,24 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
   compare_settings(*settings);
   seed_finder_->slow_down();
   const base::Instant now = clock_.now();
-  node::NodeConfig config{.id = facts_.id,
-                          .boot = boot_,
-                          .name = options_.name,
-                          .addresses = {.peer = advertised_,
-                                        .redis = client_listeners_.redis_address(),
-                                        .http = client_listeners_.http_address(),
-                                        .envoy = client_listeners_.envoy_address()},
-                          .home = {.region = options_.region, .zone = options_.zone},
-                          .shards = settings->shards,
-                          .replicas = settings->replicas,
-                          .replace_after = options_.replace_after,
-                          .newcomers_replace = !options_.has_replace_after,
-                          .version = known_version(),
-                          .bms_term = options_.bms_term,
-                          .start = facts_.starts,
-                          .key_seed = initial_cluster.cluster.low,
-                          .memory_max = options_.memory_max};
+  node::NodeConfig config{
+      .id = facts_.id,
+      .boot = boot_,
+      .name = options_.name,
+      .addresses = {.peer = advertised_,
+                    .redis = client_listeners_.redis_address(),
+                    .http = client_listeners_.http_address(),
+                    .envoy = client_listeners_.envoy_address()},
+      .home = {.region = options_.region, .zone = options_.zone},
+      .shards = settings->shards,
+      .replicas = settings->replicas,
+      .replace_after = options_.replace_after,
+      .newcomers_replace = !options_.has_replace_after,
+      .version = known_version(),
+      .bms_term = options_.bms_term,
+      .start = facts_.starts,
+      .key_seed = {.value = initial_cluster.cluster.low, .one_owner = settings->one_owner},
+      .memory_max = options_.memory_max};
   config.former_members = former_members(initial_cluster, facts_.names);
   config.regional_throttle = options_.regional_throttle;
   config.breaker = breaker_settings(options_);

@@ -555,9 +555,8 @@ void Node::received(NodeId from, const PeerMessage& message, Instant now) {
 }
 
 void Node::adopt(const KeySeed& seed) {
-  if (seed.generation > config_.seed_generation) {
-    config_.seed_generation = seed.generation;
-    config_.key_seed = seed.value;
+  if (seed.generation > config_.key_seed.generation) {
+    config_.key_seed = seed;
     limits_.follow_seed();
     decisions_.follow_seed();
     key_borrower_.doubt_all();

@@ -10,6 +10,7 @@ namespace brigade::wire {
 void fields(auto io, Is<node::BackupPage> auto& page) {
   FIELD(Version, page.version);
   FIELD(Seed, page.seed);
+  FIELD(OneOwner, page.one_owner);
   FIELD(Shards, page.shards);
   FIELD(Shard, page.shard);
   FIELD(TakenMs, page.taken_ms);
@@ -46,6 +47,7 @@ void fields(auto io, Is<node::BackupReply> auto& reply) {
   FIELD(Ticket, reply.ticket);
   STRUCT(Restore, reply.restore);
   STRUCT(Seed, reply.seed);
+  FIELD(OneOwner, reply.seed.one_owner);
   FIELD(HasLimits, reply.has_limits);
   FIELD(HasThrottles, reply.has_throttles);
   STRUCT(Page, reply.page);

@@ -20,6 +20,7 @@ void fields(auto io, Is<node::MetaRecord> auto& record) {
   if (io.kReads || !is_default(record.restore) || !is_default(record.seed)) {
     STRUCT(Restore, record.restore);
     STRUCT(Seed, record.seed);
+    FIELD(OneOwner, record.seed.one_owner);
   }
 }
 

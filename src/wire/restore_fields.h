@@ -63,6 +63,7 @@ void fields(auto io, Is<node::Restore> auto& step) {
   CHOICE(Step, step.step, node::Restore::Step::kFinish, "step of a restore");
   FIELD(Number, step.number);
   FIELD(Seed, step.seed);
+  FIELD(OneOwner, step.one_owner);
   FIELD(Age, step.age, span);
   LIST(Buckets, step.buckets);
   LIST(Ids, step.ids);

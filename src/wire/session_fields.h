@@ -81,6 +81,7 @@ void fields(auto io, Is<node::RenewReply> auto& message) {
   LIST_IF_ANY(NoLend, message.no_lend);
   LIST_IF_ANY(Closed, message.closed);
   STRUCT_IF_ANY(Seed, message.seed);
+  FIELD(OneOwner, message.seed.one_owner);
   LIST_IF_ANY(NoBorrow, message.no_borrow);
   LIST_IF_ANY(Levels, message.levels);
 }

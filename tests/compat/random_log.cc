@@ -120,7 +120,7 @@ node::KeyHash RandomLog::some_request() {
 
 RandomLog::Key RandomLog::key_of(const LimitSpec& limit) {
   const std::string text = limit.per_key ? some_key(rng_) : "";
-  const node::KeyHash hash = node::KeySpace(limit.name, kKeySeed).hash(text);
+  const node::KeyHash hash = node::KeySpace(limit.name, {.value = kKeySeed}).hash(text);
   return {.id = {.limit = limit.name, .key = hash},
           .text = text,
           .policy = store_.policy_of(limit.name, hash, text)->spec};

@@ -37,7 +37,8 @@ struct Member final : app::PeerInbox {
     ++(std::holds_alternative<raft::Append>(message.body) ? appends : others);
   }
   void received(base::NodeId /*from*/, const node::PeerMessage& /*message*/) override {}
-  void received(const gossip::BootstrapMessage& /*message*/) override {}
+  void received(const gossip::BootstrapMessage& /*message*/,
+                node::ClusterVersion /*known*/) override {}
   void received(const std::string& /*from*/, gossip::Datagram /*datagram*/) override {}
   void reached(base::NodeId /*peer*/) override {}
   void requested(gossip::StreamMessage /*message*/, net::Answer /*answer*/) override {}

@@ -149,7 +149,7 @@ class Alone {
             .shards = shards,
             .version = version,
             .rules = {.bug = bug},
-            .key_seed = key_seed,
+            .key_seed = {.value = key_seed},
             .memory_max = memory_max};
   }
   void write_due() {

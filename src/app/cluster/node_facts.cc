@@ -27,6 +27,7 @@ constexpr const char* kAddresses = "members.addresses";  // one a line
 constexpr const char* kExpected = "members.expected";
 constexpr const char* kHeldSlots = "slots.held";
 constexpr const char* kLimitsFile = "limits.file";
+constexpr std::uint64_t kOneOwnerBit = std::uint64_t{1} << 63U;  // of the settings
 
 std::string pack(std::uint64_t value) {
   std::string bytes;
@@ -87,7 +88,8 @@ std::optional<node::SlotsReport> decode_held_slots(const base::Bytes& bytes) {
 }  // namespace
 
 base::Bytes encode(const ClusterSettings& settings) {
-  return bytes_of(pack(std::uint64_t{settings.replicas} << 32U | settings.shards));
+  return bytes_of(pack((settings.one_owner ? kOneOwnerBit : 0) |
+                       std::uint64_t{settings.replicas} << 32U | settings.shards));
 }
 
 base::Result<ClusterSettings> decode_settings(std::string_view bytes) {
@@ -95,7 +97,8 @@ base::Result<ClusterSettings> decode_settings(std::string_view bytes) {
   if (bytes.size() == sizeof(std::uint64_t)) {
     const auto packed = base::load_le<std::uint64_t>(bytes);
     settings.shards = static_cast<std::uint32_t>(packed);
-    settings.replicas = static_cast<std::uint32_t>(packed >> 32U);
+    settings.replicas = static_cast<std::uint32_t>((packed & ~kOneOwnerBit) >> 32U);
+    settings.one_owner = (packed & kOneOwnerBit) != 0;
     if (settings.shards >= 1 && settings.shards <= 1024 && settings.replicas >= 1 &&
         settings.replicas <= 9) {
       return settings;

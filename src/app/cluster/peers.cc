@@ -222,13 +222,13 @@ void Peers::asked(const net::Handshake& from, std::string_view question, net::An
     if (message && message->from.id == from.node && gossip::well_formed(*message)) {
       // One word of a seed can end a start: it must be the seed's.
       mesh_.check(from, message->from.address, stretched(kCheckPatience),
-                  [this, message = *message,
+                  [this, message = *message, known = from.newest,
                    answer = std::move(answer)](const std::optional<net::Refused>& refused) {
                     answer({});
                     if (refused) {
                       log_debug({"founding: ", refused->reason});
                     } else {
-                      inbox_.received(message);
+                      inbox_.received(message, known);
                     }
                   });
       return;

@@ -35,7 +35,8 @@ class PeerInbox {
   virtual ~PeerInbox() = default;
   virtual void received(base::NodeId from, const node::PeerMessage& message) = 0;
   virtual void received(base::ShardId shard, const raft::Message& message) = 0;
-  virtual void received(const gossip::BootstrapMessage& message) = 0;
+  // `known` is the newest cluster version that its sender knows.
+  virtual void received(const gossip::BootstrapMessage& message, node::ClusterVersion known) = 0;
   virtual void received(const std::string& from, gossip::Datagram datagram) = 0;
   virtual void reached(base::NodeId peer) = 0;  // what is sent to it arrives from now on
   // `answer` takes an encoded StreamMessage (Peers::text) once, now or never.

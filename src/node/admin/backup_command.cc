@@ -157,14 +157,15 @@ class ReadBackupCommand final : public AdminCommand {
   }
 
   AdminReply first_page(Instant now) {
-    const NodeConfig& config = context_.node.config;
-    KeySeed seed{.generation = config.seed_generation, .value = config.key_seed};
+    KeySeed seed = context_.node.config.key_seed;
     BackupPage page;
     for (const auto& [shard, summary] : pages_.replies()) {
       seed = summary.seed.generation > seed.generation ? summary.seed : seed;
       page.version = std::max(page.version, summary.page.version);
     }
     page.seed = seed.value;
+    page.one_owner = seed.one_owner;
+    page.version = std::max(page.version, seed.one_owner ? kOneOwnerVersion : kOldestVersion);
     const BackupCursor first{
         .restore = seed.generation, .shard = ShardId(0), .position = {.part = BackupPart::kLimits}};
     return encoded(std::move(page), cursor_text(first), now);

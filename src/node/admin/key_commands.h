@@ -19,7 +19,7 @@ class KeyLimits;
 // Where keys live, in this cluster.
 class KeyCommands {
  public:
-  KeyCommands(std::uint64_t key_seed, std::uint32_t shards) : seed_(key_seed), shards_(shards) {}
+  KeyCommands(const KeySeed& key_seed, std::uint32_t shards) : seed_(key_seed), shards_(shards) {}
 
   // A limit's keys as a file declares them become changes, in a command for this shard only those
   // of its own keys.
@@ -42,7 +42,7 @@ class KeyCommands {
  private:
   [[nodiscard]] ForShard one(KeyChange change, const std::string& limit) const;
 
-  std::uint64_t seed_;
+  KeySeed seed_;
   std::uint32_t shards_;
 };
 

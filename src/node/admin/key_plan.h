@@ -35,7 +35,7 @@ struct KeyDifferences {
 class KeyPlan {
  public:
   // Both must outlive this. Requires: the keys of `after` are sorted.
-  KeyPlan(const bucket::LimitSpec& after, const KnownKeys& known, std::uint64_t key_seed,
+  KeyPlan(const bucket::LimitSpec& after, const KnownKeys& known, const KeySeed& key_seed,
           std::uint32_t shards)
       : after_(after), known_(known), space_(after.name, key_seed), shards_(shards) {}
 

@@ -119,7 +119,7 @@ class ClearCommand final : public RestoreCommand {
   }
 
   std::uint64_t next_number() {
-    std::uint64_t latest = context_.node.config.seed_generation;
+    std::uint64_t latest = context_.node.config.key_seed.generation;
     for (const auto& [shard, summary] : summaries_.replies()) {
       latest = std::max(latest, summary.restore.number);
     }
@@ -224,6 +224,7 @@ class FinishCommand final : public RestoreCommand {
     propose_everywhere({.step = Restore::Step::kFinish,
                         .number = request().number,
                         .seed = page.seed,
+                        .one_owner = page.one_owner,
                         .age = age_of(page, request().wall_ms, context_.node.config.rules.drift)},
                        now);
   }

@@ -31,10 +31,8 @@ struct NodeConfig {
   base::Duration bms_term = base::seconds(60);
   std::uint64_t start = 0;  // how often this node was started, this process included
   Rules rules;
-  // The seed of the key hashes, the same at all nodes of a cluster. Only a restore changes it.
-  std::uint64_t key_seed = 0;
-  std::size_t memory_max = 0;         // bytes; 0: no limit
-  std::uint64_t seed_generation = 0;  // of key_seed; see KeySeed
+  KeySeed key_seed = {};
+  std::size_t memory_max = 0;  // bytes; 0: no limit
   // The members that earlier processes knew, by name. Gossip never hears of one that stays away.
   std::map<std::string, NodeId> former_members = {};
   // Node::held_slots() of the last process, if it stopped cleanly. Requires: no other process has

@@ -37,7 +37,7 @@ class RegionMap {
   }
   // Members name several regions, and all of them know advances.
   [[nodiscard]] bool is_active() const { return table().active; }
-  [[nodiscard]] std::uint64_t seed() const { return members_.self().key_seed; }
+  [[nodiscard]] std::uint64_t seed() const { return members_.self().key_seed.value; }
   [[nodiscard]] const Deputies& deputies() const { return table().deputies; }
   [[nodiscard]] NodeId deputy_of(std::string_view key) const {
     return deputies().at(base::hash_key(key, seed()).high % kGroups);

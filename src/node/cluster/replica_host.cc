@@ -79,14 +79,13 @@ void ReplicaHost::add(const ReplicaConfig& config, const ReplicaState& state, In
 }
 
 void ReplicaHost::recover(ShardId shard, const Known& known, int withhold, Instant now) {
-  LastCopy copy{
-      .store = TokenStore(shard, node_.config.shards),
-      .end = {},
-      .there = {},
-      .bug = node_.config.rules.bug,
-      .seed = {.generation = node_.config.seed_generation, .value = node_.config.key_seed},
-      .withhold = withhold,
-      .wall_ms = known.wall_ms};
+  LastCopy copy{.store = TokenStore(shard, node_.config.shards),
+                .end = {},
+                .there = {},
+                .bug = node_.config.rules.bug,
+                .seed = node_.config.key_seed,
+                .withhold = withhold,
+                .wall_ms = known.wall_ms};
   if (const auto slot = slots_.find(shard); slot != slots_.end()) {
     copy.there = slot->second.id;
   }

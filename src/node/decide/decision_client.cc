@@ -227,7 +227,7 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
                           .key = std::string(request.key),
                           .terms = DecisionTerms::of(spec, request, never)};
   pending.request.shard = keys.home(key, node_.config.shards);
-  pending.request.seed_generation = node_.config.seed_generation;
+  pending.request.seed_generation = node_.config.key_seed.generation;
   pending.request.ban = ban != nullptr ? *ban : BanAsk();
   if (spec.needs_key_text() || ban != nullptr) {
     pending.request.key_text = request.key.substr(0, bucket::kKeyMax);

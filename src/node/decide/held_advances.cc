@@ -53,7 +53,7 @@ bool HeldAdvances::ask(const Question& question, Instant now) {
                    .priority = std::string(request.priority),
                    .implicit = implicit != nullptr ? implicit->spec : nullptr,
                    .reserve = true,
-                   .seed_generation = node_.config.seed_generation};
+                   .seed_generation = node_.config.key_seed.generation};
     key.request.key_text = request.key.substr(0, spec.needs_key_text() ? bucket::kKeyMax : 0);
     key.is_quota = spec.has_windows();
     key.terms = {.rate = spec.rate, .size = spec.burst};

@@ -25,7 +25,7 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
   }
   const bool reserve = request.reserve && !request.peek;
   const auto of_call =
-      name_local_call(spec, request, seed_of_names(node_.config.key_seed, key), node_.rng);
+      name_local_call(spec, request, seed_of_names(node_.config.key_seed.value, key), node_.rng);
   auto [id, call, repeatable] = of_call.value_or(LocalNames());
   if (reserve && !of_call) {
     id = {node_.rng.next(), node_.rng.next()};
@@ -129,7 +129,7 @@ void LocalDecisions::run_keys(Instant now) {
   std::vector<Send> returns;
   keys_.turn(now, requests, returns);
   for (KeyBorrower::Request& one : requests) {
-    one.request.seed_generation = node_.config.seed_generation;
+    one.request.seed_generation = node_.config.key_seed.generation;
     node_.outbox.send_to_leader(one.shard, std::move(one.request));
   }
   for (Send& one : returns) {

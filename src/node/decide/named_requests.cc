@@ -12,7 +12,7 @@ void DecisionClient::name(PendingDecision& pending, const Question& question) {
   const AcquireRequest& request = question.request;
   DecisionRequest& ask = pending.request;
   const KeyHash& key = ask.ledger.key;
-  const std::uint64_t seed = seed_of_names(node_.config.key_seed, key);
+  const std::uint64_t seed = seed_of_names(node_.config.key_seed.value, key);
   const bool is_strict = pending.terms.source == Source::kStrict;
   pending.clients_id = !request.id.empty();
   if (pending.clients_id) {

@@ -8,7 +8,7 @@
 namespace brigade::node {
 namespace {
 
-[[gnu::noinline]] ThrottleLimit make(const ThrottleRequest& request, std::uint64_t key_seed) {
+[[gnu::noinline]] ThrottleLimit make(const ThrottleRequest& request, const KeySeed& key_seed) {
   bucket::LimitSpec spec;
   spec.name = std::string(bucket::kImplicitNames) + std::to_string(request.max_burst) + "/" +
               std::to_string(request.count) + "/" + std::to_string(request.period_s);

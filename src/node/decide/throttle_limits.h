@@ -27,7 +27,7 @@ class ThrottleLimits {
   static constexpr std::size_t kRemembered = 4096;
 
   // `key_seed`: the cluster's.
-  explicit ThrottleLimits(std::uint64_t key_seed) : key_seed_(key_seed) {}
+  explicit ThrottleLimits(const KeySeed& key_seed) : key_seed_(key_seed) {}
 
   // The same arguments give the same name. Valid until the next call.
   const ThrottleLimit& of(const ThrottleRequest& request);
@@ -44,7 +44,7 @@ class ThrottleLimits {
     std::size_t operator()(const Terms& terms) const;
   };
 
-  std::uint64_t key_seed_;
+  KeySeed key_seed_;
   base::CachedMap<std::unordered_map<Terms, ThrottleLimit, Hash>> known_;
 };
 

@@ -19,7 +19,7 @@ constexpr Tokens kMostTokens = Tokens::micro(Tokens::kMaxMicro);
 
 bool has_stale_hash(const KeyChange& change, const KeySeed& seed) {
   return seed.generation != 0 && !change.key.empty() &&
-         KeySpace(change.id.limit, seed.value).hash(change.key) != change.id.key;
+         KeySpace(change.id.limit, seed).hash(change.key) != change.id.key;
 }
 
 bool clears(const Restore& step, const RestoreState& state) {
@@ -245,7 +245,7 @@ Applied apply_restore(std::uint64_t index, const Restore& step, const RestoredPa
   }
   meta.restore.phase = RestorePhase::kFinished;
   QuotaRecords(shard.buckets, shard.counters).finish_restore();
-  meta.seed = {.generation = step.number, .value = step.seed};
+  meta.seed = {.generation = step.number, .value = step.seed, .one_owner = step.one_owner};
   meta.config_version = Version(index);  // a node that serves this version has the seed
   return Applied::kDone;
 }

@@ -33,6 +33,7 @@ struct BackupPosition {
 struct BackupPage {
   ClusterVersion version = kBackupVersion;  // that a program must know to read it
   std::uint64_t seed = 0;
+  bool one_owner = false;  // as in KeySeed
   std::uint32_t shards = 1;
   ShardId shard;
   std::int64_t taken_ms = 0;  // wall clock

@@ -10,6 +10,14 @@
 
 namespace brigade::node {
 
+// How a cluster hashes keys. Only a restore changes it; nodes use the highest generation they know.
+struct KeySeed {
+  std::uint64_t generation = 0;  // the restore's number; 0: the cluster has its original seed
+  std::uint64_t value = 0;
+  bool one_owner = false;  // a key is in the same shard in all limits (protocol 6.30)
+  friend bool operator==(const KeySeed&, const KeySeed&) = default;
+};
+
 struct ShardMap {
   // Part of the stored format, so never change it.
   [[nodiscard]] static std::uint64_t placement(std::string_view limit) {
@@ -35,17 +43,22 @@ struct ShardMap {
 class KeySpace {
  public:
   KeySpace() = default;
-  // `seed`: the cluster's (NodeConfig::key_seed).
-  explicit KeySpace(std::string_view limit, std::uint64_t seed = 0)
+  explicit KeySpace(std::string_view limit, const KeySeed& seed = {})
       : limit_(base::HashedName(limit).hash),
-        seed_(kSeed ^ limit_ ^ seed),
-        placement_(ShardMap::placement(limit)) {}
+        seed_(kSeed ^ (seed.one_owner ? 0 : limit_) ^ seed.value),
+        placement_(ShardMap::placement(limit)),
+        mask_(seed.one_owner ? KeyHash{.high = placement_ ^ kOnePlacement, .low = limit_}
+                             : KeyHash{}) {}
 
   // Its limit's name. Requires: `limit` is the one that this was made for.
   [[nodiscard]] base::HashedName named(std::string_view limit) const { return {limit, limit_}; }
 
   [[nodiscard]] KeyHash hash(std::string_view key) const {
-    return key.empty() ? whole({{}, limit_}) : base::hash_key(key, seed_);
+    if (key.empty()) {
+      return whole({{}, limit_});
+    }
+    const KeyHash hash = base::hash_key(key, seed_);
+    return {.high = hash.high ^ mask_.high, .low = hash.low ^ mask_.low};
   }
   // The key of a limit's only bucket.
   [[nodiscard]] static KeyHash whole(const base::HashedName& limit) {
@@ -55,16 +68,22 @@ class KeySpace {
   [[nodiscard]] ShardId home(const KeyHash& key, std::uint32_t shards) const {
     return ShardMap::home_of(placement_, key, shards);
   }
-  // Clients compute hash() and home() from these two, to send a key to its owner.
+  // Clients compute a key's shard from these two, to send it to its owner.
   [[nodiscard]] std::uint64_t seed() const { return seed_; }
-  [[nodiscard]] std::uint64_t placement() const { return placement_; }
+  [[nodiscard]] std::uint64_t placement(bool per_key) const {
+    return per_key ? placement_ ^ mask_.high : placement_;
+  }
 
  private:
   static constexpr std::uint64_t kSeed = 0x6b65792d68617368;
+  // Clients take a placement of 0 for that of a regional limit.
+  static constexpr std::uint64_t kOnePlacement = 1;
 
   std::uint64_t limit_ = 0;  // its name's hash
   std::uint64_t seed_ = 0;
   std::uint64_t placement_ = 0;
+  // With one owner, it keeps the limits' hashes of a key apart, and cancels `placement_` in home().
+  KeyHash mask_;
 };
 
 // Who made an id is in its last bit. A client may repeat its own for minutes; one that a node made,

@@ -54,6 +54,10 @@ bool uses_queues(const Command& command) {
          any_limit(command, [](const auto& spec) { return spec.pauses(); });
 }
 
+bool uses_one_owner(const Command& command) {
+  return restores(command, [](const auto& step) { return step.one_owner; });
+}
+
 bool uses_prediction(const Command& command) {
   return any_limit(command, [](const auto& spec) { return spec.sizing.predict; });
 }
@@ -213,9 +217,10 @@ struct Feature {
   ClusterVersion version;
   bool (*is_used_by)(const Command&);
 };
-constexpr std::array<Feature, 21> kFeatures{{
+constexpr std::array<Feature, 22> kFeatures{{
     {kCeilingsVersion, uses_ceilings},
     {kQueuesVersion, uses_queues},
+    {kOneOwnerVersion, uses_one_owner},
     {kPredictVersion, uses_prediction},
     {kCallsVersion, uses_calls},
     {kSupportVersion, uses_support},

@@ -9,18 +9,12 @@
 #include "bucket/key_buckets.h"
 #include "node/types/bans.h"
 #include "node/types/counters.h"
+#include "node/types/key_space.h"
 #include "node/types/notices.h"
 #include "node/types/rights.h"
 #include "node/types/usage.h"
 
 namespace brigade::node {
-
-// The seed of the key hashes, as a restore has set it. Nodes use the highest generation they know.
-struct KeySeed {
-  std::uint64_t generation = 0;  // the restore's number; 0: the cluster has its original seed
-  std::uint64_t value = 0;
-  friend bool operator==(const KeySeed&, const KeySeed&) = default;
-};
 
 // The latest restore that a shard has seen.
 struct RestoreState {
@@ -85,6 +79,7 @@ struct Restore {
   Step step = Step::kClear;
   std::uint64_t number = 0;
   std::uint64_t seed = 0;  // kFinish
+  bool one_owner = false;  // kFinish: as in KeySeed
   base::Duration age{0};   // kFinish: the time since the backup began
   std::vector<SavedBuckets> buckets = {};
   std::vector<SavedId> ids = {};

@@ -115,5 +115,7 @@ constexpr ClusterVersion kQueuesVersion = 12;
 constexpr ClusterVersion kLinksVersion = 12;
 // Any node settles a reservation by the veiled id that a restricted user gets.
 constexpr ClusterVersion kVeiledIdsVersion = 12;
+// A cluster that is founded at this one gives all limits of a key one owner.
+constexpr ClusterVersion kOneOwnerVersion = 12;
 
 }  // namespace brigade::node

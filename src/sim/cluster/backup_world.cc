@@ -77,16 +77,17 @@ WorldConfig site_config(const SeedRun& seed_run, std::uint32_t shards, std::uint
                       .partition_every = base::seconds(40),
                       .pause_every = base::seconds(40),
                       .disk_max = base::milliseconds(seed_run.seed % 3 == 0 ? 40 : 3)};
-  WorldConfig config{.machines = 4,
-                     .founders = 3,
-                     .shards = shards,
-                     .seed = 2 * seed_run.seed + key_seed,
-                     .key_seed = key_seed,
-                     .bms_term = seed_run.bms_term,
-                     .check_every = base::seconds(2),
-                     .looks_every = 1024,
-                     .faults = seed_run.faults ? faults : Faults{},
-                     .bug = seed_run.bug};
+  WorldConfig config{
+      .machines = 4,
+      .founders = 3,
+      .shards = shards,
+      .seed = 2 * seed_run.seed + key_seed,
+      .key_seed = {.value = key_seed, .one_owner = (seed_run.seed >> (2 + key_seed)) % 2 == 1},
+      .bms_term = seed_run.bms_term,
+      .check_every = base::seconds(2),
+      .looks_every = 1024,
+      .faults = seed_run.faults ? faults : Faults{},
+      .bug = seed_run.bug};
   config.faults.stop_every = seed_run.stops ? base::seconds(8) : Duration{0};
   return config;
 }

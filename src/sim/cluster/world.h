@@ -48,7 +48,7 @@ struct WorldConfig {
   std::size_t founders = 5;  // the first ones; the others join without replicas
   std::uint32_t shards = 2;
   std::uint64_t seed = 1;
-  std::uint64_t key_seed = 0;  // the checkers of declared limits need 0
+  node::KeySeed key_seed = {};  // the checkers of declared limits need the default
   Duration tau = base::seconds(3);
   Duration assignment = base::seconds(15);  // of proxies
   Duration bms_term{0};

@@ -6,7 +6,7 @@
 namespace brigade::sim {
 
 std::string World::add_throttle(const node::ThrottleRequest& terms) {
-  node::ThrottleLimits limits(0);
+  node::ThrottleLimits limits(node::KeySeed{});
   const bucket::LimitSpec& spec = *limits.of(terms).spec;
   throttles_.emplace(spec.name, terms);
   declare(spec);

@@ -45,10 +45,11 @@ Tokens at_leader(const node::Replica& replica, const node::LedgerId& id, const s
 }
 
 Tokens spendable(const Stage& stage, const Bucket& bucket, bool with_advances) {
-  const std::string name = bucket.limit == kThrottle
-                               ? node::ThrottleLimits(0).of(stage.throttle_request()).spec->name
-                               : bucket.limit;
-  const node::LedgerId id{.limit = name, .key = node::KeySpace(name).hash(bucket.key)};
+  const std::string name =
+      bucket.limit == kThrottle
+          ? node::ThrottleLimits(stage.config.key_seed).of(stage.throttle_request()).spec->name
+          : bucket.limit;
+  const node::LedgerId id{.limit = name, .key = stage.keys_of(name).hash(bucket.key)};
   const node::ShardId shard = stage.shard_of(bucket);
   Tokens sum;
   for (std::size_t i = 0; i < stage.world.machines(); ++i) {

@@ -255,6 +255,7 @@ class Author {
       cluster.set("version", 9);
     }
     old_ = cluster.has("version");
+    maybe(cluster, "one_owner", !old_ && seed % 4 != 0);
   }
 
   void write_throttle() {

@@ -111,7 +111,7 @@ void Inquiries::read_page(const std::shared_ptr<Listing>& listing, const std::st
           return note.find("calls") != std::string::npos;
         });
     for (const node::KeyUsage& row : page->keys) {
-      listing->rows[row.hash.value_or(node::KeySpace(listing->limit).hash(""))] = row;
+      listing->rows[row.hash.value_or(stage_.keys_of(listing->limit).hash(""))] = row;
     }
     if (page->next.empty()) {
       judge(*listing);
@@ -134,7 +134,7 @@ std::string Inquiries::judge_text(const Listing& listing, const std::string& key
 }
 
 void Inquiries::judge(const Listing& listing) {
-  const node::KeySpace space(listing.limit);
+  const node::KeySpace space = stage_.keys_of(listing.limit);
   const bool is_cut = listing.top > 0 && listing.rows.size() >= listing.top;
   stage_.each_key(listing.limit, [&](const Bucket& bucket, model::Key& key) {
     const auto found = listing.rows.find(space.hash(bucket.key));
@@ -220,7 +220,7 @@ void Inquiries::hear(const node::Notice& notice) {
     return notice.percent == model::kCreditRunsOut || one.second.first == id.first;
   });
   stage_.each_key(notice.id.limit, [&](const Bucket& bucket, model::Key& key) {
-    if (node::KeySpace(bucket.limit).hash(bucket.key) == notice.id.key) {
+    if (stage_.keys_of(bucket.limit).hash(bucket.key) == notice.id.key) {
       key.update();
       stage_.fail(subject, key.notices().judge_one(notice.percent, alike,
                                                    static_cast<double>(id.first) / 1000));
@@ -237,7 +237,7 @@ void Inquiries::judge_notices() {
   stage_.each_key("", [&](const Bucket& bucket, model::Key& key) {
     const auto judge = [&](int percent) {
       const std::size_t count =
-          noticed_[{node::KeySpace(bucket.limit).hash(bucket.key), percent}].size();
+          noticed_[{stage_.keys_of(bucket.limit).hash(bucket.key), percent}].size();
       stage_.fail(bucket.limit + "/" + bucket.key + " had " + std::to_string(count) +
                       " notices of " + name_of_threshold(percent),
                   key.notices().judge_all(percent, count));

@@ -29,6 +29,7 @@ WorldConfig config_of(const Fields& cluster, node::Bug bug) {
       .shards =
           static_cast<std::uint32_t>(std::clamp<std::int64_t>(cluster.number("shards", 1), 1, 16)),
       .seed = static_cast<std::uint64_t>(cluster.number("seed", 1)),
+      .key_seed = {.one_owner = cluster.has("one_owner")},
       .bms_term = base::milliseconds(cluster.number("rotate")),
       .check_every = base::seconds(2),
       .looks_every = 1024,
@@ -96,7 +97,8 @@ node::ThrottleRequest Stage::throttle_request() const {
 node::ShardId Stage::shard_of(const Bucket& bucket) const {
   const bool implicit = bucket.limit == kThrottle && limits.contains(kThrottle);
   const node::KeySpace space =
-      implicit ? node::ThrottleLimits(0).of(throttle_request()).keys : node::KeySpace(bucket.limit);
+      implicit ? node::ThrottleLimits(config.key_seed).of(throttle_request()).keys
+               : keys_of(bucket.limit);
   return space.home(space.hash(bucket.key), config.shards);
 }
 

@@ -53,6 +53,9 @@ class Stage {
   // Calls `visit` for the keys of this limit, or of all.
   void each_key(const std::string& limit,
                 const std::function<void(const Bucket&, model::Key&)>& visit);
+  [[nodiscard]] node::KeySpace keys_of(std::string_view limit) const {
+    return node::KeySpace(limit, config.key_seed);
+  }
   [[nodiscard]] node::ShardId shard_of(const Bucket& bucket) const;
   [[nodiscard]] node::ThrottleRequest throttle_request() const;
 

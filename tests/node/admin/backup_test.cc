@@ -194,7 +194,7 @@ TEST_CASE("every kind of limit has what it had, in any number of shards") {
     CAPTURE(shards);
     Site next(shards, 2);
     next.restore(pages);
-    CHECK(next.node().config().key_seed == 1);
+    CHECK(next.node().config().key_seed.value == 1);
     CHECK(next.left("quick", "acme") >= 100);
     CHECK(next.left("quick", "acme") < 200);
     CHECK_FALSE(next.throttle(kQuickThrottle).admitted());
@@ -313,7 +313,7 @@ TEST_CASE("a backup has the true levels of slow keys: without credit, with unlog
   }
   const Replica& shard = *old.node().replicas().at(ShardId(0));
   REQUIRE(shard.store().buckets().keys() < kKeys);
-  const LedgerId steady{.limit = "month", .key = KeySpace("month", 1).hash("steady")};
+  const LedgerId steady{.limit = "month", .key = KeySpace("month", {.value = 1}).hash("steady")};
   REQUIRE(shard.store().buckets().level(steady, shard.store().meta().stamp) < Tokens::whole(400));
 
   Site next(3, 2);
@@ -423,7 +423,7 @@ TEST_CASE("a restore replaces limits, keys and ids only when it is told to") {
 TEST_CASE("a node that has not heard of the new seed gets no decision and changes no key") {
   Site next(1, 2);
   const std::uint64_t generation = next.restore(backup_of_every_kind());
-  const LedgerId stale{.limit = "month", .key = KeySpace("month", 2).hash("mallory")};
+  const LedgerId stale{.limit = "month", .key = KeySpace("month", {.value = 2}).hash("mallory")};
   const auto verdict = [&](std::uint64_t of) {
     const DecisionRequest request{
         .ticket = 1 + of, .ledger = stale, .peek = true, .seed_generation = of};

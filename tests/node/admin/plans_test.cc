@@ -210,7 +210,7 @@ TEST_CASE("an override that loses its plan in a race says so, and holds when the
   CHECK(shop.left("acme") == 50);
 
   // In the other order the override is refused.
-  shop.log(KeyCommands(0, 1)
+  shop.log(KeyCommands({}, 1)
                .set({.limit = "api", .rule = {.terms = {{.plan = "gold"}}}, .key = "bob"})
                .command);
   CHECK(shop.overrides().size() == 1);
@@ -263,7 +263,7 @@ TEST_CASE("more overrides than fit into a page are all listed") {
   Configure command;
   for (const bucket::NamedKeyTerms& one : many_on("gold", KeySurvey::page_size(1) + 5)) {
     const Override wanted{.limit = "api", .rule = {.terms = one.terms}, .key = one.key};
-    command.keys.push_back(KeyCommands(0, 1).set(wanted).command.keys.front());
+    command.keys.push_back(KeyCommands({}, 1).set(wanted).command.keys.front());
   }
   shop.log(command);
   CHECK(shop.overrides().size() == command.keys.size());

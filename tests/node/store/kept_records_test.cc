@@ -212,9 +212,9 @@ TEST_CASE("kept records: a shard with too many keys takes the same file again, b
   for (std::size_t i = 0; i < bucket::kKeyTermsMax; ++i) {
     known[std::to_string(i)].by_hand = {terms};
   }
-  CHECK_FALSE(KeyPlan(spec, known, 0, 1).check_count());
+  CHECK_FALSE(KeyPlan(spec, known, {}, 1).check_count());
   spec.keys.push_back({.key = "new", .terms = terms});
-  CHECK(KeyPlan(spec, known, 0, 1).check_count());
+  CHECK(KeyPlan(spec, known, {}, 1).check_count());
 }
 
 TEST_CASE("kept records: a restore says when a shard has no room for a limit of CL.THROTTLE") {
