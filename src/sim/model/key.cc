@@ -33,6 +33,12 @@ bool awaits_counters(const Balance& balance, const Conditions& conditions, doubl
           conditions.now < conditions.transferred_at + kTransferLasts + change_spreads);
 }
 
+// Whether a refund is under way.
+bool refunds(const auto& reservations) {
+  return std::ranges::any_of(
+      reservations, [](const auto& one) { return one.second.actual && one.second.unused() > 0; });
+}
+
 }  // namespace
 
 Key::Key(const Conditions& conditions, const std::string& name)
@@ -186,7 +192,7 @@ void Key::look(Open& open, double others, double slots) {
   note(Outlook::kChange, has_just_changed());
   outlook.keeps_calls = outlook.keeps_calls && !conditions_->below_version_11;
   open.slot_may_end |= branches_.command() != nullptr && branches_.command()->may_end_slots;
-  branches_.each([&](const Balance& balance) { outlook.add_pots(balance, others); });
+  branches_.each([&](const auto& one) { outlook.add_pots(one, others, refunds(reservations_)); });
   if (open.ended) {
     return;  // no answer is left to judge
   }

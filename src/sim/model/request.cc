@@ -167,14 +167,16 @@ void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
   }
 }
 
-void Outlook::add_pots(const Balance& balance, double in_flight) {
+void Outlook::add_pots(const Balance& balance, double in_flight, bool is_refunding) {
   if (!balance.terms().has_bucket()) {
     return;
   }
   room.widen({std::max(0.0, balance.room().least - in_flight), balance.room().most});
   const Pots present = balance.pots();
+  // A refund returns the dearest tokens first, also those that this request has drawn before it.
+  const bool may_return = is_refunding && !balance.purse().present().follow_use;
   for (std::size_t i = 0; i < pots.size(); ++i) {
-    pots[i].widen({std::max(0.0, present[i].least - in_flight), present[i].most});
+    pots[i].widen({may_return ? 0 : std::max(0.0, present[i].least - in_flight), present[i].most});
   }
 }
 

@@ -97,7 +97,7 @@ struct Outlook {
 
   // `in_flight`: the cost of the key's other requests that are under way.
   void add(const Balance& balance, const Ask& ask, double in_flight);
-  void add_pots(const Balance& balance, double in_flight);
+  void add_pots(const Balance& balance, double in_flight, bool is_refunding);
   // The request is billed in that window, and draws whatever that has left.
   void reach_back(Era era);
   // What a request may have drawn of so many tokens that were left.
