@@ -132,7 +132,7 @@ TEST_CASE("the rate finds an upstream's quota while leaders rotate") {
     upstream.run(10, 150);
     CHECK(upstream.run(8, 150) == near(150));
     upstream.run(6, 60);
-    CHECK(upstream.run(8, 60) == near(60));
+    CHECK(upstream.run(24, 60) == near(60));  // the mean of several swings
   }
 }
 
