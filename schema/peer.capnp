@@ -341,6 +341,8 @@ struct DecisionReply {
   advance @21 :Advances.AdvanceGrant;  # null: none
   call @22 :UInt64;
   logged @23 :Bool;
+  joins @24 :Bool;  # it is about another part of the request before it
+  spared @25 :Bool;
 }
 
 struct DecisionRequests {
@@ -383,6 +385,8 @@ struct DecisionRequests {
     report @26 :Common.UseReport;  # null: it is none
     queue @27 :Queues.QueueAsk;  # null: it does not wait
     repeatable @28 :Bool;
+    joins @29 :Bool;  # it is another part of the request before it
+    shadow @30 :Bool;
   }
 }
 

@@ -168,6 +168,8 @@ brigade_room(node
     cluster/outbox.cc
     decide/decision_client.cc
     decide/decision_history.cc
+    decide/joint_plan.cc
+    decide/joint_requests.cc
     decide/largest_users.cc
     decide/last_refusals.cc
     decide/local_decisions.cc
@@ -179,6 +181,7 @@ brigade_room(node
     decide/throttle_limits.cc
     decide/throttle_requests.cc
     decide/throttle_traffic.cc
+    leader/owner_decisions.cc
     leader/repeated_requests.cc
     leader/shard_leader.cc
     lease/key_borrower.cc

@@ -13,6 +13,41 @@ namespace brigade::wire {
 // Every ask copies its limit's name: no name may be long.
 constexpr std::size_t kAskedNameMax = 256;
 
+// The parts of joint requests and replies lie in their batch's list, each behind the first part.
+constexpr std::size_t kBatchPartsMax = node::DecisionRequests::kMost * node::kRequestLimitsMax;
+
+template <class One>
+unsigned parts_in(const node::Batch<One>& batch) {
+  std::size_t parts = batch.all.size();
+  for (const One& one : batch.all) {
+    parts += one.others.size();
+  }
+  return static_cast<unsigned>(parts);
+}
+
+template <class List, class One>
+void write_parts(List list, const node::Batch<One>& batch, const auto& write) {
+  unsigned at = 0;
+  for (const One& first : batch.all) {
+    write(list[at++], first);
+    for (const One& other : first.others) {
+      auto one = list[at++];
+      one.setJoins(true);
+      write(one, other);
+    }
+  }
+}
+
+// Null: the batch is refused.
+template <class One>
+One* add_part(node::Batch<One>& batch, bool joins, Checks& checks) {
+  checks.expect(
+      joins ? !batch.all.empty() && batch.all.back().others.size() + 1 < node::kRequestLimitsMax
+            : batch.all.size() < node::Batch<One>::kMost,
+      "a batch is too long");
+  return checks.ok() ? &(joins ? batch.all.back().others : batch.all).emplace_back() : nullptr;
+}
+
 // Which entry of `limits` (requests that were the first of their limit) this request's limit is, if
 // any.
 inline std::size_t find_limit(const std::vector<const node::DecisionRequest*>& limits,
@@ -36,6 +71,7 @@ void fields(auto io, Is<node::DecisionRequest> auto& ask) {
   FIELD(Shard, ask.shard);
   FIELD(OnlyCounts, ask.only_counts);
   FIELD(Repeatable, ask.repeatable);
+  FIELD(Shadow, ask.shadow);
   FIELD(Peek, ask.peek);
   FIELD(Reserve, ask.reserve);
   FIELD(Charge, ask.charge);
@@ -64,17 +100,15 @@ void fields(auto io, Is<node::DecisionRequest> auto& ask) {
 template <class Builder>
 void fields(Writing<Builder> io, const node::DecisionRequests& message) {
   std::vector<const node::DecisionRequest*> limits;
-  auto asks = io.at.initAsks(size_of(message.all));
-  for (unsigned i = 0; i < asks.size(); ++i) {
-    const node::DecisionRequest& ask = message.all[i];
-    const std::size_t limit = find_limit(limits, ask);
-    if (limit == limits.size()) {
-      limits.push_back(&ask);
-    }
-    auto one = asks[i];
-    one.setLimit(static_cast<std::uint32_t>(limit));
-    fields(writing(one), ask);
-  }
+  write_parts(io.at.initAsks(parts_in(message)), message,
+              [&](auto one, const node::DecisionRequest& ask) {
+                const std::size_t limit = find_limit(limits, ask);
+                if (limit == limits.size()) {
+                  limits.push_back(&ask);
+                }
+                one.setLimit(static_cast<std::uint32_t>(limit));
+                fields(writing(one), ask);
+              });
   auto list = io.at.initLimits(size_of(limits));
   for (unsigned i = 0; i < list.size(); ++i) {
     auto limit = list[i];
@@ -96,8 +130,7 @@ void fields(Reading<Reader> io, node::DecisionRequests& message) {
   Checks& checks = io.checks;
   std::vector<Limit> limits;
   for (const auto limit : io.at.getLimits()) {
-    if (!checks.ok() || limit.getName().size() > kAskedNameMax ||
-        limits.size() >= node::DecisionRequests::kMost) {
+    if (!checks.ok() || limit.getName().size() > kAskedNameMax || limits.size() >= kBatchPartsMax) {
       checks.refuse("a batch's limits are too many or too long");
       return;
     }
@@ -107,19 +140,19 @@ void fields(Reading<Reader> io, node::DecisionRequests& message) {
     implicit_fields(reading(limit, checks), limits.back().implicit);
   }
   const auto asks = io.at.getAsks();
-  checks.expect(asks.size() <= node::DecisionRequests::kMost, "a batch is too long");
+  message.all.reserve(std::min<std::size_t>(asks.size(), node::DecisionRequests::kMost));
   for (const auto one : asks) {
     checks.expect(one.getLimit() < limits.size(), "an ask names no limit of its batch");
-    if (!checks.ok()) {
+    node::DecisionRequest* const ask = add_part(message, one.getJoins(), checks);
+    if (ask == nullptr) {
       return;
     }
     const Limit& limit = limits[one.getLimit()];
-    node::DecisionRequest& ask = message.all.emplace_back();
-    ask.ledger.limit = limit.name;
-    ask.implicit = limit.implicit;
-    ask.seed_generation = limit.seed_generation;
-    ask.attempt.sender = limit.sender;
-    fields(reading(one, checks), ask);
+    ask->ledger.limit = limit.name;
+    ask->implicit = limit.implicit;
+    ask->seed_generation = limit.seed_generation;
+    ask->attempt.sender = limit.sender;
+    fields(reading(one, checks), *ask);
   }
 }
 
@@ -140,8 +173,23 @@ void read_list(List list, node::Batch<One>& batch, Checks& checks) {
   }
 }
 
-void fields(auto io, Is<node::DecisionReplies> auto& message) {
-  LIST(Tolds, message);
+template <class Builder>
+void fields(Writing<Builder> io, const node::DecisionReplies& message) {
+  write_parts(io.at.initTolds(parts_in(message)), message,
+              [](auto one, const node::DecisionReply& reply) { fields(writing(one), reply); });
+}
+
+template <class Reader>
+void fields(Reading<Reader> io, node::DecisionReplies& message) {
+  const auto tolds = io.at.getTolds();
+  message.all.reserve(std::min<std::size_t>(tolds.size(), node::DecisionReplies::kMost));
+  for (const auto one : tolds) {
+    node::DecisionReply* const reply = add_part(message, one.getJoins(), io.checks);
+    if (reply == nullptr) {
+      return;
+    }
+    fields(reading(one, io.checks), *reply);
+  }
 }
 
 }  // namespace brigade::wire

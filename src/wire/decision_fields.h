@@ -37,6 +37,7 @@ void fields(auto io, Is<node::DecisionReply> auto& message) {
   FIELD(WindowLeft, message.window_left, span);
   FIELD(Again, message.again);
   FIELD(Logged, message.logged);
+  FIELD(Spared, message.spared);
   FIELD(Call, message.call);
   FIELD(Exempt, message.exempt);
   FIELD(Declined, message.declined);

@@ -34,6 +34,7 @@ class Workers {
         world_({.machines = kNodes,
                 .founders = kNodes,
                 .seed = seed,
+                .key_seed = {.one_owner = seed % 3 != 0},
                 .bms_term = base::seconds(seed % 2 == 0 ? 3 : 0),
                 .faults = {.loss_permille = 20, .double_permille = 20},
                 .bug = bug},

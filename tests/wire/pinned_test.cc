@@ -34,7 +34,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     2059715324497455624U,   // ReturnSession
     14105109729952029675U,  // ReclaimSession
     4946776405984661898U,   // ChangeShares
-    5864127820535575642U,   // Configure
+    4190239797199330823U,   // Configure
     11231036827314885635U,  // StrictBatch
     16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
@@ -50,7 +50,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     10820152586457879180U,  // LogCounters
 };
 constexpr std::array<std::uint64_t, 21> kRecords{
-    16198133095817024063U,  // MetaRecord
+    5262449215094292828U,   // MetaRecord
     8269406949855890468U,   // ConfigRecord
     6584520858109390695U,   // std::monostate
     13984658934448326273U,  // SessionRecord
@@ -76,16 +76,16 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
     12254810049820526176U,  // RenewRequest
-    5978423937065246199U,   // RenewReply
+    5032005324061023183U,   // RenewReply
     17107092078656223574U,  // ConfigHint
     8852528140388048291U,   // LeaderHint
     11191927458964968470U,  // RightsNotice
     14257526156055647890U,  // ShrunkNotice
     6842721803619998696U,   // LeaseRequest
     13846697379202387686U,  // LeaseReply
-    2082927066905544523U,   // DecisionRequests
-    6841779148221754573U,   // DecisionReplies
-    7868850382584364981U,   // ProposeRequest
+    4555176226378137843U,   // DecisionRequests
+    1136420852745451150U,   // DecisionReplies
+    17982315554898839580U,  // ProposeRequest
     17786174930743200800U,  // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
@@ -109,7 +109,7 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     4352373629925499990U,   // AdaptReports
     4124126637989255208U,   // AdaptNotices
     9993535957252083062U,   // BackupRequest
-    3884835498411478897U,   // BackupReply
+    9632161616754748430U,   // BackupReply
     15462920087915738276U,  // UsageRequest
     8578685534375589733U,   // UsageReply
     16081634100823369517U,  // SlotRenewRequest

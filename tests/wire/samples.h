@@ -416,6 +416,19 @@ class Sampler {
     spec.per_key = true;
     return std::make_shared<const bucket::LimitSpec>(std::move(spec));
   }
+  // Only the first part of a joint request or reply has others.
+  template <class Part>
+    requires requires(Part one) { one.others.front().ticket; }
+  void fill(std::vector<Part>& parts) {
+    if (part_depth_ < 2) {
+      ++part_depth_;
+      parts.resize(rng_.below(3));
+      for (Part& part : parts) {
+        fill(part);
+      }
+      --part_depth_;
+    }
+  }
   void fill(node::DecisionRequest& value) {
     fill_fields(value);
     value.held_back = {};  // never sent
@@ -478,6 +491,7 @@ class Sampler {
     fill_fields(value);
   }
 
+  int part_depth_ = 0;
   base::Prng rng_;
   std::uint64_t left_out_;
 };

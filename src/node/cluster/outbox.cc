@@ -25,7 +25,7 @@ void Outbox::send(NodeId to, DecisionRequest request) {
 }
 
 void Outbox::send(NodeId to, DecisionReply reply) {
-  send_in_batch(sends_, to, reply);
+  send_in_batch(sends_, to, std::move(reply));
 }
 
 void Outbox::send(NodeId to, DeputyRequest request) {

@@ -186,7 +186,13 @@ void DecisionClient::abandon(Ticket ticket, Instant now) {
 }
 
 void DecisionClient::cancel(Ticket request, Instant now) {
-  request = pending_.contains(request) ? request : pending_of_.at(request);
+  if (!pending_.contains(request)) {
+    const auto renamed = pending_of_.find(request);
+    if (renamed == pending_of_.end()) {
+      return;  // it travels with another part
+    }
+    request = renamed->second;
+  }
   const PendingDecision& pending = pending_.at(request);
   if (pending.request.charge) {
     return;  // it was used, whoever waits for the answer
@@ -197,20 +203,29 @@ void DecisionClient::cancel(Ticket request, Instant now) {
     }
     given_up_.emplace(request, pending);
   }
-  if (pending.refundable() && pending.may_be_charged()) {
-    COVERED("a client went away while its acquire was decided");
-    reservations_.call_off(pending.settlement(), false, now);
-  }
-  due_.erase(request);
+  const auto call_off = [&](const PendingDecision& part) {
+    if (part.refundable() && part.may_be_charged()) {
+      COVERED("a client went away while its acquire was decided");
+      reservations_.call_off(part.settlement(), false, now);
+    }
+  };
+  call_off(pending);
+  std::ranges::for_each(pending.others, call_off);
   pending_of_.erase(pending.client);
-  counts_.remove(pending.request.shard);
-  pending_.erase(request);
+  take_out(request);
+}
+
+DecisionClient::Pendings::node_type DecisionClient::take_out(Ticket ticket) {
+  auto node = pending_.extract(ticket);
+  due_.erase(ticket);
+  counts_.remove(node.mapped().request.shard);
+  return node;
 }
 
 // ---- asked of leaders ----
 
 PendingDecision DecisionClient::pending_for(const Question& question, Instant now) {
-  const auto& [spec, keys, request, implicit, never, patience, ban] = question;
+  const auto& [spec, keys, request, implicit, never, patience, ban, pass] = question;
   const KeyHash key = keys.hash(request.key);
   PendingDecision pending{.request = {.ledger = {.limit = spec.name, .key = key},
                                       .cost = request.cost,
@@ -252,7 +267,9 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
 std::optional<Decision> DecisionClient::begin(PendingDecision&& pending, Instant now) {
   // What may have to be called off needs room to remember that.
   const ShardId shard = pending.request.shard;
-  if (counts_.is_full(shard) || (pending.refundable() && reservations_.full(shard))) {
+  const bool refundable =
+      pending.refundable() || std::ranges::any_of(pending.others, &PendingDecision::refundable);
+  if (counts_.is_full(shard) || (refundable && reservations_.full(shard))) {
     return Decision{.verdict = Verdict::kTooManyWaiting};
   }
   Unheard& unheard = unheard_.at(shard.value());
@@ -334,7 +351,15 @@ void DecisionClient::ask(PendingDecision& pending, Instant now) {
                                   : std::max(Duration::zero(), pending.wait_until - now.slow);
   pending.request.ban.wait = std::max(Duration::zero(), pending.wait_until - now.slow);
   ask_at(pending, now.slow + kAskAgain + silent * kAskAgain / 2);
-  node_.outbox.send_to_leader(pending.request.shard, pending.request);
+  DecisionRequest copy = pending.request;
+  copy.others.reserve(pending.others.size());
+  for (PendingDecision& other : pending.others) {
+    ++other.unanswered;
+    other.request.attempt = copy.attempt;
+    other.request.ban.wait = std::max(Duration::zero(), other.wait_until - now.slow);
+    copy.others.push_back(other.request);
+  }
+  node_.outbox.send_to_leader(pending.request.shard, std::move(copy));
 }
 
 void DecisionClient::ask_at(PendingDecision& pending, TimePoint at) {
@@ -371,8 +396,8 @@ void DecisionClient::ask_again(PendingDecision& pending, NodeId from, const Deci
   }
   // Its leader may only want to be asked again: the limit is decided otherwise now, or has got
   // patterns that this node has not heard of.
-  if (reply.leader == from && !reply.unknown && pending.request.key_text.empty()) {
-    pending.request.key_text = pending.key.substr(0, bucket::kKeyMax);
+  if (reply.leader == from && !reply.unknown) {
+    pending.add_key_text();
   }
   const bool pointed = reply.leader != from &&
                        node_.outbox.leaders().redirected(pending.request.shard, from, reply.leader);
@@ -400,8 +425,8 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   if (pending.request.slot.wanted && !slots_.heard(pending, reply, now)) {
     return ask_at(pending, now.slow);
   }
-  if (!reply.unknown && pending.unanswered > 0) {
-    --pending.unanswered;
+  if (!reply.unknown) {
+    pending.note_answer(reply);
   }
   if (pending.is_outdated(reply)) {
     return;
@@ -410,11 +435,27 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
     return ask_again(pending, from, reply, now);
   }
   if (reply.declined && pending.tries_again(reply)) {
+    disband(pending, now);
     return ask_at(pending, now.slow + kLookAgain);
   }
+  if (!pending.others.empty()) {
+    return finish_jointly(reply.ticket, from, reply, now);
+  }
+  bool repeats = false;
+  Decision decision = decision_from(pending, from, reply, repeats, now);
+  if (pending.may_use_leases && pending.unanswered == 0 && decision.verdict == Verdict::kRefused &&
+      decision.why() == Reason::kEmpty && use_leases(pending, decision, now)) {
+    return;
+  }
+  settle_refusal(pending, reply, decision, now);
+  finish(reply.ticket, std::move(decision), !repeats, now);
+}
+
+Decision DecisionClient::decision_from(PendingDecision& pending, NodeId from,
+                                       const DecisionReply& reply, bool& repeats, Instant now) {
   Decision decision;
   fill_decision(decision, pending.terms, reply, wall_clock_, node_.config.rules.drift, now);
-  const bool repeats = pending.note_call(reply, decision);
+  repeats = pending.note_call(reply, decision);
   if (pending.terms.source == Source::kHome && !pending.request.slot.wanted &&
       !pending.request.queue &&
       (reply.verdict == Verdict::kRefused
@@ -436,11 +477,12 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   if (pending.regional) {
     advances_.complete(pending.request.ledger.key, now, decision);
   }
-  if (pending.may_use_leases && pending.unanswered == 0 && decision.verdict == Verdict::kRefused &&
-      decision.why() == Reason::kEmpty && use_leases(pending, decision, now)) {
-    return;
-  }
   decision.decided_by = from == node_.config.id ? NodeId() : from;
+  return decision;
+}
+
+void DecisionClient::settle_refusal(const PendingDecision& pending, const DecisionReply& reply,
+                                    Decision& decision, Instant now) {
   // No copy of a closed round is charged, and a call-off would also hit its next request.
   const bool is_closed = reply.round.number != 0;
   const bool asks_again = is_free_use(pending.terms, decision) || pending.wait_until > now.slow;
@@ -448,7 +490,6 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
       !(is_closed && decision.refused() && !pending.slot.is_slot() && asks_again)) {
     settle_doubt(pending, decision, now, is_closed);
   }
-  finish(reply.ticket, std::move(decision), !repeats, now);
 }
 
 // The tokens that the owner lacks may be in this node's leases.
@@ -524,11 +565,7 @@ void DecisionClient::count_free_use(PendingDecision&& pending, Decision told, In
   ask(pending_.emplace(ticket, std::move(pending)).first->second, now);
 }
 
-void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant now) {
-  auto node = pending_.extract(ticket);
-  due_.erase(ticket);
-  PendingDecision& pending = node.mapped();
-  counts_.remove(pending.request.shard);
+void DecisionClient::finish(PendingDecision& pending, Decision decision, bool ours, Instant now) {
   if (pending.told) {
     pending.state = decision.admitted() ? State::kCounted : State::kCounting;
     decision = std::move(*pending.told);
@@ -564,6 +601,16 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
   node_.outbox.answer(Answer{.ticket = pending.client, .decision = std::move(decision)});
 }
 
+void DecisionClient::give_up(PendingDecision& pending, Instant now) {
+  std::vector<PendingDecision> others = std::exchange(pending.others, {});
+  Decision decision = pending.unanswered_decision();
+  settle_doubt(pending, decision, now);
+  finish(pending, std::move(decision), true, now);
+  for (PendingDecision& other : others) {
+    give_up(other, now);
+  }
+}
+
 void DecisionClient::run(Instant now) {
   if (limits_.draining() && !advances_.empty()) {
     advances_.settle_all(now);
@@ -575,9 +622,7 @@ void DecisionClient::run(Instant now) {
       continue;
     }
     COVERED("no leader decided in time");
-    Decision decision = pending.unanswered_decision();
-    settle_doubt(pending, decision, now);
-    finish(*ticket, std::move(decision), true, now);
+    give_up(take_out(*ticket).mapped(), now);
   }
 }
 

@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <unordered_map>
 #include <vector>
 
@@ -41,6 +42,7 @@ class DecisionClient {
   DecisionClient(const NodeContext& node, const Parts& parts);
 
   [[nodiscard]] HeldAdvances& advances() { return advances_; }
+  [[nodiscard]] bool has_one_owner() const { return node_.config.key_seed.one_owner; }
   // The node has another key seed.
   void follow_seed() { implicit_ = ThrottleLimits(node_.config.key_seed); }
 
@@ -69,6 +71,19 @@ class DecisionClient {
   // an admitted part.
   bool take_part_here(ServedLimit& served, const AcquireRequest& request, Instant now,
                       Decision& out, SettlementRequest& kept);
+  // One limit of a joint request (protocol 6.30).
+  struct JointPart {
+    ServedLimit* served = nullptr;
+    AcquireRequest request;  // with `reserve` if it needs a reservation
+    PartId id = {};
+  };
+  // The trial of such a part, and its take after that, as take_part_here() does it. In shadow mode
+  // a refusal admits.
+  bool try_jointly(const JointPart& part, Instant now, Decision& out);
+  void take_jointly(const JointPart& part, Instant now, Decision& trial, SettlementRequest& kept);
+  // Sends the parts as one request. Only the first may be strict. Each ends at on_part(). False:
+  // their shard takes no more requests.
+  bool acquire_jointly(std::span<const JointPart> parts, Instant now);
   // For one that is refused already: what this part would be told. It takes nothing.
   // Nullopt: it ends at on_part().
   std::optional<Decision> look_at_part(const ServedLimit& served, const AcquireRequest& request,
@@ -144,7 +159,23 @@ class DecisionClient {
   // `closed`: a leader has refused the request's round, so it charges no copy.
   void settle_doubt(const PendingDecision& pending, Decision& decision, Instant now,
                     bool closed = false);
-  void finish(Ticket ticket, Decision decision, bool ours, Instant now);
+  // Sets `repeats` if another request with its id was counted.
+  Decision decision_from(PendingDecision& pending, NodeId from, const DecisionReply& reply,
+                         bool& repeats, Instant now);
+  void settle_refusal(const PendingDecision& pending, const DecisionReply& reply,
+                      Decision& decision, Instant now);
+  using Pendings = std::unordered_map<Ticket, PendingDecision>;
+  Pendings::node_type take_out(Ticket ticket);
+  void finish(Ticket ticket, Decision decision, bool ours, Instant now) {
+    finish(take_out(ticket).mapped(), std::move(decision), ours, now);
+  }
+  // These three take a request that is not in `pending_`, and use it up.
+  void finish(PendingDecision& pending, Decision decision, bool ours, Instant now);
+  void finish_part(PendingDecision& part, NodeId from, const DecisionReply& reply, Instant now);
+  void give_up(PendingDecision& pending, Instant now);
+  void finish_jointly(Ticket ticket, NodeId from, const DecisionReply& reply, Instant now);
+  // Its parts go on one by one, each as a reservation.
+  void disband(PendingDecision& joint, Instant now);
   // Answers whoever waits for the charge or the report.
   void finish_settlement(const PendingDecision& pending, const Decision& decision, Instant now);
   // Has the use of a request counted that is served without tokens. `told` is its decision.
@@ -167,8 +198,8 @@ class DecisionClient {
   HeldAdvances& advances_;
   PartDone part_done_;
   ThrottleLimits implicit_;
-  std::unordered_map<Ticket, PendingDecision> pending_;  // by our ticket
-  ShardCounts counts_{node_.config.shards};              // of those
+  Pendings pending_;                         // by our ticket
+  ShardCounts counts_{node_.config.shards};  // of those
   base::Schedule<Ticket> due_;
   std::unordered_map<Ticket, Ticket> pending_of_;  // by the client's, or by a part's former one
   std::map<Ticket, InRoom> given_up_;              // their leaders still work on them

@@ -38,7 +38,7 @@ Duration HeldAdvances::Key::margin() const {
 // ---- requests ----
 
 bool HeldAdvances::ask(const Question& question, Instant now) {
-  const auto& [spec, keys, request, implicit, never, patience, ban] = question;
+  const auto& [spec, keys, request, implicit, never, patience, ban, pass] = question;
   const KeyHash hash = keys.hash(request.key);
   const bool is_covered = covers(question, now);
   ++(is_covered ? totals_.decided : totals_.missed);

@@ -13,7 +13,7 @@ namespace brigade::node {
 
 bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Decision& out,
                                      SettlementRequest* kept) {
-  const auto& [spec, keys, request, implicit, never, patience, ban] = question;
+  const auto& [spec, keys, request, implicit, never, patience, ban, pass] = question;
   if (!bucket::is_owned(bucket::kind_of(spec)) || spec.has_slots()) {
     return false;
   }
@@ -42,7 +42,8 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
                                     .text = request.key.substr(0, bucket::kKeyMax),
                                     .call = call,
                                     .waits = reserve && may_queue(request),
-                                    .repeatable = repeatable},
+                                    .repeatable = repeatable,
+                                    .pass = pass},
                                    now);
   if (!reply) {
     return false;
@@ -61,7 +62,7 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
   // The next leader withholds what a quota has spent unlogged, so that admission never expires.
   out.valid_until = spec.has_windows() ? base::kNever : owner->until();
   out.repeated = reply->again;
-  if (reserve && out.admitted()) {
+  if (reserve && out.admitted() && pass != Pass::kTrial) {
     SettlementRequest settlement{
         .shard = shard,
         .ledger = {.limit = spec.name, .key = key},
@@ -94,7 +95,7 @@ bool LocalDecisions::decide_from_leases(const Question& question, Instant now, D
   if (!may_use_leases(question)) {
     return false;
   }
-  const auto& [spec, keys, request, implicit, never, patience, ban] = question;
+  const auto& [spec, keys, request, implicit, never, patience, ban, pass] = question;
   const KeyHash key = keys.hash(request.key);
   const auto decided = keys_.decide({.spec = spec,
                                      .key = key,

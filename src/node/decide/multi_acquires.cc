@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/coverage.h"
+#include "node/decide/joint_plan.h"
 #include "node/decide/quotas/quota_requests.h"
 
 namespace brigade::node {
@@ -351,13 +352,17 @@ std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, In
   if (short_at) {
     return wait_or_refuse(ticket, multi, *short_at, now);
   }
+  multi.asking = true;
+  multi.taken = now.fast;
   if (!has_asked) {
     find_advanced(multi, now);
     plan_asking(multi, now);
     plan_last(multi);
+    if (const auto refused = ask_jointly(ticket, multi, now)) {
+      give_back(multi, now);
+      return refuse(ticket, multi, *refused, now);
+    }
   }
-  multi.asking = true;
-  multi.taken = now.fast;
   return ask_next(ticket, multi, now);
 }
 
@@ -498,6 +503,97 @@ void MultiAcquires::plan_last(Acquire& multi) const {
   }
 }
 
+std::optional<std::size_t> MultiAcquires::ask_jointly(Ticket ticket, Acquire& multi, Instant now) {
+  const auto plan = decisions_.has_one_owner() && !multi.locals_due && multi.advanced.empty()
+                        ? plan_jointly(limits_, multi.requests, multi.remote)
+                        : std::nullopt;
+  if (!plan) {
+    return std::nullopt;
+  }
+  std::vector<DecisionClient::JointPart>& parts = joint_parts_;
+  parts.clear();
+  for (const std::size_t i : multi.remote) {
+    parts.push_back({.served = limits_.find(multi.requests[i].limit),
+                     .request = multi.requests[i],
+                     .id = {.multi = ticket, .index = i}});
+    parts.back().request.reserve = plan->reserves[i];
+    if (i == plan->strict) {
+      std::swap(parts.front(), parts.back());
+    }
+  }
+  const DecisionClient::JointPart& first = parts.front();
+  if (plan->strict) {
+    // Its owner takes the other parts first. That is no good while the log keeps refusing it.
+    if (refusals_.contains(first.served->keys.hash(first.request.key), now.slow)) {
+      return std::nullopt;
+    }
+  } else if (std::optional<std::size_t> refused; take_jointly(multi, refused, now)) {
+    return refused;
+  }
+  for (DecisionClient::JointPart& part : parts) {
+    part.request.reserve = plan->reserves_if_sent[part.id.index];
+    part.id.ticket = outbox_.new_ticket();
+  }
+  if (decisions_.acquire_jointly(parts, now)) {
+    for (const DecisionClient::JointPart& part : parts) {
+      offer(multi, *part.served, part.request, now);
+      multi.tickets[part.id.index] = part.id.ticket;
+    }
+    multi.next = multi.in_flight = parts.size();
+  }
+  return std::nullopt;
+}
+
+bool MultiAcquires::take_jointly(Acquire& multi, std::optional<std::size_t>& refused, Instant now) {
+  const auto passes = [&](const DecisionClient::JointPart& part) {
+    Decision& trial = multi.decisions[part.id.index];
+    if (decisions_.try_jointly(part, now, trial) && !trial.admitted()) {
+      refused = part.id.index;
+    }
+    return trial.admitted();
+  };
+  const auto stopped = std::ranges::find_if_not(joint_parts_, passes);
+  if (stopped != joint_parts_.end()) {
+    for (const DecisionClient::JointPart& part : std::span(joint_parts_.begin(), stopped)) {
+      multi.decisions[part.id.index] = {};
+    }
+    if (refused) {
+      offer(multi, *stopped->served, stopped->request, now);
+    }
+    return refused.has_value();
+  }
+  for (const DecisionClient::JointPart& part : joint_parts_) {
+    Decision& decision = multi.decisions[part.id.index];
+    SettlementRequest kept;
+    offer(multi, *part.served, part.request, now);
+    decisions_.take_jointly(part, now, decision, kept);
+    if (!decision.admitted()) [[unlikely]] {
+      refused = part.id.index;  // its trial had found a reservation that another part has displaced
+    } else if (part.request.reserve && decision.source != Source::kShadow) {
+      keep(multi, part.id.index, std::move(kept));
+    }
+  }
+  multi.next = joint_parts_.size();
+  return true;
+}
+
+void MultiAcquires::keep(Acquire& multi, std::size_t at, SettlementRequest kept) {
+  const std::uint64_t call = kept.call.number;
+  multi.parts.push_back({.index = at,
+                         .settle = std::move(kept),
+                         .ours = !multi.decisions[at].repeated,
+                         .call = call});
+}
+
+void MultiAcquires::offer(const Acquire& multi, ServedLimit& served, const AcquireRequest& request,
+                          Instant now) {
+  const bool is_new =
+      multi.retakes == 0 && (request.queueing == nullptr || !request.queueing->is_retry);
+  if (is_new && !request.peek && served.demand) {
+    served.demand->offer(request.cost, now.slow);
+  }
+}
+
 std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, Instant now) {
   do {
     while (multi.next < multi.remote.size() &&
@@ -572,20 +668,14 @@ bool MultiAcquires::ask(Ticket ticket, Acquire& multi, std::size_t at, Instant n
     multi.decisions[at] = {.verdict = *limits_.refusal(nullptr, request)};
     return false;
   }
-  const bool is_new =
-      multi.retakes == 0 && (request.queueing == nullptr || !request.queueing->is_retry);
-  if (is_new && !request.peek && served->demand) {
-    served->demand->offer(request.cost, now.slow);
-  }
+  offer(multi, *served, request, now);
   const bool is_last = at == multi.last && can_be_asked_last(served->config.spec);
   request.reserve = request.reserve || !is_last;  // so that it can be given back
   Decision& here = multi.decisions[at];
   if (SettlementRequest kept; decisions_.take_part_here(*served, request, now, here, kept)) {
     if (here.admitted()) {
       multi.taken = now.fast;
-      const std::uint64_t call = kept.call.number;
-      multi.parts.push_back(
-          {.index = at, .settle = std::move(kept), .ours = !here.repeated, .call = call});
+      keep(multi, at, std::move(kept));
     } else if (is_refusal(here)) {
       refusals_.add(served->keys.hash(request.key), now.slow);
     }
@@ -654,6 +744,10 @@ void MultiAcquires::on_part(const PendingDecision& pending, Decision decision, b
     decided = multi.in_flight == 0 ? std::optional(sum_up_refusal(multi, now)) : std::nullopt;
   } else if (decision.admitted()) {
     multi.decisions[at] = std::move(decision);
+    // Its owner may have taken it long before the log let the reply leave.
+    if (pending.is_joint && pending.request.reserve && !multi.taken_at.empty()) {
+      multi.taken_at[at] = pending.begun;
+    }
     decided = ask_next(found->first, multi, now);
   } else {
     COVERED("an acquire of several limits gives back what it took here");

@@ -5,7 +5,8 @@
 // message. If any refuses, the reservations are called off, and the limits that were not asked are
 // queried to report the longest wait. Parts that advances cover are taken last, so that nothing has
 // to go back to an advance. So are borrowed tokens that would not fit into this node's bucket.
-// Otherwise a sole strict quota is asked last, and needs no reservation. This is one try of a
+// Otherwise a sole strict quota is asked last, and needs no reservation. Limits that have the same
+// key and one owner are asked as a joint request instead (protocol 6.30). This is one try of a
 // request that may wait: Waiters does the waiting.
 //
 // Threads: single-threaded (owner: node). Limits: kLimitsMax in one acquire.
@@ -117,6 +118,14 @@ class MultiAcquires {
   // Decides which parts with an owner are asked one at a time, and moves them to the front.
   void plan_asking(Acquire& multi, Instant now) const;
   void plan_last(Acquire& multi) const;
+  // Has all parts with an owner decided in one step, if they can be. Returns the part that this
+  // node has refused as their owner.
+  std::optional<std::size_t> ask_jointly(Ticket ticket, Acquire& multi, Instant now);
+  // False: this node cannot decide joint_parts_ at once.
+  bool take_jointly(Acquire& multi, std::optional<std::size_t>& refused, Instant now);
+  static void keep(Acquire& multi, std::size_t at, SettlementRequest kept);
+  static void offer(const Acquire& multi, ServedLimit& served, const AcquireRequest& request,
+                    Instant now);
   // Asks for the next parts elsewhere; the decision when there is none left, or no way to ask.
   std::optional<Decision> ask_next(Ticket ticket, Acquire& multi, Instant now);
   // Gives back the parts that were taken too long ago, to ask for them again. False: none was.
@@ -147,6 +156,7 @@ class MultiAcquires {
   Outbox& outbox_;
   std::function<bool()> keeps_calls_;
   RecentRefusals refusals_;
+  std::vector<DecisionClient::JointPart> joint_parts_;  // of the present call
   std::map<Ticket, Unclosed> unclosed_;
   std::map<Ticket, Acquire> acquires_;  // under way
   std::uint64_t round_ = 0;             // counts the calls of run()

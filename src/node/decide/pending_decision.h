@@ -1,12 +1,14 @@
 // A decision that a shard's leader, perhaps on this node, takes for us.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "node/decide/owner_decision.h"
 #include "node/decide/reservation_client.h"
@@ -53,6 +55,9 @@ struct PendingDecision {
   std::uint64_t attempt_term = 0;
   std::unique_ptr<Decision> told = {};  // what the client will be told
   State state = State::kAsking;
+  std::vector<PendingDecision> others =
+      {};  // of a joint request: the parts that travel with this one
+  bool is_joint = false;
 
   [[nodiscard]] bool is(State other) const { return state == other; }
   // Turns it into a new request that only counts the use of this one (protocol 6.23).
@@ -94,6 +99,20 @@ struct PendingDecision {
   // Whether the reply is about an earlier round. A copy of a later one may be charged.
   [[nodiscard]] bool is_outdated(const DecisionReply& reply) const {
     return reply.round.number != 0 && reply.round.number != request.round.number;
+  }
+  void add_key_text() {
+    if (request.key_text.empty()) {
+      request.key_text = key.substr(0, bucket::kKeyMax);
+    }
+    std::ranges::for_each(others, &PendingDecision::add_key_text);
+  }
+  // A leader has answered a copy. Without an answer from the log, it may hold the other parts.
+  void note_answer(const DecisionReply& reply) {
+    unanswered -= unanswered > 0 ? 1 : 0;
+    for (PendingDecision& other : others) {
+      other.unanswered -=
+          other.unanswered > 0 && (!request.strict || !reply.others.empty()) ? 1 : 0;
+    }
   }
   void end_round() { request.round = {}; }
   // After a leader has declined a copy: whether a new attempt is safe. If so, it is prepared.

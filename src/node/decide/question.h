@@ -3,6 +3,7 @@
 
 #include "node/decide/throttle_limits.h"
 #include "node/types/bans.h"
+#include "node/types/key_request.h"
 
 namespace brigade::node {
 
@@ -17,6 +18,7 @@ struct Question {
   bool never = false;  // the cost is above the burst: only what is left is asked for
   Duration patience = kPendingPatience;
   const BanAsk* ban = nullptr;  // of a peek that must reach the leader as a message
+  Pass pass = Pass::kOnly;
 };
 
 }  // namespace brigade::node

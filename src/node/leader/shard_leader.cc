@@ -209,6 +209,7 @@ void ShardLeader::on(NodeId from, const DecisionRequest& request, Instant now) {
 void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   const DecisionRequest& request = held.request;
   waiting_.remove(from, request.ticket);  // the same request waits once
+  held.waits_at = 0;
   const KeyEngine found =
       context_.store.engine_of(request.ledger, request.key_text, request.only_counts);
   if (!decides_keys_of(request.seed_generation) ||
@@ -229,19 +230,25 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
     if (!request.only_counts) {
       bans_.screen(held.request, config, now);
     }
+    bool is_strict = false;
     switch (found.engine) {
       case Engine::kStrictBucket:
       case Engine::kStrictCounter:
       case Engine::kStrictOldQuota:
-        taken = owned_.has_charged(request.ticket)  // the log may have forgotten it
-                    ? decide_owned(from, held, config, now)
-                    : decide_strict(from, held, found, now);
+        is_strict = !owned_.has_charged(request.ticket);  // the log may have forgotten it
         break;
       case Engine::kOwnedBucket:
       case Engine::kOwnedCounter:
-        taken = decide_owned(from, held, config, now);
         break;
     }
+    if (!request.others.empty()) {
+      if (const auto reply =
+              decisions_.screen_others(held.request, config, is_strict, stamp(now))) {
+        return send(from, *reply);
+      }
+    }
+    taken =
+        is_strict ? decide_strict(from, held, found, now) : decide_owned(from, held, config, now);
   }
   if (!taken) {
     waiting_.add(found.table != nullptr ? Wait::kCounters : Wait::kLog, from, std::move(held));
@@ -260,6 +267,22 @@ bool ShardLeader::decide_strict(NodeId from, HeldRequest& held, const KeyEngine&
     waiting_.add(Wait::kQueue, from, std::move(held));
     return true;
   }
+  Requester requester{.node = from, .ticket = request.ticket};
+  if (!request.others.empty()) {
+    owned_.want(now);
+    if (!owned_.in_authority(now)) {
+      return false;
+    }
+    auto others = decide_jointly(from, held, true, now);
+    if (!others) {
+      return true;
+    }
+    requester.others = std::make_shared<const DecisionReply>(*std::move(others));
+    if (requester.others->spared && !request.peek) {
+      held.request.peek = held.request.ban.counts = true;
+      held.request.reserve = false;
+    }
+  }
   if (!repeated_.begin_logging(request)) {
     return true;  // it is asked again
   }
@@ -267,9 +290,9 @@ bool ShardLeader::decide_strict(NodeId from, HeldRequest& held, const KeyEngine&
   const std::int64_t window =
       report ? owned_.quotas().window_before(*found.table, request.ledger.key, report->age, now)
              : 0;
-  strict_.decide(from, request, spec.kept_from(request.priority, spec.burst), context_.store,
-                 context_.memory->is_limited() && !memory_.claim_strict_key(request, found),
-                 now.slow, window);
+  strict_.decide(
+      std::move(requester), request, spec.kept_from(request.priority, spec.burst), context_.store,
+      context_.memory->is_limited() && !memory_.claim_strict_key(request, found), now.slow, window);
   return true;
 }
 
@@ -280,20 +303,18 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
   if (!owned_.in_authority(now)) {
     return false;
   }
-  if (owned_.changing(request.ledger.limit, request.ledger.key)) {
-    waiting_.add(Wait::kChange, from, std::move(held));
+  if (!request.others.empty()) {
+    if (auto reply = decide_jointly(from, held, false, now)) {
+      send_decision(from, *std::move(reply), owned_.until(), now);
+    }
     return true;
   }
-  if (!request.advance && advances_.holds_back(request, policy, now)) {
-    waiting_.add(Wait::kRecall, from, std::move(held));
+  if (const auto wait = decisions_.screen(from, held.request, policy, now)) {
+    waiting_.add(*wait, from, std::move(held));
     return true;
   }
   if (request.advance && queues_.has(request.ledger.key)) {
     send(from, DecisionReply{.ticket = request.ticket});
-    return true;
-  }
-  if (!request.advance && !queues_.screen(from, held.request, policy, now)) {
-    waiting_.add(Wait::kQueue, from, std::move(held));
     return true;
   }
   if (SlotServer::decides(request, policy)) {
@@ -301,25 +322,30 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
             refuses_slot_for_memory(from, request, policy->spec, now)) ||
            slots_.decide(from, request, policy->spec, now);
   }
-  auto reply = request.advance ? advances_.give(from, held.request, policy, now)
-                               : owned_.decide(request, now);
-  if (reply) {
-    queues_.review(request, *reply);
-    // A ban that began after another copy was charged does not take that admission back.
-    if (!request.advance && (!reply->again || reply->verdict != Verdict::kAdmitted)) {
-      bans_.review(request, *reply, now);
-    }
-    advances_.review(request, policy, *reply, now);
-    // Of a client's id, it says that another request has paid.
-    reply->again = is_clients(request.id) ? reply->call != 0 && reply->call != request.call.number
-                                          : reply->again;
-    repeated_.note(request, *reply);
-    context_.totals.decided += request.advance ? 0 : 1;
-    if (!owned_.quotas().withhold(from, *reply, now.slow)) {
-      send(from, *reply, owned_.until());
-    }
+  auto reply = decisions_.decide(from, held.request, policy, now);
+  if (!reply) {
+    return false;
   }
-  return reply.has_value();
+  send_decision(from, *std::move(reply), owned_.until(), now);
+  return true;
+}
+
+std::optional<DecisionReply> ShardLeader::decide_jointly(NodeId from, HeldRequest& held,
+                                                         bool is_strict, Instant now) {
+  auto outcome = decisions_.decide_jointly(from, held, is_strict, now);
+  if (const Wait* const wait = std::get_if<Wait>(&outcome)) {
+    waiting_.add(*wait, from, std::move(held));
+    return std::nullopt;
+  }
+  return std::get<DecisionReply>(std::move(outcome));
+}
+
+void ShardLeader::send_decision(NodeId to, DecisionReply&& reply, base::TimePoint expires,
+                                Instant now) {
+  const bool is_early = context_.rules.bug == Bug::kJointReplyEarly && !reply.others.empty();
+  if (is_early || !owned_.quotas().withhold(to, reply, now.slow)) {
+    send(to, std::move(reply), expires);
+  }
 }
 
 bool ShardLeader::refuses_slot_for_memory(NodeId from, const DecisionRequest& request,
@@ -546,7 +572,8 @@ void ShardLeader::refuse(const Proposal& proposal, bool unknown) {
   }
 }
 
-void ShardLeader::answer_take(const Requester& to, const StrictAnswer& one, Instant now) {
+void ShardLeader::answer_take(const Requester& to, const StrictAnswer& one, bool is_logged,
+                              Instant now) {
   const DecisionRequest* const watched = to.watched.get();
   if (one.applied == Applied::kNotStrict || (watched && bans_.was_screened_early(*watched))) {
     send(to.node, not_here<DecisionReply>(to.ticket, false));
@@ -564,8 +591,15 @@ void ShardLeader::answer_take(const Requester& to, const StrictAnswer& one, Inst
       attempt && (!reply.again || reply.call != 0)) {
     owned_.note_charge(reply, *attempt, now);
   }
-  send(to.node, reply);
   ++context_.totals.decided;
+  if (!to.others) {
+    return send(to.node, std::move(reply));
+  }
+  reply.others = to.others->others;
+  reply.spared = to.others->spared;
+  reply.round.number = std::max(reply.round.number, to.others->round.number);
+  // A commit proves that this node still led when it took the other parts.
+  send_decision(to.node, std::move(reply), is_logged ? base::kNever : owned_.until(), now);
 }
 
 void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Instant now) {
@@ -575,7 +609,7 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
     send(proposal.submitted->node, std::move(reply));
   }
   for (std::size_t i = 0; i < proposal.takes.size() && i < outcome.answers.size(); ++i) {
-    answer_take(proposal.takes[i], outcome.answers[i], now);
+    answer_take(proposal.takes[i], outcome.answers[i], true, now);
   }
   for (std::size_t i = 0; i < proposal.settles.size() && i < outcome.settled.size(); ++i) {
     send(proposal.settles[i].node,
@@ -707,7 +741,7 @@ void ShardLeader::thin_strict(Instant now) {
   });
   StrictBatches::add_waits(unlogged.command, room_waits(now), owned_.quotas(), outcome);
   for (std::size_t i = 0; i < unlogged.takes.size(); ++i) {
-    answer_take(unlogged.takes[i], outcome.answers[i], now);
+    answer_take(unlogged.takes[i], outcome.answers[i], false, now);
     repeated_.end_logging(unlogged.takes[i].ticket);
   }
 }

@@ -21,6 +21,7 @@
 #include "node/leader/given_advances.h"
 #include "node/leader/leader_context.h"
 #include "node/leader/leader_memory.h"
+#include "node/leader/owner_decisions.h"
 #include "node/leader/proposals.h"
 #include "node/leader/read_rounds.h"
 #include "node/leader/repeated_requests.h"
@@ -81,7 +82,8 @@ class ShardLeader {
     auto reply = restoring() || advances_.has(take.key) || queues_.has(take.key) ? std::nullopt
                  : bans_.may_concern(take) ? decide_beside_bans(copy_by_fields(take), now)
                                            : owned_.decide(take, now);
-    context_.totals.decided += reply ? 1 : 0;
+    context_.totals.decided +=
+        reply && !(take.is_trial() && reply->verdict == Verdict::kAdmitted) ? 1 : 0;
     if (reply && reply->retry_after == base::Duration::max()) [[unlikely]] {
       queues_.tell_block(take.limit.text, take.key, take.charge, *reply, now);
     }
@@ -169,6 +171,11 @@ class ShardLeader {
   // These return false if the request must wait for the log.
   bool decide_owned(NodeId from, HeldRequest& held, const ConfigRecord* policy, Instant now);
   bool decide_strict(NodeId from, HeldRequest& held, const KeyEngine& found, Instant now);
+  // Nothing: it is held.
+  std::optional<DecisionReply> decide_jointly(NodeId from, HeldRequest& held, bool is_strict,
+                                              Instant now);
+  // It leaves once what it admits is logged, where that is needed.
+  void send_decision(NodeId to, DecisionReply&& reply, base::TimePoint expires, Instant now);
   bool refuses_slot_for_memory(NodeId from, const DecisionRequest& request,
                                const bucket::LimitSpec& spec, Instant now);
   [[nodiscard]] RoomWaits room_waits(Instant now) const { return owned_.ahead().room_waits(now); }
@@ -180,7 +187,7 @@ class ShardLeader {
 
   void propose(Command command, Proposal proposal, Instant now);
   void answer(const Proposal& proposal, const Outcome& outcome, Instant now);
-  void answer_take(const Requester& to, const StrictAnswer& one, Instant now);
+  void answer_take(const Requester& to, const StrictAnswer& one, bool is_logged, Instant now);
   void answer_not_here(const Proposal& proposal, bool unknown);
   // The next one of its kind may follow.
   void end(const Proposal& proposal);
@@ -211,8 +218,8 @@ class ShardLeader {
   void send(NodeId to, PeerMessage message) {
     context_.work.sends.push_back({.to = to, .message = std::move(message)});
   }
-  void send(NodeId to, const DecisionReply& reply, base::TimePoint expires = base::kNever) {
-    send_in_batch(context_.work.sends, to, reply, expires);
+  void send(NodeId to, DecisionReply reply, base::TimePoint expires = base::kNever) {
+    send_in_batch(context_.work.sends, to, std::move(reply), expires);
   }
 
   LeaderContext context_;
@@ -223,6 +230,12 @@ class ShardLeader {
   RepeatedRequests repeated_;
   SlotServer slots_;
   QueueServer queues_;
+  OwnerDecisions decisions_{context_,
+                            {.owned = owned_,
+                             .advances = advances_,
+                             .bans = bans_,
+                             .repeated = repeated_,
+                             .queues = queues_}};
   StrictBatches strict_;
   Rotation rotation_;
   ReadRounds rounds_;

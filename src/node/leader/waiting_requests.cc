@@ -35,7 +35,8 @@ HeldRequests WaitingRequests::take(Wait reason, base::TimePoint now, const KeyHa
   std::erase_if(all_[index_of(reason)], [&](const auto& one) {
     const HeldRequest& held = one.second;
     return now - held.since >= kLongestWaits[index_of(reason)] ||
-           (key != nullptr && held.request.ledger.key == *key && of_key.insert(one).second);
+           (key != nullptr && part_at(held.request, held.waits_at).ledger.key == *key &&
+            of_key.insert(one).second);
   });
   return key != nullptr ? std::move(of_key) : take_all(reason);
 }

@@ -42,16 +42,19 @@ std::optional<Tokens> Allowance::level(const KeyHash& key, ShardTime now) const 
   return levels_.level(key, base::TimePoint(now));
 }
 
+bool Allowance::covers(Tokens logged, Tokens after) const {
+  const bool fits = logged - after <= amount() || bug_ == Bug::kAllowanceExceeded;
+  // A successor's deduction stops at zero, so it would forgive a debt (A8).
+  const bool in_debt = after < Tokens{} && bug_ != Bug::kDebtUnlogged;
+  return after >= logged || (in_use() && fits && !in_debt);
+}
+
 bool Allowance::spend(const KeyHash& key, std::optional<Tokens> listed, Tokens logged, Tokens after,
                       ShardTime now) {
-  const Tokens unlogged = logged - after;
-  if (unlogged > Tokens{}) {
-    const bool fits = unlogged <= amount() || bug_ == Bug::kAllowanceExceeded;
-    // A successor's deduction stops at zero, so it would forgive a debt (A8).
-    const bool in_debt = after < Tokens{} && bug_ != Bug::kDebtUnlogged;
-    if (!in_use() || !fits || in_debt) {
-      return false;
-    }
+  if (!covers(logged, after)) {
+    return false;
+  }
+  if (after < logged) {
     COVERED("a slow key spends from the allowance");
     ++uses_;
   }

@@ -47,6 +47,8 @@ class Allowance {
 
   // Returns nothing if the key is not listed.
   [[nodiscard]] std::optional<Tokens> level(const KeyHash& key, ShardTime now) const;
+  // Whether spend() would succeed.
+  [[nodiscard]] bool covers(Tokens logged, Tokens after) const;
   // Lowers the key's level to `after`. Returns false, and changes nothing, if that must be logged
   // first. `listed` is what level() returns, and `logged` the key's level in the log.
   bool spend(const KeyHash& key, std::optional<Tokens> listed, Tokens logged, Tokens after,

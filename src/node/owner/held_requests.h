@@ -1,6 +1,7 @@
 // Requests that wait at a shard's leader.
 #pragma once
 
+#include <cstddef>
 #include <map>
 #include <utility>
 
@@ -11,7 +12,8 @@ namespace brigade::node {
 
 struct HeldRequest {
   DecisionRequest request;
-  base::TimePoint since;  // slow clock
+  base::TimePoint since;     // slow clock
+  std::size_t waits_at = 0;  // of a joint request: the part that waits
 };
 using HeldRequests = std::map<std::pair<NodeId, Ticket>, HeldRequest>;
 

@@ -147,15 +147,16 @@ void InMemoryBuckets::decide(Table& table, const bucket::LimitSpec& spec, const 
   bucket::KeyBuckets& keys = table.keys;
   cut(table, take.limit, take.key, now);
   const Tokens floor = spec.kept_from(take.priority, spec.burst);
-  if (lacks_memory(table, take.limit, take.key)) [[unlikely]] {
+  if (lacks_memory(table, take.limit, take.key) && !take.has_room()) [[unlikely]] {
     reply.verdict = Verdict::kTooManyKeys;
     reply.remaining = std::max(Tokens{}, keys.level(take.key, now.slow));
     return;
   }
   const std::size_t known = keys.size();
+  const bool looks = take.peek || take.is_trial();
   const auto attempt = [&] {
-    return take.peek || take.cost == Tokens{} ? keys.peek(take.key, take.cost, floor, now.slow)
-                                              : keys.take(take.key, take.cost, floor, now.slow);
+    return looks || take.cost == Tokens{} ? keys.peek(take.key, take.cost, floor, now.slow)
+                                          : keys.take(take.key, take.cost, floor, now.slow);
   };
   auto outcome = attempt();
   if (outcome.verdict == bucket::KeyBuckets::Verdict::kTooManyKeys) {
@@ -163,7 +164,7 @@ void InMemoryBuckets::decide(Table& table, const bucket::LimitSpec& spec, const 
     keys.sweep(table.swept, most, now.slow, forgets(), is_lent_by(lender_));
     outcome = attempt();
   }
-  const bool below = take.charge || (bug_ == Bug::kAdmittedInDebt && spec.charges && !take.peek);
+  const bool below = take.charge || (bug_ == Bug::kAdmittedInDebt && spec.charges && !looks);
   if (below && outcome.verdict == bucket::KeyBuckets::Verdict::kShort) {
     COVERED("a cost that is known afterwards is taken below zero");
     const Tokens most = std::max(Tokens{}, keys.level(take.key, now.slow) + spec.debt());

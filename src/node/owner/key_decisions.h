@@ -13,7 +13,7 @@ namespace brigade::node {
 // processor when the fields have just been written one by one.
 [[nodiscard]] inline KeyRequest copy_by_fields(const KeyRequest& take) {
   const auto& [limit, key, cost, priority, peek, implicit, reserve, id, charge, text, only_counts,
-               advance, call, report, in_doubt_for, waits, repeatable] = take;
+               advance, call, report, in_doubt_for, waits, repeatable, pass] = take;
   return {.limit = {{limit.text.data(), limit.text.size()}, limit.hash},
           .key = {.high = key.high, .low = key.low},
           .cost = cost,
@@ -30,7 +30,8 @@ namespace brigade::node {
           .report = report,
           .in_doubt_for = in_doubt_for,
           .waits = waits,
-          .repeatable = repeatable};
+          .repeatable = repeatable,
+          .pass = pass};
 }
 
 // For a key whose policy is not its limit's. Returns whether it is exempt.
@@ -62,7 +63,7 @@ inline void note_reservation(Reservations& reservations, const KeyRequest& take,
                              const DecisionReply& reply, Instant now,
                              const bucket::CounterMark& mark = {}) {
   const CallName call = mark.period != 0 ? take.call : CallName();
-  if (!take.reserve || reply.verdict != Verdict::kAdmitted ||
+  if (!take.reserve || take.is_trial() || reply.verdict != Verdict::kAdmitted ||
       (take.cost == Tokens{} && call.number == 0)) {
     return;
   }

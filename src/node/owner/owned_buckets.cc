@@ -299,7 +299,8 @@ base::Duration OwnedBuckets::in_doubt_for(const DecisionRequest& request) const 
   return takes && !is_kept && !request.report ? age + kUnderWay : base::Duration::zero();
 }
 
-std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request, Instant now) {
+std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request, Instant now,
+                                                  Pass pass) {
   if (const ChargedRequest* before = charged_.find(request.ticket)) {
     COVERED("a request that is repeated is charged once");
     DecisionReply reply = reply_again(*before);
@@ -321,13 +322,15 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
                                  .only_counts = request.only_counts,
                                  .call = request.call,
                                  .report = report ? &*report : nullptr,
-                                 .in_doubt_for = in_doubt_for(request),
+                                 .in_doubt_for = pass == Pass::kAfterTrial ? base::Duration::zero()
+                                                                           : in_doubt_for(request),
                                  .waits = bool(request.queue),
-                                 .repeatable = request.repeatable},
+                                 .repeatable = request.repeatable,
+                                 .pass = pass},
                       now, request.ticket);
   if (reply) {
     reply->ticket = request.ticket;
-    const bool charged = reply->verdict == Verdict::kAdmitted ||
+    const bool charged = (reply->verdict == Verdict::kAdmitted && pass != Pass::kTrial) ||
                          (request.charge && reply->verdict == Verdict::kRefused);
     // A reservation ends when its limit changes kind, and may not fit into a Handover.
     const bool kept = !request.reserve || store_.meta().version >= kHandedChargesVersion;

@@ -67,7 +67,8 @@ class OwnedBuckets {
   // With a ticket, the reply may be one that quotas() withholds.
   std::optional<DecisionReply> decide(const KeyRequest& take, Instant now, Ticket ticket = 0);
   // Another node's, which is charged once however often it is repeated.
-  std::optional<DecisionReply> decide(const DecisionRequest& request, Instant now);
+  std::optional<DecisionReply> decide(const DecisionRequest& request, Instant now,
+                                      Pass pass = Pass::kOnly);
   // Whether decide() will answer this request without charging it, whatever its limit is now.
   [[nodiscard]] bool has_charged(Ticket ticket) const { return charged_.find(ticket) != nullptr; }
   // Whether a copy of this request may be charged although decide() would charge it again.

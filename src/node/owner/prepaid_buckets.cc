@@ -5,7 +5,6 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
-
 namespace brigade::node {
 namespace {
 
@@ -85,6 +84,9 @@ bool PrepaidBuckets::pay(const KeyRequest& take, Tokens cost, const TokenStore::
   if (!logged && bug_ != Bug::kSpendBeforeLogged) {
     return false;
   }
+  if (take.is_trial()) {
+    return true;
+  }
   bool next = credit == nullptr;
   if (credit != nullptr) {
     credit->set_left(credit->left() - cost);
@@ -113,6 +115,9 @@ bool PrepaidBuckets::pay_from_allowance(const KeyRequest& take, Tokens cost, con
     return false;
   }
   const Tokens after = key.total - cost;
+  if (take.is_trial()) {
+    return key.allowance->covers(view.level, after);
+  }
   const auto listed = key.listed ? std::optional(key.total) : std::nullopt;
   if (!key.allowance->spend(take.key, listed, view.level, after, key.stamp)) {
     return false;
@@ -204,10 +209,10 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
   } else {
     reply.verdict = Verdict::kAdmitted;
   }
-  if (spec.has_windows() && !looks && after < total) {
+  if (spec.has_windows() && !looks && !take.is_trial() && after < total) {
     old_quotas_.notes().spends(take.limit.text, take.key, take.text);
   }
-  const Tokens left = take.peek ? total : after;
+  const Tokens left = take.peek || take.is_trial() ? total : after;
   reply.remaining = spec.charges ? left : std::max(Tokens{}, left);
   return true;
 }
@@ -274,18 +279,33 @@ Tokens PrepaidBuckets::chunk_for(const LedgerId& id, const Need& need, Tokens un
 std::map<LedgerId, PrepaidBuckets::Need> PrepaidBuckets::needs(const HeldRequests& waiting,
                                                                Instant now) {
   std::map<LedgerId, Need> all;
-  for (const auto& [who, one] : waiting) {
-    const LedgerId id = store_.bucket_of(one.request.ledger, one.request.key_text);
-    if (moves_.holds_back(one.request, id, stamp(now))) {
-      continue;
+  const auto add = [&](const DecisionRequest& request) {
+    const LedgerId id = store_.bucket_of(request.ledger, request.key_text);
+    if (moves_.holds_back(request, id, stamp(now))) {
+      return;
     }
     Need& need = all[id];
-    if (const ConfigRecord* config = one.request.charge ? store_.limit(id.limit) : nullptr) {
+    if (const ConfigRecord* config = request.charge ? store_.limit(id.limit) : nullptr) {
       need.debt = config->spec.debt();
     }
-    need.missing = std::min(need.missing + one.request.cost, Tokens::micro(Tokens::kMaxMicro));
-    need.cheapest = std::min(need.cheapest.value_or(one.request.cost), one.request.cost);
-    need.implicit = implicit_terms(one.request.implicit.get());
+    need.missing = std::min(need.missing + request.cost, Tokens::micro(Tokens::kMaxMicro));
+    need.cheapest = std::min(need.cheapest.value_or(request.cost), request.cost);
+    need.implicit = implicit_terms(request.implicit.get());
+  };
+  const auto is_slow = [&](const DecisionRequest& part) {
+    const ConfigRecord* policy =
+        store_.policy_of(part.ledger.limit, part.ledger.key, part.key_text);
+    return policy != nullptr && spends_tokens(policy->spec) && !policy->spec.has_windows() &&
+           bucket::kind_of(policy->spec) == bucket::LimitKind::kPrepaid;
+  };
+  for (const auto& [who, one] : waiting) {
+    // Refill cuts a chunk that has to wait, so all slow parts of a joint request get theirs at
+    // once.
+    for (std::size_t i = 0; i <= one.request.others.size(); ++i) {
+      if (i == one.waits_at || is_slow(part_at(one.request, i))) {
+        add(part_at(one.request, i));
+      }
+    }
   }
   if (!all.empty() || !wanted_.empty() || now.slow >= soon_at_) {
     wanted_.merge(std::exchange(soon_, {}));

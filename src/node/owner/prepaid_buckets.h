@@ -181,8 +181,8 @@ class PrepaidBuckets {
         .table = take.limit.text,
         .key = take.key,
         .unlogged = key.allowance != nullptr ? key.allowance->keys() : 0};
-    const bool fits = memory_->admits(store_, unseen);
-    if (fits && !take.peek && memory_->is_limited()) {
+    const bool fits = take.has_room() || memory_->admits(store_, unseen);
+    if (fits && !take.peek && !take.is_trial() && memory_->is_limited()) {
       memory_->take_logged(store_, unseen, take.text);
     }
     return fits;

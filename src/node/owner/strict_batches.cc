@@ -10,7 +10,7 @@ template <class Queue, class One>
 void take_first(Queue& waiting, std::size_t most, std::vector<Requester>& requesters,
                 std::vector<One>& commands) {
   for (most = std::min(most, waiting.size()); most > 0; --most) {
-    requesters.push_back(waiting.front().from);
+    requesters.push_back(std::move(waiting.front().from));
     commands.push_back(std::move(waiting.front().command));
     waiting.pop_front();
   }
@@ -30,7 +30,7 @@ KeyHash id_in_store(const Request& request, const TokenStore& store) {
 
 }  // namespace
 
-void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens floor,
+void StrictBatches::decide(Requester from, const DecisionRequest& request, Tokens floor,
                            const TokenStore& store, bool no_room, base::TimePoint now,
                            std::int64_t window) {
   if (takes_.size() >= kTakesMax) {
@@ -38,21 +38,19 @@ void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens f
   }
   const bool watched =
       request.ban.finding != BanAsk::Finding::kUnconcerned || request.queue || request.held_back;
-  takes_.push_back(
-      {Requester{.node = from,
-                 .ticket = request.ticket,
-                 .watched = watched ? std::make_shared<const DecisionRequest>(request) : nullptr},
-       StrictTake{.ledger = request.ledger,
-                  .id = id_in_store(request, store),
-                  .cost = request.cost,
-                  .floor = floor,
-                  .peek = request.peek,
-                  .reserve = request.reserve,
-                  .holder = request.ticket,
-                  .charge = request.charge,
-                  .no_room = no_room,
-                  .only_counts = request.only_counts},
-       now});
+  from.watched = watched ? std::make_shared<const DecisionRequest>(request) : nullptr;
+  takes_.push_back({std::move(from),
+                    StrictTake{.ledger = request.ledger,
+                               .id = id_in_store(request, store),
+                               .cost = request.cost,
+                               .floor = floor,
+                               .peek = request.peek,
+                               .reserve = request.reserve,
+                               .holder = request.ticket,
+                               .charge = request.charge,
+                               .no_room = no_room,
+                               .only_counts = request.only_counts},
+                    now});
   // The limit may change before the take is applied.
   if (store.meta().version >= kStrictClassVersion) {
     takes_.back().command.priority = request.priority;

@@ -29,7 +29,7 @@ class StrictBatches {
 
   // `floor`: what is kept from the class of this request. `no_room`: see StrictTake. `window`: as
   // in UseReport.
-  void decide(NodeId from, const DecisionRequest& request, Tokens floor, const TokenStore& store,
+  void decide(Requester from, const DecisionRequest& request, Tokens floor, const TokenStore& store,
               bool no_room = false, base::TimePoint now = {}, std::int64_t window = 0);
   // Ignores a copy of one that waits.
   void settle(NodeId from, const SettlementRequest& request, const TokenStore& store);

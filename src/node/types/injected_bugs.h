@@ -233,6 +233,10 @@ namespace brigade::node {
   BUG(kLateCommandApplied, kLateCommands, "a leader accepts every copy of an operator's command") \
   BUG(kRefusedCopyCharged, kLateRequests, \
       "a leader decides every copy of a request that it has not charged") \
+  /* Joint requests */ \
+  BUG(kPartTakenEarly, kJoint, "J1: an owner takes a part although another one is refused") \
+  BUG(kJointReplyEarly, kDirected, "J2: a joint reply does not wait for its quotas' entries") \
+  BUG(kSparedPartKept, kDirected, "J3: a strict part stays charged if a copy is refused") \
   /* Calls and bills */ \
   BUG(kRefundedByCall, kCalls, "V1: a refund returns only what its own call drew") \
   BUG(kOpenUseHidden, kCalls, "V2: a bill's error leaves out open reservations") \

@@ -225,6 +225,14 @@ struct DecisionRequest {
   base::Boxed<QueueAsk> queue = {};                   // of a request that may wait, or has waited
   base::Boxed<HeldBack> held_back = {};
   bool repeatable = false;  // a proxy may send other tries of `call`
+  // Of a joint request: its other parts, which have none of their own. They share its shard, its
+  // attempt and its round.
+  std::vector<DecisionRequest> others = {};
+  bool shadow = false;  // of such a part: its refusal does not stop the other parts
+
+  [[nodiscard]] bool is_excused(Verdict verdict) const {
+    return shadow && verdict != Verdict::kUnknownLimit;
+  }
 };
 struct DecisionReply {
   Ticket ticket = 0;
@@ -251,7 +259,14 @@ struct DecisionReply {
   AdvanceGrant advance = {};
   bool logged = false;     // an owner's reply has waited for a commit
   std::uint64_t call = 0;  // not 0: the owner keeps the call, under this CallName::number
+  std::vector<DecisionReply> others = {};  // to those of a joint request, if it was decided
+  bool spared = false;  // this part was only looked at, because another one was refused
 };
+// Of a joint request, or of its reply. The first part is 0.
+template <class Joint>
+Joint& part_at(Joint& joint, std::size_t at) {
+  return at == 0 ? joint : joint.others[at - 1];
+}
 // What one turn asks of one node, or answers to it.
 template <class One>
 struct Batch {

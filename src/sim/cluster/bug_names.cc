@@ -40,6 +40,7 @@ constexpr const char* kCounters = "--mix --with windows,crashes,hot,one_key";
 constexpr const char* kCredit = "--mix --with windows,credit,hot,one_key";
 constexpr const char* kCreditCalls = "--mix --with windows,credit,reserve,one_key";
 constexpr const char* kFreeUse = "--mix --with windows,count_all,shadow,reserve,one_key";
+constexpr const char* kJoint = "--mix --with several,joint,one_key";
 constexpr const char* kLateCommands = "--mix --with weather,overrides,changes,layers,one_key";
 constexpr const char* kLateRequests = "--mix --with weather,hot";
 constexpr const char* kLayers = "--mix --with overrides,plans,layers,slots,in_memory";

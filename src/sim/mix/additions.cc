@@ -319,4 +319,27 @@ void add_forecasts(Story& story, Dice dice, Features& used) {
   }
 }
 
+void add_joint_limit(Story& story, Dice dice, Features& used) {
+  if (!story.front().fields.has("one_owner") ||
+      !(dice.allowed.contains("joint") || dice.chance(40))) {
+    return;
+  }
+  for (const char* feature : {"one_bucket", "slots", "adapt"}) {
+    dice.allowed.erase(feature);
+  }
+  dice.allowed.emplace(dice.pick({"windows", "windows", "strict", "in_memory", "slow", "shadow"}));
+  Fields limit = draw_limit(dice, "j");
+  const auto percent = dice.pick<std::uint64_t>({30, 90});
+  for (Step& step : story) {
+    if (step.verb == "ask" && !step.fields.has("peek") && !step.fields.has("charge") &&
+        !step.fields.has("tenant") && dice.chance(percent)) {
+      step.fields.set("and", "j");
+      used.emplace("joint");
+    } else if ((step.verb == "usage" || step.verb == "explain") && dice.chance(30)) {
+      step.fields.set("limit", "j");
+    }
+  }
+  story.insert(story.begin() + 1, Step{.verb = "apply", .fields = std::move(limit)});
+}
+
 }  // namespace brigade::sim::mix

@@ -24,5 +24,7 @@ void add_support(Story& story, Dice dice, Features& used);
 void add_ceilings(Story& story, Dice dice, Features& used);
 // From cluster version 12 on, clients pause limits and keys, beside requests that wait.
 void add_pauses(Story& story, Dice dice, Features& used);
+// Where a key has one owner, many requests also name the limit "j", which has keys.
+void add_joint_limit(Story& story, Dice dice, Features& used);
 
 }  // namespace brigade::sim::mix

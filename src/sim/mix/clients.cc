@@ -118,7 +118,7 @@ void Clients::ask(const Fields& step) {
 // The call leaves out what its limits do not allow now.
 void Clients::begin(Call call) {
   const Fields& step = call.step;
-  for (const std::string& name : {step.text("limit"), step.text("with")}) {
+  for (const std::string& name : {step.text("limit"), step.text("with"), step.text("and")}) {
     const auto limit = stage_.limits.find(name);
     const bool joins = call.parts.empty() || (name != step.text("limit") && name != kThrottle &&
                                               step.text("limit") != kThrottle);
@@ -170,6 +170,11 @@ void Clients::begin(Call call) {
 
 void Clients::plan_parts(Call& call) {
   call.begun = stage_.conditions.now;
+  // Its owner may decide it in one step, as it does a request for one limit (protocol 6.30).
+  const bool may_be_joint = stage_.config.key_seed.one_owner && !call.is_check &&
+                            std::ranges::count_if(call.parts, [](const Part& one) {
+                              return !one.bucket.key.empty();
+                            }) > 1;
   for (Part& part : call.parts) {
     const Fields& limit = stage_.limits.at(part.bucket.limit);
     part.is_quota = limit.has("window");
@@ -183,7 +188,8 @@ void Clients::plan_parts(Call& call) {
     part.ask.returnable = part.ask.returnable || is_held;
     part.ask.repeats = call.ask.repeats && part.has_id;
     part.ask.costlier = call.ask.costlier && part.has_id;
-    const bool is_closed = is_part && !limit.has("strict") && !call.step.has("stays");
+    const bool is_closed =
+        is_part && !may_be_joint && !limit.has("strict") && !call.step.has("stays");
     part.ask.stays_open =
         (call.ask.reserves || is_closed) && !call.ask.charge && !limit.has("in_flight");
     if (limit.has("in_flight") || call.step.has("wait")) {

@@ -19,7 +19,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 66> kFeatures{{
+constexpr std::array<Feature, 67> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -97,6 +97,8 @@ constexpr std::array<Feature, 66> kFeatures{{
     {"outcomes", 0},
     // see add_pauses()
     {"max_pause", 0},
+    // see add_joint_limit()
+    {"joint", 0},
 }};
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
@@ -163,6 +165,8 @@ class Author {
     add_ceilings(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
                  dice_.used);
     add_pauses(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed}, dice_.used);
+    add_joint_limit(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
+                    dice_.used);
     return {.story = std::move(story_), .features = std::move(dice_.used)};
   }
 
@@ -255,7 +259,7 @@ class Author {
       cluster.set("version", 9);
     }
     old_ = cluster.has("version");
-    maybe(cluster, "one_owner", !old_ && seed % 4 != 0);
+    maybe(cluster, "one_owner", !old_ && (seed % 4 != 0 || dice_.allowed.contains("joint")));
   }
 
   void write_throttle() {

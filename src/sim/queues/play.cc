@@ -29,6 +29,7 @@ class Play {
                 .founders = plan.nodes,
                 .shards = plan.shards,
                 .seed = plan.seed,
+                .key_seed = {.one_owner = plan.seed % 3 != 0},
                 .bms_term = base::seconds(plan.rotates ? 3 : 0),
                 .looks_every = 4096,
                 .faults = {},

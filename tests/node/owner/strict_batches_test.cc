@@ -15,7 +15,7 @@ TEST_CASE("all that wait are one entry, and the next one follows when that has e
   const TokenStore store(ShardId(0), 1);
   StrictBatches strict;
   CHECK_FALSE(strict.next(ShardTime(1)));
-  strict.decide(NodeId(1), take(11), Tokens::whole(5), store);
+  strict.decide({.node = NodeId(1), .ticket = 11}, take(11), Tokens::whole(5), store);
   strict.settle(NodeId(2), settle(21), store);
   const auto first = strict.next(ShardTime(2));
   REQUIRE(first);
@@ -26,7 +26,7 @@ TEST_CASE("all that wait are one entry, and the next one follows when that has e
   CHECK(first->command.settles.size() == 1);
   CHECK(first->takes[0].node == NodeId(1));
   CHECK(first->settles[0].ticket == 21);
-  strict.decide(NodeId(1), take(12), {}, store);
+  strict.decide({.node = NodeId(1), .ticket = 12}, take(12), {}, store);
   CHECK_FALSE(strict.next(ShardTime(3)));
   strict.ended();
   CHECK(strict.next(ShardTime(3))->takes[0].ticket == 12);
@@ -36,7 +36,7 @@ TEST_CASE("an entry takes so many, in the order in which they came") {
   const TokenStore store(ShardId(0), 1);
   StrictBatches strict;
   for (Ticket i = 0; i < StrictBatches::kBatchMax + 3; ++i) {
-    strict.decide(NodeId(1), take(i), {}, store);
+    strict.decide({.node = NodeId(1), .ticket = i}, take(i), {}, store);
   }
   CHECK(strict.next(ShardTime(1))->takes.size() == StrictBatches::kBatchMax);
   const StrictBatches::Batch rest = strict.clear();
@@ -62,7 +62,7 @@ TEST_CASE("a request goes by its former id only if the shard remembers that for 
     request.id = settlement.id = kId;
     request.former_id = settlement.former_id = former;
     StrictBatches strict;
-    strict.decide(NodeId(1), request, {}, store);
+    strict.decide({.node = NodeId(1), .ticket = request.ticket}, request, {}, store);
     strict.settle(NodeId(1), settlement, store);
     const StrictBatch entry = strict.next(ShardTime(1))->command;
     CHECK(entry.takes.at(0).id == used);

@@ -162,17 +162,18 @@ bool QuotaOwner::decide_new(const Ask& ask, Instant now, DecisionReply& reply,
     reply.retry_after = wait_for_room(table, policy, now);
     return true;
   }
+  if (doubts && (looks || take.is_trial()) && !count(ask, logged, next, now)) {
+    return false;
+  }
   if (looks) {
     made = next.mark_since(*next.purse, counting_of(take));
-    if (doubts && !count(ask, logged, next, now)) {
-      return false;
-    }
   } else {
     reply.overdraft = admit(take, key, call, made);
-    if (!count(ask, logged, next, now, call)) {
+    if (!count(ask, logged, next, now, call, take.is_trial())) {
       return false;
     }
-    reply.remaining = policy.blocked() ? Tokens{} : next.left(policy, age);
+    reply.remaining =
+        policy.blocked() || take.is_trial() ? reply.remaining : next.left(policy, age);
   }
   if (fits) {
     reply.remaining = std::max(Tokens{}, reply.remaining);  // credit has hidden a debt
@@ -242,7 +243,8 @@ bool QuotaOwner::repeat_check(const Ask& ask, WaitedCall call, const QuotaKey& k
   }
   made = *mark;
   call.number = ask.take.call.number;
-  return count(ask, store_.counter(ask.table, key.key), key.counter, now, call);
+  return count(ask, store_.counter(ask.table, key.key), key.counter, now, call,
+               ask.take.is_trial());
 }
 
 bool QuotaOwner::has_billed(const DecisionRequest& request) const {
@@ -360,7 +362,7 @@ bool QuotaOwner::has_room(const Ask& ask, const bucket::Counter& counter,
   const std::size_t places = unlogged.places(CounterTables::group_of(policy.name));
   return store_.counters().has_room(table,
                                     {.policy = policy, .known = known, .unlogged = places}) &&
-         (!counter.is_blank() || claim_memory(table, take.key, take.text, true));
+         (!counter.is_blank() || take.has_room() || claim_memory(table, take.key, take.text, true));
 }
 
 bool QuotaOwner::claim_memory(const Table& table, const KeyHash& key, std::string_view text,
@@ -380,7 +382,7 @@ bool QuotaOwner::claim_memory(const Table& table, const KeyHash& key, std::strin
 }
 
 bool QuotaOwner::count(const Ask& ask, const bucket::Counter& logged, const bucket::Counter& next,
-                       Instant now, const std::optional<WaitedCall>& call) {
+                       Instant now, const std::optional<WaitedCall>& call, bool is_trial) {
   const auto& [table, policy, take, ticket] = ask;
   UnloggedCounters& unlogged = log_.of(table.head.limit);
   const Tokens allowance =
@@ -398,7 +400,8 @@ bool QuotaOwner::count(const Ask& ask, const bucket::Counter& logged, const buck
        !has_notice(next, logged) && take.report == nullptr &&
        take.in_doubt_for == base::Duration::zero() && unlogged.keys().size() < kUnloggedMax &&
        (!call || unlogged.calls() < kUnloggedCallsMax));
-  if (!is_covered && (ticket == 0 || is_paused(now) || log_.replies().size() >= kWaitingMax)) {
+  const bool is_full = log_.replies().size() >= kWaitingMax && !take.has_room();
+  if (!is_covered && (ticket == 0 || is_paused(now) || is_full)) {
     return false;
   }
   // A notice names the use and quota of the logged counter, so that is logged before they change.
@@ -408,6 +411,9 @@ bool QuotaOwner::count(const Ask& ask, const bucket::Counter& logged, const buck
       has_notice(table.head.up_to_date(before->counter), logged)) {
     log_.log_soon(unlogged, take.key, now);
     return false;
+  }
+  if (is_trial) {
+    return true;
   }
   if (logged.is_blank() && before == nullptr) {
     claim_memory(table, take.key, take.text, false);
@@ -440,7 +446,7 @@ bool QuotaOwner::confirm(const Ask& ask, Instant now) {
   if (log_.replies().size() == 0 || unlogged.find(ask.take.key) == nullptr) {
     return true;
   }
-  if (ask.ticket != 0) {
+  if (ask.ticket != 0 && !ask.take.is_trial()) {
     log_.log_now(unlogged, ask.take.key, ask.ticket, now);
   }
   return ask.ticket != 0;

@@ -232,8 +232,9 @@ class QuotaOwner {
   [[nodiscard]] bool has_room(const Ask& ask, const bucket::Counter& counter,
                               const UnloggedCounters& unlogged);
   // Stores the counter that the request leaves. False: the request must be decided again later.
+  // A trial only says whether it would succeed.
   bool count(const Ask& ask, const bucket::Counter& logged, const bucket::Counter& next,
-             Instant now, const std::optional<WaitedCall>& call = {});
+             Instant now, const std::optional<WaitedCall>& call = {}, bool is_trial = false);
 
   const TokenStore& store_;
   Reservations& reservations_;

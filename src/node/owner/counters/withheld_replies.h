@@ -26,9 +26,13 @@ class WithheldReplies {
   [[nodiscard]] bool holds(Ticket ticket) const { return waiting_.contains(ticket); }
   // The request's spend is not logged yet.
   void expect(Ticket ticket) { waiting_.try_emplace(ticket); }
-  // Keeps the reply if its spend is not logged yet. One reply answers all copies of a request.
+  // Keeps the reply until the spends of all its parts are logged. One reply answers all copies of a
+  // request.
   bool withhold(NodeId to, const DecisionReply& reply, base::TimePoint now) {
-    const auto found = waiting_.empty() ? waiting_.end() : waiting_.find(reply.ticket);
+    auto found = waiting_.empty() ? waiting_.end() : waiting_.find(reply.ticket);
+    for (const DecisionReply& other : reply.others) {
+      found = found != waiting_.end() ? found : waiting_.find(other.ticket);
+    }
     if (found != waiting_.end() && !found->second) {
       found->second = {.to = to, .reply = reply, .since = now};
     }
@@ -36,8 +40,10 @@ class WithheldReplies {
   }
   // The request's spend is logged. A slot's grant may not have been made yet.
   void release(Ticket ticket) {
-    if (auto found = waiting_.extract(ticket); found && found.mapped()) {
-      released_.push_back(*found.mapped());
+    auto found = waiting_.extract(ticket);
+    Reply* const one = found && found.mapped() ? &*found.mapped() : nullptr;
+    if (one != nullptr && !withhold(one->to, one->reply, one->since)) {
+      released_.push_back(std::move(*one));
     }
   }
   void release_all() {

@@ -1,0 +1,63 @@
+#include "node/decide/joint_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/decide/quotas/quota_requests.h"
+
+namespace brigade::node {
+namespace {
+
+bool can_be_joint(const ServedLimit* served, const AcquireRequest& request) {
+  if (served == nullptr || request.peek || request.charge || request.cost <= Tokens{}) {
+    return false;
+  }
+  const bucket::LimitSpec& spec = served->config.spec;
+  // A limit in shadow mode must not make the request undecided when the log is stuck.
+  return served->has_owner && spec.per_key && !spec.has_slots() && !spec.regional &&
+         !(spec.shadow && source_of(spec) == Source::kStrict);
+}
+
+}  // namespace
+
+std::optional<JointPlan> plan_jointly(LocalLimits& limits, std::span<const AcquireRequest> requests,
+                                      std::span<const std::size_t> owned) {
+  if (owned.size() < 2) {
+    return std::nullopt;
+  }
+  JointPlan plan;
+  bool may_come_late = owned.size() < requests.size();
+  bool strict_reserves = false;
+  for (std::size_t n = 0; n < owned.size(); ++n) {
+    const AcquireRequest& request = requests[owned[n]];
+    const ServedLimit* const served = limits.find(request.limit);
+    const auto is_same = [&](std::size_t i) { return requests[i].limit == request.limit; };
+    if (!can_be_joint(served, request) || request.key != requests[owned.front()].key ||
+        std::ranges::any_of(owned.first(n), is_same)) {
+      return std::nullopt;
+    }
+    const bucket::LimitSpec& spec = served->config.spec;
+    const bool is_strict = source_of(spec) == Source::kStrict;
+    if (is_strict && std::exchange(plan.strict, owned[n])) {
+      return std::nullopt;
+    }
+    may_come_late = may_come_late || is_strict || spec.has_windows();
+    // Without a reservation, only a call that its owner keeps frees a client's id again.
+    strict_reserves = is_strict
+                          ? request.reserve || (!request.id.empty() && !can_be_asked_last(spec))
+                          : strict_reserves;
+    plan.reserves[owned[n]] = request.reserve || is_kept_among_others(spec, request);
+  }
+  // A request that may wait gives back what it took too long before its answer (protocol 15.6).
+  const bool waits = requests.front().queueing != nullptr;
+  plan.reserves_if_sent = plan.reserves;
+  if (plan.strict || (waits && may_come_late)) {
+    plan.reserves_if_sent.set();
+  }
+  if (plan.strict) {
+    plan.reserves_if_sent[*plan.strict] = strict_reserves || waits;
+  }
+  return plan;
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,64 @@
+// Decides the requests that reach a bucket's owner as messages: it takes each past changes,
+// advances and queues, and has its reply reviewed. All parts of a joint request are decided in one
+// step (protocol 6.30).
+//
+// Threads: single-threaded (owner: ShardLeader).
+#pragma once
+
+#include <optional>
+#include <variant>
+
+#include "node/leader/ban_gate.h"
+#include "node/leader/given_advances.h"
+#include "node/leader/queues/queue_server.h"
+#include "node/leader/repeated_requests.h"
+#include "node/leader/waiting_requests.h"
+
+namespace brigade::node {
+
+class OwnerDecisions {
+ public:
+  // All must outlive this.
+  struct Parts {
+    OwnedBuckets& owned;
+    GivenAdvances& advances;
+    BanGate& bans;
+    RepeatedRequests& repeated;
+    QueueServer& queues;
+  };
+  OwnerDecisions(const LeaderContext& context, const Parts& parts)
+      : context_(context), parts_(parts) {}
+
+  // All of these require the owner's authority.
+
+  // What the request must wait for before it is decided, if anything.
+  std::optional<Wait> screen(NodeId from, DecisionRequest& request, const ConfigRecord* policy,
+                             Instant now);
+  // Nothing: it waits for the log.
+  std::optional<DecisionReply> decide(NodeId from, DecisionRequest& request,
+                                      const ConfigRecord* policy, Instant now);
+
+  // The reply to a joint request that is sent back or declined. Nothing: decide it.
+  std::optional<DecisionReply> screen_others(DecisionRequest& request, const ConfigRecord* policy,
+                                             bool is_strict, ShardTime stamp) const;
+  // Takes all parts or none. If the first part `is_strict`, it is left to the log, and the reply
+  // says only whether it is spared.
+  std::variant<Wait, DecisionReply> decide_jointly(NodeId from, HeldRequest& held, bool is_strict,
+                                                   Instant now);
+
+ private:
+  [[nodiscard]] KeyEngine engine_of(const DecisionRequest& part) const {
+    return context_.store.engine_of(part.ledger, part.key_text, false);
+  }
+  // Whether its trial lets the other parts be taken, if it is enforced.
+  [[nodiscard]] bool passes(const DecisionRequest& part, const DecisionReply& trial) const;
+  // Screens the part, and puts the reply to its trial into `out`.
+  std::optional<Wait> try_part(NodeId from, DecisionRequest& part, Instant now, DecisionReply& out);
+  void review(const DecisionRequest& request, const ConfigRecord* policy, DecisionReply& reply,
+              Instant now);
+
+  const LeaderContext& context_;
+  Parts parts_;
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,267 @@
+// Requests for several limits of one key, which its owner decides in one step (protocol 6.30).
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include "sim/cluster/machine.h"
+#include "sim/cluster/world.h"
+#include "sim/queues/plan.h"
+#include "tests/sim/seeds.h"
+#include "wire/store_codec.h"
+
+namespace brigade::sim::joint_requests_test {
+
+using bucket::LimitSpec;
+
+constexpr std::size_t kNodes = 3;
+constexpr node::ShardId kShard(0);
+constexpr std::int64_t kStartMs = 1'800'000'000'000;
+
+// A quarter of it is kept from the class "low".
+LimitSpec rate(const char* name, std::int64_t per_second, std::int64_t burst) {
+  LimitSpec spec = queues::limit_of(name, per_second, burst);
+  spec.per_key = true;
+  return spec;
+}
+
+LimitSpec slow(const char* name, std::int64_t burst) {
+  LimitSpec spec = rate(name, 1, burst);
+  spec.set_rate({.amount = Tokens::whole(1), .period = base::seconds(86'400)});
+  return spec;
+}
+
+LimitSpec quota(const char* name, std::int64_t tokens, bool is_strict = false) {
+  LimitSpec spec;
+  spec.name = name;
+  spec.per_key = true;
+  spec.window = bucket::Window::kYear;
+  spec.set_quota(Tokens::whole(tokens));
+  spec.mode = is_strict ? bucket::Mode::kStrict : spec.mode;
+  return spec;
+}
+
+// One customer, and a cluster with one shard.
+class Shop {
+ public:
+  explicit Shop(std::vector<LimitSpec> limits, std::uint64_t seed = 1,
+                node::Bug bug = node::Bug::kNone)
+      : world({.machines = kNodes,
+               .founders = kNodes,
+               .shards = 1,
+               .seed = seed,
+               .key_seed = {.one_owner = true},
+               .faults = {},
+               .bug = bug},
+              codec_),
+        limits_(std::move(limits)) {
+    world.listen([this](const node::Actions& actions) { hear(actions); });
+    world.set_wall_clocks(kStartMs);
+    pass(5000);
+    world.ask(0, node::PutLimits{.limits = limits_});
+    pass(5000);
+  }
+
+  [[nodiscard]] std::size_t owner() const { return world.leader(kShard).value_or(0); }
+  [[nodiscard]] std::size_t other() const { return (owner() + 1) % kNodes; }
+  [[nodiscard]] std::uint64_t entries() const {
+    return world.leading(kShard)->core().log().last().value();
+  }
+  [[nodiscard]] std::size_t reservations() const {
+    node::Replica& replica = *world.machine(owner()).node->replicas().at(kShard);
+    return replica.leading()->owned().reservations().count() +
+           replica.store().reservations().count();
+  }
+
+  void pass(std::int64_t ms) {
+    const TimePoint until = world.now() + base::milliseconds(ms);
+    world.at(until, [] {});
+    const bool held = world.run(until);
+    REQUIRE_MESSAGE(held, world.broken());
+  }
+
+  // `like` has what all parts have in common. Only a strict limit gets its id.
+  node::Ticket begin(std::size_t machine, node::AcquireRequest like) {
+    std::vector<node::AcquireRequest> requests;
+    for (const LimitSpec& spec : limits_) {
+      node::AcquireRequest& part = requests.emplace_back(like);
+      part.limit = spec.name;
+      part.key = "acme";
+      part.id = spec.mode == bucket::Mode::kStrict ? like.id : std::string_view();
+    }
+    const node::Ticket ticket = world.new_ticket();
+    world.at_node(machine, [&](node::Node& node, Instant now) {
+      if (auto decision = node.acquire_all(requests, ticket, now)) {
+        answers[ticket] = *std::move(decision);
+      }
+    });
+    return ticket;
+  }
+
+  node::Decision ask(std::size_t machine, const node::AcquireRequest& like = {}) {
+    const node::Ticket ticket = begin(machine, like);
+    for (int ms = 0; ms < 3000 && !answers.contains(ticket); ++ms) {
+      pass(1);
+    }
+    return answers.at(ticket);
+  }
+
+  std::int64_t billed(const char* limit) {
+    usage_ = {};
+    world.ask(owner(), node::ListUsage{.limit = limit, .wall_ms = kStartMs + 20'000});
+    pass(3000);
+    return usage_.keys.empty() ? 0 : usage_.keys.front().used.floor();
+  }
+
+ private:
+  void hear(const node::Actions& actions) {
+    for (const node::Answer& answer : actions.answers) {
+      answers[answer.ticket] = answer.decision;
+    }
+    for (const node::AdminAnswer& answer : actions.admin) {
+      if (const auto* const usage = std::get_if<node::UsageView>(&answer.reply)) {
+        usage_ = *usage;
+      }
+    }
+    for (const node::Send& send : actions.sends) {
+      forwarded += std::holds_alternative<node::DecisionRequests>(send.message) ? 1 : 0;
+      settlements += std::holds_alternative<node::SettlementRequest>(send.message) ? 1 : 0;
+    }
+  }
+
+  const wire::StoreCodec codec_{};
+
+ public:
+  World world;
+  std::map<node::Ticket, node::Decision> answers;
+  std::size_t forwarded = 0;
+  std::size_t settlements = 0;
+
+ private:
+  std::vector<LimitSpec> limits_;
+  node::UsageView usage_;
+};
+
+TEST_CASE("a key's limits take one message and no reservation, and a refusal takes nothing") {
+  for (const bool at_owner : {true, false}) {
+    CAPTURE(at_owner);
+    Shop shop({rate("fast", 1000, 1000), slow("slow", 1000), slow("slower", 50),
+               quota("year", 10'000), quota("other", 20'000)});
+    const std::size_t machine = at_owner ? shop.owner() : shop.other();
+    for (int i = 1; i <= 60; ++i) {
+      const node::Decision decision = shop.ask(machine);
+      REQUIRE(decision.admitted() == (i <= 50));
+      CHECK(decision.refused_by == (i <= 50 ? 0 : 2));
+      CHECK(decision.each[1].remaining.floor() == 1000 - std::min(i, 50));
+      CHECK(decision.each[3].remaining.floor() == 10'000 - std::min(i, 50));
+      CHECK(shop.reservations() == 0);
+    }
+    CHECK(shop.forwarded == (at_owner ? 0 : 60));
+    CHECK(shop.settlements == 0);
+    CHECK(shop.billed("year") == 50);
+    CHECK(shop.billed("other") == 50);
+  }
+}
+
+TEST_CASE("so it is with bans, shadow mode, priorities and a wait that is not needed") {
+  LimitSpec guarded = slow("guarded", 11);
+  guarded.ban = {.after = 3, .within = base::seconds(60), .lasts = base::seconds(60)};
+  LimitSpec tried = slow("tried", 2);
+  tried.shadow = true;
+  for (const bool at_owner : {true, false}) {
+    CAPTURE(at_owner);
+    Shop shop({guarded, tried, slow("classed", 100)});
+    const std::size_t machine = at_owner ? shop.owner() : shop.other();
+    for (int i = 1; i <= 12; ++i) {
+      CAPTURE(i);
+      const node::Decision decision =
+          shop.ask(machine, {.wait = base::seconds(1), .priority = "low"});
+      REQUIRE(decision.admitted() == (i <= 8));
+      CHECK((decision.why() == node::Reason::kBanned) == (i >= 11));
+      CHECK((i > 8 || (decision.each[1].source == node::Source::kShadow) == (i > 1)));
+      CHECK(decision.each[2].remaining.floor() == 100 - std::min(i, 8));
+      CHECK(shop.reservations() == 0);
+    }
+    CHECK(shop.forwarded == (at_owner ? 0 : 12));
+    CHECK(shop.settlements == 0);
+  }
+}
+
+TEST_CASE("a strict part costs one entry, and its refusal gives the other parts back") {
+  LimitSpec strict_rate = slow("calls", 20);
+  strict_rate.mode = bucket::Mode::kStrict;
+  for (const LimitSpec& strict : {quota("calls", 20, true), strict_rate}) {
+    Shop shop({rate("pace", 100, 1000), strict});
+    REQUIRE(shop.ask(shop.other()).admitted());
+    const std::uint64_t entries = shop.entries();
+    for (int i = 1; i < 20; ++i) {
+      REQUIRE(shop.ask(shop.other()).admitted());
+    }
+    shop.pass(50);
+    CHECK(shop.forwarded == 20);
+    CHECK(shop.entries() - entries <= 20);  // one may compare the replicas
+    for (int i = 0; i < 3; ++i) {
+      const node::Decision refusal = shop.ask(shop.other(), {.cost = Tokens::whole(900)});
+      CHECK(refusal.refused_by == 1);
+      CHECK(refusal.each[0].had_enough());
+      shop.pass(1100);  // its node forgets the refusal
+    }
+  }
+}
+
+TEST_CASE("a repeated id is billed once") {
+  Shop shop({rate("pace", 100, 1000), quota("calls", 20, true)});
+  for (std::size_t machine = 0; machine < kNodes; ++machine) {
+    const node::Decision decision = shop.ask(machine, {.id = "job"});
+    CHECK(decision.admitted());
+    CHECK(decision.repeated == (machine > 0));
+  }
+  CHECK(shop.billed("calls") == 1);
+}
+
+// The cost is above the allowance, and the owner's entries reach nobody.
+bool admits_unlogged_use(node::Bug bug) {
+  Shop shop({rate("pace", 1000, 1000), quota("small", 1000), quota("year", 1'000'000)}, 1, bug);
+  REQUIRE(shop.ask(shop.other()).admitted());
+  shop.world.cut_raft(true);
+  const node::Ticket ticket = shop.begin(shop.other(), {.cost = Tokens::whole(500)});
+  shop.pass(100);
+  return shop.answers.contains(ticket) && shop.answers.at(ticket).admitted();
+}
+
+TEST_CASE("J2: a reply waits until each of its quotas is logged") {
+  CHECK_FALSE(admits_unlogged_use(node::Bug::kNone));
+  CHECK(admits_unlogged_use(node::Bug::kJointReplyEarly));
+}
+
+// The owner logs the request and crashes before its reply arrives. The next one has an empty
+// bucket. Returns the bill if that one refuses the request.
+std::optional<std::int64_t> bill_of_refused_copy(std::uint64_t seed, node::Bug bug) {
+  Shop shop({rate("pace", 20, 100), quota("calls", 1000, true)}, seed, bug);
+  REQUIRE(shop.ask(shop.other(), {.cost = Tokens()}).admitted());
+  const std::size_t owner = shop.owner();
+  const std::size_t asked = shop.other();
+  shop.world.cut(asked, owner, base::milliseconds(100));
+  const node::Ticket ticket = shop.begin(asked, {.cost = Tokens::whole(100)});
+  shop.pass(30);
+  shop.world.crash(owner);
+  shop.pass(5000);
+  return shop.answers.at(ticket).refused() ? std::optional(shop.billed("calls")) : std::nullopt;
+}
+
+TEST_CASE("J3: a request that the next leader refuses is not billed") {
+  CHECK(some_seed([](std::uint64_t seed) {
+    const auto bill = bill_of_refused_copy(seed, node::Bug::kNone);
+    CHECK(bill.value_or(0) == 0);
+    return bill && bill_of_refused_copy(seed, node::Bug::kSparedPartKept) == 100;
+  }));
+}
+
+}  // namespace brigade::sim::joint_requests_test
