@@ -10,4 +10,5 @@ brigade_room(raft
     follower.cc
     leader.cc
     log.cc
+    spares.cc
   DEPS brigade_base)

@@ -48,6 +48,9 @@ struct Config {
   // Emit committed entries before they are durable here. Only for drivers whose applied state
   // is never durable before its entries.
   bool apply_before_durable = false;
+  // Lazy entries go at once only to the voters of the quickest quorum, and to the others with the
+  // next heartbeat.
+  bool spares_voters = false;
   bool lease_reads = false;  // only what ForgetLeader must refuse under leases
   bool check_conf_changes = true;
   std::size_t append_bytes_max = 1U << 20U;

@@ -134,6 +134,10 @@ void Core::on(const Timeout&) {
       heartbeat_since_ = base::grid_before(now_, config_.heartbeat);
       broadcast_heartbeat();
     }
+    if (role_ == Role::kLeader && now_ >= spares_deadline()) {
+      COVERED("a spare voter gets entries because another voter is overdue");
+      broadcast_append(false);
+    }
   } else if (promotable() && now_ - elapsed_since_ >= election_timeout_) {
     elapsed_since_ = now_;
     hup(false);
@@ -142,7 +146,8 @@ void Core::on(const Timeout&) {
 
 std::optional<TimePoint> Core::next_deadline() const {
   if (role_ == Role::kLeader) {
-    return std::min(elapsed_since_ + config_.election_min, heartbeat_since_ + config_.heartbeat);
+    return std::min({elapsed_since_ + config_.election_min, heartbeat_since_ + config_.heartbeat,
+                     spares_deadline()});
   }
   if (!promotable()) {
     return std::nullopt;

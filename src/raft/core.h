@@ -181,6 +181,8 @@ class Core {
   [[nodiscard]] bool committed_in_term() const;
   // Index of this term's first entry while leading.
   [[nodiscard]] Index first_of_term() const { return first_of_term_; }
+  // Of a follower: it has all that is committed, or lacks only what it was spared.
+  [[nodiscard]] bool keeps_up(ReplicaId id) const;
   void check_invariants() const;
 
   // Replaces this period's drawn election timeout; for transcripts.
@@ -244,7 +246,7 @@ class Core {
   void on_append_reply(ReplicaId from, const AppendReply& reply);
   void on_accepted_append(ReplicaId from, Progress& progress, Index index);
   void on_heartbeat_reply(ReplicaId from, const HeartbeatReply& reply);
-  void broadcast_append();
+  void broadcast_append(bool even_if_empty = true);
   void broadcast_heartbeat();
   bool send_append(ReplicaId to, bool even_if_empty);
   bool send_snapshot(ReplicaId to, Progress& progress);
@@ -255,6 +257,13 @@ class Core {
   [[nodiscard]] bool quorum_active() const;
   [[nodiscard]] bool storage_hangs() const;
   void abort_transfer() { transferee_ = ReplicaId(); }
+
+  // spares.cc
+  void choose_spares();
+  // From then on a voter of the quorum is overdue.
+  [[nodiscard]] TimePoint spares_needed_at() const;
+  [[nodiscard]] TimePoint spares_deadline() const;
+  [[nodiscard]] bool is_spared(const Progress& progress) const;
 
   // reads.cc
   void start_read(std::uint64_t ticket);
@@ -284,7 +293,10 @@ class Core {
   TimePoint transfer_since_;
   Index pending_conf_;  // no new change before this is applied
   Index first_of_term_;
-  Index last_prompt_;  // the last entry whose commit followers are told at once
+  Index last_prompt_;     // the last entry whose commit followers are told at once
+  Index last_at_choice_;  // of the spares
+  TimePoint chosen_at_;
+  Duration patience_{0};  // with an append to a voter of the quorum
   std::size_t uncommitted_bytes_ = 0;
   std::uint64_t read_round_ = 0;
   bool lacks_acknowledged_ = false;

@@ -31,6 +31,9 @@ bool Core::append_entry(Entry entry, std::uint64_t ticket, bool lazy) {
   entries.push_back(std::move(entry));
   log_.append(std::move(entries));
   // We count ourselves only once it is durable here.
+  if (Progress* const own = config_.spares_voters ? followed(config_.self) : nullptr) {
+    own->inflights().add(log_.last(), 0, now_);
+  }
   send(config_.self, AppendReply{.index = log_.last()});
   return true;
 }
@@ -55,15 +58,16 @@ void Core::propose_conf(const ConfChange& change, EntryKind kind, std::uint64_t 
   broadcast_append();
 }
 
-void Core::broadcast_append() {
+void Core::broadcast_append(bool even_if_empty) {
   for (const auto& [id, progress] : members_.progress) {
-    if (id != config_.self) {
-      send_append(id, true);
+    if (id != config_.self && !is_spared(progress)) {
+      send_append(id, even_if_empty);
     }
   }
 }
 
 void Core::broadcast_heartbeat() {
+  choose_spares();
   for (auto& [id, progress] : members_.progress) {
     if (id != config_.self) {
       if (config_.snapshot_timeout > Duration::zero() &&
@@ -98,7 +102,7 @@ bool Core::send_append(ReplicaId to, bool even_if_empty) {
   if (append.entries.empty() && !even_if_empty) {
     return false;
   }
-  progress.sent_entries(append.entries.size(), payload_bytes(append.entries));
+  progress.sent_entries(append.entries.size(), payload_bytes(append.entries), now_);
   progress.sent_commit(log_.committed());
   send(to, std::move(append));
   return true;
@@ -183,7 +187,7 @@ void Core::on_accepted_append(ReplicaId from, Progress& progress, Index index) {
     COVERED("a follower has installed a snapshot that the log has left behind");
     progress.become_probe();
   } else if (progress.state() == ProgressState::kReplicate) {
-    progress.inflights().free_through(index);
+    progress.acknowledged(index, now_);
   }
   const bool awaits_prompt = log_.committed() < last_prompt_;
   if (maybe_commit() && awaits_prompt) {
@@ -199,7 +203,7 @@ void Core::on_accepted_append(ReplicaId from, Progress& progress, Index index) {
              progress.can_bump_commit(std::min(log_.committed(), last_prompt_))) {
     send_append(from, true);
   }
-  if (from != config_.self) {
+  if (from != config_.self && !is_spared(progress)) {
     while (send_append(from, false)) {
     }
   }

@@ -4,8 +4,8 @@
 
 namespace brigade::raft {
 
-void Inflights::add(Index last, std::size_t bytes) {
-  sent_.push_back({.last = last, .bytes = bytes});
+void Inflights::add(Index last, std::size_t bytes, base::TimePoint now) {
+  sent_.push_back({.last = last, .bytes = bytes, .at = now});
   bytes_ += bytes;
 }
 
@@ -30,6 +30,7 @@ void Progress::reset(ProgressState state) {
   pending_snapshot_ = Index();
   state_ = state;
   inflights_.reset();
+  spare_ = false;
 }
 
 void Progress::become_probe() {
@@ -86,16 +87,33 @@ bool Progress::decrease(Index rejected, Index hint) {
   return true;
 }
 
-void Progress::sent_entries(std::size_t count, std::size_t bytes) {
+void Progress::sent_entries(std::size_t count, std::size_t bytes, base::TimePoint now) {
   if (state_ == ProgressState::kReplicate) {
     if (count > 0) {
       next_ = next_.next(count);
-      inflights_.add(next_.previous(), bytes);
+      inflights_.add(next_.previous(), bytes, now);
     }
     flow_paused_ = inflights_.full();
   } else if (state_ == ProgressState::kProbe && count > 0) {
     flow_paused_ = true;
   }
+}
+
+void Progress::acknowledged(Index index, base::TimePoint now) {
+  const base::TimePoint since = inflights_.since();
+  const std::size_t before = inflights_.count();
+  inflights_.free_through(index);
+  if (inflights_.count() < before) {
+    const base::Duration took = now - since;
+    usual_lag_ = usual_lag_ == base::Duration::max() ? took : usual_lag_ + (took - usual_lag_) / 8;
+  }
+}
+
+base::Duration Progress::lag(base::TimePoint now) const {
+  if (state_ != ProgressState::kReplicate) {
+    return base::Duration::max();
+  }
+  return inflights_.count() == 0 ? usual_lag_ : std::max(usual_lag_, now - inflights_.since());
 }
 
 bool Progress::can_bump_commit(Index commit) const {

@@ -21,17 +21,22 @@ class Inflights {
   Inflights(std::size_t count_max, std::size_t bytes_max)
       : count_max_(count_max), bytes_max_(bytes_max) {}
 
-  void add(Index last, std::size_t bytes);
+  void add(Index last, std::size_t bytes, base::TimePoint now = {});
   // Forgets every append whose last entry is at or before `index`.
   void free_through(Index index);
   void reset();
   [[nodiscard]] bool full() const;
+  // When the oldest was sent; base::kNever if there is none.
+  [[nodiscard]] base::TimePoint since() const {
+    return sent_.empty() ? base::kNever : sent_.front().at;
+  }
   [[nodiscard]] std::size_t count() const { return sent_.size(); }
 
  private:
   struct Sent {
     Index last;
     std::size_t bytes = 0;
+    base::TimePoint at;
   };
   std::size_t count_max_ = 256;
   std::size_t bytes_max_ = 0;  // 0: no bound in bytes
@@ -56,7 +61,14 @@ class Progress {
   bool update(Index index);
   // The replica refused an append after `rejected`, and may match at `hint`. False when stale.
   bool decrease(Index rejected, Index hint);
-  void sent_entries(std::size_t count, std::size_t bytes);
+  void sent_entries(std::size_t count, std::size_t bytes, base::TimePoint now = {});
+  // Frees the appends up to `index`, and notes how long the oldest has taken.
+  void acknowledged(Index index, base::TimePoint now);
+  // How long an append usually takes it, or longer if one is overdue. Duration::max(): unknown.
+  [[nodiscard]] base::Duration lag(base::TimePoint now) const;
+  // It gets lazy entries with its heartbeats.
+  [[nodiscard]] bool spare() const { return spare_; }
+  void set_spare(bool spare) { spare_ = spare; }
   void sent_commit(Index commit) { sent_commit_ = commit; }
   // A commit index is worth an extra message: not sent yet, and there are entries it could reach.
   [[nodiscard]] bool can_bump_commit(Index commit) const;
@@ -102,6 +114,8 @@ class Progress {
   bool active_ = false;      // heard from since the last quorum check
   bool was_active_ = false;  // before that one
   Inflights inflights_;
+  base::Duration usual_lag_ = base::Duration::max();
+  bool spare_ = false;
   bool learner_ = false;
   std::uint64_t gaps_ = 0;        // replies in a row
   std::uint64_t read_acked_ = 0;  // the latest read round that it confirmed

@@ -67,6 +67,7 @@ ReplicaConfig ReplicaHost::config_of(ShardId shard, raft::ReplicaId self) const 
   config.raft.self = self;
   config.raft.storage_patience = kStoragePatience;
   config.raft.transfer_max = kTransferMax;
+  config.raft.spares_voters = true;
   return config;
 }
 

@@ -90,8 +90,8 @@ std::optional<raft::ReplicaId> VoterChanges::successor(bool behind, bool near) c
     const auto progress = core_.membership().progress.find(id);
     if (!ineligible_.contains(node_of(id)) && progress != core_.membership().progress.end() &&
         progress->second.active() && !(near && far_.contains(node_of(id))) &&
-        (behind || progress->second.match() >= core_.log().committed()) &&
-        (must_go_ || !slow_.contains(node_of(id))) && (!best || rank(id) < rank(*best))) {
+        (behind || core_.keeps_up(id)) && (must_go_ || !slow_.contains(node_of(id))) &&
+        (!best || rank(id) < rank(*best))) {
       best = id;
     }
   }

@@ -39,6 +39,7 @@ RaftSetup draw(const RaftSeedRun& seed_run) {
   Prng rng(seed_run.seed ^ 0x72616674U);
   RaftSetup setup{.seed = seed_run.seed};
   setup.raft.bug = seed_run.bug;
+  setup.raft.spares_voters = seed_run.seed % 3 != 0;
   if (seed_run.calm) {
     return setup;
   }
