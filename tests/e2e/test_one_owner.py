@@ -3,7 +3,8 @@
 import socket
 
 import pytest
-from lib.nodes import HOST, PATIENCE, Node, ask, cluster, free_ports, running, until
+from lib.decisions import decided
+from lib.nodes import HOST, PATIENCE, Node, cluster, free_ports, running
 
 LIMITS = """limits:
   - {name: pace, per: key, rate: 1/d, burst: 100}
@@ -27,8 +28,9 @@ def has_one_owner(node):
 def spend(node, left):
     for key in KEYS:
         parts = [{"limit": limit, "key": key, "cost": 10} for limit in ("pace", "calls")]
-        until(lambda parts=parts: all(ask(node, {**part, "peek": True})[0] == 200 for part in parts), "the key's shards serve")
-        status, _, answer = ask(node, {"all": parts})
+        for part in parts:
+            decided(node, {**part, "cost": 0})
+        status, _, answer = decided(node, {"all": parts})
         assert status == 200 and answer["results"][1]["remaining"] == left, answer
 
 

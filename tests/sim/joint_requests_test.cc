@@ -194,7 +194,7 @@ TEST_CASE("so it is with bans, shadow mode, priorities and a wait that is not ne
   }
 }
 
-TEST_CASE("a strict part costs one entry, and its refusal gives the other parts back") {
+TEST_CASE("a strict part costs one entry, and its refusal takes nothing") {
   LimitSpec strict_rate = slow("calls", 20);
   strict_rate.mode = bucket::Mode::kStrict;
   for (const LimitSpec& strict : {quota("calls", 20, true), strict_rate}) {
@@ -211,19 +211,41 @@ TEST_CASE("a strict part costs one entry, and its refusal gives the other parts 
       const node::Decision refusal = shop.ask(shop.other(), {.cost = Tokens::whole(900)});
       CHECK(refusal.refused_by == 1);
       CHECK(refusal.each[0].had_enough());
-      shop.pass(1100);  // its node forgets the refusal
     }
+    CHECK(shop.forwarded == 23);
   }
 }
 
-TEST_CASE("a repeated id is billed once") {
-  Shop shop({rate("pace", 100, 1000), quota("calls", 20, true)});
+TEST_CASE("a repeated id is billed once, and admitted although it has used up the quota") {
+  Shop shop({rate("pace", 100, 1000), quota("calls", 1, true)});
   for (std::size_t machine = 0; machine < kNodes; ++machine) {
     const node::Decision decision = shop.ask(machine, {.id = "job"});
     CHECK(decision.admitted());
     CHECK(decision.repeated == (machine > 0));
   }
   CHECK(shop.billed("calls") == 1);
+}
+
+// The quota has room for two small requests, but not for a large one that comes between them.
+bool refuses_what_fits(node::Bug bug) {
+  Shop shop({rate("pace", 10, 10), quota("calls", 9, true)}, 1, bug);
+  const std::size_t machine = shop.owner();  // so they arrive in order
+  REQUIRE(shop.ask(machine).admitted());
+  shop.pass(500);
+  std::vector<node::Ticket> tickets;
+  tickets.reserve(3);
+  for (const std::int64_t cost : {2, 8, 2}) {
+    tickets.push_back(shop.begin(machine, {.cost = Tokens::whole(cost)}));
+  }
+  shop.pass(100);
+  CHECK(shop.answers.at(tickets[0]).admitted());
+  CHECK(shop.answers.at(tickets[1]).refused());
+  return !shop.answers.at(tickets[2]).admitted();
+}
+
+TEST_CASE("J4: a request that the log will refuse keeps no tokens from the next one") {
+  CHECK_FALSE(refuses_what_fits(node::Bug::kNone));
+  CHECK(refuses_what_fits(node::Bug::kHeldForRefusal));
 }
 
 // The cost is above the allowance, and the owner's entries reach nobody.

@@ -174,7 +174,8 @@ class DecisionClient {
   void finish_part(PendingDecision& part, NodeId from, const DecisionReply& reply, Instant now);
   void give_up(PendingDecision& pending, Instant now);
   void finish_jointly(Ticket ticket, NodeId from, const DecisionReply& reply, Instant now);
-  // Its parts go on one by one, each as a reservation.
+  // Parts go on by themselves, each as a reservation.
+  void ask_alone(PendingDecision& part, Instant now);
   void disband(PendingDecision& joint, Instant now);
   // Answers whoever waits for the charge or the report.
   void finish_settlement(const PendingDecision& pending, const Decision& decision, Instant now);

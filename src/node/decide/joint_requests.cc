@@ -82,14 +82,20 @@ bool DecisionClient::acquire_jointly(std::span<const JointPart> parts, Instant n
   return !begin(std::move(joint), now);
 }
 
+void DecisionClient::ask_alone(PendingDecision& part, Instant now) {
+  COVERED("a part of a joint request goes on by itself");
+  part.request.reserve = true;
+  part.is_last = false;
+  const Ticket ticket = part.request.ticket;
+  counts_.add(part.request.shard);
+  ask_at(pending_.emplace(ticket, std::move(part)).first->second, now.slow);
+}
+
 void DecisionClient::disband(PendingDecision& joint, Instant now) {
   for (PendingDecision& other : std::exchange(joint.others, {})) {
-    COVERED("the parts of a joint request go on one by one");
-    joint.request.reserve = other.request.reserve = true;
-    joint.is_last = other.is_last = false;
-    const Ticket ticket = other.request.ticket;
-    counts_.add(other.request.shard);
-    ask_at(pending_.emplace(ticket, std::move(other)).first->second, now.slow);
+    joint.request.reserve = true;
+    joint.is_last = false;
+    ask_alone(other, now);
   }
 }
 
@@ -104,15 +110,16 @@ void DecisionClient::finish_jointly(Ticket ticket, NodeId from, const DecisionRe
   for (std::size_t i = 0; i <= joint.others.size(); ++i) {
     endings[i] = ending_of(part_at(joint, i), part_at(reply, i));
   }
-  const auto has = [&](Ending one) { return std::ranges::find(endings, one) != endings.end(); };
-  if (has(Ending::kSpared) && !has(Ending::kRefused)) {
-    return give_up(joint, now);  // no leader says so, and it must not pass for an admission
-  }
+  // Without a refusal, parts were spared for a strict one that has fitted after all.
+  const bool is_refused = std::ranges::find(endings, Ending::kRefused) != endings.end();
   std::vector<PendingDecision> others = std::exchange(joint.others, {});
   for (const Ending ending : {Ending::kPassed, Ending::kRefused, Ending::kSpared}) {
     for (std::size_t i = 0; i <= others.size(); ++i) {
-      if (endings[i] == ending) {
-        finish_part(i == 0 ? joint : others[i - 1], from, part_at(reply, i), now);
+      PendingDecision& part = i == 0 ? joint : others[i - 1];
+      if (endings[i] == ending && ending == Ending::kSpared && !is_refused) {
+        ask_alone(part, now);
+      } else if (endings[i] == ending) {
+        finish_part(part, from, part_at(reply, i), now);
       }
     }
   }

@@ -521,13 +521,7 @@ std::optional<std::size_t> MultiAcquires::ask_jointly(Ticket ticket, Acquire& mu
       std::swap(parts.front(), parts.back());
     }
   }
-  const DecisionClient::JointPart& first = parts.front();
-  if (plan->strict) {
-    // Its owner takes the other parts first. That is no good while the log keeps refusing it.
-    if (refusals_.contains(first.served->keys.hash(first.request.key), now.slow)) {
-      return std::nullopt;
-    }
-  } else if (std::optional<std::size_t> refused; take_jointly(multi, refused, now)) {
+  if (std::optional<std::size_t> refused; !plan->strict && take_jointly(multi, refused, now)) {
     return refused;
   }
   for (DecisionClient::JointPart& part : parts) {

@@ -95,12 +95,12 @@ std::optional<Wait> OwnerDecisions::try_part(NodeId from, DecisionRequest& part,
 }
 
 std::variant<Wait, DecisionReply> OwnerDecisions::decide_jointly(NodeId from, HeldRequest& held,
-                                                                 bool is_strict, Instant now) {
+                                                                 First first, Instant now) {
   DecisionRequest& request = held.request;
-  const std::size_t first = is_strict ? 1 : 0;
+  const std::size_t from_part = first == First::kOwner ? 0 : 1;
   std::vector<DecisionReply> replies(request.others.size() + 1);
   bool is_refused = false;
-  for (std::size_t i = first; i < replies.size(); ++i) {
+  for (std::size_t i = from_part; i < replies.size(); ++i) {
     DecisionRequest& part = part_at(request, i);
     if (const auto wait = try_part(from, part, now, replies[i])) {
       COVERED("a joint request waits for one of its parts");
@@ -109,12 +109,14 @@ std::variant<Wait, DecisionReply> OwnerDecisions::decide_jointly(NodeId from, He
     }
     is_refused = is_refused || !(passes(part, replies[i]) || part.is_excused(replies[i].verdict));
   }
-  for (std::size_t i = first; i < replies.size(); ++i) {
+  const bool spares =
+      is_refused || (first == First::kLogInDoubt && context_.rules.bug != Bug::kHeldForRefusal);
+  for (std::size_t i = from_part; i < replies.size(); ++i) {
     DecisionRequest& part = part_at(request, i);
     DecisionReply& reply = replies[i];
     const bool has_passed = passes(part, reply);
     const bool is_charged = parts_.owned.has_charged(part.ticket);
-    if (is_refused && (has_passed || part.is_excused(reply.verdict)) && !is_charged) {
+    if (spares && (has_passed || part.is_excused(reply.verdict)) && !is_charged) {
       COVERED("a part of a joint request is spared");
       reply.spared = part.peek = true;
     } else if (has_passed && !is_charged) {
@@ -126,7 +128,7 @@ std::variant<Wait, DecisionReply> OwnerDecisions::decide_jointly(NodeId from, He
   DecisionReply reply = std::move(replies.front());
   replies.erase(replies.begin());
   reply.others = std::move(replies);
-  reply.spared = is_strict ? is_refused : reply.spared;
+  reply.spared = first == First::kOwner ? reply.spared : is_refused;
   reply.round.number = is_refused ? request.round.number : reply.round.number;
   return reply;
 }

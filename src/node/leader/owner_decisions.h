@@ -5,6 +5,7 @@
 // Threads: single-threaded (owner: ShardLeader).
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <variant>
 
@@ -41,9 +42,14 @@ class OwnerDecisions {
   // The reply to a joint request that is sent back or declined. Nothing: decide it.
   std::optional<DecisionReply> screen_others(DecisionRequest& request, const ConfigRecord* policy,
                                              bool is_strict, ShardTime stamp) const;
-  // Takes all parts or none. If the first part `is_strict`, it is left to the log, and the reply
-  // says only whether it is spared.
-  std::variant<Wait, DecisionReply> decide_jointly(NodeId from, HeldRequest& held, bool is_strict,
+  // Who decides the first part of a joint request.
+  enum class First : std::uint8_t {
+    kOwner,
+    kLog,        // which will admit it
+    kLogInDoubt  // so the other parts are spared, lest they lack for other requests meanwhile (J4)
+  };
+  // Takes all parts or none. Of a first part for the log, the reply says only whether it is spared.
+  std::variant<Wait, DecisionReply> decide_jointly(NodeId from, HeldRequest& held, First first,
                                                    Instant now);
 
  private:

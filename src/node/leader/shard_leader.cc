@@ -267,13 +267,15 @@ bool ShardLeader::decide_strict(NodeId from, HeldRequest& held, const KeyEngine&
     waiting_.add(Wait::kQueue, from, std::move(held));
     return true;
   }
+  const Tokens floor = spec.kept_from(request.priority, spec.burst);
   Requester requester{.node = from, .ticket = request.ticket};
   if (!request.others.empty()) {
     owned_.want(now);
     if (!owned_.in_authority(now)) {
       return false;
     }
-    auto others = decide_jointly(from, held, true, now);
+    const bool fits = strict_.surely_fits(request, floor, context_.store, stamp(now));
+    auto others = decide_jointly(from, held, fits ? First::kLog : First::kLogInDoubt, now);
     if (!others) {
       return true;
     }
@@ -290,9 +292,9 @@ bool ShardLeader::decide_strict(NodeId from, HeldRequest& held, const KeyEngine&
   const std::int64_t window =
       report ? owned_.quotas().window_before(*found.table, request.ledger.key, report->age, now)
              : 0;
-  strict_.decide(
-      std::move(requester), request, spec.kept_from(request.priority, spec.burst), context_.store,
-      context_.memory->is_limited() && !memory_.claim_strict_key(request, found), now.slow, window);
+  strict_.decide(std::move(requester), request, floor, context_.store,
+                 context_.memory->is_limited() && !memory_.claim_strict_key(request, found),
+                 now.slow, window);
   return true;
 }
 
@@ -304,7 +306,7 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
     return false;
   }
   if (!request.others.empty()) {
-    if (auto reply = decide_jointly(from, held, false, now)) {
+    if (auto reply = decide_jointly(from, held, First::kOwner, now)) {
       send_decision(from, *std::move(reply), owned_.until(), now);
     }
     return true;
@@ -331,8 +333,8 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
 }
 
 std::optional<DecisionReply> ShardLeader::decide_jointly(NodeId from, HeldRequest& held,
-                                                         bool is_strict, Instant now) {
-  auto outcome = decisions_.decide_jointly(from, held, is_strict, now);
+                                                         First first, Instant now) {
+  auto outcome = decisions_.decide_jointly(from, held, first, now);
   if (const Wait* const wait = std::get_if<Wait>(&outcome)) {
     waiting_.add(*wait, from, std::move(held));
     return std::nullopt;

@@ -153,6 +153,8 @@ class ShardLeader {
   }
 
  private:
+  using First = OwnerDecisions::First;
+
   [[nodiscard]] bool restoring() const {
     return context_.store.meta().restore.unfinished() &&
            context_.rules.bug != Bug::kDecidedWhileRestoring;
@@ -172,7 +174,7 @@ class ShardLeader {
   bool decide_owned(NodeId from, HeldRequest& held, const ConfigRecord* policy, Instant now);
   bool decide_strict(NodeId from, HeldRequest& held, const KeyEngine& found, Instant now);
   // Nothing: it is held.
-  std::optional<DecisionReply> decide_jointly(NodeId from, HeldRequest& held, bool is_strict,
+  std::optional<DecisionReply> decide_jointly(NodeId from, HeldRequest& held, First first,
                                               Instant now);
   // It leaves once what it admits is logged, where that is needed.
   void send_decision(NodeId to, DecisionReply&& reply, base::TimePoint expires, Instant now);

@@ -16,6 +16,10 @@ void take_first(Queue& waiting, std::size_t most, std::vector<Requester>& reques
   }
 }
 
+Tokens capped(Tokens sum) {
+  return std::min(sum, Tokens::micro(Tokens::kMaxMicro));
+}
+
 // A request that release b7c2029 charged is remembered under its former id (protocol 8.7).
 template <class Request>
 KeyHash id_in_store(const Request& request, const TokenStore& store) {
@@ -36,6 +40,11 @@ void StrictBatches::decide(Requester from, const DecisionRequest& request, Token
   if (takes_.size() >= kTakesMax) {
     return;  // it is asked again
   }
+  if (takes_.empty()) {
+    waiting_costs_ = {};
+  }
+  Tokens& waiting = waiting_costs_[request.ledger.key.low % waiting_costs_.size()];
+  waiting = capped(waiting + (request.peek ? Tokens{} : request.cost));
   const bool watched =
       request.ban.finding != BanAsk::Finding::kUnconcerned || request.queue || request.held_back;
   from.watched = watched ? std::make_shared<const DecisionRequest>(request) : nullptr;
@@ -74,6 +83,21 @@ void StrictBatches::decide(Requester from, const DecisionRequest& request, Token
         lacks_key_text(store.buckets(), store.counters(), request.ledger, may_erase)))) {
     takes_.back().command.key_text = request.key_text;
   }
+}
+
+bool StrictBatches::surely_fits(const DecisionRequest& request, Tokens floor,
+                                const TokenStore& store, ShardTime now) const {
+  const std::size_t at = request.ledger.key.low % waiting_costs_.size();
+  const Tokens ahead = capped(sent_costs_[at] + (takes_.empty() ? Tokens{} : waiting_costs_[at]));
+  StrictTake look{.ledger = request.ledger,
+                  .id = {},
+                  .cost = capped(ahead + request.cost),
+                  .floor = floor,
+                  .peek = true};
+  look.priority = request.priority;
+  look.key_text = request.key_text;
+  const auto answer = request.peek ? std::nullopt : store.preview(look, now);
+  return answer && answer->admitted;
 }
 
 void StrictBatches::settle(NodeId from, const SettlementRequest& request, const TokenStore& store) {
@@ -152,6 +176,7 @@ std::optional<StrictBatches::Batch> StrictBatches::next(ShardTime now) {
     return std::nullopt;
   }
   under_way_ = true;
+  sent_costs_ = waiting_costs_;
   Batch batch{.command = {.stamp = now}};
   take_first(takes_, kBatchMax, batch.takes, batch.command.takes);
   take_first(settles_, kBatchMax, batch.settles, batch.command.settles);
@@ -168,7 +193,7 @@ StrictBatches::Batch StrictBatches::clear() {
   Batch all;
   take_first(takes_, SIZE_MAX, all.takes, all.command.takes);
   take_first(settles_, SIZE_MAX, all.settles, all.command.settles);
-  under_way_ = false;
+  ended();
   settling_.clear();
   return all;
 }

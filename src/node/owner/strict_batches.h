@@ -5,6 +5,7 @@
 // acquires wait, more are dropped; kSettlesMax settlements wait, more are refused.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <deque>
 #include <functional>
@@ -31,6 +32,10 @@ class StrictBatches {
   // in UseReport.
   void decide(Requester from, const DecisionRequest& request, Tokens floor, const TokenStore& store,
               bool no_room = false, base::TimePoint now = {}, std::int64_t window = 0);
+  // Whether the log would admit the request, also behind those that are on their way to it. It may
+  // say no although the log would.
+  [[nodiscard]] bool surely_fits(const DecisionRequest& request, Tokens floor,
+                                 const TokenStore& store, ShardTime now) const;
   // Ignores a copy of one that waits.
   void settle(NodeId from, const SettlementRequest& request, const TokenStore& store);
   // Nobody waits for an entry that is not under way yet.
@@ -53,7 +58,10 @@ class StrictBatches {
   // Nothing waits, or another one is under way.
   std::optional<Batch> next(ShardTime now);
   // That was applied, or is in no log.
-  void ended() { under_way_ = false; }
+  void ended() {
+    under_way_ = false;
+    sent_costs_ = {};
+  }
   // Everything that still waits for an entry; its command is not to be proposed.
   Batch clear();
 
@@ -75,6 +83,10 @@ class StrictBatches {
   std::deque<Queued<StrictTake>> takes_;
   std::deque<Queued<StrictSettle>> settles_;
   std::unordered_set<Ticket> settling_;  // of those
+  // At least the costs of each key's takes, by its hash: those that wait, and those under way.
+  using Costs = std::array<Tokens, 64>;
+  Costs waiting_costs_{};
+  Costs sent_costs_{};
   bool under_way_ = false;
   bool may_refund_ = false;  // the batch under way, or a report in the queue
 };

@@ -237,6 +237,7 @@ namespace brigade::node {
   BUG(kPartTakenEarly, kJoint, "J1: an owner takes a part although another one is refused") \
   BUG(kJointReplyEarly, kDirected, "J2: a joint reply does not wait for its quotas' entries") \
   BUG(kSparedPartKept, kDirected, "J3: a strict part stays charged if a copy is refused") \
+  BUG(kHeldForRefusal, kDirected, "J4: a request that the log will refuse holds its other parts") \
   /* Calls and bills */ \
   BUG(kRefundedByCall, kCalls, "V1: a refund returns only what its own call drew") \
   BUG(kOpenUseHidden, kCalls, "V2: a bill's error leaves out open reservations") \
