@@ -225,7 +225,8 @@ void Mishaps::show_wall_clocks(double skipped) {
 void Mishaps::watch_leaders() {
   const model::Conditions& conditions = stage_.conditions;
   // With a voter missing, the others need the slow disk. After a restart it must be noticed again.
-  if (slow_disk_ && conditions.now > conditions.handing_over_until + 1 && !has_three_voters()) {
+  if (slow_disk_ && (!stage_.world.machine(*slow_disk_).node ||
+                     (conditions.now > conditions.handing_over_until + 1 && !has_three_voters()))) {
     stage_.trouble(disk_noticed_);
   }
   for (std::uint32_t number = 0; number < stage_.config.shards; ++number) {
