@@ -176,7 +176,7 @@ Tokens GivenAdvances::cover_of(const DecisionRequest& request, const bucket::Lim
 
 std::optional<DecisionReply> GivenAdvances::give(NodeId from, DecisionRequest& request,
                                                  const ConfigRecord* policy, Instant now) {
-  const DecisionReply none{.ticket = request.ticket};
+  DecisionReply none{.ticket = request.ticket};
   const bucket::LimitSpec* const spec = policy != nullptr ? &policy->spec : request.implicit.get();
   if (spec == nullptr || !may_give(request, *spec, now)) {
     return none;
