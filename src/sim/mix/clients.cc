@@ -171,10 +171,9 @@ void Clients::begin(Call call) {
 void Clients::plan_parts(Call& call) {
   call.begun = stage_.conditions.now;
   // Its owner may decide it in one step, as it does a request for one limit (protocol 6.30).
-  const bool may_be_joint = stage_.config.key_seed.one_owner && !call.is_check &&
-                            std::ranges::count_if(call.parts, [](const Part& one) {
-                              return !one.bucket.key.empty();
-                            }) > 1;
+  call.may_be_joint = stage_.config.key_seed.one_owner &&
+                      std::ranges::count_if(
+                          call.parts, [](const Part& one) { return !one.bucket.key.empty(); }) > 1;
   for (Part& part : call.parts) {
     const Fields& limit = stage_.limits.at(part.bucket.limit);
     part.is_quota = limit.has("window");
@@ -188,8 +187,8 @@ void Clients::plan_parts(Call& call) {
     part.ask.returnable = part.ask.returnable || is_held;
     part.ask.repeats = call.ask.repeats && part.has_id;
     part.ask.costlier = call.ask.costlier && part.has_id;
-    const bool is_closed =
-        is_part && !may_be_joint && !limit.has("strict") && !call.step.has("stays");
+    const bool is_closed = is_part && (call.is_check || !call.may_be_joint) &&
+                           !limit.has("strict") && !call.step.has("stays");
     part.ask.stays_open =
         (call.ask.reserves || is_closed) && !call.ask.charge && !limit.has("in_flight");
     if (limit.has("in_flight") || call.step.has("wait")) {
@@ -408,10 +407,17 @@ void Clients::decided(const Call& call, node::Ticket ticket, const node::Decisio
     return;
   }
   Call admitted = call;
+  const bool is_excused =
+      call.may_be_joint && std::ranges::any_of(call.parts, [&](const Part& part) {
+        return stage_.keys.at(part.bucket).outlook(part.request).may_be(model::Outlook::kChange);
+      });
   for (std::size_t i = 0; i < call.parts.size(); ++i) {
     const node::Decision& own = i < decision.each.size() ? decision.each[i] : decision;
     const Part& part = call.parts[i];
-    judge(call, part, told_of_part(call, i, decision));
+    model::Told told = told_of_part(call, i, decision);
+    // A change of any limit of a joint request can leave all of it undecided (protocol 6.1).
+    told.outcome = told.outcome == "unavailable" && is_excused ? "returned" : told.outcome;
+    judge(call, part, told);
     if (!own.admitted() || !decision.admitted() || own.reservation.sequence == 0) {
       continue;
     }

@@ -57,6 +57,7 @@ class Clients {
     int tries = 0;
     bool at_once = true;    // its node has not put the answer off
     bool is_check = false;  // of a proxy, so its quotas keep its call
+    bool may_be_joint = false;
     bool overlaps_restore = false;
     bool alone = false;  // nothing was under way for its key when it began
     // It has waited as told, and nothing has happened to its key since it was refused.
