@@ -6,8 +6,9 @@ import dataclasses
 import os
 import signal
 import time
+import unittest.mock
 
-from lib.nodes import HOST, Node
+from lib.nodes import HOST, Node, running
 from lib.slow_disk import slow_disk_environment
 
 TROUBLES = ("slow syncs", "late answers", "late requests", "lost answers", "no connection")
@@ -33,6 +34,13 @@ async def read_value(reader):
         text = await reader.readexactly(int(head[1:]) + 2)
         return head + text, [text[:-2].decode(errors="replace")]
     return head, [head[:-2].decode()]
+
+
+def found_for(seed, nodes):
+    """Every third seed gets an upgraded cluster, in which each limit of a key has its own owner."""
+    if seed % 3 == 0:
+        with unittest.mock.patch.dict(os.environ, BRIGADE_TEST_VERSION="11"), running(nodes):
+            pass
 
 
 class TroubledNode(Node):

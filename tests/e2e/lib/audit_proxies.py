@@ -14,7 +14,7 @@ import signal
 import tempfile
 import time
 
-from lib.audit_faults import Faults, TroubledNode
+from lib.audit_faults import Faults, TroubledNode, found_for
 from lib.decisions import envoy_address
 from lib.held_service import would_admit
 from lib.nodes import HOST, PATIENCE, free_ports, running, until
@@ -111,6 +111,7 @@ class ProxyRun:
 
 def proxy_passes(proxy: str, seed: int, patience: float) -> bool:
     run = ProxyRun(proxy, seed, pathlib.Path(tempfile.mkdtemp(prefix="brigade-audit-")))
+    found_for(seed, run.nodes)
     with running(run.nodes), run.service:
         billed, complaints = run.audit(patience)
         run.service.shutdown()
