@@ -143,9 +143,8 @@ PrepaidBuckets::Holding PrepaidBuckets::holding(const KeyRequest& take,
                                                 const TokenStore::AheadView& view, Instant now) {
   Holding key{
       .stamp = stamp(now), .total = view.level, .allowance = allowances_.find(take.limit.text)};
-  if (const auto own =
-          key.allowance != nullptr ? key.allowance->level(take.key, key.stamp) : std::nullopt) {
-    key.total = *own;
+  if (key.allowance != nullptr && key.allowance->levels().contains(take.key)) {
+    key.total = key.allowance->levels().level(take.key, base::TimePoint(key.stamp));
     key.listed = true;
   } else if (bucket::Prepaid* const credit = view.credit) {
     // What is on its way back has its place in the bucket.

@@ -341,21 +341,21 @@ std::optional<LoggedBuckets::AheadView> LoggedBuckets::ahead(std::string_view li
                                                              const LimitCatalog& catalog,
                                                              ShardTime now) const {
   const Limit* known = find(limit, key);
+  std::optional<AheadView> view;  // written in place: a copy stalls the processor
   if (!is_logged_ahead(known, limit, implicit)) {
-    return std::nullopt;
+    return view;
   }
+  view.emplace(AheadView{.terms = implicit, .level = implicit.size});
   if (known == nullptr) {
-    return AheadView{.terms = implicit,
-                     .level = implicit.size,
-                     .credit = nullptr,
-                     .room = has_room_for_implicit()};
+    view->room = has_room_for_implicit();
+    return view;
   }
-  bucket::Prepaid* credit = known->keys.prepaid(key);
-  return AheadView{.terms = known->keys.terms(),
-                   .level = known->keys.level(key, base::TimePoint(now)),
-                   .credit = credit,
-                   .room = credit != nullptr || has_room(*known, catalog.max_keys(limit)),
-                   .owes = known->keys.owes(key, at(now))};
+  view->terms = known->keys.terms();
+  view->level = known->keys.level(key, base::TimePoint(now));
+  view->credit = known->keys.prepaid(key);
+  view->room = view->credit != nullptr || has_room(*known, catalog.max_keys(limit));
+  view->owes = known->keys.owes(key, at(now));
+  return view;
 }
 
 bool LoggedBuckets::spend_ahead(const AheadSpend& spend, const LimitCatalog& catalog,
