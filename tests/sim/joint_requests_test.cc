@@ -132,7 +132,6 @@ class Shop {
     }
     for (const node::Send& send : actions.sends) {
       forwarded += std::holds_alternative<node::DecisionRequests>(send.message) ? 1 : 0;
-      settlements += std::holds_alternative<node::SettlementRequest>(send.message) ? 1 : 0;
     }
   }
 
@@ -142,14 +141,13 @@ class Shop {
   World world;
   std::map<node::Ticket, node::Decision> answers;
   std::size_t forwarded = 0;
-  std::size_t settlements = 0;
 
  private:
   std::vector<LimitSpec> limits_;
   node::UsageView usage_;
 };
 
-TEST_CASE("a key's limits take one message and no reservation, and a refusal takes nothing") {
+TEST_CASE("a key's limits take one message, or none at the owner, and a refusal takes nothing") {
   for (const bool at_owner : {true, false}) {
     CAPTURE(at_owner);
     Shop shop({rate("fast", 1000, 1000), slow("slow", 1000), slow("slower", 50),
@@ -161,10 +159,10 @@ TEST_CASE("a key's limits take one message and no reservation, and a refusal tak
       CHECK(decision.refused_by == (i <= 50 ? 0 : 2));
       CHECK(decision.each[1].remaining.floor() == 1000 - std::min(i, 50));
       CHECK(decision.each[3].remaining.floor() == 10'000 - std::min(i, 50));
-      CHECK(shop.reservations() == 0);
     }
     CHECK(shop.forwarded == (at_owner ? 0 : 60));
-    CHECK(shop.settlements == 0);
+    shop.pass(50);
+    CHECK(shop.reservations() == 0);
     CHECK(shop.billed("year") == 50);
     CHECK(shop.billed("other") == 50);
   }
@@ -187,10 +185,43 @@ TEST_CASE("so it is with bans, shadow mode, priorities and a wait that is not ne
       CHECK((decision.why() == node::Reason::kBanned) == (i >= 11));
       CHECK((i > 8 || (decision.each[1].source == node::Source::kShadow) == (i > 1)));
       CHECK(decision.each[2].remaining.floor() == 100 - std::min(i, 8));
-      CHECK(shop.reservations() == 0);
     }
     CHECK(shop.forwarded == (at_owner ? 0 : 12));
-    CHECK(shop.settlements == 0);
+    shop.pass(50);
+    CHECK(shop.reservations() == 0);
+  }
+}
+
+TEST_CASE("an owner that answers at once makes no reservation") {
+  Shop shop({rate("fast", 1000, 1000), slow("slow", 1000), quota("year", 10'000)});
+  for (int i = 0; i < 10; ++i) {  // until the log has given the owner tokens in advance
+    REQUIRE(shop.ask(shop.owner()).admitted());
+    shop.pass(50);
+  }
+  CHECK(shop.answers.at(shop.begin(shop.owner(), {})).admitted());
+  CHECK(shop.reservations() == 0);
+}
+
+// The owner cannot answer at once either, because it must log so large a cost. Returns what stays
+// taken of the rate and of the quota.
+std::pair<std::int64_t, std::int64_t> taken_for_client_that_left(bool at_owner, node::Bug bug) {
+  Shop shop({slow("slow", 1000), quota("year", 1000)}, 1, bug);
+  const std::size_t machine = at_owner ? shop.owner() : shop.other();
+  REQUIRE(shop.ask(machine).admitted());
+  const node::Ticket ticket = shop.begin(machine, {.cost = Tokens::whole(20)});
+  shop.pass(1);
+  REQUIRE_FALSE(shop.answers.contains(ticket));
+  shop.world.at_node(machine, [&](node::Node& node, Instant now) { node.abandon(ticket, now); });
+  shop.pass(1000);
+  return {998 - shop.ask(machine).each[0].remaining.floor(), shop.billed("year") - 2};
+}
+
+TEST_CASE("J5: a request whose client leaves before the answer is refunded") {
+  using Taken = std::pair<std::int64_t, std::int64_t>;
+  for (const bool at_owner : {true, false}) {
+    CAPTURE(at_owner);
+    CHECK(taken_for_client_that_left(at_owner, node::Bug::kNone) == Taken(0, 0));
+    CHECK(taken_for_client_that_left(at_owner, node::Bug::kJointUnreserved) == Taken(20, 20));
   }
 }
 

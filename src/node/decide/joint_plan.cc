@@ -26,8 +26,6 @@ std::optional<JointPlan> plan_jointly(LocalLimits& limits, std::span<const Acqui
     return std::nullopt;
   }
   JointPlan plan;
-  bool may_come_late = owned.size() < requests.size();
-  bool strict_reserves = false;
   for (std::size_t n = 0; n < owned.size(); ++n) {
     const AcquireRequest& request = requests[owned[n]];
     const ServedLimit* const served = limits.find(request.limit);
@@ -41,21 +39,14 @@ std::optional<JointPlan> plan_jointly(LocalLimits& limits, std::span<const Acqui
     if (is_strict && std::exchange(plan.strict, owned[n])) {
       return std::nullopt;
     }
-    may_come_late = may_come_late || is_strict || spec.has_windows();
-    // Without a reservation, only a call that its owner keeps frees a client's id again.
-    strict_reserves = is_strict
-                          ? request.reserve || (!request.id.empty() && !can_be_asked_last(spec))
-                          : strict_reserves;
-    plan.reserves[owned[n]] = request.reserve || is_kept_among_others(spec, request);
-  }
-  // A request that may wait gives back what it took too long before its answer (protocol 15.6).
-  const bool waits = requests.front().queueing != nullptr;
-  plan.reserves_if_sent = plan.reserves;
-  if (plan.strict || (waits && may_come_late)) {
-    plan.reserves_if_sent.set();
-  }
-  if (plan.strict) {
-    plan.reserves_if_sent[*plan.strict] = strict_reserves || waits;
+    if (is_strict) {
+      // Without a reservation, only a call that its owner keeps frees a client's id again. A
+      // request that may wait gives back what it took too long before its answer (protocol 15.6).
+      plan.reserves[owned[n]] = request.reserve || requests.front().queueing != nullptr ||
+                                (!request.id.empty() && !can_be_asked_last(spec));
+    } else {
+      plan.reserves[owned[n]] = request.reserve || is_kept_among_others(spec, request);
+    }
   }
   return plan;
 }

@@ -1,5 +1,5 @@
 // Whether the limits with an owner that a request names can be decided in one step, and which of
-// them need a reservation even then (protocol 6.30).
+// them need a reservation even if the owner answers at once (protocol 6.30).
 #pragma once
 
 #include <bitset>
@@ -13,8 +13,7 @@ namespace brigade::node {
 
 struct JointPlan {
   std::optional<std::size_t> strict;        // the part that the log decides, after the others
-  std::bitset<kRequestLimitsMax> reserves;  // by part, if the owner decides at once
-  std::bitset<kRequestLimitsMax> reserves_if_sent;
+  std::bitset<kRequestLimitsMax> reserves;  // by part
 };
 
 // `owned` has the positions of the requests whose limits have an owner.

@@ -59,10 +59,13 @@ void DecisionClient::take_jointly(const JointPart& part, Instant now, Decision& 
 bool DecisionClient::acquire_jointly(std::span<const JointPart> parts, Instant now) {
   const auto pending_of = [&](const JointPart& part) {
     AcquireRequest reserving = part.request;
-    reserving.reserve = true;  // so it has the names that it needs if the request is disbanded
+    reserving.reserve = true;  // a strict part needs its names if the request is disbanded
     PendingDecision one = pending_for(
         {.spec = part.served->config.spec, .keys = part.served->keys, .request = reserving}, now);
-    one.request.reserve = part.request.reserve;
+    // The client may leave before the answer (J5). The log cancels a strict part by its id.
+    if (one.terms.source == Source::kStrict || node_.config.rules.bug == Bug::kJointUnreserved) {
+      one.request.reserve = part.request.reserve;
+    }
     one.request.shadow = one.terms.shadow;
     one.request.ticket = part.id.ticket;
     one.multi = part.id.multi;

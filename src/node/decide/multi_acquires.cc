@@ -525,7 +525,6 @@ std::optional<std::size_t> MultiAcquires::ask_jointly(Ticket ticket, Acquire& mu
     return refused;
   }
   for (DecisionClient::JointPart& part : parts) {
-    part.request.reserve = plan->reserves_if_sent[part.id.index];
     part.id.ticket = outbox_.new_ticket();
   }
   if (decisions_.acquire_jointly(parts, now)) {

@@ -238,6 +238,7 @@ namespace brigade::node {
   BUG(kJointReplyEarly, kDirected, "J2: a joint reply does not wait for its quotas' entries") \
   BUG(kSparedPartKept, kDirected, "J3: a strict part stays charged if a copy is refused") \
   BUG(kHeldForRefusal, kDirected, "J4: a request that the log will refuse holds its other parts") \
+  BUG(kJointUnreserved, kDirected, "J5: a joint request stays charged when its client leaves") \
   /* Calls and bills */ \
   BUG(kRefundedByCall, kCalls, "V1: a refund returns only what its own call drew") \
   BUG(kOpenUseHidden, kCalls, "V2: a bill's error leaves out open reservations") \

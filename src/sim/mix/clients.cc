@@ -170,7 +170,6 @@ void Clients::begin(Call call) {
 
 void Clients::plan_parts(Call& call) {
   call.begun = stage_.conditions.now;
-  // Its owner may decide it in one step, as it does a request for one limit (protocol 6.30).
   call.may_be_joint = stage_.config.key_seed.one_owner &&
                       std::ranges::count_if(
                           call.parts, [](const Part& one) { return !one.bucket.key.empty(); }) > 1;
@@ -187,8 +186,7 @@ void Clients::plan_parts(Call& call) {
     part.ask.returnable = part.ask.returnable || is_held;
     part.ask.repeats = call.ask.repeats && part.has_id;
     part.ask.costlier = call.ask.costlier && part.has_id;
-    const bool is_closed = is_part && (call.is_check || !call.may_be_joint) &&
-                           !limit.has("strict") && !call.step.has("stays");
+    const bool is_closed = is_part && !limit.has("strict") && !call.step.has("stays");
     part.ask.stays_open =
         (call.ask.reserves || is_closed) && !call.ask.charge && !limit.has("in_flight");
     if (limit.has("in_flight") || call.step.has("wait")) {
