@@ -15,6 +15,7 @@ from tables import CHARTS, TABLES
 FLAGS = {
     "many-keys": "--runs 3 --seconds 2 --spreads uniform --limits second minute day strict three",
     "paid": "--runs 3",
+    "modest-rate": "--runs 3",
     "hot-key": "",
     "in-process": "",
     "tls": "--runs 3",

@@ -96,6 +96,12 @@ def single_call_lines(cluster: PaidCluster, seconds: float) -> list[Line]:
     return [below(36, "a single call: log entries", round(entries, 1), "", 1), alone(36, "a single call: messages between nodes", messages, "")]
 
 
+def warm_up(options: argparse.Namespace, sides: list[Callable[..., Cost]]) -> None:
+    """The first call of a customer costs more."""
+    for side in sides:
+        side(0, keys=options.scaled(CUSTOMERS), requests=options.scaled(CUSTOMERS), spread="in-order", pipeline=16, seconds=60)
+
+
 def row_36(options: argparse.Namespace) -> list[Line]:
     """CPU time of all servers for each call, with 48 connections that are always busy."""
     seconds, settle_s = (options.seconds or 2) / options.scale, SETTLE_S / options.scale
@@ -104,8 +110,7 @@ def row_36(options: argparse.Namespace) -> list[Line]:
         sides: list[Callable[..., Cost]] = [
             cluster.measure, functools.partial(cluster.measure, with_id=True),
             PaidRedis(bench, durable=True).measure, PaidRedis(bench, durable=False).measure]
-        for side in sides:  # the first call of a customer costs more
-            side(0, keys=options.scaled(CUSTOMERS), requests=options.scaled(CUSTOMERS), spread="in-order", pipeline=16, seconds=60)
+        warm_up(options, sides)
         lines = []
         for pipeline in options.pipelines:
             ours, with_id, durable, plain = ([decided(options, cost) for cost in costs] for costs in alternate(options.runs, *(

@@ -12,6 +12,7 @@ import forecast_rows
 import goodput_rows
 import import_rows
 import keyed_rows
+import modest_rows
 import overload_rows
 import paid_rows
 import partner_rows
@@ -79,6 +80,7 @@ ROWS = {row.name: row for row in (
     Row(44, "servers", balancer_rows.row_44, "five servers behind nginx, one short of CPU and one slow; needs the right to create cgroups"),
     Row(45, "partner", partner_rows.row_45, "twenty workers share a partner's quota, while nodes restart and crash"),
     Row(46, "waiters", waiting_rows.row_46, "CPU with 10,000 waiters beside 100, and a fast limit with `queue`"),
+    Row(47, "modest-rate", modest_rows.row_47, "CPU and latency at 2,000 requests/s, beside Redis"),
 )}
 
 

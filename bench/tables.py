@@ -6,6 +6,7 @@ from balancer_rows import LIMITERS
 from figures import Figures, amount, baseline, table
 from goodput_rows import LOADS
 from measure import Line
+from modest_rows import ANY, OWNER
 
 CPU_CHART, OVERLOAD_CHART = "performance-cpu.svg", "performance-overload.svg"
 FLOODS = {"throttle": "CL.THROTTLE", "paid": "a rate and a strict quota", "slots": "slots, each settled"}
@@ -53,6 +54,19 @@ def paid(figures: Figures) -> str:
               "; ".join(figures.ours("paid", f"*{how}: {name}") for how in ("a single call", SINGLE, PIPELINED)), "", ""]
              for name in ("log entries", "messages between nodes")]
     return table(["for each request, over all servers", "Brigade", "durable Redis", "plain Redis"], rows)
+
+
+def modest_rate(figures: Figures) -> str:
+    def cells(case: str, what: str) -> list[str]:
+        is_forwarded = case in figures.cases("modest-rate", f"(.*), {ANY}")
+        return [figures.ours("modest-rate", f"{case}, {OWNER}: {what}"),
+                figures.ours("modest-rate", f"{case}, {ANY}: {what}") if is_forwarded else "",
+                figures.theirs("modest-rate", f"{case}, {OWNER}: {what}")]
+
+    cases = figures.cases("modest-rate", f"(.*), {OWNER}")
+    latencies = ([case, *(p50 and f"{p50}; {p99}" for p50, p99 in zip(cells(case, "p50"), cells(case, "p99"), strict=True))] for case in cases)
+    return (table(["CPU for a decision", OWNER, ANY, "Redis"], ([case, *cells(case, "CPU")] for case in cases))
+            + "\n\n" + table(["latency: p50; p99", OWNER, ANY, "Redis"], latencies))
 
 
 def one_node(figures: Figures) -> str:
@@ -190,6 +204,7 @@ def waiters(figures: Figures) -> str:
 TABLES: dict[str, tuple[list[str], Callable[[Figures], str]]] = {
     "many-keys": (["many-keys"], many_keys),
     "paid": (["paid"], paid),
+    "modest-rate": (["modest-rate"], modest_rate),
     "one-node": (["hot-key", "tls", "in-process"], one_node),
     "overload": (["overload"], overload),
     "memory": (["idle", "rate-memory", "quota-memory", "tls"], memory),
