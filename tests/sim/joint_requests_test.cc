@@ -257,6 +257,33 @@ TEST_CASE("a repeated id is billed once, and admitted although it has used up th
   CHECK(shop.billed("calls") == 1);
 }
 
+TEST_CASE("a waiting request that arrives after its report is refused at once, with no effect") {
+  LimitSpec year = quota("year", 1000);
+  LimitSpec calls = quota("calls", 1000, true);
+  year.queue = calls.queue = rate("pace", 1, 1).queue;
+  year.ban = calls.ban = {.after = 1, .within = base::seconds(60), .lasts = base::seconds(60)};
+  for (const std::vector<LimitSpec>& limits : {std::vector{year}, {calls}, {calls, year}}) {
+    CAPTURE(limits.size());
+    Shop shop(limits);
+    for (const LimitSpec& spec : limits) {
+      const node::SettleRequest report{
+          .limit = spec.name,
+          .key = "acme",
+          .actual = Tokens{},
+          .report = node::SettleRequest::Report{.call = "late", .cost = Tokens::whole(1)}};
+      shop.world.at_node(shop.other(), [&](node::Node& node, Instant now) {
+        REQUIRE_FALSE(node.settle_reservation(report, shop.world.new_ticket(), now));
+      });
+    }
+    shop.pass(100);
+    CHECK(shop.ask(shop.other(), {.wait = base::seconds(60), .call = "late"}).refused());
+    CHECK(shop.ask(shop.other()).admitted());
+    for (const LimitSpec& spec : limits) {
+      CHECK(shop.billed(spec.name.c_str()) == 1);
+    }
+  }
+}
+
 // The quota has room for two small requests, but not for a large one that comes between them.
 bool refuses_what_fits(node::Bug bug) {
   Shop shop({rate("pace", 10, 10), quota("calls", 9, true)}, 1, bug);

@@ -344,7 +344,9 @@ bool Waiters::goes_on(Waiter& waiter, Decision& decision, Instant now) {
   }
   if (!lacks(decision, decision.refused_by)) {
     waiter.tries_at = now.slow + kTryPauseMost;  // it was taken for a late copy
-    return true;
+    return std::ranges::any_of(waiter.parts, [&](const Waiter::Part& part) {
+      return part.until + kTryPauseMost > now.slow;
+    });
   }
   pass_over_uncollected(waiter, decision, parts_.limits);
   if (!count_in(waiter, waiter.places[waiter.parts[decision.refused_by].place])) {

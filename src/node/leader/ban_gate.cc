@@ -26,7 +26,8 @@ bool is_final_refusal(const DecisionRequest& request, const DecisionReply& reply
       wait_to_tell(as_declared ? reply.retry_after : drift.derate(reply.retry_after), drift);
   const bool waits = request.ban.wait > Duration::zero() &&
                      (reply.reason == Reason::kNoSlot || told <= request.ban.wait);
-  return reply.verdict == Verdict::kRefused && !waits && (!request.peek || request.ban.counts);
+  return reply.verdict == Verdict::kRefused && !waits && !reply.is_late &&
+         (!request.peek || request.ban.counts);
 }
 
 }  // namespace

@@ -207,7 +207,8 @@ DecisionReply StrictBatches::reply_to(Ticket ticket, const StrictAnswer& answer)
                       .own = answer.own,
                       .overdraft = answer.overdraft,
                       .window_left = answer.window_left,
-                      .call = answer.call};
+                      .call = answer.call,
+                      .is_late = answer.is_late};
   if (answer.costlier) {
     reply.verdict = Verdict::kBadRequest;
   } else if (answer.applied == Applied::kRefused) {

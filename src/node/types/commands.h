@@ -405,6 +405,7 @@ struct StrictAnswer {
   base::Duration window_left{0};  // as in DecisionReply; the leader adds it
   std::uint64_t call = 0;         // as in DecisionReply
   bool costlier = false;          // its id was admitted with a smaller cost
+  bool is_late = false;           // as in DecisionReply
 };
 
 struct Outcome {

@@ -260,7 +260,8 @@ struct DecisionReply {
   bool logged = false;     // an owner's reply has waited for a commit
   std::uint64_t call = 0;  // not 0: the owner keeps the call, under this CallName::number
   std::vector<DecisionReply> others = {};  // to those of a joint request, if it was decided
-  bool spared = false;  // this part was only looked at, because another one was or may be refused
+  bool spared = false;   // this part was only looked at, because another one was or may be refused
+  bool is_late = false;  // not sent: the request was refused because its call had ended
 };
 // Of a joint request, or of its reply. The first part is 0.
 template <class Joint>

@@ -220,7 +220,10 @@ bool QuotaOwner::repeat(const Ask& ask, const WaitedCall& call, const QuotaKey& 
                         DecisionReply& reply, bucket::CounterMark& made) {
   const std::optional<bucket::CounterMark> mark = mark_of(call, key);
   if (call.number != ask.take.call.number || !mark || !mark->open) {
-    reply.retry_after = base::Duration::zero();  // a node that still waits makes another try
+    reply.is_late = true;
+    // A node that still waits makes another try, which helps only until the call is reported.
+    reply.retry_after =
+        CallEnd{.by = call.end}.is_reported() ? base::Duration::max() : base::Duration::zero();
     return true;
   }
   COVERED("a waiting call that a lost leader has counted is not counted again");

@@ -94,7 +94,7 @@ std::optional<StrictAnswer> StrictCalls::repeat(const StrictTake& take) {
   const bool is_void = call->end.is_void() && strict_.bug() != Bug::kRefundedIdFree;
   if (own && (is_void || call->end.is_reported())) {
     COVERED("a request comes after its call has ended, and takes nothing");
-    return StrictAnswer{.applied = Applied::kDone};
+    return StrictAnswer{.applied = Applied::kDone, .is_late = true};
   }
   if (is_void) {
     COVERED("an id counts anew after a full refund");
