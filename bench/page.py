@@ -11,7 +11,7 @@ from rows import ROWS
 from servers import ROOT
 from tables import CHARTS, TABLES
 
-# The rows of the page with their flags, which must let all of them finish in 30 minutes on two cores.
+# The rows of the page with their flags, which must let all of them finish in 35 minutes on two cores.
 FLAGS = {
     "many-keys": "--runs 3 --seconds 2 --spreads uniform --limits second minute day strict three",
     "paid": "--runs 3",
