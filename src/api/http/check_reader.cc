@@ -32,6 +32,15 @@ bool is_header_blank(char c) {
   return c == ' ' || c == '\t';
 }
 
+bool is_listed(std::string_view name, std::string_view list) {
+  while (!list.empty()) {
+    if (take_item(list) == name) {
+      return true;
+    }
+  }
+  return false;
+}
+
 // FNV-1a, which takes one byte at a time. Values that collide share a bucket, nothing worse.
 std::uint64_t hash_byte(std::uint64_t hash, char c) {
   constexpr std::uint64_t kBasis = 0xcbf29ce484222325;
@@ -148,6 +157,7 @@ CheckReader::State CheckReader::read_request_line(char c) {
     const CheckAddress address =
         split_check(std::string_view(path_).substr(at_.route_size), query_);
     (void)options_.read(address.options);  // for `by`; read_check() tells what is wrong
+    shorten_by();
     at_.step = Step::kName;
     return line_end_.size() == kVersionForm.size() && line_end_.starts_with("HTTP/")
                ? State::kMore
@@ -196,16 +206,18 @@ void CheckReader::read_name(char c) {
   }
 }
 
-// Runs for each header line. `by` names a header for each limit, and further ones mean nothing.
-bool CheckReader::names_key() const {
+// `by` names a header for each limit, and further ones mean nothing. Each header line is compared
+// with what is left.
+void CheckReader::shorten_by() {
   std::string_view by = options_.by;
-  for (std::size_t i = 0; i < kCheckLimitsMax && !by.empty() && name_.size() <= kHeaderNameMax;
-       ++i) {
-    if (take_item(by) == name_) {
-      return !name_.empty();
+  for (std::size_t i = 0; i < kCheckLimitsMax && !by.empty(); ++i) {
+    const std::string_view name = take_item(by);
+    if (!name.empty() && name.size() <= kHeaderNameMax && !is_listed(name, value_)) {
+      value_.append(value_.empty() ? "" : ",").append(name);
     }
   }
-  return false;
+  options_.by = value_;
+  value_.clear();
 }
 
 CheckReader::Keep CheckReader::what_to_keep() {
@@ -221,7 +233,7 @@ CheckReader::Keep CheckReader::what_to_keep() {
   if (name_ == "brigade-token") {
     return Keep::kToken;
   }
-  if (names_key()) {
+  if (is_listed(name_, options_.by)) {
     return Keep::kKey;
   }
   const auto* const needed = std::find(kNeededHeaders.begin(), kNeededHeaders.end(), name_);

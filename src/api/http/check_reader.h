@@ -104,7 +104,7 @@ class CheckReader {
   void read_name(char c);
   void read_value(char c);
   Keep what_to_keep();
-  [[nodiscard]] bool names_key() const;
+  void shorten_by();
   void end_value();
   void keep_key();
 
