@@ -84,9 +84,9 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     6842721803619998696U,   // LeaseRequest
     13846697379202387686U,  // LeaseReply
     4555176226378137843U,   // DecisionRequests
-    1136420852745451150U,   // DecisionReplies
+    13089773404896086728U,  // DecisionReplies
     17982315554898839580U,  // ProposeRequest
-    17786174930743200800U,  // ProposeReply
+    14166360989790961692U,  // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
     17464958563921681070U,  // SurveyRequest

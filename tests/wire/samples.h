@@ -293,6 +293,7 @@ class Sampler {
   }
   void fill(node::StrictAnswer& value) {
     fill_fields(value);
+    value.is_late = false;  // never sent
     value.call = 0;
     value.costlier = false;
   }
@@ -428,6 +429,10 @@ class Sampler {
       }
       --part_depth_;
     }
+  }
+  void fill(node::DecisionReply& value) {
+    fill_fields(value);
+    value.is_late = false;  // never sent
   }
   void fill(node::DecisionRequest& value) {
     fill_fields(value);
