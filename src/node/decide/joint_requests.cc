@@ -35,7 +35,8 @@ Ending ending_of(const PendingDecision& part, const DecisionReply& reply) {
 // ---- at the owner ----
 
 bool DecisionClient::try_jointly(const JointPart& part, Instant now, Decision& out) {
-  if (!local_.decide_as_owner(question_of(part, Pass::kTrial), now, out)) {
+  const Pass pass = node_.config.rules.bug == Bug::kPartTakenEarly ? Pass::kOnly : Pass::kTrial;
+  if (!local_.decide_as_owner(question_of(part, pass), now, out)) {
     return false;
   }
   if (!out.admitted() && !(part.served->config.spec.shadow && cast_shadow(out))) {
@@ -47,7 +48,7 @@ bool DecisionClient::try_jointly(const JointPart& part, Instant now, Decision& o
 
 void DecisionClient::take_jointly(const JointPart& part, Instant now, Decision& trial,
                                   SettlementRequest& kept) {
-  if (trial.source != Source::kShadow) {
+  if (trial.source != Source::kShadow && node_.config.rules.bug != Bug::kPartTakenEarly) {
     trial = {.verdict = Verdict::kNoRights};
     local_.decide_as_owner(question_of(part, Pass::kAfterTrial), now, trial, &kept);
   }

@@ -85,8 +85,7 @@ std::optional<Wait> OwnerDecisions::try_part(NodeId from, DecisionRequest& part,
   if (const auto wait = screen(from, part, found.policy, now)) {
     return wait;
   }
-  auto trial = parts_.owned.decide(
-      part, now, context_.rules.bug == Bug::kPartTakenEarly ? Pass::kOnly : Pass::kTrial);
+  auto trial = parts_.owned.decide(part, now, Pass::kTrial);
   if (!trial) {
     return found.table != nullptr ? Wait::kCounters : Wait::kLog;
   }
