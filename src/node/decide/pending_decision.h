@@ -55,8 +55,8 @@ struct PendingDecision {
   std::uint64_t attempt_term = 0;
   std::unique_ptr<Decision> told = {};  // what the client will be told
   State state = State::kAsking;
-  std::vector<PendingDecision> others =
-      {};  // of a joint request: the parts that travel with this one
+  // Of a joint request: the parts that travel with this one.
+  std::vector<PendingDecision> others = {};
   bool is_joint = false;
 
   [[nodiscard]] bool is(State other) const { return state == other; }

@@ -5,6 +5,7 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
+
 namespace brigade::node {
 namespace {
 
