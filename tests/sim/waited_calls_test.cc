@@ -61,6 +61,7 @@ class Workers {
     }
     pass(20);
     REQUIRE(served_ == 120);
+    REQUIRE(open_.empty());
     std::vector<std::int64_t> surplus;
     for (std::size_t i = 0; i < std::min(limits_, kQuotas.size()); ++i) {
       surplus.push_back(billed(kQuotas.at(i)) / kCost - served_);
@@ -160,6 +161,26 @@ class Workers {
 
   void ask(const std::string& key) {
     const std::string call = "call" + std::to_string(++calls_);
+    const auto give_up = [this, key, call, sent = world_.now()] {
+      for (std::size_t i = 0; i < std::min(limits_, kQuotas.size()); ++i) {
+        after(dice_.uniform(0, 0.5), [=, this] { withdraw(kQuotas.at(i), key, call, sent); });
+      }
+      ask(key);
+    };
+    if (dice_.chance(0.05)) {  // the request is delayed, and its reports may overtake it
+      after(dice_.uniform(0, 1), [=, this] { acquire(key, call, [](bool) {}); });
+      return give_up();
+    }
+    acquire(key, call, [=, this](bool is_admitted) {
+      if (is_admitted && !dice_.chance(0.2)) {  // else its answer is lost
+        ++served_;
+      } else {
+        give_up();
+      }
+    });
+  }
+
+  void acquire(const std::string& key, const std::string& call, std::function<void(bool)> then) {
     std::vector<node::AcquireRequest> requests;
     for (std::size_t i = 0; i < limits_; ++i) {
       const bool is_quota = i < kQuotas.size();
@@ -175,16 +196,7 @@ class Workers {
                                                  : node.acquire_all(requests, ticket, now);
       return decision ? std::optional(decision->admitted()) : std::nullopt;
     };
-    send(input, [this, key, call, sent = world_.now()](bool is_admitted) {
-      if (is_admitted && !dice_.chance(0.2)) {  // else its answer is lost
-        ++served_;
-        return;
-      }
-      for (std::size_t i = 0; i < std::min(limits_, kQuotas.size()); ++i) {
-        after(dice_.uniform(0, 0.5), [=, this] { withdraw(kQuotas.at(i), key, call, sent); });
-      }
-      ask(key);
-    });
+    send(input, std::move(then));
   }
 
   void withdraw(const char* limit, const std::string& key, const std::string& call,
