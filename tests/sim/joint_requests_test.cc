@@ -192,14 +192,37 @@ TEST_CASE("so it is with bans, shadow mode, priorities and a wait that is not ne
   }
 }
 
-TEST_CASE("an owner that answers at once makes no reservation") {
-  Shop shop({rate("fast", 1000, 1000), slow("slow", 1000), quota("year", 10'000)});
-  for (int i = 0; i < 10; ++i) {  // until the log has given the owner tokens in advance
+// After ten requests, the log has given the owner tokens in advance.
+void warm_up(Shop& shop) {
+  for (int i = 0; i < 10; ++i) {
     REQUIRE(shop.ask(shop.owner()).admitted());
     shop.pass(50);
   }
-  CHECK(shop.answers.at(shop.begin(shop.owner(), {})).admitted());
-  CHECK(shop.reservations() == 0);
+}
+
+TEST_CASE("an owner that answers at once reserves neither rates alone nor quotas alone") {
+  for (const auto& limits : {std::vector{rate("fast", 1000, 1000), slow("slow", 1000)},
+                             std::vector{quota("year", 10'000), quota("other", 10'000)}}) {
+    Shop shop(limits);
+    warm_up(shop);
+    CHECK(shop.answers.at(shop.begin(shop.owner(), {})).admitted());
+    CHECK(shop.reservations() == 0);
+  }
+}
+
+TEST_CASE("a quota goes back if the admission of a rate beside it expires before it is sent") {
+  Shop shop({rate("fast", 1000, 1000), quota("year", 10'000)});
+  warm_up(shop);
+  shop.world.at_node(shop.owner(), [&](node::Node& node, Instant now) {
+    const std::vector<node::AcquireRequest> requests{{.limit = "fast", .key = "acme"},
+                                                     {.limit = "year", .key = "acme"}};
+    const node::Ticket ticket = shop.world.new_ticket();
+    const auto decision = node.acquire_all(requests, ticket, now);
+    REQUIRE(decision.value_or(node::Decision()).valid_until != base::kNever);
+    node.abandon(ticket, now);
+  });
+  shop.pass(100);
+  CHECK(shop.billed("year") == 10);
 }
 
 // The owner cannot answer at once either, because it must log so large a cost. Returns what stays
@@ -282,6 +305,19 @@ TEST_CASE("a waiting request that arrives after its report is refused at once, w
       CHECK(shop.billed(spec.name.c_str()) == 1);
     }
   }
+}
+
+TEST_CASE("a try that a later one has overtaken is repeated only while its wait lasts") {
+  LimitSpec year = quota("year", 1000);
+  LimitSpec other = quota("other", 1000);
+  year.queue = other.queue = rate("pace", 1, 1).queue;
+  Shop shop({year, other});
+  for (int i = 0; i < 6; ++i) {  // each needs one more try than the last
+    REQUIRE(shop.ask(shop.other(), {.wait = base::seconds(10), .call = "job"}).admitted());
+  }
+  const std::int64_t billed = shop.billed("year");
+  CHECK(shop.ask(shop.other(), {.wait = base::milliseconds(300), .call = "job"}).refused());
+  CHECK(shop.billed("year") == billed);
 }
 
 // The quota has room for two small requests, but not for a large one that comes between them.

@@ -25,6 +25,11 @@ std::optional<JointPlan> plan_jointly(LocalLimits& limits, std::span<const Acqui
   if (owned.size() < 2) {
     return std::nullopt;
   }
+  // The admission of a rate expires with the node's authority, and quotas then go back (3.5).
+  const bool may_expire = std::ranges::any_of(requests, [&](const AcquireRequest& request) {
+    const ServedLimit* const served = limits.find(request.limit);
+    return served != nullptr && !(served->has_owner && served->config.spec.has_windows());
+  });
   JointPlan plan;
   for (std::size_t n = 0; n < owned.size(); ++n) {
     const AcquireRequest& request = requests[owned[n]];
@@ -45,7 +50,9 @@ std::optional<JointPlan> plan_jointly(LocalLimits& limits, std::span<const Acqui
       plan.reserves[owned[n]] = request.reserve || requests.front().queueing != nullptr ||
                                 (!request.id.empty() && !can_be_asked_last(spec));
     } else {
-      plan.reserves[owned[n]] = request.reserve || is_kept_among_others(spec, request);
+      const bool may_try_again = request.repeatable || request.queueing != nullptr;
+      plan.reserves[owned[n]] =
+          request.reserve || (spec.has_windows() && (may_expire || may_try_again));
     }
   }
   return plan;

@@ -64,9 +64,9 @@ bool DecisionClient::acquire_jointly(std::span<const JointPart> parts, Instant n
     PendingDecision one = pending_for(
         {.spec = part.served->config.spec, .keys = part.served->keys, .request = reserving}, now);
     // The client may leave before the answer (J5). The log cancels a strict part by its id.
-    if (one.terms.source == Source::kStrict || node_.config.rules.bug == Bug::kJointUnreserved) {
-      one.request.reserve = part.request.reserve;
-    }
+    one.request.reserve = one.terms.source == Source::kStrict
+                              ? part.request.reserve
+                              : node_.config.rules.bug != Bug::kJointUnreserved;
     one.request.shadow = one.terms.shadow;
     one.request.ticket = part.id.ticket;
     one.multi = part.id.multi;

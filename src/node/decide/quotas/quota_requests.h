@@ -47,11 +47,6 @@ struct LocalNames {
 }
 // Of a request that may wait: the owner keeps only the calls that are reservations.
 [[nodiscard]] bool needs_reservation(const bucket::LimitSpec& spec, const AcquireRequest& request);
-// Of a part of a joint request: a later try must find this one's call.
-[[nodiscard]] inline bool is_kept_among_others(const bucket::LimitSpec& spec,
-                                               const AcquireRequest& request) {
-  return spec.has_windows() && (request.repeatable || request.queueing != nullptr);
-}
 // Among several limits, the log can cancel its part by the id, without a reservation.
 [[nodiscard]] bool can_be_asked_last(const bucket::LimitSpec& spec);
 
