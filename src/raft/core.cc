@@ -113,7 +113,7 @@ void Core::on(const Message& message) {
   } else if (const auto* install = std::get_if<InstallSnapshot>(&message.body)) {
     on_snapshot(message.from, *install);
   } else if (const auto* offer = std::get_if<TimeoutNow>(&message.body)) {
-    on_timeout_now(*offer);
+    on_timeout_now(message.from, *offer);
   }
 }
 

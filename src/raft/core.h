@@ -181,6 +181,8 @@ class Core {
   [[nodiscard]] bool committed_in_term() const;
   // Index of this term's first entry while leading.
   [[nodiscard]] Index first_of_term() const { return first_of_term_; }
+  // A replica that is about to end sends offers of leadership back, which aborts their transfers.
+  void decline_offers(bool declines) { declines_offers_ = declines; }
   // Of a follower: it has all that is committed, or lacks only what it was spared.
   [[nodiscard]] bool keeps_up(ReplicaId id) const;
   void check_invariants() const;
@@ -225,7 +227,7 @@ class Core {
   void become_leader();
   void reset(Term term);
   void hup(bool transfer);
-  void on_timeout_now(const TimeoutNow& offer);
+  void on_timeout_now(ReplicaId from, const TimeoutNow& offer);
   void campaign(bool pre, bool transfer);
   void on_vote_request(const Message& message, const VoteRequest& request);
   void on_vote_reply(const Message& message, const VoteReply& reply);
@@ -300,6 +302,7 @@ class Core {
   std::size_t uncommitted_bytes_ = 0;
   std::uint64_t read_round_ = 0;
   bool lacks_acknowledged_ = false;
+  bool declines_offers_ = false;
   std::vector<Read> reads_;
   std::vector<std::uint64_t> early_reads_;  // before this term's first commit
 

@@ -135,15 +135,20 @@ void Core::hup(bool transfer) {
   campaign(config_.pre_vote && !transfer, transfer);
 }
 
-void Core::on_timeout_now(const TimeoutNow& offer) {
+void Core::on_timeout_now(ReplicaId from, const TimeoutNow& offer) {
   // An offer that was late: the leader gave it up and went on. Taking it now would unseat a leader
   // that may be serving on the strength of a quorum's promise to ignore candidates.
   if (log_.last_id().term == hard_.term && log_.last() > offer.last) {
     COVERED("a transfer that was taken back is ignored");
     return;
   }
-  if (role_ == Role::kFollower) {
+  if (role_ == Role::kLeader && from == transferee_) {
+    COVERED("a transfer is declined");
+    abort_transfer();
+  } else if (role_ == Role::kFollower && !declines_offers_) {
     hup(true);
+  } else if (role_ == Role::kFollower && from == leader_) {
+    send(from, offer);
   }
 }
 

@@ -9,6 +9,7 @@
 #include <doctest/doctest.h>
 
 #include "sim/cluster/campaign.h"
+#include "sim/cluster/machine.h"
 #include "sim/cluster/world.h"
 #include "tests/sim/caught.h"
 #include "tests/sim/seeds.h"
@@ -265,6 +266,47 @@ TEST_CASE("a node that stops as it is handed a shard costs no tokens") {
     }
     world.restart(machine);
     pass(base::milliseconds(2013));
+  }
+}
+
+// A real process goes on while gossip spreads its goodbye, and its peers then cut it off.
+TEST_CASE("a node that is ready to end takes no shard, and the offer holds up no request") {
+  const wire::StoreCodec codec;
+  World world({.machines = 3,
+               .founders = 3,
+               .shards = 16,
+               .bms_term = base::seconds(1),
+               .looks_every = 4096,
+               .faults = {}},
+              codec);
+  bucket::LimitSpec spec = daily("keys", 9);
+  spec.per_key = true;
+  world.declare(spec);
+  const auto pass = [&](Duration time) {
+    world.at(world.now() + time, [] {});
+    REQUIRE_MESSAGE(world.run(world.now() + time), world.broken());
+  };
+  pass(base::seconds(15));
+  for (std::size_t stop = 0; stop < 12; ++stop) {
+    CAPTURE(stop);
+    const std::size_t machine = stop % 3;
+    world.at_node(machine, [](node::Node& node, Instant) { node.drain(); });
+    bool has_drained = false;
+    for (int step = 0; step < 30; ++step) {
+      world.look({.limit = "keys", .key = std::to_string(step)}, (machine + 1) % 3);
+      for (int ms = 0; ms < 300 && !world.looked(); ++ms) {
+        pass(base::milliseconds(1));
+      }
+      REQUIRE(world.looked() == spec.burst);
+      pass(base::milliseconds(50));
+      const bool is_drained = world.machine(machine).node->drained();
+      REQUIRE((is_drained || !has_drained));
+      has_drained = is_drained;
+    }
+    REQUIRE(has_drained);
+    world.crash(machine);
+    world.restart(machine);
+    pass(base::milliseconds(3013));
   }
 }
 

@@ -157,6 +157,7 @@ void Replica::begin_step_down(bool process_ends, Instant now) {
     }
   }
   step_down_.process_ends = process_ends;
+  core_.decline_offers(process_ends);
 }
 
 void Replica::cancel_step_down(Instant now) {
