@@ -142,8 +142,8 @@ void Ceiling::advance(base::TimePoint now) {
     latest_.reset();
     load_ = {};
   }
-  if (trouble_ == Reason::kSilence && to_seconds(now - paced_at_) > kIdleAfter) {
-    flight_.forget_silence();
+  if (to_seconds(now - paced_at_) > kIdleAfter) {
+    flight_.forget_trouble();
   }
   flight_.advance(seconds, is_full(), now);
   follow_load(seconds);

@@ -164,9 +164,21 @@ void FlightBound::follow_reports(const Batch& batch, double seconds) {
   }
   if (silent_for_ > std::clamp(received_, kSilenceLastsLeast, kSilenceLasts) + tolerated()) {
     expected_ = received_ = unanswered_ = silent_for_ = 0;  // the clients do not report any more
-    late_ = failing_ = latency_ = bound_ = 0;
-    probe_.reset();
+    forget_latency();
   }
+}
+
+void FlightBound::forget_trouble() {
+  if (trouble() == Reason::kSilence) {
+    unanswered_ = silent_for_ = 0;
+  } else if (is_slow() && open_.count() == 0) {
+    forget_latency();
+  }
+}
+
+void FlightBound::forget_latency() {
+  late_ = failing_ = latency_ = bound_ = 0;
+  probe_.reset();
 }
 
 void FlightBound::follow_latency(const Batch& batch) {

@@ -27,8 +27,8 @@ class FlightBound {
   void withdraw() { open_.withdraw_newest(); }
   // The limit has admitted it, so a report is due.
   void expect_report() { ++unanswered_; }
-  // Nobody has asked for a while, so a hang may have ended unseen.
-  void forget_silence() { unanswered_ = silent_for_ = 0; }
+  // Nobody has asked for a while, so a trouble may have ended unseen.
+  void forget_trouble();
 
   void served(base::Duration latency);
   void failed(base::Duration latency);
@@ -75,6 +75,7 @@ class FlightBound {
 
   void add(base::Duration latency);
   [[nodiscard]] bool is_late(base::Duration latency) const;
+  void forget_latency();
   void follow_reports(const Batch& batch, double seconds);
   void follow_latency(const Batch& batch);
   void follow_throughput(const Batch& batch, double seconds);
