@@ -19,6 +19,20 @@ constexpr double kSlowDiskNoticed = 4;
 // A disk that stutters is slow in every other second.
 constexpr double kStutterNoticed = 2 * kSlowDiskNoticed + 1;
 
+// An earlier fault has left so many nodes slow that this one keeps its shards (protocol 8.8).
+bool lacks_healthy_peers(const World& world, std::size_t slow) {
+  bool are_all_slow = true;
+  for (std::size_t machine = 0; machine < world.machines(); ++machine) {
+    if (const auto& node = world.machine(machine).node; node && machine != slow) {
+      if (node->load().lags()) {
+        return true;
+      }
+      are_all_slow = are_all_slow && node->load().is_slow();
+    }
+  }
+  return are_all_slow;
+}
+
 }  // namespace
 
 std::size_t Mishaps::victim(const Fields& step) const {
@@ -225,8 +239,9 @@ void Mishaps::show_wall_clocks(double skipped) {
 void Mishaps::watch_leaders() {
   const model::Conditions& conditions = stage_.conditions;
   // With a voter missing, the others need the slow disk. After a restart it must be noticed again.
-  if (slow_disk_ && (!stage_.world.machine(*slow_disk_).node ||
-                     (conditions.now > conditions.handing_over_until + 1 && !has_three_voters()))) {
+  if (slow_disk_ &&
+      (!stage_.world.machine(*slow_disk_).node || lacks_healthy_peers(stage_.world, *slow_disk_) ||
+       (conditions.now > conditions.handing_over_until + 1 && !has_three_voters()))) {
     stage_.trouble(disk_noticed_);
   }
   for (std::uint32_t number = 0; number < stage_.config.shards; ++number) {
