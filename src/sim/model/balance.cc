@@ -462,6 +462,7 @@ void Balance::overdraw(Range debt, Era asked) {
   if (bucket_.quota && asked.window != era_.window) {
     may_lose(debt.most);
     owed_ += debt.most;
+    previous_billing_.covered -= asked.window + 1 < era_.window ? debt.most : 0;
   }
 }
 
