@@ -100,8 +100,9 @@ class Judge {
 
  private:
   struct Watch {
-    double due = 0;    // since when the central queue would admit it
-    double first = 0;  // since when nobody comes before it
+    double due = 0;     // since when the central queue would admit it
+    double first = 0;   // since when nobody comes before it
+    double behind = 0;  // when an earlier request last came before it
     bool is_weighed = false;
   };
   struct Sum {
@@ -160,6 +161,16 @@ class Judge {
     return others(call, part, [&](const Call& one) {
       return one.answered > time && !precedes(call, one, bucket_of(part));
     });
+  }
+  // Whether a higher class asks for the bucket before a turn that is given now can be used.
+  [[nodiscard]] bool is_outranked(const Call& call, const Part& part) const {
+    const auto is_same = [&](const Part& its) {
+      return its.limit == part.limit && its.key == part.key;
+    };
+    return call.worker->is_low && std::ranges::any_of(record_.calls, [&](const Call& one) {
+             return !one.worker->is_low && one.asked >= now_ && one.asked < now_ + kOrder &&
+                    std::ranges::any_of(one.worker->parts, is_same);
+           });
   }
   // How long the bucket takes to get so much more. Negative: it has had it for so long.
   [[nodiscard]] double time_for(const Bucket& bucket, double missing) const {
@@ -229,8 +240,9 @@ class Judge {
       const bool is_cut_short = std::ranges::any_of(plan_.phases, [&](const Phase& one) {
         return std::abs(one.at + (one.kind == Phase::kDrain ? one.lasts : 0) - now_) < late;
       });
-      require(is_troubled(now_) || is_cut_short || others(call, part, is_passed).count == 0, call,
-              "passed an earlier request");
+      require(is_troubled(now_) || is_cut_short || others(call, part, is_passed).count == 0 ||
+                  is_outranked(call, part),
+              call, "passed an earlier request");
     }
   }
 
@@ -324,7 +336,12 @@ class Judge {
         collecting = std::max(collecting, time_for(bucket, need));
       }
       watch.due = is_due ? watch.due : now_;
-      const bool is_first = ahead_of(call, part, now_ - kTick).count == 0;
+      watch.behind = ahead_of(call, part, now_ - kTick).count > 0 ? now_ : watch.behind;
+      // Whoever came while it waited elsewhere may keep a spread limit's turn (protocol 15.5).
+      const auto has_passed = [&](const Call& one) {
+        return bucket.is_spread && !is_single(call) && waits(one) && one.asked < watch.behind;
+      };
+      const bool is_first = watch.behind < now_ && others(call, part, has_passed).count == 0;
       watch.first = is_open && is_first && (has_tokens || bucket.rate > 0) ? watch.first : now_;
       refills += (bucket.rate > 0 ? need / bucket.rate : 0) + (slots > 0 ? kWorkMost : 0);
       if (weighs) {
