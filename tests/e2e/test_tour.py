@@ -47,7 +47,7 @@ CLAIMS = {
     "Borrowing tokens": [("brigade buckets", n1_has_borrowed_from_both)],
     "Sizing by demand": [("brigade buckets", lambda text: by_node(text, "SIZE")["n1"] > 150)],
     "Thresholds, minimum and maximum": [("brigade buckets", is_bounded_and_largest_at_n2)],
-    "Manual rules and transfers": [("brigade buckets", lambda text: by_node(text, "SIZE")["n3"] == 120),
+    "Manual rules and transfers": [("brigade buckets", lambda text: by_node(text, "SIZE")["n3"] == 120 and by_node(text, "LEVEL")["n3"] >= 10),
                                    ("brigade transfer", lambda text: text == "moved 10 tokens\n")],
     "Fairness": [("scripts/workload", serves_quiet_nodes_first)],
     "Weighted tokens": [("scripts/batch_flood", lambda text: column(text, "class", "passed")["important"] > 90)],
