@@ -467,6 +467,10 @@ bool Gateway::all_lift_veils() const {
          });
 }
 
+void Gateway::note_replaced(const std::string& limit) {
+  replaced_at_[limit] = clock_.now().slow;
+}
+
 bool Gateway::was_replaced(const std::string& limit) const {
   constexpr base::Duration kLately = base::seconds(86'400);
   const auto found = replaced_at_.find(limit);

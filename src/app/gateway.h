@@ -108,7 +108,7 @@ class Gateway final : public api::DecisionService {
     return node_ != nullptr ? node_->config().key_seed.generation : 0;
   }
   [[nodiscard]] bool all_lift_veils() const override;
-  void note_replaced(const std::string& limit) override { replaced_at_[limit] = last_.slow; }
+  void note_replaced(const std::string& limit) override;
   [[nodiscard]] bool was_replaced(const std::string& limit) const override;
   void undecided(std::string_view address, std::string_view why) override;
   bool ready() const override;

@@ -3,13 +3,15 @@
 import json
 import pathlib
 import re
+import subprocess
 import urllib.error
 import urllib.request
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from lib.nodes import HOST, PATIENCE, Node, cluster, until
+from lib.decisions import envoy_address
+from lib.nodes import HOST, PATIENCE, Node, cluster, free_ports, running, until
 
 RULES = """domain: d
 descriptors:
@@ -92,3 +94,16 @@ def test_rules_hold_again_after_a_restore(node: Node, tmp_path: pathlib.Path) ->
     node.cli("backup", str(tmp_path / "backup"))
     node.cli("restore", str(tmp_path / "backup"), "--replace")
     until(lambda: daily_quota(node) == 5, "the rule is declared again")
+
+
+def test_the_first_call_gives_a_warning_on_a_machine_that_has_been_up_for_days(tmp_path: pathlib.Path) -> None:
+    uptime = ["unshare", "--map-root-user", "--time", "--boottime", str(3 * 86_400)]
+    if subprocess.run([*uptime, "true"], check=False).returncode != 0:
+        pytest.skip("this user may not make a time namespace")
+    (rules := tmp_path / "rules").mkdir()
+    (rules / "d.yaml").write_text(RULES)
+    ports = free_ports(3)
+    with running([Node(tmp_path, "n1", f"{HOST}:{ports[0]}", ports, "--envoy", f"{HOST}:0", "--envoy-config", rules, within=uptime)]) as (one,):
+        envoy_address(one)
+        assert passes(one, "globex", **SENT)
+        assert "Envoy sends limits along" in one.run("usage", "envoy/d/team")[2]
