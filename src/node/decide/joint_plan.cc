@@ -1,6 +1,7 @@
 #include "node/decide/joint_plan.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "node/decide/quotas/quota_requests.h"
@@ -26,14 +27,17 @@ std::optional<JointPlan> plan_jointly(LocalLimits& limits, std::span<const Acqui
     return std::nullopt;
   }
   // The admission of a rate expires with the node's authority, and quotas then go back (3.5).
-  const bool may_expire = std::ranges::any_of(requests, [&](const AcquireRequest& request) {
-    const ServedLimit* const served = limits.find(request.limit);
-    return served != nullptr && !(served->has_owner && served->config.spec.has_windows());
-  });
+  bool may_expire = false;
+  std::array<const ServedLimit*, kRequestLimitsMax> found{};
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    const ServedLimit* const served = found[i] = limits.find(requests[i].limit);
+    may_expire = may_expire ||
+                 (served != nullptr && !(served->has_owner && served->config.spec.has_windows()));
+  }
   JointPlan plan;
   for (std::size_t n = 0; n < owned.size(); ++n) {
     const AcquireRequest& request = requests[owned[n]];
-    const ServedLimit* const served = limits.find(request.limit);
+    const ServedLimit* const served = found[owned[n]];
     const auto is_same = [&](std::size_t i) { return requests[i].limit == request.limit; };
     if (!can_be_joint(served, request) || request.key != requests[owned.front()].key ||
         std::ranges::any_of(owned.first(n), is_same)) {
