@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <string_view>
 
 #include "sim/cluster/checkers/cluster_view.h"
 #include "sim/cluster/machine.h"
@@ -18,19 +19,22 @@ constexpr double kClocksAgree = 2;
 constexpr double kSlowDiskNoticed = 4;
 // A disk that stutters is slow in every other second.
 constexpr double kStutterNoticed = 2 * kSlowDiskNoticed + 1;
+// These can leave a node slow after they have ended.
+constexpr std::array<std::string_view, 5> kSlowingFaults{"cut", "pause", "hang_disk", "weather",
+                                                         "slow_disk"};
 
-// An earlier fault has left so many nodes slow that this one keeps its shards (protocol 8.8).
-bool lacks_healthy_peers(const World& world, std::size_t slow) {
-  bool are_all_slow = true;
-  for (std::size_t machine = 0; machine < world.machines(); ++machine) {
-    if (const auto& node = world.machine(machine).node; node && machine != slow) {
-      if (node->load().lags()) {
-        return true;
-      }
-      are_all_slow = are_all_slow && node->load().is_slow();
+// The other voters of one of this node's shards cannot do without it (protocol 8.8).
+bool lacks_healthy_peers(const World& world, std::size_t slow, node::ShardId shard) {
+  const std::vector<std::size_t> voters = world.voters(shard);
+  std::size_t keep_up = 0;
+  bool has_successor = false;
+  for (const std::size_t voter : voters) {
+    if (const auto& node = world.machine(voter).node; node && voter != slow) {
+      keep_up += node->load().lags() ? 0 : 1;
+      has_successor = has_successor || !node->load().is_slow();
     }
   }
-  return are_all_slow;
+  return std::ranges::count(voters, slow) > 0 && (!has_successor || 2 * keep_up <= voters.size());
 }
 
 }  // namespace
@@ -85,6 +89,7 @@ bool Mishaps::perform(const Step& step) {
   } else {
     return false;
   }
+  slowing_faults_ += std::ranges::count(kSlowingFaults, step.verb);
   return true;
 }
 
@@ -224,6 +229,16 @@ void Mishaps::begin_slow_disk(std::size_t machine, Duration sync, double lasts, 
   });
 }
 
+// Peers that call themselves slow are believed only if another fault can explain it.
+bool Mishaps::is_slow_disk_needed() const {
+  for (std::uint32_t shard = 0; slowing_faults_ > 1 && shard < stage_.config.shards; ++shard) {
+    if (slow_disk_ && lacks_healthy_peers(stage_.world, *slow_disk_, node::ShardId(shard))) {
+      return true;
+    }
+  }
+  return false;
+}
+
 void Mishaps::show_wall_clocks(double skipped) {
   stage_.read_clocks();
   std::vector<std::int64_t> shown;
@@ -239,9 +254,8 @@ void Mishaps::show_wall_clocks(double skipped) {
 void Mishaps::watch_leaders() {
   const model::Conditions& conditions = stage_.conditions;
   // With a voter missing, the others need the slow disk. After a restart it must be noticed again.
-  if (slow_disk_ &&
-      (!stage_.world.machine(*slow_disk_).node || lacks_healthy_peers(stage_.world, *slow_disk_) ||
-       (conditions.now > conditions.handing_over_until + 1 && !has_three_voters()))) {
+  if (slow_disk_ && (!stage_.world.machine(*slow_disk_).node || is_slow_disk_needed() ||
+                     (conditions.now > conditions.handing_over_until + 1 && !has_three_voters()))) {
     stage_.trouble(disk_noticed_);
   }
   for (std::uint32_t number = 0; number < stage_.config.shards; ++number) {

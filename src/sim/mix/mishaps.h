@@ -33,11 +33,13 @@ class Mishaps {
   void begin_slow_disk(std::size_t machine, Duration sync, double lasts, bool stutters);
   // Whether every shard has a leader and three voters, and all of those take requests.
   [[nodiscard]] bool has_three_voters() const;
+  [[nodiscard]] bool is_slow_disk_needed() const;
 
   Stage& stage_;
   std::map<node::ShardId, raft::Term> terms_;  // of the latest leaders
   std::map<node::ShardId, double> led_at_;
   int weathers_ = 0;
+  std::int64_t slowing_faults_ = 0;            // so far
   std::map<std::size_t, double> wrong_clock_;  // its error, by machine
   std::optional<std::size_t> slow_disk_;
   double disk_noticed_ = 0;  // seconds until its node has handed over
