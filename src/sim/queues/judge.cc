@@ -162,12 +162,19 @@ class Judge {
       return one.answered > time && !precedes(call, one, bucket_of(part));
     });
   }
-  // Whether a higher class asks for the bucket before a turn that is given now can be used.
-  [[nodiscard]] bool is_outranked(const Call& call, const Part& part) const {
+  // Whether the bucket has room for this request's turn, but a higher class asks before its use.
+  bool is_outranked(const Call& call) {
+    const Part& part = call.worker->parts.front();
+    const Bucket& bucket = bucket_of(part);
+    const bucket::LimitSpec& spec = *bucket.spec;
+    const bool has_turn =
+        (spec.has_only_slots() || bucket.most + kRounding > need_of(call, part)) &&
+        (!spec.has_slots() || bucket.running < spec.in_flight);
     const auto is_same = [&](const Part& its) {
       return its.limit == part.limit && its.key == part.key;
     };
-    return call.worker->is_low && std::ranges::any_of(record_.calls, [&](const Call& one) {
+    return has_turn && call.worker->is_low &&
+           std::ranges::any_of(record_.calls, [&](const Call& one) {
              return !one.worker->is_low && one.asked >= now_ && one.asked < now_ + kOrder &&
                     std::ranges::any_of(one.worker->parts, is_same);
            });
@@ -234,15 +241,15 @@ class Judge {
                  (!is_single(third) || third.asked > now_ - kAnswer);
         };
         return is_single(one) && precedes(one, call, bucket) && one.asked + kSpreadOrder < now_ &&
-               one.answered > now_ + late && others(one, part, intrudes).count == 0;
+               one.answered > now_ + late && others(one, part, intrudes).count == 0 &&
+               !is_outranked(one);
       };
       // A node that has drained gets no notices.
       const bool is_cut_short = std::ranges::any_of(plan_.phases, [&](const Phase& one) {
         return std::abs(one.at + (one.kind == Phase::kDrain ? one.lasts : 0) - now_) < late;
       });
-      require(is_troubled(now_) || is_cut_short || others(call, part, is_passed).count == 0 ||
-                  is_outranked(call, part),
-              call, "passed an earlier request");
+      require(is_troubled(now_) || is_cut_short || others(call, part, is_passed).count == 0, call,
+              "passed an earlier request");
     }
   }
 
