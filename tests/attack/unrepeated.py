@@ -6,7 +6,7 @@ import random
 import ids
 from connection import NO_ANSWER, Connection, Failure
 from findings import Finding
-from lib.nodes import Redis
+from lib.decisions import decided_by_redis
 
 LIMIT = "once"
 DECLARATION = ids.DECLARATION.replace("name: ids", f"name: {LIMIT}")
@@ -40,11 +40,10 @@ def judged(clients, hosts):
     """A finding, once the nodes are calm. What was not decided is repeated with the same id: it is charged now, unless
     it was charged before."""
     undecided = {name: error for client in clients for name, error in client.undecided.items()}
-    node = Redis(hosts[0].redis)
     wrong = []
     charged = ids.charged(hosts, LIMIT)
     for name, error in undecided.items():
-        node.ask("BRIGADE.ACQUIRE", LIMIT, "ID", name, lines=5)
+        decided_by_redis(hosts[0], "BRIGADE.ACQUIRE", LIMIT, "ID", name, lines=1)
         before, charged = charged, ids.charged(hosts, LIMIT)
         if charged == before:
             wrong.append(f"{name} was told {error!r} and had paid")
