@@ -134,6 +134,8 @@ struct Machine {
   Duration late{0};                               // what is sent to it takes so much longer
   std::string outcome;                            // why it never comes back; empty: it does
   bool stopping = false;                          // its process ends when it is drained
+  Duration lingers{0};                            // and so much longer
+  std::optional<TimePoint> drained_at;            // of a process that lingers
   std::uint32_t loss_permille = 0;                // of its messages, in and out
   std::set<std::size_t> deaf_to;                  // one-way partitions
   std::map<std::size_t, TimePoint> last_arrival;  // by sender, of those in other regions

@@ -112,6 +112,7 @@ void World::boot(Machine& machine) {
   ++machine.life;
   machine.committing = false;
   machine.stopping = false;
+  machine.drained_at.reset();
   machine.to_write.clear();
   const Instant now = clock(machine);
   node::NodeConfig config{
@@ -174,8 +175,10 @@ void World::settle(Machine& machine) {
     return;
   }
   if (machine.stopping && machine.node->drained()) {
-    exit_cleanly(machine);
-    return;
+    if (now_ >= machine.drained_at.value_or(now_) + machine.lingers) {
+      return exit_cleanly(machine);
+    }
+    machine.drained_at = machine.drained_at.value_or(now_);
   }
   wake(machine);
 }

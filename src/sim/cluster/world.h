@@ -166,7 +166,8 @@ class World {
   [[nodiscard]] std::optional<std::size_t> transfer_target(node::ShardId shard) const;
 
   // SIGTERM: the process ends when it has handed over what it held, or after kStopPatience.
-  void stop(std::size_t machine);
+  // It `lingers` as a real one does while gossip spreads that it leaves.
+  void stop(std::size_t machine, Duration lingers = {});
   [[nodiscard]] bool stopped(std::size_t machine) const;
   // Every token of a shared limit that somebody could spend now: in its pool, in buckets and on
   // their way between them.

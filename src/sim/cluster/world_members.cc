@@ -163,13 +163,14 @@ void World::drain(std::size_t number, bool undo) {
   ask(number, node::Drain{.undo = undo});
 }
 
-void World::stop(std::size_t number) {
+void World::stop(std::size_t number, Duration lingers) {
   Machine& machine = *machines_[number];
   if (!machine.node || now_ < machine.paused_until) {
     return;
   }
   machine.node->drain();
   machine.stopping = true;
+  machine.lingers = lingers;
   at(now_ + kStopPatience, [this, &machine, life = machine.life] {
     if (machine.life == life) {
       exit_cleanly(machine);

@@ -342,4 +342,19 @@ void add_joint_limit(Story& story, Dice dice, Features& used) {
   story.insert(story.begin() + 1, Step{.verb = "apply", .fields = std::move(limit)});
 }
 
+void add_delays(Story& story, Dice dice) {
+  const bool stalls = dice.chance(30);
+  for (auto& [at_ms, verb, fields] : story) {
+    if (verb == "stop" && dice.chance(50)) {
+      fields.set("lingers", 500);
+    } else if (fields.has("served") && !fields.has("id") &&
+               dice.chance(fields.has("wait") ? 60 : 15)) {
+      fields.set("unsent", "yet");
+      fields.set("served", fields.has("wait") ? "no" : fields.text("served"));
+    } else if (stalls && (fields.has("with") || fields.has("and")) && dice.chance(25)) {
+      fields.set("stalls", "");
+    }
+  }
+}
+
 }  // namespace brigade::sim::mix

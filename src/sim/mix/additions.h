@@ -26,5 +26,7 @@ void add_ceilings(Story& story, Dice dice, Features& used);
 void add_pauses(Story& story, Dice dice, Features& used);
 // Where a key has one owner, many requests also name the limit "j", which has keys.
 void add_joint_limit(Story& story, Dice dice, Features& used);
+// Requests arrive after their reports, admissions expire unsent, and stopped processes linger.
+void add_delays(Story& story, Dice dice);
 
 }  // namespace brigade::sim::mix

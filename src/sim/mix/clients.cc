@@ -181,6 +181,9 @@ void Clients::plan_parts(Call& call) {
     // Unless it is strict, a quota holds a waiting request like one for several (protocol 15.3).
     const bool is_held =
         part.is_quota && !limit.has("strict") && limit.has("max_wait") && call.step.has("wait");
+    const bool is_withdrawn = call.is_late || call.step.text("served") == "no";
+    part.is_kept = (part.is_quota && limit.has("strict")) ||
+                   (is_held && is_withdrawn && stage_.config.version >= node::kQueuesVersion);
     const bool is_part = call.parts.size() > 1 || call.is_check;
     part.ask.with_others = is_part || is_held;
     part.ask.returnable = part.ask.returnable || is_held;
@@ -197,9 +200,11 @@ void Clients::plan_parts(Call& call) {
 
 void Clients::send(Call call) {
   const auto machine = stage_.running(call.step.number("node") + call.tries++);
-  call.name = std::to_string(call.parts.front().request) + "/" + std::to_string(call.tries);
+  if (!call.is_late) {
+    call.name = std::to_string(call.parts.front().request) + "/" + std::to_string(call.tries);
+  }
   if (!machine || call.step.has("unsent")) {
-    undecided(call, true);
+    undecided(call, call.step.text("unsent") != "yet");
     return;
   }
   call.machine = *machine;
@@ -308,6 +313,10 @@ void Clients::look_after_calls() {
         now > call.sent + call.step.seconds("patience", kPatienceMs)) {
       over.push_back(ticket);
     }
+    if (now > call.sent + kPatienceMs / 1000.0 && stage_.conditions.calm_from < call.sent &&
+        !call.overlaps_restore) {
+      stage_.fail("a request of " + name_of(call.parts.front().bucket), "it gets no answer");
+    }
   }
   for (const node::Ticket ticket : over) {
     stop_waiting(ticket, true);
@@ -368,30 +377,76 @@ void Clients::undecided(const Call& call, bool uncharged) {
       continue;
     }
     const std::int64_t cost = step.number("cost", 1);
-    reports_.begin({.bucket = part.bucket,
-                    .request = part.request,
-                    .call = call.name,
-                    .id = part.has_id ? call.id : "",
-                    .cost = cost,
-                    .used = step.text("served") == "no" ? 0 : step.number("used", cost),
-                    .sent = call.begun,
-                    .uncharged = uncharged,
-                    .twice = step.text("served") == "twice",
-                    .machine = step.number("settle_at", step.number("node"))});
+    const bool overtakes =
+        step.text("unsent") == "yet" && part.is_kept && &part == &call.parts.front();
+    reports_.begin(
+        {.bucket = part.bucket,
+         .request = part.request,
+         .call = call.name,
+         .id = part.has_id ? call.id : "",
+         .cost = cost,
+         .used = step.text("served") == "no" ? 0 : step.number("used", cost),
+         .sent = call.begun,
+         .uncharged = uncharged,
+         .twice = step.text("served") == "twice",
+         .machine = step.number("settle_at", step.number("node")),
+         .when_answered = overtakes ? [this, call] { send_late(call); } : std::function<void()>()});
+  }
+}
+
+void Clients::send_late(const Call& reported) {
+  Call late{.step = reported.step, .name = reported.name, .is_late = true};
+  for (const char* field : {"unsent", "served", "id", "proxy"}) {
+    late.step.all.erase(field);
+  }
+  later(0, [this, late] { begin(late); });
+}
+
+void Clients::judge_late(const Call& call, node::Ticket ticket, const node::Decision& decision) {
+  using model::Outlook;
+  if (!decision.admitted()) {
+    return call_off(call, [](const Part&) { return true; });
+  }
+  const Part& first = call.parts.front();
+  const Outlook& outlook = stage_.keys.at(first.bucket).outlook(first.request);
+  if (first.is_kept && outlook.is_surely_limited() && !outlook.may_be(Outlook::kShadow) &&
+      !outlook.may_be(Outlook::kChange) && !outlook.may_be(Outlook::kTrouble)) {
+    stage_.fail("a request of " + name_of(first.bucket), "it is admitted after its report");
+  }
+  withdraw(call, ticket, decision);
+  undecided(call);
+}
+
+void Clients::call_off(const Call& call, bool (*goes_back)(const Part&)) {
+  for (const Part& part : call.parts) {
+    if (goes_back(part)) {
+      judge(call, part, {.outcome = "returned"});
+    } else {
+      stage_.keys.at(part.bucket).give_up(part.request);
+    }
   }
 }
 
 void Clients::decided(const Call& call, node::Ticket ticket, const node::Decision& decision) {
+  if (call.is_late) {
+    return judge_late(call, ticket, decision);
+  }
   const model::Told whole = told_of(decision);
+  const bool stalls = call.step.has("stalls") && call.parts.size() > 1 && call.id.empty() &&
+                      decision.valid_until != base::kNever;
   const bool expired =
       decision.admitted() &&
-      stage_.world.machine(call.machine).clock(stage_.world.now()).fast >= decision.valid_until;
+      (stalls ||
+       stage_.world.machine(call.machine).clock(stage_.world.now()).fast >= decision.valid_until);
   if (expired) {
     withdraw(call, ticket, decision);
   }
   for (std::size_t i = 0; i < call.parts.size() && decision.admitted(); ++i) {
     servers_.serve(call.machine, call.parts[i].bucket.limit, call.step,
                    i < decision.each.size() ? decision.each[i] : decision);
+  }
+  if (expired && stalls && !call.overlaps_restore && !stage_.conditions.restoring) {
+    return call_off(call, [](const Part& part) { return part.is_quota; });  // protocol 3.5
   }
   // An id that was counted in shadow is told that it is admitted when it is repeated.
   const Part& first = call.parts.front();

@@ -505,6 +505,7 @@ std::span<const std::string_view> feature_names() {
 Drawn draw(std::uint64_t seed, const DrawOptions& options) {
   Drawn drawn = Author(seed, options).write();
   vary_clients(drawn.story, {.rng = base::Prng(~seed)});
+  add_delays(drawn.story, {.rng = base::Prng(~seed ^ 1U)});
   return drawn;
 }
 

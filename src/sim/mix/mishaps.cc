@@ -37,6 +37,15 @@ bool lacks_healthy_peers(const World& world, std::size_t slow, node::ShardId sha
   return std::ranges::count(voters, slow) > 0 && (!has_successor || 2 * keep_up <= voters.size());
 }
 
+bool accepts_after_its_stop(const World& world, node::ShardId shard) {
+  const std::optional<std::size_t> target = world.transfer_target(shard);
+  if (!target || !world.machine(*target).node || !world.machine(*target).drained_at) {
+    return false;
+  }
+  const auto& replicas = world.machine(*target).node->replicas();
+  return replicas.contains(shard) && replicas.at(shard)->core().role() == raft::Role::kCandidate;
+}
+
 }  // namespace
 
 std::size_t Mishaps::victim(const Fields& step) const {
@@ -56,7 +65,7 @@ bool Mishaps::perform(const Step& step) {
     world.crash(machine);
     stage_.after(lasts, [&world, machine] { world.restart(machine); });
   } else if (step.verb == "stop") {
-    stop(machine, lasts);
+    stop(machine, lasts, base::milliseconds(step.fields.number("lingers")));
   } else if (step.verb == "stop_all") {
     for (std::size_t each = 0; each < world.machines(); ++each) {
       stop(each, lasts);
@@ -93,10 +102,10 @@ bool Mishaps::perform(const Step& step) {
   return true;
 }
 
-void Mishaps::stop(std::size_t machine, double lasts) {
+void Mishaps::stop(std::size_t machine, double lasts, Duration lingers) {
   World& world = stage_.world;
   stage_.trouble(lasts);
-  world.stop(machine);
+  world.stop(machine, lingers);
   // Its process ends at once if it can hand over, and otherwise when its patience does.
   stage_.after(lasts, [this, &world, machine] {
     if (world.stopped(machine)) {
@@ -264,6 +273,9 @@ void Mishaps::watch_leaders() {
     led_at_[shard] = leader != nullptr ? conditions.now : led_at_[shard];
     if (slow_disk_ && !conditions.troubled() && stage_.world.leader(shard) == slow_disk_) {
       stage_.fail("a disk is slow", "its node still leads");
+    }
+    if (accepts_after_its_stop(stage_.world, shard)) {
+      stage_.fail("a node has stopped", "it accepts a shard");
     }
     if (leader != nullptr && leader->hands_over()) {
       stage_.conditions.handing_over_until = conditions.now + kHandoverTakes;

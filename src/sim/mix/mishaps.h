@@ -24,7 +24,7 @@ class Mishaps {
 
  private:
   [[nodiscard]] std::size_t victim(const Fields& step) const;
-  void stop(std::size_t machine, double lasts);
+  void stop(std::size_t machine, double lasts, Duration lingers = {});
   void begin_weather(const Fields& step);
   void jump_to_midnight(const Fields& step);
   void begin_skew(std::size_t machine, double error, double lasts);

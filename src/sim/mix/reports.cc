@@ -72,6 +72,9 @@ void Reports::answered(Report report, node::SettleVerdict verdict) {
   stage_.fail(subject, stage_.keys.at(report.bucket)
                            .reported(report.request,
                                      is_told ? std::optional(report.counted) : std::nullopt));
+  if (is_told && report.when_answered) {
+    report.when_answered();
+  }
   --open_;
 }
 

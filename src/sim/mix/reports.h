@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -25,6 +26,7 @@ class Reports {
     std::int64_t machine = 0;
     int tries = 0;
     bool counted = false;
+    std::function<void()> when_answered = {};
   };
 
   // `stage` must outlive this.
