@@ -182,8 +182,8 @@ void Clients::plan_parts(Call& call) {
     const bool is_held =
         part.is_quota && !limit.has("strict") && limit.has("max_wait") && call.step.has("wait");
     const bool is_withdrawn = call.is_late || call.step.text("served") == "no";
-    part.is_kept = (part.is_quota && limit.has("strict")) ||
-                   (is_held && is_withdrawn && stage_.config.version >= node::kQueuesVersion);
+    part.refuses_late = (part.is_quota && limit.has("strict")) ||
+                        (is_held && is_withdrawn && stage_.config.version >= node::kQueuesVersion);
     const bool is_part = call.parts.size() > 1 || call.is_check;
     part.ask.with_others = is_part || is_held;
     part.ask.returnable = part.ask.returnable || is_held;
@@ -378,7 +378,7 @@ void Clients::undecided(const Call& call, bool uncharged) {
     }
     const std::int64_t cost = step.number("cost", 1);
     const bool overtakes =
-        step.text("unsent") == "yet" && part.is_kept && &part == &call.parts.front();
+        step.text("unsent") == "yet" && part.refuses_late && &part == &call.parts.front();
     reports_.begin(
         {.bucket = part.bucket,
          .request = part.request,
@@ -409,7 +409,7 @@ void Clients::judge_late(const Call& call, node::Ticket ticket, const node::Deci
   }
   const Part& first = call.parts.front();
   const Outlook& outlook = stage_.keys.at(first.bucket).outlook(first.request);
-  if (first.is_kept && outlook.is_surely_limited() && !outlook.may_be(Outlook::kShadow) &&
+  if (first.refuses_late && outlook.is_surely_limited() && !outlook.may_be(Outlook::kShadow) &&
       !outlook.may_be(Outlook::kChange) && !outlook.may_be(Outlook::kTrouble)) {
     stage_.fail("a request of " + name_of(first.bucket), "it is admitted after its report");
   }

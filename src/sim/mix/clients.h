@@ -40,7 +40,7 @@ class Clients {
     model::RequestId request = 0;
     model::Ask ask = {};
     bool is_quota = false;
-    bool is_kept = false;  // its report leaves a record, which stops the request (V5, 15.8)
+    bool refuses_late = false;  // its quota refuses the request after its report (V5, 15.8)
     bool has_id = false;
   };
   struct Call {
@@ -58,7 +58,7 @@ class Clients {
     int tries = 0;
     bool at_once = true;    // its node has not put the answer off
     bool is_check = false;  // of a proxy, so its quotas keep its call
-    bool is_late = false;   // its first limit has answered the report of a call of this name
+    bool is_late = false;   // it is sent after its report was answered
     bool may_be_joint = false;
     bool overlaps_restore = false;
     bool alone = false;  // nothing was under way for its key when it began
@@ -93,7 +93,7 @@ class Clients {
   // Sends the request of a call that has been reported.
   void send_late(const Call& reported);
   void judge_late(const Call& call, node::Ticket ticket, const node::Decision& decision);
-  // The model is told which parts must go back. Any other may stay spent.
+  // Tells the model which parts must be refunded. The others may stay spent.
   void call_off(const Call& call, bool (*goes_back)(const Part&));
   void plan_settlement(const Call& call, const Part& part,
                        const std::shared_ptr<node::ReservationId>& id);
