@@ -21,6 +21,11 @@ type command struct {
 	attempts      []*attempt    // that may have arrived, but were not decided
 	goesOn        func() bool   // of a call that waits: whether it may ask again
 	lingersUntil  time.Time     // and until when an attempt that it gave up may be in its way
+	wasClosed     bool          // Close has ended its wait
+}
+
+func (c *command) isClosing() bool {
+	return c.goesOn != nil && !c.goesOn()
 }
 
 // ask returns the first node that answers, and its answer. Each but the last may take half of the time that is left, beside
@@ -82,6 +87,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		default:
 			if ctx.Err() != nil { // not the node's fault
 				return nil, nil, ctx.Err()
+			}
+			if asked.isClosing() { // nor is this
+				return nil, nil, nil
 			}
 			isFar := node.isFallback && i > 0                                 // the nodes before it may have left too little time
 			hasWaited := asked.goesOn != nil && silent.sent && !silent.closed // its watch judges the node
@@ -162,7 +170,7 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 		}
 	}
 	var answer any = unsent{}
-	for tries := 0; tries < 2 && answer == (unsent{}); tries++ { // its connection was closed or taken meanwhile
+	for tries := 0; tries < 2 && answer == (unsent{}) && !asked.isClosing(); tries++ { // its connection was closed or taken meanwhile
 		connection := n.connection(c.options, patience, asked.wait > 0)
 		isNew, isIdle := connection.age()
 		// After a rejected token, the node would decide the request as an anonymous one.
@@ -227,7 +235,7 @@ func (c *Client) shareHasCrashed(ctx context.Context, limit string, n, other *no
 
 // serves is whether the call of an acquire is let in if no node decides.
 func (c *Client) serves(asked *command) bool {
-	return asked.parts != nil && (c.admits() || asked.parts[0].charge)
+	return asked.parts != nil && (c.admits() && !asked.wasClosed || asked.parts[0].charge)
 }
 
 func (c *Client) surelyServes(asked *command) bool {

@@ -277,6 +277,7 @@ func (c *Client) Counts() Counts {
 }
 
 // Close waits for a few seconds at most, until settlements and reports have reached the nodes. Call it before the program ends.
+// Calls that still wait for tokens are refused, whatever Options.Undecided says.
 func (c *Client) Close() {
 	c.closings.Add(1)
 	for _, target := range c.reports.targets() {
@@ -289,6 +290,7 @@ func (c *Client) Close() {
 		}
 	}
 	c.ending.wait()
+	c.closings.Add(1) // for those that have begun to wait meanwhile
 	for _, node := range c.nodes {
 		node.close()
 		node.remote.close()
@@ -308,6 +310,7 @@ func (c *Client) decide(ctx context.Context, asked *command, read func([]any) De
 	}
 	if answer == nil {
 		decision := c.NoDecision()
+		decision.Admitted = decision.Admitted && !asked.wasClosed
 		if calls != nil {
 			decision.call = calls[0]
 		}
@@ -342,14 +345,14 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, []
 	var err error
 	if asked.wait > 0 {
 		node, answer, err = c.askWhileWaiting(ctx, first, asked)
-		now = time.Now()
+		now, asked.wasClosed = time.Now(), asked.isClosing()
 	} else {
 		node, answer, err = c.ask(ctx, c.inOrder(first, true), asked)
 	}
 	if answer != nil && c.routes != nil {
 		c.routes.decided(asked.limit)
 	}
-	if answer == nil && err == nil {
+	if answer == nil && err == nil && !asked.wasClosed {
 		fate := map[bool]string{true: "admitted", false: "refused"}[c.admits()]
 		c.warning.say(false, "no node decided, so calls are %s: %s", fate, troubles(c.nodes))
 	}

@@ -73,14 +73,14 @@ func takings(parts []Part) []taking {
 // NoDecisions is for a middleware: the answer for parts that AcquireAll has rejected. If it admits them, they are reported as served.
 func (c *Client) NoDecisions(parts []Part) Decisions {
 	if !c.admits() {
-		return c.undecidedAll(nil)
+		return c.undecidedAll(false, nil)
 	}
-	return c.undecidedAll(c.giveUp([]*attempt{c.unsentAttempt(takings(parts), time.Now(), true)}, true))
+	return c.undecidedAll(true, c.giveUp([]*attempt{c.unsentAttempt(takings(parts), time.Now(), true)}, true))
 }
 
-func (c *Client) undecidedAll(calls []string) Decisions {
+func (c *Client) undecidedAll(isAdmitted bool, calls []string) Decisions {
 	one := c.NoDecision()
-	decisions := Decisions{Admitted: one.Admitted, RetryAfterMs: -1}
+	decisions := Decisions{Admitted: isAdmitted, RetryAfterMs: -1}
 	for _, one.call = range calls {
 		decisions.Results = append(decisions.Results, one)
 	}
@@ -119,7 +119,7 @@ func (c *Client) decideAll(ctx context.Context, parts []Part, waitMs int) (Decis
 		return Decisions{}, err
 	}
 	if answer == nil {
-		return c.undecidedAll(calls), nil
+		return c.undecidedAll(calls != nil, calls), nil
 	}
 	decisions := Decisions{Decided: true, Admitted: answer[0] == 1, RetryAfterMs: answer[1].(int)}
 	decisions.RefusedBy, _ = answer[2].(string)

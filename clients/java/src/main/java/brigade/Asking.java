@@ -91,7 +91,7 @@ final class Asking<T> {
         long waiting = waitLeft();
         Turn turn = new Turn(node, attempt, waiting, (left - waiting) / (hasNext() ? 2 : 1));
         send(turn)
-                .thenCompose(told -> told == Connection.UNSENT ? send(turn) : completedFuture(told))
+                .thenCompose(told -> told == Connection.UNSENT && !isClosing() ? send(turn) : completedFuture(told))
                 .thenApply(told -> waits() ? Commands.withFullQueueRefused(told, command) : told)
                 .thenAccept(told -> judge(turn, told == Connection.UNSENT ? new Silence(false, false) : told))
                 .exceptionally(this::fail);
@@ -106,7 +106,12 @@ final class Asking<T> {
     }
 
     private boolean goesOn() {
-        return waits() && now() < ends && !result.isDone() && cluster.closings() == closings;
+        return waits() && now() < ends && !result.isDone() && !isClosing();
+    }
+
+    /** Whether closing the client ends its wait. */
+    private boolean isClosing() {
+        return waits() && cluster.closings() != closings;
     }
 
     private void nextRound(long sleep) {
@@ -155,7 +160,7 @@ final class Asking<T> {
     }
 
     private CompletableFuture<Object> sendOn(Connection connection, Turn turn) {
-        if (result.isDone()) {
+        if (result.isDone() || isClosing()) {
             return completedFuture(new Silence(false, false));
         }
         Command.Effect effect = command.effect();
@@ -221,7 +226,7 @@ final class Asking<T> {
             } else {
                 finish(node, told);
             }
-        } else if (result.isDone()) { // a cancellation is not the node's fault
+        } else if (result.isDone() || isClosing()) { // neither is the node's fault
             finish(null, null);
         } else {
             node.setTrouble(silence.cause());
@@ -296,7 +301,8 @@ final class Asking<T> {
         List<Request> parts = command.effect().parts();
         boolean isCharge = !parts.isEmpty() && parts.get(0).charge();
         boolean isCancelled = answer == null && result.isDone();
-        boolean served = isCancelled ? isCharge : answer == null && cluster.serves(parts);
+        boolean wasClosed = answer == null && isClosing();
+        boolean served = isCancelled || wasClosed ? isCharge : answer == null && cluster.serves(parts);
         if (served && undecided == null) {
             undecided = cluster.unsent(parts, waits() ? now() : begun).served(cluster.surelyServes(parts));
         }
@@ -304,11 +310,12 @@ final class Asking<T> {
             giveUp(served);
             return;
         }
-        if (answer == null && !command.target().limit().isEmpty()) {
+        if (answer == null && !wasClosed && !command.target().limit().isEmpty()) {
             cluster.warnOfUndecided();
         }
         Attempt last = answer != null || served ? undecided : null;
-        T value = command.read().apply(node, answer != null ? answer : giveUp(served));
+        Object told = answer != null ? answer : giveUp(served);
+        T value = command.read().apply(node, wasClosed ? Command.CLOSED : told);
         if (answer != null) {
             cluster.decided(command.target().limit());
         }

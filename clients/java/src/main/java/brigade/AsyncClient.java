@@ -144,7 +144,7 @@ public final class AsyncClient implements AutoCloseable {
         return cluster.counts();
     }
 
-    /** Blocks for a few seconds at most, until reports and settlements have reached the nodes. */
+    /** Blocks for a few seconds at most, until reports and settlements have reached the nodes. Calls that still wait are refused. */
     @Override
     public void close() {
         cluster.close();

@@ -131,7 +131,7 @@ public final class Client implements AutoCloseable {
         return direct.counts();
     }
 
-    /** Waits for a few seconds at most, until reports and settlements have reached the nodes. */
+    /** Waits for a few seconds at most, until reports and settlements have reached the nodes. Calls that still wait are refused. */
     @Override
     public void close() {
         direct.close();

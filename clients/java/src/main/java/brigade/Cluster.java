@@ -240,6 +240,7 @@ final class Cluster {
             LockSupport.parkNanos(Connection.LATE);
         }
         CompletableFuture.allOf(underWay.toArray(CompletableFuture<?>[]::new)).exceptionally(error -> null).join();
+        closings.incrementAndGet(); // for those that have begun to wait meanwhile
         connections().forEach(connection -> connection.close(false));
         courier.drain();
     }

@@ -10,13 +10,15 @@ import java.util.function.BiFunction;
  * @param timeout for all attempts
  * @param target what it decides about
  * @param effect what a copy that arrives does
- * @param read makes the result from a node and its answer, which are null if none answered, or null and a {@link Served}
+ * @param read makes the result from a node and its answer, which are null if none answered, or null and a {@link Served} or {@link #CLOSED}
  * @param older for a node that does not know this command, or null
  * @param <T> the result
  */
 record Command<T>(List<String> words, long timeout, Target target, Effect effect, BiFunction<Node, Object, T> read, Command<T> older) {
     /** The time for what must reach one node: a settlement, a renewal, a report, or a cost that was used already. */
     static final long SETTLING = 2 * Background.SECOND;
+    /** In place of the answer to a call that still waited when its client was closed. */
+    static final Object CLOSED = new Object();
 
     /** A limit, and the word of a key, whose owner is asked first. */
     record Target(String limit, String key) {

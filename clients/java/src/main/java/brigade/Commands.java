@@ -151,6 +151,9 @@ final class Commands {
 
     private BiFunction<Node, Object, Decision> reader(Request request, boolean showsSlot) {
         return (node, answer) -> {
+            if (answer == Command.CLOSED) {
+                return undecided.get().refused();
+            }
             if (!(answer instanceof List<?> fields)) {
                 return answer instanceof Served served ? undecided.get().of(request, served.calls().get(0)) : undecided.get();
             }
@@ -169,6 +172,9 @@ final class Commands {
     }
 
     private Decisions readAll(List<Request> parts, Node node, Object answer) {
+        if (answer == Command.CLOSED) {
+            return Decisions.of(null, undecided.get().refused());
+        }
         if (!(answer instanceof List<?> fields)) {
             return undecidedAll(parts, (Served) answer);
         }

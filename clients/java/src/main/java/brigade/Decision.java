@@ -24,6 +24,11 @@ public record Decision(boolean decided, boolean admitted, long remaining, long r
         this(decided, admitted, remaining, retryAfterMs, resetAfterMs, source, reservation, reason, node, wantsReport, cost, false, null);
     }
 
+    /** This undecided answer, for a call that must not run. */
+    Decision refused() {
+        return new Decision(decided, false, remaining, retryAfterMs, resetAfterMs, source, null, null, null, false, cost);
+    }
+
     /** This undecided answer, for a call that is served. */
     Decision of(Request request, String name) {
         return new Decision(decided, admitted, remaining, retryAfterMs, resetAfterMs, source, null, null, null, false, request.cost(),
