@@ -159,7 +159,7 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 		}
 		late = &lateAnswer{holds: asked.holds, serves: c.serves(asked), isServed: &tried.isServed, waits: asked.wait > 0}
 		if since := tried.sent; late.waits && len(c.nodes) > 1 {
-			late.isLost = func() bool { return n.isLost(since, c.options) }
+			late.isLost = func() bool { return n.isLost(since) }
 		}
 		late.hear = func(answer any) {
 			c.reportUnheard(n, tried.parts, answer)
@@ -171,10 +171,10 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 	}
 	var answer any = unsent{}
 	for tries := 0; tries < 2 && answer == (unsent{}) && !asked.isClosing(); tries++ { // its connection was closed or taken meanwhile
-		connection := n.connection(c.options, patience, asked.wait > 0)
+		connection := n.connection(patience, asked.wait > 0)
 		isNew, isIdle := connection.age()
 		// After a rejected token, the node would decide the request as an anonymous one.
-		if isIdle || isNew && (asked.once || tried != nil) && (hasNext || !n.failed().IsZero() || c.options.Token != "") {
+		if isIdle || isNew && (asked.once || tried != nil) && (hasNext || !n.failed().IsZero() || n.token != "") {
 			begun, pinging := time.Now(), patience
 			if isIdle {
 				pinging = (left - waiting) / 2
@@ -197,7 +197,7 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 				*ends = ends.Add(busy)
 			}
 			if _, isFree := connection.load(); !isFree || asked.wait > 0 {
-				connection = n.connection(c.options, patience, asked.wait > 0)
+				connection = n.connection(patience, asked.wait > 0)
 			}
 		}
 		c.fetchRoute(connection, n, asked.limit, patience)
@@ -223,12 +223,12 @@ func (c *Client) shareHasCrashed(ctx context.Context, limit string, n, other *no
 	if patience <= 0 || c.limits.of(limit).source != "local" {
 		return false
 	}
-	probe := open(n, c.options, patience)
+	probe := open(n, patience)
 	defer probe.close(nil)
 	if probe.ping(ctx, patience); !probe.wasClosedByNode() {
 		return false
 	}
-	connection := other.connection(c.options, patience, false)
+	connection := other.connection(patience, false)
 	peeked, _ := connection.await(ctx, connection.send([]string{"BRIGADE.PEEK", limit, "COST", "0"}, nil), patience).([]any)
 	return len(peeked) > 3 && peeked[3] == "local"
 }

@@ -78,8 +78,8 @@ const (
 type Options struct {
 	TimeoutMs int // for a decision, however many nodes are asked for it; 0: 80
 	Undecided Undecided
-	Token     string      // sent as AUTH
-	TLS       *tls.Config // nil: in the clear
+	Token     string      // sent as AUTH, in place of a URL's password
+	TLS       *tls.Config // nil: in the clear, except to rediss://
 	Reasons   bool        // Acquire and Peek ask why a request was refused; nodes of earlier releases reject that
 	Fallback  string      // more addresses, with commas, which are asked in this order once all other nodes have failed
 }
@@ -111,20 +111,20 @@ type Client struct {
 	lacksAllUntil                   atomic.Int64 // in Unix nanoseconds: a node does not know BRIGADE.ACQUIREALL
 }
 
-// NewClient takes the addresses that the nodes have for --redis, with commas. Their order is each client's own, so that
-// they spread.
+// NewClient takes the addresses that the nodes have for --redis, with commas: HOST:PORT, or a redis:// or rediss:// URL.
+// Their order is each client's own, so that they spread.
 func NewClient(nodes string, options Options) (*Client, error) {
 	if options.TimeoutMs == 0 {
 		options.TimeoutMs = 80
 	}
 	c := &Client{options: options}
 	c.courier.client, c.courier.backlog = c, newBacklog(&c.limits)
-	for _, address := range strings.Split(nodes, ",") {
-		node, err := newNode(address)
-		if err != nil {
-			return nil, err
-		}
-		c.nodes = append(c.nodes, node)
+	preferred, err := parseEndpoints(nodes, "address", options)
+	if err != nil {
+		return nil, err
+	}
+	for _, at := range preferred {
+		c.nodes = append(c.nodes, newNode(at))
 	}
 	dice := rand.New(rand.NewSource(time.Now().UnixNano()))
 	dice.Shuffle(len(c.nodes), func(i, j int) { c.nodes[i], c.nodes[j] = c.nodes[j], c.nodes[i] })
@@ -132,12 +132,12 @@ func NewClient(nodes string, options Options) (*Client, error) {
 		c.routes = newRoutes(c.nodes)
 	}
 	if options.Fallback != "" {
-		for _, address := range strings.Split(options.Fallback, ",") {
-			node, err := newNode(address)
-			if err != nil {
-				return nil, err
-			}
-			c.nodes = append(c.nodes, node.remote)
+		others, err := parseEndpoints(options.Fallback, "fallback address", options)
+		if err != nil {
+			return nil, err
+		}
+		for _, at := range others {
+			c.nodes = append(c.nodes, newNode(at).remote)
 		}
 	}
 	return c, nil

@@ -77,12 +77,12 @@ type connection struct {
 	expiry  *time.Timer // not nil: only late answers are awaited
 }
 
-func open(n *node, options Options, patience time.Duration) *connection {
+func open(n *node, patience time.Duration) *connection {
 	if patience < opening {
 		patience = opening
 	}
 	c := &connection{}
-	go c.run(n, options, patience)
+	go c.run(n, patience)
 	return c
 }
 
@@ -94,9 +94,9 @@ func dial(address string, trust *tls.Config, patience time.Duration) (net.Conn, 
 	return tls.DialWithDialer(dialer, "tcp", address, trust)
 }
 
-func (c *connection) run(n *node, options Options, patience time.Duration) {
+func (c *connection) run(n *node, patience time.Duration) {
 	begun := time.Now()
-	conn, err := dial(n.address, options.TLS, patience)
+	conn, err := dial(n.address, n.trust, patience)
 	if err != nil {
 		var slow net.Error
 		if errors.As(err, &slow) && slow.Timeout() {
@@ -115,8 +115,8 @@ func (c *connection) run(n *node, options Options, patience time.Duration) {
 		c.putFirst("CLIENT", "REMOTE")
 	}
 	var login *request
-	if options.Token != "" {
-		login = c.putFirst("AUTH", options.Token)
+	if n.token != "" {
+		login = c.putFirst("AUTH", n.token)
 	}
 	var waiting []byte
 	for _, r := range c.pending {

@@ -161,7 +161,7 @@ func (c *courier) deliver(n *node, jobs []*job, greeted time.Duration, ends time
 		}
 		return span
 	}
-	connection := open(n, c.client.options, greeted)
+	connection := open(n, greeted)
 	defer connection.close(nil)
 	if connection.ping(context.Background(), within(greeted)) != "PONG" {
 		if !connection.isOpen() && connection.wasClosedByNode() {

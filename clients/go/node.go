@@ -1,8 +1,6 @@
 package brigade
 
 import (
-	"fmt"
-	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,7 +11,7 @@ import (
 const connectionsMax = 16
 
 type node struct {
-	address     string
+	endpoint
 	isFallback  bool  // its connections say CLIENT REMOTE
 	remote      *node // the same address as a fallback, for the outcomes of another node's requests
 	mutex       sync.Mutex
@@ -27,15 +25,10 @@ type node struct {
 	openingTook            atomic.Int64 // nanoseconds, for its latest connection
 }
 
-func newNode(address string) (*node, error) {
-	address = strings.TrimSpace(address)
-	host, port, err := net.SplitHostPort(address)
-	if err != nil || host == "" || port == "" {
-		return nil, fmt.Errorf("expected HOST:PORT, such as 10.0.0.1:7421: %q", address)
-	}
-	remote := &node{address: address, isFallback: true}
+func newNode(at endpoint) *node {
+	remote := &node{endpoint: at, isFallback: true}
 	remote.remote = remote
-	return &node{address: address, remote: remote}, nil
+	return &node{endpoint: at, remote: remote}
 }
 
 func (n *node) failed() time.Time {
@@ -110,7 +103,7 @@ func (n *node) expectsHolding() bool {
 }
 
 // connection returns the one with the fewest requests; alone: for a request that may wait for long.
-func (n *node) connection(options Options, patience time.Duration, alone bool) *connection {
+func (n *node) connection(patience time.Duration, alone bool) *connection {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	var best *connection
@@ -135,7 +128,7 @@ func (n *node) connection(options Options, patience time.Duration, alone bool) *
 	}
 	n.connections = kept
 	if best == nil || least > 0 && (alone || free < connectionsMax) {
-		n.connections = append(n.connections, open(n, options, patience))
+		n.connections = append(n.connections, open(n, patience))
 		if !isBestOpen || alone || n.openingTook.Load() < int64(patience/2) { // otherwise it is for later calls
 			best = n.connections[len(n.connections)-1]
 		}

@@ -86,22 +86,22 @@ type watch struct {
 }
 
 // isLost is whether a request of that time should leave the node. It begins a check if one is due.
-func (n *node) isLost(since time.Time, options Options) bool {
+func (n *node) isLost(since time.Time) bool {
 	w := &n.watch
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	isLost, now := w.lostAt.After(since), time.Now()
 	if !isLost && !w.isChecking && !now.Before(w.due) {
 		w.isChecking, w.due = true, now.Add(watching)
-		go n.check(options)
+		go n.check()
 	}
 	return isLost
 }
 
-func (n *node) check(options Options) {
+func (n *node) check() {
 	isLost := true
 	for i := 0; i < pings && isLost; i++ {
-		_, isLost = n.connection(options, watching, false).ping(context.Background(), watching).(silence)
+		_, isLost = n.connection(watching, false).ping(context.Background(), watching).(silence)
 	}
 	if isLost {
 		n.setFailed(time.Now().Add(leftAlone))

@@ -140,7 +140,7 @@ final class Asking<T> {
         boolean isIdle = connection.isIdle();
         boolean takes = command.effect().once() || turn.attempt() != null;
         // After a rejected token, the node would decide the request as an anonymous one.
-        if (!isIdle && !(takes && connection.isNew() && (hasNext() || node.failedUntil() != 0 || cluster.options().token() != null))) {
+        if (!isIdle && !(takes && connection.isNew() && (hasNext() || node.failedUntil() != 0 || node.endpoint().token() != null))) {
             return sendOn(connection, turn);
         }
         long greeting = Math.min(turn.waiting() / 4, Watch.WATCHING); // many calls that wait may open their connections at once

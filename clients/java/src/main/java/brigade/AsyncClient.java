@@ -19,7 +19,7 @@ public final class AsyncClient implements AutoCloseable {
         this(nodes, Options.DEFAULT);
     }
 
-    /** Takes the nodes' {@code --redis} addresses, with commas. It connects at the first request. */
+    /** Takes the nodes' {@code --redis} addresses, with commas: HOST:PORT, or a redis:// or rediss:// URL. It connects at the first request. */
     public AsyncClient(String nodes, Options options) {
         cluster = new Cluster(nodes, options);
         commands = new Commands(options, cluster.limits(), cluster::undecided);

@@ -20,7 +20,7 @@ public final class Client implements AutoCloseable {
         this(nodes, Options.DEFAULT);
     }
 
-    /** Takes the nodes' {@code --redis} addresses, with commas. It connects at the first request. */
+    /** Takes the nodes' {@code --redis} addresses, with commas: HOST:PORT, or a redis:// or rediss:// URL. It connects at the first request. */
     public Client(String nodes, Options options) {
         async = new AsyncClient(nodes, options);
         direct = new AsyncClient(async, Runnable::run);

@@ -35,17 +35,13 @@ final class Cluster {
 
     Cluster(String addresses, Options options) {
         this.options = options;
-        for (String address : addresses.split(",", -1)) {
-            nodes.add(new Node(address.strip(), false, options));
-        }
+        Endpoint.parseAll(addresses, "address", options).forEach(one -> nodes.add(new Node(one, false)));
         Collections.shuffle(nodes);
         routes = options.routeKeys() && nodes.size() > 1 ? new Routes(List.copyOf(nodes)) : null;
         if (options.fallback() != null) {
-            for (String address : options.fallback().split(",", -1)) {
-                nodes.add(new Node(address.strip(), true, options));
-            }
+            Endpoint.parseAll(options.fallback(), "fallback address", options).forEach(one -> nodes.add(new Node(one, true)));
         }
-        courier = new Courier(nodes, options, new Backlog(limits), unsettled);
+        courier = new Courier(nodes, new Backlog(limits), unsettled);
     }
 
     Options options() {
@@ -151,7 +147,7 @@ final class Cluster {
         if (patience <= 0 || !limits.isSpread(limit)) {
             return completedFuture(false);
         }
-        Connection probe = Connection.open(node, options, patience);
+        Connection probe = Connection.open(node, patience);
         return probe.send(List.of("PING"), null).within(patience).thenCompose(pong -> {
             probe.close(false);
             if (!probe.isClosedByNode()) {

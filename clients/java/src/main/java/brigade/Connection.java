@@ -138,7 +138,7 @@ final class Connection {
     private Failure refusal; // of the access token
     private Future<?> expiry; // set while only late answers are awaited
 
-    static Connection open(Node node, Options options, long patience) {
+    static Connection open(Node node, long patience) {
         Connection connection = new Connection();
         long begun = now();
         long opening = Math.max(OPENING, patience);
@@ -149,15 +149,15 @@ final class Connection {
                 node.setOpeningTook(now() - begun);
             }
         });
-        node.lookUp().thenAcceptAsync(addresses -> connection.read(addresses, node.isFallback(), options, opening), Background.THREADS);
+        node.lookUp().thenAcceptAsync(addresses -> connection.read(addresses, node, opening), Background.THREADS);
         return connection;
     }
 
-    private void read(List<InetSocketAddress> addresses, boolean isRemote, Options options, long patience) {
+    private void read(List<InetSocketAddress> addresses, Node node, long patience) {
         boolean byNode = false;
         try {
-            InputStream in = link.open(addresses, options.tls(), patience);
-            sendWhatWaits(options.token(), isRemote);
+            InputStream in = link.open(addresses, node.endpoint().tls(), patience);
+            sendWhatWaits(node.endpoint().token(), node.isFallback());
             for (boolean isUseful = true; isUseful;) {
                 isUseful = receive(Resp.decode(in));
             }

@@ -26,16 +26,14 @@ final class Courier {
     private static final int REFUSED = -1;
 
     private final List<Node> nodes;
-    private final Options options;
     private final AtomicLong unsettled;
     private final Backlog backlog;
     private final RareWarning warning = new RareWarning();
     private boolean works;
 
-    Courier(List<Node> nodes, Options options, Backlog backlog, AtomicLong unsettled) {
+    Courier(List<Node> nodes, Backlog backlog, AtomicLong unsettled) {
         this.backlog = backlog;
         this.nodes = nodes;
-        this.options = options;
         this.unsettled = unsettled;
     }
 
@@ -157,7 +155,7 @@ final class Courier {
     /** Returns how many are done, or REFUSED. A PING comes first, because only a report's first copy can say UNCHARGED. */
     private int deliver(Node node, List<Job> jobs, long greeted, long ends) {
         long greeting = Math.max(0, Math.min(greeted, ends - now()));
-        Connection connection = Connection.open(node, options, greeting);
+        Connection connection = Connection.open(node, greeting);
         Map<Job, CompletableFuture<Object>> answers = new LinkedHashMap<>();
         if ("PONG".equals(connection.send(List.of("PING"), null).within(greeting).join())) {
             for (Job job : jobs) {

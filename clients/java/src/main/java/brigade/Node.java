@@ -10,8 +10,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /** One configured address, its connections, and how it has answered lately. */
 final class Node {
@@ -22,14 +20,9 @@ final class Node {
     private static final int CONNECTIONS_MAX = 16;
     // A node that failed is asked last for so long.
     private static final long LEFT_ALONE = 2 * SECOND;
-    private static final Pattern ADDRESS = Pattern.compile("(?:\\[(.+)]|([^:/\\s]+)):(\\d{1,5})");
-    private static final int PORT_MAX = 65_535;
 
-    private final String address;
-    private final String host;
-    private final int port;
+    private final Endpoint endpoint;
     private final boolean isFallback;
-    private final Options options;
     private final Node remote;
     private final List<Connection> connections = new ArrayList<>();
     private final Watch watch = new Watch(this);
@@ -40,17 +33,14 @@ final class Node {
     private volatile long oldUntil;
     private volatile long unnamedUntil;
 
-    Node(String address, boolean isFallback, Options options) {
-        Matcher parts = ADDRESS.matcher(address);
-        if (!parts.matches() || Integer.parseInt(parts.group(3)) > PORT_MAX) {
-            throw new IllegalArgumentException("expected HOST:PORT, such as 10.0.0.1:7421: \"" + address + "\"");
-        }
-        this.address = address;
-        this.host = parts.group(1) != null ? parts.group(1) : parts.group(2);
-        this.port = Integer.parseInt(parts.group(3));
+    Node(Endpoint endpoint, boolean isFallback) {
+        this.endpoint = endpoint;
         this.isFallback = isFallback;
-        this.options = options;
-        this.remote = isFallback ? this : new Node(address, true, options);
+        this.remote = isFallback ? this : new Node(endpoint, true);
+    }
+
+    Endpoint endpoint() {
+        return endpoint;
     }
 
     /** The same address as a fallback, whose connections say CLIENT REMOTE. It is for the outcomes of another node's requests. */
@@ -63,7 +53,7 @@ final class Node {
     }
 
     String address() {
-        return address;
+        return endpoint.address();
     }
 
     boolean isFallback() {
@@ -80,9 +70,9 @@ final class Node {
 
     private List<InetSocketAddress> resolve() {
         try {
-            return Arrays.stream(InetAddress.getAllByName(host)).map(one -> new InetSocketAddress(one, port)).toList();
+            return Arrays.stream(InetAddress.getAllByName(endpoint.host())).map(one -> new InetSocketAddress(one, endpoint.port())).toList();
         } catch (UnknownHostException e) {
-            return List.of(InetSocketAddress.createUnresolved(host, port)); // connecting to it tells the cause
+            return List.of(InetSocketAddress.createUnresolved(endpoint.host(), endpoint.port())); // connecting to it tells the cause
         }
     }
 
@@ -155,7 +145,7 @@ final class Node {
             }
             connections.removeAll(spare);
             if (best == null || least > 0 && (alone || usable < CONNECTIONS_MAX)) {
-                connections.add(Connection.open(this, options, patience));
+                connections.add(Connection.open(this, patience));
                 if (best == null || !best.isOpen() || alone || openingTook < patience / 2) { // otherwise it is for later calls
                     best = connections.get(connections.size() - 1);
                 }

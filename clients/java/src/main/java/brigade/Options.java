@@ -9,8 +9,8 @@ import javax.net.ssl.SSLContext;
  *
  * @param timeoutMs for one decision, however many nodes are asked
  * @param undecided what to answer when no node decides
- * @param token the access token, or null
- * @param tls what to trust, or null for no encryption
+ * @param token the access token, in place of a URL's password; or null
+ * @param tls what to trust, or null for no encryption, except to rediss://
  * @param routeKeys whether a key is sent to the node that owns it
  * @param reasons whether a refused acquire or peek tells why; nodes of earlier releases reject that
  * @param overloadStatuses the HTTP statuses that tell an adaptive limit of overload

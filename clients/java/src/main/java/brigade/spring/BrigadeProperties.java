@@ -73,9 +73,9 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
                 undecided != null);
     }
 
-    /** Leaves out the token. */
+    /** Leaves out the token, and the addresses, which may hold one. */
     @Override
     public String toString() {
-        return "BrigadeProperties[nodes=" + nodes + "]";
+        return "BrigadeProperties[filter=" + filter + "]";
     }
 }
