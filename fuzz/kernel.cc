@@ -17,6 +17,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   (void)host::parse_core_ticks(text, text);
   (void)host::parse_anonymous_pages(text);
   (void)host::parse_net_dev(text);
+  (void)host::parse_disks(text);
+  (void)host::parse_zfs_spare_bytes(text);
   (void)host::parse_stall_total(text, "some");
   (void)host::parse_process_stat(text);
   (void)host::parse_run_delay(text);

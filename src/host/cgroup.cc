@@ -1,6 +1,8 @@
 #include "host/cgroup.h"
 
 #include <algorithm>
+#include <array>
+#include <sstream>
 #include <string>
 #include <utility>
 
@@ -95,6 +97,28 @@ fs::path group_of(const fs::path& process, const fs::path& mount, const char* hi
   return {};
 }
 
+// A container's init, the shell that started this program, or this program as a health check.
+bool accompanies_self(const fs::path& proc, const std::string& pid) {
+  constexpr std::array<std::string_view, 6> kStarters{"tini\n",      "docker-init\n", "dumb-init\n",
+                                                      "catatonit\n", "sh\n",          "bash\n"};
+  const auto name = read_text(proc / pid / "comm");
+  return name &&
+         (std::ranges::count(kStarters, *name) > 0 || name == read_text(proc / "self/comm"));
+}
+
+// At most two of the groups right below.
+std::vector<fs::path> first_children(const fs::path& folder) {
+  std::vector<fs::path> children;
+  std::error_code error;
+  for (fs::directory_iterator entry(folder, error), end;
+       children.size() < 2 && !error && entry != end; entry.increment(error)) {
+    if (std::error_code ignored; entry->is_directory(ignored)) {
+      children.push_back(entry->path());
+    }
+  }
+  return children;
+}
+
 }  // namespace
 
 Cgroup Cgroup::at(const fs::path& folder) {
@@ -162,6 +186,27 @@ std::optional<std::uint64_t> Cgroup::own_memory_limit_bytes() const {
   return folders_.empty() ? std::nullopt : memory_limit(folders_.front());
 }
 
+bool Cgroup::holds_only_self(const fs::path& proc) const {
+  if (folders_.empty()) {
+    return false;
+  }
+  // A second group counts even if it looks empty: v1 lists no processes of other containers.
+  fs::path folder = folders_.front();
+  for (auto below = first_children(folder); !below.empty(); below = first_children(folder)) {
+    if (below.size() > 1 || first_process(folder)) {
+      return false;
+    }
+    folder = below.front();
+  }
+  std::istringstream listed(read_text(folder / "cgroup.procs").value_or(""));
+  std::vector<std::string> pids;
+  for (std::string pid; listed >> pid;) {
+    pids.push_back(pid);
+  }
+  const auto accompanies = [&](const std::string& pid) { return accompanies_self(proc, pid); };
+  return pids.size() == 1 || (!pids.empty() && std::ranges::all_of(pids, accompanies));
+}
+
 std::optional<std::uint64_t> Cgroup::throttled_periods() const {
   return folders_.empty()
              ? std::nullopt
@@ -216,6 +261,20 @@ std::optional<std::uint64_t> Cgroup::memory_limit_bytes() const {
     }
   }
   return lowest;
+}
+
+// Without v2's controller for I/O, a limit may be set in v1.
+bool Cgroup::may_have_disk_limit() const {
+  const fs::path folder = folder_with("io.pressure");
+  if (folder.empty()) {
+    return true;
+  }
+  const std::vector<fs::path> line = with_parents(folder);
+  const auto has_limit = [](const fs::path& level) {
+    return !read_text(level / "io.max").value_or("").empty();
+  };
+  std::error_code error;
+  return !fs::exists(line.back() / "io.stat", error) || std::ranges::any_of(line, has_limit);
 }
 
 double Cgroup::stalled_seconds(std::string_view resource, std::string_view kind) const {

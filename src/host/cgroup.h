@@ -29,6 +29,8 @@ class Cgroup {
   // The limits that are set on the very folder that at() was given.
   [[nodiscard]] std::optional<double> own_quota_cores() const;
   [[nodiscard]] std::optional<std::uint64_t> own_memory_limit_bytes() const;
+  // Whether that folder, which must hold this process, holds no other program. `proc`: /proc.
+  [[nodiscard]] bool holds_only_self(const std::filesystem::path& proc) const;
 
   [[nodiscard]] std::optional<double> cpu_seconds() const;
   // In how many periods it has used up its own quota.
@@ -39,6 +41,8 @@ class Cgroup {
   [[nodiscard]] std::optional<std::uint64_t> memory_bytes() const;
   [[nodiscard]] std::optional<std::uint64_t> memory_limit_bytes() const;
   [[nodiscard]] bool has_pressure() const { return !folder_with("memory.pressure").empty(); }
+  // If so, it can wait for a disk that is idle.
+  [[nodiscard]] bool may_have_disk_limit() const;
   // `resource`: cpu, memory or io. `kind`: see parse_stall_total(). 0 without pressure files.
   [[nodiscard]] double stalled_seconds(std::string_view resource, std::string_view kind) const;
   // Some process of the group or of a group below it; 0 if it is in another pid namespace.

@@ -28,10 +28,14 @@ std::optional<std::string> read_text(const std::filesystem::path& path) {
   return text;
 }
 
-// In v1 only the totals count the groups below, as its usage does.
+// In v1 only the totals count the groups below, as its usage does. And v1 does not say how much of
+// its kernel memory is cache, so all of it counts.
 std::uint64_t file_cache_bytes(const std::filesystem::path& group, bool v2) {
   const std::string stat = read_text(group / "memory.stat").value_or("");
-  return parse_field(stat, v2 ? "inactive_file" : "total_inactive_file").value_or(0) +
+  const auto names = v2 ? parse_field(stat, "slab_reclaimable")
+                        : read_with(group / "memory.kmem.usage_in_bytes", parse_count);
+  return names.value_or(0) +
+         parse_field(stat, v2 ? "inactive_file" : "total_inactive_file").value_or(0) +
          parse_field(stat, v2 ? "active_file" : "total_active_file").value_or(0);
 }
 

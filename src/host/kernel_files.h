@@ -19,8 +19,8 @@ auto read_with(const std::filesystem::path& path, Parser parse)
   return text ? parse(*text) : std::nullopt;
 }
 
-// The memory that the kernel takes back before a cgroup runs out. Files in tmpfs are not part of
-// it.
+// The memory that the kernel takes back before a cgroup runs out: its caches of files and of their
+// names. Files in tmpfs are not part of it.
 std::uint64_t file_cache_bytes(const std::filesystem::path& group, bool v2);
 
 // 0 if it is unknown.

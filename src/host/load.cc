@@ -29,6 +29,7 @@ constexpr double kThrottledWeight = 0.5;
 constexpr double kMemoryWaitWeight = 0.5;
 constexpr double kDiskWaitWeight = 0.125;
 constexpr double kSyncSeconds = 0.02;
+constexpr double kNearlyFullMemory = 0.9;
 
 double allowed_cores() {
   cpu_set_t set;
@@ -39,8 +40,13 @@ double allowed_cores() {
   return std::max(1, CPU_COUNT(&set));
 }
 
-double busy_part(const MachineTicks& before, const MachineTicks& after) {
-  return part_of(static_cast<double>(after.busy) - static_cast<double>(before.busy),
+// Requests get the time of a niced job as soon as they want it. Beside a node that is niced itself,
+// that time is probably the server's own.
+double busy_part(const MachineTicks& before, const MachineTicks& after, bool is_niced) {
+  const auto taken = [&](const MachineTicks& ticks) {
+    return static_cast<double>(ticks.busy - (is_niced ? 0 : ticks.niced));
+  };
+  return part_of(taken(after) - taken(before),
                  static_cast<double>(after.total) - static_cast<double>(before.total));
 }
 
@@ -82,9 +88,12 @@ LoadReading LoadSampler::sample(base::TimePoint now) {
   }
   const double seconds = sampled_ ? std::chrono::duration<double>(now - *sampled_).count() : 0.0;
   LoadReading reading;
+  const std::string meminfo = read_text(roots_.proc / "meminfo").value_or("");
+  read_limits(parse_field(meminfo, "MemTotal").value_or(0) * 1024);
   read_cpu(seconds, reading);
-  read_memory(reading);
-  reading.server.stalls = std::max(read_throttling(seconds), read_waits(seconds));
+  read_memory(meminfo, reading);
+  reading.server.stalls =
+      std::max(read_throttling(seconds), read_waits(seconds, reading.server.memory));
   const auto interfaces = read_with(roots_.proc / "net" / "dev", parse_interfaces);
   const auto traffic = network_.measure(interfaces.value_or(InterfaceBytes()), seconds);
   reading.net_in_bps = static_cast<std::uint64_t>(traffic.in_bps);
@@ -95,6 +104,17 @@ LoadReading LoadSampler::sample(base::TimePoint now) {
   return reading;
 }
 
+void LoadSampler::read_limits(std::uint64_t machine_bytes) {
+  for (Level& level : levels_) {
+    level.quota = level.group.own_quota_cores();
+    const auto limit = level.group.own_memory_limit_bytes();
+    level.memory_limit =
+        limit && (machine_bytes == 0 || *limit < machine_bytes) ? limit : std::nullopt;
+    level.is_server =
+        (level.quota || level.memory_limit) && !level.group.holds_only_self(roots_.proc);
+  }
+}
+
 // Only a group with a quota is measured by its own clock: without one, its neighbours on the
 // machine slow this process down as much as its own work does.
 void LoadSampler::read_cpu(double seconds, LoadReading& reading) {
@@ -102,16 +122,17 @@ void LoadSampler::read_cpu(double seconds, LoadReading& reading) {
   const auto ticks = parse_machine_ticks(stat);
   auto own = parse_core_ticks(stat, read_text(roots_.proc / "self" / "status").value_or(""));
   const double cores = own ? static_cast<double>(own->cores.size()) : roots_.cores;
+  const auto self = read_with(roots_.proc / "self" / "stat", parse_process_stat);
+  const bool is_niced = self && self->is_niced;
   Tightest tightest;
-  reading.cpu = ticks && ticks_ ? busy_part(*ticks_, *ticks) : 0;
+  reading.cpu = ticks && ticks_ ? busy_part(*ticks_, *ticks, is_niced) : 0;
   const bool same_cores = own && core_ticks_ && own->cores == core_ticks_->cores;
-  tightest.add(same_cores ? busy_part(core_ticks_->sum, own->sum) : reading.cpu, cores);
+  tightest.add(same_cores ? busy_part(core_ticks_->sum, own->sum, is_niced) : reading.cpu, cores);
   ticks_ = ticks;
   core_ticks_ = std::move(own);
 
   double lowest = std::numeric_limits<double>::infinity();
   for (Level& level : levels_) {
-    level.quota = level.group.own_quota_cores();
     const auto before =
         std::exchange(level.cpu_seconds, level.quota ? level.group.cpu_seconds() : std::nullopt);
     if (!before || !level.cpu_seconds) {
@@ -122,7 +143,9 @@ void LoadSampler::read_cpu(double seconds, LoadReading& reading) {
     // it in the next. The excess counts for the next sample.
     *level.cpu_seconds -=
         std::clamp(used - seconds * *level.quota, 0.0, kLongestQuotaPeriod * *level.quota);
-    tightest.add(part_of(used, seconds * *level.quota), *level.quota);
+    if (level.is_server) {
+      tightest.add(part_of(used, seconds * *level.quota), *level.quota);
+    }
     if (*level.quota <= lowest) {
       lowest = *level.quota;
       reading.cpu = part_of(used, seconds * std::min(lowest, cores));
@@ -131,24 +154,26 @@ void LoadSampler::read_cpu(double seconds, LoadReading& reading) {
   reading.server.cpu = tightest.part();
 }
 
-void LoadSampler::read_memory(LoadReading& reading) {
-  const std::string meminfo = read_text(roots_.proc / "meminfo").value_or("");
+void LoadSampler::read_memory(std::string_view meminfo, LoadReading& reading) {
   const std::uint64_t machine = parse_field(meminfo, "MemTotal").value_or(0) * 1024;
   Tightest tightest;
   if (const auto available = parse_field(meminfo, "MemAvailable"); available && machine > 0) {
     const auto size = static_cast<double>(machine);
-    tightest.add(part_of(size - 1024 * static_cast<double>(*available), size), size);
+    const auto zfs = read_with(roots_.proc / "spl/kstat/zfs/arcstats", parse_zfs_spare_bytes);
+    const auto left = static_cast<double>((1024 * *available) + zfs.value_or(0));
+    tightest.add(part_of(size - left, size), size);
   }
   std::optional<std::uint64_t> lowest;
-  for (Level& level : levels_) {
-    const auto limit = level.group.own_memory_limit_bytes();
-    level.memory_limit = limit && (machine == 0 || *limit < machine) ? limit : std::nullopt;
-    const auto used = level.memory_limit ? level.group.memory_bytes() : std::nullopt;
+  for (const Level& level : levels_) {
+    const auto limit = level.memory_limit;
+    const auto used = limit ? level.group.memory_bytes() : std::nullopt;
     if (!used) {
       continue;
     }
-    const auto size = static_cast<double>(*limit);
-    tightest.add(part_of(static_cast<double>(*used), size), size);
+    if (level.is_server) {
+      const auto size = static_cast<double>(*limit);
+      tightest.add(part_of(static_cast<double>(*used), size), size);
+    }
     if (!lowest || *limit <= *lowest) {
       lowest = limit;
       reading.memory_bytes = *used;
@@ -166,7 +191,7 @@ void LoadSampler::read_memory(LoadReading& reading) {
 double LoadSampler::read_throttling(double seconds) {
   double most = 0;
   for (Level& level : levels_) {
-    if (!level.quota || !level.has_pressure) {
+    if (!level.is_server || !level.quota || !level.has_pressure) {
       level.stopped_seconds.reset();
       continue;
     }
@@ -181,12 +206,12 @@ double LoadSampler::read_throttling(double seconds) {
   return kThrottledWeight * most;
 }
 
-// The innermost group with a limit is the server. Further out, the waits include those of other
-// containers at their own limits.
-double LoadSampler::read_waits(double seconds) {
-  const auto server = std::ranges::find_if(levels_, [](const Level& level) {
-    return level.has_pressure && (level.quota || level.memory_limit);
-  });
+// The waits are those of the server's innermost group. Further out, they include those of other
+// containers at their own limits. A node in a container of its own has only the machine's, so it
+// believes a wait for memory only if memory is short.
+double LoadSampler::read_waits(double seconds, double memory_in_use) {
+  const auto server = std::ranges::find_if(
+      levels_, [](const Level& level) { return level.has_pressure && level.is_server; });
   const auto stalled = [&](const char* resource, const char* kind) {
     if (server != levels_.end()) {
       return server->group.stalled_seconds(resource, kind);
@@ -201,11 +226,22 @@ double LoadSampler::read_waits(double seconds) {
                     .disk = stalled("io", "full"),
                     .own_writes = kSyncSeconds * static_cast<double>(pages)};
   const Waits before = std::exchange(waits_, after);
+  const double disks_busy = disks_.busy_seconds(roots_.proc, seconds);
   if (before.level != after.level) {
     return 0;
   }
-  const double disk = after.disk - before.disk - (after.own_writes - before.own_writes);
-  return std::max(kMemoryWaitWeight * part_of(after.memory - before.memory, seconds),
+  const bool is_sidecar =
+      server == levels_.end() && std::ranges::any_of(levels_, [](const Level& level) {
+        return !level.is_server && (level.quota || level.memory_limit);
+      });
+  const double memory =
+      is_sidecar && memory_in_use < kNearlyFullMemory ? 0 : after.memory - before.memory;
+  double disk = after.disk - before.disk;
+  if (disk > disks_busy && (server == levels_.end() || !server->group.may_have_disk_limit())) {
+    disk = disks_busy;
+  }
+  disk -= after.own_writes - before.own_writes;
+  return std::max(kMemoryWaitWeight * part_of(memory, seconds),
                   kDiskWaitWeight * part_of(disk, seconds));
 }
 

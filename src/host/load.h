@@ -12,6 +12,7 @@
 
 #include "base/time.h"
 #include "host/cgroup.h"
+#include "host/disk_meter.h"
 #include "host/network_meter.h"
 #include "host/proc_text.h"
 #include "host/service_sampler.h"
@@ -27,7 +28,8 @@ struct LoadReading {
   std::uint64_t net_in_bps = 0;          // bits per second, loopback not counted
   std::uint64_t net_out_bps = 0;
   // CPU and memory are those of the level that has least left: the machine, or a cgroup around this
-  // process. Stalls are weighed so that a healthy server stays below 0.1.
+  // process that holds other programs too. Stalls are weighed so that a healthy server stays below
+  // 0.1.
   ServiceLoad server = {};
 };
 
@@ -55,6 +57,7 @@ class LoadSampler {
   struct Level {
     Cgroup group;
     bool has_pressure = false;
+    bool is_server = false;            // it has a limit, and holds more than the node
     std::optional<double> quota = {};  // cores
     std::optional<std::uint64_t> memory_limit = {};
     std::optional<double> cpu_seconds = {};
@@ -69,14 +72,16 @@ class LoadSampler {
     double own_writes = 0;  // how much of `disk` this process's writes can explain
   };
 
+  void read_limits(std::uint64_t machine_bytes);
   void read_cpu(double seconds, LoadReading& reading);
-  void read_memory(LoadReading& reading);
+  void read_memory(std::string_view meminfo, LoadReading& reading);
   double read_throttling(double seconds);
-  double read_waits(double seconds);
+  double read_waits(double seconds, double memory_in_use);
 
   Roots roots_;
   std::vector<Level> levels_;  // from the inside out
   NetworkMeter network_;
+  DiskMeter disks_;
 
   std::optional<base::TimePoint> sampled_;
   LoadReading last_;

@@ -31,6 +31,13 @@ std::string_view take_word(std::string_view& rest) {
   return word;
 }
 
+template <std::size_t Count>
+std::array<std::string_view, Count> first_words(std::string_view line) {
+  std::array<std::string_view, Count> words{};
+  std::ranges::generate(words, [&] { return take_word(line); });
+  return words;
+}
+
 template <class Number>
 std::optional<Number> number(std::string_view word) {
   Number value{};
@@ -50,6 +57,7 @@ bool add_ticks(std::string_view line, MachineTicks& sum) {
     }
     sum.total += *ticks;
     sum.busy += i == 3 || i == 4 ? 0 : *ticks;
+    sum.niced += i == 1 ? *ticks : 0;
   }
   return true;
 }
@@ -191,6 +199,34 @@ std::optional<NetBytes> parse_net_dev(std::string_view net_dev) {
   return sum;
 }
 
+Disks parse_disks(std::string_view diskstats) {
+  Disks disks;
+  while (!diskstats.empty()) {
+    // major, minor, name, four figures of reads, four of writes, in flight, busy time
+    const auto words = first_words<13>(take_line(diskstats));
+    const auto in_flight = number<std::uint64_t>(words[11]);
+    const auto busy_ms = number<std::uint64_t>(words[12]);
+    if (in_flight && busy_ms) {
+      disks.emplace(words[2], DiskWork{.in_flight = *in_flight, .busy_ms = *busy_ms});
+    }
+  }
+  return disks;
+}
+
+std::optional<std::uint64_t> parse_zfs_spare_bytes(std::string_view arcstats) {
+  std::optional<std::uint64_t> size;
+  std::optional<std::uint64_t> minimum;
+  while (!arcstats.empty()) {
+    const auto [name, type, value] = first_words<3>(take_line(arcstats));
+    if (name == "size") {
+      size = number<std::uint64_t>(value);
+    } else if (name == "c_min") {
+      minimum = number<std::uint64_t>(value);
+    }
+  }
+  return size && minimum ? std::optional(*size - std::min(*size, *minimum)) : std::nullopt;
+}
+
 std::optional<std::uint64_t> parse_stall_total(std::string_view pressure, std::string_view kind) {
   constexpr std::string_view kTotal = "total=";
   while (!pressure.empty()) {
@@ -222,6 +258,7 @@ std::optional<ProcessStat> parse_process_stat(std::string_view stat) {
     return value.value_or(0);
   };
   const ProcessStat process{.ended = fields[3] == "Z" || fields[3] == "X",
+                            .is_niced = number<int>(fields[19]).value_or(0) > 0,
                             .parent = field(4),
                             .ticks = field(14) + field(15) + field(16) + field(17),
                             .threads = field(20),

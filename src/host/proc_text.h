@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +24,7 @@ std::optional<std::uint64_t> parse_field(std::string_view text, std::string_view
 struct MachineTicks {
   std::uint64_t busy = 0;   // everything but idle, iowait and the guests counted twice
   std::uint64_t total = 0;  // busy + idle + iowait
+  std::uint64_t niced = 0;  // the part of `busy` in which programs ran with a lowered priority
 };
 std::optional<MachineTicks> parse_machine_ticks(std::string_view proc_stat);
 
@@ -50,6 +52,17 @@ std::optional<NetBytes> parse_net_dev(std::string_view net_dev);
 using InterfaceBytes = std::vector<std::pair<std::string, NetBytes>>;
 std::optional<InterfaceBytes> parse_interfaces(std::string_view net_dev);
 
+// /proc/diskstats, by the name of the device.
+struct DiskWork {
+  std::uint64_t in_flight = 0;
+  std::uint64_t busy_ms = 0;
+};
+using Disks = std::map<std::string, DiskWork>;
+Disks parse_disks(std::string_view diskstats);
+
+// /proc/spl/kstat/zfs/arcstats: the bytes by which ZFS's cache is above its minimum.
+std::optional<std::uint64_t> parse_zfs_spare_bytes(std::string_view arcstats);
+
 // A /proc/pressure file: the microseconds in which tasks have stalled so far. `kind` is "some" (at
 // least one task) or "full" (all that had work).
 std::optional<std::uint64_t> parse_stall_total(std::string_view pressure, std::string_view kind);
@@ -57,6 +70,7 @@ std::optional<std::uint64_t> parse_stall_total(std::string_view pressure, std::s
 // /proc/PID/stat.
 struct ProcessStat {
   bool ended = false;  // a zombie
+  bool is_niced = false;
   std::uint64_t parent = 0;
   std::uint64_t ticks = 0;  // of CPU time, with that of the children that it has waited for
   std::uint64_t threads = 0;

@@ -44,9 +44,10 @@ base::Result<ServiceSampler::Sample> ServiceSampler::sample(base::TimePoint now)
                 .restarted = last_ && last_->identity != counters->identity,
                 .doubts = counters->doubts};
   double carried = 0;
-  if (sampled_ && !sample.restarted && now > *sampled_) {
-    const double seconds = std::chrono::duration<double>(now - *sampled_).count();
-    sample.load = load_between(*last_, *counters, seconds);
+  const double seconds = std::chrono::duration<double>(now - sampled_.value_or(now)).count();
+  const double disks_busy = disks_.busy_seconds(roots_.proc, seconds);
+  if (seconds > 0 && !sample.restarted) {
+    sample.load = load_between(*last_, *counters, seconds, disks_busy);
     // A CPU quota is granted in periods, so a saturated service is above it in one sample and below
     // it in the next. The excess counts for the next sample.
     const double available = seconds * cores_of(*counters);
@@ -60,7 +61,7 @@ base::Result<ServiceSampler::Sample> ServiceSampler::sample(base::TimePoint now)
 }
 
 ServiceLoad ServiceSampler::load_between(const Counters& before, const Counters& after,
-                                         double seconds) const {
+                                         double seconds, double disks_busy) const {
   ServiceLoad load{
       .cpu = part_of(after.cpu_seconds - before.cpu_seconds, seconds * cores_of(after)),
       .memory = after.memory};
@@ -71,7 +72,8 @@ ServiceLoad ServiceSampler::load_between(const Counters& before, const Counters&
     load.network = part_of(8 * bytes, seconds * static_cast<double>(service_.bandwidth_bps));
   }
   for (std::size_t i = 0; i < after.stalls.size(); ++i) {
-    const double stalled = after.stalls[i].seconds - before.stalls[i].seconds;
+    const double waited = after.stalls[i].seconds - before.stalls[i].seconds;
+    const double stalled = after.stalls[i].needs_busy_disk ? std::min(waited, disks_busy) : waited;
     load.stalls = std::max(load.stalls, part_of(stalled * after.stalls[i].weight, seconds));
   }
   return load;
@@ -124,16 +126,17 @@ base::Result<ServiceSampler::Counters> ServiceSampler::read_cgroup(
                      (memory ? "CPU time" : "memory") +
                      ", so that load reads as 0: turn on its accounting, or name a pid file");
   }
-  return Counters{.identity = {0, about.st_ino},
-                  .cpu_seconds = cpu_seconds.value_or(0),
-                  .cores = std::min(roots_.cores, group.cores().value_or(roots_.cores)),
-                  .memory = memory_part(memory.value_or(0), group.memory_limit_bytes()),
-                  .net = net,
-                  .stalls = {{{group.stalled_seconds("memory", "some")},
-                              {group.stalled_seconds("io", "some")},
-                              {group.stalled_seconds("cpu", "full")},
-                              {group.stalled_seconds("cpu", "some"), kOwnQueueWeight}}},
-                  .doubts = std::move(doubts)};
+  return Counters{
+      .identity = {0, about.st_ino},
+      .cpu_seconds = cpu_seconds.value_or(0),
+      .cores = std::min(roots_.cores, group.cores().value_or(roots_.cores)),
+      .memory = memory_part(memory.value_or(0), group.memory_limit_bytes()),
+      .net = net,
+      .stalls = {{{group.stalled_seconds("memory", "some")},
+                  {group.stalled_seconds("io", "some"), 1, !group.may_have_disk_limit()},
+                  {group.stalled_seconds("cpu", "full")},
+                  {group.stalled_seconds("cpu", "some"), kOwnQueueWeight}}},
+      .doubts = std::move(doubts)};
 }
 
 base::Result<ServiceSampler::Counters> ServiceSampler::read_process() {
@@ -177,7 +180,7 @@ base::Result<ServiceSampler::Counters> ServiceSampler::read_process() {
       .memory = memory_part(memory, group.memory_limit_bytes()),
       .net = read_net(*pid),
       .stalls = {{{group.stalled_seconds("memory", "some")},
-                  {group.stalled_seconds("io", "some")},
+                  {group.stalled_seconds("io", "some"), 1, !group.may_have_disk_limit()},
                   // If each thread can have a CPU, only other services make them wait.
                   {tree->waited_seconds, threads <= cpus ? 1 / threads : kOwnQueueWeight / cpus}}},
       .doubts = std::move(doubts)};

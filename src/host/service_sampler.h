@@ -15,6 +15,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "host/disk_meter.h"
 #include "host/proc_text.h"
 #include "host/process_tree.h"
 
@@ -68,6 +69,7 @@ class ServiceSampler {
   struct Stall {
     double seconds = 0;
     double weight = 1;
+    bool needs_busy_disk = false;
   };
   // The kernel's totals and limits at one moment.
   struct Counters {
@@ -89,11 +91,12 @@ class ServiceSampler {
     return service_.cores > 0 ? service_.cores : counters.cores;
   }
   [[nodiscard]] ServiceLoad load_between(const Counters& before, const Counters& after,
-                                         double seconds) const;
+                                         double seconds, double disks_busy) const;
 
   WatchedService service_;
   Roots roots_;
   std::optional<ProcessTree> tree_;
+  DiskMeter disks_;
   std::optional<Counters> last_;
   std::optional<base::TimePoint> sampled_;  // nothing: the last sample found no service
 };

@@ -38,8 +38,9 @@ class FakeKernel {
   void write(const std::string& path, const std::string& text) {
     fs::create_directories((root_ / path).parent_path());
     std::ofstream(root_ / path) << text;
-    if (path.starts_with("cgroup/")) {
-      std::ofstream((root_ / path).parent_path() / "cgroup.procs") << "1\n";
+    const fs::path processes = (root_ / path).parent_path() / "cgroup.procs";
+    if (path.starts_with("cgroup/") && !fs::exists(processes)) {
+      std::ofstream(processes) << "1\n2\n";  // the node and an application
     }
   }
   void machine(int busy, int idle) {
@@ -78,6 +79,11 @@ class FakeKernel {
   void pressure(const std::string& path, int some_ms, int full_ms) {
     write(path, fmt::format("some avg10=0.00 total={}\nfull avg10=0.00 total={}\n", some_ms * 1000,
                             full_ms * 1000));
+  }
+  void disk(int in_flight, int busy_ms) {
+    write("proc/diskstats", fmt::format("   7 0 loop0 0 0 0 0 0 0 0 0 0 0 0\n"
+                                        " 254 0 vda 9 1 72 4 3 5 64 8 {} {} 12 0 0\n",
+                                        in_flight, busy_ms));
   }
   // Puts the process into the cgroup /slice/node of v2.
   void join_slice() {
@@ -481,6 +487,143 @@ TEST_SUITE("host/load") {
     }
     CHECK(kernel.next().server.stalls >= 0.1);
     CHECK(kernel.next().server.stalls == 0);
+  }
+
+  TEST_CASE("a niced job leaves the CPU free, unless the node is niced or they share a quota") {
+    FakeKernel kernel;
+    kernel.join_slice();
+    int nice = 0;
+    double expected = 0.2;
+    SUBCASE("on the machine") {}
+    SUBCASE("on the cores of a node with a raised priority") {
+      kernel.write("proc/self/status", "Name:\ta\nCpus_allowed_list:\t0\n");
+      nice = -5;
+    }
+    SUBCASE("a niced node") {
+      nice = 5;
+      expected = 1;
+    }
+    SUBCASE("a quota") {
+      kernel.write("cgroup/slice/cpu.max", "100000 100000\n");
+      expected = 1;
+    }
+    kernel.write("proc/self/stat",
+                 fmt::format("1 (a) S 0 1 1 0 -1 0 0 0 0 0 0 0 0 0 20 {} 1 0 9\n", nice));
+    kernel.cores({{0, 0}});
+    kernel.start();
+    kernel.write("proc/stat", "cpu  3 20 2 0 0 0 0 0\ncpu0 3 20 2 0 0 0 0 0\n");
+    kernel.write("cgroup/slice/cpu.stat", "usage_usec 250000\n");
+    const LoadReading reading = kernel.next();
+    CHECK(reading.server.cpu == Approx(expected));
+    CHECK(reading.cpu == Approx(expected));
+  }
+
+  TEST_CASE("caches that the kernel can drop are not used memory") {
+    FakeKernel kernel;
+    SUBCASE("file names in v2") {
+      kernel.join_slice();
+      kernel.write("cgroup/slice/memory.max", "100\n");
+      kernel.write("cgroup/slice/memory.stat", "slab_reclaimable 70\nslab_unreclaimable 9\n");
+    }
+    SUBCASE("file names in v1") {
+      kernel.write("proc/self/cgroup", "4:memory:/\n");
+      kernel.write("cgroup/memory/memory.limit_in_bytes", "100\n");
+      kernel.write("cgroup/memory/memory.usage_in_bytes", "100\n");
+      kernel.write("cgroup/memory/memory.kmem.usage_in_bytes", "70\n");
+    }
+    SUBCASE("ZFS above its minimum") {
+      kernel.write("proc/meminfo", "MemTotal: 1000 kB\nMemAvailable: 100 kB\n");
+      kernel.write("proc/spl/kstat/zfs/arcstats",
+                   "name type data\nc_min 4 102400\nsize 4 716800\n");
+    }
+    SUBCASE("ZFS below its minimum") {
+      kernel.write("proc/meminfo", "MemTotal: 1000 kB\nMemAvailable: 700 kB\n");
+      kernel.write("proc/spl/kstat/zfs/arcstats", "name type data\nc_min 4 102400\nsize 4 512\n");
+    }
+    CHECK(kernel.sampler().sample(at(0)).server.memory == Approx(0.3));
+  }
+
+  TEST_CASE("a group that holds only the node limits the node, and not the server") {
+    FakeKernel kernel;
+    kernel.join_slice();
+    kernel.write("proc/meminfo", "MemTotal: 1000 kB\nMemAvailable: 20 kB\n");
+    kernel.write("cgroup/slice/node/cgroup.procs", "1\n");
+    std::string group = "cgroup/slice/node/";
+    std::string application = group;
+    SUBCASE("alone") {}
+    SUBCASE("with an init and a health check") {
+      kernel.write(group + "cgroup.procs", "1\n2\n3\n");
+      kernel.write("proc/1/comm", "tini\n");
+      for (const char* process : {"self", "2", "3"}) {
+        kernel.write(fmt::format("proc/{}/comm", process), "brigade\n");
+      }
+    }
+    SUBCASE("in a parent") {
+      group = "cgroup/slice/";
+      application = "cgroup/slice/app/";
+      kernel.write(group + "cgroup.procs", "");
+    }
+    kernel.write(group + "memory.max", "1000\n");
+    kernel.write(group + "cpu.max", "10000 100000\n");
+    kernel.start();
+    kernel.machine(30, 70);
+    kernel.write(group + "cpu.stat", "usage_usec 25000\nnr_throttled 2\n");
+    kernel.pressure(group + "cpu.pressure", 200, 200);
+    const LoadReading reading = kernel.next();
+    CHECK(reading.server.memory == Approx(0.98));
+    CHECK(reading.server.cpu == Approx(0.3));
+    CHECK(reading.server.stalls == 0);
+    CHECK(reading.cpu == Approx(1));
+    CHECK(reading.memory_bytes == 100);
+    CHECK(reading.memory_limit_bytes == 1000);
+
+    kernel.write("proc/9/comm", "gunicorn\n");
+    kernel.write(application + "cgroup.procs", "1\n9\n");
+    CHECK(kernel.next().server.memory == Approx(0.1));
+  }
+
+  TEST_CASE("a node in its own container tells a thrashing machine from a thrashing neighbour") {
+    FakeKernel kernel;
+    kernel.write("proc/self/cgroup", "4:memory:/\n");
+    kernel.write("cgroup/memory/cgroup.procs", "1\n");
+    kernel.write("cgroup/memory/memory.limit_in_bytes", "1000\n");
+    kernel.write("cgroup/memory/memory.usage_in_bytes", "100\n");
+    kernel.write("proc/meminfo", "MemTotal: 1000 kB\nMemAvailable: 500 kB\n");
+    kernel.start();
+    kernel.pressure("proc/pressure/memory", 200, 100);
+    CHECK(kernel.next().server.stalls == 0);
+    kernel.write("proc/meminfo", "MemTotal: 1000 kB\nMemAvailable: 20 kB\n");
+    kernel.pressure("proc/pressure/memory", 400, 200);
+    CHECK(kernel.next().server.stalls >= 0.1);
+  }
+
+  TEST_CASE("a wait for I/O counts only while a disk has work") {
+    FakeKernel kernel;
+    kernel.join_slice();
+    kernel.write("cgroup/io.stat", "");
+    kernel.disk(1, 1000);
+    double expected = 0.125;
+    SUBCASE("a program sleeps in io_uring") {
+      kernel.start();
+      kernel.disk(0, 1010);
+      expected = 0.005;
+    }
+    SUBCASE("a disk is full of work") {
+      kernel.start();
+      kernel.disk(0, 1250);
+    }
+    SUBCASE("a request never ends") {
+      kernel.start();
+    }
+    SUBCASE("a limit keeps requests from the disk") {
+      kernel.write("cgroup/slice/node/memory.max", "1000\n");
+      kernel.write("cgroup/slice/io.max", "254:0 riops=10\n");
+      kernel.start();
+      kernel.disk(0, 1010);
+    }
+    kernel.pressure("proc/pressure/io", 250, 250);
+    kernel.pressure("cgroup/slice/node/io.pressure", 250, 250);
+    CHECK(kernel.next().server.stalls == Approx(expected));
   }
 
   TEST_CASE("this machine can be sampled") {

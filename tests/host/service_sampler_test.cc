@@ -100,6 +100,17 @@ TEST_CASE("a v2 cgroup is measured against its parent's quota, without its file 
   CHECK(machine.load().stalls == Approx(0.3));
   CHECK(machine.load().stalls == 0);
 
+  // Beside idle disks, the service only sleeps in io_uring, unless a limit holds it back.
+  for (const std::string group : {"cgroup/", "cgroup/pod/", "cgroup/pod/db/"}) {
+    machine.write(group + "io.stat", "");
+  }
+  machine.write("proc/diskstats", "8 0 sda 1 0 8 1 1 0 8 1 0 70 2\n");
+  machine.pressure("cgroup/pod/db/io.pressure", 1300, 0);
+  CHECK(machine.load().stalls == 0);
+  machine.write("cgroup/pod/db/io.max", "8:0 riops=10\n");
+  machine.pressure("cgroup/pod/db/io.pressure", 1800, 0);
+  CHECK(machine.load().stalls == Approx(0.5));
+
   machine.write("cgroup/pod/db/main/cgroup.procs", "");
   CHECK(machine.misses("has no process"));
   machine.remove("cgroup/pod/db");
