@@ -2807,6 +2807,23 @@ components:
                   at_ms: {$ref: "#/components/schemas/UnixMs"}
                   burst: {type: number, format: double}
                   sizes: {type: array, items: {type: number, format: double}, description: In the order of `nodes`. It is 0 for a node that did not answer.}
+        servers:
+          description: Only for a limit with ceilings, the tokens that each node admitted over time, and its ceiling. A node keeps as many of these as of `shares`.
+          type: array
+          items:
+            type: object
+            required: [node, samples]
+            properties:
+              node: {type: string}
+              samples:
+                type: array
+                items:
+                  type: object
+                  required: [at_ms, admitted_per_s, ceiling_per_s]
+                  properties:
+                    at_ms: {$ref: "#/components/schemas/UnixMs"}
+                    admitted_per_s: {type: number, format: double}
+                    ceiling_per_s: {type: number, format: double, nullable: true}
         levels:
           description: Only for a limit with slots or `adapt`, its present value, its use and the latency over time. Amounts are slots, or tokens per second.
           type: array

@@ -5,7 +5,7 @@ foreach(file index.html dashboard.css dashboard.js)
   file(READ http/dashboard/${file} ${asset})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS http/dashboard/${file})
 endforeach()
-foreach(module adaptive address api charts cluster dom events format limit_details limits lookup panels quotas rates shares)
+foreach(module adaptive address api charts choice cluster dom events format limit_details limits lookup panels quotas rates servers shares)
   set(file http/dashboard/dashboard/${module}.js)
   file(READ ${file} text)
   string(APPEND dashboard_modules "    {\"/dashboard/${module}.js\", R\"asset(${text})asset\"},\n")
@@ -76,6 +76,7 @@ brigade_room(api
     load_text.cc
     plan_rows.cc
     metrics/limit_levels.cc
+    metrics/limit_servers.cc
     metrics/limit_shares.cc
     metrics/metrics_text.cc
     redis/redis_cluster_commands.cc

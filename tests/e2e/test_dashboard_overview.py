@@ -9,6 +9,7 @@ from lib.browser import CHROMIUM, Page, browser
 from lib.decisions import decided
 from lib.nodes import Node, ask, cluster, until
 from test_bad_nodes import await_safe, three
+from test_ceilings import servers
 from test_overload import flood
 from test_waiting_views import waiters
 
@@ -120,6 +121,31 @@ def test_the_page_shows_waiting_requests_and_a_pause(page: Page) -> None:
             page.shows("3 waiting, the longest for")
             page.run("document.querySelector('#limits summary').click()")
             page.shows("the whole limit")
+
+
+@pytest.mark.parametrize(("terms", "kind"), [("", "ceilings only"), ("rate: 100000/s, burst: 100000,", "spread")], ids=["no rate", "a rate"])
+def test_the_page_plots_each_server_and_its_ceiling(page: Page, terms: str, kind: str) -> None:
+    name = "a-long-name-" * 8
+    with servers(2) as [(healthy, _), (full, server)]:
+        healthy.cli("limit", "apply", "-", stdin=f"limits: [{{name: {name}, {terms} adapt: {{per: node, watch: app}}}}]")
+        server.trouble = "memory"
+        page.open(f"http://{healthy.http}/")
+
+        def is_plotted() -> bool:
+            for node in (healthy, full):
+                ask(node, {"limit": name})
+            admitted = each(page, "#servers polyline.admitted", "getBBox().y < 100")
+            return admitted == [True, True] and bool(each(page, "#servers polyline.ceiling", "tagName"))
+
+        until(is_plotted, "both servers admit, and one has a ceiling")
+        page.shows("n1 no ceiling", "n2 ceiling ", f"{name} {kind} adapts at each node")
+        assert "Shares and loans" not in page.text()
+        page.fits()
+        page.click("#limits summary")
+        page.shows("Ceilings", *["Shares and loans"] * bool(terms))
+        assert not any(word in page.text() for word in ("NaN", "undefined", "null"))
+        page.fits()
+        page.open("about:blank")
 
 
 def test_a_starting_node_says_what_it_lacks_and_who_is_absent(page: Page) -> None:

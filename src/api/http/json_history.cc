@@ -103,6 +103,18 @@ ordered_json limit_history_json(const ClusterHistory& history, const std::string
     }
     out["shares"] = {{"nodes", shares->nodes()}, {"samples", std::move(samples)}};
   }
+  if (const LimitServers* const servers = history.servers(limit)) {
+    for (const auto& [name, server] : servers->by_node()) {
+      ordered_json samples = ordered_json::array();
+      for (const LimitServers::Sample& sample : server.samples) {
+        samples.push_back(
+            {{"at_ms", sample.at_ms},
+             {"admitted_per_s", sample.admitted},
+             {"ceiling_per_s", sample.ceiling ? ordered_json(*sample.ceiling) : ordered_json()}});
+      }
+      out["servers"].push_back({{"node", name}, {"samples", std::move(samples)}});
+    }
+  }
   for (const LimitLevels::Sample& sample : history.levels(limit)) {
     out["levels"].push_back({{"at_ms", sample.at_ms},
                              {"limit", sample.limit},

@@ -206,6 +206,7 @@ void ClusterHistory::saw(const node::StatusView& status, std::int64_t wall_ms) {
   }
   std::erase_if(limits_, [](const auto& limit) { return !limit.second.declared; });
   std::erase_if(levels_, [this](const auto& limit) { return !limits_.contains(limit.first); });
+  std::erase_if(servers_, [this](const auto& limit) { return !limits_.contains(limit.first); });
   std::erase_if(shares_, [this](const auto& limit) { return !limits_.contains(limit.first); });
 }
 
@@ -275,23 +276,32 @@ void ClusterHistory::count(const node::LimitView& limit, bool settled, std::int6
   } else if (levels_.size() < kLevelsMost || levels_.contains(limit.spec.name)) {
     levels_[limit.spec.name].add(limit, admitted, wall_ms);
   }
-  keep_shares(limit, series, wall_ms);
+  keep_by_node(limit, series, wall_ms);
 }
 
-void ClusterHistory::keep_shares(const node::LimitView& limit, const Series& series,
-                                 std::int64_t wall_ms) {
+void ClusterHistory::keep_by_node(const node::LimitView& limit, const Series& series,
+                                  std::int64_t wall_ms) {
   const std::string& name = limit.spec.name;
   const std::size_t places = kSharesMost / std::clamp<std::size_t>(members_.size(), 1, kSharesMost);
-  const std::size_t others = shares_.size() - shares_.count(name);
-  // Idle limits leave half of the places to those in use.
-  const bool wanted = has_tokens(series.sum())
-                          ? others < places
-                          : limits_.size() <= kFewLimits && others < places / 2;
-  if (!wanted || !bucket::has_shares(bucket::kind_of(limit.spec))) {
-    shares_.erase(name);
-  } else {
-    shares_[name].add(limit, wall_ms);
-  }
+  const auto keep_in = [&](auto& kept, bool applies) {
+    const std::size_t others = kept.size() - kept.count(name);
+    // Idle limits leave half of the places to those in use.
+    const bool wanted = has_tokens(series.sum())
+                            ? others < places
+                            : limits_.size() <= kFewLimits && others < places / 2;
+    if (!wanted || !applies) {
+      kept.erase(name);
+    } else {
+      kept[name].add(limit, wall_ms);
+    }
+  };
+  keep_in(shares_, bucket::has_shares(bucket::kind_of(limit.spec)));
+  keep_in(servers_, limit.spec.has_ceilings());
+}
+
+const LimitServers* ClusterHistory::servers(const std::string& limit) const {
+  const auto found = servers_.find(limit);
+  return found == servers_.end() ? nullptr : &found->second;
 }
 
 const LimitShares* ClusterHistory::shares(const std::string& limit) const {

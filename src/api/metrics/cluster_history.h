@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "api/metrics/limit_levels.h"
+#include "api/metrics/limit_servers.h"
 #include "api/metrics/limit_shares.h"
 #include "node/types/admin.h"
 
@@ -78,6 +79,8 @@ class ClusterHistory {
   [[nodiscard]] std::vector<LimitLevels::Sample> levels(const std::string& limit) const;
   // Null unless the limit is spread, and its shares are kept.
   [[nodiscard]] const LimitShares* shares(const std::string& limit) const;
+  // Likewise for a limit with ceilings. As many of them are kept.
+  [[nodiscard]] const LimitServers* servers(const std::string& limit) const;
 
  private:
   struct Span {
@@ -103,7 +106,7 @@ class ClusterHistory {
   LimitTotals count(Series& series, const std::string& node, const LimitTotals& now,
                     bool from_zero);
   void count(const node::ThrottleView& throttle);
-  void keep_shares(const node::LimitView& limit, const Series& series, std::int64_t wall_ms);
+  void keep_by_node(const node::LimitView& limit, const Series& series, std::int64_t wall_ms);
   void keep(ClusterEvent event);
 
   std::int64_t started_ms_ = 0;  // 0: nothing was seen yet
@@ -118,6 +121,7 @@ class ClusterHistory {
   Series throttled_;
   std::map<std::string, LimitLevels> levels_;
   std::map<std::string, LimitShares> shares_;
+  std::map<std::string, LimitServers> servers_;
 };
 
 }  // namespace brigade::api

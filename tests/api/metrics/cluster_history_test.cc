@@ -246,4 +246,25 @@ TEST_CASE("a spread limit's shares are kept for an hour, while nodes come and go
   CHECK(saw({{"n1", 0}}, 63 * kMinute, bucket::Spread::kNo).is_null());
 }
 
+TEST_CASE("what each server admits is kept with its ceiling, through restarts and clock steps") {
+  ClusterHistory history;
+  const auto saw = [&](const std::map<std::string, LimitTotals>& nodes, std::int64_t ms,
+                       std::optional<double> ceiling = {}) {
+    node::StatusView view = status(nodes);
+    view.limits[0].spec.adapt.per_node = true;
+    view.limits[0].buckets[0].report.ceiling = node::CeilingReport{.status = {.rate = ceiling}};
+    history.saw(view, kStart + ms);
+    return json(limit_history_json(history, "api"))["servers"];
+  };
+  CHECK(saw({{"n1", totals(500)}, {"n2", totals(0)}}, 0)[0]["samples"].empty());
+  const json two = saw({{"n1", totals(520, 60)}, {"n2", totals(80)}}, 2000, 12);
+  CHECK(two[0]["samples"].dump() ==
+        R"([{"admitted_per_s":10.0,"at_ms":1002000,"ceiling_per_s":12.0}])");
+  CHECK(two[1]["samples"][0]["ceiling_per_s"].is_null());
+  CHECK(saw({{"n1", totals(3)}}, 4000)[0]["samples"].size() == 1);
+  CHECK(saw({{"n2", totals(240)}}, 6000)[1]["samples"][1]["admitted_per_s"] == 40);
+  CHECK(saw({{"n2", totals(240)}}, 62 * kMinute).size() == 1);
+  CHECK(saw({{"n2", totals(240)}}, kMinute)[0]["samples"].empty());
+}
+
 }  // namespace brigade::api::cluster_history_test

@@ -13,6 +13,7 @@ import {lookUp} from './dashboard/lookup.js';
 import {drawNearest} from './dashboard/panels.js';
 import {Quotas} from './dashboard/quotas.js';
 import {measuredLimits} from './dashboard/rates.js';
+import {ServersOverview} from './dashboard/servers.js';
 import {SharesOverview} from './dashboard/shares.js';
 
 const EVERY_MS = 1000;
@@ -25,6 +26,7 @@ const answers = [];  // the last ones, oldest first
 let history = {members: [], events: [], limits: []};
 const limitList = new LimitList(draw);
 const traffic = new TrafficOverview(draw);
+const servers = new ServersOverview(draw);
 const shares = new SharesOverview(draw);
 const quotas = new Quotas(draw);
 let seesTraffic = true;  // a user who is restricted to some keys does not
@@ -114,6 +116,7 @@ function draw() {
   drawHealth(status, history, checked, seesTraffic && answers.length > 1 ? limits : undefined);
   by('traffic').hidden = !seesTraffic;
   traffic.draw(limits, history);
+  servers.draw(limits);
   shares.draw(status, limits);
   drawNearest(checked, nearest);
   limitList.draw(status, limits, history);

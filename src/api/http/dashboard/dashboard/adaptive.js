@@ -10,7 +10,7 @@ export function throttled(ceilings = []) {
 
 /** @param {Ceiling | undefined} ceiling */
 export function ceilingCell(ceiling) {
-  return ceiling?.rate_per_s ? element('span', 'alarm', number(ceiling.rate_per_s)) : element('span', 'faint', 'none');
+  return typeof ceiling?.rate_per_s === 'number' ? element('span', 'alarm', number(ceiling.rate_per_s)) : element('span', 'faint', 'none');
 }
 
 /** "41/44 slots (4..400), 132 ms, unloaded 101". @param {Limit} limit */

@@ -1,6 +1,6 @@
 // Line charts over time. The curves are SVG that stretches to any width, and the labels are HTML around it.
 /** @import {ClusterHistory, Kind, Level, LevelField, LimitHistory} from './types.js' */
-/** @import {MeasuredLimit, Point, Reply, Shares} from './types.js' */
+/** @import {MeasuredLimit, Point, Reply, ServerHistory, Shares} from './types.js' */
 import {Cached, get, pathOf} from './api.js';
 import {by, element, note, svgElement, update} from './dom.js';
 import {clock, exact, joined, number} from './format.js';
@@ -46,10 +46,13 @@ function plot(title, ...shapes) {
       svgElement('path', {class: 'grid', d: 'M0 0H100M0 50H100M0 100H100'}), ...shapes);
 }
 
-/** @param {{title: string, series: Series[], from: number, until: number, units: string[]}} chart `units` are left, then right. */
-function lineChart({title, series, from, until, units}) {
+/**
+ * `units` are left, then right. `top` is that of the left axis. A series without a label continues another.
+ * @param {{title: string, series: Series[], from: number, until: number, units: string[], top?: number}} chart
+ */
+function lineChart({title, series, from, until, units, top}) {
   const sides = [series.filter((one) => !one.right), series.filter((one) => one.right)];
-  const tops = sides.map(axisTop);
+  const tops = [top ?? axisTop(sides[0]), axisTop(sides[1])];
   const [left, right] = sides.map((side, i) => !side.length ? [] :
     [tops[i], tops[i] / 2, 0].map((value) => (value < 10 ? Number(value.toPrecision(3)) : number(value)) + units[i]));
   const curves = series.flatMap(({style, points, right, filled}) => {
@@ -65,7 +68,7 @@ function lineChart({title, series, from, until, units}) {
       plot(title, ...curves),
       labels('scale right', right),
       times(from, until),
-      element('figcaption', 'legend', ...series.map(({style, label}) => element('span', style, label))));
+      element('figcaption', 'legend', ...series.map(({style, label}) => label && element('span', style, label))));
 }
 
 /**
@@ -173,6 +176,31 @@ export function levelChart(all, limit, wholeHour) {
   })).filter(({points}) => points.length);
   const from = Math.min(levels[0].at_ms, until - RECENT_MS / 10);
   return lineChart({title: 'Limit, use and latency', series, from, until, units: [limit.slots ? ' slots' : '/s', ' ms']});
+}
+
+/** One series for each stretch with a ceiling, from the sample before it. @param {ServerHistory['samples']} samples @returns {Series[]} */
+function ceilingSeries(samples) {
+  /** @type {number[][][]} */
+  const stretches = [];
+  samples.forEach(({at_ms: at, ceiling_per_s: ceiling}, i) => {
+    if (ceiling === null) return;
+    if (i === 0 || samples[i - 1].ceiling_per_s === null) stretches.push([[samples[i - 1]?.at_ms ?? at, ceiling]]);
+    stretches[stretches.length - 1].push([at, ceiling]);
+  });
+  return stretches.map((points, i) => ({style: 'ceiling', label: i ? '' : 'ceiling', points}));
+}
+
+/** A chart for each server, all with the same axes. @param {ServerHistory[]} servers @param {boolean} wholeHour */
+export function serverCharts(servers, wholeHour) {
+  const until = Math.max(...servers.map(({samples}) => samples[samples.length - 1].at_ms));
+  const recent = servers.map(({samples}) => samples.filter(({at_ms: at}) => until - at <= (wholeHour ? HOUR_MS : RECENT_MS)));
+  const from = Math.min(until - RECENT_MS / 10, ...recent.map((samples) => samples[0]?.at_ms ?? until));
+  const all = recent.map((samples) => !samples.length ? [] : [
+    {style: 'admitted', label: 'admitted', filled: true, points: samples.map((one) => [one.at_ms, one.admitted_per_s])},
+    ...ceilingSeries(samples)]);
+  const top = axisTop(all.flat());
+  return all.map((series, i) =>
+    lineChart({title: `Tokens that ${servers[i].node} admits, and its ceiling`, series, from, until, units: ['/s'], top}));
 }
 
 /**

@@ -56,7 +56,7 @@ export function nodesPanel(limit) {
   const loans = [['lent/s', 'wide', ({lent}) => number(lent)], ['borrowed/s', 'wide', ({borrowed}) => number(borrowed)]];
   /** @type {NodeColumn[]} */
   const columns = [
-    ['node', '', ({node}) => node], ...limit.spread ? shares : [],
+    ['node', 'wraps', ({node}) => node], ...limit.spread ? shares : [],
     ['asked/s', 'wide', (bucket) => number(bucket.offered_per_s)],
     ['admitted/s', '', ({admitted}) => number(admitted)], ['refused/s', '', ({refused}) => number(refused)], ...limit.spread ? loans : []];
   const made = panel('Nodes',
@@ -77,7 +77,7 @@ export function ceilingsPanel({ceilings}) {
                 joined([(cause || !problem) && why + (since === null ? '' : ` (for ${span(since)})`), problem], '; '))];
   });
   const made = panel('Ceilings', table(
-      [['node'], ['ceiling', '', 'tokens/s'], ['CPU', 'wide', '%'], ['memory', 'wide', '%'], ['network', 'wide', '%'],
+      [['node', 'wraps'], ['ceiling', '', 'tokens/s'], ['CPU', 'wide', '%'], ['memory', 'wide', '%'], ['network', 'wide', '%'],
        ['stalls', 'wide', '%'], ['latency', 'wide', 'ms'], ['why', 'long']], rows));
   made.classList.add('whole');
   return made;

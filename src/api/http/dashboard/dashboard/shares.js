@@ -1,16 +1,12 @@
 // One spread limit: its shares over time, and who lends to whom.
-/** @import {Breaker, LimitHistory, Loan, MeasuredLimit, Status} from './types.js' */
-/** @import {Column} from './dom.js' */
-import {ceilingCell} from './adaptive.js';
+/** @import {Breaker, Loan, MeasuredLimit, Status} from './types.js' */
 import {address} from './address.js';
-import {Cached, get, pathOf} from './api.js';
 import {sharesChart} from './charts.js';
+import {LimitChoice} from './choice.js';
 import {by, element, note, table, update} from './dom.js';
 import {exact, number} from './format.js';
 import {ROWS, bar} from './panels.js';
 
-const EVERY_MS = 1000;
-const MS_PER_NODE = 20;  // the history of a large cluster is large
 const COLOURS = 6;  // the classes node-0 and so on
 
 /** @typedef {(node: string) => string} StyleOf */
@@ -26,16 +22,13 @@ function moreNote(total, limit) {
 }
 
 /** Of many nodes, those with the largest shares. @param {MeasuredLimit} limit @param {StyleOf} styleOf */
-function sharesTable({name, buckets, effective, ceilings}, styleOf) {
+function sharesTable({name, buckets, effective}, styleOf) {
   const largest = [...buckets].sort((a, b) => (b.size ?? 0) - (a.size ?? 0)).slice(0, ROWS);
   const rows = buckets.filter((bucket) => largest.includes(bucket)).map((bucket) => [
     nodeName(bucket.node, styleOf), (100 * (bucket.size ?? 0) / (effective?.burst || 1)).toFixed(0),
-    number(bucket.offered_per_s), number(bucket.admitted), number(bucket.borrowed),
-    ...ceilings ? [ceilingCell(ceilings.find(({node}) => node === bucket.node))] : []]);
-  /** @type {Column[]} */
-  const ofCeilings = ceilings ? [['ceiling', '', 'tokens/s']] : [];
+    number(bucket.offered_per_s), number(bucket.admitted), number(bucket.borrowed)]);
   return [table([['node', 'wraps'], ['share', '', '%'], ['asked', '', 'tokens/s'],
-                 ['admitted', '', 'tokens/s'], ['borrowed', '', 'tokens/s'], ...ofCeilings], rows),
+                 ['admitted', '', 'tokens/s'], ['borrowed', '', 'tokens/s']], rows),
           moreNote(buckets.length, name)];
 }
 
@@ -64,44 +57,26 @@ function loansTable({name, buckets}, breakers, styleOf) {
           moreNote(loans.length, name)];
 }
 
-/** Shows the limit that is chosen, or else one that is unfolded, or else the busiest. */
 export class SharesOverview {
-  #choice = /** @type {HTMLSelectElement} */ (by('spread'));
-  #wholeHour = /** @type {HTMLInputElement} */ (by('shares-hour'));
-  #chosen = '';
-  #shown = '';
-  /** @type {Cached<LimitHistory & {name: string}>} */
-  #history;
+  #choice;
 
   /** @param {() => void} redraw */
   constructor(redraw) {
-    this.#history = new Cached(() => get(pathOf('history', this.#shown)), redraw);
-    this.#wholeHour.addEventListener('change', redraw);
-    this.#choice.addEventListener('change', () => {
-      this.#chosen = this.#choice.value;
-      redraw();
-    });
+    this.#choice = new LimitChoice(by('shares'), redraw);
   }
 
   /** @param {Status} status @param {MeasuredLimit[]} limits */
   draw(status, limits) {
-    const weight = (/** @type {MeasuredLimit} */ {hour}) => hour.admitted + hour.refused;
-    const spread = status.cluster.members.length < 2 ? [] :
-        limits.filter((one) => one.spread && one.buckets.length).sort((a, b) => weight(b) - weight(a));
-    const limit = [this.#chosen, ...address().limits].flatMap((name) => spread.find((one) => one.name === name) ?? [])[0] ?? spread[0];
-    by('shares').hidden = !limit;
+    // The shares of a limit with ceilings would be taken for its servers' traffic, so they are shown only on request.
+    const {limit, history, wholeHour} = this.#choice.among(status.cluster.members.length < 2 ? [] :
+        limits.filter(({name, spread, ceilings}) => spread && (!ceilings || address().limits.includes(name))));
     if (!limit) return;
-    this.#shown = limit.name;
-    update(this.#choice, ...spread.map(({name}) => name).sort().map((name) => new Option(name, name)));
-    if (this.#choice.value !== limit.name) this.#choice.value = limit.name;
-
-    const history = this.#history.read(Math.max(EVERY_MS, MS_PER_NODE * limit.buckets.length), limit.name)?.value;
-    const shares = history?.name === limit.name ? history.shares : undefined;
+    const shares = history?.shares;
     const names = [...new Set(status.cluster.members.map(({name}) => name))];
     /** @type {StyleOf} */
     const styleOf = (node) => names.includes(node) ? `node-${names.indexOf(node) % COLOURS}` : 'node-gone';
     update(by('shares-chart'), shares && shares.samples.length > 1 ?
-        sharesChart(shares, styleOf, this.#wholeHour.checked) : element('p', 'empty faint', 'No shares to show yet.'));
+        sharesChart(shares, styleOf, wholeHour) : element('p', 'empty faint', 'No shares to show yet.'));
     update(by('shares-now'), ...sharesTable(limit, styleOf));
     update(by('loans'), ...loansTable(limit, status.breakers?.opened ?? [], styleOf));
   }

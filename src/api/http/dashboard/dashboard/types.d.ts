@@ -155,11 +155,16 @@ export interface Shares {
   nodes: string[];
   samples: {at_ms: number, burst: number, sizes: number[]}[];
 }
+export interface ServerHistory {
+  node: string;
+  samples: {at_ms: number, admitted_per_s: number, ceiling_per_s: number | null}[];
+}
 export type LevelField = 'limit' | 'used' | 'latency_ms' | 'unloaded_latency_ms';
 export type Level = {at_ms: number} & Record<LevelField, number | null>;
 export interface LimitHistory {
   points: (Point & {requests: Rates})[];
   shares?: Shares;
+  servers?: ServerHistory[];
   levels?: Level[];
 }
 
