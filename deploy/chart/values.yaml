@@ -16,6 +16,8 @@ hostSpread: preferred
 
 # Before an upgrade or a rollback, a Job refuses what would stop a pod beside one that is missing (docs/kubernetes.md).
 upgradeCheck: true
+# That Job's resources. Empty: {requests: {cpu: 10m, memory: 32Mi}, limits: {cpu: 100m, memory: 64Mi}}.
+upgradeCheckResources: {}
 
 # Further settings of every node, by the names of its flags (docs/reference/node.md), as `bms-term: 30s`. A value is a string,
 # a number, a boolean or a list. It replaces the chart's own flag of that name; `seed` and `http-name` add to the chart's.

@@ -7,6 +7,8 @@
 {{- end }}
 {{- /* Not the nodes' labels: their Services and their disruption budget must not count this pod. */}}
 {{- $labels := dict "app.kubernetes.io/name" "brigade-upgrade-check" "app.kubernetes.io/instance" .Release.Name }}
+{{- /* A ResourceQuota on CPU or memory rejects a pod that lacks one of these. */}}
+{{- $resources := dict "requests" (dict "cpu" "10m" "memory" "32Mi") "limits" (dict "cpu" "100m" "memory" "64Mi") }}
 # The StatefulSet's controller would stop a pod while an earlier one is missing, or delete several voters at once.
 apiVersion: batch/v1
 kind: Job
@@ -31,9 +33,7 @@ spec:
         - name: check
           {{- include "brigade.image" . | nindent 10 }}
           args: [health, --rollout={{ int .Values.replicas }}, {{ printf "--node=%s" (join "," $pods) | quote }}]
-          resources:
-            requests: {cpu: 10m, memory: 32Mi}
-            limits: {memory: 64Mi}
+          resources: {{- toYaml (.Values.upgradeCheckResources | default $resources) | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
