@@ -58,7 +58,7 @@ struct Waiter {
   };
 
   Ticket ticket = 0;
-  Arrival arrival;
+  QueueArrival arrival;
   base::TimePoint begun;
   bool is_several = false;
   // Its only limit is a reservation until it is answered, as each of several is.

@@ -108,12 +108,12 @@ bool Waiters::is_queued(const ServedLimit& served) {
   return has_queues() && (served.has_owner || served.shared->may_borrow());
 }
 
-Arrival Waiters::next_arrival(Instant now) {
+QueueArrival Waiters::next_arrival(Instant now) {
   std::int64_t micros = parts_.clock.micros(now);
   if (micros <= last_arrival_ && micros + kClockWobblesMicros > last_arrival_) {
     micros = last_arrival_ + 1;
   }
-  Arrival arrival{.micros = micros, .process = node_.config.boot.low};
+  QueueArrival arrival{.micros = micros, .process = node_.config.boot.low};
   while (!by_arrival_.empty() && arrival <= by_arrival_.rbegin()->first &&
          by_arrival_.contains(arrival)) {
     ++arrival.micros;
@@ -131,7 +131,7 @@ Arrival Waiters::next_arrival(Instant now) {
   if (first.wait == Duration::zero()) {
     return parts_.take(served, first, ticket, now, out);
   }
-  const Arrival arrival = next_arrival(now);
+  const QueueArrival arrival = next_arrival(now);
   if (needs_reservation(served.config.spec, request) && has_queues()) {
     Waiter& waiter = add({&first, 1}, arrival, ticket, now);
     waiter.is_held = true;
@@ -140,7 +140,7 @@ Arrival Waiters::next_arrival(Instant now) {
     out = is_final ? *std::move(decision) : Decision();
     return is_final;
   }
-  const Queueing queueing{.arrival = has_queues() ? arrival : Arrival()};
+  const Queueing queueing{.arrival = has_queues() ? arrival : QueueArrival()};
   first.queueing = &queueing;
   const bool decided = parts_.take(served, first, ticket, now, out);
   if (decided && out.admitted()) {
@@ -175,7 +175,7 @@ std::optional<Decision> Waiters::acquire_all(Requests requests, Ticket ticket, I
   return decision && conclude(waiter, *decision, now) ? decision : std::nullopt;
 }
 
-Waiter& Waiters::add(Requests requests, Arrival arrival, Ticket ticket, Instant now) {
+Waiter& Waiters::add(Requests requests, QueueArrival arrival, Ticket ticket, Instant now) {
   auto waiter = std::make_unique<Waiter>(
       Waiter{.ticket = ticket, .arrival = arrival, .begun = now.slow, .tried_at = now.slow});
   for (const AcquireRequest& one : requests) {
@@ -196,7 +196,7 @@ std::optional<Decision> Waiters::try_all(Waiter& waiter, Instant now) {
   std::vector<AcquireRequest> requests;
   const Duration fresh_for = kTakesStayFresh + 4 * parts_.limits.peers().farthest();
   for (Waiter::Part& part : waiter.parts) {
-    part.queueing.arrival = has_queues() ? waiter.arrival : Arrival();
+    part.queueing.arrival = has_queues() ? waiter.arrival : QueueArrival();
     part.queueing.is_retry = waiter.tries > 1;
     part.queueing.tries = static_cast<std::uint16_t>(part.queueing.tries + (waiter.tries > 1));
     part.queueing.has_turn = !waiter.places.empty() && waiter.places[part.place].has_turn;

@@ -66,11 +66,11 @@ class Waiters {
   }
 
  private:
-  [[nodiscard]] Arrival next_arrival(Instant now);
+  [[nodiscard]] QueueArrival next_arrival(Instant now);
   [[nodiscard]] bool has_queues();
   // Whether the limit's turns come from its shard's leader.
   [[nodiscard]] bool is_queued(const ServedLimit& served);
-  Waiter& add(Requests requests, Arrival arrival, Ticket ticket, Instant now);
+  Waiter& add(Requests requests, QueueArrival arrival, Ticket ticket, Instant now);
   [[nodiscard]] std::optional<Decision> try_all(Waiter& waiter, Instant now);
   void try_again(Waiter& waiter, Instant now);
   // What follows a try. Returns true if `decision` is the answer: the waiter is then gone.
@@ -91,7 +91,7 @@ class Waiters {
   Parts parts_;
   QueueClient queues_;
   std::unordered_map<Ticket, std::unique_ptr<Waiter>> waiters_;
-  std::map<Arrival, Waiter*> by_arrival_;
+  std::map<QueueArrival, Waiter*> by_arrival_;
   base::Schedule<Ticket> due_;
   std::int64_t last_arrival_ = 0;
   bool has_queues_ = false;

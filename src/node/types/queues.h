@@ -15,17 +15,17 @@
 namespace brigade::node {
 
 // When a request that may wait came to its node. It names the request, and orders every queue.
-struct Arrival {
+struct QueueArrival {
   std::int64_t micros = 0;    // by the agreed clock; a process uses no value twice
   std::uint64_t process = 0;  // as Attempt::sender
-  friend auto operator<=>(const Arrival&, const Arrival&) = default;
+  friend auto operator<=>(const QueueArrival&, const QueueArrival&) = default;
 
-  explicit operator bool() const { return *this != Arrival(); }
+  explicit operator bool() const { return *this != QueueArrival(); }
 };
 
 // What one try of a waiting request adds for each of its limits.
 struct Queueing {
-  Arrival arrival;          // none: the cluster has no queues yet
+  QueueArrival arrival;     // none: the cluster has no queues yet
   std::uint64_t group = 0;  // the same for requests that name the same buckets; 0: it names one
   std::uint16_t tries = 0;  // before this one; it wraps around
   bool is_retry = false;    // an earlier try has counted as demand
@@ -36,7 +36,7 @@ struct Queueing {
 
 // The part of a DecisionRequest that is about the bucket's queue. BanAsk has the rest of its wait.
 struct QueueAsk {
-  Arrival arrival;
+  QueueArrival arrival;
   std::uint64_t group = 0;
   friend bool operator==(const QueueAsk&, const QueueAsk&) = default;
 };
@@ -51,7 +51,7 @@ struct HeldBack {
 
 struct PlaceId {
   KeyHash key;  // of the bucket
-  Arrival arrival;
+  QueueArrival arrival;
   friend auto operator<=>(const PlaceId&, const PlaceId&) = default;
 };
 

@@ -30,7 +30,7 @@ constexpr Duration kGathering = base::milliseconds(100);
 constexpr Duration kSpreadTurn = base::milliseconds(10);
 constexpr Duration kNoticeEvery = base::milliseconds(100);
 constexpr Duration kNoticeLasts = base::milliseconds(400);
-constexpr Arrival kNewcomer{.micros = std::numeric_limits<std::int64_t>::max()};
+constexpr QueueArrival kNewcomer{.micros = std::numeric_limits<std::int64_t>::max()};
 
 bool has_spread_queue(const ConfigRecord* policy) {
   return policy != nullptr && bucket::has_shares(bucket::kind_of(policy->spec));
@@ -350,7 +350,7 @@ bool QueueServer::is_hopeless(const Queue& queue, const Entry& entry,
 
 void QueueServer::end_gathering(Queue& queue, Instant now) {
   completed_ = std::exchange(queue.missing, 0) > 0 || completed_;
-  for (const Arrival arrival : std::exchange(queue.newcomers, {})) {
+  for (const QueueArrival arrival : std::exchange(queue.newcomers, {})) {
     const Entry* const entry = queue.line.find(arrival);
     const ConfigRecord* const policy = policy_of(queue);
     if (entry != nullptr && policy != nullptr && is_hopeless(queue, *entry, policy->spec, now)) {
@@ -359,12 +359,12 @@ void QueueServer::end_gathering(Queue& queue, Instant now) {
   }
 }
 
-void QueueServer::tell(const Queue& queue, Arrival arrival, Word word) {
+void QueueServer::tell(const Queue& queue, QueueArrival arrival, Word word) {
   senders_.at(arrival.process)
       .news.words.push_back({.id = {.key = queue.ledger.key, .arrival = arrival}, .word = word});
 }
 
-void QueueServer::send_away(Queue& queue, Arrival arrival) {
+void QueueServer::send_away(Queue& queue, QueueArrival arrival) {
   tell(queue, arrival, Word::kHopeless);
   queue.line.erase(arrival);
 }
@@ -384,13 +384,13 @@ void QueueServer::drop_silent(Instant now) {
     return;
   }
   for (auto& [key, queue] : queues_) {
-    std::vector<Arrival> silent;
+    std::vector<QueueArrival> silent;
     for (const auto& [arrival, entry] : queue.line.entries()) {
       if (!senders_.contains(arrival.process)) {
         silent.push_back(arrival);
       }
     }
-    for (const Arrival arrival : silent) {
+    for (const QueueArrival arrival : silent) {
       COVERED("a silent node loses its place in a queue");
       queue.line.erase(arrival);
       wake(key);
@@ -457,7 +457,7 @@ TimePoint QueueServer::serve(Queue& queue, Instant now) {
   }
   if (queue.line.turns().empty() || now.slow >= queue.repeat_at) {
     queue.repeat_at = now.slow + kTurnRepeated;
-    for (const Arrival arrival : queue.line.turns()) {
+    for (const QueueArrival arrival : queue.line.turns()) {
       tell(queue, arrival, Word::kTurn);
     }
   }

@@ -90,9 +90,9 @@ class QueueServer {
     // After a Handover: so many places are still to come, until then.
     std::uint32_t missing = 0;
     TimePoint gathers_until = {};
-    std::vector<Arrival> newcomers = {};  // came meanwhile, and may be hopeless behind those
-    TimePoint repeat_at = {};             // of the turns that are unused
-    Duration farthest{0};                 // the longest round trip of a node in it
+    std::vector<QueueArrival> newcomers = {};  // came meanwhile, and may be hopeless behind those
+    TimePoint repeat_at = {};                  // of the turns that are unused
+    Duration farthest{0};                      // the longest round trip of a node in it
     // What the nodes were told last, if it is spread and they keep newcomers out.
     std::optional<bucket::Permille> noticed = {};
     TimePoint notice_at = {};
@@ -120,8 +120,8 @@ class QueueServer {
   [[nodiscard]] static bool is_full(const Queue& queue, const bucket::LimitSpec& policy);
   void take_place(const QueuePlace& place, Duration farthest, Instant now);
   void drop_silent(Instant now);
-  void tell(const Queue& queue, Arrival arrival, QueueNews::Word word);
-  void send_away(Queue& queue, Arrival arrival);
+  void tell(const Queue& queue, QueueArrival arrival, QueueNews::Word word);
+  void send_away(Queue& queue, QueueArrival arrival);
 
   // These return when the queue must be looked at again.
   TimePoint serve(Queue& queue, Instant now);

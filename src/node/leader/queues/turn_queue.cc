@@ -36,7 +36,7 @@ void TurnQueue::Line::change(const Entry& entry, bool adds) {
 }
 
 // Counts from both ends, and stops at the nearer one.
-TurnQueue::Sum TurnQueue::Line::before(Arrival arrival) const {
+TurnQueue::Sum TurnQueue::Line::before(QueueArrival arrival) const {
   Sum earlier;
   Sum not_later = all();
   auto back = costs_.rbegin();
@@ -105,13 +105,13 @@ void TurnQueue::put(const Entry& entry) {
   index(entries_[entry.arrival] = entry, true);
 }
 
-void TurnQueue::erase(Arrival arrival) {
+void TurnQueue::erase(QueueArrival arrival) {
   if (const auto gone = entries_.extract(arrival)) {
     index(gone.mapped(), false);
   }
 }
 
-void TurnQueue::give_turn(Arrival arrival, base::TimePoint now) {
+void TurnQueue::give_turn(QueueArrival arrival, base::TimePoint now) {
   Entry& entry = entries_.at(arrival);
   index(entry, false);
   entry.state = State::kHasTurn;
@@ -119,7 +119,7 @@ void TurnQueue::give_turn(Arrival arrival, base::TimePoint now) {
   index(entry, true);
 }
 
-void TurnQueue::note_taken(Arrival arrival) {
+void TurnQueue::note_taken(QueueArrival arrival) {
   if (turns_.contains(arrival) && !std::exchange(entries_.at(arrival).has_taken, true)) {
     taken_.micro += entries_.at(arrival).cost.micro();
   }
@@ -127,7 +127,7 @@ void TurnQueue::note_taken(Arrival arrival) {
 
 // ---- questions ----
 
-const TurnQueue::Entry* TurnQueue::find(Arrival arrival) const {
+const TurnQueue::Entry* TurnQueue::find(QueueArrival arrival) const {
   const auto found = entries_.find(arrival);
   return found == entries_.end() ? nullptr : &found->second;
 }

@@ -25,7 +25,7 @@ class TurnQueue {
  public:
   enum class State : std::uint8_t { kElsewhere, kWaiting, kHasTurn };
   struct Entry {
-    Arrival arrival;
+    QueueArrival arrival;
     State state = State::kWaiting;
     std::string priority = {};
     bucket::Permille reserved = 0;
@@ -48,13 +48,13 @@ class TurnQueue {
 
   // Adds the entry, or replaces the one with its arrival.
   void put(const Entry& entry);
-  void erase(Arrival arrival);
-  void give_turn(Arrival arrival, base::TimePoint now);
-  void note_taken(Arrival arrival);
+  void erase(QueueArrival arrival);
+  void give_turn(QueueArrival arrival, base::TimePoint now);
+  void note_taken(QueueArrival arrival);
   // The cost of the turns that have taken it already.
   [[nodiscard]] Tokens taken() const { return taken_.cost(); }
 
-  [[nodiscard]] const Entry* find(Arrival arrival) const;
+  [[nodiscard]] const Entry* find(QueueArrival arrival) const;
   // The waiting request that gets the next turn, once its tokens are there. Null: none can.
   [[nodiscard]] const Entry* next(const Standing& standing) const;
   // The requests that come before this one, with or without a turn. With `tenants`, those of other
@@ -70,8 +70,8 @@ class TurnQueue {
   void visit_classes(const std::function<bool(const Entry& first, const Sum& all,
                                               std::size_t without_turn)>& goes_on) const;
 
-  [[nodiscard]] const std::map<Arrival, Entry>& entries() const { return entries_; }
-  [[nodiscard]] const std::set<Arrival>& turns() const { return turns_; }
+  [[nodiscard]] const std::map<QueueArrival, Entry>& entries() const { return entries_; }
+  [[nodiscard]] const std::set<QueueArrival>& turns() const { return turns_; }
   [[nodiscard]] std::uint32_t turns_of(std::uint64_t tenant) const {
     return static_cast<std::uint32_t>(tenants_turns_.count(tenant));
   }
@@ -83,13 +83,13 @@ class TurnQueue {
   class Line {
    public:
     void change(const Entry& entry, bool adds);
-    [[nodiscard]] Sum before(Arrival arrival) const;
+    [[nodiscard]] Sum before(QueueArrival arrival) const;
     [[nodiscard]] Sum all() const { return {.count = costs_.size(), .micro = micro_}; }
     [[nodiscard]] bool empty() const { return costs_.empty(); }
-    [[nodiscard]] Arrival first() const { return costs_.begin()->first; }
+    [[nodiscard]] QueueArrival first() const { return costs_.begin()->first; }
 
    private:
-    std::map<Arrival, Tokens> costs_;
+    std::map<QueueArrival, Tokens> costs_;
     base::Wide micro_ = 0;
   };
   struct Class {
@@ -102,15 +102,16 @@ class TurnQueue {
   void index(const Entry& entry, bool adds);
   void index_waiting(const Entry& entry, bool adds);
 
-  std::map<Arrival, Entry> entries_;
+  std::map<QueueArrival, Entry> entries_;
   std::map<bucket::Permille, Class> classes_;
   std::map<Tenant, Line> waiting_;
-  std::set<std::pair<bucket::Permille, Arrival>> firsts_;  // of each line in `waiting_`
-  std::map<std::uint64_t, Line> elsewhere_;                // by group
-  std::set<Arrival> turns_;
+  std::set<std::pair<bucket::Permille, QueueArrival>> firsts_;  // of each line in `waiting_`
+  std::map<std::uint64_t, Line> elsewhere_;                     // by group
+  std::set<QueueArrival> turns_;
   Sum taken_;
   std::multiset<std::uint64_t> tenants_turns_;
-  std::array<std::set<std::pair<base::TimePoint, Arrival>>, 2> ends_;  // kWaiting, and all others
+  std::array<std::set<std::pair<base::TimePoint, QueueArrival>>, 2>
+      ends_;  // kWaiting, and all others
 };
 
 }  // namespace brigade::node
