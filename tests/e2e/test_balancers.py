@@ -5,6 +5,8 @@ import contextlib
 import http.client
 import pathlib
 import re
+import socket
+import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -38,9 +40,9 @@ def haproxy(folder: pathlib.Path, port: int, servers: Sequence[int], opted_in: b
 
 def envoy(folder: pathlib.Path, port: int, servers: Sequence[int], _opted_in: bool) -> Sequence[Any]:
     """deploy/envoy/envoy.yaml, without what asks Brigade."""
-    route, cluster = blocks("Envoy", PAGE)
+    route, cluster, stamp = blocks("Envoy", PAGE)
     text = (DEPLOY / "envoy.yaml").read_text().partition("    # All nodes")[0]
-    text = re.sub(r" +rate_limits:.*?(?= +- name: envoy.filters.http.router)", f"{indented(route, 28)}{' ' * 16}http_filters:\n",
+    text = re.sub(r" +rate_limits:.*?(?= +- name: envoy.filters.http.router)", f"{indented(route, 28)}{indented(stamp, 26)}{' ' * 16}http_filters:\n",
                   text, flags=re.DOTALL)
     endpoint = "{endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 9000}}}}"
     return envoy_arguments(folder, filled(text + indented(cluster, 6), {
@@ -108,7 +110,7 @@ def farm(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
 def test_only_a_503_that_is_safe_to_repeat_is_repeated(farm: Farm, name: str) -> None:
     farm.set_busy(0)
     with balancer(name, farm.folder, farm.ports) as port:
-        assert [visit(port) for _ in range(30)] == [(200, None)] * 30  # a server with only 503s would count as overloaded
+        assert [visit(port) for _ in range(30)] == [(200, None)] * 30
         farm.set_busy(0)
         for method in ("POST", "PATCH"):
             assert visit(port, method, "/503") == (503, None)
@@ -120,17 +122,24 @@ def test_only_a_503_that_is_safe_to_repeat_is_repeated(farm: Farm, name: str) ->
         assert farm.refusals() - before == 3
 
 
+def visits_until_refused(farm: Farm, port: int, method: str) -> list[tuple[int, str | None]]:
+    """Visits until the first server has refused ROUNDS times. Envoy draws among idle servers."""
+    enough = farm.servers[0].refusals() + ROUNDS
+    answers: list[tuple[int, str | None]] = []
+    while farm.servers[0].refusals() < enough:
+        assert len(answers) < 20 * ROUNDS, "the busy server is still in rotation"
+        answers.append(visit(port, method))
+    return answers
+
+
 @pytest.mark.parametrize("name", BALANCERS)
 def test_other_servers_take_what_a_busy_one_refuses(farm: Farm, name: str) -> None:
     farm.set_busy(1)
     with balancer(name, farm.folder, farm.ports) as port:
-        for _ in range(ROUNDS):
-            before = farm.refusals()
-            assert [visit(port) for _ in range(4)] == [(200, None)] * 4
-            assert farm.refusals() > before, "the busy server is still in rotation"
-        assert len(farm.served()) == 4 * ROUNDS and not farm.servers[0].served
-        posts = [visit(port, "POST") for _ in range(6)]
-        assert posts.count((503, "server_busy")) == (0 if name == "envoy" else 2)
+        gets = visits_until_refused(farm, port, "GET")
+        assert gets == [(200, None)] * len(farm.served()) and not farm.servers[0].served
+        posts = visits_until_refused(farm, port, "POST")
+        assert posts.count((503, "server_busy")) == (0 if name == "envoy" else ROUNDS)
         assert farm.served().count(BODY) == posts.count((200, None))
     until(lambda: farm.servers[1].ceiling(farm.limit)["latency_ms"] is not None, "the node has reports")
 
@@ -159,6 +168,28 @@ def test_full_servers_get_no_storm_of_retries(farm: Farm, name: str) -> None:
 def test_dead_server_costs_no_request(servers: list[Server], tmp_path: pathlib.Path, name: str) -> None:
     with servers[0].application(limited=False) as alive, balancer(name, tmp_path, [*free_ports(1), alive, alive]) as port:
         assert [visit(port, method) for method in ("GET", "POST") * 6] == [(200, None)] * 12
+
+
+def head_at(listener: socket.socket) -> bytes:
+    """Of the next request. HAProxy's health checks send none."""
+    listener.settimeout(PATIENCE)
+    while True:
+        with contextlib.suppress(ConnectionError), listener.accept()[0] as connection:
+            if head := connection.recv(4096):
+                return head
+
+
+@pytest.mark.parametrize("name", BALANCERS)
+def test_stamp_replaces_the_visitors_and_leaves_out_a_buffered_upload(tmp_path: pathlib.Path, name: str) -> None:
+    with (socket.create_server((HOST, 0)) as server, balancer(name, tmp_path, [server.getsockname()[1]] * 3) as port,
+          socket.create_connection((HOST, port)) as visitor):
+        begun = time.time()
+        visitor.sendall(b"POST / HTTP/1.1\r\nHost: a\r\nX-Request-Start: t=1\r\nX-Request-Start: t=2\r\nContent-Length: 2\r\n\r\na")
+        time.sleep(0.3)
+        passed_on = begun if name == "envoy" else time.time()  # Envoy buffers nothing
+        visitor.sendall(b"b")
+        (stamp,) = re.findall(rb"(?i)x-request-start: t=(\S+)", head_at(server))
+    assert passed_on - 0.1 <= float(stamp) / (1e6 if name == "haproxy" else 1) <= time.time()
 
 
 @pytest.mark.parametrize("name", ["nginx", "haproxy", "caddy", "traefik"])
