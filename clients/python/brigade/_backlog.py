@@ -7,6 +7,7 @@ import os
 import typing
 from collections.abc import Sequence
 
+from ._arrivals import Arrival
 from ._costs import cost_word
 from ._limits import Limits
 from ._requests import Part, Silence
@@ -31,6 +32,7 @@ class Attempt:
         self.parts, self.sent, self.is_named, self.names_slot = parts, sent, is_named, names_slot
         self.name = os.urandom(12).hex()
         self.answer: typing.Any = None  # None: it may still come
+        self.arrival: Arrival | None = None  # what it tells a ceiling
         self.is_claimed = False  # the program has shown that it serves the call
         self.calls: list[_Call] = []  # one for each part, once nobody waits for the answer
 

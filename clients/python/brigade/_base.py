@@ -12,6 +12,7 @@ import threading
 import time
 import typing
 
+from ._arrivals import ARRIVAL
 from ._backlog import UNSENT, Attempt, Backlog
 from ._costs import cost_word, whole_word
 from ._courier import Courier
@@ -28,7 +29,7 @@ from ._warnings import RareWarning
 
 SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
 CHARGING = 2.0  # seconds for a cost that was used already
-OLD_NODE = 60.0  # seconds for which a node that rejected the option CALL or SLOT, or BRIGADE.ACQUIREALL, is asked without it
+OLD_NODE = 60.0  # seconds for which a node that rejected the option CALL, SLOT or ROUTE, or BRIGADE.ACQUIREALL, is asked without it
 
 
 class RequestError(Exception):
@@ -57,6 +58,7 @@ class Decision:
     reserved: object = dataclasses.field(default=None, repr=False, compare=False)  # the cost of the reservation
     repeated: bool = dataclasses.field(default=False, repr=False)  # the limit had counted its id before
     call: typing.Optional[str] = dataclasses.field(default=None, repr=False, compare=False)  # names an undecided call for settle()
+    wants_first_byte: bool = dataclasses.field(default=False, repr=False)  # only a middleware gets this, and reports it
 
 
 @dataclasses.dataclass(frozen=True)
@@ -98,6 +100,7 @@ class Node:
         self.id, self.id_expires = "", 0.0  # kept by Routes
         self.old_until = 0.0  # its release does not know the option SLOT
         self.unnamed_until = 0.0  # nor CALL
+        self.unrouted_until = 0.0  # nor ROUTE
         self.opening_took = 0.0  # AsyncClient: seconds, for its latest connection
         self.watch = Watch(self)
         self.connections = []  # Client: those that wait for a request
@@ -106,6 +109,9 @@ class Node:
         """Returns whether it has rejected an option of the attempt that its release does not know."""
         if not isinstance(answer, Failure):
             return False
+        if attempt.arrival and answer.startswith("ERR unknown option 'ROUTE'"):
+            self.unrouted_until = time.monotonic() + OLD_NODE
+            return True
         if attempt.names_slot and answer.startswith("ERR unknown option 'SLOT'"):
             self.old_until = time.monotonic() + OLD_NODE
         elif not (attempt.is_named and answer.startswith("ERR unknown option 'CALL'")):
@@ -263,12 +269,12 @@ class BaseClient:
         if cost is not None and decision.decided and not self._told_of_cost:
             self._told_of_cost = True
             logging.getLogger("brigade").warning("limit %s: call.cost has no effect: pass reserve=True to call()", limit)
-        if decision.wants_report:
+        if decision.wants_report and not getattr(decision, "wants_first_byte", False):
             self._add_outcome((limit, decision.node), outcome, seconds)
         return None
 
-    def _add_outcome(self, target, outcome, seconds):
-        if self._reports.add(target, outcome, seconds):
+    def _add_outcome(self, target, outcome, seconds, route=None):
+        if self._reports.add(target, outcome, seconds, route):
             self._report_later(target)
 
     def _closings(self):
@@ -425,6 +431,8 @@ class BaseClient:
             for part, one in zip(attempt.parts, answer[4] if isinstance(answer[4], list) else [answer]):
                 if one[6:7] == ["report"] and one[4] is None:  # a reservation's settlement has the outcome
                     self._add_outcome((part.limit, node.address), "ignore", 0)
+                elif one[6:7] == ["first_byte"]:
+                    self._add_outcome((part.limit, node.address), "ignore", time.monotonic() - attempt.sent, attempt.arrival.route)
         with self._backlog() as backlog:
             backlog.hear(attempt, answer, time.monotonic())
 
@@ -493,6 +501,8 @@ class BaseClient:
                 names_slot = request.once and not request.parts[0].charge  # any limit may have got slots since the last call
                 attempt = Attempt(request.parts, begun, is_named=node.unnamed_until <= begun,
                                   names_slot=names_slot and node.old_until <= begun)
+                if (arrival := ARRIVAL.get()) and node.unrouted_until <= begun and any(part.limit in arrival.limits for part in request.parts):
+                    attempt.arrival = arrival
                 attempts.append(attempt)
             ask = self._try(node, request, left, i + 1 < len(nodes), batch, attempt)
             answer = yield ask
@@ -561,6 +571,7 @@ class BaseClient:
         charge, checks_new = None, has_next or node.failed_until > 0 or bool(self._token)
         if attempt:
             words = words + ["SLOT", attempt.name] * attempt.names_slot + ["CALL", attempt.name] * attempt.is_named
+            words += attempt.arrival.words() if attempt.arrival else ()
             charge = Charge(checks_new, functools.partial(self._hear, node, attempt), request.holds,
                             self._serves(request),
                             lambda: (self._surely_serves(request) or attempt.is_claimed) and not (is_watched and node.watch.has_lost(now)))
@@ -635,8 +646,9 @@ def forbids_key(error):
 def _acquired(answer, node, cost):
     admitted, remaining, retry_after_ms, source, reservation = answer[:5]
     reason = answer[7] if len(answer) > 7 else None
-    return Decision(True, admitted == 1, remaining, retry_after_ms, -1, source, reservation, node, answer[6:7] == ["report"], reason,
-                    reservation and cost, answer[8:9] == [1])
+    wants = answer[6] if len(answer) > 6 else None
+    return Decision(True, admitted == 1, remaining, retry_after_ms, -1, source, reservation, node, wants in ("report", "first_byte"), reason,
+                    reservation and cost, answer[8:9] == [1], wants_first_byte=wants == "first_byte")
 
 
 def _throttled(answer, node, _cost):

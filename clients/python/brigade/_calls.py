@@ -39,6 +39,7 @@ class Call:
         self.cost: object = None
         self._client, self._limit, self._outgoing = client, limit, outgoing
         self._begun = time.monotonic()
+        self._route: bytes | None = None  # while a ceiling waits for its first byte
         self._ended = False
         self._is_serverless = False  # its process may be frozen before the backlog can settle it
         self._telling: asyncio.Task[None] | None = None
@@ -51,6 +52,7 @@ class Call:
         if not self._ended:
             self._announce_end()
             self._ended = True
+            self._report_first_byte(error)
             seconds = time.monotonic() - self._begun
             cost = self.cost if self._used is None else self._used(self.status)
             self._telling = self._client._end_call(self._limit, self.decision, self._outcome(error), seconds, cost, since)
@@ -58,6 +60,11 @@ class Call:
                 self._telling.add_done_callback(lambda _: bucket.note_freed(self))
             elif bucket:
                 bucket.note_freed(self)
+
+    def _report_first_byte(self, error: BaseException | None = None) -> None:
+        route, self._route = self._route, None
+        if route:
+            self._client._add_outcome((self._limit, self.decision.node), self._outcome(error), time.monotonic() - self._begun, route)
 
     def _announce_end(self) -> None:
         if self._find_bucket and not self._bucket:
@@ -97,6 +104,11 @@ def is_serverless(calls: Sequence[Call]) -> bool:
 def must_flush(calls: Sequence[Call]) -> set[Any]:
     """The clients that will have the report of an undecided call when these have ended, and may then be frozen."""
     return {call._client for call in calls if call._is_serverless and not call._ended and getattr(call.decision, "call", None)}
+
+
+def report_first_byte(calls: Sequence[Call]) -> None:
+    for call in calls:
+        call._report_first_byte()
 
 
 def end_calls(calls: Sequence[Call], error: BaseException | None = None) -> None:

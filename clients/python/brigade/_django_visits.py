@@ -59,6 +59,12 @@ class Visit:
             self._view.cancel()
 
 
+def server_loop() -> asyncio.AbstractEventLoop | None:
+    """The event loop that waits for this thread. asgiref does not document where it keeps that."""
+    loop = getattr(getattr(asgiref.sync.SyncToAsync, "threadlocal", None), "main_event_loop", None)
+    return loop if loop and loop.is_running() else None
+
+
 @functools.cache
 def watch_async_views() -> bool:
     """Returns whether it can: Django does not document this hook, and the asgiref of Django 4.1 is too old.

@@ -11,6 +11,7 @@ import re
 import time
 import typing
 
+from ._arrivals import ARRIVAL, UNMATCHED, Arrival, Wait, route_word
 from ._base import BaseClient, Decision, Decisions, RequestError, forbids_key
 from ._calls import Call
 from ._exemptions import is_preflight, skips
@@ -55,9 +56,10 @@ class HttpLimit:
     """`limit` and `key` name one limit, and `limits` is a list of Limit. `skip`: paths such as "/health" or "/static/*", methods,
     and functions of the request. `headers`: whether responses get RateLimit and RateLimit-Policy. `refusal` is given the
     request and the Decisions, and returns the body of a refusal: text, bytes, or what JSON can hold. `serverless`: the process
-    may be frozen once it has answered, so a response ends only after its settlement. It is always on in AWS Lambda."""
+    may be frozen once it has answered, so a response ends only after its settlement. It is always on in AWS Lambda.
+    `route` is given the request, and names its kind for a ceiling, in place of the router's pattern."""
 
-    def __init__(self, client, limit=None, key=None, *, limits=None, skip=(), headers=True, refusal=None, serverless=False):
+    def __init__(self, client, limit=None, key=None, *, limits=None, skip=(), headers=True, refusal=None, serverless=False, route=None):
         if (limit is None) == (not limits) or (limits and key):
             raise TypeError("brigade: expected either limit and key, or limits")
         self.client, self.limit, self.key = client, limit, key
@@ -68,6 +70,8 @@ class HttpLimit:
         self._said = float("-inf")
         self._freeing = Freeing()
         self._warned = set()  # quotas that were asked without a key
+        self._route = route
+        self._adaptive = set()  # limits that may have a ceiling
 
     def key_of(self, request):
         """Visitors without a key share one: without any the limit could not count them."""
@@ -80,6 +84,13 @@ class HttpLimit:
         if forbids_key(error) or str(error).startswith("the PRIORITY is none"):
             return Decision(decided=True, admitted=False, retry_after_ms=-2)
         return self.client.undecided()
+
+    def _wait_of(self, request):
+        """Each framework has its own, as for _route_of()."""
+        return Wait()
+
+    def _route_of(self, request):
+        return UNMATCHED
 
     def _rejected(self, error):
         decision = self.undecided(error)
@@ -94,10 +105,13 @@ class HttpLimit:
             except StopIteration as end:
                 return end.value
             if isinstance(value, _Acquire):
+                ARRIVAL.set(value.arrival)
                 try:
-                    value = value()
+                    value = value.call()
                 except RequestError as error:
                     value = self._rejected(error)
+                finally:
+                    ARRIVAL.set(None)
             elif value is _Pause:
                 time.sleep(PAUSE)
             elif value is _Flush:
@@ -113,11 +127,14 @@ class HttpLimit:
             except StopIteration as end:
                 return end.value
             if isinstance(value, _Acquire):
+                ARRIVAL.set(value.arrival)
                 try:
-                    value = value()
+                    value = value.call()
                     value = await value if is_pending(value) else value
                 except RequestError as error:
                     value = self._rejected(error)
+                finally:
+                    ARRIVAL.set(None)
             elif value is _Pause:
                 await asyncio.sleep(PAUSE)
             elif value is _Flush:
@@ -127,6 +144,7 @@ class HttpLimit:
 
     def _steps(self, request, *paths):
         """Yields what may have to be awaited, and is sent its result. Returns a Verdict."""
+        wait = self._wait_of(request) if self._adaptive and not self._serverless else Wait()  # being frozen is no queue
         if (yield from _is_skipped(self._skip, request, paths)):
             return Verdict({})
         counting, wanted = [], []
@@ -143,8 +161,12 @@ class HttpLimit:
         if not wanted:
             return Verdict({})
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
+        arrival = None
+        if self._adaptive and any(limit.name in self._adaptive for limit in counting):
+            route = (yield self._route and self._route(request)) or self._route_of(request)
+            arrival = Arrival(self._adaptive, route_word(route), wait)
         begun = time.monotonic()
-        decisions = (yield from self._decide_patiently(wanted)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
+        decisions = (yield from self._decide_patiently(wanted, arrival)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
         if len(wanted) > 1 and isinstance(decisions, _Rejected) and isinstance(self.client, BaseClient):
             decisions = self.client._let_in(Decision(decided=False, admitted=True), wanted)  # the other limits still count it
         if self._serverless and issubclass(type(self.client), BaseClient) and (decisions.decided or not decisions.admitted):
@@ -153,9 +175,11 @@ class HttpLimit:
             if one["key"] == b"-" and one["limit"] not in self._warned:
                 self._warn_if_quota(one["limit"], str(decisions.headers.get("RateLimit-Policy")))  # it may be a mock's
         is_busy = not decisions.admitted and decisions.reason == BUSY  # this server is full, not the visitor's quota
+        if is_busy:
+            self._adaptive.add(decisions.refused_by)
         headers = dict(decisions.headers) if self._headers and not is_busy else {}
         if decisions.admitted:
-            calls = [self._call_of(limit, asked["key"], one, request) for limit, asked, one in zip(counting, wanted, decisions.results)
+            calls = [self._call_of(limit, asked["key"], one, request, arrival) for limit, asked, one in zip(counting, wanted, decisions.results)
                      if one.reservation is not None or one.wants_report or getattr(one, "call", None)]
             # A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
             if calls and all(getattr(one, "source", None) == "local" for one in decisions.results):
@@ -177,12 +201,12 @@ class HttpLimit:
             return Verdict(headers, (), status, body.encode() if isinstance(body, str) else body)
         return Verdict(headers, (), status, json.dumps(body).encode(), "application/json")
 
-    def _decide_patiently(self, wanted):
+    def _decide_patiently(self, wanted, arrival):
         """Asks again after `no_slot` if a settlement for that key was under way."""
         begun = time.monotonic()
         for _ in range(ASKS_MAX):
             asked = time.monotonic()
-            decisions = yield from self._decide(wanted)
+            decisions = yield from self._decide(wanted, arrival)
             if decisions.admitted or decisions.reason != "no_slot" or not issubclass(type(self.client), BaseClient):  # nor a mock
                 break
             key = next((one["key"] for one in wanted if one["limit"] == decisions.refused_by), None)
@@ -193,22 +217,26 @@ class HttpLimit:
                 break
         return decisions
 
-    def _decide(self, wanted):
+    def _decide(self, wanted, arrival):
         """With `limit` and `key`, an application's own acquire() decides, unless it has its own acquire_all() too."""
         asks_one = self.limit is not None and (_has_own(self.client, "acquire") or not hasattr(self.client, "acquire_all"))
         if not asks_one or _has_own(self.client, "acquire_all"):
-            answer = yield _Acquire(self.client.acquire_all, wanted)
+            answer = yield _Acquire(lambda: self.client.acquire_all(wanted), arrival)
             # A mock has every method, but only those that its test has set up give an answer.
             if not asks_one or isinstance(getattr(answer, "admitted", None), bool):
                 return _as_decisions(answer) if isinstance(answer, Decision) else answer
-        answer = yield _Acquire(self.client.acquire, self.limit, wanted[0]["key"])
+        answer = yield _Acquire(lambda: self.client.acquire(self.limit, wanted[0]["key"]), arrival)
         return answer if isinstance(answer, Decisions) else _as_decisions(answer, self.limit)
 
-    def _call_of(self, limit, key, decision, request):
+    def _call_of(self, limit, key, decision, request, arrival):
         bucket = functools.partial(self._freeing.of, limit.name, key) if key and decision.reservation else None
         call = Call(self.client, limit.name, decision, outgoing=False, bucket=bucket)
         call._used = limit.used and functools.partial(self._used, limit, request)  # Call() would inspect it for each request
         call._is_serverless = self._serverless
+        if getattr(decision, "wants_report", False) is True:  # a mock has every attribute
+            self._adaptive.add(limit.name)
+        if arrival and getattr(decision, "wants_first_byte", False):
+            call._route = arrival.route
         return call
 
     def _used(self, limit, request, status):
@@ -235,8 +263,10 @@ class HttpLimit:
             logging.getLogger("brigade").error("limit %s: %s", ", ".join(str(limit.name) for limit in self.limits), what)
 
 
-class _Acquire(functools.partial):
+class _Acquire(typing.NamedTuple):
     """A call of the client, which may raise RequestError."""
+    call: typing.Callable
+    arrival: typing.Optional[Arrival]
 
 
 class _Pause:

@@ -1,9 +1,11 @@
 """Ends the calls of a WSGI request when its response has been sent, has failed, or has lost its visitor."""
 
+import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-from ._calls import Call, end_calls, is_serverless
+from ._arrivals import ENTERED
+from ._calls import Call, end_calls, is_serverless, report_first_byte
 from ._outcomes import BUSY
 
 CALLS = "brigade.calls"  # in a request's environ: a list with a Call for each limit that wants to know the end
@@ -20,6 +22,7 @@ class EndsCalls:
     def __call__(self, environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
         calls: list[Call] = []
         environ[CALLS] = calls
+        environ.setdefault(ENTERED, time.monotonic())
 
         def note_status(status: str, headers: list[tuple[str, str]], *rest: Any) -> Any:
             if is_serverless(calls) and environ["REQUEST_METHOD"] != "HEAD":  # its last byte must not complete it
@@ -37,6 +40,7 @@ class EndsCalls:
             raise
         if not calls:
             return body
+        report_first_byte(calls)  # only now has Flask told the exception behind a 500
         return body if _is_file(body, environ) and not is_serverless(calls) and _ends_at_close(body, calls) else _Body(body, calls)
 
 

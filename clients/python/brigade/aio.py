@@ -109,7 +109,7 @@ class AsyncClient(BaseClient):
                 if isinstance(answer, (Silence, Failure)):
                     continue
                 seconds -= connection.clock - begun
-                request = encode(ask.command(connection.clock - begun)) if ask.wait else request
+                request = encode(ask.command(connection.clock - begun))
                 connection = connection if connection.is_free() else pool.connection(ask)
                 connection.alone = ask.alone
             if pool.in_flight and ask.batch is not None:  # a lone caller does not wait for the end of the turn

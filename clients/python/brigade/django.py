@@ -8,14 +8,18 @@
 import asyncio
 import importlib
 import threading
+import time
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from typing import Any
 
-from ._calls import Call, end_calls, is_serverless
-from ._django_visits import Visit
+from ._arrivals import ENTERED, UNMATCHED, Wait, since_entered, since_stamp, wsgi_wait
+from ._calls import Call, end_calls, is_serverless, report_first_byte
+from ._django_visits import Visit, server_loop
 from ._exemptions import is_preflight
 from ._http import HttpLimit, Verdict
+from ._loop_lag import lag_of
 from ._outcomes import BUSY, outcome_of_error
+from ._uploads import discard_upload, has_body
 
 _streaming = threading.local()  # under ASGI, each request has a thread
 
@@ -29,7 +33,10 @@ class RateLimit(HttpLimit):
         self._sees_views = type(self) in listed and type(self).process_view is RateLimit.process_view
         self._get_response = get_response
         self._response = importlib.import_module("django.http").HttpResponse
-        importlib.import_module("django.core.signals").request_finished.connect(_end_dropped)
+        self._resolve = importlib.import_module("django.urls").resolve
+        signals = importlib.import_module("django.core.signals")
+        signals.request_started.connect(_note_entry)
+        signals.request_finished.connect(_end_dropped)
 
     def __call__(self, request: Any) -> Any:
         if self._sees_views and is_preflight(request):
@@ -37,7 +44,7 @@ class RateLimit(HttpLimit):
         else:
             verdict = self._judge(request, request.path_info)
         if verdict.status:
-            return self._refuse(verdict)
+            return self._refuse(request, verdict)
         request.brigade_calls = verdict.calls
         visit = Visit()
         try:
@@ -51,14 +58,15 @@ class RateLimit(HttpLimit):
         except BaseException as error:
             end_calls(verdict.calls, error)
             raise
+        report_first_byte(verdict.calls)
         for name, value in verdict.headers.items():
             response.headers[name] = value
         headers_complete_it = request.method == "HEAD" or response.status_code in (204, 304)
         if verdict.calls and response.streaming and not (self._serverless and headers_complete_it):
             if self._serverless:  # its last byte must not complete it
                 del response.headers["Content-Length"]
-            _end_at_close(response, verdict.calls)
-            _end_at_close(request, verdict.calls)  # Django closes it with the response that it finally sends
+            _after_close(response, lambda: end_calls(verdict.calls))
+            _after_close(request, lambda: end_calls(verdict.calls))  # Django closes it with the response that it finally sends
             if hasattr(request, "scope"):  # under ASGI, it closes neither after a stream has failed
                 watch = _watch_async if getattr(response, "is_async", False) else _watch
                 response.streaming_content = watch(response.streaming_content, verdict.calls)
@@ -76,18 +84,37 @@ class RateLimit(HttpLimit):
             return None
         verdict = self._judge(request, request.path_info)
         if verdict.status:
-            return self._refuse(verdict)
+            return self._refuse(request, verdict)
         waiting.headers.update(verdict.headers)
         waiting.calls.extend(verdict.calls)
         return None
 
-    def _refuse(self, verdict: Verdict) -> Any:
-        return self._response(verdict.body, status=verdict.status, content_type=verdict.content_type, headers=verdict.headers)
+    def _wait_of(self, request: Any) -> Wait:
+        if not hasattr(request, "scope"):
+            return wsgi_wait(request.META)
+        stamp = "" if has_body(request.META) else request.META.get("HTTP_X_REQUEST_START", "")  # Django has waited for the upload
+        return Wait(lag_of(loop) if (loop := server_loop()) else 0.0, since_stamp(stamp, since_entered(request.scope)))
+
+    def _route_of(self, request: Any) -> str:
+        try:
+            return f"{request.method} /{self._resolve(request.path_info, getattr(request, 'urlconf', None)).route}"
+        except Exception:  # noqa: BLE001 (a converter may need a later middleware)
+            return UNMATCHED
+
+    def _refuse(self, request: Any, verdict: Verdict) -> Any:
+        response = self._response(verdict.body, status=verdict.status, content_type=verdict.content_type, headers=verdict.headers)
+        if verdict.headers.get("Brigade-Reason") == BUSY:
+            _after_close(response, lambda: discard_upload(request.META))
+        return response
 
     def process_exception(self, request: Any, error: BaseException) -> None:
         """Django answers every exception with 500, also a timeout."""
         for call in getattr(request, "brigade_calls", ()):
             call.outcome = outcome_of_error(error, outgoing=False)
+
+
+def _note_entry(environ: dict[str, Any] | None = None, scope: dict[str, Any] | None = None, **_: object) -> None:
+    (environ or scope or {}).setdefault(ENTERED, time.monotonic())
 
 
 def _end_dropped(**_: object) -> None:
@@ -120,13 +147,13 @@ async def _watch_async(content: AsyncIterator[bytes], calls: Sequence[Call]) -> 
         await asyncio.shield(asyncio.to_thread(end_calls, calls))
 
 
-def _end_at_close(closed: Any, calls: Sequence[Call]) -> None:
+def _after_close(closed: Any, end: Callable[[], None]) -> None:
     close = closed.close
 
     def close_and_end() -> None:
         try:
             close()
         finally:
-            end_calls(calls)
+            end()
 
     closed.close = close_and_end

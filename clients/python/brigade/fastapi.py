@@ -11,8 +11,9 @@ import functools
 import time
 
 from ._base import BaseClient
+from ._asgi_arrivals import asgi_route, asgi_wait
 from ._asgi_preflights import defer
-from ._calls import must_flush
+from ._calls import must_flush, report_first_byte
 from ._exemptions import is_preflight
 from ._http import HttpLimit
 from ._outcomes import BUSY
@@ -24,17 +25,17 @@ class _Replayed:
     """Keeps what the key function reads of a request, so that the handler gets all of it."""
 
     def __init__(self, receive):
-        self._receive = receive
+        self.receive = receive
         self.messages = ()
 
     async def record(self):
-        message = await self._receive()
+        message = await self.receive()
         self.messages = self.messages or collections.deque()
         self.messages.append(message)
         return message
 
     async def replay(self):
-        return self.messages.popleft() if self.messages else await self._receive()
+        return self.messages.popleft() if self.messages else await self.receive()
 
 
 class RateLimit(HttpLimit):
@@ -57,6 +58,12 @@ class RateLimit(HttpLimit):
         if scope["method"] == "OPTIONS" and is_preflight(Request(scope)) and defer(self.app, scope, functools.partial(self._guard, paths)):
             return await self.app(scope, receive, send)
         return await self._guard(paths, self.app, scope, receive, send)
+
+    def _wait_of(self, request):
+        return asgi_wait(request.scope, request.receive.__self__.receive)  # that of a _Replayed
+
+    def _route_of(self, request):
+        return asgi_route(self.app, request.scope, _routed_path(request.scope))
 
     def _draining(self, send):
         """uvicorn ends by its signal, which leaves out atexit."""
@@ -133,6 +140,7 @@ class RateLimit(HttpLimit):
                 tell("status", message["status"])
                 if message["status"] == 503 and (b"brigade-reason", BUSY.encode()) in message.get("headers", ()):
                     tell("outcome", "ignore")
+                report_first_byte(calls)
                 if self._serverless and (scope["method"] == "HEAD" or message["status"] in (204, 304)):  # its headers complete it
                     await ended()
                 elif self._serverless:  # its last byte must not

@@ -4,9 +4,11 @@
     RateLimit(app, client=client, limit="web", key=lambda request: address_key(request.remote_addr))
 """
 
+from ._arrivals import UNMATCHED, wsgi_wait
 from ._exemptions import is_preflight
 from ._http import HttpLimit
-from ._outcomes import outcome_of_error
+from ._outcomes import BUSY, outcome_of_error
+from ._uploads import discard_upload
 from ._wsgi import CALLS, EndsCalls
 
 WAITING = "brigade.waiting"  # in the environ of a preflight: what counts it if it reaches a view
@@ -23,6 +25,12 @@ class RateLimit(HttpLimit):
         else:
             _attach(app)
 
+    def _wait_of(self, request):
+        return wsgi_wait(request.environ)
+
+    def _route_of(self, request):
+        return f"{request.method} {request.url_rule.rule}" if request.url_rule else UNMATCHED
+
     def _before_request(self):
         from flask import request
         if not is_preflight(request):
@@ -33,6 +41,8 @@ class RateLimit(HttpLimit):
     def _guard(self):
         from flask import after_this_request, request
         verdict = self._judge(request._get_current_object(), request.path)  # `used` gets it after the request's context
+        if verdict.headers.get("Brigade-Reason") == BUSY:
+            after_this_request(_discarding_upload)
         if verdict.status:
             return verdict.body, verdict.status, {**verdict.headers, "Content-Type": verdict.content_type}
         for call in verdict.calls:
@@ -48,6 +58,13 @@ class RateLimit(HttpLimit):
             return response
 
         return None
+
+
+def _discarding_upload(response):
+    from flask import request
+    environ = request.environ
+    response.call_on_close(lambda: discard_upload(environ))
+    return response
 
 
 def _attach(app):
