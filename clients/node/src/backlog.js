@@ -27,6 +27,8 @@ class Attempt {
   answer;
   /** @type {Call[]} one for each part, once nobody waits for the answer */
   calls = [];
+  /** @type {import('./arrivals').Arrival | undefined} what it tells a ceiling */
+  arrival;
 
   /**
    * @param {Part[]} parts

@@ -25,6 +25,8 @@ export interface Decision {
   /** Names an undecided call for settle(). */
   call?: string;
   wantsReport?: boolean;
+  /** Only for a middleware: a ceiling wants to know when the response begins. */
+  route?: string;
   reserved?: number;
   reason?: 'empty' | 'blocked' | 'banned' | 'too_costly' | 'no_slot' | 'too_many_keys' | 'queue_full' | 'unavailable' | 'server_busy' | 'paused';
 }
@@ -96,7 +98,8 @@ export class Client {
   pause(limit: string, forMs: number, options?: {key?: Key}): Promise<number>;
   call<T>(limit: string, work: (call: Call) => T | Promise<T>): Promise<T>;
   call<T>(limit: string, options: Asked & {waitMs?: number; reserve?: boolean}, work: (call: Call) => T | Promise<T>): Promise<T>;
-  begin(limit: string, decision: Decision, begun?: number): ((outcome: Outcome, cost?: number) => Promise<void>) | undefined;
+  begin(limit: string, decision: Decision, begun?: number):
+    (((outcome: Outcome, cost?: number) => Promise<void>) & {firstByte?: (outcome: Outcome) => void}) | undefined;
   undecided(): Decision;
   undecidedAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[]): Decisions;
   flush(): Promise<void>;

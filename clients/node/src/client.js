@@ -2,6 +2,7 @@
 const {setImmediate} = require('node:timers');
 const {setTimeout: sleep} = require('node:timers/promises');
 const {addressKey} = require('./addresses');
+const {ARRIVAL} = require('./arrivals');
 const {Attempt} = require('./backlog');
 const {Call, OVERLOADED, RefusedError} = require('./calls');
 const {LEFT, Node, OLD_NODE_MS, SETTLING_MS} = require('./connection');
@@ -72,7 +73,7 @@ class Client {
 
   // Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were used
   // already, and are taken below zero, too.
-  async acquire(limit, {key, cost = 1, waitMs = 0, priority, reserve = false, id, charge = false} = {}) {
+  async acquire(limit, {key, cost = 1, waitMs = 0, priority, reserve = false, id, charge = false, [ARRIVAL]: arrival} = {}) {
     const bucket = keyWord(key ?? '');
     const words = ['BRIGADE.ACQUIRE', limit, ...options(bucket, cost, priority, id), ...this.#reason];
     if (reserve) words.push('RESERVE');
@@ -81,7 +82,7 @@ class Client {
     const part = {limit, key: bucket, cost: cost ?? 1, reserve, id: keyWord(id ?? ''), charge};
     const once = part.id.length === 0; // a strict limit charges an id once, however often it comes
     const holds = reserve || (once && !charge && this.#limits.mayHaveSlots(limit));
-    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, holds, parts: [part]};
+    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, holds, parts: [part], arrival};
     const decision = this.#decide(request, acquired, !reserve && !charge);
     if (!charge) return decision;
     this.#charges.add(decision);
@@ -186,7 +187,22 @@ class Client {
 
   // For a middleware: returns a function to call with the outcome when the admitted request ends, or undefined if the limit
   // need not know. That function never rejects. `begun`: the time of the admission, by performance.now().
+  // If the decision has a `route`, the function has a method `firstByte`, to call with the outcome when the response begins.
   begin(limit, decision, begun = performance.now()) {
+    if (!decision.route) return this.#ending(limit, decision, begun);
+    const settle = this.#ending(limit, {...decision, wantsReport: false});
+    let isReported = false;
+    const firstByte = (outcome) => {
+      if (!isReported) this.#reports.add(decision.node, limit, outcome, performance.now() - begun, decision.route);
+      isReported = true;
+    };
+    return Object.assign(async (outcome, cost) => {
+      firstByte(outcome);
+      await settle?.(outcome, cost);
+    }, {firstByte});
+  }
+
+  #ending(limit, decision, begun) {
     if (decision.call) this.#courier.change((backlog, now) => backlog.hold(decision.call, now));
     if (decision.reservation || decision.call) {
       return (outcome, cost) => this.settle(decision, cost, {outcome}).then(() => {}, (error) => {
@@ -232,7 +248,7 @@ class Client {
   #report(address, words) {
     const rank = (node) => (node.address === address ? -1 : node.failedUntil);
     const [giver, other] = [...this.nodes].sort((a, b) => rank(a) - rank(b));
-    this.#ask(other ? [giver, other.remote] : [giver], {words, timeoutMs: SETTLING_MS, once: true}).catch(() => {});
+    this.#ask(other ? [giver, other.remote] : [giver], {words, timeoutMs: SETTLING_MS, once: true, hasAges: true}).catch(() => {});
   }
 
   // `request`: `words`, and `timeoutMs` for all nodes that are asked. A decision has `limit`, `key` and perhaps `waitMs`.
@@ -241,7 +257,7 @@ class Client {
   async #decide(request, read, showsSlot = false) {
     const {node, answer, calls} = await this.#askOwner(request);
     if (!node) return calls.length > 0 ? {...this.undecided(), call: calls[0]} : this.undecided();
-    const decision = read(answer, node.address, request.parts?.[0].cost);
+    const decision = read(answer, node.address, request.parts?.[0].cost, request.arrival);
     this.#limits.note(request.limit, decision, showsSlot);
     return decision;
   }
@@ -254,10 +270,11 @@ class Client {
     const once = parts.some(({id}) => id.length === 0);
     const holds = parts.some(({limit, reserve}) => reserve || (once && this.#limits.mayHaveSlots(limit)));
     const {limit, key} = parts.find((one) => one.key.length > 0) ?? parts[0]; // its owner is asked
-    const found = await this.#askOwner({words, timeoutMs: this.timeoutMs, limit, key, waitMs, once, holds, parts});
+    const arrival = requests.find((one) => one[ARRIVAL])?.[ARRIVAL];
+    const found = await this.#askOwner({words, timeoutMs: this.timeoutMs, limit, key, waitMs, once, holds, parts, arrival});
     if (!found.node) return undecidedAll(this.undecided(), found.calls);
     const [admitted, retryAfterMs, refusedBy, reason, each, policy, state] = found.answer;
-    const results = each.map((one, i) => acquired(one, found.node.address, parts[i].cost));
+    const results = each.map((one, i) => acquired(one, found.node.address, parts[i].cost, arrival));
     if (admitted) results.forEach((one, i) => this.#limits.note(parts[i].limit, one, !parts[i].reserve));
     return {decided: true, admitted: admitted === 1, retryAfterMs, refusedBy, reason, results,
       headers: policy ? {'RateLimit-Policy': policy, 'RateLimit': state} : {}};
@@ -336,6 +353,7 @@ class Client {
       const now = performance.now();
       // Any limit may have got slots since the last call.
       const attempt = parts && new Attempt(parts, now, node.unnamedUntil <= now, request.once && !parts[0].charge && node.oldUntil <= now);
+      if (attempt && node.unroutedUntil <= now) attempt.arrival = request.arrival;
       const {left} = budget;
       const told = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
       const answer = closing ? withFullQueueRefused(told, request) : told;
@@ -389,8 +407,9 @@ class Client {
     const words = [...request.words];
     if (attempt?.namesSlot) words.push('SLOT', attempt.name);
     if (attempt?.isNamed) words.push('CALL', attempt.name);
+    if (attempt?.arrival) words.push(...attempt.arrival.words);
     const command = (ms) => encode(waitMs ? [...words, 'WAIT', Math.floor(Math.max(0, ms))] : words);
-    let bytes = command(waiting); // may throw: then no connection waits for an answer
+    let bytes = request.hasAges ? command : command(waiting); // may throw: then no connection waits for an answer
     const choose = () => node.connection(this.connecting, patience, waitMs > 0, batch);
     let connection = choose();
     let begun = performance.now();
@@ -445,6 +464,9 @@ class Client {
       for (const [i, one] of (Array.isArray(answer[4]) ? answer[4] : [answer]).entries()) {
         // A reservation's settlement has the outcome.
         if (one[6] === 'report' && !one[4]) this.#reports.add(node.address, attempt.parts[i].limit, 'ignore', 0);
+        if (one[6] === 'first_byte') {
+          this.#reports.add(node.address, attempt.parts[i].limit, 'ignore', performance.now() - attempt.sent, attempt.arrival.route);
+        }
       }
     }
     this.#courier.change((backlog, now) => backlog.hear(attempt, answer, now));
@@ -479,11 +501,12 @@ function undecidedAll(decision, calls) {
     results: calls.map((call) => ({...decision, call})), headers: {}};
 }
 
-function acquired([admitted, remaining, retryAfterMs, source, reservation, , wants, reason, repeated], node, cost) {
+function acquired([admitted, remaining, retryAfterMs, source, reservation, , wants, reason, repeated], node, cost, arrival) {
   const decision = {decided: true, admitted: admitted === 1, remaining, retryAfterMs, resetAfterMs: -1, source, reservation, node,
     repeated: repeated === 1};
   if (reason) decision.reason = reason;
   if (reservation) decision.reserved = cost;
+  if (wants === 'first_byte') return {...decision, wantsReport: true, route: arrival.route};
   return wants === 'report' ? {...decision, wantsReport: true} : decision;
 }
 

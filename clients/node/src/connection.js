@@ -14,7 +14,7 @@ const OPENING_MS = 5000; // for which a connection goes on opening, for later ca
 const LISTENING_MS = 600_000; // for which a connection is kept for a late answer: as long as a reservation can be settled
 const SETTLING_MS = 2000; // for which such an answer may delay the end of the program
 const CLAIMING_MS = 50; // in which a program can show that it serves an undecided call, before its request is withdrawn
-const OLD_NODE_MS = 60_000; // for which a node that rejected the option CALL or SLOT, or BRIGADE.ACQUIREALL, is asked without it
+const OLD_NODE_MS = 60_000; // for which a node that rejected the option CALL, SLOT or ROUTE, or BRIGADE.ACQUIREALL, is asked without it
 const PING = encode(['PING']);
 const REMOTE = encode(['CLIENT', 'REMOTE']); // this server is not the one beside the node; the error of an earlier release does no harm
 
@@ -92,6 +92,7 @@ class Connection {
   // {hear, holds, serves, isServed}. hear() gets the answer if nobody waits for it any more, or a Silence if it is lost. `holds`: that
   // answer may call for a settlement. `serves`: the call is let in if no answer comes. isServed(): the program goes on with it.
   // If it waits for tokens, it also has `waits`, and perhaps isLost(): its node has stopped answering.
+  // `bytes` may be a function, which is called when they are written.
   ask(bytes, ms, late) {
     return new Promise((resolve) => {
       if (this.closed) return resolve(new Silence(false, false));
@@ -137,7 +138,7 @@ class Connection {
   }
 
   #flush() {
-    const requests = this.#unsent.splice(0);
+    const requests = this.#unsent.splice(0).map((one) => (typeof one === 'function' ? one() : one));
     this.batch = undefined;
     if (requests.length === 0 || this.socket.destroyed) return;
     const binary = requests.some(Buffer.isBuffer);
@@ -249,6 +250,7 @@ class Node {
     this.idExpires = 0;
     this.oldUntil = 0; // its release does not know the option SLOT
     this.unnamedUntil = 0; // nor CALL
+    this.unroutedUntil = 0; // nor ROUTE
     this.openingMs = 0; // that its latest connection took
     this.watch = new Watch(this);
     this.connections = [];
@@ -262,6 +264,10 @@ class Node {
   // Returns whether it has rejected an option of the attempt that its release does not know.
   learnRelease(attempt, answer) {
     const until = performance.now() + OLD_NODE_MS;
+    if (attempt.arrival && answer.text?.startsWith("ERR unknown option 'ROUTE'")) {
+      this.unroutedUntil = until;
+      return true;
+    }
     if (attempt.namesSlot && answer.text?.startsWith("ERR unknown option 'SLOT'")) this.oldUntil = until;
     else if (!(attempt.isNamed && answer.text?.startsWith("ERR unknown option 'CALL'"))) return false;
     this.unnamedUntil = until;

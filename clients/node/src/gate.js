@@ -1,5 +1,6 @@
 'use strict';
 // What the middlewares of all frameworks do with a request and its decision.
+const {ARRIVAL, arrivalOf, routeOf, waitOf} = require('./arrivals');
 const {BUSY} = require('./calls');
 const {RequestError} = require('./client');
 const {isSkipped} = require('./exemptions');
@@ -7,7 +8,7 @@ const {Freeing} = require('./freeing');
 const {forbidsKey, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
 const {Preflights, isPreflight} = require('./preflights');
-const {isMadeUp, watchResponse} = require('./responses');
+const {isMadeUp, watchHead, watchResponse} = require('./responses');
 const {RareWarning, Warnings} = require('./warnings');
 
 /**
@@ -35,6 +36,9 @@ class Gate {
   #refusal;
   #graceMs;
   #serverless;
+  #route;
+  /** @type {Set<string | null>} limits that may have a ceiling */
+  #adaptive = new Set();
   #names;
   #freeing = new Freeing();
   #preflights;
@@ -42,7 +46,7 @@ class Gate {
   #warning = new RareWarning();
 
   /** @param {import('./middleware').Options} options */
-  constructor({client, limit, key, limits, skip = [], headers = true, refusal, graceMs = 2000, serverless = false, ...others}) {
+  constructor({client, limit, key, limits, skip = [], headers = true, refusal, graceMs = 2000, serverless = false, route, ...others}) {
     if ((limit === undefined) === !limits?.length || (limits && key)) {
       throw new TypeError('brigade: expected either limit and key, or limits');
     }
@@ -52,6 +56,7 @@ class Gate {
     this.#skip = skip;
     this.#headers = headers;
     this.#refusal = refusal;
+    this.#route = route;
     this.#graceMs = graceMs;
     this.#serverless = serverless || Boolean(process.env.AWS_LAMBDA_FUNCTION_NAME);
     this.#names = this.#limits.map(({name}) => name).join(', ');
@@ -67,6 +72,8 @@ class Gate {
    * @returns {Promise<Verdict>}
    */
   async judge(request, response, raw) {
+    // Being frozen is no queue.
+    const wait = this.#adaptive.size > 0 && raw?.req && !this.#serverless && !isMadeUp(raw.req) ? waitOf(raw.req) : undefined;
     if (await isSkipped(this.#skip, request)) return {headers: {}};
     /** @type {Wanted} */
     const wanted = [];
@@ -81,11 +88,11 @@ class Gate {
       (isExempt ? exempt : counting).push(limit);
       if (!isExempt) wanted.push(await requestOf(limit, key, request));
     }
-    const verdict = wanted.length > 0 ? await this.#count(counting, wanted, request, response, raw) : {headers: {}};
+    const verdict = wanted.length > 0 ? await this.#count(counting, wanted, request, response, raw, wait) : {headers: {}};
     if (exempt.length === 0 || verdict.refusal) return verdict;
     const countExempt = async () => {
       const late = await Promise.all(exempt.map((limit) => requestOf(limit, '-', request)));
-      return this.#count(exempt, late, request, response, raw);
+      return this.#count(exempt, late, request, response, raw, wait);
     };
     const hasTrial = await this.#preflights.tryOut(request, raw, {
       admit: countExempt,
@@ -117,9 +124,12 @@ class Gate {
    * @param {any} request
    * @param {any} response
    * @param {import('node:http').ServerResponse} raw
+   * @param {ReturnType<typeof waitOf>} [wait]
    * @returns {Promise<Verdict>}
    */
-  async #count(counting, wanted, request, response, raw) {
+  async #count(counting, wanted, request, response, raw, wait) {
+    const adaptive = wanted.find(({limit}) => this.#adaptive.has(limit));
+    if (adaptive) Object.assign(adaptive, {[ARRIVAL]: arrivalOf(await this.#route?.(request) || routeOf(request), await wait)});
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
     const asked = performance.now();
@@ -128,16 +138,23 @@ class Gate {
     if (!isLetIn && (this.#serverless || isMadeUp(raw?.req))) await this.#client.flush?.();
     for (const {limit, key} of wanted) if (key === '-') this.#warnIfQuota(limit, decisions.headers?.['RateLimit-Policy']);
     const isBusy = !decisions.admitted && decisions.reason === BUSY; // this server is full, not the visitor's quota
+    if (isBusy) this.#adaptive.add(decisions.refusedBy);
     const headers = this.#headers && !isBusy ? {...decisions.headers} : {};
     if (!decisions.admitted) return this.#refuse(request, decisions, headers);
     // A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
     const begun = decisions.results.every(({source}) => source === 'local') ? asked : undefined;
     const ends = decisions.results.map((one, i) => this.#client.begin?.(counting[i].name, one, begun));
     if (ends.some(Boolean)) {
+      decisions.results.forEach(({wantsReport}, i) => wantsReport && this.#adaptive.add(counting[i].name));
+      // The 503 of a later limiter is no outcome.
+      const outcomeOf = (/** @type {import('./calls').Outcome} */ seen) => (response.getHeader?.('Brigade-Reason') === BUSY ? 'ignore' : seen);
+      if (ends.some((end) => end?.firstByte)) {
+        watchHead(raw, this.#client.overloadStatuses, (seen) => ends.forEach((end) => end?.firstByte?.(outcomeOf(seen))));
+      }
       const watchers = ends.map((end, i) => ({
         needsCost: counting[i].used !== undefined,
         end: async (/** @type {import('./calls').Outcome} */ seen) => {
-          const outcome = response.getHeader?.('Brigade-Reason') === BUSY ? 'ignore' : seen; // the 503 of a later limiter
+          const outcome = outcomeOf(seen);
           const settlement = this.#used(counting[i], request, response, raw.statusCode).then((used) => end?.(outcome, used));
           if (wanted[i].key && decisions.results[i].reservation) this.#freeing.note(wanted[i], settlement);
           await settlement;

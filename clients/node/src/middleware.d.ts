@@ -27,6 +27,8 @@ export interface Options {
   headers?: boolean;
   /** The body of a refusal: text, or what JSON can hold. */
   refusal?: (request: any, decisions: Decisions) => unknown;
+  /** Names the request's kind for a ceiling, in place of the router's pattern. */
+  route?: OfRequest<string | undefined>;
   /** How long a handler whose visitor has left keeps its slots without answering. */
   graceMs?: number;
   /** The process may be frozen once it has answered, so a response ends only after its settlement. Always on in AWS Lambda. */

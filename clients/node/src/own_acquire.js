@@ -1,5 +1,6 @@
 'use strict';
 // Lets an application's own `acquire` decide for a middleware: that of a subclass, a wrapper, a patch or a stub.
+const {ARRIVAL} = require('./arrivals');
 
 /**
  * @typedef {import('./client').Client} Client
@@ -21,7 +22,8 @@ async function acquireOne(client, request) {
   const all = (Object.hasOwn(client, 'acquireAll') ? client : Object.getPrototypeOf(client))?.acquireAll;
   // A mock has every method, but only those that its test has set up give an answer.
   const answer = all && !SHIPPED.has(all) && await client.acquireAll([request]);
-  return answer || asDecisions(request.limit, await client.acquire(request.limit, {key: request.key}));
+  const options = {key: request.key, ...(ARRIVAL in request && {[ARRIVAL]: request[ARRIVAL]})};
+  return answer || asDecisions(request.limit, await client.acquire(request.limit, options));
 }
 
 /**

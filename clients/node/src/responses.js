@@ -65,6 +65,25 @@ function watchResponse(res, {graceMs, overloaded, serverless, flush}, watchers) 
 }
 
 /**
+ * Calls `begins` once, when the handler has written the response's head.
+ * @param {any} res a ServerResponse
+ * @param {number[]} overloaded
+ * @param {(outcome: import('./calls').Outcome) => void} begins
+ */
+function watchHead(res, overloaded, begins) {
+  let hasBegun = false;
+  for (const name of ['writeHead', 'write']) { // over HTTP/2, write() does without writeHead()
+    const own = res[name];
+    res[name] = (/** @type {unknown[]} */ ...parts) => {
+      const result = own.apply(res, parts);
+      if (!hasBegun) begins(res.destroyed || res.req.socket?.destroyed ? 'left' : outcomeOfStatus(res.statusCode, false, overloaded));
+      hasBegun = true;
+      return result;
+    };
+  }
+}
+
+/**
  * Whether an adapter has made up the request.
  * @param {import('node:http').IncomingMessage | undefined} request
  */
@@ -140,4 +159,4 @@ function hasBody(res, status = res.statusCode) {
   return res.req.method !== 'HEAD' && status !== 204 && status !== 304;
 }
 
-module.exports = {isMadeUp, watchResponse};
+module.exports = {isMadeUp, watchHead, watchResponse};
