@@ -139,14 +139,25 @@ def test_waiting_calls_leave_other_calls_and_a_healthy_node_alone(client: Driver
 @pytest.mark.parametrize(("client", "ending"), [*((name, "close") for name in DRIVERS if name != "python"),
                                                 *((name, "cancel") for name in CANCELLING)], indirect=["client"])
 def test_a_call_between_two_rounds_can_be_ended(client: Driver, ending: str) -> None:
-    client.do("open", nodes=[f"{HOST}:{port}" for port in free_ports(2)], undecided="refuse")
+    client.do("open", nodes=[f"{HOST}:{port}" for port in free_ports(2)], undecided="admit")
     if ending == "cancel":
         assert client.do("cancel", after_ms=300, limit="wait-rate", key="any", wait_ms=10 * PATIENT_MS)["cancelled"]
         return
     client.do("begin_waiting", requests=1, limit="wait-rate", key="any", wait_ms=10 * PATIENT_MS)
     until(lambda: client.do("counts")["failovers"] > 4, "the client asks round after round")
     client.do("close")
-    assert not client.do("end_waiting")["decisions"][0]["decided"]
+    assert [(one["decided"], one["admitted"]) for one in client.do("end_waiting")["decisions"]] == [(False, False)]
+
+
+@pytest.mark.parametrize("client", [name for name in DRIVERS if name != "python"], indirect=True)
+def test_closing_admits_no_call_that_waits(client: Driver, relays: Relays) -> None:
+    key = next(KEYS)
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS, undecided="admit")
+    assert client.do("acquire", limit="wait-slots", key=key)["admitted"]
+    client.do("begin_waiting", requests=5, limit="wait-slots", key=key, wait_ms=10 * PATIENT_MS)
+    until(lambda: len(waits_asked(relays)) >= 5, "all calls wait")
+    client.do("close")
+    assert [(one["decided"], one["admitted"]) for one in client.do("end_waiting")["decisions"]] == [(False, False)] * 5
 
 
 def test_a_full_queue_refuses(client: Driver, nodes: list[Node]) -> None:

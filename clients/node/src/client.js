@@ -20,6 +20,7 @@ const {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, WATCHING_MS, backOff, withFullQ
 const {RareWarning} = require('./warnings');
 
 const CHARGING_MS = 2000; // for a cost that was used already
+const CLOSED = {isClosed: true}; // close() has ended a call that waited. It has not had its turn, so it is never admitted.
 
 // The caller's mistake, which every node would answer alike: no such limit, a key that is missing, a wrong token.
 // `code` is the first word of the node's answer.
@@ -232,7 +233,7 @@ class Client {
     return this.#courier.flush(this.timeoutMs);
   }
 
-  // Resolves when the backlog is empty, or after a few seconds.
+  // Resolves when the backlog is empty, or after a few seconds. Calls that still wait are refused.
   async close() {
     if (this.#charges.size > 0) await Promise.allSettled(this.#charges);
     this.#closing.abort();
@@ -255,7 +256,8 @@ class Client {
   // `once`: each copy that arrives has its effect. An acquire has `parts`, and `holds`: its answer is likely to call for a
   // settlement.
   async #decide(request, read, showsSlot = false) {
-    const {node, answer, calls} = await this.#askOwner(request);
+    const {node, answer, calls, isClosed} = await this.#askOwner(request);
+    if (isClosed) return {...this.undecided(), admitted: false};
     if (!node) return calls.length > 0 ? {...this.undecided(), call: calls[0]} : this.undecided();
     const decision = read(answer, node.address, request.parts?.[0].cost, request.arrival);
     this.#limits.note(request.limit, decision, showsSlot);
@@ -272,6 +274,7 @@ class Client {
     const {limit, key} = parts.find((one) => one.key.length > 0) ?? parts[0]; // its owner is asked
     const arrival = requests.find((one) => one[ARRIVAL])?.[ARRIVAL];
     const found = await this.#askOwner({words, timeoutMs: this.timeoutMs, limit, key, waitMs, once, holds, parts, arrival});
+    if (found.isClosed) return undecidedAll({...this.undecided(), admitted: false}, []);
     if (!found.node) return undecidedAll(this.undecided(), found.calls);
     const [admitted, retryAfterMs, refusedBy, reason, each, policy, state] = found.answer;
     const results = each.map((one, i) => acquired(one, found.node.address, parts[i].cost, arrival));
@@ -300,7 +303,7 @@ class Client {
     } finally {
       if (attempts.length > 0) this.#giveUp(attempts, false);
     }
-    if (found) this.#routes?.decided(request.limit);
+    if (found?.node) this.#routes?.decided(request.limit);
     return found ?? {calls: []};
   }
 
@@ -314,11 +317,12 @@ class Client {
       const now = performance.now();
       // Its own earlier request may be why it is refused.
       const isFinal = found ? found.answer[0] !== 0 || now >= asked.lingersUntil || asked.lingersUntil >= ends : now >= ends;
-      if (isFinal || closing.aborted) return found;
+      if (closing.aborted) return found ?? CLOSED;
+      if (isFinal) return found;
       await sleep(found ? Math.ceil(asked.lingersUntil - now) : Math.min(backOff(rounds), ends - now));
       asked.waitMs = Math.max(0, ends - performance.now());
     }
-    return undefined;
+    return CLOSED;
   }
 
   #serves({parts}) {
@@ -361,6 +365,7 @@ class Client {
       const mayBeCharged = answer.sent || answer.code === 'UNCERTAIN';
       if (attempt && mayBeCharged) attempts.push(attempt);
       if (attempt && answer instanceof Failure) attempt.answer = answer;
+      if (closing?.aborted && answer instanceof Silence) break; // that is not the node's fault
       if (rejections.note(node, answer)) {
         if (answer.code === 'WRONGPASS' && nodes.length === 1) nodes.push(node); // a new connection to it may reach another node
         continue;

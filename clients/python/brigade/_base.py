@@ -142,6 +142,10 @@ class Request(typing.NamedTuple):
     replaced_at: object = None  # and a list of the times at which it gave up a request that may have arrived
 
 
+class _Closed(Exception):
+    """close() has ended a call that waited. It has not had its turn, so it is never admitted."""
+
+
 class _Default(str):
     """Equals the text, but tells that the program did not pass it."""
 
@@ -317,7 +321,10 @@ class BaseClient:
         holds = any(part.reserve or (once and self._limits.may_have_slots(part.limit)) for part in parts)
         first = next((part for part in parts if part.key), parts[0])  # its owner is asked
         request = Request(words, self._timeout, first.limit, first.key, wait_ms / 1000, once, tuple(parts), holds)
-        node, answer = yield from self._ask_owner(request)
+        try:
+            node, answer = yield from self._ask_owner(request)
+        except _Closed:
+            return _undecided_all(dataclasses.replace(self.undecided(), admitted=False), [])
         if node is None:
             return _undecided_all(self.undecided(), answer)
         admitted, retry_after_ms, refused_by, reason, each, policy, state = answer[:7]
@@ -351,7 +358,10 @@ class BaseClient:
         return paused_ms or 0
 
     def _decide(self, request, read, shows_slot=False):
-        node, answer = yield from self._ask_owner(request)
+        try:
+            node, answer = yield from self._ask_owner(request)
+        except _Closed:
+            return dataclasses.replace(self.undecided(), admitted=False)
         if node is None:
             return dataclasses.replace(self.undecided(), call=answer[0]) if answer else self.undecided()
         decision = read(answer, node.address, request.parts[0].cost if request.parts else None)
@@ -390,6 +400,8 @@ class BaseClient:
         sleeps = back_offs(ends)
         while request.goes_on():
             node, answer = yield from self._ask(self._in_order(time.monotonic(), owner, probes=False), request, owner, attempts)
+            if not (node or request.goes_on()):
+                break
             gone_at, now = max(request.replaced_at, default=-math.inf) + LINGERING, time.monotonic()
             if node:  # its own earlier request may be why it is refused
                 seconds = gone_at - now if answer[0] == 0 and now < gone_at < ends else None
@@ -399,7 +411,7 @@ class BaseClient:
                 return node, answer
             yield seconds
             request = request._replace(wait=max(0.0, ends - time.monotonic()))
-        return None, None
+        raise _Closed
 
     def _serves(self, request):
         return self._admit_undecided or request.parts[0].charge
@@ -523,7 +535,7 @@ class BaseClient:
                 nodes.insert(i + 1, node)
                 continue
             silent = isinstance(answer, Silence)
-            if silent and request.hurried:
+            if silent and (request.hurried or request.goes_on and not request.goes_on()):
                 break
             # More is the time of a program that was busy.
             allowed = ask.answering if not silent or answer.sent else ask.pinging if answer.was_idle else ask.connecting
