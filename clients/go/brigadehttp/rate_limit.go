@@ -189,12 +189,11 @@ func (g *gate) decide(parts []brigade.Part, next http.Handler, w http.ResponseWr
 			w.Header().Add(name, value)
 		}
 	}
-	var held []byte
-	defer func() { // last of all, since it may complete the response
-		if len(held) > 0 {
-			_, _ = w.Write(held)
-		}
-	}()
+	var held *heldEnd
+	if g.Serverless {
+		held = holdEnd(w, r)
+		defer held.release() // last of all, since it may complete the response
+	}
 	if g.Serverless && decisions.Admitted && !decisions.Decided {
 		defer g.client.Flush() // its own report comes when it ends
 	} else if g.Serverless {
@@ -204,7 +203,7 @@ func (g *gate) decide(parts []brigade.Part, next http.Handler, w http.ResponseWr
 	case !decisions.Admitted:
 		g.refuse(w, r, decisions)
 	case mustEnd:
-		held = g.serve(parts, running, next, w, r)
+		g.serve(parts, running, next, &watchedResponse{ResponseWriter: w, held: held}, r)
 	default:
 		next.ServeHTTP(w, r)
 	}

@@ -10,20 +10,15 @@ import (
 	"brigade"
 )
 
-// heldMax is how many bytes of a held body are kept. It is more than a server buffers, so none takes them for the whole length.
-const heldMax = 64 << 10
-
-// serve runs the handler, and ends its request when the handler returns or panics. It returns the body that it has held back.
-func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http.Handler, w http.ResponseWriter, r *http.Request) []byte {
-	costs := &usedCosts{}
-	response, returned := &watchedResponse{ResponseWriter: w, staysOpen: g.Serverless, isHead: r.Method == http.MethodHead}, false
-	response.holdsBody = response.staysOpen && response.isHead && r.ProtoMajor > 1
+// serve runs the handler, and ends its request when the handler returns or panics.
+func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http.Handler, response *watchedResponse, r *http.Request) {
+	costs, returned := &usedCosts{}, false
 	inner := costs.with(r)
 	defer func() {
 		r.MultipartForm = inner.MultipartForm // the server deletes the files of its own request
 		outcome := outcomeOf(r.Context(), g.client, response.status, returned)
 		// The 503 of a later limiter is no outcome.
-		if response.status == http.StatusServiceUnavailable && w.Header().Get("Brigade-Reason") == serverBusy {
+		if response.status == http.StatusServiceUnavailable && response.Header().Get("Brigade-Reason") == serverBusy {
 			outcome = brigade.Ignore
 		}
 		for i, one := range running {
@@ -43,7 +38,6 @@ func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http
 	}()
 	next.ServeHTTP(response.withMethodsOfInner(), inner)
 	returned = true
-	return response.held
 }
 
 func outcomeOf(ctx context.Context, client *brigade.Client, status int, returned bool) brigade.Outcome {
@@ -64,24 +58,23 @@ func outcomeOf(ctx context.Context, client *brigade.Client, status int, returned
 // watchedResponse notes the status.
 type watchedResponse struct {
 	http.ResponseWriter
-	status int // 0: none yet
-	// Only the middleware's return may complete the response. With Content-Length its last byte would, and without a body its headers.
-	staysOpen bool
-	isHead    bool
-	// HTTP/2 ends the response to a HEAD when its body overflows the server's buffer. The server needs it for the type and the length.
-	holdsBody bool
-	held      []byte
-}
-
-func (w *watchedResponse) holdsHeaders() bool {
-	return w.staysOpen && (w.isHead || w.status == http.StatusNoContent || w.status == http.StatusNotModified)
+	status int      // 0: none yet
+	held   *heldEnd // nil: the handler may complete the response
 }
 
 func (w *watchedResponse) note(status int) {
 	if w.status == 0 {
-		if w.status = status; w.staysOpen && !w.isHead {
-			w.Header().Del("Content-Length")
+		if w.status = status; w.held != nil {
+			w.held.begin(status)
 		}
+	}
+}
+
+// begin fixes the status and the headers, as a write or a flush does. The server does not see one that is held.
+func (w *watchedResponse) begin() {
+	isFirst := w.status == 0
+	if w.note(http.StatusOK); isFirst && w.held != nil && w.held.holdsHeaders {
+		w.ResponseWriter.WriteHeader(http.StatusOK)
 	}
 }
 
@@ -93,32 +86,15 @@ func (w *watchedResponse) WriteHeader(status int) {
 }
 
 func (w *watchedResponse) Write(bytes []byte) (int, error) {
-	if w.holdsBody {
-		return w.hold(bytes)
+	if w.begin(); w.held != nil {
+		return w.held.write(bytes)
 	}
-	w.note(http.StatusOK)
 	return w.ResponseWriter.Write(bytes)
-}
-
-// hold fails in the end, because some streams stop for nothing else.
-func (w *watchedResponse) hold(bytes []byte) (int, error) {
-	if w.status == 0 {
-		w.WriteHeader(http.StatusOK)
-	}
-	kept := heldMax - len(w.held)
-	if kept == 0 {
-		return 0, http.ErrBodyNotAllowed
-	}
-	if kept > len(bytes) {
-		kept = len(bytes)
-	}
-	w.held = append(w.held, bytes[:kept]...)
-	return len(bytes), nil
 }
 
 // ReadFrom keeps sendfile working.
 func (w *watchedResponse) ReadFrom(source io.Reader) (int64, error) {
-	if w.holdsHeaders() { // the server's own ReadFrom flushes
+	if w.held != nil { // the server's own ReadFrom flushes
 		return io.Copy(struct{ io.Writer }{w}, source)
 	}
 	w.note(http.StatusOK)
@@ -129,25 +105,32 @@ func (w *watchedResponse) Flush() {
 	_ = w.FlushError()
 }
 
-// FlushError does what http.ResponseController does, which Go 1.19 lacks. That would stop at this writer's Flush.
 func (w *watchedResponse) FlushError() error {
-	if w.holdsHeaders() {
-		w.note(http.StatusOK)
-		return nil
+	send := flusherOf(w.ResponseWriter)
+	if send == nil {
+		return http.ErrNotSupported
 	}
-	for inner := w.ResponseWriter; ; {
+	if w.begin(); w.held != nil {
+		return w.held.flush(send)
+	}
+	return send()
+}
+
+// flusherOf does what http.ResponseController does, which Go 1.19 lacks. It returns nil if the writer cannot flush.
+func flusherOf(inner http.ResponseWriter) func() error {
+	for {
 		switch writer := inner.(type) {
 		case interface{ FlushError() error }:
-			w.note(http.StatusOK)
-			return writer.FlushError()
+			return writer.FlushError
 		case http.Flusher:
-			w.note(http.StatusOK)
-			writer.Flush()
-			return nil
+			return func() error {
+				writer.Flush()
+				return nil
+			}
 		case interface{ Unwrap() http.ResponseWriter }:
 			inner = writer.Unwrap()
 		default:
-			return http.ErrNotSupported
+			return nil
 		}
 	}
 }
@@ -184,5 +167,8 @@ type hijackableResponse struct{ *watchedResponse }
 
 func (w hijackableResponse) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	w.note(http.StatusSwitchingProtocols)
+	if w.held != nil {
+		w.held.release()
+	}
 	return w.ResponseWriter.(http.Hijacker).Hijack()
 }

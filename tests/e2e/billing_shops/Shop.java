@@ -9,6 +9,7 @@ import jakarta.servlet.AsyncListener;
 import jakarta.servlet.DispatcherType;
 import jakarta.servlet.RequestDispatcher;
 import jakarta.servlet.ServletException;
+import jakarta.servlet.http.Cookie;
 import jakarta.servlet.http.HttpServlet;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
@@ -144,6 +145,10 @@ public final class Shop extends HttpServlet {
         } else if (request.getRequestURI().equals("/async/rescued")) {
             request.startAsync().setTimeout(TIMEOUT_MS);
             request.getAsyncContext().addListener(new Rescue());
+        } else if (request.getRequestURI().equals("/steps")) {
+            steps(request, response);
+        } else if (request.getRequestURI().equals("/dispatched/steps")) {
+            request.startAsync().dispatch("/steps");
         } else if (request.getRequestURI().equals("/page")) {
             page(request, response);
         } else if (request.getRequestURI().equals("/dispatched/page")) {
@@ -201,6 +206,50 @@ public final class Shop extends HttpServlet {
             case "redirect" -> response.sendRedirect("/health");
             case "throw" -> throw new IOException("on purpose");
             default -> { }
+        }
+    }
+
+    /** Does the steps in `do`, and logs what each has shown it. */
+    private static void steps(HttpServletRequest request, HttpServletResponse response) throws IOException, ServletException {
+        StringBuilder seen = new StringBuilder();
+        try {
+            for (String step : request.getParameter("do").split(",")) {
+                try {
+                    step(step, request, response);
+                } catch (IllegalStateException e) {
+                    seen.append(" illegal");
+                }
+                seen.append(" " + step + ":" + response.isCommitted());
+            }
+        } finally {
+            System.err.println("saw " + request.getParameter("name") + seen + ".");
+        }
+    }
+
+    private static void step(String step, HttpServletRequest request, HttpServletResponse response) throws IOException, ServletException {
+        switch (step) {
+            case "length" -> response.setHeader("Content-Length", "4");
+            case "write" -> response.getOutputStream().print("paid");
+            case "utf8" -> response.setContentType("text/plain;charset=UTF-8");
+            case "print" -> response.getWriter().print("paid");
+            case "accents" -> response.getWriter().print("\u00e9\u00e9");
+            case "flush" -> response.flushBuffer();
+            case "close" -> response.getOutputStream().close();
+            case "closeWriter" -> response.getWriter().close();
+            case "redirect" -> response.sendRedirect("/health");
+            case "error" -> response.sendError(HttpServletResponse.SC_FORBIDDEN);
+            case "forward" -> request.getRequestDispatcher("/steps?name=inner&do=print").forward(request, response);
+            case "contextForward" ->
+                request.getServletContext().getRequestDispatcher("/steps?name=inner&do=length,print").forward(request, response);
+            case "include" -> request.getRequestDispatcher("/steps?name=inner&do=length,write").include(request, response);
+            case "reset" -> response.reset();
+            case "resetBuffer" -> response.resetBuffer();
+            case "header" -> {
+                response.setHeader("X-Late", "yes");
+                response.addCookie(new Cookie("late", "yes"));
+            }
+            case "throw" -> throw new IOException("on purpose");
+            default -> response.setStatus(Integer.parseInt(step));
         }
     }
 

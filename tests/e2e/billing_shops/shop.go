@@ -50,6 +50,35 @@ func page(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// steps does those in `do`, and logs what each has shown it.
+func steps(w http.ResponseWriter, r *http.Request) {
+	var seen []any
+	defer func() { log.Printf("saw %s %v.", r.FormValue("name"), seen) }()
+	for _, step := range strings.Split(r.FormValue("do"), ",") {
+		var err error
+		switch step {
+		case "length":
+			w.Header().Set("Content-Length", "4")
+		case "empty":
+			w.Header().Set("Content-Length", "0")
+		case "write":
+			_, err = io.WriteString(w, "paid")
+		case "copy":
+			_, err = io.Copy(w, io.LimitReader(strings.NewReader("paid"), 2))
+		case "flush":
+			w.(http.Flusher).Flush()
+		case "header":
+			w.Header().Set("X-Late", "yes")
+		case "throw":
+			panic(http.ErrAbortHandler)
+		default:
+			status, _ := strconv.Atoi(step)
+			w.WriteHeader(status)
+		}
+		seen = append(seen, step, err, w.Header().Get("Content-Length"))
+	}
+}
+
 func chosen(w http.ResponseWriter, r *http.Request) {
 	log.Print("ran ", r.URL.Path)
 	brigadehttp.SetUsed(r, "shop-used", 0)
@@ -119,6 +148,7 @@ func main() {
 	http.HandleFunc("/sized", sized)
 	http.HandleFunc("/early", early)
 	http.HandleFunc("/page", page)
+	http.HandleFunc("/steps", steps)
 	http.HandleFunc("/piped", piped)
 	http.HandleFunc("/stream", stream)
 	http.HandleFunc("/failing-stream", stream)

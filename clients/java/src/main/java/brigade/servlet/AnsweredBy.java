@@ -1,11 +1,16 @@
 package brigade.servlet;
 
 import jakarta.servlet.AsyncContext;
+import jakarta.servlet.RequestDispatcher;
+import jakarta.servlet.ServletException;
+import jakarta.servlet.ServletRequest;
+import jakarta.servlet.ServletResponse;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletRequestWrapper;
 import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
 
-/** A request whose {@code startAsync()} gives the handler this response. Otherwise it would get the container's own. */
+/** A request whose {@code startAsync()} and forwards use the wrapped response. Otherwise they would use the container's own. */
 final class AnsweredBy extends HttpServletRequestWrapper {
     private final HttpServletResponse response;
 
@@ -17,5 +22,22 @@ final class AnsweredBy extends HttpServletRequestWrapper {
     @Override
     public AsyncContext startAsync() {
         return startAsync(this, response);
+    }
+
+    @Override
+    public RequestDispatcher getRequestDispatcher(String path) {
+        RequestDispatcher real = super.getRequestDispatcher(path);
+        return real == null ? null : new RequestDispatcher() {
+            @Override
+            public void forward(ServletRequest in, ServletResponse out) throws ServletException, IOException {
+                out.resetBuffer(); // it throws if the response is committed; Jetty asks only its own
+                real.forward(in, out);
+            }
+
+            @Override
+            public void include(ServletRequest in, ServletResponse out) throws ServletException, IOException {
+                real.include(in, out);
+            }
+        };
     }
 }

@@ -1,5 +1,6 @@
 package brigade.servlet;
 
+import jakarta.servlet.DispatcherType;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.ServletOutputStream;
@@ -7,36 +8,61 @@ import jakarta.servlet.WriteListener;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import jakarta.servlet.http.HttpServletResponseWrapper;
-import java.io.FilterWriter;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
 import java.io.Writer;
-import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * A response that its servlet cannot complete before the filter has settled. Closing it would do that, with Content-Length its last
- * byte, and without a body its headers. A full buffer sends those, so the body of a HEAD is only counted.
+ * A response that its servlet cannot complete before the filter has settled. Closing it or a redirect would do that, with Content-Length
+ * its last byte, and without a body its headers. A full buffer sends those, so the body of a HEAD is only counted.
+ * To the servlet, each of these commits the response all the same.
  */
-final class KeptOpen extends HttpServletResponseWrapper {
-    private static final String LENGTH = "Content-Length";
+final class KeptOpen extends GuardedHead {
+    private static final int CHARACTER_MAX = 8; // bytes, in any encoding
+
+    private interface Sending {
+        void run() throws IOException;
+    }
+
+    /** What the servlet takes for done. The response of {@code startAsync()} shares it. */
+    private static final class Progress {
+        private HttpServletRequest request;
+        private long length = -1; // as declared
+        private long written;
+        private boolean isClosed;
+        private volatile Sending held; // the call that has committed the response, or null
+    }
 
     private final boolean isHead;
-    private final AtomicLong counted; // bytes of a HEAD's body
+    private final Progress progress;
     private ServletOutputStream stream;
     private PrintWriter writer;
 
-    private KeptOpen(HttpServletResponse response, boolean isHead, AtomicLong counted) {
-        super(response);
-        this.isHead = isHead;
-        this.counted = counted;
+    KeptOpen(HttpServletRequest request, HttpServletResponse response) {
+        this(response, request.getMethod().equals("HEAD"), new Progress());
+        progress.request = new AnsweredBy(request, new KeptOpen(unwrapped(response), isHead, progress));
     }
 
-    /** Runs the chain with such a response. That of {@code startAsync()} is one too. */
-    static void run(FilterChain chain, HttpServletRequest request, HttpServletResponse response) throws IOException, ServletException {
-        boolean isHead = request.getMethod().equals("HEAD");
-        AtomicLong counted = new AtomicLong();
-        chain.doFilter(new AnsweredBy(request, new KeptOpen(unwrapped(response), isHead, counted)), new KeptOpen(response, isHead, counted));
+    private KeptOpen(HttpServletResponse response, boolean isHead, Progress progress) {
+        super(response);
+        this.isHead = isHead;
+        this.progress = progress;
+    }
+
+    void run(FilterChain chain) throws IOException, ServletException {
+        chain.doFilter(progress.request, this);
+    }
+
+    /** Lets the container do what was held back, so that neither an exception nor an earlier filter can change the answer. */
+    void release() throws IOException {
+        if (progress.length >= progress.written && !getResponse().isCommitted()) {
+            super.setContentLengthLong(progress.length);
+        }
+        if (progress.held != null) {
+            progress.held.run();
+        }
     }
 
     /** {@code startAsync()} bypasses the wrappers of earlier filters, but for the one that withholds the answer to a preflight. */
@@ -52,108 +78,164 @@ final class KeptOpen extends HttpServletResponseWrapper {
         return !isHead && getStatus() != SC_NO_CONTENT && getStatus() != SC_NOT_MODIFIED;
     }
 
-    private void count(int bytes) {
-        setContentLengthLong(counted.addAndGet(bytes));
+    /** An included servlet cannot change the head. Tomcat sees to that only beneath this wrapper. */
+    private boolean isIncluded() {
+        return progress.request.getDispatcherType() == DispatcherType.INCLUDE;
     }
 
-    private void forgetCount() {
-        if (counted.getAndSet(0) > 0) {
-            setContentLengthLong(-1);
+    /** The bytes that the body still takes. */
+    private long room() {
+        if (progress.isClosed) {
+            return 0;
+        }
+        return progress.length < 0 ? Long.MAX_VALUE : Math.max(0, progress.length - progress.written);
+    }
+
+    private boolean isFull() {
+        return progress.length > 0 && progress.written >= progress.length;
+    }
+
+    private void count(int bytes) {
+        progress.written += bytes;
+        if (isHead && progress.length < 0) {
+            super.setContentLengthLong(progress.written);
+        }
+        if (isHead && progress.written > getBufferSize()) {
+            progress.held = super::flushBuffer;
+        }
+    }
+
+    private void forgetBody() {
+        if (isHead && progress.written > 0) {
+            super.setContentLengthLong(progress.length);
+        }
+        progress.written = 0;
+    }
+
+    private void flushBy(Sending flush) throws IOException {
+        if (progress.isClosed) {
+            return;
+        }
+        if (hasBody()) {
+            flush.run();
+        } else {
+            progress.held = flush;
+        }
+    }
+
+    private void closeBy(Sending close) {
+        if (!progress.isClosed) {
+            progress.isClosed = true;
+            progress.held = close;
         }
     }
 
     @Override
-    public void setContentLength(int length) {
-        setContentLengthLong(length);
+    boolean isCommitHeld() {
+        return progress.held != null || isFull();
     }
 
     @Override
     public void setContentLengthLong(long length) {
-        if (isHead) {
-            super.setContentLengthLong(length);
+        if (!isCommitted() && !isIncluded()) {
+            progress.length = length;
+            if (progress.written > 0 && progress.request.getServletContext().getServerInfo().startsWith("jetty")) {
+                progress.written = 0; // a forward by the context's dispatcher may have cleared the buffer unseen
+            }
+            if (isHead) {
+                super.setContentLengthLong(length);
+            }
         }
     }
 
     @Override
-    public void setHeader(String name, String value) {
-        if (isHead || !LENGTH.equalsIgnoreCase(name)) {
-            super.setHeader(name, value);
-        }
+    public boolean containsHeader(String name) {
+        return LENGTH.equalsIgnoreCase(name) && progress.length >= 0 || super.containsHeader(name);
     }
 
     @Override
-    public void addHeader(String name, String value) {
-        if (isHead || !LENGTH.equalsIgnoreCase(name)) {
-            super.addHeader(name, value);
-        }
-    }
-
-    @Override
-    public void setIntHeader(String name, int value) {
-        setHeader(name, Integer.toString(value));
-    }
-
-    @Override
-    public void addIntHeader(String name, int value) {
-        addHeader(name, Integer.toString(value));
+    public String getHeader(String name) {
+        return LENGTH.equalsIgnoreCase(name) && progress.length >= 0 ? Long.toString(progress.length) : super.getHeader(name);
     }
 
     @Override
     public void flushBuffer() throws IOException {
-        if (hasBody()) {
-            super.flushBuffer();
-        }
+        flushBy(super::flushBuffer);
     }
 
     @Override
     public void sendError(int status) throws IOException {
-        forgetCount();
+        beginError();
         super.sendError(status);
     }
 
     @Override
     public void sendError(int status, String message) throws IOException {
-        forgetCount();
+        beginError();
         super.sendError(status, message);
+    }
+
+    /** The container commits an error itself, and sends it only after the filters. */
+    private void beginError() {
+        if (!isIncluded()) {
+            requireUncommitted();
+            progress.length = -1;
+            forgetBody();
+        }
     }
 
     @Override
     public void sendRedirect(String location) {
-        sendRedirect(location, SC_FOUND, true);
+        redirect(location, SC_FOUND, true, () -> super.sendRedirect(location));
     }
 
     @Override
     public void sendRedirect(String location, int status) {
-        sendRedirect(location, status, true);
+        redirect(location, status, true, () -> super.sendRedirect(location, status));
     }
 
     @Override
     public void sendRedirect(String location, boolean clears) {
-        sendRedirect(location, SC_FOUND, clears);
+        redirect(location, SC_FOUND, clears, () -> super.sendRedirect(location, clears));
     }
 
-    /** Jetty's own would complete the response. */
     @Override
     public void sendRedirect(String location, int status, boolean clears) {
+        redirect(location, status, clears, () -> super.sendRedirect(location, status, clears));
+    }
+
+    /** Jetty's own would complete the response. An asynchronous one ends without {@link #release}, so the head is set here. */
+    private void redirect(String location, int status, boolean clears, Sending own) {
+        if (isIncluded()) {
+            return;
+        }
+        requireUncommitted();
         if (clears) {
+            setContentLengthLong(-1);
             resetBuffer();
         }
         setStatus(status);
         setHeader("Location", location);
+        closeBy(own);
     }
 
     @Override
     public void resetBuffer() {
+        requireUncommitted();
         super.resetBuffer();
-        forgetCount();
+        forgetBody();
     }
 
     @Override
     public void reset() {
-        super.reset();
-        forgetCount();
-        stream = null;
-        writer = null;
+        if (!isIncluded()) {
+            requireUncommitted();
+            super.reset();
+            progress.length = -1;
+            forgetBody();
+            stream = null;
+            writer = null;
+        }
     }
 
     @Override
@@ -167,47 +249,65 @@ final class KeptOpen extends HttpServletResponseWrapper {
     @Override
     public PrintWriter getWriter() throws IOException {
         if (writer == null) {
-            PrintWriter real = super.getWriter();
-            writer = new PrintWriter(new FilterWriter(isHead ? counter() : real) {
-                @Override
-                public void flush() throws IOException {
-                    if (hasBody() && real.checkError()) { // it flushes
-                        throw new IOException("the response cannot be written");
-                    }
-                }
-
-                @Override
-                public void close() throws IOException {
-                    flush();
-                }
-            });
+            writer = new PrintWriter(new OpenWriter(super.getWriter()));
         }
         return writer;
     }
 
-    /** It flushes each write, because an encoder has a buffer. */
-    private Writer counter() throws IOException {
-        Writer encoder = new OutputStreamWriter(new OpenStream(null), getCharacterEncoding());
-        return new Writer() {
-            @Override
-            public void write(char[] text, int offset, int length) throws IOException {
-                encoder.write(text, offset, length);
-                encoder.flush();
-            }
+    private final class OpenWriter extends Writer {
+        private final PrintWriter real;
+        private final Writer counter;
 
-            @Override
-            public void flush() {
-            }
+        OpenWriter(PrintWriter real) throws IOException {
+            this.real = real;
+            this.counter = new OutputStreamWriter(new OutputStream() {
+                @Override
+                public void write(int value) {
+                    count(1);
+                }
 
-            @Override
-            public void close() {
+                @Override
+                public void write(byte[] bytes, int offset, int length) {
+                    count(length);
+                }
+            }, getCharacterEncoding());
+        }
+
+        /** The pieces get smaller towards a declared length, since only the encoder knows their bytes. */
+        @Override
+        public void write(char[] text, int offset, int length) throws IOException {
+            for (int done = 0; done < length && room() > 0;) {
+                int piece = (int) Math.min(length - done, Math.max(1, room() / CHARACTER_MAX));
+                if (!isHead) {
+                    real.write(text, offset + done, piece);
+                }
+                counter.write(text, offset + done, piece);
+                counter.flush();
+                done += piece;
             }
-        };
+            if (isFull()) {
+                closeBy(real::close);
+            }
+        }
+
+        @Override
+        public void flush() throws IOException {
+            flushBy(() -> {
+                if (real.checkError()) { // it flushes
+                    throw new IOException("the response cannot be written");
+                }
+            });
+        }
+
+        @Override
+        public void close() throws IOException {
+            flush();
+            closeBy(real::close);
+        }
     }
 
     private final class OpenStream extends ServletOutputStream {
         private final ServletOutputStream real;
-        private boolean isClosed;
         private boolean hasListener;
 
         OpenStream(ServletOutputStream real) {
@@ -221,18 +321,21 @@ final class KeptOpen extends HttpServletResponseWrapper {
 
         @Override
         public void write(byte[] bytes, int offset, int length) throws IOException {
-            if (!isClosed && isHead) {
-                count(length);
-            } else if (!isClosed) {
-                real.write(bytes, offset, length);
+            int taken = (int) Math.min(length, room());
+            if (taken != 0) {
+                if (!isHead) {
+                    real.write(bytes, offset, taken);
+                }
+                count(taken);
+            }
+            if (isFull()) {
+                closeBy(real::close);
             }
         }
 
         @Override
         public void flush() throws IOException {
-            if (hasBody()) {
-                real.flush();
-            }
+            flushBy(real::flush);
         }
 
         @Override
@@ -240,7 +343,7 @@ final class KeptOpen extends HttpServletResponseWrapper {
             if (!hasListener) { // otherwise it may not be ready
                 flush();
             }
-            isClosed = true;
+            closeBy(real::close);
         }
 
         @Override

@@ -127,7 +127,6 @@ final class Preflights {
     static final class EmptyResponse extends HttpServletResponseWrapper {
         private final Runnable onBody;
         private long size; // of the body that it has discarded
-        private boolean isFlushed; // KeptOpen may have held that back
 
         EmptyResponse(HttpServletResponse response, Runnable onBody) {
             super(response);
@@ -148,7 +147,7 @@ final class Preflights {
             if (size > DISCARDED_MAX) {
                 flushBuffer();
             }
-            if (size > 0 && (isFlushed || isCommitted())) {
+            if (size > 0 && isCommitted()) {
                 throw new Stopped();
             }
         }
@@ -157,7 +156,6 @@ final class Preflights {
         public void flushBuffer() throws IOException {
             super.setContentLength(0);
             super.flushBuffer();
-            isFlushed = true;
         }
 
         @Override

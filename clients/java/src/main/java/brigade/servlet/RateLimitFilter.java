@@ -149,11 +149,18 @@ public final class RateLimitFilter implements Filter {
             running.forEach(one -> one.getValue().backdate(Duration.ofNanos(System.nanoTime() - begun)));
         }
         Ending ending = Ending.attach(request, response, running, client, freeing, serverless);
+        FilterChain rest = exempt.isEmpty() ? chain : (in, out) -> tryOut(exempt, (HttpServletRequest) in, (HttpServletResponse) out, chain);
+        boolean holds = serverless && decisions.results().stream().anyMatch(one -> one.reservation() != null || !one.decided());
+        serve(request, response, rest, ending, holds);
+    }
+
+    private void serve(HttpServletRequest request, HttpServletResponse response, FilterChain rest, Ending ending, boolean holds)
+            throws IOException, ServletException {
+        KeptOpen kept = holds ? new KeptOpen(request, response) : null;
         boolean endsLater = false;
         try {
-            FilterChain rest = exempt.isEmpty() ? chain : (in, out) -> tryOut(exempt, (HttpServletRequest) in, (HttpServletResponse) out, chain);
-            if (serverless && decisions.results().stream().anyMatch(one -> one.reservation() != null || !one.decided())) {
-                KeptOpen.run(rest, request, response);
+            if (holds) {
+                kept.run(rest);
             } else {
                 rest.doFilter(request, response);
             }
@@ -169,6 +176,9 @@ public final class RateLimitFilter implements Filter {
         } finally {
             if (!endsLater) {
                 ending.end();
+                if (holds) {
+                    kept.release();
+                }
             }
         }
     }
