@@ -8,6 +8,7 @@ const {Call, OVERLOADED, RefusedError} = require('./calls');
 const {LEFT, Node, OLD_NODE_MS, SETTLING_MS} = require('./connection');
 const {costWord} = require('./costs');
 const {Courier} = require('./courier');
+const {endpoints} = require('./endpoints');
 const {keyWord} = require('./keys');
 const {Limits} = require('./limits');
 const {SHIPPED, asDecisions} = require('./own_acquire');
@@ -45,7 +46,7 @@ class Client {
   #lacksAllUntil = 0; // a node does not know BRIGADE.ACQUIREALL
   #reports = new Reports((address, words) => this.#report(address, words));
 
-  // `nodes`: the addresses that the nodes have for --redis, as an array or with commas; the order is each client's own,
+  // `nodes`: the addresses that the nodes have for --redis (HOST:PORT, redis:// or rediss://), as an array or with commas; the order is each client's own,
   // so that they spread. `timeoutMs`: for a decision, however many nodes are asked for it. `undecided`: 'admit' or
   // 'refuse' when no node decides; without it, the client admits too, but bills a call only once it is seen to be served.
   // `token`: sent as AUTH. `tls`: what tls.connect() needs, such as {ca}.
@@ -57,9 +58,8 @@ class Client {
     if (![undefined, 'admit', 'refuse'].includes(undecided)) {
       throw new TypeError(`undecided: expected 'admit' or 'refuse': ${undecided}`);
     }
-    const listed = (addresses) => (Array.isArray(addresses) ? addresses : addresses.split(','));
-    const preferred = shuffled(listed(nodes).map((address) => new Node(address)));
-    this.nodes = [...preferred, ...listed(fallback || []).map((address) => new Node(address, true))];
+    const preferred = shuffled(endpoints(nodes, 'node').map((one) => new Node(one)));
+    this.nodes = [...preferred, ...endpoints(fallback || [], 'fallback').map((one) => new Node(one, true))];
     if (routeKeys && preferred.length > 1) this.#routes = new Routes(preferred);
     this.#reason = reasons ? ['REASON'] : [];
     this.timeoutMs = timeoutMs;
@@ -421,7 +421,7 @@ class Client {
     let spent = 0;
     const {isIdle} = connection;
     // After a rejected token, the node would decide the request as an anonymous one.
-    if (isIdle || (connection.isNew && (once || attempt) && (hasNext || node.failedUntil > 0 || this.connecting.token))) {
+    if (isIdle || (connection.isNew && (once || attempt) && (hasNext || node.failedUntil > 0 || this.connecting.token || node.password))) {
       const pinging = Math.max(isIdle ? (budget.left - waiting) / 2 : patience, greeting);
       const pinged = connection.ping(pinging, holds ? '' : bytes);
       const {clock} = connection;

@@ -40,12 +40,13 @@ class Connection {
     this.refused = null; // the answer to a wrong token
     this.leaves = false; // its node is drained or full, or nobody waits for its answers
     const to = {host: node.host, port: node.port, noDelay: true};
-    this.socket = trust ? tls.connect({...trust, ...to}) : net.connect(to);
+    const isSealed = trust || node.isSealed;
+    this.socket = isSealed ? tls.connect({...trust, ...to}) : net.connect(to);
     const begun = performance.now();
     this.#opening = setTimeout(() => this.close(), Math.max(OPENING_MS, connectingMs)).unref();
-    this.socket.unref().on(trust ? 'secureConnect' : 'connect', () => {
+    this.socket.unref().on(isSealed ? 'secureConnect' : 'connect', () => {
       node.openingMs = performance.now() - begun;
-      this.#open(token, node.isFallback);
+      this.#open(token || node.password, node.isFallback);
     });
     this.socket.on('data', (part) => this.#receive(part));
     let cause = 'closed by the node';
@@ -235,15 +236,16 @@ class Connection {
 
 class Node {
   #remote;
+  #password; // private, so that printing a client does not show it
 
-  constructor(address, isFallback = false) {
-    const parts = /^\s*(.+):(\d+)\s*$/.exec(address);
-    if (!parts) throw new TypeError(`expected HOST:PORT, such as 10.0.0.1:7421: ${address}`);
-    this.address = address.trim();
-    this.host = parts[1].replace(/^\[(.*)\]$/, '$1');
-    this.port = Number(parts[2]);
+  constructor(endpoint, isFallback = false) {
+    this.address = endpoint.address;
+    this.host = endpoint.host;
+    this.port = endpoint.port;
+    this.isSealed = endpoint.isSealed;
+    this.#password = endpoint.password;
     this.isFallback = isFallback;
-    this.#remote = isFallback ? undefined : new Node(address, true);
+    this.#remote = isFallback ? undefined : new Node(endpoint, true);
     this.failedUntil = 0; // 0: it answered last time
     this.trouble = ''; // why it last gave no decision
     this.id = ''; // this and idExpires are kept by Routes
@@ -254,6 +256,10 @@ class Node {
     this.openingMs = 0; // that its latest connection took
     this.watch = new Watch(this);
     this.connections = [];
+  }
+
+  get password() {
+    return this.#password;
   }
 
   // The same node, for the outcomes of another node's requests.

@@ -16,6 +16,7 @@ from ._arrivals import ARRIVAL
 from ._backlog import UNSENT, Attempt, Backlog
 from ._costs import cost_word, whole_word
 from ._courier import Courier
+from ._endpoints import endpoints
 from ._keys import key_bytes
 from ._limits import Limits
 from ._outcomes import OVERLOADED
@@ -87,14 +88,11 @@ class Counts(typing.NamedTuple):
 
 
 class Node:
-    def __init__(self, address, is_fallback=False):
-        host, colon, port = address.strip().rpartition(":")
-        if not colon or not host or not port.isdigit():
-            raise ValueError(f"expected HOST:PORT, such as 10.0.0.1:7421: {address!r}")
-        self.address = address.strip()
-        self.host, self.port = host.strip("[]"), int(port)
+    def __init__(self, endpoint, is_fallback=False):
+        self.address, self.host, self.port = endpoint.address, endpoint.host, endpoint.port
+        self.token, self.tls = endpoint.token, endpoint.tls
         self.is_fallback = is_fallback  # its connections say CLIENT REMOTE
-        self.remote = self if is_fallback else Node(address, is_fallback=True)  # for the outcomes of another node's requests
+        self.remote = self if is_fallback else Node(endpoint, is_fallback=True)  # for the outcomes of another node's requests
         self.failed_until = 0.0  # 0: it answered last time
         self.trouble = ""  # why it last gave no decision
         self.id, self.id_expires = "", 0.0  # kept by Routes
@@ -151,7 +149,7 @@ class _Default(str):
 
 
 class BaseClient:
-    """`nodes`: the addresses that the nodes have for --redis, as a list or with commas; the order is each client's own,
+    """`nodes`: the addresses that the nodes have for --redis (HOST:PORT, redis:// or rediss://), as a list or with commas; the order is each client's own,
     so that they spread. `timeout_ms`: for a decision, however many nodes are asked for it. `undecided`: "admit" or
     "refuse" when no node decides. Unless you pass "admit" yourself, such a call is billed only once it is seen to be served.
     `token`: sent as AUTH. `tls`: an ssl.SSLContext that trusts the nodes' certificates; None:
@@ -163,9 +161,9 @@ class BaseClient:
                  overload_statuses=OVERLOADED, fallback=None):
         if undecided not in ("admit", "refuse"):
             raise ValueError(f'undecided: expected "admit" or "refuse": {undecided!r}')
-        preferred = [Node(address) for address in _listed(nodes)]
+        preferred = [Node(one) for one in endpoints(nodes, "node", token, tls)]
         random.shuffle(preferred)
-        self._nodes = preferred + [Node(address, is_fallback=True) for address in _listed(fallback or ())]
+        self._nodes = preferred + [Node(one, is_fallback=True) for one in endpoints(fallback or (), "fallback", token, tls)]
         self._routes = Routes(preferred) if route_keys and len(preferred) > 1 else None
         self._limits = Limits()
         self._reports = Reports()
@@ -174,8 +172,6 @@ class BaseClient:
         # The program has said that it serves undecided calls.
         self._serves_all = self._admit_undecided and not isinstance(undecided, _Default)
         self.overload_statuses = frozenset(overload_statuses)
-        self._token = token
-        self._tls = tls
         self._reason = ["REASON"] if reasons else []
         self._counts = dict.fromkeys(Counts._fields, 0)
         self._counting = threading.Lock()
@@ -243,7 +239,7 @@ class BaseClient:
         return Counts(**self._counts)
 
     def _new_courier(self):
-        return Courier(self._nodes, self._token, self._tls, Backlog(self._limits), functools.partial(self._count, "unsettled"))
+        return Courier(self._nodes, Backlog(self._limits), functools.partial(self._count, "unsettled"))
 
     def _own_courier(self):
         if self._courier.process != os.getpid():  # the parent goes on with its backlog
@@ -580,7 +576,7 @@ class BaseClient:
         words, is_watched = request.words, request.wait > 0 and len(self._nodes) > 1
         route = request.limit if self._routes and not node.is_fallback and self._routes.begin_query(request.limit, node, now) else None
         # After a rejected token, the node would decide the request as an anonymous one.
-        charge, checks_new = None, has_next or node.failed_until > 0 or bool(self._token)
+        charge, checks_new = None, has_next or node.failed_until > 0 or bool(node.token)
         if attempt:
             words = words + ["SLOT", attempt.name] * attempt.names_slot + ["CALL", attempt.name] * attempt.is_named
             words += attempt.arrival.words() if attempt.arrival else ()
@@ -624,10 +620,6 @@ class BaseClient:
         with self._counting:
             self._counts[what] += number
             return self._counts[what]
-
-
-def _listed(addresses: str | typing.Iterable[str]) -> typing.Iterable[str]:
-    return addresses.split(",") if isinstance(addresses, str) else addresses
 
 
 def _optional_key(key):

@@ -4,7 +4,6 @@ import atexit
 import contextlib
 import math
 import os
-import ssl
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -28,10 +27,9 @@ _working: set["Courier"] = set()
 
 
 class Courier:
-    def __init__(self, nodes: Sequence[Any], token: str | None, tls: ssl.SSLContext | None, backlog: Backlog,
-                 count: Callable[[int], int]) -> None:
+    def __init__(self, nodes: Sequence[Any], backlog: Backlog, count: Callable[[int], int]) -> None:
         """`count` is given a number of dropped jobs, and returns their total."""
-        self._nodes, self._token, self._tls, self._count = nodes, token, tls, count
+        self._nodes, self._count = nodes, count
         self.process = os.getpid()
         self._backlog, self._lock = backlog, threading.RLock()  # the collector may end a call in any thread
         self._warning = RareWarning()
@@ -117,11 +115,11 @@ class Courier:
         greeted, answered = min(left, greeted), min(left, ANSWERING)
         with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
             try:
-                connection = stack.enter_context(contextlib.closing(Connection(node.host, node.port, self._tls)))
+                connection = stack.enter_context(contextlib.closing(Connection(node.host, node.port, node.tls)))
                 connection.open(clock, greeted)
             except OSError as error:
                 return 0 if isinstance(error, TimeoutError) else REFUSED
-            greeting = [["AUTH", self._token]] * bool(self._token) + [REMOTE] * node.is_fallback + [["PING"]]
+            greeting = [["AUTH", node.token]] * bool(node.token) + [REMOTE] * node.is_fallback + [["PING"]]
             connection.send(b"".join(map(encode, greeting)), len(greeting), clock, greeted)
             if isinstance([connection.receive(clock, greeted) for _ in greeting][-1], Failure):
                 return 0

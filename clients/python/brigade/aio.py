@@ -51,7 +51,7 @@ class AsyncClient(BaseClient):
             for other in self._pools.copy():
                 if other.is_closed():
                     self._pools.pop(other, None)
-            pool = self._pools[loop] = _Pool(self._token, self._tls)
+            pool = self._pools[loop] = _Pool()
         return pool
 
     async def _close_with_loop(self):
@@ -139,8 +139,7 @@ class AsyncClient(BaseClient):
 class _Pool:
     """What a client has in one event loop."""
 
-    def __init__(self, token, tls):
-        self.token, self.tls = token, tls
+    def __init__(self):
         self.connections = collections.defaultdict(list)  # by node
         self.tasks = set()  # settlements and reports; the loop keeps only weak references
         self.in_flight = 0  # requests
@@ -158,7 +157,7 @@ class _Pool:
             surplus.close()
         best = min(free, key=lambda c: (not c.transport, len(c.pending)), default=None)
         if best is None or ask.fresh or best.pending and (ask.alone or len(free) < CONNECTIONS_MAX):
-            connections.append(_Connection(ask, self))
+            connections.append(_Connection(ask))
             if best is None or ask.fresh or ask.alone or not best.transport or ask.node.opening_took < ask.connecting / 2:
                 best = connections[-1]  # otherwise it is for later calls
         best.alone = ask.alone
@@ -185,7 +184,7 @@ class _Pool:
 
 
 class _Connection(asyncio.Protocol):
-    def __init__(self, ask, pool):
+    def __init__(self, ask):
         # As they were asked: a future, the clock at which it ends without an answer, and the Ask of an acquire.
         self.pending = collections.deque()
         self.alone = self.closed = False
@@ -202,13 +201,13 @@ class _Connection(asyncio.Protocol):
         self.expiry = self.loop.call_later(max(OPENING, ask.connecting), self.close)
         self.asked_at = 0.0  # on that clock, the latest request
         self.opened_at = self.heard_at = None  # on the loop's clock; the latter is of the latest answer
-        self.node, self.token, self.begun = ask.node, pool.token, self.loop.time()
-        self.opening = self.loop.create_task(self._open(ask.node, pool.tls))
+        self.node, self.token, self.begun = ask.node, ask.node.token, self.loop.time()
+        self.opening = self.loop.create_task(self._open(ask.node))
         self.login = None
 
-    async def _open(self, node, tls):
+    async def _open(self, node):
         try:
-            await self.loop.create_connection(lambda: self, node.host, node.port, ssl=tls)
+            await self.loop.create_connection(lambda: self, node.host, node.port, ssl=node.tls)
         except OSError as error:
             self.close(error)
 

@@ -83,7 +83,7 @@ class Client(BaseClient):
                 if not (isinstance(answer, Silence) and answer.closed) or answer.sent and ask.charge:
                     return answer
         try:
-            connection = Connection(ask.node.host, ask.node.port, self._tls)
+            connection = Connection(ask.node.host, ask.node.port, ask.node.tls)
         except OSError as error:
             return Silence(sent=False, closed=True, cause=str(error))
         return self._on(connection, ask, request, clock)
@@ -139,10 +139,10 @@ class Client(BaseClient):
 
     def _greet(self, connection, ask, clock, is_idle):
         """Logs in, or makes sure that the node answers before it gets a charge. Returns its objection, if it has one."""
-        logs_in = connection.is_new and self._token
+        logs_in = connection.is_new and ask.node.token
         if not (logs_in or is_idle or ask.charge and (ask.charge.checks_new if connection.is_new else connection.is_closed())):
             return None
-        connection.send(encode(["AUTH", self._token] if logs_in else ["PING"]), 1, clock, ask.connecting)
+        connection.send(encode(["AUTH", ask.node.token] if logs_in else ["PING"]), 1, clock, ask.connecting)
         answer = connection.receive(clock, ask.pinging if is_idle else ask.connecting)
         return answer if isinstance(answer, Failure) and not (logs_in and answer.code == "ERR") else None  # ERR: it has no users
 

@@ -4,6 +4,7 @@ cluster; nothing has to be declared.
 """
 
 import logging
+import re
 import time
 import urllib.parse
 import weakref
@@ -34,7 +35,8 @@ class BrigadeStorage(Storage):
         self._raises = options.get("undecided") == "raise"
         if self._raises:
             options["undecided"] = "refuse"
-        login, _, nodes = uri.partition("://")[2].rpartition("@")
+        listed = uri.partition("://")[2]
+        login, _, nodes = ("", "", listed) if re.search(r"(?i)(^|,)\s*rediss?://", listed) else listed.rpartition("@")
         if login:  # as in redis://:password@host
             options.setdefault("token", urllib.parse.unquote(login.rpartition(":")[2]))
         self.client = Client(nodes, **options)
