@@ -23,6 +23,7 @@ __all__ = ["folder", "node"]  # fixtures
 LIMITS = """limits:
   - {name: paid, per: key, window: year, burst: 1000000, mode: strict}
   - {name: running, per: key, in_flight: 1, hold: 10m}
+  - {name: held, in_flight: 100}
 """
 ROUTE = "/paid-reserved/running"
 SERVLETS = ["tomcat", "jetty"]
@@ -221,6 +222,18 @@ def relays(shared_nodes: list[Node], monkeypatch: pytest.MonkeyPatch) -> Iterato
     until(lambda: would_admit(shared_nodes[0], "paid", "first") and would_admit(shared_nodes[0], "running", "first"), "they are served")
     with contextlib.closing(Relays([shared_nodes[0].redis])) as made:
         yield made
+
+
+def test_in_node_a_held_answer_cannot_change(relays: Relays, shared_nodes: list[Node]) -> None:
+    until(lambda: would_admit(shared_nodes[0], "held"), "it is served")
+    subprocess.run(["node", HERE.parent / "held_responses.js", relays.addresses[0]], check=True, timeout=5 * PATIENCE)
+    assert settled(relays) > 0
+
+
+@pytest.mark.parametrize("folder", ["fastapi"], indirect=True)
+def test_nor_can_a_timeout_take_it_back(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
+    with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as shop, slowly(shop[1].settles):
+        assert exchange(shop, "GET", "/hurried/", {"X-Api-Key": next(KEYS)})[2] == "paid" and settled(shop[1]) >= 2
 
 
 @contextlib.asynccontextmanager

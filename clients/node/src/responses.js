@@ -2,10 +2,8 @@
 // Finds out when and how the work for an HTTP response ends.
 const {Socket} = require('node:net');
 const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
-const {setImmediate: nextTurn} = require('node:timers/promises');
 const {outcomeOfStatus} = require('./calls');
-
-const SENT = ['headersSent', 'writableEnded'];
+const {holdEnd, keepOpen} = require('./holding');
 
 /**
  * Calls each `end` once. A handler goes on after its visitor has left, so its request ends only when it answers. Some handlers
@@ -31,8 +29,7 @@ function watchResponse(res, {graceMs, overloaded, serverless, flush}, watchers) 
   const isAdapted = isMadeUp(res.req);
   if (serverless && !isAdapted) keepOpen(res);
   if (serverless || isAdapted) {
-    const release = res.req.httpVersionMajor === 2 ? holdHeaders(res) : undefined;
-    holdEnd(res, (isAnswered) => endOnce(isAnswered ? outcomeOfStatus(res.statusCode, false, overloaded) : 'ignore').then(flush).then(release));
+    holdEnd(res, (isAnswered) => endOnce(isAnswered ? outcomeOfStatus(res.statusCode, false, overloaded) : 'ignore').then(flush));
   }
   if (isAdapted) { // Express gives up on an answer that has begun by closing the socket
     const {destroy} = socket;
@@ -89,74 +86,6 @@ function watchHead(res, overloaded, begins) {
  */
 function isMadeUp(request) {
   return request !== undefined && !(request.socket instanceof Socket) && request.httpVersionMajor !== 2;
-}
-
-/**
- * Holds back the end of the response until `settle` has resolved.
- * @param {any} res a ServerResponse
- * @param {(isAnswered: boolean) => Promise<unknown>} settle
- */
-function holdEnd(res, settle) {
-  /** @type {Promise<unknown> | undefined} */
-  let settled;
-  for (const name of ['end', 'destroy']) {
-    const own = res[name];
-    res[name] = (/** @type {unknown[]} */ ...parts) => {
-      settled ??= nextTurn().then(() => settle(name === 'end')); // the handler may tell its cost in its next line
-      // The framework must not answer again meanwhile.
-      for (const state of SENT) Object.defineProperty(res, state, {configurable: true, value: true});
-      settled.then(() => {
-        for (const state of SENT) delete res[state];
-        res[name] = own;
-        own.apply(res, parts);
-      }).catch((error) => name === 'end' && res.destroy(error));
-      return res;
-    };
-  }
-}
-
-/**
- * Lets only its end complete the response. With Content-Length its last byte would, and without a body its headers.
- * @param {any} res a ServerResponse
- */
-function keepOpen(res) {
-  const {writeHead, flushHeaders} = res;
-  const without = (/** @type {any} */ part) => (part && typeof part === 'object' && !Array.isArray(part)
-    ? Object.fromEntries(Object.entries(part).filter(([name]) => name.toLowerCase() !== 'content-length')) : part);
-  res.writeHead = (/** @type {unknown[]} */ ...parts) => {
-    if (res.req.method === 'HEAD') return writeHead.apply(res, parts);
-    res.removeHeader('Content-Length');
-    return writeHead.apply(res, parts.map(without));
-  };
-  res.flushHeaders = () => hasBody(res) && flushHeaders.call(res);
-}
-
-/**
- * HTTP/2 sends headers as soon as they are written. This holds back those without a body, until the returned function is called.
- * @param {any} res an Http2ServerResponse
- */
-function holdHeaders(res) {
-  const {writeHead, write} = res;
-  let holds = true;
-  res.writeHead = (/** @type {any[]} */ ...parts) => {
-    if (!holds || hasBody(res, parts[0])) return writeHead.apply(res, parts);
-    const headers = parts.find((part) => typeof part === 'object') ?? {};
-    const pairs = Array.isArray(headers) ? headers : Object.entries(headers);
-    const flat = Array.isArray(pairs[0]) ? pairs.flat() : pairs;
-    for (let i = 0; i < flat.length; i += 2) res.setHeader(flat[i], flat[i + 1]);
-    return Object.assign(res, {statusCode: parts[0]});
-  };
-  res.write = (/** @type {any[]} */ ...parts) => {
-    if (hasBody(res)) return write.apply(res, parts);
-    if (typeof parts.at(-1) === 'function') setImmediate(parts.at(-1));
-    return true;
-  };
-  return () => { holds = false; };
-}
-
-/** @param {import('node:http').ServerResponse} res */
-function hasBody(res, status = res.statusCode) {
-  return res.req.method !== 'HEAD' && status !== 204 && status !== 304;
 }
 
 module.exports = {isMadeUp, watchHead, watchResponse};

@@ -98,6 +98,7 @@ class RateLimit(HttpLimit):
         from starlette.requests import ClientDisconnect
         has_begun, began, receiving, unread = False, time.monotonic(), 0, []
         unflushed = must_flush(calls)
+        held = None  # a task that sends the message which completes a serverless response
 
         def tell(name, value):
             for call in calls:
@@ -131,8 +132,16 @@ class RateLimit(HttpLimit):
                 at_once.cancel()
                 unread.append(await watched_receive())
 
+        async def send_when_ended(message):
+            await ended()
+            with contextlib.suppress(OSError):  # the visitor has left
+                await send(message)
+
         async def watched_send(message):
-            nonlocal has_begun
+            nonlocal has_begun, held
+            if held:
+                await asyncio.shield(held)
+            is_last = completes = message["type"] in ("http.response.body", "http.response.pathsend") and not message.get("more_body")
             if message["type"] == "http.response.start":
                 has_begun = True
                 if not receiving and time.monotonic() - began > _MAY_HAVE_LEFT_AFTER:
@@ -141,13 +150,13 @@ class RateLimit(HttpLimit):
                 if message["status"] == 503 and (b"brigade-reason", BUSY.encode()) in message.get("headers", ()):
                     tell("outcome", "ignore")
                 report_first_byte(calls)
-                if self._serverless and (scope["method"] == "HEAD" or message["status"] in (204, 304)):  # its headers complete it
-                    await ended()
-                elif self._serverless:  # its last byte must not
+                completes = scope["method"] == "HEAD" or message["status"] in (204, 304)
+                if self._serverless and not completes:  # nor may its last byte
                     message = {**message, "headers": [line for line in message.get("headers", ()) if line[0].lower() != b"content-length"]}
-            is_last = message["type"] in ("http.response.body", "http.response.pathsend") and not message.get("more_body")
-            if is_last and self._serverless:
-                await ended()
+            if completes and self._serverless and not held:  # the handler goes on: its own timeout must not take the answer back
+                end()
+                held = asyncio.ensure_future(send_when_ended(message))
+                return
             try:
                 await send(message)
             except OSError:
@@ -165,7 +174,7 @@ class RateLimit(HttpLimit):
             end(error)
             raise
         finally:
-            await ended()
+            await (asyncio.shield(held) if held else ended())
 
 
 def _routed_path(scope):
