@@ -7,7 +7,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDERS = ("src", "tests", "bench", "fuzz")
-LAST_RELEASE = "52b9f21b"
+LAST_RELEASE = "b106ac09"
 
 
 def sources(suffixes=(".h", ".cc"), folders=FOLDERS, root=ROOT):

@@ -194,6 +194,12 @@ LimitSpec with_support(LimitSpec spec, base::Prng& rng) {
   return spec;
 }
 
+LimitSpec with_ceilings_or_pauses(LimitSpec spec, base::Prng& rng) {
+  spec.adapt.per_node = rng.chance(1, 2);
+  spec.max_pause = base::seconds(spec.ban.enabled() ? 0 : one_of(rng, {0, 600}));
+  return spec;
+}
+
 bucket::KeyTerms some_terms(base::Prng& rng) {
   if (rng.chance(1, 2)) {
     return {.rate = {}, .burst = {}, .plan = one_of<std::string>(rng, {"free", "gold"})};

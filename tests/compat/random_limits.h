@@ -32,6 +32,8 @@ Item one_of(base::Prng& rng, std::initializer_list<Item> items) {
 [[nodiscard]] bucket::LimitSpec with_billing(bucket::LimitSpec spec, base::Prng& rng);
 // The limit with other settings of cluster version 11. It may be invalid.
 [[nodiscard]] bucket::LimitSpec with_support(bucket::LimitSpec spec, base::Prng& rng);
+// The limit with other settings of cluster version 12. It may be invalid.
+[[nodiscard]] bucket::LimitSpec with_ceilings_or_pauses(bucket::LimitSpec spec, base::Prng& rng);
 // Amounts, a block, an exemption or a plan.
 [[nodiscard]] bucket::KeyTerms some_terms(base::Prng& rng);
 // One of a few, so that commands meet. Some match patterns.

@@ -61,7 +61,7 @@ void RandomLog::step() {
       throttle(rng_.below(4));
     } else if (roll < 28) {
       change_override(limit);
-    } else if (roll < 34 && limit.ban.enabled()) {
+    } else if (roll < 34 && limit.has_bans()) {
       change_bans(limit);
     } else if (roll >= 34 && roll < 64 && store_.has_counters(limit.name)) {
       roll < 42 ? sell(key_of(limit)) : count(limit, key_of(limit));
@@ -165,6 +165,9 @@ void RandomLog::change_limit(const LimitSpec& usual) {
     }
     if (knows(node::kSupportVersion) && rng_.chance(1, 2)) {
       spec = with_support(spec, rng_);
+    }
+    if (knows(node::kCeilingsVersion) && rng_.chance(1, 3)) {
+      spec = with_ceilings_or_pauses(spec, rng_);
     }
     Configure command{.prune = rng_.chance(1, 100)};
     if (known != nullptr) {
@@ -423,7 +426,11 @@ void RandomLog::change_leader(const LimitSpec& limit) {
   if (rng_.chance(1, 2)) {
     Configure memory;
     add_leaders_memory(limit, memory);
-    add(node::Handover{.stamp = later(), .limits = memory.buckets, .credits = memory.credits});
+    node::Handover last{.stamp = later(), .limits = memory.buckets, .credits = memory.credits};
+    if (knows(node::kQueuesVersion)) {
+      last.queues = {{.ledger = key_of(limit).id, .waiting = 2}};
+    }
+    add(last);
   }
   if (rng_.chance(1, 4)) {
     add(one_of<node::Command>(rng_, {node::CancelHandover(), node::CheckState(),
@@ -439,9 +446,9 @@ void RandomLog::change_override(const LimitSpec& limit) {
   if (rng_.chance(1, 3)) {
     add(node::ClearOverride{.limit = limit.name, .node = node, .expires_ms = expires_ms});
   } else {
-    add(node::SetOverride{.limit = limit.name,
-                          .node = node,
-                          .rule = {.pin = Tokens::whole(5), .expires_ms = expires_ms}});
+    node::OverrideRule rule{.pin = Tokens::whole(5), .expires_ms = expires_ms};
+    rule.no_borrow = knows(node::kCeilingsVersion) && rng_.chance(1, 2);
+    add(node::SetOverride{.limit = limit.name, .node = node, .rule = rule});
   }
 }
 
@@ -517,9 +524,11 @@ void RandomLog::save(const LimitSpec& limit, Configure& step) {
 
 void RandomLog::restore() {
   const std::uint64_t number = log_.size();
+  const bool one_owner = knows(node::kOneOwnerVersion) && !store_.meta().seed.one_owner;
   const auto step_of = [&](Restore::Step step) {
-    return Configure{.stamp = later(),
-                     .restore = Restore{.step = step, .number = number, .seed = kKeySeed}};
+    Restore restore{.step = step, .number = number, .seed = kKeySeed};
+    restore.one_owner = one_owner;
+    return Configure{.stamp = later(), .restore = restore};
   };
   std::vector<std::pair<LimitSpec, Configure>> saved;
   Configure clear = step_of(Restore::Step::kClear);

@@ -72,6 +72,14 @@ void RandomLog::count(const LimitSpec& limit, const Key& key) {
     window_ += rng_.between(0, 40) * bucket::kMsPerDay;
     update.windows = {{.calendar = counter.calendar, .number = window_}};
   }
+  if (knows(node::kQueuesVersion) && !keeps_calls(limit) && rng_.chance(1, 3)) {
+    using enum node::CallEnd::By;
+    update.calls = {{.id = some_request(),
+                     .number = 4 * log_.size() + 1,
+                     .end = one_of(rng_, {kNobody, kNode, kReport}),
+                     .cost = cost,
+                     .counted = now_}};
+  }
   add(node::LogCounters{.stamp = later(), .updates = {update}, .wall_ms = window_});
 }
 
@@ -84,16 +92,17 @@ bool RandomLog::keeps_calls(const LimitSpec& limit) const {
 void RandomLog::follow_call(const LimitSpec& limit) {
   const Key key = key_of(limit);
   const bool reserves = rng_.chance(2, 3);
-  const node::StrictTake first{.ledger = key.id,
-                               .id = some_request(),
-                               .cost = rng_.chance(1, 12) ? Tokens{} : part_of(key.policy.burst),
-                               .floor = {},
-                               .reserve = reserves,
-                               .holder = 1,
-                               .charge = !reserves && limit.charges && rng_.chance(1, 2),
-                               .key_text = limit.needs_key_text() ? key.text : "",
-                               .only_counts = limit.count_all && rng_.chance(1, 8),
-                               .call = {.number = 4 * log_.size() + 1, .user = 1}};
+  const node::StrictTake first{
+      .ledger = key.id,
+      .id = some_request(),
+      .cost = rng_.chance(1, 12) ? Tokens{} : part_of(key.policy.burst),
+      .floor = {},
+      .reserve = reserves,
+      .holder = 1,
+      .charge = !reserves && limit.charges && rng_.chance(1, 2),
+      .key_text = limit.needs_key_text() ? key.text : "",
+      .only_counts = limit.count_all && rng_.chance(1, 8),
+      .call = {.number = (node::kTryBits + 1) * log_.size() + 1, .user = 1}};
   if (rng_.chance(5, 6)) {
     add(node::StrictBatch{.stamp = later(), .takes = {first}, .settles = {}, .wall_ms = window_});
   }
@@ -124,6 +133,9 @@ void RandomLog::add_to_call(node::StrictTake take, node::StrictBatch& batch) {
                    .window = window_ - one_of(rng_, {0, 0, 40}) * bucket::kMsPerDay};
     batch.takes.push_back(take);
   } else {
+    if (knows(node::kQueuesVersion) && rng_.chance(1, 6)) {
+      take.call.number = node::every_try_of(take.call.number);
+    }
     take.call.user += rng_.chance(1, 12) ? 1 : 0;
     batch.settles.push_back({.ledger = take.ledger,
                              .id = take.id,

@@ -49,7 +49,7 @@ def declare_limits(cluster: Cluster) -> None:
     for node in ("n1", "n2"):  # or the lender would lose its share to the receiver's demand
         cluster.answered("PUT", f"/v1/overrides/moved/{node}", {"pin": SHARE} | WHY)
     send_traffic(cluster)
-    for limit in ("api", "adapting", "slots"):
+    for limit in ("api", "adapting", "slots", "servers"):
         cluster.await_tokens(limit)
 
 

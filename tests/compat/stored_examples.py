@@ -59,6 +59,9 @@ STORED_LIMITS = [
     "name: predicted, rate: 100/s, burst: 100, bucket: {predict: true}",
     ("name: metered, per: key, mode: strict, window: month, burst: 1000, protect: true, notify_at: [credit],"
      " plans: {basic: {burst: 2000}, pro: {burst: 6000}}"),
+    "name: servers, rate: 100/s, burst: 100, adapt: {per: node, min: 5/s, latency: 50ms, watch: db}",
+    f"name: partner, {SLOW}, max_pause: 24h",
+    "name: waited, per: key, window: month, burst: 1000, max_pause: 24h, queue: {max_wait: 5s}",
     DELETED,
 ]
 STORED_OVERRIDES: list[tuple[str, dict[str, object]]] = [
@@ -66,6 +69,7 @@ STORED_OVERRIDES: list[tuple[str, dict[str, object]]] = [
     ("shared/n3", {"min": 10, "max": 600, "no_lend": True}),
     ("shared/n1", {"min": 20, "for_ms": YEAR_MS}),
     ("pinned/n2", {"pin": 50}),
+    ("servers/n2", {"no_borrow": True}),
     ("tuned/n1", {"freeze": True}),
     ("plans?key=globex", {"rate": "1/365d", "burst": 700}),
     ("plans?key=initech", {"rate": "5/s", "burst": 5, "for_ms": YEAR_MS}),
@@ -86,6 +90,8 @@ SUPPORT_REQUESTS: list[tuple[str, dict[str, object]]] = [
     ("POST /v1/plans", {"plans": [{"key": "imported", "plan": "basic", "starts_on": 20}, {"key": "former", "plan": "pro"}]}),
     ("PUT /v1/block?key=unpaid", {"reason": "an open invoice"}),
     ("POST /v1/credit", {"limit": "metered", "key": "drained", "add": 50, "id": "order-4"}),
+    ("POST /v1/pause", {"limit": "partner", "for_ms": 86_400_000}),
+    ("POST /v1/pause", {"limit": "waited", "key": "paused", "for_ms": 86_400_000}),
 ]
 KEYS = [f"k{i}" for i in range(24)] + ["Zoë 東京", "x" * 2000]
 TOP_UP = {"limit": "sold", "key": "prepaid", "add": 300, "id": "order-3"}
@@ -125,8 +131,8 @@ def debt(cluster: Cluster) -> int:
     return -round(wait_ms / YEAR_MS)
 
 
-def is_refused_as(reason: str, limit: str, key: str) -> Callable[[Cluster], int]:
-    return lambda cluster: cluster.redis("BRIGADE.PEEK", limit, "KEY", key, "REASON")[7:] == [reason]
+def is_refused_as(reason: str, limit: str, key: str = "") -> Callable[[Cluster], int]:
+    return lambda cluster: cluster.redis("BRIGADE.PEEK", limit, *(("KEY", key) if key else ()), "REASON")[7:] == [reason]
 
 
 def left_by_usage(cluster: Cluster) -> int:
@@ -194,6 +200,15 @@ def after_report(call: str, used: int) -> Callable[[Cluster], int]:
         report(cluster, call, used)
         return level("metered", call)(cluster)
     return read
+
+
+def after_named_check(cluster: Cluster) -> int:
+    cluster.answered("GET", "/v1/check/metered&by=X-Key&id=check-1", None, {"X-Key": "checked", "Brigade-Token": cluster.token})
+    return level("metered", "checked")(cluster)
+
+
+def has_one_owner(cluster: Cluster) -> int:
+    return int(cluster.redis("CLIENT", "ROUTE", "slow")[1:3] == cluster.redis("CLIENT", "ROUTE", "metered")[1:3])
 
 
 def use_without_text(cluster: Cluster) -> int:
@@ -273,6 +288,12 @@ READINGS = [
     Reading("quota's reservation, settled now", after_settling_quota, 880),
     Reading("named call, reported now", after_report("undecided", 30), 970),
     Reading("named call, reported again", after_report("reported", 40), 960),
+    Reading("check with an id, repeated", after_named_check, 999),
+    Reading("quota of a call that could wait", level("waited", "a"), 540, ALLOWANCE, later=1000),
+    Reading("paused limit", is_refused_as("paused", "partner"), 1),
+    Reading("paused key", is_refused_as("paused", "waited", "paused"), 1),
+    Reading("one owner for all limits of a key", has_one_owner, 1),
+    Reading("limit with ceilings admits", serves("servers"), 1),
     Reading("open slot", is_refused_as("no_slot", "jobs", "a"), 1),
     Reading("key with slots admits", serves("slots", "KEY", "acme"), 1),
     Reading("adaptive slots admit", serves("adapting"), 1),
@@ -341,6 +362,8 @@ def fill(cluster: Cluster) -> list[str]:
     for call in ("undecided", "reported"):
         spend("metered", call, 100, "CALL", call)
     report(cluster, "reported", 40)
+    after_named_check(cluster)
+    spend("waited", "a", 460, "WAIT", 1000, "CALL", "waited")
     busy_until = time.monotonic() + 4  # shares, loans, slots and a hot key at every node
     while time.monotonic() < busy_until:
         for node in NODES:

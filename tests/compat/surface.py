@@ -1,6 +1,7 @@
 """Records and checks surface.json. A later program may offer more and require less."""
 
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -27,6 +28,7 @@ def surface(program: Path, clients: Path, releases: list[Path]) -> set[str]:
 def record_surface(program: Path, clients: Path, release: Path) -> None:
     earlier = [one for one in release.parent.iterdir() if one != release]
     lines = surface(program, clients, earlier) & surface(program, clients, earlier)  # drops what was there by chance
+    lines = {line for line in lines if not re.search(r"\.lent_to\b", line)}  # no example is sure to cause a loan
     left_out = {line for line in lines if NOT_OFFERED in line}
     (release / "surface.json").write_text(json.dumps(sorted(lines - left_out), indent=1) + "\n")
     for line in sorted(left_out):

@@ -30,6 +30,8 @@ LIMIT_FORMS = [
     "window: month, burst: 10, overage: 5, notify_at: [80%, 100%], count_all: true",
     "per: key, window: month, burst: 10, plans: {gold: {burst: 50, overage: 5}}, keys: {a: {plan: gold, starts_on: 17, time_zone: UTC}}",
     f"{RATE}, bucket: {{predict: true}}", f"{RATE}, protect: true", "window: month, burst: 10, notify_at: [80%, credit]",
+    f"{RATE}, adapt: {{per: node}}", f"{RATE}, per: key, adapt: {{per: node, min: 5/s, latency: 50ms, watch: db}}",
+    "rate: 0, burst: 10, adapt: {per: node}", f"{RATE}, max_pause: 24h", "per: key, in_flight: 5, max_pause: 1m",
     "rate: 1/s, burst: 1.1e12", "rate: 1/s, burst: 1.5",
 ]
 LIMIT_NAMES = ["a.b_c:d/e-f", "cl.throttle/own", "x" * 128]
@@ -51,6 +53,8 @@ SURFACE_LIMITS = [
     ("name: metered, per: key, mode: strict, window: month, burst: 100, protect: true, notify_at: [credit],"
      " plans: {basic: {burst: 200}, pro: {burst: 600}}"),
     "name: predicted, rate: 100/s, burst: 100, bucket: {predict: true}",
+    "name: servers, rate: 1000/s, burst: 1000, adapt: {per: node, min: 500/s}",
+    "name: partner, per: key, rate: 100/s, burst: 100, max_pause: 1h",
 ]
 NEVER = 10 ** 6  # a cost that no limit above admits
 WHY = {"author": "ann", "reason": "why"}
@@ -129,6 +133,15 @@ CALLS = [
     Call("PUT /v1/block?key=m", {"for_ms": 3_600_000} | WHY),
     Call("POST /v1/forget?key=m", {}, 409),
     Call("DELETE /v1/limits/metered", status=409),
+    Call("POST /v1/acquire", {"limit": "servers"}),
+    Call("POST /v1/acquire", {"limit": "servers", "remote": True}),
+    Call("POST /v1/report", {"limit": "servers", "outcomes": [{"outcome": "left", "latency_ms": 1.5}], "remote": True}),
+    Call("GET /v1/check/servers&remote=true"),
+    Call("GET /v1/done/servers&status=200&seconds=0.01&remote=true"),
+    Call("PUT /v1/overrides/servers/n2", {"no_borrow": True} | WHY),
+    Call("POST /v1/pause", {"limit": "partner", "key": "a", "for_ms": 3_600_000}),
+    Call("POST /v1/pause", {"limit": "api", "for_ms": 1}, 400),
+    Call("POST /v1/acquire", {"limit": "partner", "key": "a"}, 429),
     Call("POST /v1/renew", {"reservation": "$SLOT"}),
     Call("POST /v1/unban", {"limit": "tiers", "key": "nobody"}, 404),
     *(Call(f"GET {path}") for path in (
@@ -139,7 +152,9 @@ CALLS = [
         "/v1/explain/tiers?key=trial-1", "/v1/explain/billed?key=a", "/v1/backup", "/v1/overrides/sold?key=p",
         "/v1/usage/sold?over=50", "/v1/notices?limit=sold", "/v1/explain/sold?key=p", "/v1/plans", "/v1/plans?limit=metered",
         "/v1/usage/metered?key=m", "/v1/notices?limit=metered", "/v1/overrides/metered?key=m", "/v1/explain/metered?key=m",
-        "/v1/limits/metered", "/v1/limits/predicted")),
+        "/v1/limits/metered", "/v1/limits/predicted", "/v1/limits/servers", "/v1/buckets/servers", "/v1/limits/partner",
+        "/v1/bans?limit=partner", "/v1/explain/partner?key=a", "/readyz?caught_up=true")),
+    Call("GET /v1/explain/servers", depth=1),
     Call("DELETE /v1/block?key=m"),
     Call("DELETE /v1/plan?key=m&at_period_end=true"),
     Call("POST /v1/forget?key=m", {"force": True, "reason": "why"}),
@@ -173,7 +188,8 @@ REDIS_COMMANDS = [
     "BRIGADE.ACQUIREALL keyed AND sold COST 2 RESERVE EACH KEY r", f"BRIGADE.ACQUIREALL keyed KEY r AND sold KEY r COST {NEVER}",
     "BRIGADE.RENEW $SLOT", "BRIGADE.ACQUIRE slots SLOT mine", "BRIGADE.SETTLE SLOT mine slots",
     "BRIGADE.ACQUIRE metered KEY r COST 5 ID r CALL r", "BRIGADE.USED metered 3 CALL r AGE 9 KEY r COST 5 ID r",
-    "BRIGADE.USED metered 1 CALL lost AGE 9 KEY r UNCHARGED",
+    "BRIGADE.USED metered 1 CALL lost AGE 9 KEY r UNCHARGED", "BRIGADE.PAUSE partner 1000 KEY r", "CLIENT REMOTE",
+    "BRIGADE.ACQUIRE servers", "BRIGADE.REPORT servers left 1000",
 ]
 # Command lines, and the exit code by which a program shows that it offers them.
 COMMAND_LINES = [
@@ -194,7 +210,10 @@ COMMAND_LINES = [
         "explain --key p", "explain tiers --address ::1", "renew $SLOT --json", "unban tiers --key mallory --json",
         "status --all", "plan import plans.csv --reason why --json", "plan list --json", "plan list --csv",
         "plan set i basic --at-period-end --json", "plan set j pro --for 1d --json", "plan clear i --at-period-end --json",
-        "block i --reason why --for 1h --json", "unblock i --json", "usage metered --key u --json", "forget i --force --json")),
+        "block i --reason why --for 1h --json", "unblock i --json", "usage metered --key u --json", "forget i --force --json",
+        "override set servers --node n3 --no-borrow --reason why", "unban partner --key a --json",
+        "plan import plans.csv --key-column key --plan-column plan --starts-on-column starts_on --time-zone-column time_zone --json",
+        "forget i --force")),
     *((line, 1) for line in (
         f"acquire api --cost {NEVER}", "settle $RESERVATION 2", "buckets nosuch", "limit delete nosuch",
         "limit apply one.yaml --diff --json", "remove nosuch", "remove nosuch --certify-stopped", "restore saved",
