@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::string_view kDecimalDigits = "0123456789";
 constexpr std::size_t kDigitsKept = 15;
+constexpr std::size_t kDigitsShown = 11;  // a longer whole number gets an exponent
 
 // 0.DIGITS times ten to the power of `point`. The digits have no zero at either end.
 struct Decimal {
@@ -244,9 +245,11 @@ bool reads_as_value(std::string_view key) {
   // pandas reads these as missing, and writes an empty cell.
   constexpr std::array<std::string_view, 5> kMissing{"na", "n/a", "nan", "null", "none"};
   const std::string lower = base::ascii_lower(key);
-  // A single digit stays as it is, and Excel would take its code, %37, for a percentage.
-  return key.size() > 1 && (is_truth_value(lower) || parts_of_value(lower) ||
-                            std::ranges::find(kMissing, lower) != kMissing.end());
+  if (has_only_digits(key)) {
+    return key.size() > kDigitsShown || (key.size() > 1 && key.front() == '0');
+  }
+  return is_truth_value(lower) || parts_of_value(lower) ||
+         std::ranges::find(kMissing, lower) != kMissing.end();
 }
 
 std::vector<std::string> numbers_in(std::string_view key) {

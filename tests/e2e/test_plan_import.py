@@ -142,6 +142,13 @@ def test_keys_that_a_spreadsheet_has_rewritten_reach_their_customers() -> None:
         assert {one["key"]: one["plan"] for one in node.get("/v1/plans")["plans"]} == dict.fromkeys(rewritten, "gold")
 
 
+def test_ordinary_numbers_need_no_encoded_key() -> None:
+    with cluster(1, limits=LIMITS) as (node,):
+        node.cli("plan", "import", "-", stdin="key,plan,encoded_key\n1042,gold,%31%30%34%32\n12345678901,free,\n")
+        assert list(csv.reader(node.cli("plan", "list", "--csv").splitlines())) == [
+            ["key", "plan", "starts_on", "time_zone"], ["1042", "gold", "", ""], ["12345678901", "free", "", ""]]
+
+
 def test_a_new_key_is_counted_and_may_not_be_a_known_one_as_a_number() -> None:
     with cluster(1, limits=LIMITS) as (node,):
         node.cli("plan", "import", "-", stdin="key,plan\n00042,free\n1042,free\n100000,free\n1234567890123456789,free\n5%,free\n")

@@ -129,12 +129,13 @@ TEST_CASE("a spreadsheet may write an amount or a time in another format") {
 }
 
 TEST_CASE("a key that reads as a value is not plain") {
-  for (const char* key :
-       {"42", "1e5", "1,5", "5%", "12:30", "1/2", "Sept2", "3 pm", "TRUE", "null", "#7"}) {
+  for (const char* key : {"042", "00", "+42", "-42", "42.0", "123456789012", "1e5", "1,5", "5%",
+                          "12:30", "1/2", "Sept2", "3 pm", "TRUE", "null", "#7"}) {
     CAPTURE(key);
     CHECK_FALSE(is_plain_key(key));
   }
-  for (const char* key : {"7", "acme", "c00042", "t1", "may", "user-17", "a@example.com"}) {
+  for (const char* key : {"0", "7", "42", "1042", "12345678901", "acme", "c00042", "t1", "may",
+                          "user-17", "a@example.com"}) {
     CAPTURE(key);
     CHECK(is_plain_key(key));
   }
