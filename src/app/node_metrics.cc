@@ -70,7 +70,7 @@ void add_limits(const node::Node& node, std::vector<api::SampledFamily>& familie
   for (const auto& [name, config] : node.limits()) {
     const bucket::WindowStart& start = config.spec.window_start;
     unknown_zones += !start.zone.empty() && start.rules == nullptr ? 1 : 0;
-    if (!config.spec.has_only_slots()) {
+    if (config.spec.has_tokens()) {
       add_of_limit(rate, name, config.spec.rate.as_double());
       add_of_limit(burst, name, config.spec.burst.as_double());
     }

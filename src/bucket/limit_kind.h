@@ -13,11 +13,12 @@
 namespace brigade::bucket {
 
 enum class LimitKind : std::uint8_t {
-  kSpread,     // every node decides from its own share
-  kInMemory,   // a shard's leader decides in memory; the bucket refills within 10 s
-  kPrepaid,    // a shard's leader decides, and the log accounts for what it may spend
-  kStrict,     // every decision is a log entry
-  kOnlySlots,  // it has no tokens. The two kinds that a leader decides may have slots, too
+  kSpread,        // every node decides from its own share
+  kInMemory,      // a shard's leader decides in memory; the bucket refills within 10 s
+  kPrepaid,       // a shard's leader decides, and the log accounts for what it may spend
+  kStrict,        // every decision is a log entry
+  kOnlySlots,     // it has no tokens. The two kinds that a leader decides may have slots, too
+  kOnlyCeilings,  // it has no tokens: each node admits whatever passes its ceiling
 };
 
 // A bucket that refills within this time may start empty after a crash (protocol 6.3).
@@ -33,7 +34,7 @@ inline constexpr std::int64_t kSpreadSeconds = 120;
 }
 
 [[nodiscard]] inline bool can_be_spread(const LimitSpec& spec) {
-  return !spec.per_key && !spec.charges && !spec.has_windows() && !spec.blocked() &&
+  return !spec.per_key && !spec.charges && !spec.has_windows() && spec.rate != base::Rate{} &&
          !spec.has_slots() && !spec.pauses();
 }
 
@@ -43,8 +44,8 @@ inline constexpr std::int64_t kSpreadSeconds = 120;
   if (spec.mode == Mode::kStrict) {
     return LimitKind::kStrict;
   }
-  if (spec.has_only_slots()) {
-    return LimitKind::kOnlySlots;
+  if (!spec.has_tokens()) {
+    return spec.has_slots() ? LimitKind::kOnlySlots : LimitKind::kOnlyCeilings;
   }
   if (can_be_spread(spec) && spec.spread != Spread::kNo &&
       (spec.spread != Spread::kBySize ||
@@ -58,7 +59,7 @@ inline constexpr std::int64_t kSpreadSeconds = 120;
 [[nodiscard]] bool spreads_on_request(const LimitSpec& spec);
 [[nodiscard]] bool is_spread_on_request(const LimitSpec& spec);
 
-// Whether nodes hold shares of the limit. Otherwise a shard's leader decides every request.
+// Whether nodes hold shares of the limit. Otherwise a shard's leader has its tokens and slots.
 [[nodiscard]] constexpr bool has_shares(LimitKind kind) {
   switch (kind) {
     case LimitKind::kSpread:
@@ -67,6 +68,7 @@ inline constexpr std::int64_t kSpreadSeconds = 120;
     case LimitKind::kPrepaid:
     case LimitKind::kStrict:
     case LimitKind::kOnlySlots:
+    case LimitKind::kOnlyCeilings:
       break;
   }
   return false;
@@ -81,6 +83,7 @@ inline constexpr std::int64_t kSpreadSeconds = 120;
       return true;
     case LimitKind::kSpread:
     case LimitKind::kStrict:
+    case LimitKind::kOnlyCeilings:
       break;
   }
   return false;

@@ -85,7 +85,7 @@ Status validate_amounts(const LimitSpec& spec) {
   if (auto status = validate_rate(spec.rate); !status) {
     return status;
   }
-  const bool has_tokens = !spec.has_only_slots() || spec.rate != base::Rate{};
+  const bool has_tokens = spec.has_tokens() || spec.rate != base::Rate{};
   if (auto status = has_tokens ? validate_burst(spec.burst) : base::ok(); !status) {
     return status;
   }

@@ -91,7 +91,7 @@ constexpr std::string_view kThrottleName = "cl.throttle";
 
 struct LimitSpec {
   std::string name;  // 1..128 bytes of [A-Za-z0-9._:/-]
-  base::Rate rate;   // 0: the limit is blocked, or has only slots
+  base::Rate rate;   // 0: the limit is blocked, or has no tokens
   DeclaredRate declared;
   base::Tokens burst;
   bool per_key = false;
@@ -132,8 +132,10 @@ struct LimitSpec {
   friend bool operator==(const LimitSpec&, const LimitSpec&) = default;
 
   [[nodiscard]] bool has_slots() const { return in_flight > 0; }
-  // It has no rate and no burst.
+  // These two have no rate and no burst.
   [[nodiscard]] bool has_only_slots() const { return has_slots() && burst == base::Tokens{}; }
+  [[nodiscard]] bool has_only_ceilings() const { return has_ceilings() && burst == base::Tokens{}; }
+  [[nodiscard]] bool has_tokens() const { return !has_only_slots() && !has_only_ceilings(); }
   // Requests may have a key, which names the tenant that the slot counts for.
   [[nodiscard]] bool has_tenants() const { return has_slots() && !per_key && is_max_min(); }
   [[nodiscard]] bool adapts_slots() const { return adapt.min_slots > 0; }
@@ -208,7 +210,7 @@ struct LimitSpec {
   }
 
   // `rate: 0`: it refuses everything.
-  [[nodiscard]] bool blocked() const { return rate == base::Rate{} && !has_only_slots(); }
+  [[nodiscard]] bool blocked() const { return rate == base::Rate{} && has_tokens(); }
 };
 
 // Whether the character may be part of a limit's name.

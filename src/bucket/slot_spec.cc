@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 namespace brigade::bucket {
 namespace {
@@ -40,9 +41,25 @@ Status validate_floor(const LimitSpec& spec) {
             : "adapt: min: expected a rate above 0, such as 5/s, or `in_flight` for slots"};
   }
   // A node's floor is for all keys together.
-  if (!spec.blocked() && !spec.per_key &&
+  if (spec.rate != base::Rate{} && !spec.per_key &&
       base::Rate::of(adapt.min_rate.amount, adapt.min_rate.period) > spec.rate) {
     return Error{"adapt: min: expected at most the limit's rate"};
+  }
+  return base::ok();
+}
+
+Status validate_without_rate(const LimitSpec& spec) {
+  for (const auto& [has, field] :
+       {std::pair(spec.per_key, "per"), std::pair(spec.spread != Spread::kBySize, "spread"),
+        std::pair(spec.sizing != SizingSpec(), "bucket"),
+        std::pair(spec.lend != LendSpec(), "lend"), std::pair(spec.is_max_min(), "fairness"),
+        std::pair(spec.queue != QueueSpec(), "queue"), std::pair(spec.pauses(), "max_pause"),
+        std::pair(spec.ban.enabled(), "ban")}) {
+    if (has) {
+      return Error{
+          std::string(field) +
+          ": expected only with `rate` and `burst`: without them, the limit only protects servers"};
+    }
   }
   return base::ok();
 }
@@ -63,7 +80,8 @@ Status validate_adapt(const LimitSpec& spec) {
   if (watch.size() > kMaxWatchName || !std::all_of(watch.begin(), watch.end(), is_name_char)) {
     return Error{"adapt: watch: expected a name of up to 128 characters of A-Z a-z 0-9 . _ : / -"};
   }
-  return validate_floor(spec);
+  const Status floor = validate_floor(spec);
+  return floor && spec.has_only_ceilings() ? validate_without_rate(spec) : floor;
 }
 
 }  // namespace

@@ -64,16 +64,16 @@ Table limits_table(const std::vector<json>& limits) {
                {"KIND", kLeft}});
   for (const json& limit : limits) {
     static const json kNoTokens;
-    const bool only_slots = text_at(limit, "rate") == "none";
-    const json& configured = only_slots ? kNoTokens : at(limit, "configured");
-    const json& effective = only_slots ? kNoTokens : at(limit, "effective");
+    const bool lacks_rate = text_at(limit, "rate") == "none";
+    const json& configured = lacks_rate ? kNoTokens : at(limit, "configured");
+    const json& effective = lacks_rate ? kNoTokens : at(limit, "effective");
     const RateUnit unit = limit_unit(limit);
     table.row({text_at(limit, "name"),
                text_at(limit, "mode") + (flag_at(limit, "shadow") ? ", shadow" : "") +
                    (text_at(limit, "overdraft") == "charge" ? ", charge" : ""),
                or_dash(text_at(limit, "per")),
                // As it was declared.
-               at(limit, "rate").is_string() && !only_slots ? text_at(limit, "rate")
+               at(limit, "rate").is_string() && !lacks_rate ? text_at(limit, "rate")
                                                             : rate(configured, unit),
                number(configured, "burst"), effective_rate(limit, effective),
                number(effective, "burst"), number(limit, "shard"),
@@ -136,7 +136,7 @@ Table buckets_table(bool named, bool shadow) {
 
 std::string kind_text(const json& limit) {
   const std::string kind = text_at(limit, "kind");
-  return kind == "slots" ? "slots only" : or_dash(kind);
+  return kind == "slots" || kind == "ceilings" ? kind + " only" : or_dash(kind);
 }
 
 std::string limits_text(const std::vector<json>& limits) {
@@ -171,9 +171,11 @@ std::string buckets_text(const json& limit) {
   Table table = buckets_table(false, has_shadow({limit}));
   add_buckets(table, limit, false);
   const std::string held =
-      is_elsewhere(limit) ? "kept by shard leaders; what each node was asked for:\n\n"
-                          : "pool: rate " + rate(pool, limit_unit(limit)) + ", size " +
-                                number(pool, "size") + ", level " + number(pool, "level") + "\n\n";
+      text_at(limit, "kind") == "ceilings" ? "what each node was asked for:\n\n"
+      : is_elsewhere(limit)
+          ? "kept by shard leaders; what each node was asked for:\n\n"
+          : "pool: rate " + rate(pool, limit_unit(limit)) + ", size " + number(pool, "size") +
+                ", level " + number(pool, "level") + "\n\n";
   return limits_text({limit}) + "\n" + held + (table.empty() ? "no buckets\n" : table.text()) +
          ceilings_text(limit) + loans_text(limit);
 }

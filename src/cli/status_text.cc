@@ -162,12 +162,12 @@ Table traffic_table(const std::vector<json>& limits) {
   columns.push_back({"KIND"});
   Table table(std::move(columns));
   for (const json& limit : limits) {
-    const bool only_slots = text_at(limit, "rate") == "none";
+    const bool lacks_rate = text_at(limit, "rate") == "none";
     std::vector<std::string> cells{
         text_at(limit, "name"),
         text_at(limit, "mode") + (flag_at(limit, "shadow") ? ", shadow" : ""),
-        or_dash(text_at(limit, "per")), only_slots ? "-" : or_dash(text_at(limit, "rate")),
-        only_slots ? "-" : number_cell(at(limit, "configured"), "burst")};
+        or_dash(text_at(limit, "per")), lacks_rate ? "-" : or_dash(text_at(limit, "rate")),
+        lacks_rate ? "-" : number_cell(at(limit, "configured"), "burst")};
     for (const char* key : {"offered_per_s", "admitted_total", "refused_total", "borrowed_total"}) {
       double sum = 0;
       for (const json& bucket : list_at(limit, "buckets")) {

@@ -58,7 +58,7 @@ DescriptorStatus status_of(const CallPart& part) {
                           .remaining = 0,
                           .reset_s = api::seconds_up(period)};
   if (part.told.unit == Unit::kUnknown) {
-    status.limit.reset();  // it has only slots, for which Envoy has no unit
+    status.limit.reset();  // it has no rate, and Envoy has no unit for slots
   }
   if (!part.decision) {
     return status;

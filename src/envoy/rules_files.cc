@@ -519,20 +519,25 @@ class RulesReader {
       limit.path.push_back(level_name(key, value));
     }
     const auto period = period_of(limit.limit.unit, limit.limit.multiplier);
-    const bool only_slots = limit.limit.unit == Unit::kUnknown && said.ours.slots.any();
-    if (only_slots && (limit.unlimited || said.ours.burst || said.ours.slots.in_flight == 0)) {
-      in_.fail(
-          node,
-          "expected a `rate_limit` with a unit, or `in_flight` without `burst` and `unlimited`");
-    } else if (!limit.unlimited && !period && !only_slots) {
+    const bool lacks_rate = limit.limit.unit == Unit::kUnknown && said.ours.slots.any();
+    const bool needs_rate = said.ours.slots.in_flight == 0 && !said.ours.slots.adapt.per_node;
+    if (lacks_rate && (limit.unlimited || said.ours.burst || needs_rate)) {
+      in_.fail(node,
+               "expected a `rate_limit` with a unit, or `in_flight` or `adapt.per` without `burst` "
+               "and `unlimited`");
+    } else if (lacks_rate && said.ours.slots.in_flight == 0 && !open_.empty()) {
+      in_.fail(node,
+               "adapt: expected a `rate_limit`, or a `value` at each level: a rule that only "
+               "protects servers has no keys");
+    } else if (!limit.unlimited && !period && !lacks_rate) {
       in_.fail(node, "unit_multiplier: expected at most a hundred years");
-    } else if (only_slots || (period && limit.limit.requests_per_unit > 0)) {
+    } else if (lacks_rate || (period && limit.limit.requests_per_unit > 0)) {
       declare(node, said, period, limit);
     }
     return limit;
   }
 
-  // `period`: nullopt for a rule that has only slots.
+  // `period`: nullopt for a rule without a rate.
   void declare(const YamlNode& node, const RuleBody& said, std::optional<base::Duration> period,
                RuleLimit& limit) {
     const auto requests = base::Tokens::whole(limit.limit.requests_per_unit);

@@ -169,6 +169,9 @@ void RandomLog::change_limit(const LimitSpec& usual) {
     if (knows(node::kCeilingsVersion) && rng_.chance(1, 3)) {
       spec = with_ceilings_or_pauses(spec, rng_);
     }
+    if (knows(node::kOnlyCeilingsVersion) && rng_.chance(1, 20)) {
+      spec = {.name = usual.name, .adapt = {.per_node = true}};
+    }
     Configure command{.prune = rng_.chance(1, 100)};
     if (known != nullptr) {
       add_leaders_memory(known->spec, command);

@@ -30,6 +30,7 @@ brigade_test(node
     decide/parallel_parts_test.cc
     decide/peek_test.cc
     decide/ceilings_test.cc
+    decide/only_ceilings_test.cc
     decide/prices_test.cc
     decide/regional_copies_test.cc
     decide/session_end_test.cc

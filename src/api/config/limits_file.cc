@@ -145,13 +145,13 @@ Reader::Field adapt(Reader& reader, bucket::AdaptSpec& spec) {
   };
 }
 
-// Beside `in_flight`, rate and burst may both be left out.
+// Beside `in_flight` or `adapt: {per: node}`, rate and burst may both be left out.
 void check_complete(Reader& reader, const YamlNode& node, const LimitSpec& spec,
                     std::set<std::string> missing) {
-  if (spec.has_slots() && missing.contains("rate") && missing.contains("burst")) {
+  if (!spec.has_tokens() && missing.contains("rate") && missing.contains("burst")) {
     missing.erase("rate");
     missing.erase("burst");
-  } else if (spec.has_only_slots() && missing.empty()) {
+  } else if (!spec.has_tokens() && missing.empty()) {
     reader.fail(node, "burst: expected at least 1, or neither rate nor burst");
   }
   std::string names;

@@ -220,6 +220,10 @@ std::string summary_sentence(const node::Explanation& explanation) {
     return (policy.shadow ? "Only shadow mode admits requests: " : "Requests are refused: ") +
            std::string(clause) + ".";
   }
+  if (policy.has_only_ceilings()) {
+    return "The limit has no rate: only a busy server refuses requests." +
+           ceilings_sentence(explanation);
+  }
   const char* const own = policy.exempt ? "The key is exempt: all its requests are admitted."
                           : explanation.shard
                               ? "A request of cost 1 is admitted now."

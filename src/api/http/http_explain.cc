@@ -90,7 +90,7 @@ ordered_json explained_terms_json(const node::ExplainedTerms& terms) {
   const bucket::LimitSpec& policy = terms.policy;
   const bool blocked = policy.blocked() && !policy.exempt;
   const bool limited = !policy.exempt && !blocked;
-  const bool has_rate = limited && !policy.has_only_slots();
+  const bool has_rate = limited && policy.has_tokens();
   ordered_json out;
   out["source"] = terms_source_name(terms.source);
   out["plan"] = name_or_null(terms.plan);
@@ -126,6 +126,9 @@ ordered_json explained_terms_json(const node::ExplainedTerms& terms) {
   out["override"] =
       override_or_null(terms.by_hand.terms ? std::optional(terms.by_hand) : std::nullopt);
   out["layers"] = ordered_json::array();
+  if (policy.has_only_ceilings()) {
+    return out;  // as a layer, its terms would read like a block
+  }
   for (auto layer = terms.layers.rbegin(); layer != terms.layers.rend(); ++layer) {
     out["layers"].push_back(explained_layer_json(*layer, policy.window));
   }

@@ -334,7 +334,7 @@ const char* window_text(bucket::Window window) {
 }
 
 std::string rate_text(const LimitSpec& spec) {
-  if (spec.has_only_slots()) {
+  if (!spec.has_tokens()) {
     return "none";
   }
   if (spec.blocked()) {
@@ -393,10 +393,10 @@ ordered_json limit_json(const LimitSpec& spec, Audience audience) {
   add_simple_fields(limit, spec, SimpleField::Place::kAfterMode);
   if (spec.has_windows()) {
     add_window(limit, spec);
-  } else if (!spec.has_only_slots()) {
+  } else if (spec.has_tokens()) {
     limit["rate"] = rate_text(spec);
   }
-  if (!spec.has_only_slots()) {
+  if (spec.has_tokens()) {
     limit["burst"] = number(spec.burst);
   }
   if (spec.has_slots()) {

@@ -197,6 +197,8 @@ const char* kind_name(const bucket::LimitSpec& spec) {
       return "slow";
     case bucket::LimitKind::kStrict:
       return "strict";
+    case bucket::LimitKind::kOnlyCeilings:
+      return "ceilings";
     case bucket::LimitKind::kOnlySlots:
       break;
   }

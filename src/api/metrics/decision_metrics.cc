@@ -42,6 +42,7 @@ std::size_t result_of(node::Verdict verdict) {
 node::Source usual_source(bucket::LimitKind kind) {
   switch (kind) {
     case bucket::LimitKind::kSpread:
+    case bucket::LimitKind::kOnlyCeilings:
       return node::Source::kLocal;
     case bucket::LimitKind::kStrict:
       return node::Source::kStrict;

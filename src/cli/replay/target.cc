@@ -83,6 +83,9 @@ Result<Terms> terms_of(const json& status, const std::string& limit) {
                    " has `in_flight`: a replay cannot settle its slots, since a trace does not say "
                    "when requests end"};
     }
+    if (cli::text_at(entry, "rate") == "none") {
+      return Error{"limit " + limit + " has no rate to replay a trace against"};
+    }
     const json& configured = cli::at(entry, "configured");
     const Terms terms{
         .rate = Rate::nano_per_second(

@@ -36,6 +36,9 @@ std::vector<std::string> caveats_of(const bucket::LimitSpec& spec, const Traffic
   if (spec.has_only_slots()) {
     return {"not simulated: it has only `in_flight`, and a log does not say when requests end"};
   }
+  if (spec.has_only_ceilings()) {
+    return {"not simulated: it has only `adapt`, and a log does not say when a server is busy"};
+  }
   std::vector<std::string> caveats;
   const auto add_if = [&](bool applies, const std::string& caveat) {
     if (applies) {

@@ -89,10 +89,10 @@ base::Result<std::vector<Candidate>> choose_limits(const Flags& flags,
     }
   }
   if (std::ranges::all_of(candidates,
-                          [](const Candidate& one) { return one.spec.has_only_slots(); })) {
+                          [](const Candidate& one) { return !one.spec.has_tokens(); })) {
     return base::Error{flags.limits_file +
                        ": no limit has a rate or a window. `in_flight` cannot be simulated: a log "
-                       "does not say when requests end"};
+                       "does not say when requests end. Nor can `adapt`"};
   }
   if (flags.together && candidates.size() > kTogetherMax) {
     return base::Error{"--together: a request can ask at most " + std::to_string(kTogetherMax) +
@@ -149,7 +149,7 @@ base::Result<Traffic> read_traffic(const Flags& flags, const std::vector<Candida
 }
 
 base::Status check_fit(const bucket::LimitSpec& spec, const Traffic& traffic) {
-  if (spec.per_key && !spec.has_only_slots() &&
+  if (spec.per_key && spec.has_tokens() &&
       traffic.requests_without_key() == traffic.requests().size()) {
     return base::Error{
         "limit " + spec.name +
@@ -185,14 +185,14 @@ std::size_t allowed_refusals(const std::string& text, const Traffic& traffic) {
 void add_joint_trial(Report& report, const Traffic& traffic, std::size_t top) {
   std::vector<bucket::LimitSpec> specs;
   for (const TriedLimit& limit : report.limits) {
-    if (!limit.spec.has_only_slots()) {
+    if (limit.spec.has_tokens()) {
       specs.push_back(limit.spec);
     }
   }
   std::vector<Refusals> results = try_together(traffic, specs, top);
   auto next = results.begin();
   for (TriedLimit& limit : report.limits) {
-    if (!limit.spec.has_only_slots()) {
+    if (limit.spec.has_tokens()) {
       limit.refusals = std::move(*next++);
     }
   }
@@ -220,7 +220,7 @@ Report try_all(const Flags& flags, const std::vector<Candidate>& candidates, con
                      .caveats = caveats_of(fitted.spec, traffic),
                      .refusals = {},
                      .found = fitted.found};
-    if (!limit.spec.has_only_slots()) {
+    if (limit.spec.has_tokens()) {
       show(limit.spec);
       if (auto caveat = resolution_caveat(limit.spec, traffic, report.allowed.has_value())) {
         limit.caveats.push_back(std::move(*caveat));

@@ -23,7 +23,7 @@ bucket::KeyTerms declared_terms(const bucket::LimitSpec& limit) {
   constexpr Duration kLong = base::seconds(1000);
   bucket::KeyTerms terms{
       .rate = limit.declared, .burst = limit.burst, .in_flight = limit.in_flight};
-  if (limit.has_only_slots()) {
+  if (!limit.has_tokens()) {
     terms.rate = {};
   } else if (terms.rate.period == Duration::zero()) {
     terms.rate = {.amount = limit.rate.over(kLong), .period = kLong};
@@ -186,7 +186,9 @@ class ExplainCommand final : public SurveyingCommand {
            shard == KeySpace(request_.limit).home(bucket_key(), context_.shards());
   }
 
-  [[nodiscard]] bool has_one_bucket() const { return !spec_->per_key || !request_.key.empty(); }
+  [[nodiscard]] bool has_one_bucket() const {
+    return spec_->per_key ? !request_.key.empty() : !spec_->has_only_ceilings();
+  }
   [[nodiscard]] bool is_spread() const { return bucket::has_shares(bucket::kind_of(*spec_)); }
   [[nodiscard]] KeyHash bucket_key() const {
     const KeySpace keys(request_.limit, context_.node.config.key_seed);

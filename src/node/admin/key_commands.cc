@@ -91,6 +91,9 @@ std::optional<Refusal> mistake_in_key(const std::string& limit, const bucket::Li
   if (spec == nullptr) {
     return Refusal::not_found("no limit is named " + limit);
   }
+  if (spec->has_only_ceilings()) {
+    return Refusal::bad_request(limit + " has no rate, so it has no bucket and no keys");
+  }
   if (!spec->per_key) {
     return Refusal::bad_request(limit +
                                 " has one bucket for all: only limits with `per: key` have keys");
@@ -99,7 +102,7 @@ std::optional<Refusal> mistake_in_key(const std::string& limit, const bucket::Li
 }
 
 std::optional<Refusal> mistake_in(const ResetBucket& reset, const bucket::LimitSpec* spec) {
-  if (spec == nullptr || !reset.key.empty()) {
+  if (spec == nullptr || !reset.key.empty() || spec->has_only_ceilings()) {
     return mistake_in_key(reset.limit, spec);
   }
   if (spec->per_key) {

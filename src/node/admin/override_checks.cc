@@ -22,6 +22,8 @@ std::optional<Refusal> without_buckets(const bucket::LimitSpec& spec, const std:
     case bucket::LimitKind::kStrict:
       return Refusal::bad_request(
           spec.name + " is strict: its shard decides, no member has a bucket of it" + so);
+    case bucket::LimitKind::kOnlyCeilings:
+      return Refusal::bad_request(spec.name + " has no rate: no member has a share of it" + so);
     case bucket::LimitKind::kInMemory:
     case bucket::LimitKind::kPrepaid:
     case bucket::LimitKind::kOnlySlots:
@@ -88,6 +90,9 @@ std::optional<Refusal> mistake_in(const Transfer& move, const bucket::LimitSpec*
 std::optional<Refusal> mistake_in_pin(const Override& pin, const bucket::LimitSpec* spec) {
   if (spec == nullptr) {
     return no_limit(pin.limit);
+  }
+  if (spec->has_only_ceilings()) {
+    return Refusal::bad_request(pin.limit + " has no rate to pin: each node finds its own ceiling");
   }
   if (spec->has_ceilings()) {
     return Refusal::bad_request(

@@ -96,7 +96,11 @@ bool DecisionClient::acquire(ServedLimit& served, const AcquireRequest& request,
     if (!request.peek && (request.queueing == nullptr || !request.queueing->is_retry)) {
       served.demand->offer(request.cost, now.slow);
     }
-    if (!resolve({.spec = spec, .keys = served.keys, .request = request}, ticket, now, out)) {
+    if (spec.has_only_ceilings()) [[unlikely]] {
+      out.verdict = Verdict::kAdmitted;
+      out.exempt = true;
+    } else if (!resolve({.spec = spec, .keys = served.keys, .request = request}, ticket, now,
+                        out)) {
       return false;
     }
   } else if (spec.shadow || spec.blocked()) {
@@ -104,7 +108,8 @@ bool DecisionClient::acquire(ServedLimit& served, const AcquireRequest& request,
   } else {
     return refuse_for_good(served, request, ticket, now, out);
   }
-  if (spec.shadow && cast_shadow(out) && request.reserve && !request.peek) {
+  const bool takes_nothing = (spec.shadow && cast_shadow(out)) || spec.has_only_ceilings();
+  if (takes_nothing && request.reserve && !request.peek) {
     out.reservation =
         reservations_.give_out({.bucket = {}, .request = {}, .reserved = request.cost}, now);
   }

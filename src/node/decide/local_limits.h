@@ -33,7 +33,7 @@ struct ServedLimit {
   std::unique_ptr<CostTotals> costs;          // exactly while its rate adapts
   std::unique_ptr<LocalCeiling> ceiling;      // exactly while it has `adapt: {per: node}`
   std::size_t position = 0;                   // of `shared` among the node's buckets
-  bool has_owner = false;                     // not spread: the leader of a shard decides it
+  bool has_owner = false;                     // not spread: a leader has its tokens, if any
   bool dropped = false;                       // deleted: refuses, until its ledgers are closed
   std::optional<bucket::DemandMeter> demand;  // of what an owner decides
   Tokens admitted;                            // the same, in total, as asked of this node

@@ -26,6 +26,15 @@ Duration wait_of(const Decision& decision) {
   return decision.verdict == Verdict::kNever ? Duration::max() : decision.retry_after;
 }
 
+// The part of a limit with only ceilings. It is neither local nor remote: nothing is taken for it.
+Decision free_part() {
+  return {.verdict = Verdict::kAdmitted, .exempt = true};
+}
+
+bool is_free_part(const Decision& part) {
+  return part.exempt && part.source == Source::kLocal;
+}
+
 // A look that nobody answered tells nothing.
 void keep_look(Decision& part, Decision look) {
   if (look.admitted() || is_refusal(look)) {
@@ -69,8 +78,9 @@ std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> req
   multi.requests.reserve(requests.size());
   multi.ledgers.reserve(requests.size());
   multi.remote.reserve(requests.size());
+  multi.decisions.resize(requests.size());
   for (std::size_t i = 0; i < requests.size(); ++i) {
-    const ServedLimit* const served = limits_.find(requests[i].limit);
+    ServedLimit* const served = limits_.find(requests[i].limit);
     if (const auto refusal = limits_.refusal(served, requests[i])) {
       return Decision{.verdict = *refusal, .refused_by = static_cast<std::uint32_t>(i)};
     }
@@ -87,7 +97,12 @@ std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> req
     copy.call = multi.texts.emplace_back(is_twin ? std::string_view() : copy.call);
     const bool here = !served->has_owner;
     multi.ledgers.push_back({.limit = std::string(here ? copy.limit : ""), .key = {}});
-    (here ? multi.local : multi.remote).push_back(i);
+    if (served->config.spec.has_only_ceilings()) {
+      multi.decisions[i] = free_part();
+      offer(multi, *served, copy, now);
+    } else {
+      (here ? multi.local : multi.remote).push_back(i);
+    }
     if (copy.queueing != nullptr) {
       multi.queueing.reserve(requests.size());
       copy.queueing = &multi.queueing.emplace_back(*copy.queueing);
@@ -97,7 +112,6 @@ std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> req
   std::sort(multi.remote.begin(), multi.remote.end(), [&](std::size_t a, std::size_t b) {
     return std::pair(multi.requests[a].limit, a) < std::pair(multi.requests[b].limit, b);
   });
-  multi.decisions.resize(requests.size());
   multi.accounts.resize(requests.size());
   multi.tickets.resize(requests.size());
   multi.taken_at.resize(multi.queueing.size(), base::kNever);
@@ -236,8 +250,12 @@ Decision MultiAcquires::admit(Ticket ticket, Acquire& multi, Instant now) {
       close(part, now);
     }
   }
-  for (const std::size_t i : multi.remote) {
-    if (multi.requests[i].reserve && multi.decisions[i].source == Source::kShadow &&
+  for (std::size_t i = 0; i < multi.decisions.size(); ++i) {
+    const bool is_free = is_free_part(multi.decisions[i]) && !multi.requests[i].peek;
+    if (ServedLimit* const served = is_free ? limits_.find(multi.requests[i].limit) : nullptr) {
+      served->count(multi.decisions[i], multi.requests[i].cost);
+    }
+    if (multi.requests[i].reserve && (is_free || multi.decisions[i].source == Source::kShadow) &&
         multi.decisions[i].reservation.sequence == 0) {
       multi.decisions[i].reservation = reservations_.give_out(
           {.bucket = {}, .request = {}, .reserved = multi.requests[i].cost}, now);
@@ -248,8 +266,11 @@ Decision MultiAcquires::admit(Ticket ticket, Acquire& multi, Instant now) {
 
 Decision MultiAcquires::sum_up(Acquire& multi) {
   Decision sum = multi.decisions.front();
+  std::optional<Tokens> least;
   for (const Decision& one : multi.decisions) {
-    sum.remaining = std::min(sum.remaining, one.remaining);
+    if (!is_free_part(one)) {
+      least = std::min(least.value_or(one.remaining), one.remaining);
+    }
     sum.valid_until = std::min(sum.valid_until, one.valid_until);
     sum.repeated = sum.repeated || one.repeated;
     if (one.source != Source::kLocal) {
@@ -257,6 +278,7 @@ Decision MultiAcquires::sum_up(Acquire& multi) {
     }
   }
   sum.verdict = Verdict::kAdmitted;
+  sum.remaining = least.value_or(Tokens{});
   sum.each = std::move(multi.decisions);
   return sum;
 }
@@ -373,6 +395,10 @@ std::optional<Decision> MultiAcquires::wait_or_refuse(Ticket ticket, Acquire& mu
   if (auto refusal = limits_.refusal(limits_.find(request.limit), request)) {
     COVERED("an acquire of several limits waits while its node drains, or a limit is deleted");
     multi.decisions[at] = {.verdict = *refusal};
+  } else if (limits_.find(request.limit)->config.spec.has_only_ceilings()) {
+    std::erase(multi.local, at);  // it has lost its rate meanwhile
+    multi.decisions[at] = free_part();
+    return advance(ticket, multi, now);
   } else if (limit != nullptr && multi.decisions[at].verdict != Verdict::kNever) {
     // At its turn it waits for the refill, unless it has taken other limits already.
     const Duration loan_wait = limit->loan_wait(request, limits_.peers());

@@ -56,6 +56,7 @@ Source source_of(const bucket::LimitSpec& spec) {
     case bucket::LimitKind::kInMemory:
     case bucket::LimitKind::kPrepaid:
     case bucket::LimitKind::kOnlySlots:
+    case bucket::LimitKind::kOnlyCeilings:
       break;
   }
   return Source::kHome;

@@ -43,7 +43,7 @@ struct DecisionTerms {
   return !spec.per_key && !(spec.count_all && spec.shadow) &&
          ((spec.blocked() && (request.id.empty() || !spec.has_windows())) ||
           (!request.charge && request.cost > spec.largest_cost(request.priority) &&
-           !spec.has_only_slots() && !spec.has_windows()));
+           spec.has_tokens() && !spec.has_windows()));
 }
 // The refusal of a cost that this limit can never admit; nullopt: it can.
 [[nodiscard]] std::optional<Decision> refusal_for_good(const bucket::LimitSpec& spec,

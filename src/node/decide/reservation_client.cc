@@ -83,7 +83,7 @@ ReservationId ReservationClient::give_out(IssuedReservation given, std::uint64_t
 ReservationId ReservationClient::reserve(const LedgerId& bucket, const Decision& decision,
                                          Tokens cost, Instant now) {
   SharedLimit* const limit = limits_.bucket(bucket);
-  if (decision.source == Source::kShadow || limit == nullptr) {
+  if (decision.source == Source::kShadow || decision.exempt || limit == nullptr) {
     return give_out({.bucket = {}, .request = {}, .reserved = cost}, now);
   }
   limit->share().reserve(next_sequence_, cost);

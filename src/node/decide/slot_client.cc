@@ -231,7 +231,7 @@ void SlotClient::finish(const Settlement& settlement, const SlotSettleReply& rep
   ServedLimit* const served = limits_.find(ledger.limit);
   if (forgotten) {
     told.verdict = SettleVerdict::kSettled;
-    if (served != nullptr && !served->config.spec.has_only_slots() &&
+    if (served != nullptr && served->config.spec.has_tokens() &&
         served->config.spec.per_key != KeySpace::is_whole(ledger.key)) {
       told.overdraft = std::max(Tokens{}, settlement.request.actual - settlement.held->slot.cost);
     }

@@ -430,6 +430,7 @@ void ShardLeader::settle(NodeId from, const SettlementRequest& request, Instant 
     case bucket::LimitKind::kInMemory:
     case bucket::LimitKind::kPrepaid:
     case bucket::LimitKind::kOnlySlots:
+    case bucket::LimitKind::kOnlyCeilings:
     case bucket::LimitKind::kSpread:
       // A client may repeat its own id, so that reservation is settled and kept.
       if (request.ticket == SettlementRequest::kClose && !is_clients(request.id)) {

@@ -273,7 +273,7 @@ void SlotServer::end_slots(NodeId from, const SlotSettleRequest& request,
     const auto actual = first && !request.all_used ? std::optional(request.actual) : std::nullopt;
     const Settled settled = refund(id, actual, now);
     reply.reply.refunded += settled.refunded;
-    if (actual && spec != nullptr && !spec->has_only_slots()) {
+    if (actual && spec != nullptr && spec->has_tokens()) {
       reply.reply.overdraft = std::max(Tokens{}, *actual - slot.cost);
       // A slot without a cost has no reservation, and a renewed one may outlast it.
       const bool is_unreserved =

@@ -672,10 +672,17 @@ TimePoint SharedLimit::next_deadline() const {
 void SharedLimit::configure(const ConfigRecord& config, Instant now, Actions& out) {
   const bool classes_change =
       config.spec.priorities != config_.spec.priorities || config.spec.queue != config_.spec.queue;
-  if (classes_change) {
-    // Those who wait, wait under classes that are gone: they are told to come again.
+  if (classes_change || config.spec.has_only_ceilings()) {
     expired_ = std::exchange(displaced_, {});
     queue_.expire(base::kNever, expired_);
+    if (config.spec.has_only_ceilings() && !stopped_) {
+      for (const bucket::Waiting& one : std::exchange(expired_, {})) {
+        peeks_.erase(one.ticket.value());
+        out.answers.push_back({.ticket = one.ticket.value(),
+                               .decision = {.verdict = Verdict::kAdmitted, .exempt = true}});
+      }
+    }
+    // Those who wait, wait under classes that are gone: they are told to come again.
     refuse(expired_, now, out);
     queue_ = queue_of(config.spec);
     wished_class_ = 0;

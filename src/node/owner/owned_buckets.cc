@@ -210,12 +210,12 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
   }
   const bucket::LimitKind kind = bucket::kind_of(*spec);
   // A bucket without a key in a table of keys would be stored over the limit's former one.
-  const bool ours = bucket::is_owned(kind) &&
-                    (spec->per_key ? config == nullptr || !KeySpace::is_whole(take.key)
-                                   : config != nullptr && take.key == KeySpace::whole(take.limit));
-  if (!ours) {
+  const bool fits = spec->per_key ? config == nullptr || !KeySpace::is_whole(take.key)
+                                  : config != nullptr && take.key == KeySpace::whole(take.limit);
+  if (!bucket::is_owned(kind) || !fits) {
     // Whoever asks for another kind of limit than this one is now will soon know better.
-    return answer(Verdict::kNoRights);
+    reply.exempt = kind == bucket::LimitKind::kOnlyCeilings;
+    return answer(reply.exempt ? Verdict::kAdmitted : Verdict::kNoRights);
   }
   if (config != nullptr && spec->blocked()) {
     reply.retry_after = base::Duration::max();
@@ -256,6 +256,7 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
       }
       break;
     case bucket::LimitKind::kOnlySlots:
+    case bucket::LimitKind::kOnlyCeilings:
     case bucket::LimitKind::kSpread:
     case bucket::LimitKind::kStrict:
       return answer(Verdict::kNoRights);

@@ -49,6 +49,7 @@ Kept kept_for(const bucket::LimitSpec& spec) {
     case bucket::LimitKind::kStrict:
       return {.reservations = true};
     case bucket::LimitKind::kOnlySlots:
+    case bucket::LimitKind::kOnlyCeilings:
       break;
   }
   return {};

@@ -332,6 +332,9 @@ std::string LimitTransitions::reset_bucket(const KeyChange& change) {
   if (policy->spec.blocked()) {
     return "it is blocked: a full bucket changes nothing";
   }
+  if (policy->spec.has_only_ceilings()) {
+    return "it has no rate, so it has no bucket to reset";
+  }
   if (policy->spec.has_only_slots()) {
     return "it has no bucket to reset, and its slots may be in use: they end when they are "
            "settled, or after `hold`; until then a higher `in_flight` admits more (for one key: "

@@ -82,8 +82,7 @@ class BucketLoader {
 
  private:
   [[nodiscard]] bool has_bucket(const bucket::LimitSpec& spec) const {
-    return !spec.blocked() &&
-           !(spec.has_only_slots() && shard_.meta.version >= kKeptRecordsVersion);
+    return !spec.blocked() && (spec.has_tokens() || shard_.meta.version < kKeptRecordsVersion);
   }
 
   [[nodiscard]] bool is_spread() const {

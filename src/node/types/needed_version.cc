@@ -40,6 +40,10 @@ bool any_take(const Command& command, bool (*holds)(const StrictTake&)) {
   return batch != nullptr && any_of(batch->takes, holds);
 }
 
+bool uses_only_ceilings(const Command& command) {
+  return any_limit(command, [](const auto& spec) { return spec.has_only_ceilings(); });
+}
+
 bool uses_ceilings(const Command& command) {
   return is<SetOverride>(command, [](const auto& set) { return set.rule.no_borrow; }) ||
          any_limit(command, [](const auto& spec) { return spec.has_ceilings(); });
@@ -217,7 +221,8 @@ struct Feature {
   ClusterVersion version;
   bool (*is_used_by)(const Command&);
 };
-constexpr std::array<Feature, 22> kFeatures{{
+constexpr std::array<Feature, 23> kFeatures{{
+    {kOnlyCeilingsVersion, uses_only_ceilings},
     {kCeilingsVersion, uses_ceilings},
     {kQueuesVersion, uses_queues},
     {kOneOwnerVersion, uses_one_owner},

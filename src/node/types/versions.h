@@ -14,7 +14,7 @@ using ClusterVersion = std::uint16_t;
 constexpr ClusterVersion kOldestVersion = 1;
 // Raise it with whatever an older program could not read, and add the commands that need it to the
 // table in needed_version.cc.
-constexpr ClusterVersion kNewestVersion = 12;
+constexpr ClusterVersion kNewestVersion = 13;
 
 // From this one on limits may have windows or charge overdrafts.
 constexpr ClusterVersion kDebtsVersion = 2;
@@ -117,5 +117,8 @@ constexpr ClusterVersion kLinksVersion = 12;
 constexpr ClusterVersion kVeiledIdsVersion = 12;
 // A cluster that is founded at this one gives all limits of a key one owner.
 constexpr ClusterVersion kOneOwnerVersion = 12;
+
+// From this one on a limit with `adapt.per` needs no rate.
+constexpr ClusterVersion kOnlyCeilingsVersion = 13;
 
 }  // namespace brigade::node

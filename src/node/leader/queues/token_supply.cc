@@ -98,7 +98,7 @@ std::optional<Duration> TokenSupply::wait_for(const Need& need, Instant now) {
   }
   const Duration paused =
       BanGate::applies_to(policy) ? bans_.left_of(need.ledger.key, now) : Duration::zero();
-  if (policy.exempt || policy.has_only_slots()) {
+  if (policy.exempt || !policy.has_tokens()) {
     return paused;
   }
   const Tokens floor = policy.kept_from(need.priority, policy.burst);
