@@ -27,6 +27,7 @@ class Connection {
   #tickedAt = 0;
   #stepMs = STEP_MS; // longer while a request waits for tokens: thousands may
   #opening; // the timer that ends it unless it opens
+  #hasAdvanced = false; // its opening, since the last tick
   #openedAt;
   #heardAt; // the time of the latest answer
 
@@ -48,6 +49,7 @@ class Connection {
       node.openingMs = performance.now() - begun;
       this.#open(token || node.password, node.isFallback);
     });
+    for (const stage of ['lookup', 'connect', 'secureConnect']) this.socket.once(stage, () => (this.#hasAdvanced = true));
     this.socket.on('data', (part) => this.#receive(part));
     let cause = 'closed by the node';
     this.socket.on('error', (error) => (cause = error.message || error.code));
@@ -157,10 +159,11 @@ class Connection {
   }
 
   // Ends the requests whose time is over. A step counts as one however late it comes: a program that is busy itself could
-  // not read the answers, and must not take its nodes for dead.
+  // not read the answers, and must not take its nodes for dead. Each stage of opening takes it a turn, which does not count.
   #tick() {
     const now = performance.now();
-    this.#clock += Math.min(now - this.#tickedAt, this.#stepMs);
+    if (!(this.#hasAdvanced && now - this.#tickedAt > 2 * STEP_MS)) this.#clock += Math.min(now - this.#tickedAt, this.#stepMs);
+    this.#hasAdvanced = false;
     this.#tickedAt = now;
     let next = Infinity;
     for (const request of this.pending) {
