@@ -152,14 +152,14 @@ visits:
   - {path: /nosuch, fault: lost, billed: 0}
   - {path: /stream, leaves: true, fault: late, billed: 30}
 
-# A visit to a shop with a limit that wants reports. Its node must get one of these `outcomes`, once.
+# A visit to a shop with a limit that wants reports. Its node must get one of these `outcomes`, once. A ceiling gets `first_byte` instead.
 endings:
   - {path: "/answer?status=200", outcomes: [ok]}
   - {path: "/answer?status=503", outcomes: [overload]}
   - {path: "/answer?status=500", outcomes: [ignore]}
   - {path: /nosuch, outcomes: [ignore]}
-  - {path: /stream, leaves: true, outcomes: [left]}
-  - {path: /failing-stream, outcomes: [ignore, left]}
+  - {path: /stream, leaves: true, outcomes: [left], first_byte: [ok]}
+  - {path: /failing-stream, outcomes: [ignore, left], first_byte: [ok]}
   - {path: "/chosen/any?status=503&header=Brigade-Reason&value=server_busy", outcomes: [ignore]}
   - {path: "/answer?status=200", fault: late, outcomes: [ignore]}
 

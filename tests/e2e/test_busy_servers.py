@@ -30,11 +30,11 @@ Shop = tuple[int, Relays]
 
 
 @contextlib.contextmanager
-def servers(count: int, group: pathlib.Path, memory_percent: int, floor: str) -> Iterator[list[Node]]:
+def servers(count: int, group: pathlib.Path, memory_percent: int, floor: str, limits: str = LIMITS) -> Iterator[list[Node]]:
     """Their nodes watch a folder that imitates a cgroup."""
     for name, text in {"cgroup.procs": 1, "cpu.stat": "usage_usec 0", "memory.max": 100 << 20, "memory.current": memory_percent << 20}.items():
         (group / name).write_text(f"{text}\n")
-    with cluster(count, "--shards", "1", "--watch", f"app={group}", limits=LIMITS.replace("MIN", floor)) as nodes:
+    with cluster(count, "--shards", "1", "--watch", f"app={group}", limits=limits.replace("MIN", floor)) as nodes:
         for node in nodes:
             until(lambda node=node: would_admit(node, "shop-rate") and would_admit(node, "shop-used", "first"), "the limits are served")
         yield nodes
@@ -52,6 +52,14 @@ def healthy(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Node]]:
         yield nodes
 
 
+@pytest.fixture(scope="module")
+def reserving(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Node]]:
+    """The limit with the ceiling is the one of which the shops reserve."""
+    swapped = LIMITS.replace("shop-fixed", "shop-used").replace("shop-used", "shop-fixed", 1)
+    with servers(1, tmp_path_factory.mktemp("cgroup"), 1, "1000/s", swapped) as nodes:
+        yield nodes
+
+
 @pytest.fixture(scope="module", params=SHOPS)
 def folder(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
     if not INSTALLED[SHOPS[request.param]]:
@@ -61,9 +69,14 @@ def folder(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
     return made
 
 
+@pytest.fixture(scope="module", params=["shop-one", "shop-rate"])
+def asked(request: pytest.FixtureRequest) -> str:
+    return request.param
+
+
 @pytest.fixture(scope="module")
-def shop(folder: pathlib.Path, healthy: list[Node]) -> Iterator[Shop]:
-    with open_shop(folder, healthy, TIMEOUT_MS, "shop-one") as opened:
+def shop(folder: pathlib.Path, healthy: list[Node], asked: str) -> Iterator[Shop]:
+    with open_shop(folder, healthy, TIMEOUT_MS, asked) as opened:
         yield opened
 
 
@@ -85,15 +98,20 @@ def relays(healthy: list[Node]) -> Iterator[Relays]:
 
 def reports(relays: Relays) -> list[tuple[str, bool, str, int]]:
     """For each outcome that a node has taken: the address, whether the connection was remote, the outcome and its microseconds."""
-    batches = [(one, one.command.decode().split()[6::2]) for one in relays.exchanges if b"BRIGADE.REPORT" in one.command]
-    assert all(one.answer.startswith(b":") for one, _ in batches)
-    return [(one.address, one.is_remote, outcome, int(took))
-            for one, words in batches for outcome, took in zip(words[::2], words[1::2], strict=True)]
+    found = []
+    for one in relays.exchanges.copy():
+        name, *words = one.command.decode().split("\r\n")[2::2]
+        if name == "BRIGADE.REPORT":
+            assert one.answer.startswith(b":")
+            first, step = (2, 4) if words[1] == "ROUTES" else (1, 2)
+            found += [(one.address, one.is_remote, words[at], int(words[at + 1])) for at in range(first, len(words), step)]
+            assert step == 2 or all(int(words[at + 1]) <= int(words[at + 2]) for at in range(first, len(words), step)), "an age includes the latency"
+    return found
 
 
 def admissions(relays: Relays) -> list[str]:
     """The address of each that wants a report."""
-    return [one.address for one in relays.exchanges if b"\r\nreport\r\n" in one.answer]
+    return [one.address for one in relays.exchanges if b"\r\nreport\r\n" in one.answer or b"\r\nfirst_byte\r\n" in one.answer]
 
 
 def await_reports(relays: Relays) -> None:
@@ -121,8 +139,9 @@ def test_a_full_server_answers_503(folder: pathlib.Path, full: list[Node], only:
 
 
 @pytest.mark.parametrize("case", CASES["endings"], ids=lambda case: f"{case['path']}-{case.get('fault')}")
-def test_every_ending_has_one_outcome(shop: Shop, case: dict[str, Any]) -> None:
+def test_every_ending_has_one_outcome(shop: Shop, asked: str, case: dict[str, Any]) -> None:
     port, relays = shop
+    outcomes = case["first_byte" if asked == "shop-one" and "first_byte" in case else "outcomes"]
 
     def struck() -> bool:
         """Repeats if a busy machine kept the request from being decided."""
@@ -131,11 +150,38 @@ def test_every_ending_has_one_outcome(shop: Shop, case: dict[str, Any]) -> None:
         visit(port, "ann", case["path"], case.get("leaves"))
         is_struck = not fault or fault.release()
         await_reports(relays)
-        return is_struck and len(admissions(relays)) == 1 and reports(relays)[0][2] in case["outcomes"]
+        return is_struck and len(admissions(relays)) == 1 and reports(relays)[0][2] in outcomes
 
     until(struck, "the outcome is reported")
     visit(port, "ann", "/answer?status=200")  # a second outcome would come before this one
     await_reports(relays)
+
+
+def test_a_stream_is_reported_at_its_first_byte_and_settled_at_its_end(folder: pathlib.Path, reserving: list[Node]) -> None:
+    def commands(name: bytes) -> list[bytes]:
+        return [one.command for one in relays.exchanges if name in one.command]
+
+    with open_shop(folder, reserving, PATIENT_MS) as (port, relays):
+        visit(port, "ann", "/answer?status=200")
+        until(lambda: commands(b"SETTLE"), "a first request has shown the ceiling")
+        with contextlib.closing(begin_visit(port, "/stream", {"X-Route": "words"})) as stream, stream.getresponse():
+            (report,) = until(lambda: commands(b"REPORT"), "the first byte is reported")
+            assert report.endswith(b"\r\nwords\r\n") and len(commands(b"SETTLE")) == 1
+        until(lambda: len(commands(b"SETTLE")) == 2, "the reservation is settled")
+        visit(port, "ann", "/answer?status=503")
+        until(lambda: len(reports(relays)) > 1, "the next request is reported")
+        assert [outcome for _, _, outcome, _ in reports(relays)] == ["ok", "overload"]
+
+
+def test_an_older_node_is_asked_without_the_route(folder: pathlib.Path, healthy: list[Node]) -> None:
+    """It is told of a stream's end."""
+    with open_shop(folder, healthy[:1], PATIENT_MS, "shop-one") as (port, relays):
+        relays.rejects_route = True
+        for path in ("/answer?status=200", "/answer?status=200", "/stream"):
+            assert visit(port, "ann", path, leaves=path == "/stream") == 200
+        await_reports(relays)
+        assert sorted(outcome for _, _, outcome, _ in reports(relays)) == ["left", "ok", "ok"]
+        assert sum(b"QUEUED" in command for command in relays.commands) == 1
 
 
 def test_an_outcome_goes_to_its_node_after_a_failover(shop: Shop) -> None:

@@ -1,5 +1,6 @@
 'use strict';
 // The shops of test_billing_shops.py in Node: shop.js FRAMEWORK PORT NODES TIMEOUT_MS
+const {existsSync} = require('node:fs');
 const {Readable} = require('node:stream');
 const {setTimeout: sleep} = require('node:timers/promises');
 const {Client} = require('../../../clients/node');
@@ -12,6 +13,7 @@ const limits = [{name: 'shop-used', key, cost: 100, used: (request) => request.u
   {name: 'shop-busy', key: (request) => request.headers['x-visitor'] ?? key(request), skip: 'HEAD'}];
 const limited = rateLimit({client: new Client(nodes, {timeoutMs: Number(timeoutMs)}), skip: ['/health', '/static/**'], graceMs: 600_000,
   refusal: (request, {reason}) => request.headers['x-own-refusal'] && `own ${reason}`,
+  route: (request) => request.headers['x-route'],
   ...(process.env.ONLY ? {limit: process.env.ONLY} : {limits})});
 const app = require(framework)({http2: Boolean(process.env.HTTP2)});
 if (framework === 'fastify') app.addHook('onRequest', limited);
@@ -20,6 +22,14 @@ else app.use(limited);
 app.get('/answer', (request, reply) => {
   if (request.query.used) request.used = Number(request.query.used);
   reply.status(Number(request.query.status)).send('paid');
+});
+
+app.get('/users/:name', (request, reply) => reply.send(request.params.name));
+
+app.get('/blocking', ({query}, reply) => {
+  console.error(`blocked until ${query.until}`);
+  while (!existsSync(query.until)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+  reply.send('done');
 });
 
 app.get('/sized', (request, reply) => {

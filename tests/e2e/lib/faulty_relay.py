@@ -68,6 +68,7 @@ class Relays:
         self.hung_up = 0  # connections that were closed for either reason
         self._frozen: dict[str, Fault] = {}  # by address
         self.rejects_call = self.rejects_slot = self.rejects_several = self.rejects_pause = False  # as a node of an earlier release does
+        self.rejects_route = False  # likewise
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
         self._servers = [socket.create_server((HOST, 0)) for _ in targets]
         self.addresses = [f"{HOST}:{server.getsockname()[1]}" for server in self._servers]
@@ -133,6 +134,9 @@ class Relays:
                     fault.released.wait(PATIENCE)
                 if self.rejects_slot and b"\r\nSLOT\r\n" in command:
                     client.sendall(b"-ERR unknown option 'SLOT'; expected BRIGADE.ACQUIRE limit\r\n")
+                    continue
+                if self.rejects_route and b"\r\nQUEUED\r\n" in command:
+                    client.sendall(b"-ERR unknown option 'ROUTE'; expected BRIGADE.ACQUIRE limit\r\n")
                     continue
                 if self.rejects_several and b"ACQUIREALL" in command:
                     client.sendall(b"-ERR unknown command 'BRIGADE.ACQUIREALL'; Brigade is a rate limiter\r\n")

@@ -1,0 +1,149 @@
+"""The middlewares of Python and Node tell a ceiling for how long a request has waited at their server, and its route.
+A busy machine lengthens every wait, so an upper bound is always the time that the visitor has measured."""
+
+import contextlib
+import http.client
+import itertools
+import pathlib
+import socket
+import subprocess
+import time
+from collections.abc import Iterator
+
+import pytest
+from lib.faulty_relay import Relays
+from lib.frameworks import INSTALLED, REASON
+from lib.held_service import begin_visit
+from lib.nodes import HOST, PATIENCE, Node, until
+from test_billing_shops import ROOT, SHOPS, exchange, open_shop
+from test_busy_servers import PATIENT_MS, Shop, full, healthy
+from test_node_urls import folder, node
+
+__all__ = ["folder", "full", "healthy", "node"]  # fixtures
+
+GUNICORNS = ["flask/sync", "flask/gthread", "django/sync"]
+EXACT = [*GUNICORNS, "fastapi"]  # they have the socket
+LOOPS = ["fastapi/socketless", "django-asgi", "express", "fastify"]
+PATTERNS = {"fastapi": "{name}", "express": "*", "fastify": ":name"}
+HELD_MS = 300
+ROUNDING_MS = 30  # the kernel's clock and a loop's timer have steps
+NAMES = (f"name{i}" for i in itertools.count())
+
+
+class Server:
+    def __init__(self, kind: str, folder: pathlib.Path, shop: Shop) -> None:
+        self.kind, self.folder, self.shop = kind, folder, shop
+
+    def told(self, path: str = "/users/7", **headers: str) -> dict[str, str]:
+        assert exchange(self.shop, "GET", path, {name.replace("_", "-"): value for name, value in headers.items()})[1].status != 500
+        assert not any(one.answer.startswith(b"-") for one in self.shop[1].exchanges)
+        return arrivals(self.shop[1])[-1]
+
+    @contextlib.contextmanager
+    def blocked(self) -> Iterator[None]:
+        name = next(NAMES)
+        with contextlib.closing(begin_visit(self.shop[0], f"/blocking?until={name}", {})) as visit:
+            until(lambda: f"blocked until {name}\n" in (self.folder / "log").read_text(), "the handler runs")
+            yield
+            (self.folder / name).touch()
+            visit.getresponse().read()
+
+
+def arrivals(relays: Relays) -> list[dict[str, str]]:
+    """The options of each acquire, from ROUTE on."""
+    commands = [command.decode().split("\r\n")[2::2] for command in relays.commands.copy() if b"ACQUIRE" in command]
+    tails = [words[words.index("ROUTE"):] if "ROUTE" in words else [] for words in commands]
+    return [dict(zip(words[::2], words[1::2], strict=True)) for words in tails]
+
+
+@contextlib.contextmanager
+def serving(kind: str, parent: pathlib.Path, node: Node) -> Iterator[Server]:
+    name, _, server = kind.partition("/")
+    if not INSTALLED[SHOPS[name]]:
+        pytest.skip(REASON)
+    (parent / name).mkdir()
+    with open_shop(parent / name, [node], PATIENT_MS, "shop-one", SERVER=server) as shop:
+        made = Server(kind, parent / name, shop)
+        assert not made.told(), "it does not know yet that the limit has a ceiling"
+        assert made.told()
+        yield made
+
+
+@pytest.fixture(scope="module", params=[*EXACT, *LOOPS])
+def server(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, healthy: list[Node]) -> Iterator[Server]:
+    with serving(request.param, tmp_path_factory.mktemp("shop"), healthy[0]) as made:
+        yield made
+
+
+def test_the_route_is_the_routers_pattern(server: Server) -> None:
+    assert server.told("/users/7?page=2")["ROUTE"] == f"GET /users/{PATTERNS.get(server.folder.name, '<name>')}"
+    assert server.told("/cors/paid")["ROUTE"] == "GET /cors/paid"
+    assert server.told(f"/no/{'x' * 25}/such/page")["ROUTE"] == ("GET /no/*/such" if server.kind == "express" else "*")
+    assert server.told(x_route="x" + "é" * 300)["ROUTE"] == "x" + "é" * 99
+
+
+def test_a_stamp_is_passed_on_unless_the_wait_is_known(server: Server) -> None:
+    for form, unit, age in (("t={:.3f}", 1, 5), ("{:.0f}", 1e3, -5), ("t={:.0f}", 1e6, 3600), ("{:.0f}", 1e9, 0)):
+        begun = time.time()
+        told = server.told(x_request_start=form.format((begun - age) * unit))
+        if server.kind in EXACT:
+            assert "STAMPED" not in told
+        else:
+            assert abs(int(told["STAMPED"]) - 1000 * age) <= 1000 * (time.time() - begun) + ROUNDING_MS
+    now = str(int(time.time()))
+    for stamp in ("", "t=", "0", "nan", "1e9", f"-{now}", "9" * 400, "²", f"{now}, {now}"):
+        assert "STAMPED" not in server.told(x_request_start=stamp), stamp
+    assert "STAMPED" not in server.told(x_request_start=now, X_Request_Start=now)
+
+
+def test_an_idle_connection_and_an_earlier_middleware_are_no_queue(server: Server) -> None:
+    """Node's shops have no such middleware: there, BUSY bounds the wait."""
+    login_ms = HELD_MS * (SHOPS[server.folder.name] == "python")
+    with contextlib.closing(http.client.HTTPConnection(HOST, server.shop[0], timeout=PATIENCE)) as visit:
+        begun = time.time()
+        visit.connect()
+        time.sleep(HELD_MS / 1000)
+        visit.request("GET", "/users/7", headers={"X-Login-Seconds": str(login_ms / 1000), "X-Request-Start": f"{time.time():.3f}"})
+        visit.getresponse().read()
+    took_ms, told = 1000 * (time.time() - begun) - login_ms, arrivals(server.shop[1])[-1]
+    assert int(told["QUEUED" if server.kind in EXACT else "STAMPED"]) <= took_ms - HELD_MS + ROUNDING_MS
+
+
+@pytest.mark.parametrize("server", [kind for kind in (*EXACT, *LOOPS) if kind != "django-asgi"], indirect=True)
+def test_requests_behind_a_blocked_server_tell_their_wait(server: Server) -> None:
+    """Node accepts one of their connections in each turn. Under ASGI, Django's threads may start too late to see the lag."""
+    port, relays = server.shop
+    server.told()  # a loop that has had no request for long is not watched
+    with server.blocked():
+        relays.commands = []
+        visits = [begin_visit(port, "/users/7", {"Connection": "close"}) for _ in range(5)]
+        time.sleep((HELD_MS + ROUNDING_MS) / 1000)
+    for visit in visits:
+        visit.getresponse().read()
+        visit.close()
+    waits = [min(HELD_MS, int(told["QUEUED"]), int(told.get("BUSY", HELD_MS))) for told in arrivals(relays)]
+    assert waits == [HELD_MS] * len(visits)
+    until(lambda: all(int(server.told().get(name, 0)) < ROUNDING_MS for name in ("QUEUED", "BUSY")), "the queue is gone")
+
+
+def test_a_blocked_loop_has_time_to_open_a_connection(node: Node, folder: pathlib.Path) -> None:
+    """A name and TLS take it more turns. With a fallback, its node has only half of the timeout."""
+    program = """const [, address, ca] = process.argv;
+        const client = new (require('./clients/node').Client)(address, {fallback: address, tls: {ca: fs.readFileSync(ca)}});
+        setInterval(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500), 1);
+        client.acquire('web').then(({decided}) => process.exit(decided ? 0 : 1));"""
+    subprocess.run(["node", "-e", program, f"localhost:{node.redis[1]}", folder / "ca.pem"], cwd=ROOT, check=True, timeout=PATIENCE)
+
+
+@pytest.mark.parametrize("kind", GUNICORNS)
+def test_a_refused_upload_is_not_reset(kind: str, tmp_path: pathlib.Path, full: list[Node]) -> None:
+    with serving(kind, tmp_path, full[0]) as server:
+        until(lambda: exchange(server.shop, "GET", "/users/7", {})[1].status == 503, "the ceiling refuses")
+        for framing, end in ((b"Content-Length: 1048576\r\n\r\n", b""), (b"Transfer-Encoding: chunked\r\n\r\n100000\r\n", b"\r\n0\r\n\r\n")):
+            with socket.create_connection((HOST, server.shop[0]), PATIENCE) as visit:
+                visit.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 16)
+                visit.sendall(b"POST /users/7 HTTP/1.1\r\nHost: shop\r\nConnection: close\r\n" + framing + bytes(1 << 20) + end)
+                assert visit.makefile("rb").read().startswith(b"HTTP/1.1 503")
+        with socket.create_connection((HOST, server.shop[0]), PATIENCE) as stalled:
+            stalled.sendall(b"POST /users/7 HTTP/1.1\r\nHost: shop\r\nContent-Length: 1048576\r\n\r\n")
+            assert stalled.makefile("rb").read().startswith(b"HTTP/1.1 503"), "an upload that stalls does not keep its worker"
