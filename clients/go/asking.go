@@ -8,7 +8,7 @@ import (
 
 // Which node is asked next, and what its answer means.
 
-const oldNode = time.Minute // a node that rejected the option CALL or SLOT, or BRIGADE.ACQUIREALL, is asked without it for so long
+const oldNode = time.Minute // a node that rejected an option, or BRIGADE.ACQUIREALL, is asked without it for so long
 
 // command is a request, for however many nodes are asked.
 type command struct {
@@ -17,6 +17,7 @@ type command struct {
 	limit, key    string        // of a decision
 	once          bool          // each copy that arrives has its effect
 	parts         []taking      // of an acquire
+	arrival       *Arrival      // of a middleware's acquire, or nil
 	holds         bool          // its answer is likely to call for a settlement
 	attempts      []*attempt    // that may have arrived, but were not decided
 	goesOn        func() bool   // of a call that waits: whether it may ask again
@@ -39,6 +40,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			tried = &attempt{parts: asked.parts, name: newName(), sent: time.Now(), isNamed: node.takesNames(),
 				namesSlot: asked.once && !asked.parts[0].charge && !node.isOld()}
 			tried.isServed.Store(c.surelyServes(asked))
+			if asked.arrival != nil && node.takesArrivals() {
+				tried.arrival = asked.arrival
+			}
 		}
 		told := c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
 		if asked.goesOn != nil {
@@ -151,18 +155,13 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 	words := asked.words[:len(asked.words):len(asked.words)]
 	var late *lateAnswer
 	if tried != nil {
-		if tried.namesSlot {
-			words = append(words, "SLOT", tried.name)
-		}
-		if tried.isNamed {
-			words = append(words, "CALL", tried.name)
-		}
+		words = tried.withOptions(words)
 		late = &lateAnswer{holds: asked.holds, serves: c.serves(asked), isServed: &tried.isServed, waits: asked.wait > 0}
 		if since := tried.sent; late.waits && len(c.nodes) > 1 {
 			late.isLost = func() bool { return n.isLost(since) }
 		}
 		late.hear = func(answer any) {
-			c.reportUnheard(n, tried.parts, answer)
+			c.reportUnheard(n, tried, answer)
 			c.courier.change(func(b *backlog, now time.Time) {
 				n.learnRelease(tried, answer)
 				b.hear(tried, answer, now)
@@ -216,6 +215,19 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 		return silence{}
 	}
 	return answer
+}
+
+func (a *attempt) withOptions(words []string) []string {
+	if a.namesSlot {
+		words = append(words, "SLOT", a.name)
+	}
+	if a.isNamed {
+		words = append(words, "CALL", a.name)
+	}
+	if a.arrival != nil {
+		words = append(words, a.arrival.words()...)
+	}
+	return words
 }
 
 // shareHasCrashed is whether the node refuses connections, and the limit is still spread: then the node has forwarded nothing.

@@ -37,6 +37,7 @@ type attempt struct {
 	name               string
 	sent               time.Time
 	isNamed, namesSlot bool
+	arrival            *Arrival    // nil: it tells none
 	answer             any         // nil: it may still come
 	calls              []*job      // one for each part, once nobody waits for the answer
 	isServed           atomic.Bool // the program goes on with the call if no node decides, and the client knows it

@@ -120,6 +120,7 @@ type Running struct {
 	limit    string
 	decision Decision
 	begun    time.Time
+	reported sync.Once
 }
 
 // Begin notes the start of an admitted request. It returns nil if the limit need not know the end; End accepts that.
@@ -129,7 +130,7 @@ func (c *Client) Begin(limit string, decision Decision) *Running {
 	} else if decision.Reservation == "" && !decision.WantsReport {
 		return nil
 	}
-	return &Running{c, limit, decision, time.Now()}
+	return &Running{client: c, limit: limit, decision: decision, begun: time.Now()}
 }
 
 // Backdate says that the request was admitted so long before Begin. Call it before End.
@@ -146,14 +147,28 @@ func (r *Running) Used(cost float64) {
 	}
 }
 
+// FirstByte tells that the response's head has been sent, if a ceiling wants to know that. Only the first call counts; End makes one.
+func (r *Running) FirstByte(outcome Outcome) {
+	if r != nil && r.decision.route != "" {
+		r.report(outcome)
+	}
+}
+
+func (r *Running) report(outcome Outcome) {
+	r.reported.Do(func() {
+		r.client.addOutcome(r.limit, r.decision.Node, report{outcome, r.begun, time.Since(r.begun), r.decision.route})
+	})
+}
+
 // End frees the request's slot or reports its outcome. Call it once. It does not block: the channel is closed when the slot
 // has been settled.
 func (r *Running) End(outcome Outcome) <-chan struct{} {
+	r.FirstByte(outcome)
 	if r != nil && (r.decision.Reservation != "" || r.decision.call != "") {
 		return r.client.ending.start(func() { r.release(outcome) })
 	}
 	if r != nil {
-		r.client.addOutcome(reportTarget{r.limit, r.decision.Node}, outcome, time.Since(r.begun))
+		r.report(outcome)
 	}
 	done := make(chan struct{})
 	close(done)

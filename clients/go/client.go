@@ -49,6 +49,7 @@ type Decision struct {
 
 	reserved string // the cost of the reservation
 	call     string // names an undecided call in the backlog
+	route    string // under which a ceiling wants to hear of the first byte; empty: it does not
 }
 
 // Settlement is the answer to Settle.
@@ -431,8 +432,8 @@ func acquired(answer []any) Decision {
 		reason, _ = answer[7].(string)
 	}
 	return Decision{Admitted: answer[0] == 1, Remaining: answer[1].(int), RetryAfterMs: answer[2].(int), ResetAfterMs: -1,
-		Source: answer[3].(string), Reservation: reservation, WantsReport: len(answer) > 6 && answer[6] == "report", Reason: reason,
-		Repeated: len(answer) > 8 && answer[8] == 1}
+		Source: answer[3].(string), Reservation: reservation, Reason: reason, Repeated: len(answer) > 8 && answer[8] == 1,
+		WantsReport: len(answer) > 6 && (answer[6] == "report" || answer[6] == "first_byte")}
 }
 
 func throttled(answer []any) Decision {

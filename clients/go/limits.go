@@ -11,6 +11,7 @@ type limits struct {
 type limitFacts struct {
 	source       string // local for a spread limit, home or strict for one with an owner; empty: unknown
 	withoutSlots bool
+	adapts       bool // it has asked for a report, or a ceiling has refused
 }
 
 func (f limitFacts) mayHaveSlots() bool {
@@ -33,9 +34,19 @@ func (l *limits) note(name string, decision Decision, showsSlot bool) {
 	if showsSlot && decision.Admitted {
 		facts.withoutSlots = decision.Reservation == ""
 	}
-	if facts == before {
-		return
+	if facts.adapts = facts.adapts || decision.WantsReport; facts != before {
+		l.set(name, facts)
 	}
+}
+
+func (l *limits) noteCeiling(name string) {
+	if facts := l.of(name); !facts.adapts {
+		facts.adapts = true
+		l.set(name, facts)
+	}
+}
+
+func (l *limits) set(name string, facts limitFacts) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.known == nil || len(l.known) >= limitsMax {

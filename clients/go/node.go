@@ -20,9 +20,9 @@ type node struct {
 	connections []*connection
 	watch       watch
 
-	// In Unix nanoseconds: its release does not know the option SLOT, or CALL.
-	oldUntil, unnamedUntil atomic.Int64
-	openingTook            atomic.Int64 // nanoseconds, for its latest connection
+	// In Unix nanoseconds: its release does not know the option SLOT, CALL, or ROUTE.
+	oldUntil, unnamedUntil, unroutedUntil atomic.Int64
+	openingTook                           atomic.Int64 // nanoseconds, for its latest connection
 }
 
 func newNode(at endpoint) *node {
@@ -76,10 +76,18 @@ func (n *node) takesNames() bool {
 	return time.Now().UnixNano() >= n.unnamedUntil.Load()
 }
 
+func (n *node) takesArrivals() bool {
+	return time.Now().UnixNano() >= n.unroutedUntil.Load()
+}
+
 // learnRelease returns whether the node has rejected an option of the attempt that its release does not know.
 func (n *node) learnRelease(a *attempt, answer any) bool {
 	wrong, _ := answer.(failure)
 	until := time.Now().Add(oldNode).UnixNano()
+	if a.arrival != nil && strings.HasPrefix(string(wrong), "ERR unknown option 'ROUTE'") {
+		n.unroutedUntil.Store(until)
+		return true
+	}
 	if a.namesSlot && strings.HasPrefix(string(wrong), "ERR unknown option 'SLOT'") {
 		n.oldUntil.Store(until)
 	} else if !a.isNamed || !strings.HasPrefix(string(wrong), "ERR unknown option 'CALL'") {

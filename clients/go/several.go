@@ -31,11 +31,15 @@ type Decisions struct {
 
 // AcquireAll takes the tokens of all parts, or of none. It waits for tokens for up to waitMs.
 func (c *Client) AcquireAll(ctx context.Context, parts []Part, waitMs int) (Decisions, error) {
+	return c.acquireAll(ctx, parts, waitMs, nil)
+}
+
+func (c *Client) acquireAll(ctx context.Context, parts []Part, waitMs int, arrival *Arrival) (Decisions, error) {
 	if len(parts) == 0 {
 		return Decisions{}, &RequestError{"ERR", "expected at least one part"}
 	}
 	if len(parts) > 1 || c.lacksAllUntil.Load() <= time.Now().UnixNano() {
-		decisions, err := c.decideAll(ctx, parts, waitMs)
+		decisions, err := c.decideAll(ctx, parts, waitMs, arrival)
 		var wrong *RequestError
 		if len(parts) > 1 || !errors.As(err, &wrong) || !strings.HasPrefix(wrong.Message, "unknown command") {
 			return decisions, err
@@ -108,13 +112,15 @@ func (c *Client) commandFor(parts []Part, waitMs int) *command {
 		asked.holds = asked.holds || part.Reserve
 		mayHaveSlots = mayHaveSlots || c.limits.of(part.Limit).mayHaveSlots()
 	}
-	asked.words[len(asked.words)-1] = "EACH" // for WAIT, SLOT and CALL
+	asked.words[len(asked.words)-1] = "EACH" // for the options that each attempt adds
 	asked.holds = asked.holds || asked.once && mayHaveSlots
 	return asked
 }
 
-func (c *Client) decideAll(ctx context.Context, parts []Part, waitMs int) (Decisions, error) {
-	node, answer, calls, err := c.askOwner(ctx, c.commandFor(parts, waitMs))
+func (c *Client) decideAll(ctx context.Context, parts []Part, waitMs int, arrival *Arrival) (Decisions, error) {
+	asked := c.commandFor(parts, waitMs)
+	asked.arrival = arrival
+	node, answer, calls, err := c.askOwner(ctx, asked)
 	if err != nil {
 		return Decisions{}, err
 	}
@@ -126,8 +132,11 @@ func (c *Client) decideAll(ctx context.Context, parts []Part, waitMs int) (Decis
 	decisions.Reason, _ = answer[3].(string)
 	for i, each := range answer[4].([]any) {
 		one := acquired(each.([]any)).from(node, costWord(parts[i].cost()))
+		one.route = routeToReport(each.([]any), arrival)
 		if decisions.Admitted {
 			c.limits.note(parts[i].Limit, one, !parts[i].Reserve)
+		} else if one.Reason == "server_busy" {
+			c.limits.noteCeiling(parts[i].Limit)
 		}
 		decisions.Results = append(decisions.Results, one)
 	}

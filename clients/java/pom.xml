@@ -30,6 +30,12 @@
       <version>3.5.16</version>
       <scope>provided</scope>
     </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-webmvc</artifactId>
+      <version>6.2.19</version>
+      <scope>provided</scope>
+    </dependency>
   </dependencies>
 
   <build>

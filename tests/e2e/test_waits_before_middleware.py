@@ -1,4 +1,4 @@
-"""The middlewares of Python and Node tell a ceiling for how long a request has waited at their server, and its route.
+"""All middlewares tell a ceiling for how long a request has waited at their server, and its route.
 A busy machine lengthens every wait, so an upper bound is always the time that the visitor has measured."""
 
 import contextlib
@@ -24,7 +24,9 @@ __all__ = ["folder", "full", "healthy", "node"]  # fixtures
 GUNICORNS = ["flask/sync", "flask/gthread", "django/sync"]
 EXACT = [*GUNICORNS, "fastapi"]  # they have the socket
 LOOPS = ["fastapi/socketless", "django-asgi", "express", "fastify"]
-PATTERNS = {"fastapi": "{name}", "express": "*", "fastify": ":name"}
+STAMPED = ["go", "tomcat", "jetty"]  # they have only the header
+GUESSING = ["express", "tomcat", "jetty"]
+PATTERNS = {"fastapi": "{name}", "fastify": ":name", "go": "", **dict.fromkeys(GUESSING, "*")}
 HELD_MS = 300
 ROUNDING_MS = 30  # the kernel's clock and a loop's timer have steps
 NAMES = (f"name{i}" for i in itertools.count())
@@ -59,7 +61,7 @@ def arrivals(relays: Relays) -> list[dict[str, str]]:
 @contextlib.contextmanager
 def serving(kind: str, parent: pathlib.Path, node: Node) -> Iterator[Server]:
     name, _, server = kind.partition("/")
-    if not INSTALLED[SHOPS[name]]:
+    if not INSTALLED[SHOPS.get(name, "java")]:
         pytest.skip(REASON)
     (parent / name).mkdir()
     with open_shop(parent / name, [node], PATIENT_MS, "shop-one", SERVER=server) as shop:
@@ -69,7 +71,7 @@ def serving(kind: str, parent: pathlib.Path, node: Node) -> Iterator[Server]:
         yield made
 
 
-@pytest.fixture(scope="module", params=[*EXACT, *LOOPS])
+@pytest.fixture(scope="module", params=[*EXACT, *LOOPS, *STAMPED])
 def server(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, healthy: list[Node]) -> Iterator[Server]:
     with serving(request.param, tmp_path_factory.mktemp("shop"), healthy[0]) as made:
         yield made
@@ -78,8 +80,15 @@ def server(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
 def test_the_route_is_the_routers_pattern(server: Server) -> None:
     assert server.told("/users/7?page=2")["ROUTE"] == f"GET /users/{PATTERNS.get(server.folder.name, '<name>')}"
     assert server.told("/cors/paid")["ROUTE"] == "GET /cors/paid"
-    assert server.told(f"/no/{'x' * 25}/such/page")["ROUTE"] == ("GET /no/*/such" if server.kind == "express" else "*")
+    assert server.told(f"/no/{'x' * 25}/such/page")["ROUTE"] == ("GET /no/*/such" if server.kind in GUESSING else "*")
     assert server.told(x_route="x" + "é" * 300)["ROUTE"] == "x" + "é" * 99
+
+
+@pytest.mark.parametrize("server", ["go/inside"], indirect=True)
+def test_go_takes_the_pattern_of_an_earlier_mux_unless_a_router_may_follow(server: Server) -> None:
+    has_patterns = "go1.23" in subprocess.check_output(["go", "list", "-f", "{{context.ReleaseTags}}", "runtime"], text=True)
+    assert server.told("/users/7")["ROUTE"] == ("GET /users/{name}" if has_patterns else "GET /users/*")
+    assert server.told(f"/v1/{'x' * 25}/such/page")["ROUTE"] == "GET /*/*/such"
 
 
 def test_a_stamp_is_passed_on_unless_the_wait_is_known(server: Server) -> None:
@@ -97,8 +106,8 @@ def test_a_stamp_is_passed_on_unless_the_wait_is_known(server: Server) -> None:
 
 
 def test_an_idle_connection_and_an_earlier_middleware_are_no_queue(server: Server) -> None:
-    """Node's shops have no such middleware: there, BUSY bounds the wait."""
-    login_ms = HELD_MS * (SHOPS[server.folder.name] == "python")
+    """Only Python's shops have such a middleware. In Node, BUSY bounds the wait."""
+    login_ms = HELD_MS * (SHOPS.get(server.folder.name) == "python")
     with contextlib.closing(http.client.HTTPConnection(HOST, server.shop[0], timeout=PATIENCE)) as visit:
         begun = time.time()
         visit.connect()

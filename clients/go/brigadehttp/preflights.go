@@ -102,7 +102,7 @@ func (p *preflights) note(question string, isApproved bool) {
 
 // onTrial passes on only the status and the headers of next's answer to a preflight that these limits have not counted. They
 // are charged unless a CORS layer has approved it. Without a trial they decide it as any request.
-func (g *gate) onTrial(limits []Limit, next http.Handler) http.Handler {
+func (g *gate) onTrial(limits []Limit, arrival *brigade.Arrival, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		question := questionOf(r)
 		wasApproved, endTrial := g.preflights.wasApproved(question), func() {}
@@ -110,7 +110,7 @@ func (g *gate) onTrial(limits []Limit, next http.Handler) http.Handler {
 			endTrial = g.preflights.beginTrial()
 		}
 		if endTrial == nil {
-			g.guard(limits, false, next, w, r)
+			g.guard(limits, false, arrival, next, w, r)
 			return
 		}
 		var once sync.Once

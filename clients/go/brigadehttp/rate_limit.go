@@ -55,6 +55,9 @@ type Options struct {
 	// Serverless: the process may be frozen once it has answered, so the middleware returns only after its settlements.
 	// It is always on in AWS Lambda.
 	Serverless bool
+	// Route names the kind of a request for a ceiling, such as "GET /users/{id}". nil or empty: the pattern of a ServeMux right
+	// before or behind the middleware, or else a guess from the path.
+	Route func(*http.Request) string
 }
 
 // RateLimit asks the limit before each request. key is given the request and says who is limited, for a limit with
@@ -75,7 +78,7 @@ func New(client *brigade.Client, options Options) func(http.Handler) http.Handle
 			if skips(gate.Skip, gate.SkipIf, r) {
 				next.ServeHTTP(w, r)
 			} else {
-				gate.guard(gate.Limits, isPreflight(r), next, w, r)
+				gate.guard(gate.Limits, isPreflight(r), gate.arrivalOf(next, r), next, w, r)
 			}
 		})
 	}
@@ -121,7 +124,7 @@ func (l Limit) partOf(r *http.Request, key string) brigade.Part {
 	return part
 }
 
-func (g *gate) guard(limits []Limit, exemptsKeyless bool, next http.Handler, w http.ResponseWriter, r *http.Request) {
+func (g *gate) guard(limits []Limit, exemptsKeyless bool, arrival *brigade.Arrival, next http.Handler, w http.ResponseWriter, r *http.Request) {
 	parts := make([]brigade.Part, 0, len(limits))
 	var exempt []Limit
 	for _, limit := range limits {
@@ -141,22 +144,22 @@ func (g *gate) guard(limits []Limit, exemptsKeyless bool, next http.Handler, w h
 		}
 	}
 	if len(exempt) > 0 {
-		next = g.onTrial(exempt, next)
+		next = g.onTrial(exempt, arrival, next)
 	}
 	if len(parts) == 0 {
 		next.ServeHTTP(w, r)
 	} else {
-		g.decide(parts, next, w, r)
+		g.decide(parts, arrival, next, w, r)
 	}
 }
 
-func (g *gate) decide(parts []brigade.Part, next http.Handler, w http.ResponseWriter, r *http.Request) {
+func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.Handler, w http.ResponseWriter, r *http.Request) {
 	if !fit(parts) {
 		g.refuse(w, r, brigade.Decisions{Decided: true, RetryAfterMs: -2})
 		return
 	}
 	asked := time.Now()
-	decisions, err := g.acquire(r.Context(), parts)
+	decisions, err := g.acquire(r.Context(), parts, arrival)
 	waited := sinceAdmission(asked, decisions)
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) { // the visitor is gone, or a deadline has passed: an empty answer would be a 200
 		http.Error(w, "no decision", http.StatusServiceUnavailable)
@@ -222,7 +225,7 @@ func sinceAdmission(asked time.Time, decisions brigade.Decisions) time.Duration 
 
 // acquire goes on if the visitor leaves, because only a strict quota could take back what it has counted. It asks again after
 // `no_slot` if a settlement for that key was under way.
-func (g *gate) acquire(visit context.Context, parts []brigade.Part) (brigade.Decisions, error) {
+func (g *gate) acquire(visit context.Context, parts []brigade.Part, arrival *brigade.Arrival) (brigade.Decisions, error) {
 	if err := visit.Err(); err != nil {
 		return brigade.Decisions{}, err
 	}
@@ -235,7 +238,7 @@ func (g *gate) acquire(visit context.Context, parts []brigade.Part) (brigade.Dec
 	ends := time.Now().Add(g.client.Timeout())
 	for asks := 1; ; asks++ {
 		asked, isFreed := time.Now(), false
-		decisions, err := g.client.AcquireAll(ctx, parts, 0)
+		decisions, err := g.client.AcquireArrived(ctx, parts, arrival)
 		for _, part := range parts {
 			isFull := decisions.Reason == "no_slot" && decisions.RefusedBy == part.Limit
 			isFreed = isFreed || isFull && asks < asksMax && g.freeing.hasFreed(part, asked, ends)

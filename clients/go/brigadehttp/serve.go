@@ -6,21 +6,26 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync"
 
 	"brigade"
 )
 
+// buffered is how many bytes of a body net/http takes before it sends the head.
+const buffered = 4096
+
 // serve runs the handler, and ends its request when the handler returns or panics.
 func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http.Handler, response *watchedResponse, r *http.Request) {
 	costs, returned := &usedCosts{}, false
+	response.onHead = func() {
+		for _, one := range running {
+			one.FirstByte(outcomeOf(r.Context(), g.client, response, true))
+		}
+	}
 	inner := costs.with(r)
 	defer func() {
 		r.MultipartForm = inner.MultipartForm // the server deletes the files of its own request
-		outcome := outcomeOf(r.Context(), g.client, response.status, returned)
-		// The 503 of a later limiter is no outcome.
-		if response.status == http.StatusServiceUnavailable && response.Header().Get("Brigade-Reason") == serverBusy {
-			outcome = brigade.Ignore
-		}
+		outcome := outcomeOf(r.Context(), g.client, response, returned)
 		for i, one := range running {
 			if cost, told := costs.of(parts[i].Limit); told {
 				one.Used(cost)
@@ -40,13 +45,15 @@ func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http
 	returned = true
 }
 
-func outcomeOf(ctx context.Context, client *brigade.Client, status int, returned bool) brigade.Outcome {
-	switch {
+func outcomeOf(ctx context.Context, client *brigade.Client, response *watchedResponse, answered bool) brigade.Outcome {
+	switch status := response.status; {
+	case status == http.StatusServiceUnavailable && response.Header().Get("Brigade-Reason") == serverBusy: // of a later limiter
+		return brigade.Ignore
 	case ctx.Err() == context.DeadlineExceeded:
 		return brigade.Overload
 	case ctx.Err() != nil: // whatever the handler answered, such as a reverse proxy's 502
 		return brigade.Left
-	case !returned:
+	case !answered:
 		return brigade.Ignore
 	case status == 0:
 		return brigade.OK
@@ -55,11 +62,14 @@ func outcomeOf(ctx context.Context, client *brigade.Client, status int, returned
 	}
 }
 
-// watchedResponse notes the status.
+// watchedResponse notes the status, and when the head is sent.
 type watchedResponse struct {
 	http.ResponseWriter
-	status int      // 0: none yet
-	held   *heldEnd // nil: the handler may complete the response
+	status   int      // 0: none yet
+	held     *heldEnd // nil: the handler may complete the response
+	onHead   func()
+	headSent sync.Once
+	written  int
 }
 
 func (w *watchedResponse) note(status int) {
@@ -86,7 +96,11 @@ func (w *watchedResponse) WriteHeader(status int) {
 }
 
 func (w *watchedResponse) Write(bytes []byte) (int, error) {
-	if w.begin(); w.held != nil {
+	w.begin()
+	if w.written += len(bytes); w.written > buffered {
+		w.headSent.Do(w.onHead)
+	}
+	if w.held != nil {
 		return w.held.write(bytes)
 	}
 	return w.ResponseWriter.Write(bytes)
@@ -98,6 +112,7 @@ func (w *watchedResponse) ReadFrom(source io.Reader) (int64, error) {
 		return io.Copy(struct{ io.Writer }{w}, source)
 	}
 	w.note(http.StatusOK)
+	w.headSent.Do(w.onHead)
 	return io.Copy(w.ResponseWriter, source)
 }
 
@@ -110,7 +125,8 @@ func (w *watchedResponse) FlushError() error {
 	if send == nil {
 		return http.ErrNotSupported
 	}
-	if w.begin(); w.held != nil {
+	w.begin()
+	if w.headSent.Do(w.onHead); w.held != nil {
 		return w.held.flush(send)
 	}
 	return send()
@@ -167,7 +183,7 @@ type hijackableResponse struct{ *watchedResponse }
 
 func (w hijackableResponse) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	w.note(http.StatusSwitchingProtocols)
-	if w.held != nil {
+	if w.headSent.Do(w.onHead); w.held != nil {
 		w.held.release()
 	}
 	return w.ResponseWriter.(http.Hijacker).Hijack()

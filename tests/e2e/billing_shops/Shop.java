@@ -50,6 +50,7 @@ public final class Shop extends HttpServlet {
         String only = System.getenv("ONLY");
         RateLimitFilter limiter = new RateLimitFilter(client, only.isEmpty() ? limits : List.of(Limit.of(only)))
                 .skip(List.of("/health", "/static/**"))
+                .route(request -> request.getHeader("X-Route"))
                 .refusal((request, response, told) -> {
                     if (request.getHeader("X-Own-Refusal") == null) {
                         Refusal.PLAIN.write(request, response, told);

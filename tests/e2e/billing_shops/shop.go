@@ -126,6 +126,14 @@ func refusal(r *http.Request, told brigade.Decisions) any {
 	return "own " + told.Reason
 }
 
+// route reads its header as Latin-1, as the other shops do.
+func route(r *http.Request) (text string) {
+	for _, one := range []byte(r.Header.Get("X-Route")) {
+		text += string(rune(one))
+	}
+	return text
+}
+
 // serveHTTP2 uses TLS, without which Go before 1.24 has no HTTP/2.
 func serveHTTP2(port string, handler http.Handler) {
 	listener, err := net.Listen("tcp", "127.0.0.1:"+port)
@@ -146,6 +154,7 @@ func main() {
 	http.HandleFunc("/chosen/", chosen)
 	http.HandleFunc("/cors/paid", cors)
 	http.HandleFunc("/sized", sized)
+	http.HandleFunc("/users/", sized)
 	http.HandleFunc("/early", early)
 	http.HandleFunc("/page", page)
 	http.HandleFunc("/steps", steps)
@@ -164,9 +173,17 @@ func main() {
 	if only := os.Getenv("ONLY"); only != "" {
 		limits = []brigadehttp.Limit{{Name: only}}
 	}
-	limited := brigadehttp.New(client, brigadehttp.Options{Skip: []string{"/health", "/static/**"}, Limits: limits, Refusal: refusal})
+	limited := brigadehttp.New(client, brigadehttp.Options{Skip: []string{"/health", "/static/**"}, Limits: limits, Refusal: refusal,
+		Route: route})
 	if port := os.Getenv("HTTP2_PORT"); port != "" {
 		serveHTTP2(port, limited(http.DefaultServeMux))
 	}
-	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Args[1], limited(http.DefaultServeMux)))
+	handler := limited(http.DefaultServeMux)
+	if os.Getenv("SERVER") == "inside" {
+		outer := http.NewServeMux()
+		outer.Handle("GET /users/{name}", limited(http.HandlerFunc(sized)))
+		outer.Handle("/", limited(http.HandlerFunc(http.DefaultServeMux.ServeHTTP)))
+		handler = outer
+	}
+	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Args[1], handler))
 }

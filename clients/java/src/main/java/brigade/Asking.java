@@ -85,8 +85,8 @@ final class Asking<T> {
         Node node = nodes.get(at);
         List<Request> parts = command.effect().parts();
         Attempt attempt = parts.isEmpty() ? null // any limit may have got slots since the last call
-                : new Attempt(parts, now(), node.takesNames(), command.effect().once() && !parts.get(0).charge() && !node.isOld())
-                        .served(cluster.surelyServes(parts));
+                : new Attempt(parts, now(), node.takesNames(), command.effect().once() && !parts.get(0).charge() && !node.isOld(),
+                        node.takesArrivals() ? command.effect().arrival() : null).served(cluster.surelyServes(parts));
         long left = ends - now();
         long waiting = waitLeft();
         Turn turn = new Turn(node, attempt, waiting, (left - waiting) / (hasNext() ? 2 : 1));
@@ -175,6 +175,9 @@ final class Asking<T> {
         }
         if (attempt != null && attempt.isNamed()) {
             Collections.addAll(words, "CALL", attempt.name());
+        }
+        if (attempt != null && attempt.arrival() != null) {
+            words.addAll(attempt.arrival().words());
         }
         Connection.Late late = attempt == null ? null
                 : new Connection.Late(effect.holds(), cluster.serves(effect.parts()), waits(), attempt::isServed,
@@ -322,7 +325,7 @@ final class Asking<T> {
         executor.execute(() -> {
             if (!result.complete(value) && last != null && !isCharge) { // it was cancelled just now
                 cluster.giveUp(last, false);
-                cluster.reports().addUnheard(node, parts, answer);
+                cluster.reports().addUnheard(node, last, answer);
             }
         });
     }

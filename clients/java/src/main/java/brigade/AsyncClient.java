@@ -38,7 +38,15 @@ public final class AsyncClient implements AutoCloseable {
     }
 
     public CompletableFuture<Decisions> acquireAll(List<Request> requests) {
-        return cluster.decide(commands.acquireAll(List.copyOf(requests)), executor);
+        return acquireAll(requests, null);
+    }
+
+    CompletableFuture<Decisions> acquireAll(List<Request> requests, Arrival arrival) {
+        return cluster.decide(commands.acquireAll(List.copyOf(requests), arrival), executor);
+    }
+
+    boolean wantsArrival(String limit) {
+        return cluster.limits().adapts(limit);
     }
 
     public CompletableFuture<Decision> peek(Request request) {
@@ -119,7 +127,11 @@ public final class AsyncClient implements AutoCloseable {
     }
 
     public Running begin(String limit, Decision decision) {
-        return new Running(cluster, limit, decision);
+        return begin(limit, decision, null);
+    }
+
+    Running begin(String limit, Decision decision, Arrival arrival) {
+        return new Running(cluster, limit, decision, arrival);
     }
 
     void flush() {

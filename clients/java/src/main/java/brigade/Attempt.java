@@ -14,17 +14,19 @@ final class Attempt {
     private final String name = PREFIX + Long.toHexString(NAMES.incrementAndGet());
     private final List<Request> parts;
     private final boolean namesSlot;
+    private final Arrival arrival;
     private volatile long sent;
     private volatile boolean isNamed;
     private volatile boolean isServed;
     private volatile Object answer;
     private List<Job> calls = List.of();
 
-    Attempt(List<Request> parts, long sent, boolean isNamed, boolean namesSlot) {
+    Attempt(List<Request> parts, long sent, boolean isNamed, boolean namesSlot, Arrival arrival) {
         this.parts = parts;
         this.sent = sent;
         this.isNamed = isNamed;
         this.namesSlot = namesSlot;
+        this.arrival = arrival;
     }
 
     private static byte[] randomBytes() {
@@ -39,6 +41,11 @@ final class Attempt {
 
     List<Request> parts() {
         return parts;
+    }
+
+    /** Null if it tells none. */
+    Arrival arrival() {
+        return arrival;
     }
 
     long sent() {

@@ -40,6 +40,16 @@ public final class Client implements AutoCloseable {
         return Futures.await(direct.acquireAll(requests));
     }
 
+    /** For a middleware: also tells ceilings how the request has arrived. The arrival may be null. */
+    public Decisions acquireArrived(List<Request> requests, Arrival arrival) {
+        return Futures.await(direct.acquireAll(requests, arrival));
+    }
+
+    /** Whether the limit has shown that it may have ceilings. */
+    public boolean wantsArrival(String limit) {
+        return direct.wantsArrival(limit);
+    }
+
     /** Says what an acquire would say, and takes nothing. */
     public Decision peek(Request request) {
         return Futures.await(direct.peek(request));
@@ -106,6 +116,11 @@ public final class Client implements AutoCloseable {
     /** For a middleware of your own: notes the start of an admitted request. */
     public Running begin(String limit, Decision decision) {
         return direct.begin(limit, decision);
+    }
+
+    /** The same, after {@link #acquireArrived}. */
+    public Running begin(String limit, Decision decision, Arrival arrival) {
+        return direct.begin(limit, decision, arrival);
     }
 
     /** For a middleware whose process may be frozen: tries to deliver the backlog, for the timeout at most. */

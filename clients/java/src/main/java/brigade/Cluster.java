@@ -202,7 +202,7 @@ final class Cluster {
 
     /** Stands for an acquire that no node has got. */
     Attempt unsent(List<Request> parts, long begun) {
-        return new Attempt(parts, begun, nodes.stream().anyMatch(Node::takesNames), false).answered(new Resp.Failure("UNAVAILABLE"));
+        return new Attempt(parts, begun, nodes.stream().anyMatch(Node::takesNames), false, null).answered(new Resp.Failure("UNAVAILABLE"));
     }
 
     /** Leaves an attempt to the backlog. */
@@ -213,7 +213,7 @@ final class Cluster {
 
     void hear(Node node, Attempt attempt, Object answer) {
         node.learnRelease(attempt, answer);
-        reports.addUnheard(node, attempt.parts(), answer);
+        reports.addUnheard(node, attempt, answer);
         courier.change(backlog -> backlog.hear(attempt, answer, now()));
     }
 

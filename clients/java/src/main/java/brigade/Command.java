@@ -6,7 +6,7 @@ import java.util.function.BiFunction;
 /**
  * One request, however many nodes are asked for it.
  *
- * @param words without WAIT, SLOT and CALL, which each attempt adds
+ * @param words without the options that each attempt adds
  * @param timeout for all attempts
  * @param target what it decides about
  * @param effect what a copy that arrives does
@@ -32,10 +32,11 @@ record Command<T>(List<String> words, long timeout, Target target, Effect effect
      * @param holds its answer is likely to call for a settlement
      * @param waiting for tokens, beyond the timeout
      * @param parts of an acquire; otherwise empty
+     * @param arrival of a middleware's acquire; otherwise null
      */
-    record Effect(boolean once, boolean holds, long waiting, List<Request> parts) {
-        static final Effect NONE = new Effect(false, false, 0, List.of());
-        static final Effect ONCE = new Effect(true, false, 0, List.of());
+    record Effect(boolean once, boolean holds, long waiting, List<Request> parts, Arrival arrival) {
+        static final Effect NONE = new Effect(false, false, 0, List.of(), null);
+        static final Effect ONCE = new Effect(true, false, 0, List.of(), null);
     }
 
     /** In place of the answer to an acquire that is served undecided: the backlog's name for each part. */

@@ -36,7 +36,7 @@ final class Commands {
             words.add("CHARGE");
         }
         return new Command<>(withReason(words), request.charge() ? Math.max(timeout, Command.SETTLING) : timeout, target(request),
-                effect(List.of(request)), reader(request, !request.reserve() && !request.charge()), null);
+                effect(List.of(request), null), reader(request, !request.reserve() && !request.charge()), null);
     }
 
     Command<Decision> peek(Request request) {
@@ -45,7 +45,7 @@ final class Commands {
         return new Command<>(withReason(words), timeout, target(request), Effect.NONE, reader(request, false), null);
     }
 
-    Command<Decisions> acquireAll(List<Request> parts) {
+    Command<Decisions> acquireAll(List<Request> parts, Arrival arrival) {
         if (parts.isEmpty() || parts.stream().anyMatch(Request::charge)) {
             throw new IllegalArgumentException("expected at least one request, and none with charge");
         }
@@ -54,7 +54,7 @@ final class Commands {
             addTaking(words, part);
             words.add("AND");
         }
-        words.set(words.size() - 1, "EACH"); // for WAIT, SLOT and CALL
+        words.set(words.size() - 1, "EACH"); // for the options that each attempt adds
         Request routed = parts.stream().filter(part -> !part.key().isEmpty()).findFirst().orElse(parts.get(0));
         Command<Decisions> older = null;
         if (parts.size() == 1) {
@@ -62,7 +62,8 @@ final class Commands {
             older = new Command<>(one.words(), timeout, one.target(), one.effect(),
                     one.read().andThen(decision -> Decisions.of(routed.limit(), decision)), null);
         }
-        return new Command<>(words, timeout, target(routed), effect(parts), (node, answer) -> readAll(parts, node, answer), older);
+        return new Command<>(words, timeout, target(routed), effect(parts, arrival),
+                (node, answer) -> readAll(parts, arrival, node, answer), older);
     }
 
     Command<Decision> throttle(String key, long maxBurst, long count, long period, long quantity) {
@@ -134,7 +135,7 @@ final class Commands {
         return new Target(request.limit(), Words.key(request.key()));
     }
 
-    private Effect effect(List<Request> parts) {
+    private Effect effect(List<Request> parts, Arrival arrival) {
         boolean once = false;
         boolean reserves = false;
         boolean mayHaveSlots = false;
@@ -146,7 +147,7 @@ final class Commands {
             waitMs = Math.max(waitMs, part.waitMs());
         }
         boolean holds = reserves || once && !parts.get(0).charge() && mayHaveSlots;
-        return new Effect(once, holds, Background.ofMillis(waitMs), parts);
+        return new Effect(once, holds, Background.ofMillis(waitMs), parts, arrival);
     }
 
     private BiFunction<Node, Object, Decision> reader(Request request, boolean showsSlot) {
@@ -171,7 +172,7 @@ final class Commands {
         return new Decisions(false, one.admitted(), -1, null, null, results, Map.of());
     }
 
-    private Decisions readAll(List<Request> parts, Node node, Object answer) {
+    private Decisions readAll(List<Request> parts, Arrival arrival, Node node, Object answer) {
         if (answer == Command.CLOSED) {
             return Decisions.of(null, undecided.get().refused());
         }
@@ -186,6 +187,10 @@ final class Commands {
             if (admitted) {
                 limits.note(part.limit(), decision, !part.reserve());
             }
+            if (admitted && arrival != null && asksFor("first_byte", (List<?>) each)) {
+                arrival.setWantsFirstByte(part.limit());
+            }
+            limits.noteIfAdapts(part.limit(), decision);
             results.add(decision);
         }
         Map<String, String> headers = fields.get(5) instanceof String policy
@@ -194,9 +199,15 @@ final class Commands {
                 List.copyOf(results), headers);
     }
 
+    /** Whether one limit's answer asks for that kind of report. */
+    static boolean asksFor(String report, List<?> fields) {
+        return fields.size() > 6 && report.equals(fields.get(6));
+    }
+
     private static Decision decision(Request request, Node node, List<?> fields) {
         return new Decision(true, (Long) fields.get(0) == 1, (Long) fields.get(1), (Long) fields.get(2), -1, (String) fields.get(3),
                 (String) fields.get(4), fields.size() > 7 ? (String) fields.get(7) : null, node.address(),
-                fields.size() > 6 && "report".equals(fields.get(6)), request.cost(), fields.size() > 8 && (Long) fields.get(8) == 1, null);
+                asksFor("report", fields) || asksFor("first_byte", fields), request.cost(),
+                fields.size() > 8 && (Long) fields.get(8) == 1, null);
     }
 }

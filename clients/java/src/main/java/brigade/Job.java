@@ -101,7 +101,7 @@ final class Job {
         if (!isUnclaimed || reservation == null || !part.id().isEmpty()) {
             return List.of();
         }
-        attempt = new Attempt(List.of(part), since, attempt.isNamed(), false).answered(new Failure("UNAVAILABLE"));
+        attempt = new Attempt(List.of(part), since, attempt.isNamed(), false, null).answered(new Failure("UNAVAILABLE"));
         index = 0;
         return List.of("BRIGADE.SETTLE", reservation, "0", "OUTCOME", Outcome.IGNORE.word());
     }

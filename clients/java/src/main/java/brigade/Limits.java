@@ -1,6 +1,7 @@
 package brigade;
 
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /** What a client has learned about its limits from their decisions. */
@@ -13,6 +14,18 @@ final class Limits {
 
     private static final Facts UNKNOWN = new Facts("", false);
     private final Map<String, Facts> known = new ConcurrentHashMap<>();
+    private final Set<String> adapting = ConcurrentHashMap.newKeySet(); // only declared limits can, so they are few
+
+    /** Whether it has asked for a report, or a ceiling has refused. */
+    boolean adapts(String limit) {
+        return adapting.contains(limit);
+    }
+
+    void noteIfAdapts(String limit, Decision decision) {
+        if (decision.wantsReport() || "server_busy".equals(decision.reason())) {
+            adapting.add(limit);
+        }
+    }
 
     boolean isSpread(String limit) {
         return known.getOrDefault(limit, UNKNOWN).source().equals("local");

@@ -32,6 +32,7 @@ final class Node {
     private volatile long openingTook; // for its latest connection
     private volatile long oldUntil;
     private volatile long unnamedUntil;
+    private volatile long unroutedUntil;
 
     Node(Endpoint endpoint, boolean isFallback) {
         this.endpoint = endpoint;
@@ -110,9 +111,18 @@ final class Node {
         return now() >= unnamedUntil;
     }
 
+    /** Whether its release has the option ROUTE. */
+    boolean takesArrivals() {
+        return now() >= unroutedUntil;
+    }
+
     /** Returns whether it has rejected an option of the attempt that its release does not know. */
     boolean learnRelease(Attempt attempt, Object answer) {
         String text = answer instanceof Resp.Failure failure ? failure.text() : "";
+        if (attempt.arrival() != null && text.startsWith("ERR unknown option 'ROUTE'")) {
+            unroutedUntil = now() + OLD;
+            return true;
+        }
         if (attempt.namesSlot() && text.startsWith("ERR unknown option 'SLOT'")) {
             oldUntil = now() + OLD;
         } else if (!attempt.isNamed() || !text.startsWith("ERR unknown option 'CALL'")) {

@@ -9,35 +9,46 @@ import java.util.Map;
 /** Collects the outcomes of requests for BRIGADE.REPORT, which a limit with {@code adapt} needs. */
 final class Reports {
     private static final long COLLECTING = 100 * Background.MILLISECOND;
-    // In one command: 1,000 outcomes with their times.
+    // In one command: 1,000 outcomes, or 500 with routes.
     private static final int WORDS_MAX = 2000;
 
     /** A limit, and the address of the node that has admitted the requests. */
-    private record Target(String limit, String address) {
+    private record Target(String limit, String address, boolean hasRoutes) {
+    }
+
+    /** It is of the first byte, or of the request's end if {@code route} is null. */
+    record Report(Outcome outcome, long begun, long took, String route) {
+        private void addTo(List<String> words) {
+            Collections.addAll(words, outcome.word(), Long.toString(took / 1000));
+            if (route != null) {
+                Collections.addAll(words, Long.toString((Background.now() - begun) / 1000), route);
+            }
+        }
     }
 
     private final Cluster cluster;
-    private Map<Target, List<String>> batches = new HashMap<>();
+    private Map<Target, List<Report>> batches = new HashMap<>();
 
     Reports(Cluster cluster) {
         this.cluster = cluster;
     }
 
-    synchronized void add(String limit, String address, Outcome outcome, long took) {
+    synchronized void add(String limit, String address, Report report) {
         if (batches.isEmpty()) {
             Background.after(COLLECTING, this::send);
         }
-        List<String> batch = batches.computeIfAbsent(new Target(limit, address), target -> new ArrayList<>());
-        Collections.addAll(batch, outcome.word(), Long.toString(took / 1000));
+        batches.computeIfAbsent(new Target(limit, address, report.route() != null), target -> new ArrayList<>()).add(report);
     }
 
-    /** Ends the admissions in an answer that nobody waits for. A reservation's settlement has its outcome. */
-    void addUnheard(Node node, List<Request> parts, Object answer) {
+    /** Ends the admissions in an answer that nobody waits for. A reservation's settlement has its outcome, but not its first byte. */
+    void addUnheard(Node node, Attempt attempt, Object answer) {
+        List<Request> parts = attempt.parts();
         if (answer instanceof List<?> fields && fields.size() > 4 && (Long) fields.get(0) == 1) {
             for (int i = 0; i < parts.size(); i++) {
                 List<?> one = fields.get(4) instanceof List<?> each ? (List<?>) each.get(i) : fields;
-                if (one.size() > 6 && "report".equals(one.get(6)) && one.get(4) == null) {
-                    add(parts.get(i).limit(), node.address(), Outcome.IGNORE, 0);
+                String route = Commands.asksFor("first_byte", one) ? attempt.arrival().route() : null;
+                if (route != null || Commands.asksFor("report", one) && one.get(4) == null) {
+                    add(parts.get(i).limit(), node.address(), new Report(Outcome.IGNORE, attempt.sent(), 0, route));
                 }
             }
         }
@@ -45,15 +56,20 @@ final class Reports {
 
     /** An error means that the limit has changed, which decisions will tell. */
     void send() {
-        Map<Target, List<String>> due;
+        Map<Target, List<Report>> due;
         synchronized (this) {
             due = batches;
             batches = new HashMap<>();
         }
         due.forEach((target, batch) -> {
-            for (int from = 0; from < batch.size(); from += WORDS_MAX) {
+            for (int next = 0; next < batch.size();) {
                 List<String> words = new ArrayList<>(List.of("BRIGADE.REPORT", Words.of(target.limit())));
-                words.addAll(batch.subList(from, Math.min(batch.size(), from + WORDS_MAX)));
+                if (target.hasRoutes()) {
+                    words.add("ROUTES");
+                }
+                for (int most = words.size() + WORDS_MAX; next < batch.size() && words.size() < most; next++) {
+                    batch.get(next).addTo(words);
+                }
                 cluster.deliver(cluster.forReports(target.address()), words, Command.Effect.ONCE);
             }
         });

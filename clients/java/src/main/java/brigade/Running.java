@@ -13,16 +13,19 @@ public final class Running {
     private final Cluster cluster;
     private final String limit;
     private final Decision decision;
+    private final String route; // under which a ceiling wants to hear of the first byte, or null
+    private final AtomicBoolean reported = new AtomicBoolean();
     private final AtomicBoolean ended = new AtomicBoolean();
     private volatile long begun = Background.now();
     private volatile double cost;
     private volatile int status;
     private volatile Renewal renewal;
 
-    Running(Cluster cluster, String limit, Decision decision) {
+    Running(Cluster cluster, String limit, Decision decision, Arrival arrival) {
         this.cluster = cluster;
         this.limit = limit;
         this.decision = decision;
+        this.route = arrival != null && arrival.wantsFirstByte(limit) ? arrival.route() : null;
         this.cost = decision.cost();
         if (decision.call() != null) {
             cluster.courier().change(backlog -> backlog.hold(decision.call(), begun));
@@ -56,6 +59,23 @@ public final class Running {
         status = value;
     }
 
+    public boolean wantsFirstByte() {
+        return route != null;
+    }
+
+    /** Tells that the response's head has been sent, if a ceiling wants to know that. Only the first call counts; ending makes one. */
+    public void firstByte(Outcome outcome) {
+        if (wantsFirstByte()) {
+            report(outcome);
+        }
+    }
+
+    private void report(Outcome outcome) {
+        if (!reported.getAndSet(true)) {
+            cluster.reports().add(limit, decision.node(), new Reports.Report(outcome, begun, Background.now() - begun, route));
+        }
+    }
+
     /** Settles the slot or reservation, or reports the outcome. Only the first call counts. The future never fails. */
     public CompletableFuture<Void> end(Outcome outcome) {
         return release(outcome).thenApplyAsync(nothing -> nothing, Background.THREADS);
@@ -75,8 +95,8 @@ public final class Running {
         if (ended.getAndSet(true)) {
             return CompletableFuture.completedFuture(null);
         }
-        if (decision.reservation() == null && decision.wantsReport()) {
-            cluster.reports().add(limit, decision.node(), outcome, Background.now() - begun);
+        if (wantsFirstByte() || decision.reservation() == null && decision.wantsReport()) {
+            report(outcome);
         }
         CompletableFuture<?> replaced = renewal == null ? CompletableFuture.completedFuture(null) : renewal.end();
         return CompletableFuture.allOf(cluster.settle(decision, cost, outcome), replaced).exceptionally(error -> {

@@ -13,6 +13,7 @@ final class Words {
     private static final int KEY_MAX = 64 << 10;
     // Bytes of a longer key that stay readable, so that a user's `keys: ["eu:*"]` still matches.
     private static final int KEPT_PREFIX = 256;
+    private static final int ROUTE_MAX = 200;
     private static final int DECIMALS = 6;
     private static final double MICRO = 1e6;
     private static final double MICRO_MAX = 0x1p60;
@@ -36,6 +37,16 @@ final class Words {
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException(e);
         }
+    }
+
+    /** A route that is too long for a node is cut between two characters. */
+    static String route(String text) {
+        String word = of(text);
+        int end = Math.min(word.length(), ROUTE_MAX);
+        while (end < word.length() && (word.charAt(end) & 0xC0) == 0x80) {
+            end--;
+        }
+        return word.substring(0, end);
     }
 
     /** Rounds up to a millionth. An invalid cost is passed on, for the node to reject. */

@@ -54,7 +54,33 @@ final class Ending implements AsyncListener {
             Client client, Freeing freeing, boolean serverless) {
         Ending ending = new Ending(limits, client, freeing, serverless, response, (Ending) request.getAttribute(ATTRIBUTE));
         request.setAttribute(ATTRIBUTE, ending);
+        if (limits.stream().anyMatch(one -> one.getValue().wantsFirstByte())) {
+            FirstBytes.await(ending);
+        }
         return ending;
+    }
+
+    /** Returns false while the first byte is still to come. It runs in another thread, which must not read headers. */
+    boolean reportIfCommitted() {
+        if (ended.get()) {
+            return true;
+        }
+        try {
+            if (!response.isCommitted()) {
+                return false;
+            }
+            int status = response.getStatus();
+            if (!ended.get() && status != HttpServletResponse.SC_SERVICE_UNAVAILABLE) { // only a header tells a later limiter's 503
+                limits.forEach(one -> one.getValue().firstByte(outcomeOf(status)));
+            }
+            return true;
+        } catch (RuntimeException recycled) {
+            return true;
+        }
+    }
+
+    private Outcome outcomeOf(int status) {
+        return failure != null ? failure : client.options().outcomeOf(status);
     }
 
     static void setUsed(HttpServletRequest request, String limit, double cost) {
@@ -126,7 +152,7 @@ final class Ending implements AsyncListener {
         if (ended.getAndSet(true)) {
             return;
         }
-        Outcome outcome = failure != null ? failure : client.options().outcomeOf(status);
+        Outcome outcome = outcomeOf(status);
         boolean isFree = status >= HttpServletResponse.SC_MULTIPLE_CHOICES && status < HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
         List<CompletableFuture<?>> settlements = new ArrayList<>();
         for (Map.Entry<Request, Running> one : limits) {

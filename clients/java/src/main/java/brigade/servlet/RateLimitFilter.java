@@ -2,6 +2,7 @@ package brigade.servlet;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import brigade.Arrival;
 import brigade.Client;
 import brigade.Decisions;
 import brigade.Outcome;
@@ -25,6 +26,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
@@ -50,26 +52,28 @@ public final class RateLimitFilter implements Filter {
     private final boolean headers;
     private final Refusal refusal;
     private final boolean serverless;
+    private final Function<HttpServletRequest, String> route;
     private final Freeing freeing = new Freeing();
     private final Preflights preflights = new Preflights();
     private final Set<String> warned = ConcurrentHashMap.newKeySet(); // quotas that were asked without a key
     private final AtomicLong saidAt = new AtomicLong(System.nanoTime() - SAID_AGAIN_AFTER);
 
     public RateLimitFilter(Client client, List<Limit> limits) {
-        this(client, List.copyOf(limits), request -> false, true, Refusal.PLAIN, false);
+        this(client, List.copyOf(limits), request -> false, true, Refusal.PLAIN, false, request -> null);
         if (limits.isEmpty()) {
             throw new IllegalArgumentException("expected at least one limit");
         }
     }
 
     private RateLimitFilter(Client client, List<Limit> limits, Predicate<HttpServletRequest> skips, boolean headers, Refusal refusal,
-            boolean serverless) {
+            boolean serverless, Function<HttpServletRequest, String> route) {
         this.client = client;
         this.limits = limits;
         this.skips = skips;
         this.headers = headers;
         this.refusal = refusal;
         this.serverless = serverless || System.getenv("AWS_LAMBDA_FUNCTION_NAME") != null;
+        this.route = route;
     }
 
     /** Adds what is not limited: paths within the application, such as /health or one that ends in an asterisk, and methods. */
@@ -78,21 +82,26 @@ public final class RateLimitFilter implements Filter {
     }
 
     public RateLimitFilter skip(Predicate<HttpServletRequest> rule) {
-        return new RateLimitFilter(client, limits, skips.or(rule), headers, refusal, serverless);
+        return new RateLimitFilter(client, limits, skips.or(rule), headers, refusal, serverless, route);
     }
 
     /** Whether responses have RateLimit and RateLimit-Policy. */
     public RateLimitFilter headers(boolean value) {
-        return new RateLimitFilter(client, limits, skips, value, refusal, serverless);
+        return new RateLimitFilter(client, limits, skips, value, refusal, serverless, route);
     }
 
     public RateLimitFilter refusal(Refusal value) {
-        return new RateLimitFilter(client, limits, skips, headers, value, serverless);
+        return new RateLimitFilter(client, limits, skips, headers, value, serverless, route);
     }
 
     /** Whether the process may be frozen once it has answered, so that a request waits for its settlements. Always so in AWS Lambda. */
     public RateLimitFilter serverless(boolean value) {
-        return new RateLimitFilter(client, limits, skips, headers, refusal, value);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, value, route);
+    }
+
+    /** Names the kind of a request for a ceiling, such as {@code GET /users/{id}}. If it returns null, that is guessed from the path. */
+    public RateLimitFilter route(Function<HttpServletRequest, String> value) {
+        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, value);
     }
 
     /** Tells a request's real cost to a limit that reserves or has slots. A cost below 0 or above 1e12 is ignored. */
@@ -106,13 +115,14 @@ public final class RateLimitFilter implements Filter {
     public void doFilter(ServletRequest anyRequest, ServletResponse anyResponse, FilterChain chain) throws IOException, ServletException {
         if (anyRequest instanceof HttpServletRequest request && anyResponse instanceof HttpServletResponse response
                 && request.getDispatcherType() == DispatcherType.REQUEST && !skips.test(request)) {
-            guard(limits, Preflights.isOne(request), request, response, chain);
+            Arrival arrival = limits.stream().anyMatch(limit -> client.wantsArrival(limit.name())) ? Arrivals.of(request, route) : null;
+            guard(limits, Preflights.isOne(request), arrival, request, response, chain);
         } else {
             chain.doFilter(anyRequest, anyResponse);
         }
     }
 
-    private void guard(List<Limit> asked, boolean exemptsKeyless, HttpServletRequest request, HttpServletResponse response,
+    private void guard(List<Limit> asked, boolean exemptsKeyless, Arrival arrival, HttpServletRequest request, HttpServletResponse response,
             FilterChain chain) throws IOException, ServletException {
         List<Request> requests = new ArrayList<>();
         List<Limit> exempt = new ArrayList<>();
@@ -128,7 +138,7 @@ public final class RateLimitFilter implements Filter {
             }
         }
         long begun = System.nanoTime();
-        Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(requests);
+        Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(requests, arrival);
         requests.stream().filter(one -> one.key().equals(Limit.NO_KEY)).forEach(one -> warnIfQuota(one.limit(), decisions));
         if (serverless && (decisions.decided() || !decisions.admitted())) { // a request that is let in undecided does so when it ends
             client.flush();
@@ -142,14 +152,15 @@ public final class RateLimitFilter implements Filter {
         }
         List<Map.Entry<Request, Running>> running = new ArrayList<>();
         for (int i = 0; i < decisions.results().size(); i++) {
-            running.add(Map.entry(requests.get(i), client.begin(requests.get(i).limit(), decisions.results().get(i))));
+            running.add(Map.entry(requests.get(i), client.begin(requests.get(i).limit(), decisions.results().get(i), arrival)));
         }
         // A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
         if (decisions.results().stream().allMatch(one -> "local".equals(one.source()))) {
             running.forEach(one -> one.getValue().backdate(Duration.ofNanos(System.nanoTime() - begun)));
         }
         Ending ending = Ending.attach(request, response, running, client, freeing, serverless);
-        FilterChain rest = exempt.isEmpty() ? chain : (in, out) -> tryOut(exempt, (HttpServletRequest) in, (HttpServletResponse) out, chain);
+        FilterChain rest = exempt.isEmpty() ? chain
+                : (in, out) -> tryOut(exempt, arrival, (HttpServletRequest) in, (HttpServletResponse) out, chain);
         boolean holds = serverless && decisions.results().stream().anyMatch(one -> one.reservation() != null || !one.decided());
         serve(request, response, rest, ending, holds);
     }
@@ -183,10 +194,10 @@ public final class RateLimitFilter implements Filter {
         }
     }
 
-    private void tryOut(List<Limit> exempt, HttpServletRequest request, HttpServletResponse response, FilterChain chain)
+    private void tryOut(List<Limit> exempt, Arrival arrival, HttpServletRequest request, HttpServletResponse response, FilterChain chain)
             throws IOException, ServletException {
         if (!preflights.tryOut(request, response, chain, () -> charge(exempt, request))) {
-            guard(exempt, false, request, response, chain);
+            guard(exempt, false, arrival, request, response, chain);
         }
     }
 
@@ -211,7 +222,7 @@ public final class RateLimitFilter implements Filter {
     }
 
     /** A deleted limit must not take the site down. But what a visitor may have chosen must not get that visitor in. */
-    private Decisions decide(List<Request> requests) throws ServletException {
+    private Decisions decide(List<Request> requests, Arrival arrival) throws ServletException {
         if (!requests.stream().allMatch(one -> Running.isCost(one.cost()))) {
             throw new ServletException("brigade: expected a cost from 0 to 1e12");
         }
@@ -220,7 +231,7 @@ public final class RateLimitFilter implements Filter {
             return NEVER;
         }
         try {
-            return acquire(requests);
+            return acquire(requests, arrival);
         } catch (RequestException e) {
             complain(e.getMessage());
             boolean isForbiddenKey = e.code().equals("NOPERM") && e.getMessage().contains(" may not use the key ");
@@ -233,11 +244,11 @@ public final class RateLimitFilter implements Filter {
     }
 
     /** Asks again after `no_slot` if a settlement for that key was under way. */
-    private Decisions acquire(List<Request> requests) {
+    private Decisions acquire(List<Request> requests, Arrival arrival) {
         long ends = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(client.options().timeoutMs());
         for (int asks = 1;; asks++) {
             long asked = System.nanoTime();
-            Decisions decisions = client.acquireAll(requests);
+            Decisions decisions = client.acquireArrived(requests, arrival);
             if (asks == ASKS_MAX || !"no_slot".equals(decisions.reason())
                     || requests.stream().noneMatch(one -> one.limit().equals(decisions.refusedBy()) && freeing.hasFreed(one, asked, ends))) {
                 return decisions;

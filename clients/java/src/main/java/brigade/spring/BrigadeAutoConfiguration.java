@@ -2,9 +2,11 @@ package brigade.spring;
 
 import brigade.Client;
 import brigade.Options;
+import brigade.servlet.Arrivals;
 import brigade.servlet.RateLimitFilter;
 import brigade.servlet.Refusal;
 import jakarta.servlet.ServletContext;
+import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -22,6 +24,7 @@ import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotatedTypeMetadata;
+import org.springframework.util.ClassUtils;
 
 /** Makes a {@link Client} from {@code brigade.nodes}, and a filter from {@code brigade.filter.limits}. */
 @AutoConfiguration
@@ -50,8 +53,13 @@ public class BrigadeAutoConfiguration {
     @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.SERVLET)
     static class Servlets {
         @Bean
+        Arrivals brigadeArrivals() {
+            return new Arrivals();
+        }
+
+        @Bean
         FilterRegistrationBean<jakarta.servlet.Filter> brigadeFilter(BrigadeProperties properties, ObjectProvider<Client> client,
-                ObjectProvider<Refusal> refusal, ObjectProvider<ServletContext> server, Environment environment) {
+                ObjectProvider<Refusal> refusal, ObjectProvider<ServletContext> server, Environment environment, ListableBeanFactory beans) {
             BrigadeProperties.Filter wanted = properties.filter();
             FilterRegistrationBean<jakarta.servlet.Filter> registration = new FilterRegistrationBean<>();
             registration.setOrder(wanted.order());
@@ -64,8 +72,10 @@ public class BrigadeAutoConfiguration {
             Client asked = client.getIfAvailable(() -> {
                 throw new IllegalStateException("brigade.filter.limits needs brigade.nodes");
             });
+            boolean hasMvc = ClassUtils.isPresent("org.springframework.web.servlet.DispatcherServlet", Servlets.class.getClassLoader());
             registration.setFilter(new RateLimitFilter(asked, wanted.asLimits()).skip(wanted.skip()).headers(wanted.headers())
-                    .serverless(wanted.serverless()).refusal(refusal.getIfAvailable(() -> Refusal.PLAIN)));
+                    .serverless(wanted.serverless()).refusal(refusal.getIfAvailable(() -> Refusal.PLAIN))
+                    .route(hasMvc ? new MvcRoutes(beans) : request -> null));
             return registration;
         }
 

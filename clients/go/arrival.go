@@ -1,0 +1,47 @@
+package brigade
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const routeMax = 200 // bytes
+
+// Arrival is what a middleware tells a ceiling about a request.
+type Arrival struct {
+	Route   string    // the method and the router's pattern; empty: the router does not know the request
+	Entered time.Time // when it reached the middleware
+	Stamp   time.Time // its X-Request-Start; zero: none
+}
+
+// WantsArrival is whether the limit has shown that it may have ceilings.
+func (c *Client) WantsArrival(limit string) bool {
+	return c.limits.of(limit).adapts
+}
+
+// AcquireArrived is AcquireAll for a middleware, which must call Begin for each result. The arrival may be nil.
+func (c *Client) AcquireArrived(ctx context.Context, parts []Part, arrival *Arrival) (Decisions, error) {
+	return c.acquireAll(ctx, parts, 0, arrival)
+}
+
+func (a *Arrival) routeWord() string {
+	route := a.Route
+	if len(route) > routeMax {
+		route = strings.ToValidUTF8(route[:routeMax], "")
+	}
+	if route == "" {
+		return "*"
+	}
+	return route
+}
+
+// words has no wait of the server's own: net/http accepts and reads at once.
+func (a *Arrival) words() []string {
+	words := []string{"ROUTE", a.routeWord(), "QUEUED", "0"}
+	if a.Stamp.IsZero() {
+		return words
+	}
+	return append(words, "STAMPED", strconv.FormatInt(a.Entered.Sub(a.Stamp).Milliseconds(), 10))
+}

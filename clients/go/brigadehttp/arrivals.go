@@ -1,0 +1,94 @@
+package brigadehttp
+
+import (
+	"math"
+	"net/http"
+	"reflect"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"brigade"
+)
+
+const (
+	segmentsMax = 3  // of a path, in a guessed route
+	segmentMax  = 24 // bytes of one that is not taken for an id
+	yearSeconds = 365 * 24 * 3600
+)
+
+var (
+	stampForm    = regexp.MustCompile(`^(?:t=)?(\d{1,20}(?:\.\d{1,9})?)$`)
+	redirectType = reflect.TypeOf(http.RedirectHandler("/", http.StatusFound))
+	// Only Go 1.23 and later have it.
+	patternField, hasPatternField = reflect.TypeOf(http.Request{}).FieldByName("Pattern")
+)
+
+// arrivalOf returns nil unless a limit wants it.
+func (g *gate) arrivalOf(next http.Handler, r *http.Request) *brigade.Arrival {
+	isWanted := false
+	for _, limit := range g.Limits {
+		isWanted = isWanted || g.client.WantsArrival(limit.Name)
+	}
+	if !isWanted {
+		return nil
+	}
+	now := time.Now()
+	arrival := &brigade.Arrival{Entered: now, Stamp: stampOf(r, now)}
+	if g.Route != nil {
+		arrival.Route = g.Route(r)
+	}
+	if arrival.Route == "" {
+		arrival.Route = routeOf(next, r)
+	}
+	return arrival
+}
+
+// stampOf returns zero unless the request has one valid X-Request-Start. At most one unit gives a date within a year.
+func stampOf(r *http.Request, now time.Time) time.Time {
+	if found := stampForm.FindStringSubmatch(strings.Join(r.Header.Values("X-Request-Start"), ",")); found != nil {
+		number, _ := strconv.ParseFloat(found[1], 64)
+		for _, unit := range []float64{1, 1e3, 1e6, 1e9} {
+			if seconds := number / unit; math.Abs(seconds-float64(now.Unix())) <= yearSeconds {
+				return time.UnixMicro(int64(seconds * 1e6))
+			}
+		}
+	}
+	return time.Time{}
+}
+
+// routeOf asks a ServeMux behind the middleware, or before it. It is empty if that does not know the request.
+func routeOf(next http.Handler, r *http.Request) string {
+	pattern := ""
+	if mux, isMux := next.(*http.ServeMux); isMux {
+		next, pattern = mux.Handler(r)
+		if _, isNested := next.(*http.ServeMux); isNested {
+			return routeOf(next, r)
+		}
+		if pattern == "" || reflect.TypeOf(next) == redirectType { // the pattern of a redirect may be the visitor's path
+			return ""
+		}
+	} else {
+		if hasPatternField {
+			pattern = reflect.ValueOf(r).Elem().FieldByIndex(patternField.Index).String()
+		}
+		if pattern == "" || strings.HasSuffix(pattern, "/") || strings.HasSuffix(pattern, "/*") { // another router may follow
+			return r.Method + " " + guessedPattern(r.URL.Path)
+		}
+	}
+	return r.Method + " " + pattern[strings.LastIndexAny(pattern, " \t")+1:] // it may have a method of its own
+}
+
+func guessedPattern(path string) string {
+	segments := strings.SplitN(strings.TrimPrefix(path, "/"), "/", segmentsMax+1)
+	if len(segments) > segmentsMax {
+		segments = segments[:segmentsMax]
+	}
+	for i, segment := range segments {
+		if len(segment) > segmentMax || strings.ContainsAny(segment, "0123456789") {
+			segments[i] = "*"
+		}
+	}
+	return "/" + strings.Join(segments, "/")
+}

@@ -1,0 +1,68 @@
+package brigade.servlet;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import brigade.Arrival;
+import jakarta.servlet.ServletRequestEvent;
+import jakarta.servlet.ServletRequestListener;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.MappingMatch;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.DoubleStream;
+
+/** Finds a request's route and wait, for a ceiling. Register it as a listener, so that the time in earlier filters is no wait. */
+public final class Arrivals implements ServletRequestListener {
+    private static final String ENTERED = Arrivals.class.getName();
+    private static final String HEADER = "X-Request-Start";
+    private static final Pattern STAMP = Pattern.compile("(?:t=)?(\\d{1,20}(?:\\.\\d{1,9})?)");
+    private static final long YEAR_MS = Duration.ofDays(365).toMillis();
+    private static final int SEGMENTS_MAX = 3; // of a path, in a guessed route
+    private static final int SEGMENT_MAX = 24; // bytes of one that is not taken for an id
+
+    @Override
+    public void requestInitialized(ServletRequestEvent event) {
+        if (event.getServletRequest() instanceof HttpServletRequest request && request.getHeader(HEADER) != null) {
+            request.setAttribute(ENTERED, System.currentTimeMillis());
+        }
+    }
+
+    static Arrival of(HttpServletRequest request, Function<HttpServletRequest, String> route) {
+        OptionalLong stampedMs = sinceStamp(request);
+        String own = route.apply(request);
+        return new Arrival(own == null || own.isEmpty() ? request.getMethod() + " " + patternOf(request) : own, stampedMs);
+    }
+
+    /** At most one unit gives a date within a year. */
+    private static OptionalLong sinceStamp(HttpServletRequest request) {
+        long entered = request.getAttribute(ENTERED) instanceof Long noted ? noted : System.currentTimeMillis();
+        Matcher stamp = STAMP.matcher(request.getHeader(HEADER) == null ? "" : String.join(",", Collections.list(request.getHeaders(HEADER))));
+        if (!stamp.matches()) {
+            return OptionalLong.empty();
+        }
+        double number = Double.parseDouble(stamp.group(1));
+        return DoubleStream.of(1e-3, 1, 1e3, 1e6).map(unit -> entered - number / unit).filter(ms -> Math.abs(ms) <= YEAR_MS)
+                .mapToLong(Math::round).findFirst();
+    }
+
+    /** A servlet with more than one path may be a router. */
+    private static String patternOf(HttpServletRequest request) {
+        String path = request.getServletPath() + Objects.toString(request.getPathInfo(), "");
+        if (request.getHttpServletMapping().getMappingMatch() == MappingMatch.EXACT) {
+            return path;
+        }
+        return Arrays.stream(path.split("/", SEGMENTS_MAX + 2)).limit(SEGMENTS_MAX + 1).map(segment -> isId(segment) ? "*" : segment)
+                .collect(Collectors.joining("/"));
+    }
+
+    private static boolean isId(String segment) {
+        return segment.getBytes(UTF_8).length > SEGMENT_MAX || segment.chars().anyMatch(one -> one >= '0' && one <= '9');
+    }
+}
