@@ -30,9 +30,9 @@ Shop = tuple[int, Relays]
 
 
 @contextlib.contextmanager
-def servers(count: int, group: pathlib.Path, memory_percent: int, floor: str, limits: str = LIMITS) -> Iterator[list[Node]]:
+def servers(count: int, group: pathlib.Path, floor: str, limits: str = LIMITS) -> Iterator[list[Node]]:
     """Their nodes watch a folder that imitates a cgroup."""
-    for name, text in {"cgroup.procs": 1, "cpu.stat": "usage_usec 0", "memory.max": 100 << 20, "memory.current": memory_percent << 20}.items():
+    for name, text in {"cgroup.procs": 1, "cpu.stat": "usage_usec 0", "memory.max": 100 << 20, "memory.current": 1 << 20}.items():
         (group / name).write_text(f"{text}\n")
     with cluster(count, "--shards", "1", "--watch", f"app={group}", limits=limits.replace("MIN", floor)) as nodes:
         for node in nodes:
@@ -42,13 +42,14 @@ def servers(count: int, group: pathlib.Path, memory_percent: int, floor: str, li
 
 @pytest.fixture(scope="module")
 def full(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Node]]:
-    with servers(1, tmp_path_factory.mktemp("cgroup"), 99, "1/m") as nodes:
+    """Its floor is so low that it refuses once a relay tells it of a queue."""
+    with servers(1, tmp_path_factory.mktemp("cgroup"), "1/m") as nodes:
         yield nodes
 
 
 @pytest.fixture(scope="module")
 def healthy(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Node]]:
-    with servers(2, tmp_path_factory.mktemp("cgroup"), 1, "1000/s") as nodes:
+    with servers(2, tmp_path_factory.mktemp("cgroup"), "1000/s") as nodes:
         yield nodes
 
 
@@ -56,7 +57,7 @@ def healthy(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Node]]:
 def reserving(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Node]]:
     """The limit with the ceiling is the one of which the shops reserve."""
     swapped = LIMITS.replace("shop-fixed", "shop-used").replace("shop-used", "shop-fixed", 1)
-    with servers(1, tmp_path_factory.mktemp("cgroup"), 1, "1000/s", swapped) as nodes:
+    with servers(1, tmp_path_factory.mktemp("cgroup"), "1000/s", swapped) as nodes:
         yield nodes
 
 
@@ -121,11 +122,12 @@ def await_reports(relays: Relays) -> None:
 @pytest.mark.parametrize("only", ["", "shop-one"], ids=["several", "one"])
 def test_a_full_server_answers_503(folder: pathlib.Path, full: list[Node], only: str) -> None:
     def refused(case: dict[str, Any]) -> Any:
-        """A ceiling has a floor, so it admits some."""
+        """A ceiling admits until the queue has stood for a while."""
         _, reply, body = exchange(opened, case["method"], "/chosen/any?status=200&header=Allow", case["headers"])
         return reply.status != 200 and (reply, body)
 
     with open_shop(folder, full, PATIENT_MS, only) as opened:
+        opened[1].is_queued = True
         cases = list(CASES["busy visits"])
         if not only:  # a preflight without a key; a middleware that cannot see its handler coming lets a few pass
             cases.append({"method": "OPTIONS", "headers": PREFLIGHT, "body": "" if folder.name == "express" else "server busy\n"})
@@ -249,6 +251,7 @@ def test_a_fallback_is_asked_as_remote_until_the_own_node_is_back(client: Driver
     """The fallback's server is full, which is nothing to this one."""
     own = relays.addresses[0]
     with contextlib.closing(Relays([full[0].redis])) as far:
+        far.is_queued = True
         client.do("open", nodes=far.addresses, timeout_ms=PATIENT_MS)
         until(lambda: not client.do("acquire", limit="shop-one")["admitted"], "its ceiling refuses")
         client.do("open", nodes=[own], fallback=far.addresses[0], timeout_ms=PATIENT_MS)

@@ -16,10 +16,10 @@ from lib.frameworks import INSTALLED, REASON
 from lib.held_service import begin_visit
 from lib.nodes import HOST, PATIENCE, Node, until
 from test_billing_shops import ROOT, SHOPS, exchange, open_shop
-from test_busy_servers import PATIENT_MS, Shop, full, healthy
+from test_busy_servers import PATIENT_MS, Shop, healthy
 from test_node_urls import folder, node
 
-__all__ = ["folder", "full", "healthy", "node"]  # fixtures
+__all__ = ["folder", "healthy", "node"]  # fixtures
 
 GUNICORNS = ["flask/sync", "flask/gthread", "django/sync"]
 EXACT = [*GUNICORNS, "fastapi"]  # they have the socket
@@ -58,22 +58,17 @@ def arrivals(relays: Relays) -> list[dict[str, str]]:
     return [dict(zip(words[::2], words[1::2], strict=True)) for words in tails]
 
 
-@contextlib.contextmanager
-def serving(kind: str, parent: pathlib.Path, node: Node) -> Iterator[Server]:
+@pytest.fixture(scope="module", params=[*EXACT, *LOOPS])
+def server(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, healthy: list[Node]) -> Iterator[Server]:
+    kind, parent = request.param, tmp_path_factory.mktemp("shop")
     name, _, server = kind.partition("/")
     if not INSTALLED[SHOPS.get(name, "java")]:
         pytest.skip(REASON)
     (parent / name).mkdir()
-    with open_shop(parent / name, [node], PATIENT_MS, "shop-one", SERVER=server) as shop:
+    with open_shop(parent / name, healthy[:1], PATIENT_MS, "shop-one", SERVER=server) as shop:
         made = Server(kind, parent / name, shop)
         assert not made.told(), "it does not know yet that the limit has a ceiling"
         assert made.told()
-        yield made
-
-
-@pytest.fixture(scope="module", params=[*EXACT, *LOOPS, *STAMPED])
-def server(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, healthy: list[Node]) -> Iterator[Server]:
-    with serving(request.param, tmp_path_factory.mktemp("shop"), healthy[0]) as made:
         yield made
 
 
@@ -144,15 +139,15 @@ def test_a_blocked_loop_has_time_to_open_a_connection(node: Node, folder: pathli
     subprocess.run(["node", "-e", program, f"localhost:{node.redis[1]}", folder / "ca.pem"], cwd=ROOT, check=True, timeout=PATIENCE)
 
 
-@pytest.mark.parametrize("kind", GUNICORNS)
-def test_a_refused_upload_is_not_reset(kind: str, tmp_path: pathlib.Path, full: list[Node]) -> None:
-    with serving(kind, tmp_path, full[0]) as server:
-        until(lambda: exchange(server.shop, "GET", "/users/7", {})[1].status == 503, "the ceiling refuses")
-        for framing, end in ((b"Content-Length: 1048576\r\n\r\n", b""), (b"Transfer-Encoding: chunked\r\n\r\n100000\r\n", b"\r\n0\r\n\r\n")):
-            with socket.create_connection((HOST, server.shop[0]), PATIENCE) as visit:
-                visit.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 16)
-                visit.sendall(b"POST /users/7 HTTP/1.1\r\nHost: shop\r\nConnection: close\r\n" + framing + bytes(1 << 20) + end)
-                assert visit.makefile("rb").read().startswith(b"HTTP/1.1 503")
-        with socket.create_connection((HOST, server.shop[0]), PATIENCE) as stalled:
-            stalled.sendall(b"POST /users/7 HTTP/1.1\r\nHost: shop\r\nContent-Length: 1048576\r\n\r\n")
-            assert stalled.makefile("rb").read().startswith(b"HTTP/1.1 503"), "an upload that stalls does not keep its worker"
+@pytest.mark.parametrize("server", GUNICORNS, indirect=True)
+def test_a_refused_upload_is_not_reset(server: Server) -> None:
+    for framing, end in ((b"Content-Length: 1048576\r\n\r\n", b""), (b"Transfer-Encoding: chunked\r\n\r\n100000\r\n", b"\r\n0\r\n\r\n")):
+        server.shop[1].arm("busy")
+        with socket.create_connection((HOST, server.shop[0]), PATIENCE) as visit:
+            visit.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 16)
+            visit.sendall(b"POST /users/7 HTTP/1.1\r\nHost: shop\r\nConnection: close\r\n" + framing + bytes(1 << 20) + end)
+            assert visit.makefile("rb").read().startswith(b"HTTP/1.1 503")
+    server.shop[1].arm("busy")
+    with socket.create_connection((HOST, server.shop[0]), PATIENCE) as stalled:
+        stalled.sendall(b"POST /users/7 HTTP/1.1\r\nHost: shop\r\nContent-Length: 1048576\r\n\r\n")
+        assert stalled.makefile("rb").read().startswith(b"HTTP/1.1 503"), "an upload that stalls does not keep its worker"

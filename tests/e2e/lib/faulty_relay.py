@@ -1,6 +1,7 @@
 """Relays in front of the nodes' Redis ports, which can hold back, drop or replace the answer to one request."""
 
 import contextlib
+import re
 import select
 import socket
 import threading
@@ -12,6 +13,7 @@ from lib.nodes import HOST, PATIENCE
 CHARGING = (b"BRIGADE.ACQUIRE", b"CL.THROTTLE")
 INSTEAD = {"unavailable": b"-UNAVAILABLE no leader\r\n", "rejected": b"-ERR no such limit\r\n",
            "behind": b"-ERR no such limit\r\n",
+           "busy": b"*7\r\n:0\r\n:100\r\n$8\r\nshop-one\r\n$11\r\nserver_busy\r\n*0\r\n$-1\r\n$-1\r\n",
            "full queue": b"-UNAVAILABLE too many requests wait for this limit: this is not charged, ask another node (limit wait-slots)\r\n"}
 
 
@@ -25,6 +27,7 @@ class Fault:
     -ERR by themselves until release(). behind: one relay does the latter once, as a node that has not heard of a new limit.
     frozen: the relay answers nothing more until release(), on any connection.
     frozen late: the same, after the node has decided. full queue: the relay answers as a node of an earlier release does.
+    busy: the relay refuses a BRIGADE.ACQUIREALL as a ceiling does.
     """
 
     def __init__(self, kind: str) -> None:
@@ -69,6 +72,7 @@ class Relays:
         self._frozen: dict[str, Fault] = {}  # by address
         self.rejects_call = self.rejects_slot = self.rejects_several = self.rejects_pause = False  # as a node of an earlier release does
         self.rejects_route = False  # likewise
+        self.is_queued = False  # each acquire says that it has waited for a minute at its server
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
         self._servers = [socket.create_server((HOST, 0)) for _ in targets]
         self.addresses = [f"{HOST}:{server.getsockname()[1]}" for server in self._servers]
@@ -144,7 +148,7 @@ class Relays:
                 if self.rejects_pause and b"BRIGADE.PAUSE" in command:
                     client.sendall(b"-ERR unknown command or wrong number of arguments for 'BRIGADE.PAUSE'\r\n")
                     continue
-                node.sendall(command)
+                node.sendall(_queued(command) if self.is_queued and b"BRIGADE.ACQUIRE" in command else command)
                 answer = next(_values(answers), b"")
                 if not answer:  # the node has ended
                     break
@@ -165,6 +169,12 @@ class Relays:
                     answer = b"\r\n".join([*answer.split(b"\r\n")[:7], b"$%d" % len(self.leader), self.leader, b""])
                 client.sendall(b"-UNCERTAIN may have been charged\r\n" if kind == "uncertain" else answer)
             client.shutdown(socket.SHUT_RDWR)
+
+
+def _queued(command: bytes) -> bytes:
+    count, _, words = command[1:].partition(b"\r\n")
+    words, removed = re.subn(rb"\$\d\r\n(QUEUED|BUSY)\r\n\$\d+\r\n\d+\r\n", b"", words)
+    return b"*%d\r\n%s$6\r\nQUEUED\r\n$5\r\n60000\r\n" % (int(count) + 2 - 2 * removed, words)
 
 
 def _end(server: socket.socket) -> None:
