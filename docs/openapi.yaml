@@ -181,7 +181,7 @@ paths:
       summary: Take tokens on behalf of a proxy's visitor
       description: >-
         Every HTTP method has the same effect. In a proxy's configuration, put the options into the path, where a visitor
-        cannot change them: `/v1/check/web&by=X-Api-Key`. See proxies.md.
+        cannot change them: `/v1/check/web&by=X-Api-Key`. The options `priority` and `route` work only there. See proxies.md.
       x-permission: decide
       security: [{}, {proxyToken: []}]
       parameters:
@@ -244,7 +244,7 @@ paths:
       operationId: done
       tags: [decisions]
       summary: Tell that a visitor's request has ended
-      description: Every HTTP method has the same effect. The options may be in the path, as for the check. See proxies.md.
+      description: Every HTTP method has the same effect. The options may be in the path, as for the check, and `route` must be. See proxies.md.
       x-permission: decide
       security: [{}, {proxyToken: []}]
       parameters:
@@ -1521,6 +1521,10 @@ components:
         id: {type: string, maxLength: 128, description: An idempotency key. Only strict limits accept it.}
         call: {type: string, maxLength: 128, description: A new random name for this request. Only quotas read it.}
         remote: {type: boolean, default: false, description: "The request is for another server than this node's, so this node's ceiling does not apply."}
+        route: {type: string, maxLength: 200, description: "The method and the router's pattern. Only ceilings read this and the next three."}
+        queued_ms: {type: integer, format: int64, minimum: 0, description: "How long the request has waited at its server, as measured there."}
+        stamped_ms: {type: integer, format: int64, description: The server's clock minus the request's X-Request-Start.}
+        busy_ms: {type: integer, format: int64, minimum: 0, description: For how long the server's event loop has not been idle.}
         charge:
           description: Take the cost even if the bucket goes negative. Excludes `reserve`, `wait_ms` and `all`.
           type: boolean
@@ -1554,6 +1558,7 @@ components:
         reason: {$ref: "#/components/schemas/Reason"}
         overdraft: {type: number, format: double, minimum: 0, description: Only with `charge`. The tokens that were not charged.}
         report: {type: boolean, description: Only in an admission by a limit with `adapt` and no `in_flight`. Report how the request ends.}
+        first_byte: {type: boolean, description: "Only if a ceiling has admitted a request with a `route`. Report it when its response begins, even if you settle it."}
         repeated: {type: boolean, description: Only if the `id` was counted before.}
         refused_by: {type: string, nullable: true, description: Only with `all`. The refusing limit with the longest wait.}
         results:
@@ -1572,6 +1577,7 @@ components:
         reservation: {type: string, nullable: true}
         reason: {$ref: "#/components/schemas/Reason"}
         report: {type: boolean}
+        first_byte: {type: boolean}
         repeated: {type: boolean}
     UsedRequest:
       type: object
@@ -1608,6 +1614,8 @@ components:
             properties:
               outcome: {type: string, enum: [ok, overload, ignore, left]}
               latency_ms: {type: number, format: double, minimum: 0, maximum: 86400000}
+              route: {type: string, maxLength: 200, description: As in the acquire.}
+              age_ms: {type: number, format: double, minimum: 0, description: The time from the admission to this report.}
     Reported:
       type: object
       required: [reported]
@@ -1674,7 +1682,8 @@ components:
     Limit:
       description: >-
         A limit needs `name` (except in the body of `PUT /v1/limits/{limit}`), and `burst` with either `rate` or `window`,
-        or `in_flight`, or both. reference/fields.md explains each field. Replies have `keep_keys` only if it is false.
+        or `in_flight`, or both. With `adapt.per` it needs none of these.
+        reference/fields.md explains each field. Replies have `keep_keys` only if it is false.
       type: object
       properties:
         name: {type: string, pattern: "^[A-Za-z0-9._:/-]{1,128}$"}
@@ -2270,10 +2279,10 @@ components:
         per: {type: string, nullable: true, enum: [key, null]}
         spread: {type: boolean, description: Whether every node has a share.}
         divided: {type: boolean, deprecated: true, description: An older name for `spread`.}
-        kind: {type: string, enum: [spread, in-memory, slow, strict, slots], description: A key with terms of its own may have another.}
+        kind: {type: string, enum: [spread, in-memory, slow, strict, slots, ceilings], description: A key with terms of its own may have another.}
         shadow: {type: boolean}
         overdraft: {type: string, enum: [free, charge]}
-        rate: {type: string, description: It is `none` for a limit with only slots.}
+        rate: {type: string, description: It is `none` for a limit with only slots or only ceilings.}
         window: {type: string, nullable: true, enum: [hour, day, week, month, quarter, year, null]}
         configured: {$ref: "#/components/schemas/RateAndBurst"}
         effective: {$ref: "#/components/schemas/RateAndBurst"}
@@ -2570,7 +2579,7 @@ components:
         limit: {type: string}
         key: {type: string, nullable: true}
         as_of_ms: {type: integer, format: int64}
-        kind: {type: string, nullable: true, description: "`spread`, `in-memory`, `slow`, `strict` or `slots`."}
+        kind: {type: string, nullable: true, description: "`spread`, `in-memory`, `slow`, `strict`, `slots` or `ceilings`."}
         shadow: {type: boolean}
         state:
           description: What a request of cost 1 would be told now, apart from shadow mode. It is `unknown` if no leader decided, and for `cl.throttle`. The status is 200 even then.

@@ -191,12 +191,14 @@ void old_replicas(Corpus corpus) {
   }
 }
 
-void texts(const std::string& root) {
+void requests(const std::string& root) {
   Corpus resp(root, "resp");
   for (const char* command :
        {"CL.THROTTLE a 1 1 9 3 BAN 1 9 9\r\n", "*1\r\n$4\r\nPING\r\n", "HELLO 3\r\nINFO\r\n",
         "*5\r\n$11\r\nCL.THROTTLE\r\n$1\r\na\r\n$2\r\n15\r\n$2\r\n30\r\n$2\r\n60\r\n",
         "BRIGADE.ACQUIRE api KEY k COST 2.5 WAIT 10 PRIORITY c RESERVE ID i REASON\r\n",
+        "BRIGADE.ACQUIREALL a AND b EACH ROUTE /a QUEUED 1 STAMPED -2 BUSY 3\r\n",
+        "BRIGADE.REPORT a ROUTES ok 1 2 /a left 3 4 /b\r\n",
         "BRIGADE.SETTLE 1-2-3 4 OUTCOME ok\r\nBRIGADE.PEEK api\r\nQUIT\r\n"}) {
     resp.add("7" + std::string(command));
   }
@@ -210,8 +212,8 @@ void texts(const std::string& root) {
         "\r\n0\r\n\r\n",
         "GET /v1/check/web,api?by=X-Api-Key,address&cost=2&refuse=403 HTTP/1.1\r\nX-Api-Key: a\r\n"
         "X-Forwarded-For: 1.2.3.4, 2001:db8::1\r\nX-Forwarded-Uri: /?by=x\r\n\r\n",
-        "GET /v1/done/web&id=7&status=503&outcome=ok&seconds=0.1 HTTP/1.1\r\n\r\n",
-        "QUERY http://n1/v1/check/web&by=Cookie/a?b HTTP/1.0\r\nCookie: a  b\r\n"
+        "GET /v1/done/web&id=7&status=503&outcome=ok&seconds=0.1&route=a HTTP/1.1\r\n\r\n",
+        "QUERY http://n1/v1/check/web&by=Cookie&priority=b&route=a/a?b HTTP/1.0\r\nCookie: a  b\r\n"
         "Connection: keep-alive\r\n\r\nGET /v1/check/web HTTP/1.1\r\nContent-Length: 1\r\n\r\nx",
         "by=X-Api-Key&cost=0\nshop\nshop\na\n[::1]:80\n",
         "PUT /v1/limits?prune=true HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 10\r\n\r\n"
@@ -219,7 +221,12 @@ void texts(const std::string& root) {
     http.add("7" + std::string(request));
   }
   http.add(R"(0{"all":[{"limit":"a","key":"k","cost":"1k"},{"limit":"b","wait_ms":"1s"}]})");
-  http.add(R"(2{"limit":"a","outcomes":[{"outcome":"ok","latency_ms":1.5}]})");
+  http.add(
+      R"(2{"limit":"a","outcomes":[{"outcome":"ok","latency_ms":1.5,"route":"a","age_ms":2}]})");
+  http.add(R"(0{"limit":"a","route":"GET /","queued_ms":1,"stamped_ms":-2,"busy_ms":3})");
+}
+
+void texts(const std::string& root) {
   Corpus limits(root, "limits");
   limits.add(
       "limits:\n  - name: a\n    rate: 90/30s\n    burst: 2000\n    per: key\n"
@@ -308,6 +315,7 @@ int main(int argc, char** argv) {
   memberships(Corpus(root, "gossip"));
   storage_values(Corpus(root, "storage"));
   old_replicas(Corpus(root, "legacy"));
+  requests(root);
   texts(root);
   rate_limits(root);
   settings(root);

@@ -38,7 +38,9 @@ bool RequestEnd::report(DecisionService& service, const bucket::LimitSpec& limit
   if (!latency || (outcome == bucket::Outcome::kIgnore && !counts_ignored)) {
     return false;
   }
-  const std::array<node::Completion, 1> ended{{{.outcome = outcome, .latency = *latency}}};
+  // Proxies report at once.
+  const std::array<node::Completion, 1> ended{
+      {{.outcome = outcome, .latency = *latency, .route = route, .age = latency}}};
   return report_outcomes(service, limit.name, ended, remote);
 }
 

@@ -27,6 +27,7 @@ struct RequestEnd {
   std::uint64_t user = 0;
   bucket::Outcome outcome = bucket::Outcome::kOk;
   std::optional<base::Duration> latency;
+  std::uint32_t route = 0;
   bool remote = false;
   bool may_be_refused = false;  // proxies also tell the end of refused requests, as `ignore`
 

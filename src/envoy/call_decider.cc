@@ -197,6 +197,7 @@ void CallDecider::tell_end(std::size_t index) {
                             .user = part.user,
                             .outcome = part.facts.outcome,
                             .latency = part.facts.latency,
+                            .route = part.facts.route,
                             .may_be_refused = part.facts.may_be_refused};
   std::optional<node::SettleRequest> settlement;
   if (part.facts.saved && part.facts.saved->slot.is_slot()) {

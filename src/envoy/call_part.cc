@@ -127,7 +127,8 @@ node::AcquireRequest CallPart::rule_request(bool peek) const {
           .peek = peek,
           .charge = !peek && charges(),
           .slot_name = facts.id,
-          .user = user};
+          .user = user,
+          .arrival = {.route = facts.route}};
 }
 
 node::ThrottleRequest CallPart::sent_request(bool peek) const {

@@ -20,9 +20,10 @@ constexpr std::string_view kDetailsEntry = "brigade.details";
 constexpr std::string_view kGrpcStatusEntry = "brigade.grpc_status";
 constexpr std::string_view kOutcomeEntry = "brigade.outcome";
 constexpr std::string_view kDurationEntry = "brigade.duration";
-constexpr std::array kFactEntries{kIdEntry,         kSaveEntry,    kSavedEntry,
-                                  kDoneEntry,       kStatusEntry,  kDetailsEntry,
-                                  kGrpcStatusEntry, kOutcomeEntry, kDurationEntry};
+constexpr std::string_view kRouteEntry = "brigade.route";
+constexpr std::array kFactEntries{kIdEntry,       kSaveEntry,    kSavedEntry,      kDoneEntry,
+                                  kStatusEntry,   kDetailsEntry, kGrpcStatusEntry, kOutcomeEntry,
+                                  kDurationEntry, kRouteEntry};
 
 // The status 200 proves no success: gRPC errors have it, and so has a response that broke off.
 // `details` is Envoy's RESPONSE_CODE_DETAILS.
@@ -71,6 +72,8 @@ RequestFacts RequestFacts::take_from(std::vector<Entry>& entries) {
       grpc_status = entry.value;
     } else if (entry.key == kOutcomeEntry && !entry.value.empty()) {
       named = api::read_outcome(entry.value).value_or(bucket::Outcome::kIgnore);
+    } else if (entry.key == kRouteEntry) {
+      facts.route = node::route_of(entry.value);
     } else if (entry.key == kDurationEntry) {
       facts.latency = base::parse_duration(entry.value);
     }

@@ -5,6 +5,7 @@
 
 #include "api/http/http_acquire.h"
 #include "api/http/http_report.h"
+#include "api/redis/redis_arguments.h"
 #include "tests/api/redis/redis_asking.h"
 
 namespace brigade::api::report_test {
@@ -61,13 +62,67 @@ TEST_CASE("/v1/report reads outcomes strictly, and names the one that is wrong")
        {"[1]", R"([{"outcome":"ok"}])", R"([{"latency_ms":1}])",
         R"([{"outcome":"fine","latency_ms":1}])", R"([{"outcome":"ok","latency_ms":-1}])",
         R"([{"outcome":"ok","latency_ms":"1"}])", R"([{"outcome":"ok","latency_ms":1e99}])",
-        R"([{"outcome":"ok","latency_ms":1,"cost":1}])"}) {
+        R"([{"outcome":"ok","latency_ms":1,"cost":1}])",
+        R"([{"outcome":"ok","latency_ms":1,"age_ms":-1}])"}) {
     const auto refused = read(wrong);
     REQUIRE_MESSAGE(!refused.has_value(), wrong);
     CHECK(refused.error().message.starts_with("report: outcomes[0]"));
   }
   CHECK_FALSE(read("{}").has_value());
   CHECK_FALSE(read("null").has_value());
+}
+
+TEST_CASE("a Redis command may tell the route and the wait, and huge times are clamped") {
+  Asking client;
+  client.service.next = {
+      .verdict = node::Verdict::kAdmitted, .wants_report = true, .wants_first_byte = true};
+  for (const std::string command : {"BRIGADE.ACQUIRE a", "BRIGADE.PEEK a", "BRIGADE.ACQUIREALL a",
+                                    "BRIGADE.ACQUIREALL a AND b EACH"}) {
+    CAPTURE(command);
+    const std::string reply =
+        client.say(command + " route AND QUEUED 0 STAMPED -7 BUSY " + std::string(30, '9'));
+    CHECK(reply.find("\r\nfirst_byte\r\n") != std::string::npos);
+    const auto arrival = client.service.asked.back().arrival;
+    CHECK(arrival.route == node::route_of("AND"));
+    CHECK(arrival.queued == base::Duration::zero());
+    CHECK(arrival.stamped == base::milliseconds(-7));
+    CHECK(arrival.busy == kMeasuredMax);
+    for (const std::string wrong : {" QUEUED -1", " BUSY 1.5", " STAMPED -", " ROUTE"}) {
+      CHECK(client.say(command + wrong).starts_with("-ERR" + wrong.substr(0, 5)));
+    }
+    CHECK(client.say(command + " ROUTE " + std::string(201, 'a')).starts_with("-ERR ROUTE"));
+  }
+}
+
+TEST_CASE("/v1/acquire may tell them too") {
+  const auto body =
+      read_acquire(R"({"limit":"a","route":"GET /","queued_ms":0,"stamped_ms":-9000000000000000})");
+  REQUIRE(body.has_value());
+  const auto arrival = body->items.at(0).request().arrival;
+  CHECK(arrival.route == node::route_of("GET /"));
+  CHECK(arrival.queued == base::Duration::zero());
+  CHECK(arrival.stamped == -kMeasuredMax);
+  CHECK_FALSE(arrival.busy.has_value());
+  CHECK_FALSE(read_acquire(R"({"limit":"a","busy_ms":-1})").has_value());
+}
+
+TEST_CASE("outcomes may have a route and an age") {
+  Asking client;
+  client.service.adapting = "a";
+  CHECK(client.say("BRIGADE.REPORT a routes left 99999999999 99999999999 /a ok 1 2500 /b") ==
+        ":2\r\n");
+  for (const std::string wrong : {"", " ok 1 2", " ok 1 2 /a ok 1 -2 /a", " fine 1 2 /a"}) {
+    CHECK(client.say("BRIGADE.REPORT a ROUTES" + wrong).starts_with("-ERR"));
+  }
+  REQUIRE(client.service.reported.size() == 2);
+  CHECK(client.service.reported[0].latency == node::Completion::kLatencyMax);
+  const auto report = read_report(
+      R"({"limit":"a","outcomes":[{"outcome":"ok","latency_ms":1,"age_ms":2.5,"route":"/b"}]})");
+  REQUIRE(report.has_value());
+  for (const node::Completion& ended : {client.service.reported[1], report->ended.at(0)}) {
+    CHECK(ended.route == node::route_of("/b"));
+    CHECK(ended.age == std::chrono::microseconds(2500));
+  }
 }
 
 }  // namespace brigade::api::report_test

@@ -29,6 +29,7 @@ class ScriptedService : public DecisionService, public AdminService {
     std::string slot_name;
     std::uint64_t user = 0;
     bool remote = false;
+    decltype(node::AcquireRequest::arrival) arrival;
     Protocol protocol = Protocol::kRedis;
   };
   struct Waiting {
@@ -147,6 +148,7 @@ class ScriptedService : public DecisionService, public AdminService {
                      .slot_name = std::string(request.slot_name),
                      .user = request.user,
                      .remote = request.remote,
+                     .arrival = request.arrival,
                      .protocol = protocol});
   }
   std::optional<node::Decision> decide(DecisionReceiver& receiver, std::uint64_t token) {

@@ -114,6 +114,17 @@ TEST_CASE("wrong settings for slots are refused with file and line") {
   }
 }
 
+TEST_CASE("a rule that only protects servers needs no rate, and has no keys") {
+  const std::string adapt = "metadata: {brigade: {adapt: {per: node}}}}\n";
+  CHECK_FALSE(rules_of("  - {key: k, " + adapt));
+  auto rules = rules_of("  - {key: k, value: v, " + adapt);
+  REQUIRE(rules);
+  Calling envoy;
+  envoy.service.use(std::make_shared<const Rules>(std::move(rules).value()));
+  CHECK(envoy.call({{"k", "v"}}) == "OK");
+  CHECK(envoy.decisions.asked.size() == 1);
+}
+
 TEST_CASE("the first call names the slot, and the second settles it and takes nothing") {
   Calling envoy;
   CHECK(envoy.call({{"pod", "a"}, {"brigade.id", "r1"}}) == "OK");
@@ -150,6 +161,16 @@ TEST_CASE("the second call reports to a rate that adapts") {
                     {"brigade.duration", "1m2.5s"}}) == "OK");
   REQUIRE(envoy.decisions.completions.size() == 1);
   CHECK(envoy.decisions.completions[0].latency == base::milliseconds(62'500));
+}
+
+TEST_CASE("both calls may name a route") {
+  Calling envoy;
+  const Entry route{"brigade.route", "search"};
+  CHECK(envoy.call({{"near", "a"}, route}) == "OK");
+  CHECK(envoy.call({{"near", "a"}, route, {"brigade.done", "true"}, {"brigade.duration", "1s"}}) ==
+        "OK");
+  CHECK(envoy.decisions.asked.at(0).arrival.route == node::route_of("search"));
+  CHECK(envoy.decisions.completions.at(0).route == node::route_of("search"));
 }
 
 TEST_CASE("a ceiling's refusal has its reason, and tells of no quota") {

@@ -10,6 +10,7 @@
 #include "api/request_end.h"
 #include "base/duration_text.h"
 #include "base/value_text.h"
+#include "node/types/arrival.h"
 
 namespace brigade::api {
 namespace {
@@ -79,6 +80,18 @@ bool read_check_option(std::string_view name, std::string_view value, CheckOptio
   return read_address_option(name, value, options);
 }
 
+// Proxies derive these from the request, so no value is a mistake: that would admit the visitor.
+bool read_path_option(std::string_view name, std::string_view value, CheckOptions& options) {
+  if (name == "route") {
+    options.route = node::route_of(value);
+    return true;
+  }
+  if (name == "priority" && !decode_into(value, options.priority)) {
+    options.priority.assign(value);
+  }
+  return name == "priority";
+}
+
 bool read_done_option(std::string_view name, std::string_view value, CheckOptions& options) {
   if (name == "status") {
     options.by_status = outcome_of_status(value);
@@ -112,27 +125,33 @@ CheckAddress split_check(std::string_view rest, std::string_view query) {
   return {.limits = limits, .options = in_query ? query : segment, .in_query = in_query};
 }
 
-std::optional<std::string> CheckOptions::read(std::string_view text, bool done) {
+std::optional<std::string> CheckOptions::read(const CheckAddress& address, bool done) {
   by.clear();
   key.clear();
   cost = base::Tokens::whole(1);
   statuses = {};
   id.clear();
+  priority.clear();
+  route = 0;
   proxies = {};
   prefixes = {};
   remote = has_other_status = false;
   by_status = outcome = std::nullopt;
   latency.reset();
   std::optional<std::string> wrong;
-  while (!text.empty()) {
+  for (std::string_view text = address.options; !text.empty();) {
     const std::string_view option = take_item(text, '&');
     std::string_view value = option;
     const std::string_view name = take_item(value, '=');
+    if (!address.in_query && read_path_option(name, value, *this)) {
+      continue;
+    }
     if (!(done ? read_done_option : read_check_option)(name, value, *this) && !wrong) {
       wrong = std::string("expected by=HEADER[,HEADER...] or key=KEY, ") +
               (done ? "id=ID, status=CODE, outcome=ok|overload|ignore, seconds=SECONDS"
                     : "cost=TOKENS, refuse=403, undecided=503, id=ID") +
-              ", proxies=COUNT|RANGES, ipv4_prefix=BITS, ipv6_prefix=BITS, remote=true; got '" +
+              ", proxies=COUNT|RANGES, ipv4_prefix=BITS, ipv6_prefix=BITS, remote=true, and only "
+              "in the path priority=CLASS, route=NAME; got '" +
               std::string(option) + "'";
     }
   }

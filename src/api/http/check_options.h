@@ -2,6 +2,7 @@
 // (docs/proxies.md, The check URL). /v1/done/ has the same form, and three more options.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -47,15 +48,18 @@ struct CheckOptions {
   bucket::TrustedProxies proxies;
   bucket::VisitorPrefixes prefixes;
   bool remote = false;  // the request is for another server than this node's
+  // These two are never read from a query.
+  std::string priority;
+  std::uint32_t route = 0;
   // Only for /v1/done.
   bool has_other_status = false;  // a `status` but 200
   std::optional<bucket::Outcome> by_status;
   std::optional<bucket::Outcome> outcome;  // wins over `by_status`
   std::optional<base::Duration> latency;
 
-  // Replaces all options, keeping the memory. Returns what is wrong with `text`, if anything. The
+  // Replaces all options, keeping the memory. Returns what is wrong with them, if anything. The
   // valid options are read even then, so that a wrong one does not hide `undecided`.
-  std::optional<std::string> read(std::string_view text, bool done = false);
+  std::optional<std::string> read(const CheckAddress& address, bool done = false);
 };
 
 // Decodes a limit's name, in which "~" stands for "/". False when it is not percent-encoded.

@@ -70,8 +70,8 @@ void CheckReader::clear() {
   at_ = {};
   options_.proxies = {};
   for (std::string* text :
-       {&start_, &path_, &query_, &line_end_, &options_.by, &options_.key, &options_.id, &name_,
-        &value_, &forwarded_query_, &headers_, &address_, &token_}) {
+       {&start_, &path_, &query_, &line_end_, &options_.by, &options_.key, &options_.id,
+        &options_.priority, &name_, &value_, &forwarded_query_, &headers_, &address_, &token_}) {
     text->clear();
     if (text->capacity() > kIdleCapacity) {
       text->shrink_to_fit();
@@ -156,7 +156,7 @@ CheckReader::State CheckReader::read_request_line(char c) {
   if (c == '\n') {
     const CheckAddress address =
         split_check(std::string_view(path_).substr(at_.route_size), query_);
-    (void)options_.read(address.options);  // for `by`; read_check() tells what is wrong
+    (void)options_.read(address);  // for `by`; read_check() tells what is wrong
     shorten_by();
     at_.step = Step::kName;
     return line_end_.size() == kVersionForm.size() && line_end_.starts_with("HTTP/")
@@ -337,8 +337,8 @@ bool CheckReader::keep_alive() const {
 
 std::size_t CheckReader::held() const {
   return path_.capacity() + query_.capacity() + options_.by.capacity() + options_.key.capacity() +
-         options_.id.capacity() + value_.capacity() + forwarded_query_.capacity() +
-         headers_.capacity();
+         options_.id.capacity() + options_.priority.capacity() + value_.capacity() +
+         forwarded_query_.capacity() + headers_.capacity();
 }
 
 }  // namespace brigade::api

@@ -19,6 +19,23 @@ using base::Error;
 using node::Decision;
 using node::Verdict;
 
+node::Arrival read_arrival(JsonFields& fields) {
+  constexpr std::int64_t kFar = std::int64_t{1} << 53U;  // what every JSON library writes exactly
+  const auto measured = [&fields](const char* key, std::int64_t least) {
+    constexpr std::int64_t kMost = kMeasuredMax / base::milliseconds(1);
+    std::int64_t ms = least - 1;
+    fields.milliseconds(key, ms, least, kFar);
+    return ms < least ? std::nullopt
+                      : std::optional(base::milliseconds(std::clamp(ms, -kMost, kMost)));
+  };
+  std::string route;
+  fields.text("route", route, node::Arrival::kRouteMax);
+  return {.route = node::route_of(route),
+          .queued = measured("queued_ms", 0),
+          .stamped = measured("stamped_ms", -kFar),
+          .busy = measured("busy_ms", 0)};
+}
+
 base::Result<AcquireItem> read_item(const nlohmann::json& object) {
   AcquireItem item;
   std::int64_t wait_ms = 0;
@@ -33,6 +50,7 @@ base::Result<AcquireItem> read_item(const nlohmann::json& object) {
   fields.flag("charge", item.charge);
   fields.text("call", item.call, kCallNameMax);
   fields.flag("remote", item.remote);
+  item.arrival = read_arrival(fields);
   if (item.charge && (item.reserve || wait_ms > 0)) {
     fields.fail(std::string("charge: ") + kChargeAlone);
   }
@@ -68,6 +86,9 @@ void append_decision(std::string& out, const Decision& decision, std::uint64_t u
   }
   if (decision.wants_report) {
     out += R"(,"report":true)";
+  }
+  if (decision.wants_first_byte) {
+    out += R"(,"first_byte":true)";
   }
   if (decision.repeated) {
     out += R"(,"repeated":true)";
@@ -143,7 +164,8 @@ node::AcquireRequest AcquireItem::request() const {
           .id = id,
           .charge = charge,
           .call = call,
-          .remote = remote};
+          .remote = remote,
+          .arrival = arrival};
 }
 
 base::Result<AcquireBody> read_acquire(std::string_view body) {
@@ -162,8 +184,8 @@ base::Result<AcquireBody> read_acquire(std::string_view body) {
     return acquire;
   }
   acquire.all = true;
-  for (const char* field :
-       {"id", "key", "cost", "wait_ms", "priority", "reserve", "call", "remote", "limit"}) {
+  for (const char* field : {"id", "key", "cost", "wait_ms", "priority", "reserve", "call", "remote",
+                            "route", "queued_ms", "stamped_ms", "busy_ms", "limit"}) {
     if (object->contains(field)) {
       return Error{std::string(field) +
                    ": expected inside each acquire of `all` that it is for, not beside the list"};

@@ -29,6 +29,7 @@ struct AcquireItem {
   bool reserve = false;
   bool charge = false;
   bool remote = false;
+  node::Arrival arrival = {};
 
   // A view of this item; valid as long as the item is neither moved nor changed.
   [[nodiscard]] node::AcquireRequest request() const;

@@ -182,7 +182,7 @@ std::optional<std::string> read_check(std::string_view rest, const HttpRequest& 
                                       const DecisionService& service, CheckRequest& check) {
   const CheckAddress address = split_check(rest, request.query);
   bool ambiguous = address.in_query && may_be_visitors(request.query, request);
-  if (auto wrong = check.options.read(address.options)) {
+  if (auto wrong = check.options.read(address)) {
     if (!ambiguous) {
       return wrong;
     }
@@ -208,7 +208,7 @@ std::optional<std::string> read_check(std::string_view rest, const HttpRequest& 
 std::optional<std::string> read_done(std::string_view rest, const HttpRequest& request,
                                      const DecisionService& service, CheckRequest& done) {
   const CheckAddress address = split_check(rest, request.query);
-  auto wrong = done.options.read(address.options, true);
+  auto wrong = done.options.read(address, true);
   if (!wrong) {
     wrong = read_limits(address.limits, request, service, done);
   }
@@ -227,6 +227,19 @@ std::optional<std::string> lacks_id(const CheckRequest& check, const DecisionSer
     }
   }
   return std::nullopt;
+}
+
+std::string_view class_in(const std::string& limit, const CheckOptions& options,
+                          const DecisionService& service) {
+  const bucket::LimitSpec* const spec =
+      options.priority.empty() ? nullptr : service.declared_limit(limit);
+  if (spec == nullptr || spec->priorities.empty()) {
+    return {};
+  }
+  return spec->class_of(options.priority) != 0
+             ? options.priority
+             : std::ranges::max_element(spec->priorities, {}, &bucket::PrioritySpec::reserved)
+                   ->name;
 }
 
 bool name_requests(const CheckRequest& check, const DecisionService& service,

@@ -44,6 +44,12 @@ std::optional<std::string> read_done(std::string_view rest, const HttpRequest& r
 // Why the check cannot hold the slots of one of its limits; nullopt if it can.
 std::optional<std::string> lacks_id(const CheckRequest& check, const DecisionService& service);
 
+// The class in which `limit` is asked; valid until the next turn. A limit without classes gets
+// none. One that does not know the check's class gets its lowest, since an error would admit the
+// visitor.
+std::string_view class_in(const std::string& limit, const CheckOptions& options,
+                          const DecisionService& service);
+
 // Proxies repeat a check that is late. Names each request of a quota or a strict limit by the
 // check's id, so that it is charged once. `names` keeps the texts. Returns whether a limit is a
 // quota.

@@ -1,9 +1,11 @@
 #include "api/http/http_report.h"
 
+#include <algorithm>
 #include <cmath>
 
 #include "api/http/json_fields.h"
 #include "api/outcome_text.h"
+#include "node/types/arrival.h"
 
 namespace brigade::api {
 namespace {
@@ -27,10 +29,23 @@ base::Result<node::Completion> read_completion(const nlohmann::json& object, std
   if (ms < 0 || ms > kMostMs) {
     fields.fail("latency_ms: expected a number of milliseconds from 0 to 86400000");
   }
+  std::string route;
+  fields.text("route", route, node::Arrival::kRouteMax);
+  std::optional<base::Duration> age;
+  if (fields.has("age_ms")) {
+    const double age_ms = object["age_ms"].is_number() ? object["age_ms"].get<double>() : -1;
+    if (age_ms < 0) {
+      fields.fail("age_ms: expected a number of milliseconds from 0");
+    }
+    age = base::Duration(std::llround(std::clamp(age_ms, 0.0, kMostMs) * 1e6));
+  }
   if (const auto status = fields.done(); !status) {
     return status.error();
   }
-  return node::Completion{.outcome = *outcome, .latency = base::Duration(std::llround(ms * 1e6))};
+  return node::Completion{.outcome = *outcome,
+                          .latency = base::Duration(std::llround(ms * 1e6)),
+                          .route = node::route_of(route),
+                          .age = age};
 }
 
 }  // namespace

@@ -318,13 +318,15 @@ void HttpSession::run_check(CheckRequest& check, std::string_view client, Answer
 
 std::optional<node::Decision> HttpSession::charge(const CheckRequest& check, std::uint64_t token) {
   const std::vector<CheckPart>& parts = check.charged;
-  const auto request_of = [&check](const CheckPart& part) -> node::AcquireRequest {
+  const auto request_of = [&](const CheckPart& part) -> node::AcquireRequest {
     return {.limit = part.limit,
             .key = part.key,
             .cost = part.cost,
+            .priority = class_in(part.limit, check.options, service_),
             .slot_name = check.options.id,
             .user = check.user,
-            .remote = check.options.remote};
+            .remote = check.options.remote,
+            .arrival = {.route = check.options.route}};
   };
   node::AcquireRequest alone;
   std::vector<node::AcquireRequest> several(parts.size() == 1 ? 0 : parts.size());
@@ -416,6 +418,7 @@ void HttpSession::done(const Routed& routed, const HttpRequest& request, Answer 
       .user = caller_.number(),
       .outcome = options.outcome.value_or(options.by_status.value_or(bucket::Outcome::kOk)),
       .latency = options.latency,
+      .route = options.route,
       .remote = options.remote,
       .may_be_refused = options.outcome && options.has_other_status};
   const auto all = std::make_shared<DoneAnswer>(std::move(answer));

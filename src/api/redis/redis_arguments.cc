@@ -16,7 +16,7 @@ namespace {
 
 using base::Tokens;
 
-// Those from kTakes on mean something only when tokens are taken.
+// Those from kWait to kCall mean something only when tokens are taken.
 enum class Option : std::uint8_t {
   kKey,
   kCost,
@@ -27,11 +27,15 @@ enum class Option : std::uint8_t {
   kId,
   kCharge,
   kSlot,
-  kCall
+  kCall,
+  kRoute,
+  kQueued,
+  kStamped,
+  kBusy
 };
-constexpr std::array<std::string_view, 10> kOptions{
-    "KEY", "COST", "PRIORITY", "REASON", "WAIT", "RESERVE", "ID", "CHARGE", "SLOT", "CALL"};
-constexpr Option kTakes = Option::kWait;
+constexpr std::array<std::string_view, 14> kOptions{
+    "KEY",    "COST", "PRIORITY", "REASON", "WAIT",   "RESERVE", "ID",
+    "CHARGE", "SLOT", "CALL",     "ROUTE",  "QUEUED", "STAMPED", "BUSY"};
 
 std::optional<Option> option_named(std::string_view word) {
   for (std::size_t i = 0; i < kOptions.size(); ++i) {
@@ -40,6 +44,11 @@ std::optional<Option> option_named(std::string_view word) {
     }
   }
   return std::nullopt;
+}
+
+bool read_waited(std::string_view value, std::optional<base::Duration>& out) {
+  out = to_measured(value, base::milliseconds(1));
+  return out >= base::Duration::zero();
 }
 
 // What is wrong with an option's value; nullptr when nothing is.
@@ -62,6 +71,21 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
       return value.empty() || value.size() > kCallNameMax
                  ? "CALL: expected a name of 1 to 128 bytes"
                  : nullptr;
+    case Option::kRoute:
+      request.arrival.route = node::route_of(value);
+      return value.empty() || value.size() > node::Arrival::kRouteMax
+                 ? "ROUTE: expected a name of 1 to 200 bytes"
+                 : nullptr;
+    case Option::kQueued:
+      return read_waited(value, request.arrival.queued)
+                 ? nullptr
+                 : "QUEUED: expected whole milliseconds from 0";
+    case Option::kBusy:
+      return read_waited(value, request.arrival.busy) ? nullptr
+                                                      : "BUSY: expected whole milliseconds from 0";
+    case Option::kStamped:
+      request.arrival.stamped = to_measured(value, base::milliseconds(1));
+      return request.arrival.stamped ? nullptr : "STAMPED: expected whole milliseconds";
     case Option::kReserve:
       request.reserve = true;
       return nullptr;
@@ -120,6 +144,20 @@ bool to_integer(std::string_view text, std::int64_t& out) {
   return error == std::errc{} && end == text.data() + text.size() && !text.empty();
 }
 
+std::optional<base::Duration> to_measured(std::string_view text, base::Duration unit) {
+  const bool negative = text.starts_with('-');
+  text.remove_prefix(negative ? 1 : 0);
+  const std::int64_t most = kMeasuredMax / unit;
+  std::int64_t count = 0;
+  for (const char digit : text) {
+    if (digit < '0' || digit > '9') {
+      return std::nullopt;
+    }
+    count = std::min(most, (count * 10) + (digit - '0'));
+  }
+  return text.empty() ? std::nullopt : std::optional(unit * (negative ? -count : count));
+}
+
 bool to_tokens(std::string_view text, Tokens& out) {
   const std::size_t dot = text.find('.');
   std::int64_t whole = 0;
@@ -143,9 +181,11 @@ bool to_tokens(std::string_view text, Tokens& out) {
 }
 
 const char* acquire_form(bool peek) {
-  return peek ? "BRIGADE.PEEK limit [KEY k] [COST n] [PRIORITY c] [REASON]"
+  return peek ? "BRIGADE.PEEK limit [KEY k] [COST n] [PRIORITY c] [REASON] [ROUTE name] [QUEUED "
+                "ms] [STAMPED ms] [BUSY ms]"
               : "BRIGADE.ACQUIRE limit [KEY k] [COST n] [WAIT ms] [PRIORITY c] [RESERVE] [ID id] "
-                "[CHARGE] [REASON] [SLOT name] [CALL name]";
+                "[CHARGE] [REASON] [SLOT name] [CALL name] [ROUTE name] [QUEUED ms] [STAMPED ms] "
+                "[BUSY ms]";
 }
 
 std::optional<std::string> read_options(std::span<const std::string_view> words,
@@ -164,7 +204,7 @@ std::optional<std::string> read_options(std::span<const std::string_view> words,
       return name + " is given twice";
     }
     seen |= bit;
-    if (request.peek && *option >= kTakes) {
+    if (request.peek && *option >= Option::kWait && *option <= Option::kCall) {
       return name + " is not valid for a peek, which takes nothing; expected " +
              acquire_form(request.peek);
     }

@@ -13,12 +13,17 @@
 
 namespace brigade::api {
 
+// The longest time that a client's measurement is taken for.
+inline constexpr base::Duration kMeasuredMax = base::seconds(std::int64_t{366} * 86'400);
+
 // Whether `a` is `b` in any case. Requires: `b` is in capitals.
 [[nodiscard]] inline bool same(std::string_view a, std::string_view b) {
   const auto alike = [](char x, char y) { return (x >= 'a' && x <= 'z' ? x - 'a' + 'A' : x) == y; };
   return a == b || (a.size() == b.size() && std::equal(a.begin(), a.end(), b.begin(), alike));
 }
 [[nodiscard]] bool to_integer(std::string_view text, std::int64_t& out);
+// A whole number of `unit`, of any length and sign. It is clamped to kMeasuredMax.
+[[nodiscard]] std::optional<base::Duration> to_measured(std::string_view text, base::Duration unit);
 // "12" or "0.25"; at most six decimals, at least zero.
 [[nodiscard]] bool to_tokens(std::string_view text, base::Tokens& out);
 

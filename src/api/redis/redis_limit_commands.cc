@@ -420,7 +420,7 @@ void RedisSession::add_decision(const node::Decision& decision, std::uint64_t us
     add_null();
   }
   if (decision.wants_report) {
-    add_bulk("report");
+    add_bulk(decision.wants_first_byte ? "first_byte" : "report");
   } else if (with_reason) {
     add_null();
   }

@@ -1,4 +1,6 @@
 // BRIGADE.REPORT (docs/reference/redis.md).
+#include <algorithm>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -8,27 +10,58 @@
 #include "api/request_end.h"
 
 namespace brigade::api {
+namespace {
 
-// Nothing is counted unless every pair is well-formed.
+// Reads "outcome microseconds [age route]". Returns what is wrong, or nullptr.
+const char* read_ended(std::span<const std::string_view> words, node::Completion& ended) {
+  constexpr base::Duration kUnit = std::chrono::microseconds(1);
+  constexpr base::Duration kMost = node::Completion::kLatencyMax;
+  const bool has_route = words.size() > 2;
+  const auto outcome = read_outcome(words[0]);
+  if (!outcome) {
+    return kExpectedOutcome;
+  }
+  const auto latency = to_measured(words[1], kUnit);
+  if (!latency || *latency < base::Duration::zero() || (*latency > kMost && !has_route)) {
+    return "expected its latency in whole microseconds, at most a day";
+  }
+  ended = {.outcome = *outcome, .latency = std::min(*latency, kMost)};
+  if (!has_route) {
+    return nullptr;
+  }
+  const auto age = to_measured(words[2], kUnit);
+  if (!age || *age < base::Duration::zero()) {
+    return "expected its age in whole microseconds";
+  }
+  ended.age = std::min(*age, kMost);
+  ended.route = node::route_of(words[3]);
+  return words[3].empty() || words[3].size() > node::Arrival::kRouteMax
+             ? "expected a route of 1 to 200 bytes"
+             : nullptr;
+}
+
+}  // namespace
+
+// Nothing is counted unless every outcome is well-formed.
 void RedisSession::report() {
-  if (args_.size() < 4 || args_.size() % 2 != 0) {
-    add_error("ERR expected BRIGADE.REPORT limit outcome microseconds [outcome microseconds ...]");
+  const bool has_routes = args_.size() > 2 && same(args_[2], "ROUTES");
+  const std::size_t first = has_routes ? 3 : 2;
+  const std::size_t each = has_routes ? 4 : 2;
+  if (args_.size() <= first || (args_.size() - first) % each != 0) {
+    add_error(
+        has_routes
+            ? "ERR expected BRIGADE.REPORT limit ROUTES outcome microseconds age_microseconds "
+              "route [...]"
+            : "ERR expected BRIGADE.REPORT limit outcome microseconds [outcome microseconds ...]");
     return;
   }
-  std::vector<node::Completion> ended;
-  ended.reserve(args_.size() / 2);
-  for (std::size_t i = 2; i < args_.size(); i += 2) {
-    const auto outcome = read_outcome(args_[i]);
-    std::int64_t micro = 0;
-    const bool in_range = to_integer(args_[i + 1], micro) && micro >= 0 &&
-                          micro <= node::Completion::kLatencyMax / std::chrono::microseconds(1);
-    if (!outcome || !in_range) {
-      add_error("ERR outcome " + std::to_string(i / 2) + ": " +
-                (outcome ? "expected its latency in whole microseconds, at most a day"
-                         : kExpectedOutcome));
+  std::vector<node::Completion> ended((args_.size() - first) / each);
+  for (std::size_t i = 0; i < ended.size(); ++i) {
+    if (const char* wrong =
+            read_ended(std::span(args_).subspan(first + (i * each), each), ended[i])) {
+      add_error("ERR outcome " + std::to_string(i + 1) + ": " + wrong);
       return;
     }
-    ended.push_back({.outcome = *outcome, .latency = std::chrono::microseconds(micro)});
   }
   const std::string_view limit = args_[1];
   if (caller_.restricted() && !may_use(limit, {})) {

@@ -191,4 +191,30 @@ TEST_CASE("done needs the permission to decide, and settles only as the proxy's 
   CHECK(proxy.service.settles[1].first.user != proxy.service.asked[0].user);
 }
 
+TEST_CASE("a check's class is for the limits with classes, and an unknown one is their lowest") {
+  Proxy proxy;
+  proxy.service.specs["near"].priorities = {{.name = "batch", .reserved = 500},
+                                            {.name = "web", .reserved = 100}};
+  for (const auto& [given, asked] : std::map<std::string, std::string>{
+           {"web", "web"}, {"", ""}, {"vip", "batch"}, {"%", "batch"}}) {
+    proxy.service.asked.clear();
+    CHECK(proxy.ask("/v1/check/plain,near&priority=" + given) == "200 ");
+    CHECK(proxy.service.asked.at(0).priority.empty());
+    CHECK(proxy.service.asked.at(1).priority == asked);
+  }
+  CHECK(proxy.ask("/v1/check/near?priority=web&route=a",
+                  "X-Forwarded-Uri: /?priority=web&route=a\r\n") == "200 ");
+  CHECK(proxy.service.asked.at(2).priority.empty());
+  CHECK(proxy.service.asked.at(2).arrival.route == 0);
+}
+
+TEST_CASE("a check and its end name the same route") {
+  Proxy proxy;
+  proxy.ask("/v1/check/near&priority=web&route=search");
+  proxy.ask("/v1/done/near&priority=web&route=search&seconds=2");
+  CHECK(proxy.service.asked.at(0).arrival.route == node::route_of("search"));
+  CHECK(proxy.service.completions.at(0).route == node::route_of("search"));
+  CHECK(proxy.service.completions.at(0).age == base::seconds(2));
+}
+
 }  // namespace brigade::api::http_done_test

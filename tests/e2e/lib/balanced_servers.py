@@ -71,21 +71,17 @@ class Server:
         return round(sum(map(float, found)))
 
     def refuses(self, limit: str) -> bool:
-        """It ends what it was admitted, so that the bound on requests in flight is not what refuses."""
-        port, asked = self.node.ports["http"], f"{limit.replace('/', '~')}&key=probe"
-        status = answers(port, f"/v1/check/{asked}")
-        if status == 200:
-            answers(port, f"/v1/done/{asked}&outcome=ignore&seconds=0")
-        return status == 503
+        """What it is admitted is never reported."""
+        return bool(answers(self.node.ports["http"], f"/v1/check/{limit.replace('/', '~')}&key=probe") == 503)
 
     def set_busy(self, limit: str, busy: bool) -> None:
-        """Memory that is nearly full and then runs out lowers the ceiling to its floor."""
+        """Once reports have stopped, memory that is nearly full and then runs out lowers the ceiling to its floor."""
         if not busy:
             self.use_memory(10)
             until(lambda: self.ceiling(limit)["rate_per_s"] is None, f"{self.node.name} has no ceiling")
         elif not self._is_at_floor(limit):
             self.use_memory(91)
-            until(lambda: self.ceiling(limit)["cause"] == "memory", f"{self.node.name} is short of memory")
+            until(lambda: self.refuses(limit) or self.ceiling(limit)["cause"] == "memory", f"{self.node.name} is short of memory")
             self.use_memory(100)
             until(lambda: self._is_at_floor(limit), f"{self.node.name} refuses all")
 
@@ -169,12 +165,13 @@ def own_envoy(folder: pathlib.Path, port: int, node: Node, application: int) -> 
 
 def own_proxy(name: str, folder: pathlib.Path, port: int, nodes: Sequence[str], application: int) -> Sequence[Any]:
     """`nodes` has HTTP addresses, and first that of the server's own node."""
-    for_nginx, for_haproxy = blocks("Beside each server")
+    for_nginx, maps, for_haproxy = blocks("Beside each server")
     if name == "nginx":
         _, check, action, done = blocks("Requests in flight")
-        changes = {blocks("nginx")[0].partition("server {")[0]: for_nginx.replace("7429", str(free_ports(1)[0])),
+        changes = {blocks("nginx")[0].partition("server {")[0]: maps + for_nginx.replace("7429", str(free_ports(1)[0])),
                    NGINX_CHECK: check, "  location @limited {": f"{done}  location @limited {{\n{action}",
-                   "auth_request /_brigade;": f"auth_request /_brigade;\n{action}", "/orders&": "/web&by=X-Customer&",
+                   "auth_request /_brigade;": f"auth_request /_brigade;\n{action}",
+                   "/orders&": "/web&by=X-Customer&priority=$brigade_class&route=$brigade_route&",
                    "proxy_pass_request_headers off;": "proxy_pass_request_headers off; proxy_set_header X-Customer $http_x_customer;"}
     elif name == "haproxy":
         changes = {"".join(re.findall(r"  server n\d.*\n", blocks("HAProxy")[1])): for_haproxy, "connect 100ms": "connect 30s",
