@@ -45,9 +45,9 @@ class World {
     }
     if (const auto* message = std::get_if<node::PeerMessage>(&*frame)) {
       node_.received(from, *message, now_);
-    } else if (const auto& raft = std::get<wire::ShardMessage>(*frame);
-               node::node_of(raft.message.from) == from) {
-      node_.received(raft.shard, raft.message, now_);
+    } else if (const auto* raft = std::get_if<wire::ShardMessage>(&*frame);
+               raft != nullptr && node::node_of(raft->message.from) == from) {
+      node_.received(raft->shard, raft->message, now_);
     }
   }
 

@@ -11,6 +11,7 @@ using Commands = import "commands.capnp";
 using History = import "history.capnp";
 using Records = import "records.capnp";
 using Raft = import "raft.capnp";
+using Relay = import "relay.capnp";
 using Reports = import "reports.capnp";
 using Queues = import "queues.capnp";
 using Slots = import "slots.capnp";
@@ -73,6 +74,7 @@ struct Frame {
     queueUpdate @48 :Queues.QueueUpdate;
     queueNews @49 :Queues.QueueNews;
     queueNotice @50 :Queues.QueueNotice;
+    relay @51 :Relay.RelayMessage;
   }
 }
 

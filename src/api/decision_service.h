@@ -52,6 +52,9 @@ class DecisionReceiver {
   virtual void decided(std::uint64_t token, const node::Decision& decision) = 0;
   // The same for a settlement.
   virtual void settled(std::uint64_t token, const node::SettleReply& reply) = 0;
+  // A proxy asks no other node, so one that drains has a peer decide. A request that was parked
+  // before the drain may still get Verdict::kDraining, and should then be asked again.
+  [[nodiscard]] virtual bool asks_for_proxy() const { return false; }
 };
 
 class DecisionService {
@@ -132,6 +135,8 @@ class DecisionService {
   [[nodiscard]] virtual std::vector<ClusterNode> cluster_nodes() const { return {ClusterNode()}; }
   // The node is drained or cut off. One that is about to stop is not ready, but still decides.
   [[nodiscard]] virtual bool cannot_decide() const { return false; }
+  // The process has only just started, and will probably be ready in a moment.
+  [[nodiscard]] virtual bool is_starting() const { return false; }
   // The number of the cluster's last restore that this node has heard of; 0: none.
   [[nodiscard]] virtual std::uint64_t last_restore() const { return 0; }
   // Whether every member's program can settle a reservation by its veiled id (hash_veil.h).

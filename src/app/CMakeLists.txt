@@ -22,6 +22,7 @@ brigade_room(app
     options.cc
     own_names.cc
     process_metrics.cc
+    relay.cc
     run_node.cc
     runtime.cc
     runtime_start.cc

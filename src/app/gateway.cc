@@ -13,6 +13,8 @@ namespace {
 // CL.THROTTLE's implicit limits are counted under one name: their keys are the clients' choice.
 constexpr const char* kThrottleLimit = "cl.throttle";
 constexpr base::Duration kWarnEvery = base::seconds(60);
+// Enough to reach the leaders, or to elect one.
+constexpr base::Duration kStartTakes = base::seconds(3);
 
 node::Decision no_node() {
   return {.verdict = node::Verdict::kNoRights};
@@ -21,7 +23,13 @@ node::Decision no_node() {
 }  // namespace
 
 Gateway::Gateway(host::Clock& clock, GatewayCalls calls)
-    : clock_(clock), calls_(std::move(calls)) {}
+    : clock_(clock), calls_(std::move(calls)), starts_until_(clock.now().slow + kStartTakes) {}
+
+void Gateway::serve(node::Node& node) {
+  node_ = &node;
+  relay_.emplace(*this, calls_.send, node.config().boot.low);
+  starts_until_ = clock_.now().slow + kStartTakes;
+}
 
 // Take, then read the clock: what died with its session meanwhile is not given out. A bucket of
 // this node's own died with it; one that it keeps as a shard's leader may live on, charged.
@@ -191,6 +199,10 @@ std::optional<node::Decision> Gateway::acquire(api::Protocol protocol,
   if (node_ == nullptr) {
     return no_node();
   }
+  if (must_relay(receiver) &&
+      relay(protocol, Relay::request_of({&request, 1}, false), receiver, token)) {
+    return std::nullopt;
+  }
   if (turns_away_ && may_turn_away(request, true)) {
     return turned_away(protocol, request.limit);
   }
@@ -205,6 +217,9 @@ std::optional<node::Decision> Gateway::acquire_all(api::Protocol protocol,
                                                    std::uint64_t token) {
   if (node_ == nullptr) {
     return no_node();
+  }
+  if (must_relay(receiver) && relay(protocol, Relay::request_of(requests, true), receiver, token)) {
+    return std::nullopt;
   }
   for (std::size_t i = 0; turns_away_ && i < requests.size(); ++i) {
     if (may_turn_away(requests[i], false)) {
@@ -226,6 +241,9 @@ std::optional<node::Decision> Gateway::throttle(api::Protocol protocol,
   if (node_ == nullptr) {
     return no_node();
   }
+  if (must_relay(receiver) && relay(protocol, Relay::request_of(request), receiver, token)) {
+    return std::nullopt;
+  }
   if (turns_away_ && !request.charge && request.block == base::Duration::zero()) {
     return turned_away(protocol, kThrottleLimit);
   }
@@ -235,6 +253,46 @@ std::optional<node::Decision> Gateway::throttle(api::Protocol protocol,
         return Part{.limit = kThrottleLimit, .cost = node::Tokens::whole(request.quantity)};
       },
       [&](const RequestContext& one) { return node_->throttle(request, one.ticket, one.now); });
+}
+
+bool Gateway::relay(api::Protocol protocol, node::RelayRequest request,
+                    api::DecisionReceiver& receiver, std::uint64_t token) {
+  const node::Ticket ticket = next_ticket_++;
+  std::vector<base::NodeId> peers;
+  std::vector<base::NodeId> near;
+  for (const auto& [id, peer] : node_->peers()) {
+    if (peer.live && peer.version >= node::kRelayVersion) {
+      // A peer that is said to drain may be back in service, so it is a last resort.
+      const node::NodeDigest* const digest = node_->digest_of(id);
+      if (peer.state != "alive" || digest == nullptr || digest->draining) {
+        peers.insert(peers.begin(), id);
+      } else {
+        (peer.home.region == node_->config().home.region ? near : peers).push_back(id);
+      }
+    }
+  }
+  for (std::size_t i = 0; i < near.size(); ++i) {
+    peers.push_back(near[(ticket + i) % near.size()]);
+  }
+  request.of_envoy = protocol == api::Protocol::kEnvoy;
+  const base::TimePoint now = clock_.now().slow;
+  if (!relay_ || !relay_->pass_on(std::move(request), std::move(peers), ticket, now)) {
+    return false;
+  }
+  await_uncounted(ticket, receiver, token);
+  calls_.schedule_turn(now);
+  return true;
+}
+
+void Gateway::relayed(base::NodeId from, const node::RelayMessage& message) {
+  if (relay_) {
+    relay_->received(from, message);
+    calls_.touch();
+  }
+}
+
+bool Gateway::owes_proxy() const {
+  return std::ranges::any_of(tickets_, [](const auto& one) { return one.first->asks_for_proxy(); });
 }
 
 // An overloaded node carries it out too: it lessens the load.
@@ -304,6 +362,9 @@ void Gateway::deliver(const std::vector<node::SettleAnswer>& answers) {
 }
 
 void Gateway::deliver(std::vector<node::Answer>& answers) {
+  if (relay_) {
+    relay_->collect(answers, clock_.now().slow);
+  }
   for (node::Answer& answer : answers) {
     const auto ended = end_wait(answer.ticket);
     if (!ended) {

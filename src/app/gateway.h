@@ -19,6 +19,7 @@
 #include "api/decision_service.h"
 #include "api/metrics/decision_metrics.h"
 #include "api/metrics/metrics_page.h"
+#include "app/relay.h"
 #include "host/clock.h"
 #include "node/node.h"
 
@@ -31,6 +32,7 @@ struct GatewayCalls {
       schedule_turn;  // levels moved: a turn before long is enough
   std::function<std::vector<api::SampledFamily>()> sampled;  // what only others can count
   std::function<std::string()> not_caught_up_because;
+  Relay::Send send;
 };
 
 class Gateway final : public api::DecisionService {
@@ -43,11 +45,20 @@ class Gateway final : public api::DecisionService {
   // yet, and the address lives as long as any is.
   void offer_hash_slots(const std::string& redis_address) { redis_cluster_at_ = &redis_address; }
   // From now on requests go to this node. Requires: it outlives this gateway.
-  void serve(node::Node& node) { node_ = &node; }
+  void serve(node::Node& node);
   // Why this node is not ready yet; empty once it was: from then on it says so itself.
-  void explain(std::string reason) { reason_ = std::move(reason); }
+  void explain(std::string reason) {
+    reason_ = std::move(reason);
+    starts_until_ = reason_.empty() ? base::TimePoint::min() : starts_until_;
+  }
   // Why it is not ready although it decides; empty: there is no such reason.
   void doubt(std::string reason) { doubt_ = std::move(reason); }
+  void relayed(base::NodeId from, const node::RelayMessage& message);
+  // When deliver() is due at the latest.
+  [[nodiscard]] base::TimePoint next_deadline() const {
+    return relay_ ? relay_->next_deadline() : base::kNever;
+  }
+  [[nodiscard]] bool owes_proxy() const;
   // What a settled turn answered.
   void deliver(std::vector<node::Answer>& answers);
   void deliver(const std::vector<node::SettleAnswer>& answers);
@@ -104,6 +115,9 @@ class Gateway final : public api::DecisionService {
   [[nodiscard]] bool cannot_decide() const override {
     return node_ != nullptr && !node_->ready(clock_.now());
   }
+  [[nodiscard]] bool is_starting() const override {
+    return !reason_.empty() && clock_.now().slow < starts_until_;
+  }
   [[nodiscard]] std::uint64_t last_restore() const override {
     return node_ != nullptr ? node_->config().key_seed.generation : 0;
   }
@@ -154,7 +168,13 @@ class Gateway final : public api::DecisionService {
   // Nobody will be told of this admission, so nobody else would settle its slots and its calls.
   void give_back(const node::Decision& decision, node::Ticket ticket);
   void check_still_valid(node::Decision& decision, node::Ticket ticket, base::TimePoint fast);
-  // Parks what is no decision.
+  [[nodiscard]] bool must_relay(const api::DecisionReceiver& receiver) const {
+    return node_->draining() && receiver.asks_for_proxy();
+  }
+  // Parks the request, unless no peer can take it. That peer counts the decision.
+  bool relay(api::Protocol protocol, node::RelayRequest request, api::DecisionReceiver& receiver,
+             std::uint64_t token);
+  // Parks what is no decision of this node.
   void await_uncounted(node::Ticket ticket, api::DecisionReceiver& receiver, std::uint64_t token);
   // The wait for this answer is over; nothing when nobody waits.
   std::optional<Waiting> end_wait(node::Ticket ticket);
@@ -177,6 +197,8 @@ class Gateway final : public api::DecisionService {
   GatewayCalls calls_;
   const access::AccessControl* access_control_ = nullptr;
   node::Node* node_ = nullptr;
+  std::optional<Relay> relay_;  // with the node
+  base::TimePoint starts_until_;
   const std::string* redis_cluster_at_ = nullptr;
   std::string reason_ = "starting";
   std::string doubt_;

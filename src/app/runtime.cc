@@ -59,7 +59,11 @@ Runtime::Runtime(NodeOptions options)
       gateway_(clock_, {.touch = [this] { touch(); },
                         .schedule_turn = [this](base::TimePoint now) { schedule_turn(now); },
                         .sampled = [this] { return sampled(); },
-                        .not_caught_up_because = [this] { return catch_up_->waits_for(); }}),
+                        .not_caught_up_because = [this] { return catch_up_->waits_for(); },
+                        .send =
+                            [this](base::NodeId to, const node::RelayMessage& message) {
+                              return peers_->send(to, message);
+                            }}),
       admin_(clock_,
              {.touch = [this] { touch(); },
               .invalidate_metrics = [this] { gateway_.invalidate_metrics(); },
@@ -140,11 +144,7 @@ void Runtime::watch_signals() {
       stop(0);
       return;
     }
-    if (grace_ends_ == base::kNever) {
-      prepare_stop();
-    } else {
-      begin_stop();
-    }
+    grace_ends_ == base::kNever ? prepare_stop() : begin_stop();
     watch_signals();
   });
 }
@@ -284,7 +284,7 @@ bool Runtime::may_stop(base::TimePoint now) {
   if (!stopping_) {
     return false;
   }
-  const bool done = ends_for_good_ ? node_->left() : node_->drained();
+  const bool done = (ends_for_good_ ? node_->left() : node_->drained()) && !gateway_.owes_proxy();
   if (!leaving_ && (done || now >= stop_deadline_)) {
     leaving_ = true;
     stop_deadline_ = now + kLeavePatience;

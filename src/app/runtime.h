@@ -90,6 +90,9 @@ class Runtime final : public PeerInbox {
   void received(base::ShardId shard, const raft::Message& message) override;
   void received(const gossip::BootstrapMessage& message, node::ClusterVersion known) override;
   void received(const std::string& from, gossip::Datagram datagram) override;
+  void relayed(base::NodeId from, const node::RelayMessage& message) override {
+    gateway_.relayed(from, message);
+  }
   void reached(base::NodeId peer) override;
   void requested(gossip::StreamMessage message, net::Answer answer) override;
   void duplicate_id(const std::string& problem, net::DuplicateEvidence evidence) override;

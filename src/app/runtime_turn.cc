@@ -104,7 +104,7 @@ base::TimePoint Runtime::next_deadline(base::Instant now) const {
     next = std::min({next, membership_->next_deadline(), publish_at_});
   }
   if (node_) {
-    next = std::min({next, node_->next_deadline(now), sample_at_});
+    next = std::min({next, node_->next_deadline(now), gateway_.next_deadline(), sample_at_});
   }
   return announced_ ? next : std::min(next, explain_at_);
 }

@@ -38,7 +38,11 @@ bool CallDecider::begin() {
 
 void CallDecider::decided(std::uint64_t token, const node::Decision& decision) {
   --awaited_;
-  take(token, decision);
+  if (stage_ == Stage::kRules && decision.verdict == node::Verdict::kDraining) {
+    next_ = group_.front();  // now a peer decides
+  } else {
+    take(token, decision);
+  }
   if (advance()) {
     std::exchange(done_, nullptr)();
   }

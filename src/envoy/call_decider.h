@@ -50,6 +50,7 @@ class CallDecider final : private api::DecisionReceiver {
 
   void decided(std::uint64_t token, const node::Decision& decision) override;
   void settled(std::uint64_t token, const node::SettleReply& reply) override;
+  [[nodiscard]] bool asks_for_proxy() const override { return true; }
 
   // False: it waits.
   bool advance();

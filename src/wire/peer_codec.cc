@@ -6,6 +6,7 @@
 #include "wire/decision_fields.h"
 #include "wire/lease_fields.h"
 #include "wire/raft_fields.h"
+#include "wire/relay_fields.h"
 #include "wire/replica_fields.h"
 #include "wire/session_fields.h"
 #include "wire/slot_message_fields.h"
@@ -79,6 +80,7 @@ void fields(auto io, Is<ShardMessage> auto& message) {
 template <class Reader>
 void fields(Reading<Reader> io, PeerFrame& frame) {
   CASE(Raft, frame, ShardMessage);
+  CASE(Relay, frame, node::RelayMessage);
   fields(io, frame.emplace<node::PeerMessage>());
 }
 
@@ -90,6 +92,14 @@ std::string encode(const ShardMessage& message, Packing packing) {
   return to_bytes(
       [&message](capnp::MessageBuilder& builder) {
         fields(writing(builder.initRoot<schema::Frame>().initRaft()), message);
+      },
+      packing);
+}
+
+std::string encode(const node::RelayMessage& message, Packing packing) {
+  return to_bytes(
+      [&message](capnp::MessageBuilder& builder) {
+        fields(writing(builder.initRoot<schema::Frame>().initRelay()), message);
       },
       packing);
 }

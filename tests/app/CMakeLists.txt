@@ -5,4 +5,5 @@ brigade_test(app WITH_PROGRAMS
     options_test.cc watch_flag_test.cc
     keys_file_test.cc
     log_format_test.cc
+    relay_test.cc
   DEPS brigade_app nlohmann_json::nlohmann_json)

@@ -66,7 +66,7 @@ def test_nginx(nodes, tmp_path):
                "127.0.0.1:8000": HeldService().address,
                NGINX_CHECK: blocks("nginx")[1],
                # The recipe fails open, which would look like an admission.
-               "&refuse=403": "&refuse=403&undecided=503", "@undecided { return 204; }": "@undecided { return 503; }"}
+               "@undecided { return 204; }": "@undecided { return 503; }"}
     with proxies(str(tmp_path), changes, (nginx,)) as ports:
         if not ports:
             pytest.skip("nginx is not installed")

@@ -173,6 +173,16 @@ TEST_CASE("both calls may name a route") {
   CHECK(envoy.decisions.completions.at(0).route == node::route_of("search"));
 }
 
+TEST_CASE("a call that a drain interrupts is asked again") {
+  Calling envoy;
+  envoy.decisions.next.reset();
+  CHECK(envoy.call({{"near", "a"}}).empty());
+  envoy.decisions.next = node::Decision{.verdict = node::Verdict::kAdmitted};
+  const auto waiting = envoy.decisions.parked.at(0);
+  waiting.receiver->decided(waiting.token, {.verdict = node::Verdict::kDraining});
+  CHECK(envoy.told == "OK");
+}
+
 TEST_CASE("a ceiling's refusal has its reason, and tells of no quota") {
   Calling envoy;
   envoy.decisions.next = node::Decision{.verdict = node::Verdict::kRefused,

@@ -296,4 +296,10 @@ HttpResponse undecided_response(int status, const std::string& why) {
           .body = (status == 200 ? why : "no decision") + "\n"};
 }
 
+bool is_undecided(const HttpResponse& response) {
+  return std::ranges::any_of(response.headers, [](const auto& header) {
+    return header.first == "Brigade-Decision" && header.second == "none";
+  });
+}
+
 }  // namespace brigade::api

@@ -61,5 +61,6 @@ HttpResponse check_response(std::span<const std::string> limits, const node::Dec
                             int refused, const DecisionService* service = nullptr);
 // `why` is told only where the proxy keeps it from its visitor.
 HttpResponse undecided_response(int status, const std::string& why);
+[[nodiscard]] bool is_undecided(const HttpResponse& response);
 
 }  // namespace brigade::api

@@ -21,6 +21,8 @@ using SteadyClock = std::chrono::steady_clock;
 constexpr base::Duration kLookAtMost = base::seconds(5);
 // What a refused client still sends is read for so long, so that it reads why it is refused.
 constexpr base::Duration kLinger = base::seconds(2);
+// How often a check that waits for the node's start is looked at.
+constexpr base::Duration kStartLookedAt = base::milliseconds(10);
 
 // How the answer to one request is framed.
 struct Framing {
@@ -191,6 +193,11 @@ class HttpServer::Connection final : public ClientConnection,
         framing_ = {.keep_alive = false};
         answered(reader_.refusal());
       } else if (fed.state == HttpRequestReader::State::kRequest) {
+        if (server_.service_.is_starting() && is_check(reader_.request().path)) {
+          deciding_ = true;
+          await_start();
+          break;
+        }
         if (must_wait()) {
           constexpr std::size_t kRequestBytes = 200;
           deciding_ = true;
@@ -203,6 +210,16 @@ class HttpServer::Connection final : public ClientConnection,
     }
     processing_ = false;
     write();
+  }
+
+  // A proxy would take "no decision" for an admission. If this takes long, it asks another node.
+  void await_start() {
+    const auto timer = std::make_shared<asio::steady_timer>(socket_.get_executor(), kStartLookedAt);
+    timer->async_wait([timer, weak = weak_from_this()](std::error_code error) {
+      if (const auto self = weak.lock(); self && !self->ended_ && !error) {
+        self->server_.service_.is_starting() ? self->await_start() : self->resume();
+      }
+    });
   }
 
   // Operators and health checks get through to an overloaded node.
@@ -258,8 +275,13 @@ class HttpServer::Connection final : public ClientConnection,
       return;
     }
     deciding_ = false;
+    // A proxy asks another node if this one hangs up, but not if it answers without a decision.
+    const bool sends_away = server_.stopping_ && session_.asks_for_proxy();
+    framing_.keep_alive = framing_.keep_alive && !sends_away;
     last_ = !framing_.keep_alive;
-    append_response(out_, response, framing_, server_.date());
+    if (!sends_away || !is_undecided(response)) {
+      append_response(out_, response, framing_, server_.date());
+    }
     used_at_ = SteadyClock::now();
     read_by_ = *used_at_ + limits_.reading;
     if (processing_) {

@@ -69,7 +69,10 @@ class HttpServer {
   // Tells connections that are accepted from now on about the keys of Envoy's rules.
   void set_open_levels(OpenLevels levels) { open_levels_ = std::move(levels); }
   // No further connections; those that exist go on until their clients leave.
-  void stop_accepting() { listener_.stop(); }
+  void stop_accepting() {
+    listener_.stop();
+    stopping_ = true;
+  }
 
  private:
   class Connection;
@@ -82,6 +85,7 @@ class HttpServer {
   HttpSession::WallClock wall_clock_;
   std::string date_;
   std::int64_t date_s_ = -1;  // the second that date_ tells
+  bool stopping_ = false;
   HttpLimits limits_;
   const std::vector<std::string> own_names_;
   OpenLevels open_levels_;

@@ -126,8 +126,8 @@ void HttpSession::handle(const HttpRequest& request, Answer answer) {
   }
   const Routed& routed = std::get<Routed>(found);
   const RouteEntry& entry = *routed.entry;
-  const bool of_proxy = entry.input == RouteEntry::Input::kOfProxy;
-  if (auto refused = of_proxy ? std::nullopt : identify(request, entry.needs)) {
+  of_proxy_ = entry.input == RouteEntry::Input::kOfProxy;
+  if (auto refused = of_proxy_ ? std::nullopt : identify(request, entry.needs)) {
     answer(std::move(*refused));
   } else if (const auto* serve = std::get_if<RouteEntry::Serve>(&entry.handler)) {
     (*serve)({.session = *this, .routed = routed, .request = request, .answer = answer});
@@ -244,6 +244,10 @@ void HttpSession::decided(std::uint64_t token, const node::Decision& decision) {
   Parked& parked = found.mapped();
   if (parked.pauses) {
     parked.answer(pause_response(parked.limits.front(), decision));
+    return;
+  }
+  if (parked.check && decision.verdict == node::Verdict::kDraining) {
+    run_check(check_, parked.client, std::move(parked.answer));  // now a peer decides
     return;
   }
   if (parked.after_peek && !is_refusal(decision)) {

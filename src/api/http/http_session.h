@@ -60,6 +60,7 @@ class HttpSession final : public DecisionReceiver {
 
   void decided(std::uint64_t token, const node::Decision& decision) override;
   void settled(std::uint64_t token, const node::SettleReply& reply) override;
+  [[nodiscard]] bool asks_for_proxy() const override { return of_proxy_; }
 
  private:
   struct Parked {
@@ -111,6 +112,7 @@ class HttpSession final : public DecisionReceiver {
   std::function<bool()> has_left_;
   access::Caller caller_;  // of the latest request
   CheckRequest check_;     // likewise
+  bool of_proxy_ = false;  // likewise
   std::uint64_t next_token_ = 1;
   std::unordered_map<std::uint64_t, Parked> parked_;
 };

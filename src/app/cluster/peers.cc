@@ -134,6 +134,12 @@ void Peers::send(const node::RaftSend& send) {
   mesh_.send(send.to, std::move(frame), lane);
 }
 
+bool Peers::send(base::NodeId to, const node::RelayMessage& message) {
+  std::string frame = wire::encode(message, packing_);
+  const net::Lane lane = lane_of(frame);
+  return mesh_.is_connected(to) && mesh_.send(to, std::move(frame), lane);
+}
+
 base::Duration Peers::stretched(base::Duration patience) {
   const auto steps = (std::chrono::steady_clock::now() - started_) / std::chrono::seconds(3);
   return patience * std::min<std::int64_t>(1 + steps, inbox_.initial_cluster() ? 3 : 12);
@@ -196,6 +202,10 @@ void Peers::received(base::NodeId from, std::string_view frame) {
   }
   if (const auto* message = std::get_if<node::PeerMessage>(&*decoded)) {
     inbox_.received(from, *message);
+    return;
+  }
+  if (const auto* message = std::get_if<node::RelayMessage>(&*decoded)) {
+    inbox_.relayed(from, *message);
     return;
   }
   const auto& [shard, message] = std::get<wire::ShardMessage>(*decoded);

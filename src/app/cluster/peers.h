@@ -24,6 +24,7 @@
 #include "net/resolver.h"
 #include "node/types/actions.h"
 #include "node/types/messages.h"
+#include "node/types/relayed.h"
 #include "node/types/versions.h"
 #include "wire/packing.h"
 
@@ -35,6 +36,7 @@ class PeerInbox {
   virtual ~PeerInbox() = default;
   virtual void received(base::NodeId from, const node::PeerMessage& message) = 0;
   virtual void received(base::ShardId shard, const raft::Message& message) = 0;
+  virtual void relayed(base::NodeId /*from*/, const node::RelayMessage& /*message*/) {}
   // `known` is the newest cluster version that its sender knows.
   virtual void received(const gossip::BootstrapMessage& message, node::ClusterVersion known) = 0;
   virtual void received(const std::string& from, gossip::Datagram datagram) = 0;
@@ -85,6 +87,8 @@ class Peers final : private net::MeshEvents {
   // False: it expired. `fast` is this machine's fast line now (protocol 3.5).
   bool send(const node::Send& send, base::TimePoint fast);
   void send(const node::RaftSend& send);
+  // False: it did not leave this node.
+  bool send(base::NodeId to, const node::RelayMessage& message);
   // `done` hears whether it arrived, and at whom.
   void send(const std::string& address, const gossip::BootstrapMessage& message,
             net::SingleRequest::Done done);

@@ -217,4 +217,14 @@ TEST_CASE("a check and its end name the same route") {
   CHECK(proxy.service.completions.at(0).age == base::seconds(2));
 }
 
+TEST_CASE("a check that a drain interrupts is asked again") {
+  Proxy proxy;
+  proxy.service.next.reset();
+  CHECK(proxy.ask("/v1/check/plain").empty());
+  proxy.session.decided(proxy.service.parked.at(0).token, {.verdict = node::Verdict::kDraining});
+  CHECK(proxy.answer.empty());
+  proxy.session.decided(proxy.service.parked.at(1).token, {.verdict = node::Verdict::kNever});
+  CHECK(proxy.answer.starts_with("429"));
+}
+
 }  // namespace brigade::api::http_done_test

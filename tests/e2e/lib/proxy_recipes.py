@@ -14,7 +14,7 @@ from lib.nodes import HOST, free_ports, until
 from lib.skips import skip_part
 
 PAGE = (pathlib.Path(__file__).resolve().parents[3] / "docs/proxies.md").read_text()
-NGINX_CHECK = "proxy_pass http://brigade/v1/check/web&refuse=403&id=$request_id;"  # the line that additions replace
+NGINX_CHECK = "proxy_pass http://brigade/v1/check/web&refuse=403&undecided=503&id=$request_id;"  # the line that additions replace
 
 
 def blocks(title, page=PAGE):
