@@ -1,5 +1,5 @@
 brigade_room(adapt
-  SOURCES baseline.cc brake.cc ceiling.cc flight_bound.cc in_flight.cc missing_reports.cc
-    open_requests.cc probe.cc rate_controller.cc status.cc steering.cc tested_load.cc watch_rule.cc
-  HOT controller.cc round.cc
+  SOURCES baseline.cc brake.cc ceiling.cc in_flight.cc missing_reports.cc outer_queue.cc probe.cc
+    queue_signs.cc rate_controller.cc server_queues.cc status.cc steering.cc tested_load.cc watch_rule.cc
+  HOT answers.cc controller.cc inner_queue.cc open_requests.cc round.cc
   DEPS brigade_base)

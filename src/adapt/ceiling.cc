@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "adapt/round.h"
+#include "adapt/server_queues.h"
 
 namespace brigade::adapt {
 namespace {
@@ -15,19 +16,21 @@ constexpr double kWorkMeasured = 0.1;
 constexpr double kTrustedCapacity = 0.8;
 constexpr double kCalmSpan = 10;
 constexpr double kSampleLasts = 3;
-constexpr double kIdleAfter = 10;
+constexpr double kQueueRetry = 0.1;
 
-// Of the CPU or the network. A small server is often full for a second. With reports, a queue that
-// requests cause is seen sooner, and cut more exactly, by their latency.
+// Of the CPU or the network. A small server is often full for a second.
 constexpr double kFull = 0.93;
 constexpr double kAimedWork = 0.9;
 constexpr double kHasRoom = 0.7;
 constexpr double kFullFor = 1.5;
-constexpr double kFullForWithReports = 2.5;
-constexpr double kAsUsual = 0.75;  // of the capacity that the server had when it was calm
+constexpr double kFullRemembered = 2.5;
 constexpr double kMemoryFull = 0.9;
 constexpr double kMemoryFreed = 0.88;
 constexpr double kMemoryRiseSpan = 20;
+// Memory rises if it passes its peak at a pace that fills it so soon. A collector's cycles do not.
+constexpr double kMemoryGoneIn = 30;
+constexpr double kMemoryCheckEvery = 2;
+constexpr double kMemoryPeakSpan = 600;
 constexpr double kStalling = 0.1;
 
 // What a server keeps of its demand when fewer requests may not cure its trouble.
@@ -55,11 +58,24 @@ bool is_work(Reason reason) {
   return reason == Reason::kCpu || reason == Reason::kNetwork;
 }
 
+double second_of(base::TimePoint time) {
+  return to_seconds(time - base::TimePoint());
+}
+
 }  // namespace
+
+Ceiling::Ceiling(base::TimePoint now)
+    : queues_(std::make_unique<ServerQueues>()),
+      advanced_at_(now),
+      sampled_at_(now),
+      paced_at_(now) {}
+Ceiling::Ceiling(Ceiling&& other) noexcept = default;
+Ceiling& Ceiling::operator=(Ceiling&& other) noexcept = default;
+Ceiling::~Ceiling() = default;
 
 void Ceiling::configure(double floor, base::Duration acceptable_latency) {
   floor_ = floor;
-  flight_.accept_latency(acceptable_latency);
+  queues_->accept_latency(to_seconds(acceptable_latency));
 }
 
 // ---- requests ----
@@ -68,43 +84,40 @@ double Ceiling::rate_wait(double cost, double part) const {
   return rate_ == 0 ? 0 : std::max(0.0, ahead_ - part * std::max(kBurst * rate_, 2 * cost)) / rate_;
 }
 
-base::Duration Ceiling::wait_for(double cost, double part, base::TimePoint now) {
+base::Duration Ceiling::wait_for(const Visit& visit, base::TimePoint now) {
   advance(now);
   const double passed = to_seconds(now - std::exchange(paced_at_, now));
   ahead_ = std::max(0.0, ahead_ - rate_ * passed);
   floor_ahead_ = std::max(-kBurst * floor_, floor_ahead_ - floor_ * passed);
-  // The rate is never below the floor, but the bound on requests in flight may be.
-  const bool has_room = floor_ahead_ <= 0 || flight_.has_room(part, now);
-  const double for_flight =
-      has_room ? 0 : 1 / std::clamp(flight_.throughput(), 1.0, 1 / kAdvanceEvery);
-  return to_duration(std::max(rate_wait(cost, part), for_flight));
+  // The rate is never below the floor, but what a queue admits may be.
+  const bool has_room = queues_->has_room(visit, second_of(now)) || floor_ahead_ <= 0;
+  return to_duration(std::max(rate_wait(visit.cost, visit.part), has_room ? 0 : kQueueRetry));
 }
 
-void Ceiling::refuse(double cost, double part) {
-  refused_ += cost;
-  if (rate_wait(cost, part) > 0) {
-    since_refusal_ = 0;
-  }
-  if (!flight_.has_room(part, paced_at_)) {
-    flight_.refuse();
-  }
+bool Ceiling::refuse(const Visit& visit) {
+  refused_ += visit.cost;
+  queues_->refuse(visit, second_of(paced_at_));
+  const bool by_rate = rate_wait(visit.cost, visit.part) > 0;
+  since_refusal_ = by_rate ? 0 : since_refusal_;
+  return by_rate;
 }
 
-void Ceiling::enter(double cost, base::TimePoint now) {
-  flight_.enter(now);
+void Ceiling::enter(double cost) {
   ahead_ += rate_ > 0 ? cost : 0;
   floor_ahead_ = std::min(floor_ahead_ + cost, std::max(cost, kBurst * floor_));
 }
 
-void Ceiling::admitted(double cost) {
-  flight_.expect_report();
+void Ceiling::admitted(double cost, std::uint32_t route, base::TimePoint now) {
+  queues_->enter(route, second_of(now));
   used_ += cost;
-  mean_cost_ += (cost - mean_cost_) / 16;
 }
 
 void Ceiling::withdraw(double cost) {
-  flight_.withdraw();
   ahead_ = std::max(0.0, ahead_ - cost);
+}
+
+void Ceiling::report(const VisitEnd& end, base::TimePoint now) {
+  queues_->report(end, second_of(now));
 }
 
 void Ceiling::count(double admitted, double refused) {
@@ -142,11 +155,9 @@ void Ceiling::advance(base::TimePoint now) {
     latest_.reset();
     load_ = {};
   }
-  if (to_seconds(now - paced_at_) > kIdleAfter) {
-    flight_.forget_trouble();
-  }
-  flight_.advance(seconds, is_full(), now);
+  queues_->advance(second_of(now));
   follow_load(seconds);
+  follow_memory(seconds);
   follow_use(seconds);
   trouble_ = find_trouble();
   move_rate(std::min(seconds, 0.3));
@@ -166,7 +177,7 @@ void Ceiling::follow_use(double seconds) {
 void Ceiling::follow_load(double seconds) {
   const ServiceLoad latest = latest_.value_or(ServiceLoad());
   full_for_ = is_full() ? full_for_ + seconds
-                        : std::max(0.0, std::min(full_for_, kFullForWithReports) - 4 * seconds);
+                        : std::max(0.0, std::min(full_for_, kFullRemembered) - 4 * seconds);
   // While the server is full, admitted work may still wait. So nothing fades until it is done.
   const double kept = is_full() ? 1 : kWorkSpan / (kWorkSpan + seconds);
   use_sum_ = kept * use_sum_ + used_;
@@ -174,6 +185,17 @@ void Ceiling::follow_load(double seconds) {
   stalling_for_ = std::min(latest.stalls, load_.stalls) >= kStalling ? stalling_for_ + seconds : 0;
   const bool idle = use_ + refusing_ < floor_ / 2;
   foreign_ = full_for_ > 0 && (foreign_ || (idle && full_for_ > kFullFor / 2));
+}
+
+void Ceiling::follow_memory(double seconds) {
+  since_memory_check_ += seconds;
+  if (since_memory_check_ >= kMemoryCheckEvery) {
+    const double span = std::exchange(since_memory_check_, 0);
+    const bool rises = (load_.memory - memory_peak_) / span * kMemoryGoneIn > 1 - load_.memory;
+    memory_rises_ = rises && load_.memory >= kMemoryFreed ? memory_rises_ + 1 : 0;
+    smooth(memory_peak_, load_.memory, span, kMemoryPeakSpan);
+    memory_peak_ = std::max(memory_peak_, load_.memory);
+  }
   if (trouble_ == Reason::kMemory) {
     smooth(slow_memory_, load_.memory, seconds, kMemoryRiseSpan);
   } else {
@@ -186,30 +208,24 @@ bool Ceiling::is_full() const {
 }
 
 std::optional<Reason> Ceiling::find_trouble() const {
-  // Requests that fail say more than any resource.
-  if (const auto trouble = flight_.trouble(); trouble && trouble != Reason::kLatency) {
-    return trouble;
+  const bool lacks_memory =
+      load_.memory >= (trouble_ == Reason::kMemory ? kMemoryFreed : kMemoryFull);
+  if (queues_->informed()) {  // if any other shortage does harm, a queue will show it
+    return lacks_memory && memory_rises_ >= 2 ? std::optional(Reason::kMemory) : std::nullopt;
   }
-  const bool informed = flight_.informed();
-  const bool full = full_for_ >= (informed ? kFullForWithReports : kFullFor) && is_full();
-  // A server that is full of requests is kept so by the bound on those in flight.
-  const bool by_requests = informed && !foreign_ && use_ * calm_work_ > kAsUsual * calm_use_;
-  if (full && !by_requests && !flight_.throttles()) {
+  if (full_for_ >= kFullFor && is_full()) {
     return load_.cpu >= load_.network ? Reason::kCpu : Reason::kNetwork;
   }
-  if (load_.memory >= (trouble_ == Reason::kMemory ? kMemoryFreed : kMemoryFull)) {
+  if (lacks_memory) {
     return Reason::kMemory;
   }
-  return stalling_for_ >= kFullFor ? Reason::kPressure : flight_.trouble();
+  return stalling_for_ >= kFullFor ? std::optional(Reason::kPressure) : std::nullopt;
 }
 
 std::optional<double> Ceiling::least_for(Reason trouble) const {
-  if (is_work(trouble) && !foreign_ && !flight_.informed()) {
+  if (is_work(trouble) && !foreign_) {
     // Requests may be the cause, and nothing tells how much harm they do.
     return all_troubled_ ? calm_use_ : 0;
-  }
-  if (trouble == Reason::kSilence && !all_troubled_) {
-    return 0;
   }
   const double demand = use_ + refusing_;
   // Memory that still rises leaves as much of the demand as is left of the free memory.
@@ -241,9 +257,10 @@ void Ceiling::move_rate(double seconds) {
     const double cut = std::min(kFirstCut + cut_for_, kDeepestCut);
     rate_ = std::max({from * (1 - cut * seconds), *least, floor_});
     cause_ = *trouble_;
-  } else if (trouble_ || since_refusal_ > kLiftedAfter || rate_ > kNeedless * (use_ + refusing_)) {
+  } else if (trouble_ || queues_->informed() || since_refusal_ > kLiftedAfter ||
+             rate_ > kNeedless * (use_ + refusing_)) {
     rate_ = ahead_ = 0;
-  } else if (rate_ > 0 && is_work(cause_) && !flight_.informed()) {
+  } else if (rate_ > 0 && is_work(cause_)) {
     // A large cost would hold up all requests long after the server has done its work.
     ahead_ -= work_of(load_) < kHasRoom ? std::max(0.0, ahead_ - rate_) * kGrowth * seconds : 0;
     // The last sample lags behind admissions, so a raise would seem to call for another.
@@ -260,10 +277,10 @@ void Ceiling::move_rate(double seconds) {
 // ---- state ----
 
 std::optional<double> Ceiling::rate() const {
-  if (!flight_.throttles()) {
+  if (!queues_->throttles(second_of(advanced_at_))) {
     return rate_ > 0 ? std::optional(rate_) : std::nullopt;
   }
-  const double passed = std::max({floor_, use_, flight_.throughput() * mean_cost_});
+  const double passed = std::max(floor_, use_);
   return rate_ > 0 ? std::min(rate_, passed) : passed;
 }
 
@@ -272,7 +289,7 @@ CeilingStatus Ceiling::status() const {
                        .cause = rate_ > 0 ? cause_ : Reason::kStart,
                        .since = to_duration(throttled_for_),
                        .load = load_};
-  flight_.describe(status);
+  queues_->describe(status, second_of(advanced_at_));
   status.cause = trouble_.value_or(status.cause);
   return status;
 }

@@ -1,40 +1,49 @@
 // The most that one node admits of one limit, by the state of its own server (protocol 10.4). It
-// has two parts, and a healthy server has neither: a bound on the requests in flight, which needs
-// reports, and a rate, which follows the server's resources and what that bound cannot cure.
+// has two parts, and a healthy server has neither. One keeps the server's queues short, and needs
+// reports. The other is a rate, which follows the server's resources where nobody reports, and
+// memory that keeps rising.
 //
-// Amounts are tokens, and times but the arguments are in seconds. Allocates nothing.
+// Amounts are tokens, and times but the arguments are in seconds.
 #pragma once
 
+#include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "adapt/ceiling_status.h"
-#include "adapt/flight_bound.h"
+#include "adapt/visit.h"
 #include "adapt/watch_rule.h"
 #include "base/time.h"
 
 namespace brigade::adapt {
 
+class ServerQueues;
+
 class Ceiling {
  public:
-  explicit Ceiling(base::TimePoint now) : advanced_at_(now), sampled_at_(now), paced_at_(now) {}
+  explicit Ceiling(base::TimePoint now);
+  Ceiling(const Ceiling&) = delete;
+  Ceiling(Ceiling&& other) noexcept;
+  Ceiling& operator=(const Ceiling&) = delete;
+  Ceiling& operator=(Ceiling&& other) noexcept;
+  ~Ceiling();
 
   // `floor`: so many tokens per second always pass. Requires: floor > 0.
   void configure(double floor, base::Duration acceptable_latency);
 
-  // How long a request must wait for room. Zero: it has room now. `part`: how much of the ceiling
-  // its class may use.
-  [[nodiscard]] base::Duration wait_for(double cost, double part, base::TimePoint now);
-  // A request had no room.
-  void refuse(double cost, double part);
+  // How long a request must wait for room. Zero: it has room now.
+  [[nodiscard]] base::Duration wait_for(const Visit& visit, base::TimePoint now);
+  // That request had no room. Returns whether those of other routes have none either.
+  bool refuse(const Visit& visit);
   // A request had room. One of the next two calls follows, when the limit has decided.
-  void enter(double cost, base::TimePoint now);
-  void admitted(double cost);
+  void enter(double cost);
+  void admitted(double cost, std::uint32_t route, base::TimePoint now);
   void withdraw(double cost);
   // Requests that were decided elsewhere, as by a proxy with an assignment.
   void count(double admitted, double refused);
 
-  // For outcomes. Call advance() after a batch of them.
-  FlightBound& flight() { return flight_; }
+  // Call advance() after a batch of them.
+  void report(const VisitEnd& end, base::TimePoint now);
   // The server's load since the last sample.
   void sampled(const ServiceLoad& load, base::TimePoint now);
   // Whether the other servers are in trouble too, so that refused requests have nowhere to go.
@@ -42,7 +51,7 @@ class Ceiling {
   void advance(base::TimePoint now);
 
   // The server is in trouble, whether or not the ceiling refuses anything.
-  [[nodiscard]] bool strained() const { return trouble_ || rate_ > 0 || flight_.throttles(); }
+  [[nodiscard]] bool strained() const { return trouble_ || rate(); }
   // Tokens per second. Missing: the server is not throttled.
   [[nodiscard]] std::optional<double> rate() const;
   // Tokens per second that it refuses.
@@ -55,6 +64,7 @@ class Ceiling {
   [[nodiscard]] double rate_wait(double cost, double part) const;
   void follow_use(double seconds);
   void follow_load(double seconds);
+  void follow_memory(double seconds);
   // The CPU or the network, by the last sample.
   [[nodiscard]] bool is_full() const;
   [[nodiscard]] std::optional<Reason> find_trouble() const;
@@ -62,7 +72,7 @@ class Ceiling {
   [[nodiscard]] std::optional<double> least_for(Reason trouble) const;
   void move_rate(double seconds);
 
-  FlightBound flight_;
+  std::unique_ptr<ServerQueues> queues_;
   double floor_ = 1;
   bool all_troubled_ = false;
   base::TimePoint advanced_at_;
@@ -82,19 +92,21 @@ class Ceiling {
   double refusing_ = 0;
   double calm_use_ = 0;  // while the server had room
   double calm_work_ = 0;
-  double mean_cost_ = 1;
   // Tokens admitted, and seconds of a full CPU or network. Their ratio is the capacity.
   double use_sum_ = 0;
   double work_sum_ = 0;
 
   std::optional<ServiceLoad> latest_;
   ServiceLoad load_;        // smoothed
-  double slow_memory_ = 0;  // follows a full memory slowly, to tell whether it still rises
-  bool foreign_ = false;    // the CPU or the network was full without any request
+  double slow_memory_ = 0;  // follows a full memory slowly, to tell how fast it rises
+  double memory_peak_ = 0;
+  double memory_rises_ = 0;  // new peaks in a row
+  bool foreign_ = false;     // the CPU or the network was full without any request
 
   // Timers.
   double full_for_ = 0;  // the CPU or the network
   double stalling_for_ = 0;
+  double since_memory_check_ = 0;
   double cut_for_ = 0;
   double throttled_for_ = 0;
   double since_refusal_ = kLongAgo;  // by the rate

@@ -1,41 +1,40 @@
-// Counts the requests that a node has admitted and whose end nobody has reported. A report does not
-// name its request, so it ends the oldest one. Allocates nothing.
+// Counts the requests that a node has admitted and whose answer nobody has reported. A report finds
+// its request by the time of its admission. Times are in seconds. Allocates nothing.
 #pragma once
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
 
-#include "base/time.h"
-
 namespace brigade::adapt {
 
 class OpenRequests {
  public:
-  void add(base::TimePoint now);
-  void end_oldest();
-  void withdraw_newest();
-  // Forgets those older than `age`, whose reports are lost or were never sent.
-  void forget_older(base::Duration age, base::TimePoint now);
+  void add(double now);
+  // Ends the request nearest to `began`. Returns how many were open then, itself included.
+  double end(double began);
+  // Stops counting streams, and requests whose reports are lost.
+  void forget_before(double time);
   [[nodiscard]] std::uint32_t count() const { return count_; }
+  [[nodiscard]] std::uint32_t count_between(double from, double to) const;
 
  private:
-  static constexpr std::size_t kGroups = 32;
+  static constexpr std::size_t kGroups = 64;
   // Requests that were admitted at about the same time.
   struct Group {
-    base::TimePoint first;
-    base::TimePoint last;
-    std::uint32_t count = 0;
+    double first = 0;
+    double last = 0;
+    double ahead = 0;  // the sum of count() after each admission
+    std::uint32_t size = 0;
+    std::uint32_t open = 0;
   };
 
-  Group& at(std::size_t position) { return groups_.at((oldest_ + position) % kGroups); }
-  void drop_oldest();
+  void merge_nearest();
 
-  std::array<Group, kGroups> groups_{};
-  std::size_t oldest_ = 0;
+  std::array<Group, kGroups> groups_{};  // oldest first
   std::size_t used_ = 0;
   std::uint32_t count_ = 0;
-  base::Duration width_{0};  // of a group
+  double forgotten_before_ = 0;
 };
 
 }  // namespace brigade::adapt

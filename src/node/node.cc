@@ -702,7 +702,7 @@ void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
   deputies_.collect(out.answers, now);
   std::ranges::move(outbox_.take_sends(), std::back_inserter(out.sends));
   priced_.finish(out.answers, now);
-  ceilings_.finish(out.answers);
+  ceilings_.finish(out.answers, now);
   history_.note(out.answers, now);
   admin_.collect_peeks(out.answers);
   for (const NodeId removed : admin_.take_removed()) {

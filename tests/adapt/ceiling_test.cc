@@ -28,8 +28,7 @@ struct Server {
   double backlog = 1000;        // seconds of work; it drops what is beyond that
   bool visitors_leave = false;  // at the deadline, and their work is dropped
   bool sees_visitors = true;    // otherwise late answers are reported as served, when they end
-  bool hangs = false;
-  bool counts_cpu = true;  // its busy workers show as CPU
+  bool counts_cpu = true;       // its busy workers show as CPU
   ServiceLoad load = {};
   std::function<double(double)> size = [](double chance) { return 0.7 + 0.6 * chance; };
 };
@@ -85,15 +84,13 @@ class Trial {
 
   void request(Seen& seen) {
     ++seen.offered;
-    if (ceiling.wait_for(1, 1, now()) > base::Duration::zero()) {
-      return ceiling.refuse(1, 1);
-    }
-    ceiling.enter(1, now());
-    ceiling.admitted(1);
-    ++seen.admitted;
-    if (server.hangs) {
+    if (ceiling.wait_for({}, now()) > base::Duration::zero()) {
+      ceiling.refuse({});
       return;
     }
+    ceiling.enter(1);
+    ceiling.admitted(1, 0, now());
+    ++seen.admitted;
     double& free_at = *std::ranges::min_element(free_at_);
     const double ends = std::max(free_at, now_) + server.work * server.size(chance());
     const double took = ends - now_;
@@ -108,13 +105,9 @@ class Trial {
   void report() {
     for (; !ends_.empty() && ends_.begin()->first <= now_; ends_.erase(ends_.begin())) {
       const double took = ends_.begin()->second;
-      if (took <= server.deadline || !server.sees_visitors) {
-        ceiling.flight().served(to_duration(took));
-      } else if (server.visitors_leave) {
-        ceiling.flight().left(to_duration(server.deadline));
-      } else {
-        ceiling.flight().failed(to_duration(server.deadline));
-      }
+      const VisitEnd timeout{.kind = VisitEnd::Kind::kCutShort, .latency = server.deadline};
+      const bool served = took <= server.deadline || !server.sees_visitors;
+      ceiling.report(served ? VisitEnd{.latency = took} : timeout, now());
     }
     ceiling.advance(now());
   }
@@ -158,28 +151,49 @@ TEST_CASE("a healthy server is not throttled for bursts, nor for reports that co
   }
 }
 
-TEST_CASE("each resource by itself relieves a server within 5 s, which is back within 15 s") {
+TEST_CASE("a full resource relieves a server within 5 s, unless reports show that nothing queues") {
   for (const auto& [load, cause] :
        std::vector<std::pair<ServiceLoad, Reason>>{{{.cpu = 1}, Reason::kCpu},
                                                    {{.memory = 0.93}, Reason::kMemory},
                                                    {{.network = 1}, Reason::kNetwork},
                                                    {{.stalls = 0.3}, Reason::kPressure}}) {
-    for (const double reported : {0.0, 1.0}) {
-      CAPTURE(to_text(cause));
-      CAPTURE(reported);
-      Trial trial({.demand = 300, .workers = 100, .reported = reported});
-      trial.run(10);
-      trial.server.load = load;
-      trial.run(5);
-      CHECK(trial.run(20).admitted < 150);
-      CHECK(trial.ceiling.status().cause == cause);
-      CHECK(trial.ceiling.strained());
-      trial.server.load = {};
-      trial.run(10);
-      CHECK(trial.refuses_nothing(5));
-      CHECK_FALSE(trial.ceiling.strained());
-    }
+    CAPTURE(to_text(cause));
+    Trial reported({.demand = 300, .workers = 100});
+    reported.run(10);
+    reported.server.load = load;
+    CHECK(reported.refuses_nothing(25));
+
+    Trial trial({.demand = 300, .workers = 100, .reported = 0});
+    trial.run(10);
+    trial.server.load = load;
+    trial.run(5);
+    CHECK(trial.run(20).admitted < 150);
+    CHECK(trial.ceiling.status().cause == cause);
+    CHECK(trial.ceiling.strained());
+    trial.server.load = {};
+    trial.run(10);
+    CHECK(trial.refuses_nothing(5));
+    CHECK_FALSE(trial.ceiling.strained());
   }
+}
+
+TEST_CASE("with reports, memory refuses only while it keeps rising") {
+  Trial trial({});
+  trial.run(1);
+  trial.server.load.memory = 0.93;
+  CHECK(trial.refuses_nothing(5));
+  for (int second = 0; second < 60; ++second) {
+    trial.server.load.memory = 0.93 - 0.005 * ((60 - second) % 10);  // a collector's cycles
+    CHECK(trial.refuses_nothing(1));
+  }
+  for (int second = 0; second < 8; ++second) {
+    trial.server.load.memory += 0.006;
+    trial.run(1);
+  }
+  CHECK(trial.ceiling.status().cause == Reason::kMemory);
+  CHECK(trial.ceiling.rate() < 40);
+  trial.run(5);
+  CHECK(trial.refuses_nothing(20));
 }
 
 TEST_CASE("an overloaded server answers nearly its capacity in time") {
@@ -256,27 +270,42 @@ TEST_CASE("a node that starts beside a slow server bounds its queue, though it s
   CHECK(trial.run(20).in_time > 10);
 }
 
-TEST_CASE("servers that all get slower without a queue soon refuse nearly nothing") {
-  for (const double work : {0.1, 0.16, 0.4}) {
-    CAPTURE(work);
-    Trial trial({.demand = 30, .workers = 500, .work = 0.02, .deadline = 2});
-    trial.ceiling.set_all_troubled(true);
-    trial.run(30);
-    trial.server.work = work;
-    trial.run(6);
-    const Seen seen = trial.run(40);
-    CHECK(seen.admitted > 0.99 * seen.offered);
+TEST_CASE("a server that gets slower without a queue refuses nothing") {
+  for (const double work : {0.1, 0.16, 0.4, 1.2}) {
+    for (const int steps : {1, 20}) {
+      CAPTURE(work);
+      CAPTURE(steps);
+      Trial trial({.demand = 30, .workers = 500, .work = 0.02, .deadline = 2});
+      trial.run(30);
+      for (int step = 1; step <= steps; ++step) {
+        trial.server.work = std::lerp(0.02, work, 1.0 * step / steps);
+        CHECK(trial.refuses_nothing(0.5));
+      }
+      CHECK(trial.refuses_nothing(40));
+    }
   }
 }
 
-TEST_CASE("a jump of the latency is not taken as usual, by a new node or at little traffic") {
-  for (const auto& [demand, healthy] : {std::pair(100.0, 1.0), std::pair(2.0, 120.0)}) {
-    CAPTURE(demand);
-    Trial trial({.demand = demand, .workers = 500, .work = 0.02, .deadline = 10});
-    trial.run(healthy);
-    trial.server.work = 0.5;
-    trial.run(20);
-    CHECK(trial.ceiling.status().cause == Reason::kLatency);
+TEST_CASE("a server that gets 2 to 20 times slower keeps a short queue, and is back within 5 s") {
+  for (const std::size_t workers : {2U, 4U, 16U}) {
+    for (const double slowdown : {2, 4, 6, 10, 20}) {
+      CAPTURE(workers);
+      CAPTURE(slowdown);
+      const double capacity = static_cast<double>(workers) / 0.05;
+      Trial trial({.demand = 0.65 * capacity,
+                   .workers = workers,
+                   .work = 0.05,
+                   .deadline = 1.2 + 0.1 * slowdown,
+                   .sees_visitors = false});
+      trial.ceiling.configure(0.1, {});  // the usual floor is half of what the slowest can do
+      trial.run(25);
+      trial.server.work *= slowdown;
+      trial.run(10 + 5 * slowdown);  // the backlog from before the first slow answers
+      CHECK(trial.run(40).in_time > 0.8 * capacity / slowdown);
+      trial.server.work /= slowdown;
+      trial.run(5);
+      CHECK(trial.refuses_nothing(5));
+    }
   }
 }
 
@@ -319,22 +348,13 @@ TEST_CASE("a queue that grows over minutes is not taken as usual") {
   CHECK(trial.ceiling.status().latency < base::milliseconds(800));
 }
 
-TEST_CASE("a server that is slow at any load is relieved, unless all are") {
-  for (const bool all : {false, true}) {
-    CAPTURE(all);
-    Trial trial({.demand = 100, .workers = 500, .work = 0.05, .deadline = 10});
-    trial.ceiling.set_all_troubled(all);
-    trial.run(10);
-    trial.server.work = 0.5;
-    trial.run(5);
-    CHECK((all || trial.run(5).admitted < 55));
-    trial.run(10);
-    const double admitted = trial.run(20).admitted;
-    CHECK(admitted > (all ? 90 : 35));
-    CHECK((all || admitted < 55));
-    trial.server.work = 0.05;
-    trial.run(10);
-    CHECK(trial.refuses_nothing(5));
+TEST_CASE("timeouts and hang-ups without a queue refuse nothing") {
+  for (const double part : {0.2, 0.5, 0.9, 1.0}) {
+    CAPTURE(part);
+    Trial trial({.workers = 5000, .work = 0.03});
+    trial.run(15);
+    trial.server.size = [part](double chance) { return chance < part ? 100 : 1; };
+    CHECK(trial.refuses_nothing(30));
   }
 }
 
@@ -361,75 +381,26 @@ TEST_CASE("a neighbour that fills every server's CPU causes no outage") {
   }
 }
 
-TEST_CASE("a server that hangs gets only the floor, and is back with its first answers") {
+TEST_CASE("clients that stop reporting are not throttled, and resources then count again") {
   Trial trial({});
-  trial.ceiling.configure(3, {});
   trial.run(10);
-  trial.server.hangs = true;
+  trial.server.demand = 200;
+  CHECK_FALSE(trial.refuses_nothing(10));
+  trial.server.demand = 50;
+  trial.server.reported = 0;
   trial.run(5);
-  CHECK(trial.run(4).admitted == doctest::Approx(3).epsilon(0.4));
-  CHECK(trial.run(120).admitted == doctest::Approx(3).epsilon(0.1));
-  CHECK(trial.ceiling.status().cause == Reason::kSilence);
-  trial.server.hangs = false;
-  trial.run(6);
-  CHECK(trial.refuses_nothing(5));
-}
-
-TEST_CASE("clients that stop reporting are not throttled for good") {
-  Trial trial({});
-  trial.run(10);
-  trial.server.reported = 0;
-  trial.ceiling.set_all_troubled(true);
-  CHECK(trial.run(30).admitted > 55);
-  trial.ceiling.set_all_troubled(false);
-  trial.run(580);
   CHECK(trial.refuses_nothing(30));
-}
-
-TEST_CASE("a few reports do not make a long silence count as a hang") {
-  Trial trial({});
-  trial.run(0.1);
-  trial.server.reported = 0;
-  trial.run(20);
-  CHECK(trial.refuses_nothing(10));
-}
-
-TEST_CASE("a hang is forgotten while nobody asks") {
-  Trial trial({});
-  trial.run(10);
-  trial.server.hangs = true;
-  trial.run(10);
-  REQUIRE(trial.ceiling.status().cause == Reason::kSilence);
-  trial.ceiling.advance(trial.now() + base::seconds(11));
-  CHECK_FALSE(trial.ceiling.rate());
+  trial.server.load.memory = 0.95;
+  CHECK_FALSE(trial.refuses_nothing(5));
 }
 
 TEST_CASE("a latency that the limit accepts is no trouble") {
-  Trial trial({.workers = 500, .deadline = 10});
+  Trial trial({.deadline = 10});
   trial.ceiling.configure(1, base::seconds(3));
   trial.run(10);
-  trial.server.work = 1;
-  trial.run(5);
-  CHECK(trial.refuses_nothing(20));
-}
-
-TEST_CASE("open requests are counted, and forgotten by age") {
-  OpenRequests open;
-  const auto at = [](std::int64_t ms) { return base::TimePoint(base::milliseconds(ms)); };
-  for (std::int64_t ms = 0; ms < 1000; ++ms) {
-    open.forget_older(base::seconds(1), at(ms));
-    open.add(at(ms));
-  }
-  open.end_oldest();
-  open.withdraw_newest();
-  CHECK(open.count() == 998);
-  open.forget_older(base::seconds(1), at(1500));
-  CHECK(open.count() >= 499);
-  CHECK(open.count() < 570);
-  open.forget_older(base::seconds(1), at(3000));
-  open.end_oldest();
-  open.withdraw_newest();
-  CHECK(open.count() == 0);
+  trial.server.demand = 200;
+  CHECK(trial.refuses_nothing(2));
+  CHECK_FALSE(trial.refuses_nothing(3));
 }
 
 }  // namespace brigade::adapt::ceiling_test

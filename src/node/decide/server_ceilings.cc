@@ -5,13 +5,13 @@
 
 #include "adapt/round.h"
 #include "base/coverage.h"
+#include "node/decide/owner_decision.h"
 #include "node/types/injected_bugs.h"
 
 namespace brigade::node {
 namespace {
 
 constexpr double kDefaultFloor = 1;  // tokens per second
-constexpr double kFullServer = 0.88;
 // What a request is told whose wait was ended.
 constexpr Duration kWaiterRetry = base::milliseconds(100);
 
@@ -21,9 +21,19 @@ double floor_of(const bucket::AdaptSpec& adapt) {
                                : kDefaultFloor;
 }
 
+std::optional<double> in_seconds(std::optional<Duration> time) {
+  return time ? std::optional(adapt::to_seconds(*time)) : std::nullopt;
+}
+
 // A lower class leaves the same part of a ceiling to higher ones as it does of a bucket.
-double usable_part(const bucket::LimitSpec& spec, const AcquireRequest& request) {
-  return 1 - static_cast<double>(spec.reserved(request.priority)) / bucket::kOne;
+adapt::Visit visit_of(const bucket::LimitSpec& spec, const AcquireRequest& request, Bug bug) {
+  const Arrival& arrival = request.arrival;
+  return {.cost = request.cost.as_double(),
+          .part = 1 - static_cast<double>(spec.reserved(request.priority)) / bucket::kOne,
+          .route = arrival.route,
+          .queued = in_seconds(bug == Bug::kStampTrusted ? arrival.stamped : arrival.queued),
+          .stamped = in_seconds(arrival.stamped),
+          .busy = in_seconds(arrival.busy)};
 }
 
 // A peer without traffic has no server behind it, or none that the balancer uses.
@@ -40,17 +50,14 @@ bool are_all_troubled(const Members& members, bool (*is_troubled)(const LoadRepo
   return any;
 }
 
-void add_outcome(adapt::FlightBound& flight, const Completion& ended) {
-  switch (ended.outcome) {
-    case bucket::Outcome::kOk:
-      return flight.served(std::max<Duration>(ended.latency, std::chrono::microseconds(1)));
-    case bucket::Outcome::kOverload:
-      return flight.failed(ended.latency);
-    case bucket::Outcome::kLeft:
-      return flight.left(ended.latency);
-    case bucket::Outcome::kIgnore:
-      return flight.ignored();
-  }
+adapt::VisitEnd end_of(const Completion& ended) {
+  using Kind = adapt::VisitEnd::Kind;
+  return {.kind = ended.outcome == bucket::Outcome::kOk       ? Kind::kServed
+                  : ended.outcome == bucket::Outcome::kIgnore ? Kind::kIgnored
+                                                              : Kind::kCutShort,
+          .latency = adapt::to_seconds(ended.latency),
+          .route = ended.route,
+          .age = in_seconds(ended.age)};
 }
 
 }  // namespace
@@ -96,10 +103,7 @@ ServedLimit* ServerCeilings::under_ceiling(const AcquireRequest& request) const 
     return nullptr;
   }
   // No other server would admit these either, so the limit gives its own answer.
-  const bucket::LimitSpec& spec = served->config.spec;
-  const bool hopeless =
-      !spec.per_key && (spec.blocked() || request.cost > spec.largest_cost(request.priority));
-  return hopeless ? nullptr : served;
+  return never_fits(served->config.spec, request) ? nullptr : served;
 }
 
 Decision ServerCeilings::busy(const bucket::LimitSpec& spec, Duration wait) const {
@@ -129,8 +133,8 @@ std::optional<Decision> ServerCeilings::acquire(Requests requests, bool several,
       continue;
     }
     const bucket::LimitSpec& spec = served->config.spec;
-    const Duration wait = served->ceiling->rule.wait_for(request.cost.as_double(),
-                                                         usable_part(spec, request), now.slow);
+    const Duration wait =
+        served->ceiling->rule.wait_for(visit_of(spec, request, node_.config.rules.bug), now.slow);
     const bool is_full = wait > Duration::zero();
     if (is_full) {
       count_refusal(*served, request, now);
@@ -155,14 +159,17 @@ std::optional<Decision> ServerCeilings::acquire(Requests requests, bool several,
       }
       in_shadow[i].cost = Tokens{};
     }
-    room.at(count++) = {
-        .index = i, .cost = request.cost, .shadowed = is_full, .peek = request.peek};
+    room.at(count++) = {.index = i,
+                        .cost = request.cost,
+                        .shadowed = is_full,
+                        .peek = request.peek,
+                        .route = request.arrival.route};
   }
   const std::span passed = std::span(room).first(count);
   for (const Passed& part : passed) {
     if (!part.peek) {
       parts_.limits.find(requests[part.index].limit)
-          ->ceiling->rule.enter(part.shadowed ? 0 : part.cost.as_double(), now.slow);
+          ->ceiling->rule.enter(part.shadowed ? 0 : part.cost.as_double());
     }
   }
   std::optional<Decision> decision =
@@ -172,7 +179,7 @@ std::optional<Decision> ServerCeilings::acquire(Requests requests, bool several,
     return decision;
   }
   for (const Passed& part : passed) {
-    conclude(requests[part.index].limit, part, *decision, false);
+    conclude(requests[part.index].limit, part, *decision, false, now);
   }
   return decision;
 }
@@ -183,12 +190,15 @@ void ServerCeilings::count_refusal(ServedLimit& served, const AcquireRequest& re
   if (request.peek) {
     return;
   }
-  served.ceiling->rule.refuse(request.cost.as_double(), usable_part(spec, request));
+  const bool all_routes = served.ceiling->rule.refuse(visit_of(spec, request, Bug::kNone));
   served.count_busy(request.cost);
   // Those who wait for tokens would get them at the limit's rate, far above the ceiling.
-  auto waiter = waiters_.lower_bound({spec.name, 0});
-  while (!spec.shadow && waiter != waiters_.end() && waiter->first == spec.name) {
-    const Ticket ticket = waiter->second;
+  auto waiter = waiters_.lower_bound({spec.name, all_routes ? 0 : request.arrival.route, 0});
+  while (!spec.shadow && waiter != waiters_.end()) {
+    const auto [limit, route, ticket] = *waiter;
+    if (limit != spec.name || !(all_routes || route == request.arrival.route)) {
+      break;
+    }
     waiter = waiters_.erase(waiter);
     if (!std::exchange(pending_.at(ticket).sent_away, true)) {
       COVERED("a ceiling ends the wait of a request");
@@ -207,14 +217,14 @@ void ServerCeilings::await(Ticket ticket, Requests requests, std::span<const Pas
     const std::string_view limit = requests[part.index].limit;
     pending_[ticket].parts.emplace_back(limit, part);
     if (std::ranges::any_of(requests, waits)) {
-      waiters_.emplace(limit, ticket);
+      waiters_.emplace(limit, part.route, ticket);
     }
   }
 }
 
 void ServerCeilings::forget_waiter(Ticket ticket, const Pending& pending) {
   for (const auto& [limit, part] : pending.parts) {
-    waiters_.erase({limit, ticket});
+    waiters_.erase({limit, part.route, ticket});
   }
 }
 
@@ -223,24 +233,24 @@ void ServerCeilings::abandon(Ticket ticket) {
     forget_waiter(ticket, pending.mapped());
     Decision none;
     for (const auto& [limit, part] : pending.mapped().parts) {
-      conclude(limit, part, none, false);
+      conclude(limit, part, none, false, {});
     }
   }
 }
 
-void ServerCeilings::finish(std::vector<Answer>& answers) {
+void ServerCeilings::finish(std::vector<Answer>& answers, Instant now) {
   for (std::size_t i = 0; i < answers.size() && !pending_.empty(); ++i) {
     if (const auto pending = pending_.extract(answers[i].ticket)) {
       forget_waiter(pending.key(), pending.mapped());
       for (const auto& [limit, part] : pending.mapped().parts) {
-        conclude(limit, part, answers[i].decision, pending.mapped().sent_away);
+        conclude(limit, part, answers[i].decision, pending.mapped().sent_away, now);
       }
     }
   }
 }
 
 void ServerCeilings::conclude(std::string_view limit, const Passed& part, Decision& decision,
-                              bool sent_away) {
+                              bool sent_away, Instant now) {
   ServedLimit* const served = parts_.limits.find(limit);
   if (served == nullptr || !served->ceiling) {
     return;
@@ -256,9 +266,10 @@ void ServerCeilings::conclude(std::string_view limit, const Passed& part, Decisi
     return;
   }
   if (decision.admitted()) {
-    rule.admitted(paced);
+    rule.admitted(paced, part.route, now.slow);
     own.wants_report = decision.wants_report = true;
-    if (own.reservation.sequence != 0 && !part.shadowed) {
+    own.wants_first_byte = part.route != 0;
+    if (own.reservation.sequence != 0 && !part.shadowed && part.route == 0) {
       parts_.reservations.set_cost(own.reservation, limit, part.cost);  // its settlement reports
     }
     return;
@@ -287,7 +298,7 @@ bool ServerCeilings::report(std::string_view limit, std::span<const Completion> 
     return false;
   }
   for (const Completion& one : ended) {
-    add_outcome(served->ceiling->rule.flight(), one);
+    served->ceiling->rule.report(end_of(one), now.slow);
   }
   served->ceiling->rule.advance(now.slow);
   return true;
@@ -320,18 +331,11 @@ bool ServerCeilings::follow_peers() {
   // A full machine says nothing about a watched service on it.
   const bool services =
       are_all_troubled(node_.members, [](const LoadReport& load) { return load.strained; });
-  // A server that is merely full is still better than one whose requests fail.
-  const bool failures = are_all_troubled(node_.members, [](const LoadReport& load) {
-    const adapt::ServiceLoad& server = load.server;
-    return load.strained && std::max({server.cpu, server.memory, server.network}) < kFullServer;
-  });
   bool strained = false;
   for (const std::string& name : names_) {
     const ServedLimit& served = *parts_.limits.find(name);
-    const adapt::Reason cause = served.ceiling->rule.status().cause;
-    const bool fails = cause == adapt::Reason::kSilence || cause == adapt::Reason::kOverload;
     const bool watches = !served.config.spec.adapt.watch.empty();
-    served.ceiling->rule.set_all_troubled(fails ? failures : watches ? services : machines);
+    served.ceiling->rule.set_all_troubled(watches ? services : machines);
     strained = strained || (served.ceiling->rule.strained() && !served.config.spec.shadow);
   }
   return strained;

@@ -2,6 +2,7 @@
 // before any of its limits is asked, so a refusal takes nothing. Other limits never get here.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
@@ -9,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -43,7 +45,7 @@ class ServerCeilings {
   std::optional<Decision> acquire(Requests requests, bool several, Ticket ticket, Instant now);
   void abandon(Ticket ticket);
   // Completes the late answers. Call at the end of each turn.
-  void finish(std::vector<Answer>& answers);
+  void finish(std::vector<Answer>& answers, Instant now);
 
   // Returns false unless the limit has ceilings.
   bool report(std::string_view limit, std::span<const Completion> ended, Instant now);
@@ -59,6 +61,7 @@ class ServerCeilings {
     Tokens cost;
     bool shadowed = false;  // only because the limit is in shadow
     bool peek = false;
+    std::uint32_t route = 0;
   };
   struct Pending {
     std::vector<std::pair<std::string, Passed>> parts;
@@ -71,14 +74,16 @@ class ServerCeilings {
   // Counts a request for which the ceiling has no room.
   void count_refusal(ServedLimit& served, const AcquireRequest& request, Instant now);
   void await(Ticket ticket, Requests requests, std::span<const Passed> passed);
-  void conclude(std::string_view limit, const Passed& part, Decision& decision, bool sent_away);
+  void conclude(std::string_view limit, const Passed& part, Decision& decision, bool sent_away,
+                Instant now);
   void forget_waiter(Ticket ticket, const Pending& pending);
 
   NodeContext node_;
   Parts parts_;
   std::set<std::string, std::less<>> names_;  // of the limits with ceilings
   std::map<Ticket, Pending> pending_;
-  std::set<std::pair<std::string, Ticket>> waiters_;  // by limit: the pending that have `wait`
+  // The pending that have `wait`, by limit and route.
+  std::set<std::tuple<std::string, std::uint32_t, Ticket>> waiters_;
   TimePoint machine_sampled_at_ = node_.started;
 };
 

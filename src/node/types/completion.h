@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 
 #include "base/time.h"
 #include "bucket/outcome.h"
@@ -15,6 +17,9 @@ struct Completion {
 
   bucket::Outcome outcome = bucket::Outcome::kOk;
   base::Duration latency{0};
+  // Only ceilings read these two.
+  std::uint32_t route = 0;                 // as in its Arrival
+  std::optional<base::Duration> age = {};  // since its admission
 };
 
 }  // namespace brigade::node

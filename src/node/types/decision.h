@@ -15,6 +15,7 @@
 #include "base/tokens.h"
 #include "bucket/ban_spec.h"
 #include "bucket/outcome.h"
+#include "node/types/arrival.h"
 #include "node/types/reason.h"
 
 namespace brigade::node {
@@ -72,6 +73,7 @@ struct AcquireRequest {
   // A proxy may repeat it with the same `id` or `call`. Only for acquire_all() (protocol 6.29).
   bool repeatable = false;
   const Queueing* queueing = nullptr;  // only Waiters sets it
+  Arrival arrival = {};
 };
 
 // Refuses all requests of a limit, or of one key, for a while. Views live only for the call.
@@ -141,6 +143,8 @@ struct Decision {
   base::NodeId decided_by;  // zero: this node
 
   bool wants_report = false;  // admitted by a limit that follows the requests' outcomes
+  // That report is due at the first byte, with the route. A settlement does not replace it.
+  bool wants_first_byte = false;
 
   // Of a limit with slots: how many it allows now, and how many of them are free. If it has no
   // rate, `burst` and `remaining` say the same.

@@ -261,6 +261,7 @@ namespace brigade::node {
   BUG(kCeilingOutlivesField, kCeilings, "a limit that loses `adapt` keeps its ceilings") \
   BUG(kRemoteThrottled, kCeilings, "a ceiling refuses the requests of other servers") \
   BUG(kCeilingNeverLifted, kCeilings, "a ceiling follows the highest load that it has seen") \
+  BUG(kStampTrusted, kCeilings, "a ceiling takes the age of any stamp for a wait") \
   /* Queues, by the rules of protocol 15 */ \
   BUG(kStaleTakeAnswered, kDirected, \
       "a waiting request is admitted with tokens that it took long before") \

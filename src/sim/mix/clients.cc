@@ -85,7 +85,7 @@ model::Told told_of(const node::Decision& decision) {
                    .window_left = in_seconds(decision.window_left),
                    .borrowed = decision.source == node::Source::kBorrowed,
                    .repeated = decision.repeated};
-  if (decision.exempt) {
+  if (decision.exempt && decision.reason != node::Reason::kServerBusy) {
     told.outcome = "exempt";
   } else if (told.outcome.empty()) {
     told.outcome = decision.admitted()                          ? "admitted"
@@ -260,7 +260,8 @@ std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& cal
                         .slot_name = call.step.has("named") ? call.name : std::string_view(),
                         .call = call.name,
                         .remote = ask.remote,
-                        .repeatable = call.is_check});
+                        .repeatable = call.is_check,
+                        .arrival = servers_.arrival(call.machine, call.step)});
   }
   return requests.size() == 1 && !call.is_check ? node.acquire(requests.front(), ticket, now)
                                                 : node.acquire_all(requests, ticket, now);

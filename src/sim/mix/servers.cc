@@ -7,7 +7,6 @@
 namespace brigade::sim::mix {
 namespace {
 
-constexpr double kReportsForSilence = 8;
 constexpr double kUsualLatency = 0.01;
 constexpr double kSentAgainAfter = 0.1;
 
@@ -19,7 +18,9 @@ void Servers::begin_trouble(const Fields& step) {
     if (step.has("all") || machine == static_cast<std::size_t>(step.number("node")) % machines) {
       servers_[machine].trouble = step;
       servers_[machine].trouble_ends = stage_.conditions.now + step.seconds("for", 1000);
-      look_ill(machine, step.seconds("for", 1000));
+      if (!step.has("fails")) {
+        look_ill(machine, step.seconds("for", 1000));
+      }
     }
   }
 }
@@ -50,20 +51,25 @@ void Servers::sample() {
   }
 }
 
+node::Arrival Servers::arrival(std::size_t machine, const Fields& ask) {
+  if (!ask.has("route")) {
+    return {};
+  }
+  const Duration wait = base::milliseconds(trouble_of(machine).number("queue"));
+  return {.route = node::route_of(ask.text("route")),
+          .queued = wait,
+          .stamped = wait + base::milliseconds(ask.number("stamp"))};
+}
+
 void Servers::serve(std::size_t machine, const std::string& limit, const Fields& ask,
                     const node::Decision& decision) {
   if (!decision.wants_report) {
     return;
   }
-  if (ask.has("used")) {  // its settlement is its report, which may be late or never come
-    ++servers_[machine].settlements;
+  if (ask.has("used") && !ask.has("route")) {  // its settlement is its report, which may be late
     return look_ill(machine, ask.seconds("after"));
   }
   if (!reports_) {
-    // After enough reports, their end looks like a hang, for a second each (protocol 10.4).
-    if (const double reported = servers_[machine].settlements; reported >= kReportsForSilence) {
-      look_ill(machine, reported);
-    }
     return;
   }
   const Fields trouble = trouble_of(machine);
@@ -71,7 +77,7 @@ void Servers::serve(std::size_t machine, const std::string& limit, const Fields&
                              ? servers_[machine].trouble_ends - stage_.conditions.now
                          : trouble.has("latency") ? trouble.seconds("latency")
                                                   : kUsualLatency;
-  if (!trouble.all.empty()) {
+  if (!trouble.all.empty() && !trouble.has("fails")) {
     look_ill(machine, latency);
   }
   const Report report{
@@ -79,7 +85,8 @@ void Servers::serve(std::size_t machine, const std::string& limit, const Fields&
       .life = stage_.life_of(machine),
       .limit = limit,
       .ended = {.outcome = trouble.has("fails") ? bucket::Outcome::kOverload : bucket::Outcome::kOk,
-                .latency = adapt::to_duration(latency)}};
+                .latency = adapt::to_duration(latency),
+                .route = node::route_of(ask.text("route"))}};
   stage_.after(latency, [this, report] { send(report); });
 }
 

@@ -19,10 +19,12 @@ class Servers {
   void begin_trouble(const Fields& step);
   // Call it four times a second.
   void sample();
+  // What a middleware on this machine tells of a request of this `ask` step.
+  [[nodiscard]] node::Arrival arrival(std::size_t machine, const Fields& ask);
   // A limit has admitted a request of this `ask` step.
   void serve(std::size_t machine, const std::string& limit, const Fields& ask,
              const node::Decision& decision);
-  // The seconds since its node was last shown a high load, or a late or missing outcome.
+  // The seconds since its node was last shown a high load, a wait, or a late outcome.
   [[nodiscard]] double healthy_for(std::size_t machine) const;
 
  private:
@@ -30,7 +32,6 @@ class Servers {
     Fields trouble;
     double trouble_ends = -model::kEndless;
     double healthy_from = -model::kEndless;
-    double settlements = 0;  // that are its only reports
   };
   struct Report {
     std::size_t machine = 0;

@@ -1,0 +1,67 @@
+// Recent answers of a server, and what they say about a queue. In a queue, twice as many requests
+// ahead take twice as long. Slow work takes as long with few ahead as with many.
+//
+// Times are in seconds. Allocates nothing.
+#pragma once
+
+#include <array>
+#include <cstddef>
+
+namespace brigade::adapt {
+
+struct Answer {
+  double began = 0;
+  double ahead = 0;  // requests that were open then, itself included; 0: there is no answer
+  double latency = 0;
+  double overtook = 0;     // the part of those ahead that are still open
+  bool cut_short = false;  // by a timeout or a hang-up: it would have taken longer
+
+  [[nodiscard]] double ended() const { return began + latency; }
+};
+
+// The medians of some answers.
+struct Typical {
+  std::size_t count = 0;
+  double ahead = 0;
+  double latency = 0;
+  double began = 0;
+  double overtook = 0;
+  double scatter = 0;       // of the latency per request ahead, as a part of it
+  double cut_short = 0;     // the part of the answers
+  double quickest_cut = 0;  // the lowest latency among those
+
+  // About 1 if both stood in one queue, and 0 if the requests ahead make no difference.
+  [[nodiscard]] double slope_to(const Typical& other) const;
+};
+
+class Answers {
+ public:
+  static constexpr std::size_t kRecent = 24;
+
+  void add(const Answer& answer);
+  // Of the answers that ended during the last half of their latency.
+  [[nodiscard]] Typical newest() const;
+  // Of the latest answers to requests that began after `time`.
+  [[nodiscard]] Typical since(double time) const;
+  // Of the latest requests that had about half as many ahead as `many`. It leaves out those that
+  // were too quick for the same queue.
+  [[nodiscard]] Typical with_fewer_ahead(const Typical& many) const;
+  // More of the last answers than chance explains.
+  [[nodiscard]] bool are_all_cut_short() const;
+  // A mean of the last few that were not cut short.
+  [[nodiscard]] const Answer& last_served() const { return served_; }
+  void forget_last_served() { served_ = {}; }
+
+ private:
+  static constexpr std::size_t kLevels = 28;  // two for each doubling of `ahead`
+  static constexpr std::size_t kPerLevel = 6;
+
+  std::array<Answer, kRecent> recent_{};
+  std::size_t added_ = 0;
+  std::array<std::array<Answer, kPerLevel>, kLevels> levels_{};
+  Answer served_;
+  double cut_in_a_row_ = 0;
+  double rows_by_chance_ = 0;  // the mean length of those that have ended
+};
+
+}  // namespace brigade::adapt

@@ -1,0 +1,240 @@
+#include "adapt/inner_queue.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+namespace brigade::adapt {
+namespace {
+
+// The allowed wait: its least, and a multiple of the work. A timeout shortens it.
+constexpr double kInnerWait = 0.6;
+constexpr double kWaitOfWork = 0.75;
+constexpr double kWaitOfWorkAtLeast = 0.15;
+constexpr double kOfPatience = 0.6;
+constexpr double kManyCutShort = 0.2;
+constexpr double kManySlow = 0.25;
+constexpr double kLeastBound = 2;
+
+// A queue that grows slowly looks like a database that gets slower. So it is left alone unless its
+// wait will be this long within so many seconds.
+constexpr double kLongWait = 2.5;
+constexpr double kForeseen = 5;
+constexpr double kSlowRise = 0.35;  // seconds per second
+
+constexpr double kProbedPart = 0.6;
+constexpr double kProbedEvery = 5;
+constexpr double kRoundsDiffer = 0.3;  // in the logarithm of the requests ahead
+constexpr double kProvenSlope = 0.6;
+constexpr double kNoQueueSlope = 0.3;
+constexpr double kSteepestSlope = 2;
+constexpr double kBlindFor =
+    8;  // seconds and as many timeouts, in which a hidden backlog must have drained
+
+constexpr double kBatchDelay = 0.1;  // for which clients collect reports
+constexpr double kLately = 2;
+constexpr double kRemembered = 60;
+
+}  // namespace
+
+// ---- requests ----
+
+double InnerQueue::work() const {
+  return std::max(work_, usual_latency());
+}
+
+double InnerQueue::allowed_latency(double part) const {
+  const bool is_proven = bound_ && proven_at_ >= bound_->began;
+  const double least = is_proven ? std::clamp(3 * work(), kInnerWait / 2, kInnerWait) : kInnerWait;
+  double wait = std::max({least, kWaitOfWork * work(), setting_.acceptable - work()});
+  if (part == 1 && bound_ && setting_.sheds_lower) {
+    wait *= 2;  // shedding the lower class may be enough
+  }
+  if (patience_ > 0) {
+    wait = std::clamp(kOfPatience * patience_ - work(), kWaitOfWorkAtLeast * work(), wait);
+  }
+  return work() + part * wait;
+}
+
+double InnerQueue::most_in_flight(double part) const {
+  if (!bound_) {
+    return 0;
+  }
+  const double most = bound_->pace * allowed_latency(part) + 0.5;
+  if (is_blind()) {
+    return std::max(kLeastBound, most / 4);
+  }
+  // A probe spares the classes that have much room.
+  const bool is_probed = kProbedPart * most < 1.5 * bound_->at_most;
+  return std::max(
+      {kLeastBound, bound_->at_least, is_probed ? std::min(most, bound_->at_most) : most});
+}
+
+bool InnerQueue::has_room(double part, double now) const {
+  const double unreported = std::min(now - reported_at_, kBatchDelay) - kBatchDelay / 2;
+  return !bound_ || open_.count() < most_in_flight(part) + bound_->pace * unreported;
+}
+
+void InnerQueue::enter(double now) {
+  if (bound_ && bound_->is_trial && open_.count() <= bound_->at_most) {
+    bound_->at_least = 3 * bound_->at_most;
+  }
+  open_.add(now);
+}
+
+bool InnerQueue::throttles(double now) const {
+  return bound_ && now - refused_at_ < kLately;
+}
+
+bool InnerQueue::stands_in(const InnerQueue& shared) const {
+  const double wait = latency() - usual_latency();
+  return shared.bound_ && wait > std::max(0.6 * usual_latency(), shared.latency() / 5) &&
+         wait < 2 * shared.latency();
+}
+
+bool InnerQueue::is_blind() const {
+  return answers_.are_all_cut_short() && latency() < 1.15 * patience_;
+}
+
+// ---- answers ----
+
+void InnerQueue::answer(double began, double latency, bool cut_short) {
+  const double ahead = open_.end(began);
+  if (cut_short && latency < 1.2 * std::max(usual_latency(), newest_.latency / 2)) {
+    return;  // an error, or an impatient visitor
+  }
+  if (!cut_short || bound_) {
+    slow_part_ += ((latency >= kQuick ? 1 : 0) - slow_part_) / 24;
+    slow_latency_ += latency >= kQuick ? (latency - slow_latency_) / 4 : 0;
+  }
+  if (slow_part_ > kManySlow && latency < std::min(kQuick, slow_latency_ / 8)) {
+    return;  // it has bypassed the queue of the slow ones, if they have one
+  }
+  answers_.add({.began = began,
+                .ahead = ahead,
+                .latency = latency,
+                .overtook = cut_short ? answers_.last_served().overtook
+                                      : open_.count_between(began - latency, began) / ahead,
+                .cut_short = cut_short});
+  has_news_ = true;
+}
+
+void InnerQueue::advance(const Setting& setting, double now) {
+  setting_ = setting;
+  if (std::exchange(has_news_, false)) {
+    const double seconds = now - std::exchange(reported_at_, now);
+    newest_ = answers_.newest();
+    open_.forget_before(newest_.began - std::max(latency(), 1.0));
+    bound_ ? follow_queue(*bound_, seconds, now) : look_for_queue(seconds, now);
+  }
+  open_.forget_before(now - std::max(kRemembered, 4 * latency()));
+  if (bound_ && now - reported_at_ > kLately + 2 * std::min(latency(), allowed_latency(1))) {
+    lift(0);  // the requests in flight may have died with their process
+  }
+  patience_ = bound_ || now - proven_at_ < kRemembered ? patience_ : 0;
+}
+
+void InnerQueue::look_for_queue(double seconds, double now) {
+  if (!setting_.is_shared && signs_.has_outgrown_timeouts(answers_, newest_)) {
+    const Answer& served = answers_.last_served();
+    patience_ = newest_.quickest_cut;
+    work_ = served.latency / 2;
+    bound_ = {.began = now, .pace = served.ahead / served.latency, .before = newest_};
+  } else if (const auto few = signs_.weigh(answers_, newest_, open_.count(), work(), seconds)) {
+    const double pace = newest_.ahead / latency();
+    const double rise = (latency() - few->latency) / std::max(newest_.began - few->began, 0.01);
+    const bool is_urgent =
+        now - proven_at_ < kRemembered || latency() + kForeseen * rise > work() + kLongWait;
+    const bool is_long = is_urgent && open_.count() > pace * allowed_latency(1);
+    if (open_.count() > newest_.ahead && (is_long || newest_.cut_short >= kManyCutShort)) {
+      work_ = few->latency;
+      bound_ = {.began = now, .pace = pace, .before = newest_};
+      if (rise < kSlowRise && open_.count() < (1 + kSlowRise) * newest_.ahead &&
+          now - proven_at_ > kRemembered && newest_.cut_short == 0) {
+        bound_->is_trial = true;
+        bound_->at_most = bound_->at_least = kProbedPart * open_.count();
+      }
+    }
+  } else if (!times_out() && !signs_.any() && (!setting_.others_queue || usual_latency() == 0)) {
+    signs_.learn(newest_);
+    work_ *= latency() < work_ / 2 ? 0.9 : 1;
+  }
+}
+
+// ---- the bound ----
+
+void InnerQueue::follow_queue(Bound& bound, double seconds, double now) {
+  if (newest_.cut_short >= kManyCutShort && (patience_ == 0 || newest_.quickest_cut < patience_)) {
+    patience_ = newest_.quickest_cut;
+  }
+  if (now - std::max(refused_at_, bound.began) > 2 * (kLately + latency())) {
+    return lift(kProbedPart * latency());
+  }
+  if (is_blind()) {
+    bound.round_began = now;
+    bound.before = {};
+    if (now - std::max(bound.began, answers_.last_served().began) > kBlindFor * (1 + latency())) {
+      answers_.forget_last_served();
+      lift(latency());
+    }
+    return;
+  }
+  bound.pace += times_out() ? 0 : 0.3 * (newest_.ahead / latency() - bound.pace);
+  // The backlog from before the bound must go on to look like a queue.
+  if (newest_.began < bound.began && newest_.cut_short == 0 && patience_ == 0) {
+    signs_.weigh(answers_, newest_, open_.count(), 0, seconds);
+    bound.before = newest_;
+    if (!signs_.any() &&
+        (std::abs(bound.pace / bound.first_pace - 1) > 0.25 || newest_.scatter > 0.12)) {
+      return lift(0);
+    }
+  }
+  const Typical round = answers_.since(bound.round_began);
+  // The quickest of a round are answered first, so wait for the others.
+  if (static_cast<double>(round.count) >= std::clamp(round.ahead, 4.0, 16.0) &&
+      newest_.began > bound.round_began +
+                          std::min(0.2 + 3 * (round.scatter + round.overtook), 1.0) * latency()) {
+    judge_round(bound, round, now);
+  }
+}
+
+void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
+  const Typical before = bound.before;
+  bound.round_began = now;
+  bound.at_most = bound.at_least = 0;
+  bound.is_trial = false;
+  const bool differs =
+      before.count > 0 && std::abs(std::log(round.ahead / before.ahead)) > kRoundsDiffer;
+  bound.before = differs || before.count == 0 ? round : before;
+  const double quicker = differs ? std::min(round.latency, before.latency) : round.latency;
+  const bool is_doubted = proven_at_ < bound.began && patience_ == 0;
+  const double slope = differs ? round.slope_to(before) : 1;
+  if (slope < kNoQueueSlope || (is_doubted && slope > kSteepestSlope) ||
+      round.ahead <= kLeastBound) {
+    const bool fails_anyway =
+        before.began > bound.began && std::min(round.cut_short, before.cut_short) > kManyCutShort;
+    if (is_doubted || fails_anyway) {
+      proven_at_ = kLongAgo;
+      return lift(0.7 * round.latency);
+    }
+    work_ = round.ahead < before.ahead ? round.latency : quicker;  // workers were idle
+    bound.at_least = 1.5 * round.ahead + 1;
+    bound.tested_at = now;
+  } else if (differs && slope > kProvenSlope && (!is_doubted || round.ahead < before.ahead)) {
+    work_ = 0.8 * std::min(work_, quicker);
+    signs_.lower_usual_latency(quicker);
+    proven_at_ = bound.tested_at = now;
+  } else if (throttles(now) && (is_doubted || round.cut_short > kManyCutShort ||
+                                now - bound.tested_at > kProbedEvery + 4 * latency())) {
+    bound.at_most = kProbedPart * round.ahead;
+    bound.before = round.cut_short > kManyCutShort ? bound.before : round;
+  }
+}
+
+void InnerQueue::lift(double work) {
+  work_ = work;
+  signs_.dismiss();
+  bound_.reset();
+}
+
+}  // namespace brigade::adapt

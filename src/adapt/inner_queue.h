@@ -1,0 +1,91 @@
+// A queue behind the middleware, as for a thread or a database connection (protocol 10.4). Once the
+// answers show one, the requests in flight are bounded, so that the workers stay busy and the wait
+// stays short. The bound ends if fewer requests are no quicker.
+//
+// Times are in seconds. Allocates nothing.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "adapt/answers.h"
+#include "adapt/open_requests.h"
+#include "adapt/queue_signs.h"
+
+namespace brigade::adapt {
+
+class InnerQueue {
+ public:
+  // A quicker answer, as from a cache, stood in no queue that matters.
+  static constexpr double kQuick = 0.1;
+
+  struct Setting {
+    double acceptable = 0;      // a latency that is no trouble
+    bool others_queue = false;  // so the present latency may not be the usual one
+    bool sheds_lower = false;   // a lower class was refused lately, on any route
+    bool is_shared = false;     // so it does not hear of quick answers
+  };
+
+  // `part`: how much of the allowed wait the request's class may use.
+  [[nodiscard]] bool has_room(double part, double now) const;
+  void refuse(double now) { refused_at_ = now; }
+  void enter(double now);
+  // The request has ended, and says nothing about the server.
+  void drop(double began) { open_.end(began); }
+  void answer(double began, double latency, bool cut_short);
+  // Judges the answers since the last call.
+  void advance(const Setting& setting, double now);
+
+  // It has refused a request lately.
+  [[nodiscard]] bool throttles(double now) const;
+  // Whether these requests seem to stand in `shared`, which has those of other routes too.
+  [[nodiscard]] bool stands_in(const InnerQueue& shared) const;
+  [[nodiscard]] bool times_out() const { return newest_.cut_short > 0.5; }
+  [[nodiscard]] std::uint32_t in_flight() const { return open_.count(); }
+  // 0: there is no bound.
+  [[nodiscard]] double most_in_flight(double part) const;
+  [[nodiscard]] double latency() const { return newest_.latency; }
+  [[nodiscard]] double usual_latency() const { return signs_.usual_latency(); }
+  [[nodiscard]] double allowed_latency(double part) const;
+
+ private:
+  static constexpr double kLongAgo = -1e9;
+  // It is judged in rounds, each by the requests that it has admitted.
+  struct Bound {
+    double began = 0;
+    double pace = 0;  // of the queue, in requests per second
+    Typical before;   // the round with which the next is compared
+    double first_pace = pace;
+    double round_began = began;
+    double tested_at = began;
+    // Probes, for this round. 0: none.
+    double at_most = 0;
+    double at_least = 0;
+    bool is_trial = false;  // once it is down to `at_most`, all pass until the round ends
+  };
+
+  [[nodiscard]] double work() const;
+  // Requests end at their timeout, so the server may have many more than are in flight.
+  [[nodiscard]] bool is_blind() const;
+  void look_for_queue(double seconds, double now);
+  void follow_queue(Bound& bound, double seconds, double now);
+  void judge_round(Bound& bound, const Typical& round, double now);
+  void lift(double work);
+
+  OpenRequests open_;
+  Answers answers_;
+  Typical newest_;
+  double slow_part_ = 0;  // of the answers, and their mean
+  double slow_latency_ = 0;
+  bool has_news_ = false;
+  QueueSigns signs_;
+  Setting setting_;
+  std::optional<Bound> bound_;
+  double work_ = 0;      // the latency without a queue, if that is above the usual one
+  double patience_ = 0;  // after which requests in the queue are cut short; 0: not known
+  double reported_at_ = 0;
+  double refused_at_ = kLongAgo;
+  double proven_at_ = kLongAgo;  // fewer requests were quicker
+};
+
+}  // namespace brigade::adapt

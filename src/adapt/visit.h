@@ -1,0 +1,31 @@
+// A request and its end, as a ceiling sees them. Times are in seconds.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+namespace brigade::adapt {
+
+struct Visit {
+  double cost = 1;
+  double part = 1;  // how much of the ceiling its class may use
+  // The rest is as in node::Arrival.
+  std::uint32_t route = 0;
+  std::optional<double> queued = {};
+  std::optional<double> stamped = {};
+  std::optional<double> busy = {};
+};
+
+struct VisitEnd {
+  enum class Kind : std::uint8_t {
+    kServed,
+    kCutShort,  // by a timeout or a hang-up
+    kIgnored,
+  };
+  Kind kind = Kind::kServed;
+  double latency = 0;
+  std::uint32_t route = 0;
+  std::optional<double> age = {};  // since its admission
+};
+
+}  // namespace brigade::adapt

@@ -1,0 +1,224 @@
+// The queues of a server whose middleware names routes and waits.
+#include "adapt/server_queues.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include "base/prng.h"
+
+namespace brigade::adapt::server_queues_test {
+
+struct Flow {
+  double rate = 0;
+  std::uint32_t route = 1;
+  std::uint32_t routes = 1;  // from `route` on
+  double part = 1;
+  double work = 0.1;
+  bool needs_worker = true;
+  std::function<double(double)> clock = [](double) { return 0; };  // how far its stamps are behind
+};
+
+// Eight workers. `blocking`: a request is judged only when one of them takes it.
+class Site {
+ public:
+  explicit Site(bool blocking) : blocking_(blocking) {}
+
+  // Returns the part of each flow that was answered after a wait of under 2 s.
+  std::vector<double> run(double seconds, const std::vector<Flow>& flows) {
+    std::vector<double> offered(flows.size());
+    std::vector<double> answered(flows.size());
+    for (int left = static_cast<int>(seconds * 1000); left > 0; --left) {
+      sent_ += 0.001;
+      for (std::size_t i = 0; i < flows.size(); ++i) {
+        if (chance() < flows[i].rate / 1000) {
+          ++offered[i];
+          answered[i] += serve(flows[i]) ? 1 : 0;
+        }
+      }
+    }
+    std::ranges::transform(answered, offered, answered.begin(), std::divides());
+    return answered;
+  }
+  void stall(double seconds) { std::ranges::fill(free_at_, sent_ + seconds); }
+
+ private:
+  double chance() { return static_cast<double>(rng_.below(1U << 30U)) / (1U << 30U); }
+
+  bool serve(const Flow& flow) {
+    double& free_at = *std::ranges::min_element(free_at_);
+    const double begins = flow.needs_worker ? std::max(sent_, free_at) : sent_;
+    const double now = blocking_ ? begins : sent_;
+    report_until(now);
+    const Visit visit{.part = flow.part,
+                      .route = flow.route + static_cast<std::uint32_t>(rng_.below(flow.routes)),
+                      .queued = 0,
+                      .stamped = now - sent_ + flow.clock(chance())};
+    if (!queues_.has_room(visit, now)) {
+      queues_.refuse(visit, now);
+      return false;
+    }
+    queues_.enter(visit.route, now);
+    const double ends = begins + flow.work * (0.5 + chance());
+    free_at = flow.needs_worker ? ends : free_at;
+    const double batch = std::ceil(10 * ends) / 10;
+    reports_[batch].push_back({.latency = ends - now, .route = visit.route, .age = batch - now});
+    return begins - sent_ < 2;
+  }
+
+  void report_until(double now) {
+    for (; !reports_.empty() && reports_.begin()->first <= now; reports_.erase(reports_.begin())) {
+      const auto& [at, batch] = *reports_.begin();
+      for (const VisitEnd& end : batch) {
+        queues_.report(end, at);
+      }
+      queues_.advance(at);
+    }
+  }
+
+  bool blocking_;
+  base::Prng rng_{1};
+  ServerQueues queues_;
+  double sent_ = 0;
+  std::vector<double> free_at_ = std::vector<double>(8);
+  std::map<double, std::vector<VisitEnd>> reports_;
+};
+
+TEST_CASE("a queue before or behind the middleware sheds the lowest class, whatever the clocks") {
+  for (const bool blocking : {false, true}) {
+    for (const double behind : {0.0, 0.2, 3600.0, -3600.0}) {
+      CAPTURE(blocking);
+      CAPTURE(behind);
+      const auto flows = [clock = [behind](double) { return behind; }](double batch) {
+        return std::vector<Flow>{{.rate = 40, .clock = clock},
+                                 {.rate = batch, .part = 0.5, .clock = clock}};
+      };
+      Site site(blocking);
+      CHECK(site.run(10, flows(10)) == std::vector{1.0, 1.0});
+      const std::vector<double> flooded = site.run(30, flows(100));
+      CHECK(flooded[0] > 0.97);
+      CHECK(flooded[1] > 0.35);
+      site.run(5, flows(10));
+      CHECK(site.run(10, flows(10)) == std::vector{1.0, 1.0});
+    }
+  }
+}
+
+TEST_CASE("a queue refuses only the routes that stand in it, however many those are") {
+  for (const std::uint32_t routes : {1U, 3U, 40U, 1000U}) {
+    CAPTURE(routes);
+    std::vector<Flow> flows{{.rate = 200, .route = 1, .work = 0.003, .needs_worker = false},
+                            {.rate = 5, .route = 2, .work = 1.5, .needs_worker = false},
+                            {.rate = 40, .route = 3, .routes = routes}};
+    Site site(false);
+    site.run(15, flows);
+    flows[2].rate = 160;
+    const std::vector<double> flooded = site.run(60, flows);
+    CHECK(flooded[0] == 1);
+    CHECK(flooded[1] == 1);
+    CHECK(flooded[2] > 0.45);
+  }
+}
+
+TEST_CASE("a route of batch work yields to another route in the same queue") {
+  Site site(false);
+  site.run(15, {{.rate = 40}});
+  CHECK(site.run(60, {{.rate = 40}, {.rate = 100, .route = 2, .part = 0.5}})[0] > 0.95);
+}
+
+TEST_CASE("false stamps refuse no other request") {
+  const Flow long_polls{.rate = 1, .route = 2, .work = 20, .needs_worker = false};
+  for (const double behind : {0.0, 0.6, 5.0, -5.0}) {
+    for (const double range : {-1e6, -3.0, -0.5, 0.5, 3.0, 1e6}) {
+      for (const double rate : {0.5, 30.0}) {
+        CAPTURE(behind);
+        CAPTURE(range);
+        CAPTURE(rate);
+        const Flow honest{.rate = rate, .part = 0.5, .clock = [=](double) { return behind; }};
+        const Flow forged{.rate = 50, .work = 0.01, .clock = [=](double chance) {
+                            return behind + range * chance;
+                          }};
+        Site site(false);
+        site.run(20, {honest});
+        CHECK(site.run(60, {honest, forged, long_polls})[0] == 1);
+      }
+    }
+  }
+}
+
+TEST_CASE("a second balancer with another clock may join, and take over") {
+  for (const double behind : {0.5, 1.0, 30.0, -1.0}) {
+    CAPTURE(behind);
+    Flow second{.rate = 20, .part = 0.5, .clock = [=](double) { return behind; }};
+    Site site(true);
+    site.run(10, {{.rate = 20}});
+    CHECK(site.run(10, {{.rate = 20}, second}) == std::vector{1.0, 1.0});
+    const Flow flood{.rate = 80, .clock = second.clock};
+    const std::vector<double> flooded = site.run(20, {{.rate = 80}, flood});
+    CHECK(flooded[0] + flooded[1] > 0.9);
+    site.run(5, {second});
+    CHECK(site.run(40, {second})[0] == 1);
+    second.rate = 160;
+    CHECK(site.run(20, {second})[0] > 0.45);
+  }
+}
+
+TEST_CASE("the backlog of a stall is served") {
+  for (const bool blocking : {false, true}) {
+    Site site(blocking);
+    site.run(10, {{.rate = 40}});
+    site.stall(1.5);
+    CHECK(site.run(10, {{.rate = 40}})[0] == 1);
+  }
+}
+
+TEST_CASE("an event loop that asks once in each turn keeps its turns short") {
+  for (const double demand : {1.3, 2.0, 4.0}) {
+    CAPTURE(demand);
+    constexpr double kWork = 0.04;
+    ServerQueues queues;
+    double now = 0;
+    double turn = 0.1;
+    for (int turns = 0; turns < 20; ++turns) {
+      const int arrived = static_cast<int>(std::ceil(turn * demand / kWork));
+      int admitted = 0;
+      for (int i = arrived; i > 0; --i) {
+        const Visit visit{.route = 1, .queued = turn * i / arrived};
+        const bool passes = queues.has_room(visit, now);
+        passes ? queues.enter(1, now) : queues.refuse(visit, now);
+        admitted += passes ? 1 : 0;
+      }
+      turn = std::max(1, admitted) * kWork;
+      now += turn;
+      for (int i = 1; i <= admitted; ++i) {
+        queues.report({.latency = i * kWork, .route = 1, .age = turn}, now);
+      }
+      queues.advance(now);
+    }
+    CHECK(turn < 2);
+  }
+}
+
+TEST_CASE("open requests are found by their time, and forgotten by age") {
+  OpenRequests open;
+  for (int ms = 0; ms < 1000; ++ms) {
+    open.add(ms / 1000.0);
+  }
+  CHECK(open.end(0.7) == doctest::Approx(700).epsilon(0.03));
+  CHECK(open.count() == 999);
+  open.forget_before(0.5);
+  const std::uint32_t left = open.count();
+  CHECK(left == doctest::Approx(500).epsilon(0.06));
+  open.end(0.1);
+  CHECK(open.count() == left);
+  open.forget_before(3);
+  open.end(4);
+  CHECK(open.count() == 0);
+}
+
+}  // namespace brigade::adapt::server_queues_test
