@@ -214,7 +214,7 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
                                   : config != nullptr && take.key == KeySpace::whole(take.limit);
   if (!bucket::is_owned(kind) || !fits) {
     // Whoever asks for another kind of limit than this one is now will soon know better.
-    reply.exempt = kind == bucket::LimitKind::kOnlyCeilings;
+    reply.exempt = fits && kind == bucket::LimitKind::kOnlyCeilings;
     return answer(reply.exempt ? Verdict::kAdmitted : Verdict::kNoRights);
   }
   if (config != nullptr && spec->blocked()) {
