@@ -230,7 +230,7 @@ std::string explained_owner(const json& answer) {
   const std::string kind = text_at(answer, "kind");
   const std::string suffix = kind.empty() ? "" : " (" + kind + " limit)";
   if (!at(owner, "shard").is_number()) {
-    return "the leader of each key's shard" + suffix;
+    return kind == "ceilings" ? "each node alone" : "the leader of each key's shard" + suffix;
   }
   const std::string shard = "shard " + number_text(number_at(owner, "shard"));
   const std::string leader = text_at(owner, "leader");

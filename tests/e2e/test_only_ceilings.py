@@ -37,7 +37,7 @@ def test_visitors_and_operators_see_no_rate() -> None:
         assert (view["kind"], view["rate"], view["buckets"][0]["admitted_total"]) == ("ceilings", "none", 1)
         explained = node.get("/v1/explain/api")
         assert (explained["state"], explained["left"], explained["terms"]["rate"], explained["terms"]["blocked"]) == ("ok", None, None, False)
-        assert "ceilings only" in node.cli("limits")
+        assert "ceilings only" in node.cli("limits") and "each node alone" in node.cli("explain", "api")
         with urllib.request.urlopen(f"http://{node.http}/metrics", timeout=PATIENCE) as reply:
             assert b'brigade_limit_burst{limit="api"}' not in reply.read()
 
