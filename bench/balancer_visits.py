@@ -1,107 +1,139 @@
-"""The visitors of row 44, and what can be read from their visits."""
-import asyncio
+"""The visitors of row 44. They use plain sockets, because asyncio would take much of the CPU that the servers need."""
 import collections
+import contextlib
 import random
+import selectors
+import socket
 import sys
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
+from measure import CannotRun
 from servers import HOST
 
-DEADLINE = 1.5  # seconds
-WINDOW = 2.0  # seconds over which a server is judged
-NEARLY_ALL = 0.9
+DEADLINE = 2.0  # seconds
 LAG_MAX = 0.3  # seconds
+
+
+@dataclass(frozen=True)
+class Stream:
+    rate: float  # visits a second
+    is_important: bool
+    balancer: int
 
 
 @dataclass(frozen=True)
 class Phase:
     name: str
     seconds: float
-    rate: float  # visits a second
-    trouble: str = ""
+    streams: Sequence[Stream]
+    path: str
 
 
 @dataclass(frozen=True)
 class Visit:
-    """As the balancer logged it."""
-    at: float  # seconds from the start
-    tries: tuple[tuple[int, str], ...]  # the number of each server that was asked, and its status
-    in_time: bool
+    phase: str
+    is_important: bool
+    in_time: list[bool]  # at each farm
 
-    def refused_by(self, server: int) -> bool:
-        return (server, "503") in self.tries or (server, "429") in self.tries
 
-    def taken_by(self, server: int) -> bool:
-        return self.tries[-1][0] == server and not self.refused_by(server)
+@dataclass
+class Request:
+    visit: Visit
+    farm: int
+    port: int
+    connection: socket.socket
+    deadline: float
+    answer: bytes = b""
+    is_open: bool = True
 
 
 class Browser:
-    """Keeps its connections to one balancer."""
+    """Keeps the connections on which it was served, and hangs up at the deadline."""
 
-    def __init__(self, port: int) -> None:
-        self._port = port
-        self._idle: collections.deque[tuple[asyncio.StreamReader, asyncio.StreamWriter]] = collections.deque()
+    def __init__(self) -> None:
+        self._selector = selectors.DefaultSelector()
+        self._idle: dict[int, list[socket.socket]] = collections.defaultdict(list)
+        self._sent: collections.deque[Request] = collections.deque()
 
-    async def is_answered(self, path: str) -> bool:
-        while self._idle and self._idle[0][0].at_eof():
-            self._idle.popleft()[1].close()
-        reader, writer = self._idle.popleft() if self._idle else await asyncio.open_connection(HOST, self._port)
-        writer.write(f"GET {path} HTTP/1.1\r\nHost: shop\r\n\r\n".encode())
-        try:
-            async with asyncio.timeout(DEADLINE):
-                head = await reader.readuntil(b"\r\n\r\n")
-                await reader.readexactly(int(head.partition(b"Content-Length: ")[2].split()[0]))
-        except (EOFError, OSError):  # also the timeout
-            writer.close()
-            return False
-        if b"Connection: close" in head:
-            writer.close()
+    def send(self, visit: Visit, path: str, ports: Sequence[int]) -> None:
+        class_header = "" if visit.is_important else "X-Class: batch\r\n"
+        for farm, port in enumerate(ports):
+            request = Request(visit, farm, port, self._connect(port), time.monotonic() + DEADLINE)
+            request.connection.sendall(f"GET {path} HTTP/1.1\r\nHost: shop\r\n{class_header}\r\n".encode())
+            self._selector.register(request.connection, selectors.EVENT_READ, request)
+            self._sent.append(request)
+
+    def read_until(self, end: float) -> None:
+        while True:
+            for key, _ in self._selector.select(0):
+                self._read(key.data)
+            now = time.monotonic()
+            while self._sent and self._sent[0].deadline <= now:
+                if (request := self._sent.popleft()).is_open:
+                    self._end(request).close()
+            if now >= end:
+                return
+            time.sleep(min(0.01, end - now))
+
+    def close(self) -> None:
+        self._selector.close()
+        for connections in self._idle.values():
+            for connection in connections:
+                connection.close()
+
+    def _connect(self, port: int) -> socket.socket:
+        while self._idle[port]:
+            connection = self._idle[port].pop()
+            try:
+                with contextlib.suppress(ConnectionError):
+                    connection.recv(1, socket.MSG_DONTWAIT)
+            except BlockingIOError:  # the balancer has not closed it
+                return connection
+            connection.close()
+        return socket.create_connection((HOST, port))
+
+    def _read(self, request: Request) -> None:
+        """An answer with 200 has no body."""
+        more = b""
+        with contextlib.suppress(ConnectionError):
+            more = request.connection.recv(4096)
+        request.answer += more
+        if more and b"\r\n\r\n" not in request.answer:
+            return
+        is_served = request.visit.in_time[request.farm] = request.answer.startswith(b"HTTP/1.1 200")
+        if is_served and b"connection: close" not in request.answer.lower():
+            self._idle[request.port].append(self._end(request))
         else:
-            self._idle.append((reader, writer))
-        return head.startswith(b"HTTP/1.1 200")
+            self._end(request).close()
+
+    def _end(self, request: Request) -> socket.socket:
+        request.is_open = False
+        self._selector.unregister(request.connection)
+        return request.connection
 
 
-async def visit_all(ports: Sequence[int], phases: Sequence[Phase], enter: Callable[[Phase], None]) -> list[dict[float, bool]]:
-    """Every port gets the same random arrivals. Returns for each whether its visits were answered in time, by their time, which is also
-    their path."""
-    arrivals, browsers = random.Random(), [Browser(port) for port in ports]
-    visits: dict[float, asyncio.Future[list[bool]]] = {}
-    start, due, end, lag = time.monotonic(), 0.0, 0.0, 0.0
-    for phase in phases:
-        enter(phase)
-        end += phase.seconds
-        while due < end:
-            if (ahead := start + due - time.monotonic()) > 0:
-                await asyncio.sleep(ahead)
-            lag = max(lag, time.monotonic() - start - due)
-            visits[due] = asyncio.gather(*(browser.is_answered(f"/{due}") for browser in browsers))
-            due += arrivals.expovariate(phase.rate)
-    if lag > LAG_MAX:
-        print(f"row 44: the machine stalled the visitors for {1000 * lag:.0f} ms", file=sys.stderr)
-    answered = {at: await visit for at, visit in visits.items()}
-    return [{at: each[i] for at, each in answered.items()} for i in range(len(ports))]
-
-
-def read_visits(log: str, servers: Sequence[int], in_time: dict[float, bool]) -> list[Visit]:
-    """A line has the path, the addresses of the servers, and their statuses. `servers` are ports. A visit without a line has the server -1."""
-    tries: dict[float, tuple[tuple[int, str], ...]] = {}
-    for line in log.splitlines():
-        path, addresses, statuses = line.split("|")
-        if addresses != "-":
-            numbers = (servers.index(int(address.rpartition(":")[2])) for address in addresses.split(", "))
-            tries[float(path[1:])] = tuple(zip(numbers, statuses.split(", "), strict=True))
-    return [Visit(at, tries.get(at, ((-1, "-"),)), answered) for at, answered in in_time.items()]
+def visit_all(farms: Sequence[Sequence[int]], phases: Sequence[Phase], stalls_max: float) -> list[Visit]:
+    """`farms` has the ports of each one's balancers. All get the same random arrivals. `stalls_max`: seconds in one phase."""
+    visits, due = [], time.monotonic()
+    with contextlib.closing(Browser()) as browser:
+        for phase in phases:
+            end, rates, stalled = due + phase.seconds, [stream.rate for stream in phase.streams], 0.0
+            while due < end:
+                browser.read_until(due)
+                if (lag := time.monotonic() - due) > LAG_MAX:
+                    print(f"row 44, {phase.name or 'between scenes'}: the machine stalled for {1000 * lag:.0f} ms", file=sys.stderr)
+                    due += lag  # to catch up would be an overload of its own
+                    if (stalled := stalled + lag) > stalls_max:
+                        raise CannotRun("the machine is too busy to send the visits on time")
+                (stream,) = random.choices(phase.streams, rates)
+                visits.append(Visit(phase.name, stream.is_important, [False] * len(farms)))
+                browser.send(visits[-1], phase.path, [farm[stream.balancer] for farm in farms])
+                due += random.expovariate(sum(rates))
+        browser.read_until(time.monotonic() + DEADLINE)
+    return visits
 
 
 def percent(facts: Sequence[bool]) -> float:
     return 100 * sum(facts) / max(1, len(facts))
-
-
-def settled_after(facts: dict[float, bool], begin: float) -> float:
-    """The seconds from `begin` to the last failure that ends a WINDOW in which not nearly all facts are true."""
-    def is_bad(end: float) -> bool:
-        return percent([fact for at, fact in facts.items() if end - WINDOW < at <= end]) < 100 * NEARLY_ALL
-
-    return max((at for at, fact in facts.items() if not fact and is_bad(at)), default=begin) - begin

@@ -1,11 +1,11 @@
-"""The figures that the README repeats. Each function returns one item of its list."""
+"""The figures that the README repeats: a table of servers, and the items of a list."""
+from balancer_rows import ALL_SLOW, BATCH_BALANCER, ONE_SLOW, OVERLOAD, SLOW_PARTNER
 from figures import Figures
-from tables import SINGLE, keyed
+from tables import SINGLE, keyed, servers
 
 
-def slow_server(figures: Figures) -> str:
-    ours, central = (figures.ours("servers", f"one is slow: {limiter}") for limiter in ("ceilings", "central bucket"))
-    return f"When one of five servers gets slow, {ours} of all requests are still answered in time. Behind one central bucket, {central} are."
+def shedding(figures: Figures) -> str:
+    return servers(figures, [scene.name for scene in (BATCH_BALANCER, SLOW_PARTNER, ALL_SLOW, OVERLOAD, ONE_SLOW)])
 
 
 def many_keys(figures: Figures) -> str:
@@ -22,4 +22,4 @@ def utilisation(figures: Figures) -> str:
             f"and {crashes:.1f} % when\n  nodes crash. [Burstier traffic gets less](docs/performance.md#utilisation).")
 
 
-ITEMS = [slow_server, many_keys, utilisation]
+ITEMS = [many_keys, utilisation]

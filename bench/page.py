@@ -11,7 +11,7 @@ from rows import ROWS
 from servers import ROOT
 from tables import CHARTS, TABLES
 
-# The rows of the page with their flags, which must let all of them finish in 35 minutes on two cores.
+# The rows of the page with their flags, which must let all of them finish in 40 minutes on two cores.
 FLAGS = {
     "many-keys": "--runs 3 --seconds 2 --spreads uniform --limits second minute day strict three",
     "paid": "--runs 3",
@@ -37,8 +37,9 @@ FLAGS = {
     "traffic": "",
 }
 PAGE, README = "docs/performance.md", "README.md"
-MARKS = {PAGE: ["setting", *TABLES, "other-rows"], README: ["headline"]}
+MARKS = {PAGE: ["setting", *TABLES, "other-rows"], README: ["shedding", "headline"]}
 WRITTEN = [*MARKS, *(f"docs/{name}" for name in CHARTS)]
+UNMEASURED = "This was not measured at that commit."
 BLOCK = re.compile(r"^(<!-- bench: (\S+) -->\n).*?^(<!-- /bench -->)$", re.MULTILINE | re.DOTALL)
 
 
@@ -53,32 +54,42 @@ def commands(rows: list[str]) -> str:
     return "\n".join(f"    bench/run {row} {FLAGS[row]}".rstrip() for row in rows)
 
 
+def measured_blocks(figures: Figures, note: str = "") -> dict[str, str]:
+    """Those whose rows are all measured. `note` follows each table of the page."""
+    texts = {}
+    for name, (rows, text) in TABLES.items():
+        with contextlib.suppress(NotMeasured):
+            texts[name] = f"{commands(rows)}\n\n{text(figures)}{note}"
+    with contextlib.suppress(NotMeasured):
+        texts["shedding"] = headline.shedding(figures)
+    return texts
+
+
 def blocks(figures: Figures, setting: Setting) -> dict[str, str]:
     """A table whose rows are not all measured is left out, so that no figure of another commit stays."""
-    texts = {"setting": f"All figures are of commit {setting.commit} with the `{setting.build}` build, beside Redis {setting.redis}. "
-                        f"The machine had {setting.machine}.",
-             "other-rows": ", ".join(f"`{row.name}`" for row in ROWS.values() if row.name not in FLAGS) + "."}
-    for name, (rows, text) in TABLES.items():
-        try:
-            texts[name] = f"{commands(rows)}\n\n{text(figures)}"
-        except NotMeasured:
-            texts[name] = f"{commands(rows)}\n\nThis was not measured at that commit."
     items = []
     for item in headline.ITEMS:
         with contextlib.suppress(NotMeasured):
             items.append(f"* {item(figures)}")
-    return {**texts, "headline": "\n".join(items)}
+    return {"setting": f"Unless a table says otherwise, figures are of commit {setting.commit} with the `{setting.build}` build, "
+                       f"beside Redis {setting.redis}. The machine had {setting.machine}.",
+            "other-rows": ", ".join(f"`{row.name}`" for row in ROWS.values() if row.name not in FLAGS) + ".",
+            "headline": "\n".join(items), "shedding": UNMEASURED,
+            **{name: f"{commands(rows)}\n\n{UNMEASURED}" for name, (rows, _) in TABLES.items()}, **measured_blocks(figures)}
 
 
-def write(results: Results, root: pathlib.Path) -> None:
-    """Reads the pages of this tree, and writes them below `root`."""
-    figures = Figures({name: results.load(name, flags) for name, flags in FLAGS.items()})
-    texts = blocks(figures, results.setting)
+def write(results: Results, root: pathlib.Path, keeps_others: bool = False) -> None:
+    """Reads the pages of this tree, and writes them below `root`. `keeps_others`: what has no results stays as it is."""
+    figures, setting = Figures({name: results.load(name, flags) for name, flags in FLAGS.items()}), results.setting
+    note = f"\n\nThis table is of commit {setting.commit} with the `{setting.build}` build, on {setting.machine}."
+    texts = measured_blocks(figures, note) if keeps_others else blocks(figures, setting)
     (root / "docs").mkdir(exist_ok=True)
     for name, chart in CHARTS.items():
         try:
             (root / "docs" / name).write_text(chart(figures))
         except NotMeasured:
-            (root / "docs" / name).unlink(missing_ok=True)
+            if not keeps_others:
+                (root / "docs" / name).unlink(missing_ok=True)
     for path in MARKS:
-        (root / path).write_text(BLOCK.sub(lambda block: f"{block[1]}\n{texts[block[2]]}\n\n{block[3]}", (ROOT / path).read_text()))
+        (root / path).write_text(BLOCK.sub(lambda block: f"{block[1]}\n{texts[block[2]]}\n\n{block[3]}" if block[2] in texts else block[0],
+                                           (ROOT / path).read_text()))

@@ -163,12 +163,12 @@ def by_case(row: str, head: str, columns: list[str]) -> Callable[[Figures], str]
                                                     for case in figures.cases(row, "(.*):")))
 
 
-def servers(figures: Figures) -> str:
-    def of_phases(head: str, columns: Sequence[str]) -> str:
-        return table([head, *columns], ([phase, *(figures.ours("servers", f"{phase}: {column}") for column in columns)]
-                                        for phase in figures.cases("servers", f"(.*): {columns[0]}")))
+def servers(figures: Figures, scenes: Sequence[str] = ()) -> str:
+    def cell(scene: str, limiter: str) -> str:
+        return " / ".join(f"{figures.line('servers', f'{scene}: {limiter}, {which}').ours:.0f}" for which in ("all", "important"))
 
-    return f"{of_phases('answered in time', LIMITERS)}\n\n{of_phases('with ceilings', ['relieved after', 'back after', 'lost at healthy servers'])}"
+    return table(["% in time: all / important", *LIMITERS],
+                 ([scene, *(cell(scene, limiter) for limiter in LIMITERS)] for scene in scenes or figures.cases("servers", "(.*):")))
 
 
 def regions(figures: Figures) -> str:

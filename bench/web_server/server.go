@@ -1,5 +1,5 @@
-// An application server of row 44. A request waits for a worker, computes, and then waits as for a database.
-// SIGUSR1 makes that wait longer, and SIGUSR2 as before. It needs Linux.
+// An application server of row 44. A request holds a connection of a pool for a query, and then waits for a partner,
+// which takes any number of calls at once. Its address says how long both take on average.
 package main
 
 import (
@@ -7,78 +7,50 @@ import (
 	"log"
 	"math/rand"
 	"net/http"
-	"os"
-	"os/signal"
-	"runtime"
-	"sync/atomic"
-	"syscall"
 	"time"
-	"unsafe"
 
 	"brigade"
 	"brigade/brigadehttp"
 )
 
 var (
-	listen   = flag.String("listen", "", "the address to serve")
-	node     = flag.String("node", "", "the node to ask")
-	limit    = flag.String("limit", "", "the middleware's limit; empty: no middleware")
-	workers  = flag.Int("workers", 1, "requests that are served at once")
-	work     = flag.Duration("work", 0, "the mean time of a request")
-	cpu      = flag.Duration("cpu", 0, "the part of it that is computed")
-	slowdown = flag.Float64("slowdown", 1, "the factor of SIGUSR1")
+	listen = flag.String("listen", "", "the address to serve")
+	node   = flag.String("node", "", "the node to ask")
+	limit  = flag.String("limit", "", "the middleware's limit; empty: no middleware")
+	pool   = flag.Int("pool", 1, "queries that run at once")
+	query  = flag.String("query", "query", "the parameter that has the time of this server's queries")
 )
 
-func threadTime() time.Duration {
-	const threadClock = 3 // CLOCK_THREAD_CPUTIME_ID
-	var now syscall.Timespec
-	syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, threadClock, uintptr(unsafe.Pointer(&now)), 0)
-	return time.Duration(now.Nano())
-}
-
-func compute(amount time.Duration) {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	for end := threadTime() + amount; threadTime() < end; {
+func sleepAbout(duration string) {
+	if mean, err := time.ParseDuration(duration); err == nil {
+		time.Sleep(time.Duration(float64(mean) * (0.75 + rand.Float64()/2)))
 	}
 }
 
-// application drops a request whose visitor leaves while it waits for a worker.
-func application(isSlow *atomic.Bool) http.Handler {
-	working := make(chan struct{}, *workers)
+// application drops a request whose visitor leaves while it waits for the pool.
+func application() http.Handler {
+	connections := make(chan struct{}, *pool)
 	return http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
 		select {
-		case working <- struct{}{}:
-			defer func() { <-working }()
+		case connections <- struct{}{}:
+			sleepAbout(request.FormValue(*query))
+			<-connections
+			sleepAbout(request.FormValue("partner"))
 		case <-request.Context().Done():
-			return
 		}
-		compute(*cpu)
-		wait := float64(*work-*cpu) * (0.5 + rand.Float64())
-		if isSlow.Load() {
-			wait *= *slowdown
-		}
-		time.Sleep(time.Duration(wait))
 	})
 }
 
 func main() {
 	flag.Parse()
-	var isSlow atomic.Bool
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGUSR1, syscall.SIGUSR2)
-	go func() {
-		for received := range signals {
-			isSlow.Store(received == syscall.SIGUSR1)
-		}
-	}()
-	handler := application(&isSlow)
+	handler := application()
 	if *limit != "" {
 		client, err := brigade.NewClient(*node, brigade.Options{})
 		if err != nil {
 			log.Fatal(err)
 		}
-		handler = brigadehttp.RateLimit(client, *limit, nil)(handler)
+		class := func(request *http.Request) string { return request.Header.Get("X-Class") }
+		handler = brigadehttp.New(client, brigadehttp.Options{Limits: []brigadehttp.Limit{{Name: *limit, Priority: class}}})(handler)
 	}
 	log.Fatal(http.ListenAndServe(*listen, handler))
 }
