@@ -149,9 +149,10 @@ def n1_has_borrowed_from_both(text):
     return by_node(text, "BORROWED")["n1"] >= 150 and min(lent["n2"], lent["n3"]) >= 50
 
 
-def relieves_the_slow_server(text):
-    admitted = column(text, "second", "admitted by server 2")
-    return admitted["9"] + admitted["10"] < 0.6 * min(admitted["3"] + admitted["4"], admitted["14"] + admitted["15"])
+def keeps_important_requests(text):
+    """Beside batch work, more of them are answered than behind least_conn alone."""
+    ours, least_conn = re.search(r"brings batch work +\d+ / (\d+) +\d+ / (\d+)", text).groups()
+    return int(ours) > int(least_conn)
 
 
 @contextlib.contextmanager
