@@ -27,6 +27,9 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
   if (all || spec.has_ceilings()) {
     names.insert("adapt.per");
   }
+  if (all || spec.has_only_ceilings()) {
+    names.insert("adapt.per without a rate");
+  }
 #define FIELD(field)                   \
   if (all || (field) != plain.field) { \
     names.insert(#field);              \

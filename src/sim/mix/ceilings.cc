@@ -1,5 +1,6 @@
 // Adds ceilings, troubled servers and remote requests to a finished story.
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -13,10 +14,12 @@ namespace brigade::sim::mix {
 namespace {
 
 constexpr std::int64_t kBackAfterMs = 15'000;
+// What an `apply` keeps when its limit loses its rate.
+constexpr std::array kWithoutRate{"limit", "node", "shadow", "priorities.low", "protect"};
 
 class CeilingsAuthor {
  public:
-  // `from`: the first step that may need cluster version 12.
+  // `from`: the first step that may need the newest cluster version.
   CeilingsAuthor(Story& story, std::size_t from, Dice dice)
       : story_(story),
         from_(from),
@@ -40,6 +43,10 @@ class CeilingsAuthor {
       if (step.verb == "ask" && dice_.chance(12)) {
         step.fields.set("remote", "");
       }
+      if (step.verb == "ask" && story_.front().fields.has("outcomes") && dice_.chance(60)) {
+        step.fields.set("route", dice_.pick({"page", "search"}));
+        step.fields.set("stamp", dice_.pick({0, 0, 5000, -60'000}));
+      }
     }
   }
 
@@ -51,6 +58,11 @@ class CeilingsAuthor {
   // Unless the limit would be invalid.
   void give_ceilings(Fields& limit) {
     Fields with = limit;
+    if (dice_.allowed.contains("only_ceilings") && dice_.chance(limit.has("per") ? 25 : 60)) {
+      std::erase_if(with.all, [](const auto& field) {
+        return std::ranges::count(kWithoutRate, field.first) == 0;
+      });
+    }
     with.set("ceilings", floor_);
     if (spec_of(with)) {
       limit = with;
@@ -106,6 +118,8 @@ class CeilingsAuthor {
     if (!story_.front().fields.has("outcomes") || dice_.chance(40)) {
       trouble.set(dice_.pick({"cpu", "memory", "memory", "network", "stalls"}), "");
     } else if (dice_.chance(60)) {
+      trouble.set("queue", dice_.pick({500, 2000}));
+    } else if (dice_.chance(60)) {
       trouble.set("latency", dice_.pick({300, 1500}));
     } else {
       trouble.set(dice_.pick({"fails", "hangs"}), "");
@@ -155,13 +169,18 @@ class CeilingsAuthor {
 }  // namespace
 
 void add_ceilings(Story& story, Dice dice, Features& used) {
-  if (!dice.allowed.contains("ceilings") && !dice.chance(25)) {
+  const bool drops_rates = dice.allowed.contains("only_ceilings");
+  if (!drops_rates && !dice.allowed.contains("ceilings") && !dice.chance(25)) {
     return;
   }
   used.emplace("ceilings");
   if (dice.allowed.contains("outcomes") || dice.chance(50)) {
     used.emplace("outcomes");
     story.front().fields.set("outcomes", "");
+  }
+  if (drops_rates || dice.chance(50)) {
+    used.emplace("only_ceilings");
+    dice.allowed.emplace("only_ceilings");
   }
   const auto upgrade = std::ranges::find(story, "upgrade", &Step::verb);
   const auto from = upgrade == story.end() ? 1 : upgrade - story.begin() + 1;

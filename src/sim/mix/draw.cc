@@ -19,7 +19,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 67> kFeatures{{
+constexpr std::array<Feature, 68> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -95,6 +95,7 @@ constexpr std::array<Feature, 67> kFeatures{{
     // see add_ceilings()
     {"ceilings", 0},
     {"outcomes", 0},
+    {"only_ceilings", 0},
     // see add_pauses()
     {"max_pause", 0},
     // see add_joint_limit()
@@ -253,7 +254,7 @@ class Author {
     maybe(cluster, "disk", dice_.chance(40), {12});
     maybe(cluster, "spare", dice_.allowed.contains("members"));
     maybe(cluster, "memory_max", dice_.uses("memory_cap"), {30'000, 200'000});
-    maybe(cluster, "version", dice_.uses("upgrades"), {5, 9, 10, 11});
+    maybe(cluster, "version", dice_.uses("upgrades"), {5, 9, 10, 11, 12});
     if (changes_around_crashes_ && dice_.chance(40)) {  // the released rules stay in the program
       dice_.used.emplace("upgrades");
       cluster.set("version", 9);

@@ -240,7 +240,8 @@ std::string judge(const Ask& ask, const Outlook& outlook, const Told& told) {
     return "the limit is in shadow mode";
   }
   if (told.outcome == "exempt") {
-    return outlook.may_be(Outlook::kExempt) ? "" : "the key is not exempt";
+    const bool only_ceilings = outlook.ceilings && outlook.burst.least == 0;
+    return outlook.may_be(Outlook::kExempt) || only_ceilings ? "" : "the key is not exempt";
   }
   const std::string wrong =
       admitted ? judge_admission(ask, outlook) : judge_refusal(ask, outlook, told.outcome);
