@@ -61,6 +61,13 @@ void Answers::add(const Answer& answer) {
              .overtook = (served_.overtook + answer.overtook) / 2};
 }
 
+void Answers::forget_quicker(double latency) {
+  for (auto& level : levels_) {
+    std::ranges::replace_if(
+        level, [&](const Answer& one) { return one.latency < latency; }, Answer());
+  }
+}
+
 bool Answers::are_all_cut_short() const {
   return cut_in_a_row_ >= std::max(6.0, served_.ahead / 4) + 12 * rows_by_chance_;
 }
@@ -92,7 +99,8 @@ Typical Answers::with_fewer_ahead(const Typical& many) const {
   for (const auto& level : levels_) {
     for (const Answer& one : level) {
       const double part = one.ahead / many.ahead;
-      if (part >= 0.3 && part <= 0.65 && one.latency > 0.5 * part * many.latency) {
+      if (!one.cut_short && part >= 0.3 && part <= 0.65 &&
+          one.latency > 0.5 * part * many.latency) {
         chosen[count++] = one;
       }
     }

@@ -44,8 +44,10 @@ class Answers {
   // Of the latest answers to requests that began after `time`.
   [[nodiscard]] Typical since(double time) const;
   // Of the latest requests that had about half as many ahead as `many`. It leaves out those that
-  // were too quick for the same queue.
+  // were cut short, or too quick for the same queue.
   [[nodiscard]] Typical with_fewer_ahead(const Typical& many) const;
+  // For with_fewer_ahead().
+  void forget_quicker(double latency);
   // More of the last answers than chance explains.
   [[nodiscard]] bool are_all_cut_short() const;
   // A mean of the last few that were not cut short.

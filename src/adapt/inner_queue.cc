@@ -14,6 +14,7 @@ constexpr double kWaitOfWorkAtLeast = 0.15;
 constexpr double kOfPatience = 0.6;
 constexpr double kManyCutShort = 0.2;
 constexpr double kManySlow = 0.25;
+constexpr double kJump = 2;
 constexpr double kLeastBound = 2;
 
 // A queue that grows slowly looks like a database that gets slower. So it is left alone unless its
@@ -123,7 +124,11 @@ void InnerQueue::advance(const Setting& setting, double now) {
   setting_ = setting;
   if (std::exchange(has_news_, false)) {
     const double seconds = now - std::exchange(reported_at_, now);
-    newest_ = answers_.newest();
+    const Typical before = std::exchange(newest_, answers_.newest());
+    if (latency() >
+        kJump * before.latency * std::max(1.0, newest_.ahead / std::max(before.ahead, 1.0))) {
+      answers_.forget_quicker(latency() / 2);  // the work has changed
+    }
     open_.forget_before(newest_.began - std::max(latency(), 1.0));
     bound_ ? follow_queue(*bound_, seconds, now) : look_for_queue(seconds, now);
   }
@@ -148,7 +153,10 @@ void InnerQueue::look_for_queue(double seconds, double now) {
     const bool is_long = is_urgent && open_.count() > pace * allowed_latency(1);
     if (open_.count() > newest_.ahead && (is_long || newest_.cut_short >= kManyCutShort)) {
       work_ = few->latency;
-      bound_ = {.began = now, .pace = pace, .before = newest_};
+      bound_ = {.began = now,
+                .pace = pace,
+                .before = newest_,
+                .first_growth = std::min(open_.count() / newest_.ahead, 1.5)};
       if (rise < kSlowRise && open_.count() < (1 + kSlowRise) * newest_.ahead &&
           now - proven_at_ > kRemembered && newest_.cut_short == 0) {
         bound_->is_trial = true;
@@ -167,7 +175,8 @@ void InnerQueue::follow_queue(Bound& bound, double seconds, double now) {
   if (newest_.cut_short >= kManyCutShort && (patience_ == 0 || newest_.quickest_cut < patience_)) {
     patience_ = newest_.quickest_cut;
   }
-  if (now - std::max(refused_at_, bound.began) > 2 * (kLately + latency())) {
+  const bool is_short = 2 * open_.count() < most_in_flight(1) && latency() < 1.5 * work();
+  if (now - std::max(refused_at_, bound.began) > (is_short ? 1 : 2) * (kLately + latency())) {
     return lift(kProbedPart * latency());
   }
   if (is_blind()) {
@@ -182,7 +191,7 @@ void InnerQueue::follow_queue(Bound& bound, double seconds, double now) {
   bound.pace += times_out() ? 0 : 0.3 * (newest_.ahead / latency() - bound.pace);
   // The backlog from before the bound must go on to look like a queue.
   if (newest_.began < bound.began && newest_.cut_short == 0 && patience_ == 0) {
-    signs_.weigh(answers_, newest_, open_.count(), 0, seconds);
+    signs_.weigh(answers_, newest_, bound.first_growth * newest_.ahead, 0, seconds);
     bound.before = newest_;
     if (!signs_.any() &&
         (std::abs(bound.pace / bound.first_pace - 1) > 0.25 || newest_.scatter > 0.12)) {

@@ -53,8 +53,9 @@ class InnerQueue {
   // It is judged in rounds, each by the requests that it has admitted.
   struct Bound {
     double began = 0;
-    double pace = 0;  // of the queue, in requests per second
-    Typical before;   // the round with which the next is compared
+    double pace = 0;          // of the queue, in requests per second
+    Typical before;           // the round with which the next is compared
+    double first_growth = 1;  // requests in flight over those ahead, when it began
     double first_pace = pace;
     double round_began = began;
     double tested_at = began;

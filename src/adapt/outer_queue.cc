@@ -7,7 +7,9 @@
 namespace brigade::adapt {
 namespace {
 
-constexpr double kNoWait = 0.03;
+constexpr double kNoWait = StampClocks::kNoWait;
+constexpr double kSomeWait = 0.15;
+constexpr double kIdleServerAfter = 0.1;
 // The allowed wait: its least, and a multiple of the work.
 constexpr double kOuterWait = 0.7;
 constexpr double kOuterWaitOfWork = 1.5;
@@ -15,95 +17,74 @@ constexpr double kOuterWaitOfWork = 1.5;
 constexpr double kStanding = 0.5;
 constexpr double kStandingOfWork = 2;
 constexpr double kStandingAtMost = 4;
-constexpr double kDraining = 0.1;  // seconds of wait per second
-constexpr double kShedsFor = 2;    // after a refusal
-// By how much requests may overtake each other on their way to the node.
-constexpr double kDisorder = 0.15;
-// A growing wait nears the age of a retry's stamp from below, which shows that it was no clock.
-constexpr double kClocksApart = 0.3;
-constexpr double kClockKnownAfter = 1;
-constexpr double kClockKept = 60;
-constexpr double kDrift = 0.001;
+constexpr double kDraining = 0.1;     // seconds of wait per second
+constexpr double kDrainedAtMost = 4;  // times the allowed wait
+constexpr double kShedsFor = 2;       // after a refusal
 
 }  // namespace
 
-std::optional<double> OuterQueue::wait_by_stamp(double age, double possible, double now) {
-  // The nearest clock gives the shortest wait, so a false stamp makes no other one look older.
-  const auto is_known = [&](const Clock& clock) {
-    return clock.seen_at - clock.found_at >= kClockKnownAfter && now - clock.seen_at < kClockKept;
-  };
-  Clock* own = nullptr;
-  bool is_lowest = true;
-  for (Clock& clock : clocks_) {
-    if (clock.offset > age + kNoWait) {
-      clock = clock.offset < age + kClocksApart && !is_known(clock) ? Clock() : clock;
-    } else if (clock.offset != kNone) {
-      is_lowest = own == nullptr;
-      own = is_lowest || clock.offset > own->offset ? &clock : own;
-    }
-  }
-  if (own == nullptr || age - own->offset > possible + kDisorder) {
-    Clock& spare = *std::ranges::min_element(
-        clocks_, {}, [&](const Clock& clock) { return is_known(clock) ? now : clock.seen_at; });
-    spare = is_known(spare) ? spare : Clock{.offset = age, .found_at = now, .seen_at = now};
-    return std::nullopt;
-  }
-  const double wait = age - own->offset;
-  if (wait < kNoWait) {
-    const double drift = kDrift * (now - std::exchange(own->seen_at, now));
-    own->offset += std::clamp(wait, -drift, drift);
-    if (!is_known(*own) && !is_lowest) {
-      return std::nullopt;
-    }
-  }
-  // Most clocks agree, and no stamp makes the node forget that.
-  return age > -kDisorder ? std::min(wait, age) : wait;
-}
-
-bool OuterQueue::judge(const Visit& visit, double allowed, bool was_idle, double now) {
-  const double pause = now - std::exchange(asked_at_, now);
+std::optional<double> OuterQueue::wait_of(const Visit& visit, const Server& server, double now) {
   // Refusals drain a real queue at once. If nothing has passed for long, the stamps are wrong.
-  const bool is_stuck = throttles(now) && now - passed_at_ > kShedsFor + allowed;
-  empty_at_ = was_idle || is_stuck || empty_at_ == kNone ? now : empty_at_;
-  double wait = visit.queued.value_or(0);
-  if (visit.stamped) {
-    const double possible = visit.busy.value_or(now - empty_at_);
-    const std::optional<double> by_stamp = wait_by_stamp(*visit.stamped, possible, now);
-    if (!by_stamp && wait < kNoWait) {
-      return true;
-    }
-    wait = std::max(wait, std::min(by_stamp.value_or(0), possible));
+  const bool is_stuck = refused_since_ && now - *refused_since_ > kShedsFor + server.allowed;
+  const bool was_idle = !server.has_requests && server.quiet > kIdleServerAfter;
+  if (was_idle || is_stuck || empty_at_ == kNone) {
+    empty_at_ = now;
+    longest_ = visit.stamped ? 0 : longest_;
   }
-  // An event loop serves open connections before new ones, so one short wait shows nothing there.
-  const bool is_unordered = visit.stamped && visit.busy;
-  const bool has_stalled = pause > allowed && longest_ < allowed / 3;
-  longest_ = std::max(wait, std::min(longest_ - pause, visit.busy.value_or(longest_)));
-  empty_at_ = wait < kNoWait ? now : empty_at_;
-  if (longest_ < kNoWait) {
-    stands_since_.reset();
-    return true;
+  const double queued = visit.queued.value_or(0);
+  if (!visit.stamped) {
+    return queued;
   }
-  if (!stands_since_ || has_stalled) {
-    stands_since_ = now;
-    first_wait_ = wait;
+  // Long polls are in flight at an idle server too.
+  const bool seems_idle = server.quiet > 2 * (kIdleServerAfter + work_) && !throttles(now);
+  const double possible = visit.busy.value_or(seems_idle ? 0 : now - empty_at_);
+  if (const auto wait = clocks_.wait_of(*visit.stamped, possible, longest_ > kSomeWait, now)) {
+    return std::max(queued, std::min(*wait, visit.busy.value_or(*wait)));
   }
-  // The backlog of a stall drains by itself.
-  const double stood = now - *stands_since_;
-  const bool stands =
-      stood >= std::clamp(kStandingOfWork * long_work_, kStanding, kStandingAtMost) &&
-      wait > first_wait_ - kDraining * stood;
-  // An event loop asks for a whole turn at once, and those that pass make the next turn as long.
-  const double eased = visit.stamped ? 1 : std::min(1.0, std::sqrt(allowed / longest_));
-  return !(stands || throttles(now)) ||
-         (is_unordered && visit.part < 1 ? longest_ : wait) <= visit.part * allowed * eased;
+  return queued < kNoWait ? std::nullopt : std::optional(queued);
 }
 
-bool OuterQueue::admits(const Visit& visit, double allowed, bool was_idle, double now) {
+bool OuterQueue::admits(const Visit& visit, const Server& server, double now) {
   if (!visit.queued && !visit.stamped) {
     return true;
   }
-  const bool passes = judge(visit, allowed, was_idle, now);
-  passed_at_ = passes ? now : passed_at_;
+  const double pause = now - std::exchange(asked_at_, now);
+  const bool has_stalled = pause > server.allowed && longest_ < server.allowed / 3;
+  longest_ = std::clamp(longest_ - pause, 0.0, visit.busy.value_or(longest_));
+  const std::optional<double> own = wait_of(visit, server, now);
+  const double wait = own.value_or(0);
+  longest_ = std::max(wait, longest_);
+  if (own) {
+    // Tomcat lets a few requests overtake its queue.
+    waiting_ += ((wait < kNoWait ? 0 : 1) - waiting_) * std::clamp(2 * pause, 0.05, 1.0);
+    empty_at_ = wait < kNoWait && (waiting_ < 0.4 || longest_ < kNoWait) ? now : empty_at_;
+  }
+  if (longest_ < kNoWait) {
+    stands_since_.reset();
+  } else if (!stands_since_ || has_stalled) {
+    stands_since_ = now;
+    first_wait_ = wait;
+  }
+  const double stood = now - stands_since_.value_or(now);
+  // The backlog of a short stall drains by itself.
+  const bool drains = wait < first_wait_ - kDraining * stood;
+  const bool stands =
+      stood >= kStanding &&
+      (wait > kDrainedAtMost * server.allowed ||
+       (!drains && stood >= std::min(kStandingOfWork * long_work_, kStandingAtMost)));
+  // An event loop serves open connections before new ones, so one short wait shows nothing there.
+  const double judged = visit.stamped && visit.busy && visit.part < 1 ? longest_ : wait;
+  // It also asks for a whole turn at once, and those that pass make the next turn as long.
+  const double eased =
+      visit.stamped ? 1 : std::sqrt(server.allowed / std::max(longest_, server.allowed));
+  const bool passes = !(stands || throttles(now)) || judged <= visit.part * server.allowed * eased;
+  if (passes || pause > server.allowed || std::abs(wait - refused_wait_) > server.allowed) {
+    refused_since_.reset();
+  }
+  if (!passes && !refused_since_) {
+    refused_since_ = now;
+    refused_wait_ = wait;
+  }
   return passes;
 }
 

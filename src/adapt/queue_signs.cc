@@ -14,6 +14,7 @@ constexpr double kLeastAhead = 3;
 
 // The signs of a queue that does not grow. One that grows fast is believed on weaker ones.
 constexpr double kQueueSlope = 0.65;
+constexpr double kSlowdownSlope = 1.7;  // above it, the work has got slower between the two
 constexpr double kQueueScatter = 0.1;
 constexpr double kQueueOvertaking = 0.07;
 constexpr double kGrowthCounted = 4;
@@ -24,6 +25,7 @@ constexpr double kLongestStep = 0.3;
 double evidence_of(const Typical& many, const Typical& few, const Typical& between, double growth) {
   const double weakest =
       std::min({5 * (many.slope_to(few) - kQueueSlope / std::pow(growth, 0.4)),
+                5 * (kSlowdownSlope - many.slope_to(few)),
                 3 * (1 - between.scatter / (kQueueScatter * growth)),
                 3 * (1 - std::max(many.overtook, between.overtook) / (kQueueOvertaking * growth))});
   return std::clamp(weakest, -1.0, 1.0);

@@ -13,7 +13,6 @@ constexpr std::size_t kRoutesMax = 128;
 constexpr double kRouteKept = 60;
 constexpr double kUnservedRouteKept = 1;
 constexpr double kShedsLowerFor = 2;
-constexpr double kIdleServerAfter = 0.1;
 // Of a report without an age. Clients collect reports for twice as long.
 constexpr double kMeanReportDelay = 0.05;
 // Clients no longer report once so many admissions, during so long, had no report.
@@ -38,14 +37,12 @@ InnerQueue* ServerQueues::full_queue(const Visit& visit, double now) {
 }
 
 bool ServerQueues::has_room(const Visit& visit, double now) {
-  // Long polls are in flight at an idle server too.
-  const double quiet = now - active_at_;
-  const bool was_idle = shared_.in_flight() == 0 ? quiet > kIdleServerAfter
-                                                 : quiet > 2 * (kIdleServerAfter + outer_.work()) &&
-                                                       !outer_.throttles(now);
+  const OuterQueue::Server server{.allowed = outer_.allowed_wait(acceptable_),
+                                  .quiet = now - active_at_,
+                                  .has_requests = shared_.in_flight() > 0};
   informed_ = informed_ || (visit.route != 0 && visit.queued);  // a middleware, which will report
   active_at_ = now;
-  waited_too_long_ = !outer_.admits(visit, outer_.allowed_wait(acceptable_), was_idle, now);
+  waited_too_long_ = !outer_.admits(visit, server, now);
   return !waited_too_long_ && full_queue(visit, now) == nullptr;
 }
 

@@ -204,6 +204,17 @@ TEST_CASE("an event loop that asks once in each turn keeps its turns short") {
   }
 }
 
+TEST_CASE("requests that overtake the queue before the middleware do not hide it") {
+  OuterQueue queue;
+  int refused = 0;
+  for (int i = 0; i < 1000; ++i) {
+    const double now = i / 200.0;
+    const double wait = i % 10 == 0 ? 0 : std::max(0.0, now - 2) / 2;
+    refused += queue.admits({.queued = 0, .stamped = wait}, {.allowed = 0.7}, now) ? 0 : 1;
+  }
+  CHECK(refused == doctest::Approx(0.9 * 200 * 1.6).epsilon(0.02));
+}
+
 TEST_CASE("open requests are found by their time, and forgotten by age") {
   OpenRequests open;
   for (int ms = 0; ms < 1000; ++ms) {
