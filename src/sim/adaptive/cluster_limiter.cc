@@ -71,13 +71,23 @@ std::size_t ClusterLimiter::living(std::size_t machine) const {
 }
 
 void ClusterLimiter::ask(const Server& server, Answer answer) {
+  ask_with(server, {}, std::move(answer));
+}
+
+void ClusterLimiter::ask_with(const Server& server, const node::AcquireRequest& request,
+                              Answer answer) {
   const std::size_t wanted = limit_.has_ceilings() ? server.number() : dice_.index(scenario_.nodes);
-  Asked asked{.machine = living(wanted), .at = now(), .answer = std::move(answer)};
+  Asked asked{.machine = living(wanted),
+              .at = now(),
+              .route = request.arrival.route,
+              .answer = std::move(answer)};
   const std::string key = scenario_.per_key ? std::to_string(server.number()) : "";
   std::optional<node::Decision> decision;
   world_.at_node(asked.machine, [&](node::Node& node, Instant time) {
     const node::Ticket ticket = world_.new_ticket();
-    decision = node.acquire({.limit = kLimit, .key = key}, ticket, time);
+    decision = node.acquire(
+        {.limit = kLimit, .key = key, .cost = request.cost, .arrival = request.arrival}, ticket,
+        time);
     if (!decision) {
       undecided_.emplace(ticket, std::move(asked));
     }
@@ -90,16 +100,18 @@ void ClusterLimiter::ask(const Server& server, Answer answer) {
 void ClusterLimiter::decided(const Asked& asked, const node::Decision& decision) {
   const bool in_time = now() - asked.at < scenario_.deadline * scenario_.work;
   if (decision.admitted() && in_time) {
-    asked.answer(
-        [this, machine = asked.machine, slot = decision.reservation](bool ok, double latency) {
-          finish(machine, slot,
-                 {.outcome = ok ? bucket::Outcome::kOk : bucket::Outcome::kOverload,
-                  .latency = adapt::to_duration(latency)});
-        });
+    asked.answer([this, machine = asked.machine, route = asked.route, slot = decision.reservation](
+                     bool ok, double latency) {
+      finish(machine, slot,
+             {.outcome = ok ? bucket::Outcome::kOk : bucket::Outcome::kOverload,
+              .latency = adapt::to_duration(latency),
+              .route = route});
+    });
     return;
   }
   if (decision.admitted()) {
-    finish(asked.machine, decision.reservation, {.outcome = bucket::Outcome::kIgnore});
+    finish(asked.machine, decision.reservation,
+           {.outcome = bucket::Outcome::kIgnore, .route = asked.route});
   }
   // Like the client packages, these clients go ahead when nothing was decided.
   const bool undecided =
@@ -122,14 +134,19 @@ void ClusterLimiter::finish(std::size_t machine, const node::ReservationId& slot
 }
 
 void ClusterLimiter::report_in_batch(std::size_t machine, node::Completion ended) {
-  if (batches_[machine].empty()) {
+  Batch& open = batches_[machine];
+  if (open.ended.empty()) {
+    open.due = now() + kBatchEvery;
     after(kBatchEvery, [this, machine] {
-      const std::vector<node::Completion> batch = std::exchange(batches_[machine], {});
+      const std::vector<node::Completion> batch = std::exchange(batches_[machine].ended, {});
       world_.at_node(machine,
                      [&](node::Node& node, Instant time) { node.report(kLimit, batch, time); });
     });
   }
-  batches_[machine].push_back(ended);
+  if (ended.route != 0) {
+    ended.age = ended.latency + adapt::to_duration(open.due - now());
+  }
+  open.ended.push_back(ended);
 }
 
 void ClusterLimiter::sampled(const Server& server, const adapt::ServiceLoad& load) {

@@ -27,6 +27,7 @@ class ClusterLimiter final : public Limiter {
   void after(double delay, std::function<void()> action) override;
   std::string run_until(double end) override;
   void ask(const Server& server, Answer answer) override;
+  void ask_with(const Server& server, const node::AcquireRequest& request, Answer answer) override;
   void sampled(const Server& server, const adapt::ServiceLoad& load) override;
   void crash_leader() override;
   [[nodiscard]] std::optional<adapt::Status> status() override;
@@ -35,7 +36,12 @@ class ClusterLimiter final : public Limiter {
   struct Asked {
     std::size_t machine = 0;
     double at = 0;
+    std::uint32_t route = 0;
     Answer answer;
+  };
+  struct Batch {
+    double due = 0;
+    std::vector<node::Completion> ended;
   };
 
   // The machine, or the next one that is up.
@@ -51,7 +57,7 @@ class ClusterLimiter final : public Limiter {
   World world_;
   TimePoint start_;
   std::map<node::Ticket, Asked> undecided_;
-  std::map<std::size_t, std::vector<node::Completion>> batches_;  // by machine
+  std::map<std::size_t, Batch> batches_;  // by machine
 };
 
 }  // namespace brigade::sim::adaptive

@@ -5,9 +5,11 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "adapt/status.h"
 #include "adapt/watch_rule.h"
+#include "node/types/decision.h"
 
 namespace brigade::sim::adaptive {
 
@@ -32,6 +34,11 @@ class Limiter : public Agenda {
   using Answer = std::function<void(Report)>;
 
   virtual void ask(const Server& server, Answer answer) = 0;
+  // With the `cost` and the `arrival` of this request.
+  virtual void ask_with(const Server& server, const node::AcquireRequest& /*request*/,
+                        Answer answer) {
+    ask(server, std::move(answer));
+  }
   // The load of this server's machine since the last call.
   virtual void sampled(const Server& /*server*/, const adapt::ServiceLoad& /*load*/) {}
   virtual void crash_leader() {}

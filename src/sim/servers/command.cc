@@ -38,14 +38,14 @@ void print_trace(const Farm& farm, const Record& record) {
   for (std::size_t i = 0; i < record.phases.size(); ++i) {
     const Phase& phase = farm.phases[i];
     std::printf("phase %zu: %s; percent in time, and admitted/offered of each server\n%8s", i,
-                name_of(phase.trouble), "can do");
+                phase.name(), "can do");
     for (std::size_t server = 0; server < farm.workers.size(); ++server) {
       std::printf(" %4.0f     ", farm.capacity(server) / phase.slowdown_of(server));
     }
     for (const Second& second : record.phases[i]) {
       std::printf("\n%8.0f", 100 * goodput({&second, 1}));
-      for (const auto& [offered, admitted, refused_with_queue] : second.servers) {
-        std::printf(" %4.0f/%-4.0f", admitted, offered);
+      for (const Second::AtServer& server : second.servers) {
+        std::printf(" %4.0f/%-4.0f", server.admitted, server.offered);
       }
     }
     std::printf("\n");
@@ -87,8 +87,7 @@ int run(const Options& options) {
     std::fflush(stdout);
     for (std::size_t i = 1; i < contest.brigade.phases.size(); ++i) {
       all.add(contest, i);
-      rows[name_of(farm.phases[i].trouble) + std::string(farm.reports ? "" : ", no reports")].add(
-          contest, i);
+      rows[farm.phases[i].name() + std::string(farm.reports ? "" : ", no reports")].add(contest, i);
     }
   }
   std::printf("\nanswers in time, in percent of the oracle's\n%-32s %6s %8s %8s %8s\n", "",

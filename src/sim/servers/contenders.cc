@@ -27,7 +27,12 @@ class ByRule final : public adaptive::Alone {
   Rule admits_;
 };
 
-Record by_rule(const Farm& farm, Rule admits) {
+Record by_rule(Farm farm, Rule admits) {
+  // These stand before the listen queue, and know which requests need a worker.
+  farm.blocking = false;
+  for (Phase& phase : farm.phases) {
+    phase.side_routes.clear();
+  }
   ByRule limiter(std::move(admits));
   return send_traffic(farm, limiter);
 }
@@ -39,7 +44,8 @@ Record by_oracle(const Farm& farm) {
     Record tried = by_rule(farm, [&](const Server& server, double) {
       const double ahead =
           static_cast<double>(server.requests()) + 1 - static_cast<double>(server.workers());
-      const double spare = farm.deadline * farm.work - server.unloaded_latency();
+      const double spare = std::max(farm.deadline * farm.work - server.unloaded_latency(),
+                                    server.unloaded_latency());
       return server.capacity() > 0 && ahead <= patience * spare * server.capacity();
     });
     best.phases.resize(tried.phases.size());

@@ -11,20 +11,66 @@
 namespace brigade::sim::servers {
 namespace {
 
-constexpr Phase kWarmUp{.seconds = 15};
-constexpr Phase kCalm{.seconds = 25};
+constexpr std::size_t kWarmUp = 15;
+constexpr std::size_t kCalm = 25;
+constexpr double kSlowestWork = 1.5;  // so that a phase has ten in a row
 constexpr std::size_t kTroubleLasts = 15;
 constexpr std::array kTroubleNames{"calm",   "slow", "neighbour", "memory",         "network",
                                    "stalls", "hang", "hot",       "all overloaded", "all slow"};
+constexpr std::array kScareNames{"calm",          "slow database", "failing partner", "hang-ups",
+                                 "event streams", "exports",       "heap and job"};
+
+// From 2 to 20 times. The visitors of such a service wait longer.
+void slow_down(Phase& phase, adaptive::Dice& dice, const Farm& farm) {
+  phase.factor = std::min(dice.uniform(2, 20), kSlowestWork / farm.work);
+  phase.patience = std::max(1.0, 4 * phase.factor / farm.deadline);
+}
+
+Phase draw_scare(adaptive::Dice& dice, const Farm& farm) {
+  Phase phase{.seconds = kTroubleLasts,
+              .scare = static_cast<Scare>(1 + dice.index(kScareNames.size() - 1))};
+  // With blocking workers, slow requests do make a queue.
+  phase.scare = farm.blocking ? Scare::kResources : phase.scare;
+  SideRoute route{.name = name_of(phase.scare),
+                  .traffic = dice.log_uniform(0.5, 3),
+                  .seconds = dice.uniform(1, 3),
+                  .cut_short = true};
+  switch (phase.scare) {
+    case Scare::kSlowDatabase:
+      slow_down(phase, dice, farm);
+      return phase;
+    case Scare::kNone:
+    case Scare::kResources:
+      return phase;
+    case Scare::kFailingPartner:
+      route.sigma = 0;
+      break;
+    case Scare::kHangUps:
+      route.seconds /= 4;
+      break;
+    case Scare::kEventStreams:
+      route.streams = true;
+      break;
+    case Scare::kExports:
+      route.cut_short = false;
+      break;
+  }
+  phase.side_routes.push_back(route);
+  return phase;
+}
 
 Phase draw_trouble(adaptive::Dice& dice, const Farm& farm) {
   Phase phase{.seconds = kTroubleLasts, .server = dice.index(farm.workers.size())};
-  // Only reports can show a hang.
+  // Without reports, a hang is like a calm phase to the node.
   while (phase.trouble == Trouble::kNone || (phase.trouble == Trouble::kHang && !farm.reports)) {
     phase.trouble = static_cast<Trouble>(dice.index(kTroubleNames.size()));
   }
   // A slow request can still be answered in time.
   phase.factor = dice.uniform(2, std::min(4.0, farm.deadline / 2));
+  const bool is_slow = phase.trouble == Trouble::kSlow || phase.trouble == Trouble::kAllSlow;
+  if (is_slow && farm.reports && dice.chance(0.6)) {
+    slow_down(phase, dice, farm);
+  }
   return phase;
 }
 
@@ -32,6 +78,10 @@ Phase draw_trouble(adaptive::Dice& dice, const Farm& farm) {
 
 const char* name_of(Trouble trouble) {
   return kTroubleNames.at(static_cast<std::size_t>(trouble));
+}
+
+const char* name_of(Scare scare) {
+  return kScareNames.at(static_cast<std::size_t>(scare));
 }
 
 double Phase::slowdown_of(std::size_t number) const {
@@ -80,9 +130,10 @@ std::string Farm::describe() const {
   std::array<char, 200> text{};
   std::snprintf(text.data(), text.size(),
                 "%zu servers of %.0f to %.0f workers, %.0f ms, sigma %.1f, deadline %.0fx, "
-                "cpu %.1f, limit %.0fx%s%s",
+                "cpu %.1f, limit %.0fx%s%s%s%s",
                 workers.size(), fewest, most, 1000 * work, sigma, deadline, cpu, limit,
-                reports ? ", reports" : "", retries ? ", retries" : "");
+                reports ? ", reports" : "", names_routes ? ", routes" : "",
+                blocking ? ", blocking" : "", retries ? ", retries" : "");
   return text.data();
 }
 
@@ -104,25 +155,42 @@ Farm draw_farm(std::uint64_t seed) {
     farm.workers.push_back(std::ceil(typical * dice.log_uniform(0.5, 2) * farm.work) + 1);
     farm.loads.push_back(0.6 + dice.uniform(-skew, skew));
   }
-  farm.phases = {kWarmUp};
+  farm.phases = {{.seconds = kWarmUp}};
+  if (farm.reports) {
+    farm.names_routes = dice.chance(0.7);
+    farm.blocking = farm.names_routes && dice.chance(0.3);
+    farm.phases.push_back(draw_scare(dice, farm));
+    farm.phases.push_back(draw_scare(dice, farm));
+    farm.phases.push_back({.seconds = kWarmUp});
+  }
   for (int troubles = 0; troubles < 3; ++troubles) {
     farm.phases.push_back(draw_trouble(dice, farm));
-    farm.phases.push_back(kCalm);
+    farm.phases.push_back({.seconds = kCalm});
+  }
+  if (farm.blocking) {
+    // Such a worker never learns that its visitor has left, so deadlines are those of people.
+    farm.deadline = std::max(farm.deadline, 2 / farm.work);
+  } else if (farm.names_routes) {
+    const SideRoute cached{.name = "cached", .traffic = dice.uniform(0.1, 1), .seconds = 0.003};
+    for (Phase& phase : farm.phases) {
+      phase.side_routes.push_back(cached);
+      phase.side_routes.push_back({.name = "report", .traffic = 0.1, .seconds = 2});
+    }
   }
   return farm;
 }
 
 Farm chart_farm() {
-  constexpr Phase kBetween{.seconds = 15};
+  const Phase calm{.seconds = kWarmUp};
   return {.workers = {45, 37, 29, 21, 13},
           .loads = std::vector(5, 0.6),
-          .phases = {kWarmUp,
+          .phases = {calm,
                      {.trouble = Trouble::kSlow, .seconds = 20, .server = 0, .factor = 4},
-                     kBetween,
+                     calm,
                      {.trouble = Trouble::kMemory, .seconds = 20, .server = 1, .factor = 3},
-                     kBetween,
+                     calm,
                      {.trouble = Trouble::kHot, .seconds = 20, .server = 3, .factor = 2},
-                     kBetween}};
+                     calm}};
 }
 
 }  // namespace brigade::sim::servers

@@ -26,12 +26,40 @@ enum class Trouble : std::uint8_t {
 };
 const char* name_of(Trouble trouble);
 
+// What may look like trouble at all servers, though nothing queues.
+enum class Scare : std::uint8_t {
+  kNone,
+  kSlowDatabase,  // requests take `factor` times as long, and need no worker for that
+  kFailingPartner,
+  kHangUps,
+  kEventStreams,
+  kExports,    // a slow route gets most of the requests
+  kResources,  // a heap fills the memory, and a job the idle CPU
+};
+const char* name_of(Scare scare);
+
+// Requests that need no worker, beside those that do.
+struct SideRoute {
+  const char* name = "";
+  double traffic = 0;  // as a multiple of the others
+  double seconds = 0;
+  double sigma = 0.3;
+  bool cut_short = false;  // after that time, by a timeout or a hang-up
+  bool streams = false;    // its first byte comes at once
+};
+
 struct Phase {
   Trouble trouble = Trouble::kNone;
   std::size_t seconds = 0;
   std::size_t server = 0;
   double factor = 1;  // of the time of a request, or of the traffic
+  Scare scare = Scare::kNone;
+  double patience = 1;  // a factor on the deadline
+  std::vector<SideRoute> side_routes = {};
 
+  [[nodiscard]] const char* name() const {
+    return scare == Scare::kNone ? name_of(trouble) : name_of(scare);
+  }
   [[nodiscard]] bool is_of_one() const {
     return trouble != Trouble::kNone && trouble < Trouble::kAllOverloaded;
   }
@@ -51,6 +79,8 @@ struct Farm {
   double cpu = 1;               // that a server uses when all its workers are busy
   double limit = 1;             // the rate, as a multiple of the capacity
   bool reports = true;          // clients report how their requests end
+  bool names_routes = false;    // and waits, and they report at the first byte
+  bool blocking = false;        // a request meets the limiter only when a worker takes it
   bool retries = true;          // the balancer offers a refused request to two more servers
   std::vector<Phase> phases;    // the first one is not scored
 
@@ -65,7 +95,8 @@ struct Farm {
   [[nodiscard]] std::string describe() const;
 };
 
-// Three to eight servers, and three troubles with a calm phase after each.
+// Three to eight servers, and three troubles with a calm phase after each. Where clients report,
+// two scares come first.
 Farm draw_farm(std::uint64_t seed);
 // Five servers: one gets slow, one short of memory, and one too much traffic.
 Farm chart_farm();

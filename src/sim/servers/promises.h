@@ -10,9 +10,10 @@ namespace brigade::sim::servers {
 
 // Says which of these was broken first, or nothing:
 // * all servers together admit no more than the limit;
-// * from 5 s after its trouble began, a server admits no more than it can do;
-// * a server that has been healthy and has had room for 15 s, or always, loses no requests.
-// The last two allow for chance.
+// * soon after its trouble began, a server that still answers admits no more than it can do;
+// * a server that has been healthy and has had room for some seconds loses no requests;
+// * a named route that needs no worker loses none at any time.
+// The last three allow for chance.
 std::string broken_promise(const Farm& farm, const Record& record);
 
 }  // namespace brigade::sim::servers

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "adapt/round.h"
 #include "sim/adaptive/server.h"
 
 namespace brigade::sim::servers {
@@ -14,6 +15,7 @@ using adaptive::Limiter;
 using adaptive::Server;
 
 constexpr double kSampleEvery = 0.25;
+constexpr double kTakesRequest = 0.0005;
 constexpr std::size_t kOffers = 3;
 constexpr double kLongQueue = 3;  // requests for each worker: the next takes four times as long
 constexpr double kBacklog = 2;    // deadlines of work; a server drops what comes beyond that
@@ -23,7 +25,9 @@ adapt::ServiceLoad load_of(const Farm& farm, const Phase& phase, std::size_t ser
   const double slowdown = phase.slowdown_of(server);
   adapt::ServiceLoad load{.cpu = farm.cpu * busy, .memory = 0.3, .network = 0.1 * busy};
   const Trouble trouble = phase.trouble_of(server);
-  if (trouble == Trouble::kNeighbour) {
+  if (phase.scare == Scare::kResources && server > 0) {
+    load = {.cpu = 1, .memory = 0.93};
+  } else if (trouble == Trouble::kNeighbour) {
     load.cpu = 1;
   } else if (trouble == Trouble::kMemory) {
     load.memory = 0.97;
@@ -45,6 +49,8 @@ class Traffic {
         service_(farm.service()),
         arrivals_(farm.seed + (1ULL << 32U)),
         work_(farm.seed + (2ULL << 32U)),
+        sides_(farm.seed + (3ULL << 32U)),
+        listening_(farm.workers.size()),
         worked_(farm.workers.size()) {
     for (std::size_t number = 0; number < farm.workers.size(); ++number) {
       servers_.emplace_back(number, service_, limiter, work_);
@@ -68,6 +74,11 @@ class Traffic {
     double sent = 0;
     std::vector<std::size_t> servers;  // to which it may still be offered, the next one last
     Limiter::Report report = {};       // while a server has it
+    double deadline = 0;
+  };
+  struct ListenQueue {
+    std::deque<std::shared_ptr<Request>> requests;
+    double taken = 0;  // by workers
   };
 
   [[nodiscard]] double deadline() const { return farm_.deadline * farm_.work; }
@@ -82,17 +93,58 @@ class Traffic {
       const std::size_t number = server.number();
       server.enter({.workers = farm_.workers[number],
                     .work = phase.slowdown_of(number),
+                    .delay = phase.scare == Scare::kSlowDatabase ? phase.factor - 1 : 0,
                     .hung = phase.trouble_of(number) == Trouble::kHang});
       double at = 0;
       while ((at += arrivals_.exponential(1 / demands[number])) < phase_ends_ - start) {
-        const auto request =
-            std::make_shared<Request>(Request{.second = &seconds.at(static_cast<std::size_t>(at)),
-                                              .sent = start + at,
-                                              .servers = draw_servers(number)});
+        const auto request = std::make_shared<Request>(
+            Request{.second = &seconds.at(static_cast<std::size_t>(at)),
+                    .sent = start + at,
+                    .servers = draw_servers(number),
+                    .deadline = start + at + phase.patience * deadline()});
         ++request->second->arrived;
         limiter_.after(at, [this, request] { offer(request); });
       }
+      for (const SideRoute& route : phase.side_routes) {
+        send_beside(route, server, seconds);
+      }
     }
+  }
+
+  void send_beside(const SideRoute& route, const Server& server, std::span<Second> seconds) {
+    const std::size_t number = server.number();
+    const double rate = route.traffic * farm_.loads[number] * farm_.capacity(number);
+    double at = 0;
+    while ((at += sides_.exponential(1 / rate)) < static_cast<double>(seconds.size())) {
+      Second::AtServer& counts = seconds[static_cast<std::size_t>(at)].servers[number];
+      const bool at_once = route.streams && farm_.names_routes;
+      const double takes = at_once ? 0.002 : route.seconds * sides_.lognormal(route.sigma);
+      const auto answered = [this, &counts, takes,
+                             ok = at_once || !route.cut_short](const Limiter::Report& report) {
+        ++counts.side_offered;
+        counts.side_refused += report ? 0 : 1;
+        if (report) {
+          limiter_.after(takes, [report, ok, takes] { report(ok, takes); });
+        }
+      };
+      limiter_.after(at, [this, &server, &route, answered] {
+        // It costs no token, so that only a ceiling can refuse it.
+        limiter_.ask_with(server,
+                          {.cost = {}, .arrival = arrival_at(server, route.name, limiter_.now())},
+                          answered);
+      });
+    }
+  }
+
+  // The servers' clocks are seconds apart.
+  [[nodiscard]] node::Arrival arrival_at(const Server& server, const char* route,
+                                         double sent) const {
+    const base::Duration skew = base::seconds(3 * static_cast<std::int64_t>(server.number()) - 3);
+    return farm_.names_routes
+               ? node::Arrival{.route = node::route_of(route),
+                               .queued = base::Duration(0),
+                               .stamped = adapt::to_duration(limiter_.now() - sent) + skew}
+               : node::Arrival();
   }
 
   std::vector<std::size_t> draw_servers(std::size_t first) {
@@ -110,14 +162,40 @@ class Traffic {
     Server& server = servers_[request->servers.back()];
     request->servers.pop_back();
     ++request->second->servers[server.number()].offered;
-    limiter_.ask(server, [this, request, &server](Limiter::Report report) {
+    if (!farm_.blocking) {
+      return ask(request, server);
+    }
+    listening_[server.number()].requests.push_back(request);
+    take_next(server, 0);
+  }
+
+  void take_next(Server& server, double freed) {
+    ListenQueue& queue = listening_[server.number()];
+    queue.taken -= freed;
+    if (!queue.requests.empty() && queue.taken < farm_.workers[server.number()]) {
+      ++queue.taken;
+      limiter_.after(kTakesRequest,
+                     [this, request = queue.requests.front(), &server] { ask(request, server); });
+      queue.requests.pop_front();
+    }
+  }
+
+  void ask(const std::shared_ptr<Request>& request, Server& server) {
+    const node::AcquireRequest page{.arrival = arrival_at(server, "page", request->sent)};
+    limiter_.ask_with(server, page, [this, request, &server](Limiter::Report report) {
       if (report) {
         request->report = std::move(report);
         call(request, server);
         return;
       }
-      if (static_cast<double>(server.requests()) >= kLongQueue * farm_.workers[server.number()]) {
-        ++request->second->servers[server.number()].refused_with_queue;
+      const std::size_t number = server.number();
+      const auto present =
+          static_cast<double>(server.requests() + listening_[number].requests.size());
+      if (present >= kLongQueue * farm_.workers[number]) {
+        ++request->second->servers[number].refused_with_queue;
+      }
+      if (farm_.blocking) {
+        take_next(server, 1);
       }
       if (!request->servers.empty()) {
         limiter_.after(0, [this, request] { offer(request); });
@@ -128,12 +206,18 @@ class Traffic {
   void call(const std::shared_ptr<Request>& request, Server& server) {
     ++request->second->servers[server.number()].admitted;
     record_.admissions.push_back(limiter_.now());
+    if (farm_.blocking) {
+      return server.serve([this, request, &server, began = limiter_.now()](bool ok) {
+        request->second->in_time += limiter_.now() <= request->deadline ? 1 : 0;
+        request->report(ok, limiter_.now() - began);
+        take_next(server, 1);
+      });
+    }
     const auto end = [this, request, number = server.number()](bool ok) {
       finish(*request, number, ok);
     };
-    limiter_.after(std::max(0.0, request->sent + deadline() - limiter_.now()),
-                   [end] { end(false); });
-    if (static_cast<double>(server.requests()) < kBacklog * deadline() *
+    limiter_.after(std::max(0.0, request->deadline - limiter_.now()), [end] { end(false); });
+    if (static_cast<double>(server.requests()) < kBacklog * phase_->patience * deadline() *
                                                      farm_.capacity(server.number()) /
                                                      phase_->slowdown_of(server.number())) {
       server.serve(end);
@@ -170,7 +254,9 @@ class Traffic {
   const adaptive::Scenario service_;
   adaptive::Dice arrivals_;
   adaptive::Dice work_;
+  adaptive::Dice sides_;
   std::deque<Server> servers_;
+  std::vector<ListenQueue> listening_;
   std::vector<double> worked_;  // by each, at the last sample
   const Phase* phase_ = nullptr;
   double phase_ends_ = 0;

@@ -17,6 +17,8 @@ struct Second {
     double offered = 0;  // also those that another server has refused
     double admitted = 0;
     double refused_with_queue = 0;  // each worker had three requests or more
+    double side_offered = 0;
+    double side_refused = 0;
   };
   double arrived = 0;
   double in_time = 0;
