@@ -187,10 +187,10 @@ def test_a_full_network_sets_a_ceiling(tmp_path: pathlib.Path) -> None:
             sender.kill()
 
 
-def test_reported_latency_sets_a_ceiling_unless_it_is_remote() -> None:
+def test_a_queue_sets_a_ceiling_unless_it_is_remote() -> None:
     with servers(1) as [(node, _)]:
-        def serve(latency_ms: int, remote: bool = False) -> dict[str, Any]:
-            admitted = reasons(node, {"limit": "api", "remote": remote}, 10).count(None)
+        def serve(latency_ms: int, remote: bool = False, queued_ms: int = 0) -> dict[str, Any]:
+            admitted = reasons(node, {"limit": "api", "remote": remote, "queued_ms": queued_ms}, 10).count(None)
             outcomes = [{"outcome": "ok", "latency_ms": latency_ms}] * admitted
             assert ask(node, {"limit": "api", "remote": remote, "outcomes": outcomes}, "/v1/report")[2] == {"reported": admitted}
             return ceiling(node)
@@ -198,9 +198,10 @@ def test_reported_latency_sets_a_ceiling_unless_it_is_remote() -> None:
         assert ask(node, {"limit": "keyed", "key": "a"})[2]["report"]
         until(lambda: serve(10)["usual_latency_ms"], "the node knows the usual latency")
         for _ in range(20):
-            assert (serve(900, remote=True)["latency_ms"] or 0) < 11
+            assert (serve(900, remote=True, queued_ms=3000)["latency_ms"] or 0) < 11
             time.sleep(0.02)
-        found = until(lambda: (one := serve(500))["rate_per_s"] and one["cause"] == "latency" and one, "a ceiling for latency")
+        assert ceiling(node)["rate_per_s"] is None
+        found = until(lambda: (one := serve(10, queued_ms=3000))["rate_per_s"] and one["cause"] == "latency" and one, "a ceiling")
         assert re.match(r"latency \S+ ms, where \S+ ms is usual", found["why"]), found
         until(lambda: serve(10)["rate_per_s"] is None, "the ceiling ends")
 

@@ -1,4 +1,4 @@
-# A server whose requests were all settled, and then are not reported at all, looks like one that hangs.
+# A server whose requests were all settled, and then are not reported at all, is healthy.
 0 cluster
 4895 apply limit=c ceilings terms=50/s,200
 7920 ask key=5:t-eve limit=a after=3000 times=100 used=3 with=c
