@@ -225,7 +225,7 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
       queue.line.elsewhere_before(entry) == Tokens{}) {
     return true;
   }
-  const HeldBack lack = shortage(queue, entry, spec, now);
+  HeldBack lack = shortage(queue, entry, spec, now);
   if (lack.wait == Duration::zero()) {
     return true;
   }
@@ -239,6 +239,7 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
   }
   if (is_behind) {
     COVERED("a request is refused because others wait before it");
+    lack.ahead -= std::min(lack.ahead, queue.line.taken());  // the level lacks that already
     request.held_back.set(lack);
     request.ban.counts = request.ban.counts || !request.peek;
     request.peek = true;
