@@ -186,6 +186,7 @@ void Clients::plan_parts(Call& call) {
                         (is_held && is_withdrawn && stage_.config.version >= node::kQueuesVersion);
     const bool is_part = call.parts.size() > 1 || call.is_check;
     part.ask.with_others = is_part || is_held;
+    part.ask.retakes = is_part && call.step.has("wait") && !part.is_quota && !part.has_id;
     part.ask.returnable = part.ask.returnable || is_held;
     part.ask.repeats = call.ask.repeats && part.has_id;
     part.ask.costlier = call.ask.costlier && part.has_id;

@@ -39,6 +39,38 @@ bool refunds(const auto& reservations) {
       reservations, [](const auto& one) { return one.second.actual && one.second.unused() > 0; });
 }
 
+// The refund of an earlier take is retried if a fault loses it (protocol 6.10). Until it arrives,
+// that take is like a request whose tokens are given back.
+void add_earlier_takes(auto& requests, const Conditions& conditions) {
+  constexpr double kStaysFresh = 0.25;
+  constexpr unsigned kRetakeShift = 56;
+  for (auto& [id, open] : requests) {
+    while (open.ask.retakes && !open.ended && conditions.troubled() &&
+           conditions.now > open.asked + kStaysFresh * ((2U << open.retakes) - 1)) {
+      ++open.retakes;
+      auto& earlier = requests[id | (RequestId{open.retakes} << kRetakeShift)] = open;
+      earlier.ended = conditions.now;
+      earlier.returned = true;
+    }
+  }
+}
+
+// A rate's reservation stays open if its admission is not told, and refill then reduces the older
+// ones first (protocol 3.5, 6.11).
+void add_untold(auto& reservations, double cost, double asked) {
+  for (auto& [id, one] : reservations) {
+    one.untold += one.asked <= asked ? cost : 0;
+  }
+}
+
+// Whether a key without a place may be refused one.
+bool may_lack_room(const Balance& balance, const Conditions& conditions) {
+  const auto& limit = balance.settings().limit;
+  return conditions.memory_cap ||
+         (limit && limit->has("max_keys") &&
+          (conditions.crowded || limit->number("max_keys") < kFollowedKeys));
+}
+
 }  // namespace
 
 Key::Key(const Conditions& conditions, const std::string& name)
@@ -135,6 +167,7 @@ void Key::update() {
   bans_.follow_clocks();
   follow_advances(era);
   close_ended();
+  add_earlier_takes(open_, *conditions_);
   double returnable = 0;
   for (const auto& [id, open] : open_) {
     returnable += open.ask.returnable && !open.ask.peek ? open.ask.cost : 0;
@@ -201,12 +234,9 @@ void Key::look(Open& open, double others, double slots) {
       outlook.add(balance, open.ask, others);
     }
     const Terms& terms = balance.terms();
-    const auto& limit = balance.settings().limit;
     const bool placed = has_place_ && terms.has_bucket() && terms.slots == 0 &&
                         balance.left().most < terms.burst - kRounding;
-    const bool few = limit && limit->has("max_keys") &&
-                     (conditions_->crowded || limit->number("max_keys") < kFollowedKeys);
-    note(Outlook::kLackRoom, (few || conditions_->memory_cap) && !placed);
+    note(Outlook::kLackRoom, may_lack_room(balance, *conditions_) && !placed);
     note(Outlook::kChange, awaits_counters(balance, *conditions_, changed_at_, change_spreads_));
     note(Outlook::kHideLevel | Outlook::kLackTokens, is_hot() && terms.kind == Kind::kInMemory);
 
@@ -267,6 +297,7 @@ void Key::may_have_taken(RequestId id, const Open& open) {
   // A reservation that nobody was told of is called off, or else it is in the bill's error.
   const bool is_use = !is_kept || !open.ask.stays_open || may_have_advances();
   unclosed_ += cost.most;
+  add_untold(reservations_, open.ask.reserves ? cost.most : 0, open.asked);
   branches_.each([&](Balance& balance) {
     balance.spend(draw(balance, open.outlook, open.outlook.drawn(cost), cost), open.outlook.first,
                   open.asked);

@@ -117,6 +117,7 @@ class Key {
     bool returned = false;             // its tokens are given back, unless a fault prevents that
     bool slot_may_end = false;         // it has met a change that ends slots
     Range reported = {};               // of its use: the part within its estimate, and all
+    unsigned retakes = 0;
   };
   struct Reservation {
     double cost = 0;
@@ -135,6 +136,7 @@ class Key {
     bool lost = false;      // that owner may have lost it, and then it stays in the bill's error
     bool has_slot = false;  // which may be gone when it is settled
     bool traded = false;    // its settlement has met a change
+    double untold = 0;      // later reservations that may be open, although no client has their ids
 
     [[nodiscard]] bool is_kept() const { return kept && billed && !lost; }
     [[nodiscard]] double unused() const { return std::max(0.0, cost - actual.value_or(cost)); }

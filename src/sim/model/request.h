@@ -19,6 +19,7 @@ struct Ask {
   bool reserves = false;
   bool returnable = false;   // it gives its tokens back if it comes to nothing
   bool with_others = false;  // its node closes it after the answer, unless it reserves
+  bool retakes = false;      // it takes its tokens again if its answer is late (W5)
   bool repeats = false;      // it has the id of a request that was admitted
   bool costlier = false;     // than that one
   bool retries = false;      // an earlier attempt with its id may have been admitted
