@@ -29,8 +29,9 @@ constexpr double kRoundsDiffer = 0.3;  // in the logarithm of the requests ahead
 constexpr double kProvenSlope = 0.6;
 constexpr double kNoQueueSlope = 0.3;
 constexpr double kSteepestSlope = 2;
-constexpr double kBlindFor =
-    8;  // seconds and as many timeouts, in which a hidden backlog must have drained
+// Seconds, and as many timeouts, in which a hidden backlog must have drained.
+constexpr double kBlindFor = 8;
+constexpr double kUnbearable = 10;
 
 constexpr double kBatchDelay = 0.1;  // for which clients collect reports
 constexpr double kLately = 2;
@@ -93,6 +94,10 @@ bool InnerQueue::stands_in(const InnerQueue& shared) const {
          wait < 2 * shared.latency();
 }
 
+bool InnerQueue::is_certain() const {
+  return bound_ && (proven_at_ >= bound_->began || patience_ > 0 || latency() > kUnbearable);
+}
+
 bool InnerQueue::is_blind() const {
   return answers_.are_all_cut_short() && latency() < 1.15 * patience_;
 }
@@ -103,6 +108,10 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
   const double ahead = open_.end(began);
   if (cut_short && latency < 1.2 * std::max(usual_latency(), newest_.latency / 2)) {
     return;  // an error, or an impatient visitor
+  }
+  if (open_.count_between(kLongAgo, began - std::max(3 * latency, kQuick)) >=
+      std::max(2.0, ahead / 5)) {
+    bypassed_at_ = began + latency;
   }
   if (!cut_short || bound_) {
     slow_part_ += ((latency >= kQuick ? 1 : 0) - slow_part_) / 24;
@@ -224,12 +233,13 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
         before.began > bound.began && std::min(round.cut_short, before.cut_short) > kManyCutShort;
     if (is_doubted || fails_anyway) {
       proven_at_ = kLongAgo;
-      return lift(0.7 * round.latency);
+      return lift((slope < 0 ? 1.5 : 0.7) * round.latency);
     }
     work_ = round.ahead < before.ahead ? round.latency : quicker;  // workers were idle
     bound.at_least = 1.5 * round.ahead + 1;
     bound.tested_at = now;
-  } else if (differs && slope > kProvenSlope && (!is_doubted || round.ahead < before.ahead)) {
+  } else if (differs && slope > kProvenSlope &&
+             (!is_doubted || (round.ahead < before.ahead && refused_at_ >= bound.began))) {
     work_ = 0.8 * std::min(work_, quicker);
     signs_.lower_usual_latency(quicker);
     proven_at_ = bound.tested_at = now;

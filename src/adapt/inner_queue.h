@@ -40,6 +40,10 @@ class InnerQueue {
   [[nodiscard]] bool throttles(double now) const;
   // Whether these requests seem to stand in `shared`, which has those of other routes too.
   [[nodiscard]] bool stands_in(const InnerQueue& shared) const;
+  // An answer has lately overtaken many much older requests.
+  [[nodiscard]] bool is_bypassed() const { return bypassed_at_ > newest_.began - 1; }
+  // There is more than signs for its bound: a proof, or requests that are lost.
+  [[nodiscard]] bool is_certain() const;
   [[nodiscard]] bool times_out() const { return newest_.cut_short > 0.5; }
   [[nodiscard]] std::uint32_t in_flight() const { return open_.count(); }
   // 0: there is no bound.
@@ -85,6 +89,7 @@ class InnerQueue {
   double work_ = 0;      // the latency without a queue, if that is above the usual one
   double patience_ = 0;  // after which requests in the queue are cut short; 0: not known
   double reported_at_ = 0;
+  double bypassed_at_ = kLongAgo;
   double refused_at_ = kLongAgo;
   double proven_at_ = kLongAgo;  // fewer requests were quicker
 };

@@ -33,7 +33,9 @@ InnerQueue* ServerQueues::full_queue(const Visit& visit, double now) {
   InnerQueue& own = queue_of(visit.route);
   // A route's own answers mislead while other routes fill its queue.
   InnerQueue& queue = visit.route != 0 && own.stands_in(shared_) ? shared_ : own;
-  return queue.has_room(visit.part, now) ? nullptr : &queue;
+  // One visitor's requests can show all signs of a queue, while those of others are quick.
+  const bool is_spared = visit.part == 1 && own.is_bypassed() && !queue.is_certain();
+  return is_spared || queue.has_room(visit.part, now) ? nullptr : &queue;
 }
 
 bool ServerQueues::has_room(const Visit& visit, double now) {

@@ -20,6 +20,7 @@ struct Flow {
   std::uint32_t routes = 1;  // from `route` on
   double part = 1;
   double work = 0.1;
+  double spread = 1;
   bool needs_worker = true;
   std::function<double(double)> clock = [](double) { return 0; };  // how far its stamps are behind
 };
@@ -64,7 +65,7 @@ class Site {
       return false;
     }
     queues_.enter(visit.route, now);
-    const double ends = begins + flow.work * (0.5 + chance());
+    const double ends = begins + flow.work * (1 + flow.spread * (chance() - 0.5));
     free_at = flow.needs_worker ? ends : free_at;
     const double batch = std::ceil(10 * ends) / 10;
     reports_[batch].push_back({.latency = ends - now, .route = visit.route, .age = batch - now});
@@ -122,6 +123,30 @@ TEST_CASE("a queue refuses only the routes that stand in it, however many those 
     CHECK(flooded[0] == 1);
     CHECK(flooded[1] == 1);
     CHECK(flooded[2] > 0.45);
+  }
+}
+
+TEST_CASE("quick answers on the same route do not hide its queue") {
+  const auto flows = [](double batch) {
+    return std::vector<Flow>{{.rate = 40},
+                             {.rate = batch, .part = 0.5},
+                             {.rate = 70, .work = 0.003, .needs_worker = false}};
+  };
+  Site site(false);
+  site.run(15, flows(10));
+  CHECK(site.run(30, flows(100))[0] > 0.95);
+}
+
+TEST_CASE("a visitor whose requests take longer and longer refuses no other on its route") {
+  for (const double rise : {0.2, 0.5, 1.0}) {
+    CAPTURE(rise);
+    const Flow others{.rate = 100, .work = 0.02};
+    Site site(false);
+    site.run(15, {others});
+    for (int step = 1; step < 70; ++step) {
+      const Flow slow{.rate = 200, .work = rise * step / 10, .spread = 0, .needs_worker = false};
+      CHECK(site.run(0.1, {others, slow})[0] == 1);
+    }
   }
 }
 
