@@ -31,7 +31,7 @@ void add_totals(LimitTotals& sum, const LimitTotals& more) {
   constexpr node::Tokens kMost = node::Tokens::micro(node::Tokens::kMaxMicro);
   sum.admitted = std::min(kMost, sum.admitted + more.admitted);
   sum.refused = std::min(kMost, sum.refused + more.refused);
-  sum.would_refuse += more.would_refuse;
+  sum.would_refuse = std::min(kMost, sum.would_refuse + more.would_refuse);
   sum.requests.admitted += more.requests.admitted;
   sum.requests.refused += more.requests.refused;
   sum.requests.would_refuse += more.requests.would_refuse;

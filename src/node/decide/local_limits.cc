@@ -9,6 +9,7 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
+#include "node/types/capped_totals.h"
 
 namespace brigade::node {
 namespace {
@@ -143,7 +144,8 @@ void LocalLimits::count_refusal(const AcquireRequest& request, Instant now) {
   if (served == nullptr) {
     return;
   }
-  (served->has_owner ? served->refused : served->shared->share().totals().refused) += request.cost;
+  add_to_total(served->has_owner ? served->refused : served->shared->share().totals().refused,
+               request.cost);
   if (!request.key.empty()) {
     refused_keys_.note(served->config.spec.name, served->keys.hash(request.key), request.key,
                        now.slow);
@@ -539,6 +541,10 @@ std::optional<BucketReport> LocalLimits::bucket_report(std::string_view limit, I
   report.offered = served->costs || served->ceiling ? served->offered(now) : report.offered;
   report.totals.refused += served->busy;
   report.shadowed += served->busy_shadowed;
+  // Peers reject a report with more, and the rest must not look like real refusals.
+  const Tokens excess = std::max(Tokens{}, report.shadowed - Tokens::micro(Tokens::kMaxMicro));
+  report.shadowed -= excess;
+  report.totals.refused -= excess;
   if (const LocalCeiling* const ceiling = served->ceiling.get()) {
     report.ceiling = {
         .status = ceiling->rule.status(), .refused = ceiling->refused, .problem = ceiling->problem};

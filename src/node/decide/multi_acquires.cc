@@ -8,6 +8,7 @@
 #include "base/coverage.h"
 #include "node/decide/joint_plan.h"
 #include "node/decide/quotas/quota_requests.h"
+#include "node/types/capped_totals.h"
 
 namespace brigade::node {
 namespace {
@@ -253,7 +254,7 @@ Decision MultiAcquires::admit(Ticket ticket, Acquire& multi, Instant now) {
   for (std::size_t i = 0; i < multi.decisions.size(); ++i) {
     const bool is_free = is_free_part(multi.decisions[i]) && !multi.requests[i].peek;
     if (ServedLimit* const served = is_free ? limits_.find(multi.requests[i].limit) : nullptr) {
-      served->count(multi.decisions[i], multi.requests[i].cost);
+      count_capped(*served, multi.decisions[i], multi.requests[i].cost);
     }
     if (multi.requests[i].reserve && (is_free || multi.decisions[i].source == Source::kShadow) &&
         multi.decisions[i].reservation.sequence == 0) {
@@ -413,7 +414,7 @@ std::optional<Decision> MultiAcquires::wait_or_refuse(Ticket ticket, Acquire& mu
       return std::nullopt;
     }
     const bool may_wait = request.wait > Duration::zero() && multi.decisions[at].refused();
-    limit->share().totals().refused += may_wait ? Tokens{} : request.cost;
+    add_to_total(limit->share().totals().refused, may_wait ? Tokens{} : request.cost);
   }
   give_back(multi, now);
   return refuse(ticket, multi, at, now);
@@ -471,7 +472,7 @@ bool MultiAcquires::take_advanced(Acquire& multi, Instant now) {
     ServedLimit& served = *limits_.find(request.limit);
     advances_.take({.spec = served.config.spec, .keys = served.keys, .request = request}, now,
                    multi.decisions[i]);
-    served.count(multi.decisions[i], request.cost);
+    count_capped(served, multi.decisions[i], request.cost);
   }
   return true;
 }
@@ -711,7 +712,7 @@ bool MultiAcquires::ask(Ticket ticket, Acquire& multi, std::size_t at, Instant n
   if (!served->config.spec.shadow || !cast_shadow(multi.decisions[at])) {
     return false;
   }
-  served->count(multi.decisions[at], request.cost);
+  count_capped(*served, multi.decisions[at], request.cost);
   return true;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "node/types/capped_totals.h"
 
 namespace brigade::node {
 namespace {
@@ -272,7 +273,7 @@ void PricedRequests::conclude(std::string_view limit, const Quote& quote, Decisi
   if (admitted || (refusing && lacked)) {
     parts_.reporter.count(*local, admitted, quote.cost, now);
     if (auto& costs = parts_.limits.find(limit)->costs) {
-      costs->count(decision, quote.cost, now);
+      count_capped(*costs, decision, quote.cost, now);
     }
   }
 }

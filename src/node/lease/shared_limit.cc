@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "node/types/capped_totals.h"
 
 namespace brigade::node {
 namespace {
@@ -145,8 +146,8 @@ SharedLimit::Status SharedLimit::acquire(const AcquireRequest& request, Instant 
     return status;
   }
   if (!request.peek && !again) {
-    share_.totals().refused += request.cost;
-    shadowed_ += request.cost;
+    add_to_total(share_.totals().refused, request.cost);
+    add_to_total(shadowed_, request.cost);
   }
   return Status::kDecided;
 }
@@ -258,8 +259,8 @@ base::Duration SharedLimit::loan_wait(const AcquireRequest& request, const PeerT
 
 void SharedLimit::count_refused(const AcquireRequest& request, const Decision& refusal) {
   const bool may_wait = request.wait > base::Duration::zero() && refusal.refused();
-  share_.totals().refused +=
-      request.peek || may_wait || refusal.is_undecided() ? Tokens{} : request.cost;
+  add_to_total(share_.totals().refused,
+               request.peek || may_wait || refusal.is_undecided() ? Tokens{} : request.cost);
 }
 
 [[gnu::noinline]] bool SharedLimit::park(const AcquireRequest& request, Ticket ticket,
@@ -443,7 +444,7 @@ void SharedLimit::refuse(const std::vector<bucket::Waiting>& parked, Instant now
     const Tokens counted =
         peeks_.erase(answer.ticket) > 0 || may_wait || answer.decision.is_undecided() ? Tokens{}
                                                                                       : one.cost;
-    share_.totals().refused += counted;
+    add_to_total(share_.totals().refused, counted);
     fill(answer.decision, one.cost, one.priority, now);
     borrower_.collection().told(answer.decision.retry_after, now.slow);
     if (may_wait) {
@@ -454,7 +455,7 @@ void SharedLimit::refuse(const std::vector<bucket::Waiting>& parked, Instant now
              now, answer.decision);
     }
     if (config_.spec.shadow && cast_shadow(answer.decision)) {
-      shadowed_ += counted;
+      add_to_total(shadowed_, counted);
     }
     out.answers.push_back(std::move(answer));
   }

@@ -53,6 +53,29 @@ TEST_CASE("a reservation of a limit without a rate is settled once, and refunds 
   }
 }
 
+TEST_CASE("the totals of costs that no bucket bounds do not overflow") {
+  constexpr Tokens kLargest = Tokens::micro(Tokens::kMaxMicro);
+  std::vector<bucket::LimitSpec> specs{without_rate()};
+  for (const bucket::Spread spread : {bucket::Spread::kYes, bucket::Spread::kNo}) {
+    specs.push_back(owned_limit("api", 1000));
+    specs.back().spread = spread;
+    specs.back().shadow = true;
+  }
+  for (const bucket::LimitSpec& spec : specs) {
+    for (const bool several : {false, true}) {
+      Alone alone;
+      alone.declare({spec});
+      const AcquireRequest request{.limit = "api", .cost = kLargest};
+      for (int i = 0; i < 20; ++i) {
+        REQUIRE((several ? alone.acquire_all({request}) : alone.acquire(request)).admitted());
+        const BucketReport report = alone.node().buckets(alone.now()).at(0);
+        CHECK((spec.shadow ? report.totals.refused : report.totals.admitted) >= kLargest);
+        CHECK(report.shadowed == (spec.shadow ? kLargest : Tokens{}));
+      }
+    }
+  }
+}
+
 TEST_CASE("those who wait for tokens are admitted when the limit loses its rate") {
   constexpr Ticket kWaiter = 1'000'000;
   for (const bucket::Spread spread : {bucket::Spread::kYes, bucket::Spread::kNo}) {
