@@ -1,5 +1,6 @@
 #include "api/request_end.h"
 
+#include <algorithm>
 #include <array>
 #include <string>
 
@@ -38,9 +39,10 @@ bool RequestEnd::report(DecisionService& service, const bucket::LimitSpec& limit
   if (!latency || (outcome == bucket::Outcome::kIgnore && !counts_ignored)) {
     return false;
   }
+  const base::Duration took = std::min(*latency, node::Completion::kLatencyMax);
   // Proxies report at once.
   const std::array<node::Completion, 1> ended{
-      {{.outcome = outcome, .latency = *latency, .route = route, .age = latency}}};
+      {{.outcome = outcome, .latency = took, .route = route, .age = took}}};
   return report_outcomes(service, limit.name, ended, remote);
 }
 

@@ -217,6 +217,12 @@ TEST_CASE("a check and its end name the same route") {
   CHECK(proxy.service.completions.at(0).age == base::seconds(2));
 }
 
+TEST_CASE("the time that a proxy reports counts as a day at most") {
+  Proxy proxy;
+  proxy.ask("/v1/done/near&seconds=9000000");
+  CHECK(proxy.service.completions.at(0).latency == node::Completion::kLatencyMax);
+}
+
 TEST_CASE("a check that a drain interrupts is asked again") {
   Proxy proxy;
   proxy.service.next.reset();
