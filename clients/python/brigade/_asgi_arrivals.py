@@ -43,6 +43,14 @@ def _measure(scope: dict[str, Any], receive: Any) -> Wait:
 
 def asgi_route(app: Any, scope: dict[str, Any], path: str) -> str:
     """`app` is what the middleware wraps."""
+    try:
+        route = _matched_route(app, scope)
+    except Exception:  # noqa: BLE001 (another framework's `routes`, or a converter that fails)
+        route = None
+    return route or guessed_route(scope["method"], path)
+
+
+def _matched_route(app: Any, scope: dict[str, Any]) -> str | None:
     from starlette.routing import Host, Match, Mount
     flatten = getattr(sys.modules.get("fastapi.routing"), "iter_route_contexts", iter)  # newer versions nest included routers
     pattern = ""
@@ -60,4 +68,4 @@ def asgi_route(app: Any, scope: dict[str, Any], path: str) -> str:
         if not isinstance(getattr(route, "original_route", route), (Host, Mount)):
             return f"{scope['method']} {pattern}"
         app, scope = route.app, {**scope, **inner}
-    return guessed_route(scope["method"], path)
+    return None

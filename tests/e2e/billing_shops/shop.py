@@ -146,6 +146,9 @@ def with_fastapi():
     shared.add_middleware(CORSMiddleware, allow_origins=ORIGINS)
     shared.add_route("/paid", lambda _: Response("paid"), METHODS)
     app.mount("/hurried", hurried)
+    foreign = Response("paid")
+    foreign.routes = ["of another framework"]
+    app.mount("/foreign", foreign)
     app.mount("/cors", shared)
     for path in ("/health", "/static", "/static/{file:path}"):
         app.add_route(path, lambda _: Response("free"))
