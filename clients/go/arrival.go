@@ -12,7 +12,7 @@ const routeMax = 200 // bytes
 // Arrival is what a middleware tells a ceiling about a request.
 type Arrival struct {
 	Route   string    // the method and the router's pattern; empty: the router does not know the request
-	Entered time.Time // when it reached the middleware
+	Entered time.Time // when the server took it up
 	Stamp   time.Time // its X-Request-Start; zero: none
 }
 

@@ -1,6 +1,7 @@
 package brigadehttp
 
 import (
+	"context"
 	"math"
 	"net/http"
 	"reflect"
@@ -25,8 +26,36 @@ var (
 	patternField, hasPatternField = reflect.TypeOf(http.Request{}).FieldByName("Pattern")
 )
 
+type enteredKey struct{}
+
+// Entrance notes when the server takes a request up. Put it before all middlewares, so that a ceiling can tell their time from a queue.
+func Entrance(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		inner := r.WithContext(context.WithValue(r.Context(), enteredKey{}, time.Now()))
+		defer func() { r.MultipartForm = inner.MultipartForm }() // the server deletes the files of its own request
+		next.ServeHTTP(w, inner)
+	})
+}
+
+// enteredAt is known behind Entrance, or if the server has called own directly or through a ServeMux.
+func enteredAt(own http.Handler, r *http.Request) (entered time.Time, isKnown bool) {
+	entered, isKnown = r.Context().Value(enteredKey{}).(time.Time)
+	server, hasServer := r.Context().Value(http.ServerContextKey).(*http.Server)
+	if isKnown || !hasServer {
+		return entered, isKnown
+	}
+	first := server.Handler
+	if first == nil {
+		first = http.DefaultServeMux
+	}
+	if mux, isMux := first.(*http.ServeMux); isMux {
+		first, _ = mux.Handler(r)
+	}
+	return time.Now(), reflect.ValueOf(first) == reflect.ValueOf(own) // the same closure; == panics for functions
+}
+
 // arrivalOf returns nil unless a limit wants it.
-func (g *gate) arrivalOf(next http.Handler, r *http.Request) *brigade.Arrival {
+func (g *gate) arrivalOf(own, next http.Handler, r *http.Request) *brigade.Arrival {
 	isWanted := false
 	for _, limit := range g.Limits {
 		isWanted = isWanted || g.client.WantsArrival(limit.Name)
@@ -34,8 +63,10 @@ func (g *gate) arrivalOf(next http.Handler, r *http.Request) *brigade.Arrival {
 	if !isWanted {
 		return nil
 	}
-	now := time.Now()
-	arrival := &brigade.Arrival{Entered: now, Stamp: stampOf(r, now)}
+	arrival := &brigade.Arrival{}
+	if entered, isKnown := enteredAt(own, r); isKnown && !g.Serverless { // a cold start is no queue
+		arrival.Entered, arrival.Stamp = entered, stampOf(r, entered)
+	}
 	if g.Route != nil {
 		arrival.Route = g.Route(r)
 	}

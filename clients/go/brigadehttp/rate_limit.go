@@ -74,13 +74,15 @@ func New(client *brigade.Client, options Options) func(http.Handler) http.Handle
 	options.Serverless = options.Serverless || os.Getenv("AWS_LAMBDA_FUNCTION_NAME") != ""
 	gate := &gate{client: client, Options: options, preflights: newPreflights()}
 	return func(next http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var own http.HandlerFunc
+		own = func(w http.ResponseWriter, r *http.Request) {
 			if skips(gate.Skip, gate.SkipIf, r) {
 				next.ServeHTTP(w, r)
 			} else {
-				gate.guard(gate.Limits, isPreflight(r), gate.arrivalOf(next, r), next, w, r)
+				gate.guard(gate.Limits, isPreflight(r), gate.arrivalOf(own, next, r), next, w, r)
 			}
-		})
+		}
+		return own
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"brigade"
 	"brigade/brigadehttp"
@@ -144,6 +145,14 @@ func serveHTTP2(port string, handler http.Handler) {
 	server.StartTLS()
 }
 
+func authenticating(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		login, _ := time.ParseDuration(r.Header.Get("X-Login-Seconds") + "s")
+		time.Sleep(login)
+		next.ServeHTTP(w, r)
+	})
+}
+
 func main() {
 	timeoutMs, _ := strconv.Atoi(os.Args[3])
 	client, err := brigade.NewClient(os.Args[2], brigade.Options{TimeoutMs: timeoutMs})
@@ -179,7 +188,12 @@ func main() {
 		serveHTTP2(port, limited(http.DefaultServeMux))
 	}
 	handler := limited(http.DefaultServeMux)
-	if os.Getenv("SERVER") == "inside" {
+	switch os.Getenv("SERVER") {
+	case "behind":
+		handler = authenticating(handler)
+	case "entrance":
+		handler = brigadehttp.Entrance(authenticating(handler))
+	case "inside":
 		outer := http.NewServeMux()
 		outer.Handle("GET /users/{name}", limited(http.HandlerFunc(sized)))
 		outer.Handle("/", limited(http.HandlerFunc(http.DefaultServeMux.ServeHTTP)))
