@@ -15,10 +15,11 @@ __all__ = ["folder", "node"]  # fixtures
 EVERYWHERE = ["flush,header,201", "204,flush,header,200", "204,flush,throw", "length,write,header,201", "length,write,flush,throw"]
 GO = ["length,write,write", "length,copy,copy,copy", "length,copy", "empty,flush,header,201,write", "304,write"]
 COMMITS = ["redirect", "print,redirect", "error", "print,closeWriter", "204,closeWriter", "length,print", "forward"]
-AFTERWARDS = ["print,flush", "header,201", "redirect", "error", "reset", "resetBuffer", "forward"]
+AFTERWARDS = ["print,flush", "header,201", "redirect", "error", "reset", "resetBuffer", "forward", "contextForward"]
 SERVLET = [*map(",".join, itertools.product(COMMITS, AFTERWARDS)), "write,close,header,201", "204,close,throw", "redirect,throw",
-           "include,write,header", "length,reset,write,write", "write,resetBuffer,length,header,write", "print,forward", "print,contextForward"]
-STEPS = {"go": GO, "tomcat": [*SERVLET, "write,length,header,write"], "jetty": [*SERVLET, "utf8,length,accents,header"]}
+           "include,write,header", "length,reset,write,write", "write,resetBuffer,length,header,write", "print,forward", "print,contextForward",
+           "write,length,header", "write,length,header,write", "print,length,print", "write,length", "forward,throw"]
+STEPS = {"go": GO, "tomcat": [*SERVLET, "write,write,length"], "jetty": [*SERVLET, "utf8,length,accents,header"]}
 
 
 def observe(shop: tuple[int, Relays], log: pathlib.Path, method: str, path: str) -> tuple[object, str]:
@@ -36,9 +37,8 @@ def observe(shop: tuple[int, Relays], log: pathlib.Path, method: str, path: str)
 @pytest.mark.parametrize("folder", ["go", "tomcat", "jetty"], indirect=True)
 def test_a_held_response_behaves_as_a_sent_one(folder: pathlib.Path, node: Node) -> None:
     paths = [f"/steps?do={steps}" for steps in EVERYWHERE + STEPS[folder.name]]
-    if folder.name != "go":  # after an asynchronous dispatch, no filter sees an exception, or Jetty's forward
-        unseen = ("throw", ",forward") if folder.name == "jetty" else ("throw",)
-        paths += [f"/dispatched{path}" for path in paths if not path.endswith(unseen)]
+    if folder.name != "go":
+        paths += [f"/dispatched{path}" for path in paths]
 
     def observations(**environment: str) -> dict[tuple[str, str], tuple[object, str]]:
         with open_shop(folder, [node], int(1000 * PATIENCE), **environment) as shop:

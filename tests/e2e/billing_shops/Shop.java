@@ -67,7 +67,7 @@ public final class Shop extends HttpServlet {
 
     private static void withJetty(int port, RateLimitFilter limiter) throws Exception {
         ServletContextHandler context = new ServletContextHandler();
-        context.addFilter(limiter, "/*", EnumSet.of(DispatcherType.REQUEST)).setAsyncSupported(true);
+        context.addFilter(limiter, "/*", EnumSet.of(DispatcherType.REQUEST, DispatcherType.ASYNC)).setAsyncSupported(true);
         context.addServlet(new Shop(), "/").setAsyncSupported(true);
         Server jetty = new Server(new InetSocketAddress("127.0.0.1", port));
         jetty.setHandler(context);
@@ -83,13 +83,20 @@ public final class Shop extends HttpServlet {
         FilterMap everywhere = new FilterMap();
         everywhere.setFilterName("brigade");
         everywhere.addURLPattern("/*");
+        everywhere.setDispatcher("REQUEST");
+        everywhere.setDispatcher("ASYNC");
 
         Tomcat tomcat = new Tomcat();
         tomcat.setPort(port);
         tomcat.getConnector().setProperty("address", "127.0.0.1");
         tomcat.getConnector().addUpgradeProtocol(new Http2Protocol());
         Context context = tomcat.addContext("", null);
-        addEarlierFilter(context);
+        if (System.getenv().getOrDefault("SERVER", "").isEmpty()) {
+            context.addApplicationListener("brigade.servlet.Arrivals");
+        }
+        if (!"alone".equals(System.getenv("SERVER"))) {
+            addEarlierFilter(context);
+        }
         context.addFilterDef(filter);
         context.addFilterMap(everywhere);
         Wrapper servlet = Tomcat.addServlet(context, "shop", new Shop());

@@ -24,13 +24,23 @@ final class AnsweredBy extends HttpServletRequestWrapper {
         return startAsync(this, response);
     }
 
+    /** Jetty 12 reads this attribute as it begins a forward. Nothing else shows one by a dispatcher that is not this request's. */
+    @Override
+    public Object getAttribute(String name) {
+        if (name != null && name.endsWith(".servlet.ServletChannel") && StackWalker.getInstance().walk(frames -> frames
+                .map(StackWalker.StackFrame::getMethodName).dropWhile(method -> method.startsWith("get")).limit(1).anyMatch("forward"::equals))) {
+            response.resetBuffer();
+        }
+        return super.getAttribute(name);
+    }
+
     @Override
     public RequestDispatcher getRequestDispatcher(String path) {
         RequestDispatcher real = super.getRequestDispatcher(path);
         return real == null ? null : new RequestDispatcher() {
             @Override
             public void forward(ServletRequest in, ServletResponse out) throws ServletException, IOException {
-                out.resetBuffer(); // it throws if the response is committed; Jetty asks only its own
+                out.resetBuffer(); // it throws if the response is committed; a container may ask only its own
                 real.forward(in, out);
             }
 

@@ -10,6 +10,7 @@ import jakarta.servlet.http.MappingMatch;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.List;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.function.Function;
@@ -18,7 +19,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.DoubleStream;
 
-/** Finds a request's route and wait, for a ceiling. Register it as a listener, so that the time in earlier filters is no wait. */
+/** Finds a request's route and wait, for a ceiling. Register it as a listener, if there are other filters. */
 public final class Arrivals implements ServletRequestListener {
     private static final String ENTERED = Arrivals.class.getName();
     private static final String HEADER = "X-Request-Start";
@@ -34,16 +35,26 @@ public final class Arrivals implements ServletRequestListener {
         }
     }
 
-    static Arrival of(HttpServletRequest request, Function<HttpServletRequest, String> route) {
-        OptionalLong stampedMs = sinceStamp(request);
+    static Arrival of(HttpServletRequest request, Function<HttpServletRequest, String> route, boolean serverless) {
+        // Neither a cold start nor the time in earlier filters is a queue.
+        boolean showsQueue = !serverless && request.getHeader(HEADER) != null && (request.getAttribute(ENTERED) != null || isFirst(request));
+        OptionalLong stampedMs = showsQueue ? sinceStamp(request) : OptionalLong.empty();
         String own = route.apply(request);
         return new Arrival(own == null || own.isEmpty() ? request.getMethod() + " " + patternOf(request) : own, stampedMs);
+    }
+
+    /** Containers do not tell the order of filters, and add one for WebSockets. Tomcat may not know a filter's class. */
+    private static boolean isFirst(HttpServletRequest request) {
+        String own = RateLimitFilter.class.getName();
+        return request.getAuthType() == null && request.getServletContext().getFilterRegistrations().values().stream()
+                .map(filter -> Objects.toString(filter.getClassName(), own)).filter(name -> !name.contains(".websocket."))
+                .toList().equals(List.of(own));
     }
 
     /** At most one unit gives a date within a year. */
     private static OptionalLong sinceStamp(HttpServletRequest request) {
         long entered = request.getAttribute(ENTERED) instanceof Long noted ? noted : System.currentTimeMillis();
-        Matcher stamp = STAMP.matcher(request.getHeader(HEADER) == null ? "" : String.join(",", Collections.list(request.getHeaders(HEADER))));
+        Matcher stamp = STAMP.matcher(String.join(",", Collections.list(request.getHeaders(HEADER))));
         if (!stamp.matches()) {
             return OptionalLong.empty();
         }

@@ -57,7 +57,7 @@ final class KeptOpen extends GuardedHead {
 
     /** Lets the container do what was held back, so that neither an exception nor an earlier filter can change the answer. */
     void release() throws IOException {
-        if (progress.length >= progress.written && !getResponse().isCommitted()) {
+        if (progress.length >= 0 && !getResponse().isCommitted()) {
             super.setContentLengthLong(progress.length);
         }
         if (progress.held != null) {
@@ -93,6 +93,17 @@ final class KeptOpen extends GuardedHead {
 
     private boolean isFull() {
         return progress.length > 0 && progress.written >= progress.length;
+    }
+
+    private boolean isJetty() {
+        return progress.request.getServletContext().getServerInfo().startsWith("jetty");
+    }
+
+    /** Jetty rejects more after a length that has followed the body. Tomcat drops it. */
+    private void requireRoom(int wanted) {
+        if (wanted > 0 && isFull() && !isCommitted()) {
+            throw new IllegalStateException("the body is longer than its Content-Length");
+        }
     }
 
     private void count(int bytes) {
@@ -132,16 +143,13 @@ final class KeptOpen extends GuardedHead {
 
     @Override
     boolean isCommitHeld() {
-        return progress.held != null || isFull();
+        return progress.held != null || isFull() && !isJetty(); // there, a length that follows the body commits nothing
     }
 
     @Override
     public void setContentLengthLong(long length) {
         if (!isCommitted() && !isIncluded()) {
             progress.length = length;
-            if (progress.written > 0 && progress.request.getServletContext().getServerInfo().startsWith("jetty")) {
-                progress.written = 0; // a forward by the context's dispatcher may have cleared the buffer unseen
-            }
             if (isHead) {
                 super.setContentLengthLong(length);
             }
@@ -204,7 +212,7 @@ final class KeptOpen extends GuardedHead {
         redirect(location, status, clears, () -> super.sendRedirect(location, status, clears));
     }
 
-    /** Jetty's own would complete the response. An asynchronous one ends without {@link #release}, so the head is set here. */
+    /** Jetty's own would complete the response. An asynchronous one may end without {@link #release}, so the head is set here. */
     private void redirect(String location, int status, boolean clears, Sending own) {
         if (isIncluded()) {
             return;
@@ -276,6 +284,7 @@ final class KeptOpen extends GuardedHead {
         /** The pieces get smaller towards a declared length, since only the encoder knows their bytes. */
         @Override
         public void write(char[] text, int offset, int length) throws IOException {
+            requireRoom(length);
             for (int done = 0; done < length && room() > 0;) {
                 int piece = (int) Math.min(length - done, Math.max(1, room() / CHARACTER_MAX));
                 if (!isHead) {
@@ -321,6 +330,7 @@ final class KeptOpen extends GuardedHead {
 
         @Override
         public void write(byte[] bytes, int offset, int length) throws IOException {
+            requireRoom(length);
             int taken = (int) Math.min(length, room());
             if (taken != 0) {
                 if (!isHead) {

@@ -53,6 +53,7 @@ public final class RateLimitFilter implements Filter {
     private final Refusal refusal;
     private final boolean serverless;
     private final Function<HttpServletRequest, String> route;
+    private final String heldName = Held.class.getName() + System.identityHashCode(this); // of a request's attribute
     private final Freeing freeing = new Freeing();
     private final Preflights preflights = new Preflights();
     private final Set<String> warned = ConcurrentHashMap.newKeySet(); // quotas that were asked without a key
@@ -115,8 +116,10 @@ public final class RateLimitFilter implements Filter {
     public void doFilter(ServletRequest anyRequest, ServletResponse anyResponse, FilterChain chain) throws IOException, ServletException {
         if (anyRequest instanceof HttpServletRequest request && anyResponse instanceof HttpServletResponse response
                 && request.getDispatcherType() == DispatcherType.REQUEST && !skips.test(request)) {
-            Arrival arrival = limits.stream().anyMatch(limit -> client.wantsArrival(limit.name())) ? Arrivals.of(request, route) : null;
-            guard(limits, Preflights.isOne(request), arrival, request, response, chain);
+            boolean isWanted = limits.stream().anyMatch(limit -> client.wantsArrival(limit.name()));
+            guard(limits, Preflights.isOne(request), isWanted ? Arrivals.of(request, route, serverless) : null, request, response, chain);
+        } else if (anyRequest.getDispatcherType() == DispatcherType.ASYNC && anyRequest.getAttribute(heldName) instanceof Held held) {
+            held.resume(anyRequest, anyResponse, chain);
         } else {
             chain.doFilter(anyRequest, anyResponse);
         }
@@ -176,6 +179,9 @@ public final class RateLimitFilter implements Filter {
                 rest.doFilter(request, response);
             }
             if (request.isAsyncStarted()) {
+                if (holds) {
+                    request.setAttribute(heldName, new Held(kept, ending));
+                }
                 ending.follow(request);
                 endsLater = true;
             }
@@ -188,6 +194,24 @@ public final class RateLimitFilter implements Filter {
             if (!endsLater) {
                 ending.end();
                 if (holds) {
+                    kept.release();
+                }
+            }
+        }
+    }
+
+    /** A response that is kept open beyond its first dispatch. */
+    private record Held(KeptOpen kept, Ending ending) {
+        /** After an exception, the container would put its error page in place of an answer that it has not seen committed. */
+        void resume(ServletRequest request, ServletResponse response, FilterChain chain) throws IOException, ServletException {
+            try {
+                chain.doFilter(request, response);
+            } catch (Throwable e) {
+                ending.failed(e);
+                throw e;
+            } finally {
+                if (!request.isAsyncStarted()) {
+                    ending.end();
                     kept.release();
                 }
             }

@@ -5,6 +5,7 @@ import brigade.Options;
 import brigade.servlet.Arrivals;
 import brigade.servlet.RateLimitFilter;
 import brigade.servlet.Refusal;
+import jakarta.servlet.DispatcherType;
 import jakarta.servlet.ServletContext;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
@@ -63,6 +64,7 @@ public class BrigadeAutoConfiguration {
             BrigadeProperties.Filter wanted = properties.filter();
             FilterRegistrationBean<jakarta.servlet.Filter> registration = new FilterRegistrationBean<>();
             registration.setOrder(wanted.order());
+            registration.setDispatcherTypes(DispatcherType.REQUEST, DispatcherType.ASYNC);
             registration.setEnabled(!wanted.limits().isEmpty());
             if (wanted.limits().isEmpty()) {
                 registration.setFilter((request, response, chain) -> chain.doFilter(request, response));
