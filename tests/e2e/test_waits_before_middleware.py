@@ -24,7 +24,7 @@ __all__ = ["folder", "healthy", "node"]  # fixtures
 GUNICORNS = ["flask/sync", "flask/gthread", "django/sync"]
 EXACT = [*GUNICORNS, "fastapi"]  # they have the socket
 LOOPS = ["fastapi/socketless", "django-asgi", "express", "fastify"]
-STAMPED = ["go", "tomcat", "jetty"]  # they have only the header
+STAMPED = ["go", "go/entrance", "tomcat", "jetty"]  # they have only the header
 GUESSING = ["express", "tomcat", "jetty"]
 PATTERNS = {"fastapi": "{name}", "fastify": ":name", "go": "", **dict.fromkeys(GUESSING, "*")}
 HELD_MS = 300
@@ -58,7 +58,7 @@ def arrivals(relays: Relays) -> list[dict[str, str]]:
     return [dict(zip(words[::2], words[1::2], strict=True)) for words in tails]
 
 
-@pytest.fixture(scope="module", params=[*EXACT, *LOOPS])
+@pytest.fixture(scope="module", params=[*EXACT, *LOOPS, *STAMPED])
 def server(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, healthy: list[Node]) -> Iterator[Server]:
     kind, parent = request.param, tmp_path_factory.mktemp("shop")
     name, _, server = kind.partition("/")
@@ -86,6 +86,24 @@ def test_go_takes_the_pattern_of_an_earlier_mux_unless_a_router_may_follow(serve
     assert server.told(f"/v1/{'x' * 25}/such/page")["ROUTE"] == "GET /*/*/such"
 
 
+@pytest.mark.parametrize("server", ["fastapi"], indirect=True)
+def test_the_route_of_another_frameworks_router_is_guessed(server: Server) -> None:
+    assert server.told("/foreign/7")["ROUTE"] == "GET /foreign/*"
+
+
+@pytest.mark.parametrize("server", ["go/inside", "go/behind", "tomcat/alone", "tomcat/behind"], indirect=True)
+def test_a_stamp_is_ignored_behind_middlewares_whose_time_is_unknown(server: Server) -> None:
+    assert ("STAMPED" in server.told(x_request_start=f"{time.time():.3f}")) != server.kind.endswith("behind")
+
+
+@pytest.mark.parametrize("server", ["go", "jetty"], indirect=True)
+def test_a_serverless_function_ignores_a_stamp(server: Server, healthy: list[Node], tmp_path: pathlib.Path) -> None:
+    (own := tmp_path / server.kind).mkdir()
+    with open_shop(own, healthy[:1], PATIENT_MS, "shop-one", AWS_LAMBDA_FUNCTION_NAME="shop") as shop:
+        told = [Server(server.kind, own, shop).told(x_request_start=f"{time.time():.3f}") for _ in range(2)]
+    assert list(told[-1]) == ["ROUTE", "QUEUED"]
+
+
 def test_a_stamp_is_passed_on_unless_the_wait_is_known(server: Server) -> None:
     for form, unit, age in (("t={:.3f}", 1, 5), ("{:.0f}", 1e3, -5), ("t={:.0f}", 1e6, 3600), ("{:.0f}", 1e9, 0)):
         begun = time.time()
@@ -101,8 +119,8 @@ def test_a_stamp_is_passed_on_unless_the_wait_is_known(server: Server) -> None:
 
 
 def test_an_idle_connection_and_an_earlier_middleware_are_no_queue(server: Server) -> None:
-    """Only Python's shops have such a middleware. In Node, BUSY bounds the wait."""
-    login_ms = HELD_MS * (SHOPS.get(server.folder.name) == "python")
+    """Only Python's shops and one of Go's have such a middleware. In Node, BUSY bounds the wait."""
+    login_ms = HELD_MS * (SHOPS.get(server.folder.name) == "python" or server.kind == "go/entrance")
     with contextlib.closing(http.client.HTTPConnection(HOST, server.shop[0], timeout=PATIENCE)) as visit:
         begun = time.time()
         visit.connect()
