@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <functional>
+#include <numeric>
 #include <span>
 #include <utility>
 
@@ -28,6 +29,9 @@ Typical typical_of(std::span<const Answer> answers) {
   return {.count = answers.size(),
           .ahead = median(answers, &Answer::ahead),
           .latency = median(answers, &Answer::latency),
+          .mean_latency = std::transform_reduce(answers.begin(), answers.end(), 0.0, std::plus(),
+                                                std::mem_fn(&Answer::latency)) /
+                          static_cast<double>(answers.size()),
           .began = median(answers, &Answer::began),
           .overtook = median(answers, &Answer::overtook),
           .scatter =

@@ -24,6 +24,7 @@ struct Typical {
   std::size_t count = 0;
   double ahead = 0;
   double latency = 0;
+  double mean_latency = 0;
   double began = 0;
   double overtook = 0;
   double scatter = 0;       // of the latency per request ahead, as a part of it

@@ -82,6 +82,7 @@ void InnerQueue::enter(double now) {
     bound_->at_least = 3 * bound_->at_most;
   }
   open_.add(now);
+  backlog_.enter();
 }
 
 bool InnerQueue::throttles(double now) const {
@@ -92,6 +93,13 @@ bool InnerQueue::stands_in(const InnerQueue& shared) const {
   const double wait = latency() - usual_latency();
   return shared.bound_ && wait > std::max(0.6 * usual_latency(), shared.latency() / 5) &&
          wait < 2 * shared.latency();
+}
+
+void InnerQueue::follow(const InnerQueue& shared) {
+  if (stands_in(shared) && shared.proven_at_ >= shared.bound_->began &&
+      latency() < 1.25 * shared.latency()) {
+    signs_.lower_usual_latency(latency() / 3);
+  }
 }
 
 bool InnerQueue::is_certain() const {
@@ -107,7 +115,7 @@ bool InnerQueue::is_blind() const {
 void InnerQueue::answer(double began, double latency, bool cut_short) {
   const double ahead = open_.end(began);
   if (cut_short && latency < 1.2 * std::max(usual_latency(), newest_.latency / 2)) {
-    return;  // an error, or an impatient visitor
+    return backlog_.drop();  // an error, or an impatient visitor
   }
   if (open_.count_between(kLongAgo, began - std::max(3 * latency, kQuick)) >=
       std::max(2.0, ahead / 5)) {
@@ -118,7 +126,7 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
     slow_latency_ += latency >= kQuick ? (latency - slow_latency_) / 4 : 0;
   }
   if (slow_part_ > kManySlow && latency < std::min(kQuick, slow_latency_ / 8)) {
-    return;  // it has bypassed the queue of the slow ones, if they have one
+    return backlog_.drop();  // it has bypassed the queue of the slow ones, if they have one
   }
   answers_.add({.began = began,
                 .ahead = ahead,
@@ -126,20 +134,33 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
                 .overtook = cut_short ? answers_.last_served().overtook
                                       : open_.count_between(began - latency, began) / ahead,
                 .cut_short = cut_short});
+  backlog_.answer(latency, cut_short);
   has_news_ = true;
+}
+
+Typical InnerQueue::judged(Typical answers) const {
+  // A median would hide the longest of several queues.
+  answers.latency = bound_ && bound_->is_unordered ? answers.mean_latency : answers.latency;
+  return answers;
 }
 
 void InnerQueue::advance(const Setting& setting, double now) {
   setting_ = setting;
   if (std::exchange(has_news_, false)) {
     const double seconds = now - std::exchange(reported_at_, now);
-    const Typical before = std::exchange(newest_, answers_.newest());
+    const Typical before = std::exchange(newest_, judged(answers_.newest()));
     if (latency() >
         kJump * before.latency * std::max(1.0, newest_.ahead / std::max(before.ahead, 1.0))) {
       answers_.forget_quicker(latency() / 2);  // the work has changed
     }
-    open_.forget_before(newest_.began - std::max(latency(), 1.0));
+    open_.forget_before(newest_.began - std::max(2 * newest_.mean_latency, 1.0));
     bound_ ? follow_queue(*bound_, seconds, now) : look_for_queue(seconds, now);
+  }
+  const auto pace = backlog_.advance(std::max(work(), setting.acceptable), now);
+  if (pace && !bound_) {
+    work_ = std::min(work(), latency() / 4);  // a new node has taken the queue as usual
+    signs_.lower_usual_latency(work_);
+    bound_ = {.began = now, .pace = *pace, .before = newest_, .is_unordered = true};
   }
   open_.forget_before(now - std::max(kRemembered, 4 * latency()));
   if (bound_ && now - reported_at_ > kLately + 2 * std::min(latency(), allowed_latency(1))) {
@@ -172,7 +193,8 @@ void InnerQueue::look_for_queue(double seconds, double now) {
         bound_->at_most = bound_->at_least = kProbedPart * open_.count();
       }
     }
-  } else if (!times_out() && !signs_.any() && (!setting_.others_queue || usual_latency() == 0)) {
+  } else if (!times_out() && !signs_.any() && !backlog_.grows() &&
+             (!setting_.others_queue || usual_latency() == 0)) {
     signs_.learn(newest_);
     work_ *= latency() < work_ / 2 ? 0.9 : 1;
   }
@@ -199,15 +221,19 @@ void InnerQueue::follow_queue(Bound& bound, double seconds, double now) {
   }
   bound.pace += times_out() ? 0 : 0.3 * (newest_.ahead / latency() - bound.pace);
   // The backlog from before the bound must go on to look like a queue.
-  if (newest_.began < bound.began && newest_.cut_short == 0 && patience_ == 0) {
+  if (!bound.is_unordered && newest_.began < bound.began && newest_.cut_short == 0 &&
+      patience_ == 0) {
     signs_.weigh(answers_, newest_, bound.first_growth * newest_.ahead, 0, seconds);
     bound.before = newest_;
-    if (!signs_.any() &&
-        (std::abs(bound.pace / bound.first_pace - 1) > 0.25 || newest_.scatter > 0.12)) {
-      return lift(0);
+    const double change = std::abs(bound.pace / bound.first_pace - 1);
+    if (!signs_.any() && (change > 0.25 || newest_.scatter > 0.12)) {
+      if (!backlog_.is_flooded() || change > 0.5) {
+        return lift(0);
+      }
+      bound.is_unordered = true;
     }
   }
-  const Typical round = answers_.since(bound.round_began);
+  const Typical round = judged(answers_.since(bound.round_began));
   // The quickest of a round are answered first, so wait for the others.
   if (static_cast<double>(round.count) >= std::clamp(round.ahead, 4.0, 16.0) &&
       newest_.began > bound.round_began +
@@ -231,7 +257,7 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
       round.ahead <= kLeastBound) {
     const bool fails_anyway =
         before.began > bound.began && std::min(round.cut_short, before.cut_short) > kManyCutShort;
-    if (is_doubted || fails_anyway) {
+    if ((is_doubted && !bound.is_unordered) || fails_anyway) {
       proven_at_ = kLongAgo;
       return lift((slope < 0 ? 1.5 : 0.7) * round.latency);
     }
@@ -242,6 +268,10 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
              (!is_doubted || (round.ahead < before.ahead && refused_at_ >= bound.began))) {
     work_ = 0.8 * std::min(work_, quicker);
     signs_.lower_usual_latency(quicker);
+    if (round.ahead < before.ahead && quicker > 2 * kInnerWait) {
+      work_ = std::min(work(), quicker / 3);  // the work may have been measured in the queue
+      signs_.lower_usual_latency(work_);
+    }
     proven_at_ = bound.tested_at = now;
   } else if (throttles(now) && (is_doubted || round.cut_short > kManyCutShort ||
                                 now - bound.tested_at > kProbedEvery + 4 * latency())) {

@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "adapt/answers.h"
+#include "adapt/backlog.h"
 #include "adapt/open_requests.h"
 #include "adapt/queue_signs.h"
 
@@ -31,7 +32,10 @@ class InnerQueue {
   void refuse(double now) { refused_at_ = now; }
   void enter(double now);
   // The request has ended, and says nothing about the server.
-  void drop(double began) { open_.end(began); }
+  void drop(double began) {
+    open_.end(began);
+    backlog_.drop();
+  }
   void answer(double began, double latency, bool cut_short);
   // Judges the answers since the last call.
   void advance(const Setting& setting, double now);
@@ -40,6 +44,8 @@ class InnerQueue {
   [[nodiscard]] bool throttles(double now) const;
   // Whether these requests seem to stand in `shared`, which has those of other routes too.
   [[nodiscard]] bool stands_in(const InnerQueue& shared) const;
+  // If so, they go on to while it gets shorter, also if their usual latency was measured in it.
+  void follow(const InnerQueue& shared);
   // An answer has lately overtaken many much older requests.
   [[nodiscard]] bool is_bypassed() const { return bypassed_at_ > newest_.began - 1; }
   // There is more than signs for its bound: a proof, or requests that are lost.
@@ -57,9 +63,10 @@ class InnerQueue {
   // It is judged in rounds, each by the requests that it has admitted.
   struct Bound {
     double began = 0;
-    double pace = 0;          // of the queue, in requests per second
-    Typical before;           // the round with which the next is compared
-    double first_growth = 1;  // requests in flight over those ahead, when it began
+    double pace = 0;            // of the queue, in requests per second
+    Typical before;             // the round with which the next is compared
+    double first_growth = 1;    // requests in flight over those ahead, when it began
+    bool is_unordered = false;  // there seem to be several queues
     double first_pace = pace;
     double round_began = began;
     double tested_at = began;
@@ -72,6 +79,7 @@ class InnerQueue {
   [[nodiscard]] double work() const;
   // Requests end at their timeout, so the server may have many more than are in flight.
   [[nodiscard]] bool is_blind() const;
+  [[nodiscard]] Typical judged(Typical answers) const;
   void look_for_queue(double seconds, double now);
   void follow_queue(Bound& bound, double seconds, double now);
   void judge_round(Bound& bound, const Typical& round, double now);
@@ -84,6 +92,7 @@ class InnerQueue {
   double slow_latency_ = 0;
   bool has_news_ = false;
   QueueSigns signs_;
+  Backlog backlog_;
   Setting setting_;
   std::optional<Bound> bound_;
   double work_ = 0;      // the latency without a queue, if that is above the usual one

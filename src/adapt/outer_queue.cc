@@ -13,6 +13,7 @@ constexpr double kIdleServerAfter = 0.1;
 // The allowed wait: its least, and a multiple of the work.
 constexpr double kOuterWait = 0.7;
 constexpr double kOuterWaitOfWork = 1.5;
+constexpr double kOuterWorkAtMost = 2;
 // A queue must stand so long, and outlast the slow requests that may fill all workers by chance.
 constexpr double kStanding = 0.5;
 constexpr double kStandingOfWork = 2;
@@ -50,10 +51,10 @@ bool OuterQueue::admits(const Visit& visit, const Server& server, double now) {
   }
   const double pause = now - std::exchange(asked_at_, now);
   const bool has_stalled = pause > server.allowed && longest_ < server.allowed / 3;
-  longest_ = std::clamp(longest_ - pause, 0.0, visit.busy.value_or(longest_));
+  longest_ = std::max(longest_ - pause, 0.0);
   const std::optional<double> own = wait_of(visit, server, now);
   const double wait = own.value_or(0);
-  longest_ = std::max(wait, longest_);
+  longest_ = std::max(std::min(wait, kDrainedAtMost * server.allowed), longest_);
   if (own) {
     // Tomcat lets a few requests overtake its queue.
     waiting_ += ((wait < kNoWait ? 0 : 1) - waiting_) * std::clamp(2 * pause, 0.05, 1.0);
@@ -63,7 +64,7 @@ bool OuterQueue::admits(const Visit& visit, const Server& server, double now) {
     stands_since_.reset();
   } else if (!stands_since_ || has_stalled) {
     stands_since_ = now;
-    first_wait_ = wait;
+    first_wait_ = std::min(wait, longest_);
   }
   const double stood = now - stands_since_.value_or(now);
   // The backlog of a short stall drains by itself.
@@ -73,7 +74,8 @@ bool OuterQueue::admits(const Visit& visit, const Server& server, double now) {
       (wait > kDrainedAtMost * server.allowed ||
        (!drains && stood >= std::min(kStandingOfWork * long_work_, kStandingAtMost)));
   // An event loop serves open connections before new ones, so one short wait shows nothing there.
-  const double judged = visit.stamped && visit.busy && visit.part < 1 ? longest_ : wait;
+  const double judged =
+      visit.stamped && visit.busy && visit.part < 1 ? std::min(longest_, *visit.busy) : wait;
   // It also asks for a whole turn at once, and those that pass make the next turn as long.
   const double eased =
       visit.stamped ? 1 : std::sqrt(server.allowed / std::max(longest_, server.allowed));
@@ -89,15 +91,19 @@ bool OuterQueue::admits(const Visit& visit, const Server& server, double now) {
 }
 
 void OuterQueue::served(double latency, double now) {
-  if (work_ > 0 && stands_since_ && now - latency > *stands_since_) {
-    return;  // in an event loop, the same queue goes on behind the middleware
+  // In an event loop, the same queue goes on behind the middleware.
+  const bool has_queued = stands_since_ && now - latency > *stands_since_;
+  work_ =
+      work_ == 0 ? latency : std::clamp(latency, work_ / 1.1, has_queued ? work_ : 1.03 * work_);
+  if (has_queued) {
+    return;
   }
-  work_ = work_ == 0 ? latency : std::clamp(latency, work_ / 1.1, work_ * 1.1);
   long_work_ += (std::min(latency, kStandingAtMost) - long_work_) * std::min(latency / 10, 0.3);
 }
 
 double OuterQueue::allowed_wait(double acceptable) const {
-  return std::max({kOuterWait, kOuterWaitOfWork * work_, acceptable - work_});
+  return std::max(
+      {kOuterWait, kOuterWaitOfWork * std::min(work_, kOuterWorkAtMost), acceptable - work_});
 }
 
 bool OuterQueue::throttles(double now) const {

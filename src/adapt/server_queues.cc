@@ -88,6 +88,7 @@ void ServerQueues::advance(double now) {
   const bool sheds_lower = now - refused_lower_at_ < kShedsLowerFor;
   shared_.advance({.acceptable = acceptable_, .sheds_lower = sheds_lower, .is_shared = true}, now);
   for (auto& [number, route] : routes_) {
+    route.queue.follow(shared_);
     route.queue.advance({.acceptable = acceptable_,
                          .others_queue = shared_.throttles(now),
                          .sheds_lower = sheds_lower},

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <span>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -22,6 +23,7 @@ struct Flow {
   double work = 0.1;
   double spread = 1;
   bool needs_worker = true;
+  std::size_t processes = 1;  // each has its part of the workers
   std::function<double(double)> clock = [](double) { return 0; };  // how far its stamps are behind
 };
 
@@ -46,13 +48,20 @@ class Site {
     std::ranges::transform(answered, offered, answered.begin(), std::divides());
     return answered;
   }
+  void restart_node(double backlog) {
+    queues_ = {};
+    reports_.clear();
+    stall(backlog);
+  }
   void stall(double seconds) { std::ranges::fill(free_at_, sent_ + seconds); }
 
  private:
   double chance() { return static_cast<double>(rng_.below(1U << 30U)) / (1U << 30U); }
 
   bool serve(const Flow& flow) {
-    double& free_at = *std::ranges::min_element(free_at_);
+    const std::size_t workers = free_at_.size() / flow.processes;
+    double& free_at = *std::ranges::min_element(
+        std::span(free_at_).subspan(workers * rng_.below(flow.processes), workers));
     const double begins = flow.needs_worker ? std::max(sent_, free_at) : sent_;
     const double now = blocking_ ? begins : sent_;
     report_until(now);
@@ -147,6 +156,46 @@ TEST_CASE("a visitor whose requests take longer and longer refuses no other on i
       const Flow slow{.rate = 200, .work = rise * step / 10, .spread = 0, .needs_worker = false};
       CHECK(site.run(0.1, {others, slow})[0] == 1);
     }
+  }
+}
+
+TEST_CASE("processes with a pool each shed the lowest class") {
+  for (const std::size_t processes : {2U, 4U, 8U}) {
+    CAPTURE(processes);
+    const Flow important{.rate = 30, .routes = 4, .spread = 2, .processes = processes};
+    Site site(false);
+    site.run(15, {important});
+    const std::vector<double> flooded = site.run(
+        60,
+        {important, {.rate = 100, .route = 9, .part = 0.5, .spread = 2, .processes = processes}});
+    CHECK(flooded[0] > 0.9);
+    CHECK(flooded[1] > 0.3);
+  }
+}
+
+TEST_CASE("a node that restarts during an overload shortens the queue again") {
+  for (const double backlog : {1, 3, 6}) {
+    CAPTURE(backlog);
+    const std::vector<Flow> flows{{.rate = 40}, {.rate = 90, .part = 0.5}};
+    Site site(false);
+    site.run(15, flows);
+    site.restart_node(backlog);
+    site.run(30 + 6 * backlog, flows);
+    CHECK(site.run(20, flows)[0] > 0.95);
+  }
+}
+
+TEST_CASE("one very long wait or first answer is soon forgotten") {
+  for (const double wait : {0.1, 2.0}) {
+    OuterQueue queue;
+    queue.served(10, 0);
+    bool passes = queue.admits({.queued = 60}, {.allowed = 0.7}, 0);
+    for (int i = 1; i < 200; ++i) {
+      queue.served(0.02, i / 20.0);
+      passes = queue.admits({.queued = wait}, {.allowed = queue.allowed_wait(0)}, i / 20.0);
+      CHECK((passes || wait > 1));
+    }
+    CHECK(passes == (wait < 1));
   }
 }
 

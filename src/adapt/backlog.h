@@ -1,0 +1,51 @@
+// Notices that more requests go in than come out, for seconds on end (protocol 10.4). That takes
+// longer than QueueSigns, but needs no order. So it also sees the unequal queues of several
+// processes, and one that is older than the node. Times are in seconds.
+#pragma once
+
+#include <optional>
+
+namespace brigade::adapt {
+
+class Backlog {
+ public:
+  void enter();
+  void drop() { --span_.entered; }
+  void answer(double latency, bool cut_short);
+  // Returns the answers per second, if a span ends in which a long backlog went on growing.
+  // `work`: the latency without a queue.
+  std::optional<double> advance(double work, double now);
+
+  [[nodiscard]] bool grows() const { return growing_ > 0; }
+  // The demand is well above the usual one. A database seldom gets slower just then.
+  [[nodiscard]] bool is_flooded() const;
+
+ private:
+  struct Span {
+    double began = 0;
+    double entered = 0;
+    double answers = 0;
+    double served = 0;
+    double latency = 0;  // sums
+    double served_latency = 0;
+  };
+
+  void follow_demand(double now);
+
+  Span span_;
+  // Of the span before.
+  double pace_ = 0;
+  double latency_ = 0;
+  // The spans in a row in which it grew, by how many requests, and the latency of the first.
+  int growing_ = 0;
+  double excess_ = 0;
+  double first_latency_ = 0;
+  // Requests per second, as a quick and a slow mean.
+  double demand_ = 0;
+  double usual_demand_ = 0;
+  double counted_for_ = 0;
+  double counted_at_ = 0;
+  double uncounted_ = 0;
+};
+
+}  // namespace brigade::adapt
