@@ -1,5 +1,6 @@
 #include "app/ceiling_warnings.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <spdlog/spdlog.h>
@@ -27,6 +28,7 @@ void CeilingWarnings::follow(std::span<const node::BucketReport> buckets, base::
       told.ceiling_again = now + base::seconds(60);
     } else if (!status.rate && std::exchange(told.throttled, false)) {
       spdlog::info("limit {}: this node's ceiling has ended", limit);
+      told.ceiling_again = std::min(told.ceiling_again, now + base::seconds(5));
     }
     const bool had_problem = std::exchange(told.had_problem, !problem.empty());
     if (had_problem && told.had_problem && now >= told.problem_again) {
