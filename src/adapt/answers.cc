@@ -54,6 +54,7 @@ void Answers::add(const Answer& answer) {
   const auto level = std::min(static_cast<std::size_t>(2 * std::log2(answer.ahead)), kLevels - 1);
   Answer& oldest = *std::ranges::min_element(levels_[level], {}, &Answer::began);
   oldest = answer.began >= oldest.began ? answer : oldest;
+  cut_part_ += ((answer.cut_short ? 1 : 0) - cut_part_) / 16;
   if (answer.cut_short) {
     ++cut_in_a_row_;
     return;

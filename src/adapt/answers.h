@@ -51,6 +51,8 @@ class Answers {
   void forget_quicker(double latency);
   // More of the last answers than chance explains.
   [[nodiscard]] bool are_all_cut_short() const;
+  // More than one impatient visitor explains.
+  [[nodiscard]] bool are_many_cut_short() const { return cut_part_ > 0.3; }
   // A mean of the last few that were not cut short.
   [[nodiscard]] const Answer& last_served() const { return served_; }
   void forget_last_served() { served_ = {}; }
@@ -63,6 +65,7 @@ class Answers {
   std::size_t added_ = 0;
   std::array<std::array<Answer, kPerLevel>, kLevels> levels_{};
   Answer served_;
+  double cut_part_ = 0;
   double cut_in_a_row_ = 0;
   double rows_by_chance_ = 0;  // the mean length of those that have ended
 };

@@ -134,6 +134,9 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
                 .overtook = cut_short ? answers_.last_served().overtook
                                       : open_.count_between(began - latency, began) / ahead,
                 .cut_short = cut_short});
+  if (!cut_short && latency > patience_ && latency < 2 * patience_) {
+    patience_ = 1.2 * latency;  // others wait longer
+  }
   backlog_.answer(latency, cut_short);
   has_news_ = true;
 }
@@ -181,7 +184,7 @@ void InnerQueue::look_for_queue(double seconds, double now) {
     const bool is_urgent =
         now - proven_at_ < kRemembered || latency() + kForeseen * rise > work() + kLongWait;
     const bool is_long = is_urgent && open_.count() > pace * allowed_latency(1);
-    if (open_.count() > newest_.ahead && (is_long || newest_.cut_short >= kManyCutShort)) {
+    if (open_.count() > newest_.ahead && (is_long || answers_.are_many_cut_short())) {
       work_ = few->latency;
       bound_ = {.began = now,
                 .pace = pace,
@@ -203,8 +206,8 @@ void InnerQueue::look_for_queue(double seconds, double now) {
 // ---- the bound ----
 
 void InnerQueue::follow_queue(Bound& bound, double seconds, double now) {
-  if (newest_.cut_short >= kManyCutShort && (patience_ == 0 || newest_.quickest_cut < patience_)) {
-    patience_ = newest_.quickest_cut;
+  if (newest_.cut_short >= kManyCutShort && answers_.are_many_cut_short()) {
+    patience_ = patience_ > 0 ? std::min(patience_, newest_.quickest_cut) : newest_.quickest_cut;
   }
   const bool is_short = 2 * open_.count() < most_in_flight(1) && latency() < 1.5 * work();
   if (now - std::max(refused_at_, bound.began) > (is_short ? 1 : 2) * (kLately + latency())) {

@@ -23,6 +23,7 @@ struct Flow {
   double work = 0.1;
   double spread = 1;
   bool needs_worker = true;
+  VisitEnd::Kind ends = VisitEnd::Kind::kServed;
   std::size_t processes = 1;  // each has its part of the workers
   std::function<double(double)> clock = [](double) { return 0; };  // how far its stamps are behind
 };
@@ -77,7 +78,8 @@ class Site {
     const double ends = begins + flow.work * (1 + flow.spread * (chance() - 0.5));
     free_at = flow.needs_worker ? ends : free_at;
     const double batch = std::ceil(10 * ends) / 10;
-    reports_[batch].push_back({.latency = ends - now, .route = visit.route, .age = batch - now});
+    reports_[batch].push_back(
+        {.kind = flow.ends, .latency = ends - now, .route = visit.route, .age = batch - now});
     return begins - sent_ < 2;
   }
 
@@ -197,6 +199,13 @@ TEST_CASE("one very long wait or first answer is soon forgotten") {
     }
     CHECK(passes == (wait < 1));
   }
+}
+
+TEST_CASE("an impatient visitor does not shorten the wait of the highest class") {
+  const Flow impatient{.rate = 8, .ends = VisitEnd::Kind::kCutShort};
+  Site site(false);
+  site.run(15, {{.rate = 45}, impatient});
+  CHECK(site.run(60, {{.rate = 45}, {.rate = 80, .part = 0.5}, impatient})[0] > 0.98);
 }
 
 TEST_CASE("a route of batch work yields to another route in the same queue") {
