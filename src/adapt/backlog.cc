@@ -25,7 +25,8 @@ void Backlog::enter() {
   ++uncounted_;
 }
 
-void Backlog::answer(double latency, bool cut_short) {
+void Backlog::answer(double latency, bool cut_short, double overtook) {
+  span_.overtook += overtook;
   ++span_.answers;
   span_.latency += latency;
   span_.served += cut_short ? 0 : 1;
@@ -33,7 +34,7 @@ void Backlog::answer(double latency, bool cut_short) {
 }
 
 bool Backlog::is_flooded() const {
-  return demand_ > kFlood * usual_demand_;
+  return demand_ > kFlood * usual_demand_ + 2;
 }
 
 void Backlog::follow_demand(double now) {
@@ -70,11 +71,12 @@ std::optional<double> Backlog::advance(double work, double now) {
   }
   // Beside quick answers, those that are cut short may be streams that their visitors close.
   const int spans_needed = 4 * span.served_latency >= span.served * latency ? 2 : 5;
-  const double wait = is_flooded()                       ? kWaitInFlood
-                      : span.served < 0.8 * span.answers ? kWaitWithLosses
-                                                         : kWaitOtherwise;
+  const bool has_losses = span.served < 0.8 * span.answers;
+  // When many slow requests begin, the quickest of them overtake most others.
+  const bool has_some_order = has_losses || 4 * span.overtook < span.answers;
+  const double wait = is_flooded() ? kWaitInFlood : has_losses ? kWaitWithLosses : kWaitOtherwise;
   const bool is_long = latency > std::max(work + wait, first_latency_ + kRisen);
-  return growing_ >= spans_needed && excess_ >= kSpanAnswers && is_even && is_long
+  return growing_ >= spans_needed && excess_ >= kSpanAnswers && is_even && is_long && has_some_order
              ? std::optional(pace)
              : std::nullopt;
 }

@@ -1,5 +1,5 @@
 // Notices that more requests go in than come out, for seconds on end (protocol 10.4). That takes
-// longer than QueueSigns, but needs no order. So it also sees the unequal queues of several
+// longer than QueueSigns, but needs less order. So it also sees the unequal queues of several
 // processes, and one that is older than the node. Times are in seconds.
 #pragma once
 
@@ -11,7 +11,8 @@ class Backlog {
  public:
   void enter();
   void drop() { --span_.entered; }
-  void answer(double latency, bool cut_short);
+  // `overtook`: the part of those ahead of it that are still open.
+  void answer(double latency, bool cut_short, double overtook);
   // Returns the answers per second, if a span ends in which a long backlog went on growing.
   // `work`: the latency without a queue.
   std::optional<double> advance(double work, double now);
@@ -27,6 +28,7 @@ class Backlog {
     double answers = 0;
     double served = 0;
     double latency = 0;  // sums
+    double overtook = 0;
     double served_latency = 0;
   };
 

@@ -49,7 +49,7 @@ double InnerQueue::allowed_latency(double part) const {
   const bool is_proven = bound_ && proven_at_ >= bound_->began;
   const double least = is_proven ? std::clamp(3 * work(), kInnerWait / 2, kInnerWait) : kInnerWait;
   double wait = std::max({least, kWaitOfWork * work(), setting_.acceptable - work()});
-  if (part == 1 && bound_ && setting_.sheds_lower) {
+  if (part == 1 && bound_ && setting_.has_lower) {
     wait *= 2;  // shedding the lower class may be enough
   }
   if (patience_ > 0) {
@@ -137,7 +137,7 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
   if (!cut_short && latency > patience_ && latency < 2 * patience_) {
     patience_ = 1.2 * latency;  // others wait longer
   }
-  backlog_.answer(latency, cut_short);
+  backlog_.answer(latency, cut_short, open_.count_between(kLongAgo, began) / ahead);
   has_news_ = true;
 }
 
@@ -173,24 +173,28 @@ void InnerQueue::advance(const Setting& setting, double now) {
 }
 
 void InnerQueue::look_for_queue(double seconds, double now) {
+  // Weaker signs will do if the demand has risen, and a lower class can bear the doubt.
+  const bool is_flooded = backlog_.is_flooded() && setting_.has_lower;
+  const double in_flight =
+      std::max<double>(open_.count(), is_flooded ? 2 * (newest_.ahead + 1) : 0);
   if (!setting_.is_shared && signs_.has_outgrown_timeouts(answers_, newest_)) {
     const Answer& served = answers_.last_served();
     patience_ = newest_.quickest_cut;
     work_ = served.latency / 2;
     bound_ = {.began = now, .pace = served.ahead / served.latency, .before = newest_};
-  } else if (const auto few = signs_.weigh(answers_, newest_, open_.count(), work(), seconds)) {
+  } else if (const auto few = signs_.weigh(answers_, newest_, in_flight, work(), seconds)) {
     const double pace = newest_.ahead / latency();
     const double rise = (latency() - few->latency) / std::max(newest_.began - few->began, 0.01);
-    const bool is_urgent =
-        now - proven_at_ < kRemembered || latency() + kForeseen * rise > work() + kLongWait;
+    const bool is_urgent = is_flooded || now - proven_at_ < kRemembered ||
+                           latency() + kForeseen * rise > work() + kLongWait;
     const bool is_long = is_urgent && open_.count() > pace * allowed_latency(1);
     if (open_.count() > newest_.ahead && (is_long || answers_.are_many_cut_short())) {
-      work_ = few->latency;
+      work_ = few->latency / (is_flooded ? 2 : 1);
       bound_ = {.began = now,
                 .pace = pace,
                 .before = newest_,
                 .first_growth = std::min(open_.count() / newest_.ahead, 1.5)};
-      if (rise < kSlowRise && open_.count() < (1 + kSlowRise) * newest_.ahead &&
+      if (!is_flooded && rise < kSlowRise && open_.count() < (1 + kSlowRise) * newest_.ahead &&
           now - proven_at_ > kRemembered && newest_.cut_short == 0) {
         bound_->is_trial = true;
         bound_->at_most = bound_->at_least = kProbedPart * open_.count();
@@ -260,7 +264,7 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
       round.ahead <= kLeastBound) {
     const bool fails_anyway =
         before.began > bound.began && std::min(round.cut_short, before.cut_short) > kManyCutShort;
-    if ((is_doubted && !bound.is_unordered) || fails_anyway) {
+    if (is_doubted || fails_anyway) {
       proven_at_ = kLongAgo;
       return lift((slope < 0 ? 1.5 : 0.7) * round.latency);
     }

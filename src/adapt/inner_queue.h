@@ -23,7 +23,7 @@ class InnerQueue {
   struct Setting {
     double acceptable = 0;      // a latency that is no trouble
     bool others_queue = false;  // so the present latency may not be the usual one
-    bool sheds_lower = false;   // a lower class was refused lately, on any route
+    bool has_lower = false;     // a lower class has asked lately, on any route
     bool is_shared = false;     // so it does not hear of quick answers
   };
 

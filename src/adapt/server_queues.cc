@@ -12,7 +12,7 @@ namespace {
 constexpr std::size_t kRoutesMax = 128;
 constexpr double kRouteKept = 60;
 constexpr double kUnservedRouteKept = 1;
-constexpr double kShedsLowerFor = 2;
+constexpr double kLowerRemembered = 2;
 // Of a report without an age. Clients collect reports for twice as long.
 constexpr double kMeanReportDelay = 0.05;
 // Clients no longer report once so many admissions, during so long, had no report.
@@ -43,6 +43,7 @@ bool ServerQueues::has_room(const Visit& visit, double now) {
                                   .quiet = now - active_at_,
                                   .has_requests = shared_.in_flight() > 0};
   informed_ = informed_ || (visit.route != 0 && visit.queued);  // a middleware, which will report
+  lower_at_ = visit.part < 1 ? now : lower_at_;
   active_at_ = now;
   waited_too_long_ = !outer_.admits(visit, server, now);
   return !waited_too_long_ && full_queue(visit, now) == nullptr;
@@ -53,7 +54,6 @@ void ServerQueues::refuse(const Visit& visit, double now) {
     outer_.refuse(now);
   } else if (InnerQueue* const full = full_queue(visit, now)) {
     full->refuse(now);
-    refused_lower_at_ = visit.part < 1 ? now : refused_lower_at_;
   }
 }
 
@@ -85,14 +85,13 @@ void ServerQueues::report(const VisitEnd& end, double now) {
 }
 
 void ServerQueues::advance(double now) {
-  const bool sheds_lower = now - refused_lower_at_ < kShedsLowerFor;
-  shared_.advance({.acceptable = acceptable_, .sheds_lower = sheds_lower, .is_shared = true}, now);
+  const bool has_lower = now - lower_at_ < kLowerRemembered;
+  shared_.advance({.acceptable = acceptable_, .has_lower = has_lower, .is_shared = true}, now);
   for (auto& [number, route] : routes_) {
     route.queue.follow(shared_);
-    route.queue.advance({.acceptable = acceptable_,
-                         .others_queue = shared_.throttles(now),
-                         .sheds_lower = sheds_lower},
-                        now);
+    route.queue.advance(
+        {.acceptable = acceptable_, .others_queue = shared_.throttles(now), .has_lower = has_lower},
+        now);
   }
   // A visitor may invent routes. Those are seldom served.
   std::erase_if(routes_, [&](const auto& entry) {

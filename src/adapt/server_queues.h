@@ -46,11 +46,11 @@ class ServerQueues {
   std::map<std::uint32_t, Route> routes_;
   InnerQueue shared_;
   double acceptable_ = 0;
-  bool waited_too_long_ = false;    // the last request
-  double active_at_ = 0;            // the last request or report
-  std::uint32_t unreported_ = 0;    // admissions since the last report
-  double silent_since_ = 0;         // the first of them
-  double refused_lower_at_ = -1e9;  // a lower class
+  bool waited_too_long_ = false;  // the last request
+  double active_at_ = 0;          // the last request or report
+  std::uint32_t unreported_ = 0;  // admissions since the last report
+  double silent_since_ = 0;       // the first of them
+  double lower_at_ = -1e9;        // the last request of a lower class
   bool informed_ = false;
 };
 

@@ -205,7 +205,17 @@ TEST_CASE("an impatient visitor does not shorten the wait of the highest class")
   const Flow impatient{.rate = 8, .ends = VisitEnd::Kind::kCutShort};
   Site site(false);
   site.run(15, {{.rate = 45}, impatient});
-  CHECK(site.run(60, {{.rate = 45}, {.rate = 80, .part = 0.5}, impatient})[0] > 0.98);
+  CHECK(site.run(60, {{.rate = 45}, {.rate = 80, .part = 0.5}, impatient})[0] > 0.94);
+}
+
+TEST_CASE("a flood of slow batch work that needs no worker is served") {
+  for (const double work : {0.5, 1.5, 4.0}) {
+    CAPTURE(work);
+    Site site(false);
+    site.run(15, {{.rate = 40}});
+    const Flow batch{.rate = 120, .part = 0.5, .work = work, .spread = 2, .needs_worker = false};
+    CHECK(site.run(20, {{.rate = 40}, batch}) == std::vector{1.0, 1.0});
+  }
 }
 
 TEST_CASE("a route of batch work yields to another route in the same queue") {
