@@ -104,6 +104,18 @@ def test_a_serverless_function_ignores_a_stamp(server: Server, healthy: list[Nod
     assert list(told[-1]) == ["ROUTE", "QUEUED"]
 
 
+@pytest.mark.parametrize("server", ["express", "fastify"], indirect=True)
+def test_node_reports_the_whole_time_of_a_request_whose_visitor_left(server: Server, healthy: list[Node], tmp_path: pathlib.Path) -> None:
+    (own := tmp_path / server.kind).mkdir()
+    with open_shop(own, healthy[:1], PATIENT_MS, "shop-one", GRACE_MS="1") as shop:
+        Server(server.kind, own, shop).told()
+        with contextlib.closing(begin_visit(shop[0], "/outlasting", {})):
+            until(lambda: "outlasting its visitor" in (own / "log").read_text(), "the handler runs")
+        report = until(lambda: next((one for one in shop[1].commands.copy() if b"ROUTES" in one), None), "it is reported")
+    outcome, microseconds = report.split(b"ROUTES")[1].split(b"\r\n")[2:5:2]
+    assert outcome == b"left" and int(microseconds) > 400_000
+
+
 def test_a_stamp_is_passed_on_unless_the_wait_is_known(server: Server) -> None:
     for form, unit, age in (("t={:.3f}", 1, 5), ("{:.0f}", 1e3, -5), ("t={:.0f}", 1e6, 3600), ("{:.0f}", 1e9, 0)):
         begun = time.time()

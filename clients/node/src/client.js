@@ -1,5 +1,5 @@
 'use strict';
-const {setImmediate} = require('node:timers');
+const {setImmediate, setTimeout} = require('node:timers');
 const {setTimeout: sleep} = require('node:timers/promises');
 const {addressKey} = require('./addresses');
 const {ARRIVAL} = require('./arrivals');
@@ -21,6 +21,7 @@ const {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, WATCHING_MS, backOff, withFullQ
 const {RareWarning} = require('./warnings');
 
 const CHARGING_MS = 2000; // for a cost that was used already
+const UNANSWERED_MS = 30_000; // after which a handler whose visitor has left is taken to answer no more
 const CLOSED = {isClosed: true}; // close() has ended a call that waited. It has not had its turn, so it is never admitted.
 
 // The caller's mistake, which every node would answer alike: no such limit, a key that is missing, a wrong token.
@@ -198,7 +199,9 @@ class Client {
       isReported = true;
     };
     return Object.assign(async (outcome, cost) => {
-      firstByte(outcome);
+      // It may still stand in a queue, whose length only its answer shows.
+      if (outcome === 'left' && !isReported) setTimeout(firstByte, UNANSWERED_MS, 'ignore').unref();
+      else firstByte(outcome);
       await settle?.(outcome, cost);
     }, {firstByte});
   }

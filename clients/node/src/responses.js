@@ -69,7 +69,7 @@ function watchResponse(res, {graceMs, overloaded, serverless, flush}, watchers) 
  */
 function watchHead(res, overloaded, begins) {
   let hasBegun = false;
-  for (const name of ['writeHead', 'write']) { // over HTTP/2, write() does without writeHead()
+  for (const name of ['writeHead', 'write', 'end']) { // over HTTP/2, and once the visitor has left, the others do without writeHead()
     const own = res[name];
     res[name] = (/** @type {unknown[]} */ ...parts) => {
       const result = own.apply(res, parts);

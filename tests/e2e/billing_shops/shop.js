@@ -11,7 +11,8 @@ const key = (request) => request.headers['x-api-key'];
 const limits = [{name: 'shop-used', key, cost: 100, used: (request) => request.used, skip: async ({headers}) => 'x-guest' in headers},
   {name: 'shop-fixed', key, skip: ['/unpriced/*']},
   {name: 'shop-busy', key: (request) => request.headers['x-visitor'] ?? key(request), skip: 'HEAD'}];
-const limited = rateLimit({client: new Client(nodes, {timeoutMs: Number(timeoutMs)}), skip: ['/health', '/static/**'], graceMs: 600_000,
+const limited = rateLimit({client: new Client(nodes, {timeoutMs: Number(timeoutMs)}), skip: ['/health', '/static/**'],
+  graceMs: Number(process.env.GRACE_MS ?? 600_000),
   refusal: (request, {reason}) => request.headers['x-own-refusal'] && `own ${reason}`,
   route: (request) => request.headers['x-route'],
   ...(process.env.ONLY ? {limit: process.env.ONLY} : {limits})});
@@ -25,6 +26,13 @@ app.get('/answer', (request, reply) => {
 });
 
 app.get('/users/:name', (request, reply) => reply.send(request.params.name));
+
+app.get('/outlasting', async (_request, reply) => {
+  console.error('outlasting its visitor');
+  await new Promise((closed) => (reply.raw ?? reply).on('close', closed));
+  await sleep(500);
+  return reply.send('late');
+});
 
 app.get('/blocking', ({query}, reply) => {
   console.error(`blocked until ${query.until}`);
