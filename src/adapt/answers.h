@@ -55,7 +55,10 @@ class Answers {
   [[nodiscard]] bool are_many_cut_short() const { return cut_part_ > 0.3; }
   // A mean of the last few that were not cut short.
   [[nodiscard]] const Answer& last_served() const { return served_; }
-  void forget_last_served() { served_ = {}; }
+  void forget_last_served() {
+    served_ = {.began = served_.began};
+    cut_in_a_row_ = 0;
+  }
 
  private:
   static constexpr std::size_t kLevels = 28;  // two for each doubling of `ahead`

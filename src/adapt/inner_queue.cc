@@ -126,7 +126,8 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
     slow_latency_ += latency >= kQuick ? (latency - slow_latency_) / 4 : 0;
   }
   if (slow_part_ > kManySlow && latency < std::min(kQuick, slow_latency_ / 8)) {
-    return backlog_.drop();  // it has bypassed the queue of the slow ones, if they have one
+    answers_.forget_last_served();  // so that failures beside it are not taken for all
+    return backlog_.drop();         // it has bypassed the queue of the slow ones, if they have one
   }
   answers_.add({.began = began,
                 .ahead = ahead,
@@ -193,7 +194,7 @@ void InnerQueue::look_for_queue(double seconds, double now) {
       bound_ = {.began = now,
                 .pace = pace,
                 .before = newest_,
-                .first_growth = std::min(open_.count() / newest_.ahead, 1.5)};
+                .first_growth = std::min(open_.count() / newest_.ahead, 2.2)};
       if (!is_flooded && rise < kSlowRise && open_.count() < (1 + kSlowRise) * newest_.ahead &&
           now - proven_at_ > kRemembered && newest_.cut_short == 0) {
         bound_->is_trial = true;
@@ -260,8 +261,8 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
   const double quicker = differs ? std::min(round.latency, before.latency) : round.latency;
   const bool is_doubted = proven_at_ < bound.began && patience_ == 0;
   const double slope = differs ? round.slope_to(before) : 1;
-  if (slope < kNoQueueSlope || (is_doubted && slope > kSteepestSlope) ||
-      round.ahead <= kLeastBound) {
+  const bool is_at_least = round.ahead <= kLeastBound + (differs ? 0 : 1);  // no probe can differ
+  if (slope < kNoQueueSlope || (is_doubted && slope > kSteepestSlope) || is_at_least) {
     const bool fails_anyway =
         before.began > bound.began && std::min(round.cut_short, before.cut_short) > kManyCutShort;
     if (is_doubted || fails_anyway) {

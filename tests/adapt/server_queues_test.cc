@@ -218,6 +218,17 @@ TEST_CASE("a flood of slow batch work that needs no worker is served") {
   }
 }
 
+TEST_CASE("slow requests that begin to fail refuse no quick one on their route") {
+  Site site(false);
+  for (int round = 0; round < 20; ++round) {
+    const Flow quick{.rate = 8, .work = 0.03};
+    Flow partner{.rate = 7, .work = 0.3, .needs_worker = false};
+    site.run(15, {quick, partner});
+    partner.ends = VisitEnd::Kind::kCutShort;
+    CHECK(site.run(15, {quick, partner})[0] == 1);
+  }
+}
+
 TEST_CASE("a route of batch work yields to another route in the same queue") {
   Site site(false);
   site.run(15, {{.rate = 40}});
