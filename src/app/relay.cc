@@ -111,7 +111,7 @@ void Relay::on(base::NodeId from, const node::RelayRequest& request) {
 
 std::optional<node::Decision> Relay::decide(const node::RelayRequest& request,
                                             std::uint64_t token) {
-  const node::Decision malformed{.verdict = node::Verdict::kBadRequest};
+  node::Decision malformed{.verdict = node::Verdict::kBadRequest};
   const api::Protocol protocol = request.of_envoy ? api::Protocol::kEnvoy : api::Protocol::kHttp;
   const api::TurningAway if_full(service_, service_.room_taken() >= 1);
   if (request.throttle) {
