@@ -51,7 +51,7 @@ std::string judge_relief(const Farm& farm, const Phase& phase, std::span<const S
   const double slowdown = phase.slowdown_of(phase.server);
   const double capacity = farm.capacity(phase.server) / slowdown;
   // Only answers show a queue.
-  const double answering = farm.reports ? kAnswersNeeded * slowdown * farm.work : 0;
+  const double answering = slowdown > 4 ? kAnswersNeeded * slowdown * farm.work : 0;
   const std::size_t first = kRelievedAfter + static_cast<std::size_t>(answering);
   const std::span later = seconds.subspan(first);
   for (const std::span span : {later.first(2), later}) {
