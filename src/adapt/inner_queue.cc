@@ -16,6 +16,7 @@ constexpr double kManyCutShort = 0.2;
 constexpr double kManySlow = 0.25;
 constexpr double kJump = 2;
 constexpr double kLeastBound = 2;
+constexpr double kUnknownWork = 0.25;
 
 // A queue that grows slowly looks like a database that gets slower. So it is left alone unless its
 // wait will be this long within so many seconds.
@@ -96,6 +97,10 @@ bool InnerQueue::stands_in(const InnerQueue& shared) const {
 }
 
 void InnerQueue::follow(const InnerQueue& shared) {
+  if (shared.bound_ && shared.bound_->is_older && shared.newest_.began < shared.bound_->began &&
+      latency() > shared.latency() / 2 && latency() < 1.5 * shared.latency()) {
+    signs_.lower_usual_latency(kUnknownWork);
+  }
   if (stands_in(shared) && shared.proven_at_ >= shared.bound_->began &&
       latency() < 1.25 * shared.latency()) {
     signs_.lower_usual_latency(latency() / 3);
@@ -119,7 +124,7 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
   }
   if (open_.count_between(kLongAgo, began - std::max(3 * latency, kQuick)) >=
       std::max(2.0, ahead / 5)) {
-    bypassed_at_ = began + latency;
+    bypass_.add(began, latency);
   }
   if (!cut_short || bound_) {
     slow_part_ += ((latency >= kQuick ? 1 : 0) - slow_part_) / 24;
@@ -139,6 +144,7 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
     patience_ = 1.2 * latency;  // others wait longer
   }
   backlog_.answer(latency, cut_short, open_.count_between(kLongAgo, began) / ahead);
+  first_.add(began, latency);
   has_news_ = true;
 }
 
@@ -161,7 +167,7 @@ void InnerQueue::advance(const Setting& setting, double now) {
     bound_ ? follow_queue(*bound_, seconds, now) : look_for_queue(seconds, now);
   }
   const auto pace = backlog_.advance(std::max(work(), setting.acceptable), now);
-  if (pace && !bound_) {
+  if (pace && !bound_ && !setting.is_process) {
     work_ = std::min(work(), latency() / 4);  // a new node has taken the queue as usual
     signs_.lower_usual_latency(work_);
     bound_ = {.began = now, .pace = *pace, .before = newest_, .is_unordered = true};
@@ -178,7 +184,17 @@ void InnerQueue::look_for_queue(double seconds, double now) {
   const bool is_flooded = backlog_.is_flooded() && setting_.has_lower;
   const double in_flight =
       std::max<double>(open_.count(), is_flooded ? 2 * (newest_.ahead + 1) : 0);
-  if (!setting_.is_shared && signs_.has_outgrown_timeouts(answers_, newest_)) {
+  if (const auto older = first_.rise(newest_, setting_.began);
+      older && open_.count() > newest_.ahead) {
+    work_ = 0;
+    signs_.lower_usual_latency(kUnknownWork);
+    bound_ = {.began = now,
+              .pace = open_.count() / (latency() * (1 + *older)),
+              .before = newest_,
+              .is_unordered = true,
+              .is_older = true};
+  } else if (!setting_.is_shared && !setting_.is_process &&
+             signs_.has_outgrown_timeouts(answers_, newest_)) {
     const Answer& served = answers_.last_served();
     patience_ = newest_.quickest_cut;
     work_ = served.latency / 2;
@@ -204,6 +220,9 @@ void InnerQueue::look_for_queue(double seconds, double now) {
   } else if (!times_out() && !signs_.any() && !backlog_.grows() &&
              (!setting_.others_queue || usual_latency() == 0)) {
     signs_.learn(newest_);
+    if (!is_bypassed() && !backlog_.is_flooded()) {
+      bypass_.learn(newest_.mean_latency);
+    }
     work_ *= latency() < work_ / 2 ? 0.9 : 1;
   }
 }
@@ -227,7 +246,11 @@ void InnerQueue::follow_queue(Bound& bound, double seconds, double now) {
     }
     return;
   }
+  bound.longest = std::max(bound.longest, latency());
   bound.pace += times_out() ? 0 : 0.3 * (newest_.ahead / latency() - bound.pace);
+  if (bound.is_older && newest_.began < bound.began) {
+    bound.before = newest_;  // the first answers had uncounted requests ahead
+  }
   // The backlog from before the bound must go on to look like a queue.
   if (!bound.is_unordered && newest_.began < bound.began && newest_.cut_short == 0 &&
       patience_ == 0) {
@@ -265,7 +288,9 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
   if (slope < kNoQueueSlope || (is_doubted && slope > kSteepestSlope) || is_at_least) {
     const bool fails_anyway =
         before.began > bound.began && std::min(round.cut_short, before.cut_short) > kManyCutShort;
-    if (is_doubted || fails_anyway) {
+    // Rounds of few requests differ by chance, so it counts that the longest wait is gone.
+    const bool has_helped = round.latency < kProbedPart * bound.longest;
+    if ((is_doubted && !has_helped) || fails_anyway) {
       proven_at_ = kLongAgo;
       return lift((slope < 0 ? 1.5 : 0.7) * round.latency);
     }
@@ -291,6 +316,7 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
 void InnerQueue::lift(double work) {
   work_ = work;
   signs_.dismiss();
+  first_.dismiss();
   bound_.reset();
 }
 

@@ -10,6 +10,8 @@
 
 #include "adapt/answers.h"
 #include "adapt/backlog.h"
+#include "adapt/bypass.h"
+#include "adapt/first_answers.h"
 #include "adapt/open_requests.h"
 #include "adapt/queue_signs.h"
 
@@ -22,9 +24,11 @@ class InnerQueue {
 
   struct Setting {
     double acceptable = 0;      // a latency that is no trouble
+    double began = 0;           // the first admission of the ceiling
     bool others_queue = false;  // so the present latency may not be the usual one
     bool has_lower = false;     // a lower class has asked lately, on any route
     bool is_shared = false;     // so it does not hear of quick answers
+    bool is_process = false;    // so it hears of few
   };
 
   // `part`: how much of the allowed wait the request's class may use.
@@ -47,7 +51,9 @@ class InnerQueue {
   // If so, they go on to while it gets shorter, also if their usual latency was measured in it.
   void follow(const InnerQueue& shared);
   // An answer has lately overtaken many much older requests.
-  [[nodiscard]] bool is_bypassed() const { return bypassed_at_ > newest_.began - 1; }
+  [[nodiscard]] bool is_bypassed() const { return bypass_.seen_since(newest_.began - 1); }
+  // Those answers took the usual time.
+  [[nodiscard]] bool has_free_workers() const { return is_bypassed() && bypass_.has_worked(); }
   // There is more than signs for its bound: a proof, or requests that are lost.
   [[nodiscard]] bool is_certain() const;
   [[nodiscard]] bool times_out() const { return newest_.cut_short > 0.5; }
@@ -67,6 +73,8 @@ class InnerQueue {
     Typical before;             // the round with which the next is compared
     double first_growth = 1;    // requests in flight over those ahead, when it began
     bool is_unordered = false;  // there seem to be several queues
+    bool is_older = false;      // the queue was there before the first request
+    double longest = 0;         // of the latencies
     double first_pace = pace;
     double round_began = began;
     double tested_at = began;
@@ -93,12 +101,13 @@ class InnerQueue {
   bool has_news_ = false;
   QueueSigns signs_;
   Backlog backlog_;
+  FirstAnswers first_;
+  Bypass bypass_;
   Setting setting_;
   std::optional<Bound> bound_;
   double work_ = 0;      // the latency without a queue, if that is above the usual one
   double patience_ = 0;  // after which requests in the queue are cut short; 0: not known
   double reported_at_ = 0;
-  double bypassed_at_ = kLongAgo;
   double refused_at_ = kLongAgo;
   double proven_at_ = kLongAgo;  // fewer requests were quicker
 };

@@ -21,6 +21,8 @@ constexpr double kStandingAtMost = 4;
 constexpr double kDraining = 0.1;     // seconds of wait per second
 constexpr double kDrainedAtMost = 4;  // times the allowed wait
 constexpr double kShedsFor = 2;       // after a refusal
+constexpr double kTrustedFor = 2;
+constexpr double kTrustedAge = 30;
 
 }  // namespace
 
@@ -36,6 +38,11 @@ std::optional<double> OuterQueue::wait_of(const Visit& visit, const Server& serv
   if (!visit.stamped) {
     return queued;
   }
+  if (now < trusted_until_ && *visit.stamped > 0 && *visit.stamped < kTrustedAge) {
+    least_age_ = std::min(least_age_, *visit.stamped);
+    clocks_.restart(least_age_, now);
+    return std::max(queued, std::min(*visit.stamped, visit.busy.value_or(kTrustedAge)));
+  }
   // Long polls are in flight at an idle server too.
   const bool seems_idle = server.quiet > 2 * (kIdleServerAfter + work_) && !throttles(now);
   const double possible = visit.busy.value_or(seems_idle ? 0 : now - empty_at_);
@@ -49,6 +56,7 @@ bool OuterQueue::admits(const Visit& visit, const Server& server, double now) {
   if (!visit.queued && !visit.stamped) {
     return true;
   }
+  first_asked_at_ = asked_at_ == kNone ? now : first_asked_at_;
   const double pause = now - std::exchange(asked_at_, now);
   const bool has_stalled = pause > server.allowed && longest_ < server.allowed / 3;
   longest_ = std::max(longest_ - pause, 0.0);
@@ -88,6 +96,16 @@ bool OuterQueue::admits(const Visit& visit, const Server& server, double now) {
     refused_wait_ = wait;
   }
   return passes;
+}
+
+void OuterQueue::refuse(double now) {
+  // A queue that has stood from the start may be older than the node. Then its first wait was taken
+  // for a difference of the clocks.
+  if (std::exchange(refused_at_, now) == kNone && stands_since_ &&
+      *stands_since_ < first_asked_at_ + 1) {
+    trusted_until_ = now + kTrustedFor;
+    least_age_ = kTrustedAge;
+  }
 }
 
 void OuterQueue::served(double latency, double now) {

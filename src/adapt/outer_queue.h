@@ -20,7 +20,7 @@ class OuterQueue {
 
   // Takes in a request's wait, and returns whether it may pass.
   bool admits(const Visit& visit, const Server& server, double now);
-  void refuse(double now) { refused_at_ = now; }
+  void refuse(double now);
   // A request took so long behind the middleware.
   void served(double latency, double now);
 
@@ -38,6 +38,10 @@ class OuterQueue {
   std::optional<double> wait_of(const Visit& visit, const Server& server, double now);
 
   StampClocks clocks_;
+  // While the stamps are taken at face value: until when, and their least age so far.
+  double trusted_until_ = kNone;
+  double least_age_ = 0;
+  double first_asked_at_ = kNone;
   double asked_at_ = kNone;
   double empty_at_ = kNone;
   std::optional<double> refused_since_;  // all requests

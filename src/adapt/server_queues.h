@@ -1,15 +1,18 @@
 // All queues in which the requests of one limit may stand at one server (protocol 10.4): the one
-// before the middleware, one behind it for each route, and one that routes share.
+// before the middleware, and those behind it. These are sought in the whole server and in each of
+// its processes, since a pool may belong to either.
 //
-// Times are in seconds. It allocates only for a new route.
+// Times are in seconds. It allocates only for a new route or process.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "adapt/ceiling_status.h"
-#include "adapt/inner_queue.h"
 #include "adapt/outer_queue.h"
+#include "adapt/route_queues.h"
 #include "adapt/visit.h"
 
 namespace brigade::adapt {
@@ -32,20 +35,19 @@ class ServerQueues {
   void describe(CeilingStatus& status, double now) const;
 
  private:
-  struct Route {
-    InnerQueue queue;
-    double used_at = 0;
-  };
+  static constexpr std::size_t kRoutesMax = 128;
 
-  // Routes that the table has no room for count as requests without a route.
-  [[nodiscard]] InnerQueue& queue_of(std::uint32_t route);
+  // Null: the route names no process, or the table had no room for it.
+  [[nodiscard]] RouteQueues* process_of(std::uint32_t route);
+  [[nodiscard]] const InnerQueue* busiest(double now) const;
   // Null: none is full.
   [[nodiscard]] InnerQueue* full_queue(const Visit& visit, double now);
 
   OuterQueue outer_;
-  std::map<std::uint32_t, Route> routes_;
-  InnerQueue shared_;
+  RouteQueues whole_{kRoutesMax};
+  std::map<std::uint32_t, RouteQueues> processes_;
   double acceptable_ = 0;
+  std::optional<double> began_;   // the first admission
   bool waited_too_long_ = false;  // the last request
   double active_at_ = 0;          // the last request or report
   std::uint32_t unreported_ = 0;  // admissions since the last report

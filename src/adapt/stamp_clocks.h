@@ -15,6 +15,10 @@ class StampClocks {
   // Nullopt: the stamp's `age` tells nothing, as when the wait would be above `possible`. It is
   // then that of a retry, of a forgery or of a new clock. `queues`: other requests wait.
   std::optional<double> wait_of(double age, double possible, bool queues, double now);
+  // Leaves one clock, by which a stamp of that age did not wait.
+  void restart(double age, double now) {
+    clocks_ = {{{.offset = age, .found_at = now, .seen_at = now}}};
+  }
 
  private:
   static constexpr double kNone = -std::numeric_limits<double>::infinity();

@@ -6,6 +6,12 @@
 
 namespace brigade::adapt {
 
+// The high bits of a route's number are those of the process that serves it. 0: not named.
+constexpr std::uint32_t kRouteBits = 20;
+constexpr std::uint32_t without_process(std::uint32_t route) {
+  return route & ((1U << kRouteBits) - 1);
+}
+
 struct Visit {
   double cost = 1;
   double part = 1;  // how much of the ceiling its class may use

@@ -25,6 +25,7 @@ struct Flow {
   bool needs_worker = true;
   VisitEnd::Kind ends = VisitEnd::Kind::kServed;
   std::size_t processes = 1;  // each has its part of the workers
+  double to_first = 0;        // the part that goes to the first process, beyond its own
   std::function<double(double)> clock = [](double) { return 0; };  // how far its stamps are behind
 };
 
@@ -61,15 +62,19 @@ class Site {
 
   bool serve(const Flow& flow) {
     const std::size_t workers = free_at_.size() / flow.processes;
-    double& free_at = *std::ranges::min_element(
-        std::span(free_at_).subspan(workers * rng_.below(flow.processes), workers));
+    const std::size_t process =
+        flow.to_first > 0 && chance() < flow.to_first ? 0 : rng_.below(flow.processes);
+    double& free_at =
+        *std::ranges::min_element(std::span(free_at_).subspan(workers * process, workers));
     const double begins = flow.needs_worker ? std::max(sent_, free_at) : sent_;
     const double now = blocking_ ? begins : sent_;
     report_until(now);
-    const Visit visit{.part = flow.part,
-                      .route = flow.route + static_cast<std::uint32_t>(rng_.below(flow.routes)),
-                      .queued = 0,
-                      .stamped = now - sent_ + flow.clock(chance())};
+    const Visit visit{
+        .part = flow.part,
+        .route = flow.route + static_cast<std::uint32_t>(rng_.below(flow.routes) +
+                                                         ((process + 1) << kRouteBits)),
+        .queued = 0,
+        .stamped = now - sent_ + flow.clock(chance())};
     if (!queues_.has_room(visit, now)) {
       queues_.refuse(visit, now);
       return false;
@@ -152,11 +157,12 @@ TEST_CASE("a visitor whose requests take longer and longer refuses no other on i
   for (const double rise : {0.2, 0.5, 1.0}) {
     CAPTURE(rise);
     const Flow others{.rate = 100, .work = 0.02};
+    const Flow batch{.rate = 100, .part = 0.5, .work = 0.02};
     Site site(false);
-    site.run(15, {others});
-    for (int step = 1; step < 70; ++step) {
+    site.run(15, {others, batch});
+    for (int step = 1; step < 300; ++step) {
       const Flow slow{.rate = 200, .work = rise * step / 10, .spread = 0, .needs_worker = false};
-      CHECK(site.run(0.1, {others, slow})[0] == 1);
+      CHECK(site.run(0.1, {others, batch, slow}) == std::vector{1.0, 1.0, 1.0});
     }
   }
 }
@@ -175,15 +181,51 @@ TEST_CASE("processes with a pool each shed the lowest class") {
   }
 }
 
+TEST_CASE("a process that gets most requests sheds the lowest class") {
+  Flow important{.rate = 20, .routes = 4, .processes = 2};
+  Site site(false);
+  site.run(15, {important});
+  important.to_first = 0.6;
+  const Flow batch{.rate = 70, .route = 9, .part = 0.5, .processes = 2, .to_first = 0.6};
+  const std::vector<double> flooded = site.run(40, {important, batch});
+  CHECK(flooded[0] > 0.97);
+  CHECK(flooded[1] > 0.45);
+}
+
 TEST_CASE("a node that restarts during an overload shortens the queue again") {
-  for (const double backlog : {1, 3, 6}) {
-    CAPTURE(backlog);
-    const std::vector<Flow> flows{{.rate = 40}, {.rate = 90, .part = 0.5}};
-    Site site(false);
-    site.run(15, flows);
-    site.restart_node(backlog);
-    site.run(30 + 6 * backlog, flows);
-    CHECK(site.run(20, flows)[0] > 0.95);
+  for (const bool blocking : {false, true}) {
+    for (const double backlog : {1, 3, 6}) {
+      for (const double behind : {0.0, 0.5, 5.0}) {
+        CAPTURE(blocking);
+        CAPTURE(backlog);
+        CAPTURE(behind);
+        const auto clock = [behind](double) { return behind; };
+        std::vector<Flow> flows{{.rate = 40, .clock = clock},
+                                {.rate = 90, .part = 0.5, .clock = clock}};
+        Site site(blocking);
+        site.run(15, flows);
+        site.restart_node(backlog);
+        site.run(7 + 3 * backlog, flows);
+        CHECK(site.run(20, flows)[0] > 0.95);
+        flows[1].rate = 10;
+        site.run(5, flows);
+        CHECK(site.run(10, flows) == std::vector{1.0, 1.0});
+      }
+    }
+  }
+}
+
+TEST_CASE("a node that starts beside slow work refuses nothing") {
+  for (const double rate : {3, 20, 200}) {
+    for (const double spread : {0.0, 0.3, 1.0, 2.0}) {
+      Site site(false);
+      for (const double work : {0.5, 1.0, 2.0, 5.0}) {
+        site.restart_node(0);
+        CHECK(site.run(
+                  20, {{.rate = rate, .work = work, .spread = spread, .needs_worker = false}})[0] ==
+              1);
+      }
+    }
   }
 }
 

@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import itertools
 import pathlib
+import re
 import socket
 import subprocess
 import time
@@ -52,10 +53,10 @@ class Server:
 
 
 def arrivals(relays: Relays) -> list[dict[str, str]]:
-    """The options of each acquire, from ROUTE on."""
+    """The options of each acquire, from ROUTE on, without the process."""
     commands = [command.decode().split("\r\n")[2::2] for command in relays.commands.copy() if b"ACQUIRE" in command]
     tails = [words[words.index("ROUTE"):] if "ROUTE" in words else [] for words in commands]
-    return [dict(zip(words[::2], words[1::2], strict=True)) for words in tails]
+    return [{name: value.partition("#")[0] for name, value in zip(words[::2], words[1::2], strict=True)} for words in tails]
 
 
 @pytest.fixture(scope="module", params=[*EXACT, *LOOPS, *STAMPED])
@@ -76,7 +77,9 @@ def test_the_route_is_the_routers_pattern(server: Server) -> None:
     assert server.told("/users/7?page=2")["ROUTE"] == f"GET /users/{PATTERNS.get(server.folder.name, '<name>')}"
     assert server.told("/cors/paid")["ROUTE"] == "GET /cors/paid"
     assert server.told(f"/no/{'x' * 25}/such/page")["ROUTE"] == ("GET /no/*/such" if server.kind in GUESSING else "*")
-    assert server.told(x_route="x" + "é" * 300)["ROUTE"] == "x" + "é" * 99
+    forks = SHOPS.get(server.folder.name) in ("python", "node")
+    assert server.told(x_route="x" + "é" * 300)["ROUTE"] == "x" + "é" * (93 if forks else 99)
+    assert any(re.search(rb"GET /cors/paid#[0-9]+\r\n", command) for command in server.shop[1].commands.copy()) == forks
 
 
 @pytest.mark.parametrize("server", ["go/inside"], indirect=True)

@@ -10,7 +10,7 @@ const {eventLoop} = require('./event_loop');
 // The option of an acquire that has its Arrival. An application's own acquire() passes it on with the others.
 const ARRIVAL = Symbol('brigade.arrival');
 const UNMATCHED = '*'; // the route of all requests that the router does not know
-const ROUTE_MAX = 200; // bytes
+const ROUTE_MAX = 188; // bytes, which leaves room for the process
 const SEGMENT_MAX = 24; // bytes of a path's segment that is not taken for an id
 const YEAR_MS = 365 * 86_400_000;
 const STAMP = /^(?:t=)?(\d{1,20}(?:\.\d{1,9})?)$/; // a repeated header has a comma
@@ -23,6 +23,7 @@ const STAMP = /^(?:t=)?(\d{1,20}(?:\.\d{1,9})?)$/; // a repeated header has a co
 function arrivalOf(name, {queued, busy, stamped} = {queued: 0}) {
   let route = String(name).slice(0, ROUTE_MAX) || UNMATCHED;
   while (Buffer.byteLength(route) > ROUTE_MAX) route = route.slice(0, -1);
+  route += `#${process.pid}`;
   const words = ['ROUTE', route, 'QUEUED', Math.round(queued)];
   if (stamped !== undefined) words.push('STAMPED', Math.round(stamped));
   if (busy !== undefined) words.push('BUSY', Math.round(busy));

@@ -1,6 +1,7 @@
 """What a middleware tells a ceiling about a request: its route, and how long it has waited at this server."""
 
 import contextvars
+import os
 import re
 import socket
 import ssl
@@ -12,7 +13,7 @@ from typing import Any, NamedTuple
 
 ENTERED = "brigade.entered"  # in a request's environ or scope: time.monotonic() before the application's first middleware
 UNMATCHED = "*"  # the route of all requests that the router does not know
-ROUTE_MAX = 200  # bytes
+ROUTE_MAX = 188  # bytes, which leaves room for the process
 SEGMENT_MAX = 24  # bytes of a path's segment that is not taken for an id
 YEAR = 365 * 86400
 STAMP = re.compile(r"(?:t=)?([0-9]{1,20}(?:\.[0-9]{1,9})?)")
@@ -40,7 +41,8 @@ ARRIVAL: contextvars.ContextVar[Arrival | None] = contextvars.ContextVar("brigad
 
 
 def route_word(route: object) -> bytes:
-    return str(route).encode(errors="replace")[:ROUTE_MAX].decode(errors="ignore").encode() or UNMATCHED.encode()
+    name = str(route).encode(errors="replace")[:ROUTE_MAX].decode(errors="ignore") or UNMATCHED
+    return f"{name}#{os.getpid()}".encode()
 
 
 def guessed_route(method: str, path: str) -> str:

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 
+#include "adapt/visit.h"
 #include "base/key_hash.h"
 #include "base/time.h"
 
@@ -23,8 +24,23 @@ struct Arrival {
   std::optional<base::Duration> busy = {};
 };
 
+// A name that ends with `#` and a number says which of the server's processes serves the request.
 inline std::uint32_t route_of(std::string_view name) {
-  return name.empty() ? 0 : static_cast<std::uint32_t>(base::hash_key(name, 0).low) | 1U;
+  constexpr std::uint32_t kProcesses = UINT32_MAX >> adapt::kRouteBits;
+  if (name.empty()) {
+    return 0;
+  }
+  std::uint32_t process = 0;
+  const std::size_t mark = name.find_last_not_of("0123456789");
+  if (mark < name.size() - 1 && name[mark] == '#') {
+    for (const char digit : name.substr(mark + 1)) {
+      process = (10 * process + static_cast<std::uint32_t>(digit - '0')) % kProcesses;
+    }
+    ++process;
+    name = name.substr(0, mark);
+  }
+  const auto hash = static_cast<std::uint32_t>(base::hash_key(name, 0).low);
+  return (process << adapt::kRouteBits) | adapt::without_process(hash) | 1U;
 }
 
 }  // namespace brigade::node

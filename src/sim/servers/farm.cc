@@ -47,6 +47,10 @@ Phase draw_scare(adaptive::Dice& dice, const Farm& farm) {
       break;
     case Scare::kHangUps:
       route.seconds /= 4;
+      if (farm.names_routes) {  // and one visitor's pages take ever longer
+        phase.side_routes.push_back(
+            {.name = "page", .traffic = route.traffic, .seconds = 0.1, .rise = route.seconds});
+      }
       break;
     case Scare::kEventStreams:
       route.streams = true;

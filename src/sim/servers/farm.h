@@ -46,6 +46,7 @@ struct SideRoute {
   double sigma = 0.3;
   bool cut_short = false;  // after that time, by a timeout or a hang-up
   bool streams = false;    // its first byte comes at once
+  double rise = 0;         // of its time, for each second of the phase
 };
 
 struct Phase {

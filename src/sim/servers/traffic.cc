@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "adapt/round.h"
@@ -118,7 +119,8 @@ class Traffic {
     while ((at += sides_.exponential(1 / rate)) < static_cast<double>(seconds.size())) {
       Second::AtServer& counts = seconds[static_cast<std::size_t>(at)].servers[number];
       const bool at_once = route.streams && farm_.names_routes;
-      const double takes = at_once ? 0.002 : route.seconds * sides_.lognormal(route.sigma);
+      const double takes =
+          at_once ? 0.002 : route.seconds * sides_.lognormal(route.sigma) + route.rise * at;
       const auto answered = [this, &counts, takes,
                              ok = at_once || !route.cut_short](const Limiter::Report& report) {
         ++counts.side_offered;
@@ -136,12 +138,12 @@ class Traffic {
     }
   }
 
-  // The servers' clocks are seconds apart.
-  [[nodiscard]] node::Arrival arrival_at(const Server& server, const char* route,
-                                         double sent) const {
+  // The servers' clocks are seconds apart. Up to four processes share a server's workers.
+  [[nodiscard]] node::Arrival arrival_at(const Server& server, const char* route, double sent) {
+    const std::string process = "#" + std::to_string(++named_ % (1 + farm_.seed % 4));
     const base::Duration skew = base::seconds(3 * static_cast<std::int64_t>(server.number()) - 3);
     return farm_.names_routes
-               ? node::Arrival{.route = node::route_of(route),
+               ? node::Arrival{.route = node::route_of(route + process),
                                .queued = base::Duration(0),
                                .stamped = adapt::to_duration(limiter_.now() - sent) + skew}
                : node::Arrival();
@@ -260,6 +262,7 @@ class Traffic {
   std::vector<double> worked_;  // by each, at the last sample
   const Phase* phase_ = nullptr;
   double phase_ends_ = 0;
+  std::size_t named_ = 0;
   Record record_;
 };
 
