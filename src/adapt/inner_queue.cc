@@ -22,7 +22,8 @@ constexpr double kUnknownWork = 0.25;
 // wait will be this long within so many seconds.
 constexpr double kLongWait = 2.5;
 constexpr double kForeseen = 5;
-constexpr double kSlowRise = 0.35;  // seconds per second
+constexpr double kForeseenInProcess = 2;  // each process is one more chance of a false alarm
+constexpr double kSlowRise = 0.35;        // seconds per second
 
 constexpr double kProbedPart = 0.6;
 constexpr double kProbedEvery = 5;
@@ -202,8 +203,9 @@ void InnerQueue::look_for_queue(double seconds, double now) {
   } else if (const auto few = signs_.weigh(answers_, newest_, in_flight, work(), seconds)) {
     const double pace = newest_.ahead / latency();
     const double rise = (latency() - few->latency) / std::max(newest_.began - few->began, 0.01);
+    const double foreseen = setting_.is_process ? kForeseenInProcess : kForeseen;
     const bool is_urgent = is_flooded || now - proven_at_ < kRemembered ||
-                           latency() + kForeseen * rise > work() + kLongWait;
+                           latency() + foreseen * rise > work() + kLongWait;
     const bool is_long = is_urgent && open_.count() > pace * allowed_latency(1);
     if (open_.count() > newest_.ahead && (is_long || answers_.are_many_cut_short())) {
       work_ = few->latency / (is_flooded ? 2 : 1);
@@ -285,7 +287,10 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
   const bool is_doubted = proven_at_ < bound.began && patience_ == 0;
   const double slope = differs ? round.slope_to(before) : 1;
   const bool is_at_least = round.ahead <= kLeastBound + (differs ? 0 : 1);  // no probe can differ
-  if (slope < kNoQueueSlope || (is_doubted && slope > kSteepestSlope) || is_at_least) {
+  // A queue has one pace. A dependency that keeps getting slower has not.
+  const bool slows = is_doubted && !bound.is_unordered && round.ahead > 12 && before.count > 0 &&
+                     round.ahead / round.latency < 0.75 * before.ahead / before.latency;
+  if (slope < kNoQueueSlope || slows || (is_doubted && slope > kSteepestSlope) || is_at_least) {
     const bool fails_anyway =
         before.began > bound.began && std::min(round.cut_short, before.cut_short) > kManyCutShort;
     // Rounds of few requests differ by chance, so it counts that the longest wait is gone.
