@@ -91,6 +91,9 @@ base::Duration Ceiling::wait_for(const Visit& visit, base::TimePoint now) {
   floor_ahead_ = std::max(-kBurst * floor_, floor_ahead_ - floor_ * passed);
   // The rate is never below the floor, but what a queue admits may be.
   const bool has_room = queues_->has_room(visit, second_of(now)) || floor_ahead_ <= 0;
+  if (rate_ > 0 && queues_->informed() && !find_trouble()) {
+    rate_ = ahead_ = 0;  // this request may be a middleware's first
+  }
   return to_duration(std::max(rate_wait(visit.cost, visit.part), has_room ? 0 : kQueueRetry));
 }
 

@@ -403,4 +403,19 @@ TEST_CASE("a latency that the limit accepts is no trouble") {
   CHECK_FALSE(trial.refuses_nothing(3));
 }
 
+TEST_CASE("a middleware's first requests pass at an idle server whose CPU is full") {
+  base::TimePoint now;
+  Ceiling ceiling(now);
+  for (int i = 0; i < 20; ++i) {
+    now += base::milliseconds(250);
+    ceiling.sampled({.cpu = 1}, now);
+  }
+  REQUIRE(ceiling.rate().has_value());
+  for (int i = 0; i < 20; ++i) {
+    CHECK(ceiling.wait_for({.route = 1, .queued = 0}, now) == base::Duration::zero());
+    ceiling.enter(1);
+    ceiling.admitted(1, 1, now);
+  }
+}
+
 }  // namespace brigade::adapt::ceiling_test
