@@ -5,7 +5,7 @@ install(FILES deploy/brigade.sysusers DESTINATION lib/sysusers.d RENAME brigade.
 install(FILES LICENSE README.md CHANGELOG.md SECURITY.md ARCHITECTURE.md CONTRIBUTING.md deploy/alerts.yml deploy/grafana.json deploy/debian/copyright DESTINATION share/doc/brigade)
 install(DIRECTORY docs/ DESTINATION share/doc/brigade FILES_MATCHING PATTERN "*.md" PATTERN "*.svg" PATTERN "*.png" PATTERN openapi.yaml PATTERN limits.schema.json)
 foreach(linked clients/python/README.md clients/node/README.md clients/go/README.md clients/java/README.md
-               deploy/chart/values.yaml deploy/envoy/envoy.yaml deploy/envoy/envoy-quota.yaml)
+               deploy/chart/values.yaml deploy/sidecar.yaml deploy/guest.conf deploy/envoy/envoy.yaml deploy/envoy/envoy-quota.yaml)
   get_filename_component(folder ${linked} DIRECTORY)
   install(FILES ${linked} DESTINATION share/doc/brigade/${folder})
 endforeach()

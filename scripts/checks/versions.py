@@ -15,6 +15,7 @@ MANIFESTS = {
     "clients/python/pyproject.toml": ['^version = "'],
     "clients/java/pom.xml": ["^  <version>"],
     "deploy/chart/Chart.yaml": ["^version: ", "^appVersion: "],
+    "deploy/sidecar.yaml": ["/brigade:"],
 }
 # A package's file, an image's tag, or a Maven dependency.
 IN_PAGES = r"\bbrigade(?:[-_]client|-chart)?(?:[-_:]|</artifactId><version>)"

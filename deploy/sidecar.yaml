@@ -1,0 +1,74 @@
+# An application with a guest in each pod, beside the chart's release `brigade` in the namespace `default` (docs/guests.md).
+# Copy `initContainers`, `volumes`, the two addresses and an `fsGroup` into your own Deployment. It needs Kubernetes 1.29.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: shop
+spec:
+  replicas: 3
+  selector:
+    matchLabels: {app.kubernetes.io/name: shop}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: shop}
+    spec:
+      # The guest stops after the application. Leave it 10 s of these.
+      terminationGracePeriodSeconds: 40
+      securityContext:
+        fsGroup: 65532  # any group lets the guest read its Secret
+        runAsNonRoot: true
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: shop
+          image: registry.example.com/shop
+          env:
+            - {name: LIMITER_NODES, value: "127.0.0.1:7421"}
+            - {name: LIMITER_FALLBACK, value: "brigade.default.svc.cluster.local:7421"}
+            - name: LIMITER_TOKEN
+              valueFrom: {secretKeyRef: {name: brigade-guest, key: app.token}}
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+      initContainers:
+        # Give it no probe: the pod would wait for it, and an outage of Brigade would stop the application too.
+        - name: brigade
+          image: registry.example.com/brigade:0.3.0
+          restartPolicy: Always  # a sidecar: it starts before the application, and stops after it
+          env:
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+          args:
+            - node
+            - --guest
+            - --name=$(POD)
+            - --data=/data
+            - --peer=[::]:7420
+            - --advertise=$(POD_IP)
+            - --redis=127.0.0.1:7421
+            - --http=127.0.0.1:7422
+            - --seed=brigade-0.brigade-nodes.default.svc.cluster.local.:7420
+            - --seed=brigade-1.brigade-nodes.default.svc.cluster.local.:7420
+            - --seed=brigade-2.brigade-nodes.default.svc.cluster.local.:7420
+            - --keys=/etc/brigade/secrets/keys
+            - --users=/etc/brigade/secrets/users.yaml
+            - --memory-max=128MiB
+          resources:
+            requests: {cpu: 50m, memory: 64Mi}
+            limits: {memory: 256Mi}
+          securityContext:
+            runAsUser: 65532
+            runAsGroup: 65532
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: brigade-data, mountPath: /data}
+            # Whoever reads the cluster key controls the cluster. Mount it in no other container.
+            - {name: brigade-secrets, mountPath: /etc/brigade/secrets, readOnly: true}
+      volumes:
+        - name: brigade-data
+          emptyDir: {}
+        - name: brigade-secrets
+          secret: {secretName: brigade-guest, defaultMode: 0440}
