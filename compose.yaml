@@ -2,7 +2,7 @@
 x-node: &node
   build: .
   restart: unless-stopped
-  stop_grace_period: 15s
+  stop_grace_period: 30s
   entrypoint: [/brigade, node, --data=/data, --insecure, "--seed=n1:7420,n2:7420,n3:7420",
                "--peer=0.0.0.0:7420", "--redis=0.0.0.0:7421", "--http=0.0.0.0:7422"]
 

@@ -41,8 +41,8 @@ envoy:
   # In place of `rules`: the name of a ConfigMap with such files.
   existingConfigMap: ""
 
-# Seconds until Kubernetes kills a node that it stops: 10 more than the setting `grace`, which is 5s here.
-terminationGracePeriodSeconds: 15
+# Seconds until Kubernetes kills a node that it stops: 25 more than the setting `grace`, which is 5s here.
+terminationGracePeriodSeconds: 30
 
 # Whether nodes start without `keys` and `users` among the settings: every pod that reaches them may do everything.
 insecure: true
