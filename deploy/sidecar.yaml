@@ -12,8 +12,8 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: shop}
     spec:
-      # The guest stops after the application. Leave it 10 s of these.
-      terminationGracePeriodSeconds: 40
+      # The guest stops after the application. Leave it 15 s of these.
+      terminationGracePeriodSeconds: 45
       securityContext:
         fsGroup: 65532  # any group lets the guest read its Secret
         runAsNonRoot: true
@@ -43,7 +43,6 @@ spec:
             - node
             - --guest
             - --name=$(POD)
-            - --data=/data
             - --peer=[::]:7420
             - --advertise=$(POD_IP)
             - --redis=127.0.0.1:7421
@@ -64,11 +63,8 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
-            - {name: brigade-data, mountPath: /data}
             # Whoever reads the cluster key controls the cluster. Mount it in no other container.
             - {name: brigade-secrets, mountPath: /etc/brigade/secrets, readOnly: true}
       volumes:
-        - name: brigade-data
-          emptyDir: {}
         - name: brigade-secrets
           secret: {secretName: brigade-guest, defaultMode: 0440}

@@ -20,7 +20,7 @@ from lib.nodes import BRIGADE, ENDS_WITHIN, PATIENCE, READY_WITHIN, until
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "attack"))
 from network import CLIENTS, Network, NotPermitted, command, enter_namespaces
 
-__all__ = ["Kubernetes", "NotPermitted", "StatefulSet", "enter_namespaces", "only"]
+__all__ = ["Kubernetes", "Network", "NotPermitted", "StatefulSet", "enter_namespaces", "only"]
 
 UPSTREAM = "upstream.test"  # the search domain that a pod inherits from its machine
 RECORD_TYPES = {socket.AF_INET: 1, socket.AF_INET6: 28}
@@ -70,7 +70,7 @@ class Pod:
 
     def start(self, name, container):
         self.name, self.container = name, container
-        fields = {"metadata.name": name} | {f"metadata.labels['{label}']": value for label, value in self.labels.items()}
+        fields = {"metadata.name": name, "status.podIP": self.address} | {f"metadata.labels['{label}']": value for label, value in self.labels.items()}
         arguments = container["args"]
         for variable in container["env"]:
             value = fields.get(variable["valueFrom"]["fieldRef"]["fieldPath"], "")
