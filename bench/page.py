@@ -35,6 +35,7 @@ FLAGS = {
     "partner": "",
     "waiters": "--runs 3",
     "traffic": "",
+    "guests": "",
 }
 PAGE, README = "docs/performance.md", "README.md"
 MARKS = {PAGE: ["setting", *TABLES, "other-rows"], README: ["shedding", "headline"]}

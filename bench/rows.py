@@ -10,6 +10,7 @@ import cluster_rows
 import envoy_rows
 import forecast_rows
 import goodput_rows
+import guest_rows
 import import_rows
 import keyed_rows
 import modest_rows
@@ -81,6 +82,7 @@ ROWS = {row.name: row for row in (
     Row(45, "partner", partner_rows.row_45, "twenty workers share a partner's quota, while nodes restart and crash"),
     Row(46, "waiters", waiting_rows.row_46, "CPU with 10,000 waiters beside 100, and a fast limit with `queue`"),
     Row(47, "modest-rate", modest_rows.row_47, "CPU and latency at 2,000 requests/s, beside Redis"),
+    Row(48, "guests", guest_rows.row_48, "the start, CPU and memory of 50 guests beside three lasting nodes"),
 )}
 
 

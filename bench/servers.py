@@ -96,10 +96,10 @@ class Server:
 
 class Node(Server):
     def __init__(self, folder, name, seeds, ports, *flags):
-        peer, self.redis, self.http = ports
+        self.peer, self.redis, self.http = ports
         super().__init__(folder, name, [
             program("brigade"), "node", "--name", name, "--data", os.path.join(folder, name),
-            *(["--seed", seeds] if seeds else []), "--peer", f"{HOST}:{peer}", "--redis", f"{HOST}:{self.redis}",
+            *(["--seed", seeds] if seeds else []), "--peer", f"{HOST}:{self.peer}", "--redis", f"{HOST}:{self.redis}",
             "--http", f"{HOST}:{self.http}", "--log-level", "warn", *flags])
 
     def ready(self):

@@ -219,5 +219,6 @@ TABLES: dict[str, tuple[list[str], Callable[[Figures], str]]] = {
     "partner": (["partner"], partner),
     "waiters": (["waiters"], waiters),
     "traffic": (["traffic"], by_case("traffic", "cluster", ["sent by a node", "sent by the busiest", "time between updates on a peer's load"])),
+    "guests": (["guests"], by_case("guests", "with 50 guests", ["median", "worst"])),
 }
 CHARTS = {CPU_CHART: cpu_chart, OVERLOAD_CHART: overload_chart}
