@@ -2,19 +2,20 @@
 # Nodes belong to one cluster when their labels job, namespace, service and cluster are the same.
 # The regions of a cluster may also differ in those labels, or have a Prometheus each.
 # Prometheus scrapes once a minute by default, so a rate needs a range of 3m. A longer `for` keeps one event from firing it.
+# A guest pages nobody, since its clients fall back to the lasting nodes. Two alerts count the guests in trouble.
 groups:
   - name: brigade
     rules:
       - alert: BrigadeNodeDown
-        expr: up{job=~".*brigade.*"} == 0
+        expr: up{job=~".*brigade.*"} == 0 unless last_over_time(brigade_guest[2d]) == 1
         for: 1m
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} does not answer"}
       # Discovery gives Prometheus no target for a pod that is gone, and so no `up` of 0.
       - alert: BrigadeClusterGone
         expr: >-
-          group by (job, namespace, service, cluster) (last_over_time(up{job=~".*brigade.*"}[1d]))
-          unless group by (job, namespace, service, cluster) (up{job=~".*brigade.*"})
+          group by (job, namespace, service, cluster) (last_over_time(up{job=~".*brigade.*"}[1d]) unless last_over_time(brigade_guest[2d]) == 1)
+          unless group by (job, namespace, service, cluster) (up{job=~".*brigade.*"} unless last_over_time(brigade_guest[2d]) == 1)
         for: 2m
         labels: {severity: page}
         annotations: {summary: "Prometheus finds no node of {{ $labels.job }} any more"}
@@ -24,12 +25,25 @@ groups:
         labels: {severity: page}
         annotations: {summary: "a voter is stopped or dead: brigade status names it"}
       - alert: BrigadeNotReady
-        expr: brigade_ready == 0
+        expr: brigade_ready == 0 unless brigade_guest == 1
         for: 1m
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} is not ready: /readyz says why"}
+      - alert: BrigadeGuestsNotReady
+        expr: count by (job, namespace, service, cluster) (max_over_time(brigade_ready[3m]) == 0 and brigade_guest == 1 and brigade_ready offset 3m)
+        for: 2m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $value }} guests cannot decide: their logs say why"}
+      - alert: BrigadeGuestsInTrouble
+        expr: max by (job, namespace, service, cluster, trouble) (brigade_guests_troubled) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $value }} guests report {{ $labels.trouble }}: brigade status names them"}
+      # A member without votes endangers no shard.
       - alert: BrigadeMembersLost
-        expr: sum without (state) (brigade_gossip_members{state=~"suspect|dead"}) > 0
+        expr: >-
+          sum without (state) (brigade_gossip_members{state=~"suspect|dead"}) > 0
+          unless brigade_voters_missing == 0
         for: 2m
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} cannot reach {{ $value }} members"}
@@ -51,7 +65,9 @@ groups:
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} is {{ $value }} entries behind in shard {{ $labels.shard }}"}
       - alert: BrigadeNoRights
-        expr: sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total{result=~"no_rights|uncertain|overloaded"}[3m])) > 0
+        expr: >-
+          sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total{result=~"no_rights|uncertain|overloaded"}[3m])
+            unless on (job, namespace, service, cluster, instance) last_over_time(brigade_guest[3m]) == 1) > 0
         for: 4m
         labels: {severity: page}
         annotations: {summary: "requests for limit {{ $labels.limit }} get no decision"}
@@ -151,7 +167,8 @@ groups:
         expr: >-
           sum without (reason) (rate(brigade_peer_frames_dropped_total[5m])) > 1
           unless sum without (state) (brigade_gossip_members{state=~"suspect|dead"}) > 0
-        for: 5m
+          unless brigade_guest == 1
+        for: 10m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} drops messages to peers"}
       - alert: BrigadeStrangers
@@ -175,32 +192,32 @@ groups:
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} has keys, but {{ $value }} of its peer connections are plaintext"}
       - alert: BrigadeNodeSlow
-        expr: brigade_gossip_health > 2
+        expr: brigade_gossip_health > 2 unless brigade_guest == 1
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} misses its own deadlines"}
       - alert: BrigadePressed
-        expr: brigade_load_pressed == 1
+        expr: brigade_load_pressed == 1 unless brigade_guest == 1
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} is short of CPU, memory, network or time"}
       - alert: BrigadeOverloaded
-        expr: brigade_overloaded == 1
+        expr: brigade_overloaded == 1 unless brigade_guest == 1
         for: 1m
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} gets more requests than it can decide"}
       - alert: BrigadeSlowDisk
-        expr: brigade_disk_sync_seconds > 0.05
+        expr: brigade_disk_sync_seconds > 0.05 unless brigade_guest == 1
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync its disk"}
       - alert: BrigadeVolumeFills
-        expr: brigade_volume_bytes{kind="free"} / ignoring (kind) brigade_volume_bytes{kind="size"} < 0.25
+        expr: brigade_volume_bytes{kind="free"} / ignoring (kind) brigade_volume_bytes{kind="size"} < 0.25 unless brigade_guest == 1
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "only {{ $value | humanizePercentage }} of the data volume of {{ $labels.instance }} is free"}
       - alert: BrigadeClockOffset
-        expr: abs(brigade_clock_offset_seconds) > 1
+        expr: abs(brigade_clock_offset_seconds) > 1 unless brigade_guest == 1
         for: 1m
         labels: {severity: ticket}
         annotations: {summary: "the clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"}
