@@ -25,8 +25,8 @@ std::string why_unfit(const std::string& voter, const json& shard,
     return voter + " is draining";
   }
   // These are troubles of its requests, and it votes as well with them.
-  const std::set<std::string> harmless{"undecided", "unknown_limits", "wrong_tokens",
-                                       "other_users"};
+  const std::set<std::string> harmless{"undecided", "unknown_limits", "wrong_tokens", "other_users",
+                                       "no_users"};
   const auto troubles = texts_at(*member, "troubles");
   const auto first =
       std::ranges::find_if(troubles, [&](const auto& one) { return !harmless.contains(one); });
@@ -60,8 +60,27 @@ std::string lacks_limits_text(const std::string& node) {
   return node + " does not know all limits yet";
 }
 
-bool is_only_a_note(const std::string& trouble) {
-  return trouble == "wrong_tokens";
+bool is_only_a_note(const json& member, const std::string& trouble) {
+  const bool of_settings =
+      trouble == "unknown_limits" || trouble == "other_users" || trouble == "no_users";
+  return trouble == "wrong_tokens" || (is_guest(member) && !of_settings);
+}
+
+bool is_guest(const json& member) {
+  return flag_at(member, "guest");
+}
+
+bool needs_attention(const json& member) {
+  return text_at(member, "state") != "alive" || flag_at(member, "draining") ||
+         !list_at(member, "troubles").empty();
+}
+
+bool is_guest_and_well(const json& member) {
+  return is_guest(member) && !needs_attention(member);
+}
+
+std::string guests_text(std::size_t count) {
+  return std::to_string(count) + (count == 1 ? " guest" : " guests");
 }
 
 std::vector<std::string> troubles_of(const json& member) {
@@ -79,6 +98,7 @@ std::vector<std::string> troubles_of(const json& member) {
        " is asked for limits that do not exist" + (unknown.empty() ? "" : ", such as " + unknown)},
       {"wrong_tokens", " rejects access tokens"},
       {"other_users", " has other users or tokens than its peers"},
+      {"no_users", " has no --users: whoever reaches it may do everything"},
       {"wrong_clock", " has a wrong clock: " + whole(offset_ms / 1000) +
                           (offset_ms > 0 ? " s ahead" : " s behind")}};
   std::vector<std::string> all;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstdint>
+#include <functional>
 #include <map>
 
 #include "cli/adaptation_table.h"
@@ -12,6 +14,8 @@
 
 namespace brigade::cli {
 namespace {
+
+constexpr std::size_t kNodesShown = 10;  // in a table of the short status
 
 std::string number_cell(const json& object, const char* key) {
   return at(object, key).is_number() ? number_text(number_at(object, key)) : "-";
@@ -69,9 +73,9 @@ Table members_table(const std::vector<json>& members) {
     const std::string state = text_at(member, "state");
     const json& load = state == "dead" || state == "left" ? kGone : at(member, "load");
     table.row(
-        {text_at(member, "name"), state_text(member), number_cell(member, "votes"),
-         or_dash(text_at(addresses, "peer")), or_dash(text_at(addresses, "redis")),
-         or_dash(text_at(addresses, "http")), place(member),
+        {text_at(member, "name"), state_text(member),
+         is_guest(member) ? "-" : number_cell(member, "votes"), or_dash(text_at(addresses, "peer")),
+         or_dash(text_at(addresses, "redis")), or_dash(text_at(addresses, "http")), place(member),
          at(load, "cpu").is_number() ? percent_text(number_at(load, "cpu")) : "-",
          at(load, "memory_bytes").is_number() ? bytes_text(number_at(load, "memory_bytes")) : "-",
          number_cell(load, "request_ms_p99"), number_cell(load, "offered_per_s"), busy_text(load)});
@@ -86,13 +90,24 @@ std::string older_programs(const std::vector<json>& members) {
     newest = std::max(newest, number_at(member, "cluster_version"));
   }
   std::string text;
+  std::vector<std::string> guests;
   for (const json& member : members) {
-    if (!has_left_for_good(member) && number_at(member, "cluster_version") < newest) {
+    if (has_left_for_good(member) || number_at(member, "cluster_version") >= newest) {
+      continue;
+    }
+    if (is_guest(member)) {
+      guests.push_back(text_at(member, "name"));
+    } else {
       text += printable(text_at(member, "name") +
                         " has an older program: the cluster version cannot rise until that node is "
                         "upgraded or removed") +
               '\n';
     }
+  }
+  if (!guests.empty()) {
+    text += printable("an older program on " + guests_text(guests.size()) + ", such as " +
+                      guests.front() + ", keeps the cluster version from rising") +
+            '\n';
   }
   return text;
 }
@@ -136,21 +151,32 @@ Table fairness_table(const std::vector<json>& limits) {
 }
 
 // Empty until a client has used CL.THROTTLE.
-std::string throttle_text(const json& throttle) {
+std::string throttle_text(const json& throttle, std::size_t most) {
   Table table({{"CL.THROTTLE AT"},
                {"OFFERED/S", Align::kRight},
                {"ADMITTED", Align::kRight},
                {"REFUSED", Align::kRight}});
+  const auto asked_at = [](const json& node) {
+    return number_at(node, "admitted_total") + number_at(node, "refused_total");
+  };
+  std::vector<json> nodes = list_at(throttle, "buckets");
+  std::string cut;
+  if (nodes.size() > most) {
+    cut =
+        "the " + std::to_string(most) + " busiest of " + std::to_string(nodes.size()) + " nodes\n";
+    std::ranges::stable_sort(nodes, std::greater{}, asked_at);
+    nodes.resize(most);
+  }
   double asked = 0;
-  for (const json& node : list_at(throttle, "buckets")) {
-    asked += number_at(node, "admitted_total") + number_at(node, "refused_total");
+  for (const json& node : nodes) {
+    asked += asked_at(node);
     table.row({text_at(node, "node"), number_cell(node, "offered_per_s"),
                number_cell(node, "admitted_total"), number_cell(node, "refused_total")});
   }
   const auto older = texts_at(throttle, "uncounted");
   const std::string note =
       older.empty() ? "" : printable("not counted on " + joined(older) + " (older program)") + '\n';
-  return asked > 0 ? '\n' + table.text() + note : "";
+  return asked > 0 ? '\n' + table.text() + cut + note : "";
 }
 
 // Each limit as declared, with the sums over its nodes.
@@ -229,19 +255,22 @@ std::string brief_limits(const json& status) {
 
 // Of many members, those that need attention are kept.
 std::string brief_members(std::vector<json> members) {
-  constexpr std::size_t kShown = 10;
   std::erase_if(members, has_left_for_good);
   const std::size_t total = members.size();
-  if (total <= kShown) {
-    return members_text(members);
-  }
-  std::ranges::stable_partition(members, [](const json& member) {
-    return state_text(member) != "alive" || !list_at(member, "troubles").empty();
-  });
   const std::string older = older_programs(members);
-  members.resize(kShown);
-  return members_table(members).text() + std::to_string(kShown) + " of " + std::to_string(total) +
-         " members\n" + older;
+  const std::size_t well = std::erase_if(members, is_guest_and_well);
+  if (members.size() > kNodesShown) {
+    std::ranges::stable_partition(members, needs_attention);
+  }
+  std::ranges::stable_partition(members, std::not_fn(is_guest));
+  members.resize(std::min(members.size(), kNodesShown));
+  std::string text = members_table(members).text();
+  if (members.size() + well < total) {
+    text += std::to_string(kNodesShown) + " of " + std::to_string(total) + " members\n";
+  } else if (well > 0) {
+    text += "and " + guests_text(well) + " without trouble\n";
+  }
+  return text + older;
 }
 
 }  // namespace
@@ -265,7 +294,7 @@ std::string shards_text(const std::vector<json>& shards) {
 std::string status_text(const json& status) {
   return node_line(status) + verdict_text(status) + region_warnings(list_at(status, "shards")) +
          '\n' + as_far_as_known(status, brief_limits(status)) +
-         throttle_text(at(status, "throttle")) + '\n' +
+         throttle_text(at(status, "throttle"), kNodesShown) + '\n' +
          brief_members(list_at(at(status, "cluster"), "members")) +
          "\n`brigade status --all` adds each node's buckets, fairness and the shards\n";
 }
@@ -274,8 +303,8 @@ std::string whole_status_text(const json& status) {
   const auto& limits = list_at(status, "limits");
   return node_line(status) + verdict_text(status) + '\n' +
          as_far_as_known(status, limits_text(limits)) + all_buckets_text(limits) +
-         paragraph_of(fairness_table(limits)) + throttle_text(at(status, "throttle")) + '\n' +
-         members_text(list_at(at(status, "cluster"), "members")) + '\n' +
+         paragraph_of(fairness_table(limits)) + throttle_text(at(status, "throttle"), SIZE_MAX) +
+         '\n' + members_text(list_at(at(status, "cluster"), "members")) + '\n' +
          shards_text(list_at(status, "shards"));
 }
 

@@ -90,7 +90,9 @@ class ClusterReader {
     others_.clear();
     for (const json& member : list_at(at(status, "cluster"), "members")) {
       const auto address = net::parse_host_port(text_at(at(member, "addresses"), "http"));
-      if (address && *address != access_.address && text_at(member, "state") == "alive") {
+      // A guest's address is usually that of its own loopback.
+      if (address && *address != access_.address && text_at(member, "state") == "alive" &&
+          !flag_at(member, "guest")) {
         others_.push_back(*address);
       }
     }

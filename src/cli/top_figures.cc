@@ -132,8 +132,9 @@ json members_of(const json& now, const json& history) {
     one["since_ms"] = same ? at(known, "since_ms") : json();
     members.push_back(std::move(one));
   }
-  std::stable_sort(members.begin(), members.end(),
-                   [](const json& a, const json& b) { return rank_of(a) < rank_of(b); });
+  std::stable_sort(members.begin(), members.end(), [](const json& a, const json& b) {
+    return std::pair(is_guest(a), rank_of(a)) < std::pair(is_guest(b), rank_of(b));
+  });
   return members;
 }
 
@@ -199,6 +200,9 @@ json top_figures(const json& before, const json& now, const json& history) {
   }
   if (flag_at(now, "limits_incomplete")) {
     figures["limits_incomplete"] = true;
+  }
+  if (now.contains("clock_wait")) {
+    figures["clock_wait"] = at(now, "clock_wait");
   }
   if (const auto absent = absent_voters(now); !absent.empty()) {
     figures["absent_voters"] = absent;

@@ -78,7 +78,7 @@ std::vector<std::string> member_states(const json& figures) {
   const auto& members = list_at(figures, "members");
   std::vector<std::string> parts;
   for (const json& member : members) {
-    if (is_well(member)) {
+    if (is_well(member) || is_guest(member)) {
       continue;
     }
     const bool drains = flag_at(member, "draining");
@@ -93,7 +93,8 @@ std::vector<std::string> member_states(const json& figures) {
     parts.push_back(voter + " is gone");
   }
   if (parts.empty()) {
-    parts.push_back(amount_of(static_cast<long long>(members.size()), "node", "nodes") + " alive");
+    const auto lasting = std::ssize(members) - std::ranges::count_if(members, is_guest);
+    parts.push_back(amount_of(lasting, "node", "nodes") + " alive");
   }
   return parts;
 }
@@ -105,7 +106,7 @@ std::vector<std::string> member_troubles(const json& figures, bool notes) {
     const auto troubles = texts_at(member, "troubles");
     const auto sentences = troubles_of(member);
     for (std::size_t i = 0; text_at(member, "state") == "alive" && i < troubles.size(); ++i) {
-      if (is_only_a_note(troubles[i]) == notes) {
+      if (is_only_a_note(member, troubles[i]) == notes) {
         parts.push_back(sentences[i]);
       }
     }
@@ -116,6 +117,13 @@ std::vector<std::string> member_troubles(const json& figures, bool notes) {
 std::string health_text(const json& figures) {
   std::vector<std::string> parts;
   add_first(parts, member_states(figures));
+  if (const auto guests = std::ranges::count_if(list_at(figures, "members"), is_guest);
+      guests > 0) {
+    parts.push_back(amount_of(guests, "guest", "guests"));
+  }
+  if (figures.contains("clock_wait")) {
+    parts.push_back(text_at(figures, "clock_wait"));
+  }
   const auto leaderless = static_cast<long long>(number_at(figures, "leaderless_shards"));
   parts.push_back(leaderless == 0
                       ? "every shard led"
@@ -401,7 +409,8 @@ std::vector<TopLine> top_lines(const json& figures, const TopScreen& screen) {
   const double now_ms = number_at(figures, "as_of_ms");
   const std::vector<json> limits = in_order(rows_of(figures), screen.order);
   const std::vector<TopLine> adaptation = adaptation_lines(limits, screen);
-  const auto& members = list_at(figures, "members");
+  std::vector<json> members = list_at(figures, "members");
+  std::erase_if(members, is_guest_and_well);
   const std::vector<json> events = grouped_events(list_at(figures, "events"));
   const bool endless = screen.rows == 0;
   const std::size_t nodes_most =

@@ -23,6 +23,10 @@ constexpr const char* kForDead =
 constexpr const char* kForReplaced = "Run `brigade remove NAME`: it removes only the dead one.";
 constexpr const char* kForSilent = "If this lasts, check its process, its log and the network.";
 constexpr const char* kForStartingNode = "Ask another node, or this one in a few seconds.";
+constexpr const char* kForNonVoters =
+    "No shard depends on it. Unless it returns, the cluster forgets it by itself.";
+constexpr const char* kForClocks =
+    "Start the missing nodes. If all of them run, repair NTP on their machines.";
 constexpr const char* kForDraining =
     "Stop it, or put it back with `brigade drain --undo --node ADDRESS`.";
 
@@ -40,6 +44,7 @@ std::string remedy_for(const std::string& trouble) {
       {"wrong_tokens",
        "Strangers cause that too. If it is your middlewares, they let those requests pass."},
       {"other_users", "Copy the same users file to every node."},
+      {"no_users", "Restart it with the users file of the other nodes."},
       {"wrong_clock", "Repair NTP on that machine before half of the clocks are wrong."}};
   const auto known = remedies.find(trouble);
   return known != remedies.end() ? known->second : "Read its log.";
@@ -120,6 +125,65 @@ ShardCensus census_of(const std::vector<json>& shards, const std::set<std::strin
   return census;
 }
 
+void add_troubles(const json& member, Findings& findings, Findings& notes) {
+  const auto troubles = texts_at(member, "troubles");
+  const auto sentences = troubles_of(member);
+  for (std::size_t i = 0; i < troubles.size(); ++i) {
+    if (is_only_a_note(member, troubles[i])) {
+      notes.add("note: " + sentences[i], remedy_for(troubles[i]));
+    } else {
+      findings.add(sentences[i], remedy_for(troubles[i]));
+    }
+  }
+}
+
+// Returns the line that counts the guests, if there are any.
+std::string add_dispensable(const std::vector<json>& members, Findings& findings, Findings& notes) {
+  std::size_t up = 0;
+  for (const json& member : members) {
+    const std::string note = "note: " + text_at(member, "name");
+    const std::string state = text_at(member, "state");
+    if (state != "alive") {
+      notes.add(note + (state == "suspect" ? " does not answer" : " is " + state), kForNonVoters);
+      continue;
+    }
+    ++up;
+    if (flag_at(member, "draining")) {
+      notes.add(note + " is draining", kForDraining);
+    }
+    add_troubles(member, findings, notes);
+  }
+  return up == 0 ? "" : "  " + guests_text(up) + (up == 1 ? " is up\n" : " are up\n");
+}
+
+struct MemberRoles {
+  std::vector<json> needed;
+  std::set<std::string> alive;    // of those
+  std::vector<json> dispensable;  // guests, and absent members without votes
+};
+
+MemberRoles roles_of(const json& status) {
+  // Votes are counted only in the shards of which some replica has answered.
+  const bool knows_votes = std::ranges::none_of(
+      list_at(status, "shards"), [](const json& one) { return list_at(one, "voters").empty(); });
+  MemberRoles roles;
+  for (const json& member : list_at(at(status, "cluster"), "members")) {
+    if (has_left_for_good(member)) {
+      continue;
+    }
+    const bool lives = text_at(member, "state") == "alive";
+    if (is_guest(member) || (!lives && knows_votes && at(member, "votes") == 0)) {
+      roles.dispensable.push_back(member);
+      continue;
+    }
+    roles.needed.push_back(member);
+    if (lives) {
+      roles.alive.insert(text_at(member, "name"));
+    }
+  }
+  return roles;
+}
+
 void add_member_findings(const json& member, const std::set<std::string>& alive,
                          const ShardCensus& census, Findings& findings, Findings& notes) {
   const std::string name = text_at(member, "name");
@@ -144,15 +208,7 @@ void add_member_findings(const json& member, const std::set<std::string>& alive,
   if (flag_at(member, "draining")) {
     findings.add(name + " is draining", kForDraining);
   }
-  const auto troubles = texts_at(member, "troubles");
-  const auto sentences = troubles_of(member);
-  for (std::size_t i = 0; i < troubles.size(); ++i) {
-    if (is_only_a_note(troubles[i])) {
-      notes.add("note: " + sentences[i], remedy_for(troubles[i]));
-    } else {
-      findings.add(sentences[i], remedy_for(troubles[i]));
-    }
-  }
+  add_troubles(member, findings, notes);
 }
 
 std::string nodes_up_text(std::size_t up, std::size_t all) {
@@ -172,16 +228,9 @@ std::string reserve_text(const json& status, std::size_t nodes) {
 
 std::string verdict_text(const json& status) {
   const auto& shards = list_at(status, "shards");
-  std::vector<json> members = list_at(at(status, "cluster"), "members");
-  std::erase_if(members, has_left_for_good);
-  if (members.empty()) {
+  const auto [members, alive, dispensable] = roles_of(status);
+  if (members.empty() && dispensable.empty()) {
     return "";
-  }
-  std::set<std::string> alive;
-  for (const json& member : members) {
-    if (text_at(member, "state") == "alive") {
-      alive.insert(text_at(member, "name"));
-    }
   }
   const ShardCensus census = census_of(shards, alive);
   if (census.lost > 0 && number_at(at(status, "node"), "uptime_s") < kHearsOthersWithinS) {
@@ -196,6 +245,10 @@ std::string verdict_text(const json& status) {
   if (census.lost > 0) {
     findings.add("no leader and no majority in " + of_shards(census.lost), kForLostShards);
   }
+  const std::string clock_wait = text_at(status, "clock_wait");
+  if (!clock_wait.empty()) {
+    findings.add(clock_wait, kForClocks);
+  }
   for (const json& member : members) {
     add_member_findings(member, alive, census, findings, notes);
   }
@@ -203,7 +256,8 @@ std::string verdict_text(const json& status) {
   for (const std::string& voter : absent) {
     findings.add("the voter " + voter + " is gone", kForDead);
   }
-  if (census.electing > 0) {
+  const std::string guests = add_dispensable(dispensable, findings, notes);
+  if (census.electing > 0 && clock_wait.empty()) {
     findings.add("an election is under way in " + of_shards(census.electing), kForElections);
   }
   if (flag_at(status, "limits_incomplete")) {
@@ -216,10 +270,10 @@ std::string verdict_text(const json& status) {
   const std::string up = nodes_up_text(alive.size() - static_cast<std::size_t>(silent),
                                        members.size() + absent.size());
   if (findings.empty()) {
-    return "healthy: " + up + reserve_text(status, alive.size()) + '\n' + notes.text();
+    return "healthy: " + up + reserve_text(status, alive.size()) + '\n' + guests + notes.text();
   }
-  if (census.lost > 0) {
-    return "failing: " + up + ", and some requests get no decision\n" + findings.text() +
+  if (census.lost > 0 || !clock_wait.empty()) {
+    return "failing: " + up + ", and some requests get no decision\n" + findings.text() + guests +
            notes.text();
   }
   return "degraded: " + up + (census.electing == 0 ? ", and every shard has a leader\n" : "\n") +
@@ -227,7 +281,7 @@ std::string verdict_text(const json& status) {
          (alive.size() > 1 && cluster_health(status).exit_code == kNegative
               ? "  Stop no other node until `brigade health --cluster` says that it is safe.\n"
               : "") +
-         notes.text();
+         guests + notes.text();
 }
 
 }  // namespace brigade::cli

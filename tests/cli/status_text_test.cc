@@ -148,10 +148,55 @@ TEST_CASE("the status of a large cluster stays short, and keeps the members that
   }
   const std::string text = status_text(status);
   CHECK(std::ranges::count(text, '\n') < 30);
-  CHECK(has(text, "  n98 is dead\n  and 2 more\n"));
+  CHECK(has(text, "  note: n98 is dead\n  and 2 more\n"));
   CHECK(has(text, "\nn100    dead"));
   CHECK(has(text, "\n10 of 100 members\n"));
   CHECK(has(whole_status_text(status), "\nn50     alive"));
+}
+
+TEST_CASE("a dead member without votes is a note, unless some shard's voters are not known") {
+  json status = well(4);
+  member(status, 4)["state"] = "dead";
+  CHECK(verdict_text(status).starts_with(
+      "healthy: 3 nodes are up, and any one of them may fail\n  note: n4 is dead\n"));
+  status["shards"][0] = {{"id", 0}};
+  CHECK(has(verdict_text(status), "\n  n4 is dead\n"));
+}
+
+TEST_CASE("a hundred guests are counted, and only those in trouble are named") {
+  json status = well(104);
+  for (std::size_t number = 1; number <= 104; ++number) {
+    member(status, number)
+        .update({{"guest", number > 3}, {"cluster_version", number > 3 ? 13 : 14}});
+    status["throttle"]["buckets"].push_back(
+        {{"node", member(status, number)["name"]}, {"admitted_total", number}});
+  }
+  member(status, 50)["state"] = "left";
+  member(status, 60)["state"] = "suspect";
+  member(status, 70)["troubles"] = {"overloaded"};
+  const std::string text = status_text(status);
+  CHECK(std::ranges::count(text, '\n') < 36);
+  for (const char* part :
+       {"healthy: 3 nodes are up, and any one of them may fail\n  99 guests are up\n",
+        "note: n60 does not answer", "note: n70 is overloaded", "\nand 98 guests without trouble\n",
+        "the 10 busiest of 104 nodes", "an older program on 100 guests"}) {
+    CHECK_MESSAGE(has(text, part), text);
+  }
+  CHECK(!has(text, "n50"));
+  CHECK(!has(text, "n80"));
+  CHECK(has(whole_status_text(status), "\nn80     alive"));
+  member(status, 80)["troubles"] = {"no_users"};
+  CHECK(verdict_text(status).starts_with(
+      "degraded: 3 nodes are up, and every shard has a leader\n  n80 has no --users"));
+}
+
+TEST_CASE("a wait for clocks is not called an election") {
+  json status = well(3);
+  status["shards"][0]["leader"] = nullptr;
+  status["clock_wait"] = "waiting for the clocks of n4";
+  CHECK(verdict_text(status).starts_with("failing: "));
+  CHECK(has(verdict_text(status), "\n  waiting for the clocks of n4\n"));
+  CHECK(!has(verdict_text(status), "election"));
 }
 
 }  // namespace brigade::cli::status_text_test

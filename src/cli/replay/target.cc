@@ -113,7 +113,8 @@ Result<std::vector<NodeTarget>> nodes_of(const json& status,
   std::vector<NodeTarget> nodes;
   if (asked.empty()) {
     for (const json& member : members) {
-      if (!is_live(member)) {
+      // A guest's address is usually that of its own loopback.
+      if (!is_live(member) || cli::flag_at(member, "guest")) {
         continue;
       }
       const auto address = redis_address(member);
