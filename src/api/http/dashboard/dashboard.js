@@ -148,7 +148,7 @@ function say(text, stale, ...links) {
 
 // A page may ask its own node only: others have theirs.
 function others(status) {
-  const alive = status.cluster.members.filter((member) => member.name !== status.node.name && member.state === 'alive');
+  const alive = status.cluster.members.filter((member) => member.name !== status.node.name && member.state === 'alive' && !member.guest);
   return alive.flatMap((member) => [' ', memberLink(member)]);
 }
 

@@ -15,12 +15,12 @@ function marked(text, alarm) {
   return element('span', alarm ? 'alarm' : '', text);
 }
 
-/** The members that need attention come first. @param {Member[]} members */
+/** Guests come last, and otherwise the members that need attention first. @param {Member[]} members */
 function byUrgency(members) {
   /** @param {Member} member */
   const rank = ({state, draining, votes}) =>
     ['dead', 'suspect', 'draining', 'left', 'alive', 'gone'].indexOf(state === 'alive' && draining ? 'draining' : state === 'left' && !votes ? 'gone' : state);
-  return [...members].sort((a, b) => rank(a) - rank(b));
+  return [...members].sort((a, b) => Number(a.guest) - Number(b.guest) || rank(a) - rank(b));
 }
 
 /** @param {'good' | 'info' | 'warn' | 'bad'} level @param {string} title @param {Child[]} more */
@@ -41,12 +41,15 @@ function limitLink(name) {
 
 /** @param {Status} status @param {ClusterHistory} history */
 function nodesMark({cluster, shards}, history) {
-  const members = byUrgency(cluster.members).filter((member) => member.state !== 'left' || member.votes > 0);
+  // Votes are counted only in the shards of which some replica has answered.
+  const knowsVotes = shards.every(({voters}) => voters.length);
+  const members = byUrgency(cluster.members)
+      .filter(({guest, state, votes}) => !guest && (state === 'alive' || votes > 0 || (!knowsVotes && state !== 'left')));
   // A voter of which the node has not heard since its start is no member.
   const absent = [...new Set(shards.flatMap(({voters}) => voters))]
       .filter((voter) => !members.some(({name}) => voter === name || voter.startsWith(`${name} (`)));
   const unwell = members.filter((member) => member.state !== 'alive' || member.draining);
-  if (!unwell.length && !absent.length) {
+  if (members.length && !unwell.length && !absent.length) {
     return healthMark('good', `${count(members.length, 'node is', 'nodes are')} up`,
         ...someOf(members.map(({name}) => name)));
   }
@@ -60,6 +63,16 @@ function nodesMark({cluster, shards}, history) {
   return healthMark(failed ? 'bad' : 'warn',
       `${up} of ${members.length + absent.length} nodes ${up === 1 ? 'is' : 'are'} up`,
       ...someOf([...told, ...absent.map((voter) => `${voter} is gone`)]));
+}
+
+/** @param {Member[]} members */
+function guestsMark(members) {
+  const guests = members.filter(({guest, state}) => guest && state !== 'left');
+  const told = guests.filter(({state, draining}) => state !== 'alive' || draining)
+      .map(({name, draining}) => `${name} ${draining ? 'is draining' : 'does not answer'}`);
+  const title = `${count(guests.filter(({state}) => state === 'alive').length, 'guest is', 'guests are')} up`;
+  if (!guests.length) return '';
+  return told.length ? healthMark('info', title, ...someOf(told)) : healthMark('good', title, 'They store no data.');
 }
 
 /** Any stranger can send a wrong token. @param {Member['troubles'][number]} trouble */
@@ -84,6 +97,7 @@ function troublesMark(members) {
     unknown_limits: ` is asked for limits that do not exist${unknown ? `, such as ${unknown}` : ''}`,
     wrong_tokens: '',
     other_users: ' has other users or tokens than its peers',
+    no_users: ' has no --users: whoever reaches it may do everything',
     wrong_clock: ` has a clock that is ${exact(Math.round(Math.abs(load.clock_offset_ms) / 1000))} s ` +
         (load.clock_offset_ms > 0 ? 'ahead' : 'behind'),
   }[trouble]));
@@ -100,8 +114,9 @@ function ceilingsMark({limits}) {
   return told.length ? healthMark('warn', count(told.length, 'server is busy', 'servers are busy'), ...someOf(told)) : '';
 }
 
-/** @param {Shard[]} shards */
-function answersMark(shards) {
+/** @param {Status} status */
+function answersMark({shards, clock_wait: clockWait}) {
+  if (clockWait) return healthMark('bad', 'Requests get no answer', `This node is ${clockWait}.`);
   const lost = shards.filter((shard) => !shard.leader).length;
   const broken = [...new Set(shards.flatMap(({problems}) => problems.map(({member}) => member)))];
   const damage = broken.length ? ['Data is unusable on ', ...someOf(broken), '.'] : [];
@@ -155,13 +170,14 @@ export function drawHealth(status, history, checked, limits) {
       [healthMark('warn', 'This node does not know all limits yet', 'Some may be missing below. Ask another node, or wait a few seconds.'),
        quotasMark({...checked, fresh: false})] :
       [limits ? refusalsMark(limits) : '', quotasMark(checked)];
-  update(by('health'), nodesMark(status, history), answersMark(status.shards), ...ofLimits,
-      troublesMark(status.cluster.members), ceilingsMark(status), tokensMark(status.cluster.members));
+  const alive = byUrgency(status.cluster.members).filter(({state}) => state === 'alive');
+  update(by('health'), nodesMark(status, history), guestsMark(status.cluster.members), answersMark(status), ...ofLimits,
+      troublesMark(alive), ceilingsMark(status), tokensMark(alive));
 }
 
-/** A link to the same view at another member. @param {Member} member */
-export function memberLink({name, addresses: {http}}) {
-  return !http || http === 'off' ? name : link(`${location.protocol}//${http}/${location.hash}`, name);
+/** A link to the same view at another member. A guest usually listens only on its loopback. @param {Member} member */
+export function memberLink({name, guest, addresses: {http}}) {
+  return guest || !http || http === 'off' ? name : link(`${location.protocol}//${http}/${location.hash}`, name);
 }
 
 /** @param {Member} member */
@@ -173,18 +189,21 @@ function memberCells(member) {
        load.request_ms_p99.toFixed(1), exact(load.offered_per_s)];
   return [memberLink(member), marked(stateText(state) ?? '', state !== 'alive' && state !== 'left'),
           joined([member.region, member.zone], ' / '),
-          String(member.votes), ...figures];
+          member.guest ? 'guest' : String(member.votes), ...figures];
 }
 
 /** @param {Member[]} members @param {boolean} all */
 export function drawMembers(members, all) {
+  const few = byUrgency(members)
+      .filter(({guest, state, draining, troubles}) => !guest || (state !== 'left' && (state !== 'alive' || draining || troubles.length)))
+      .slice(0, MEMBERS_SHOWN);
   update(by('members'), table(
       [['node', 'wraps'], ['state', 'word'],
        [members.some((one) => one.region || one.zone) ? 'region / zone' : '', 'wraps wide'],
        ['stores', 'wide', 'shards'], ['CPU', '', '%'], ['memory', '', 'MiB'], ['p99', '', 'ms'],
        ['asked', 'wide', 'tokens/s']],
-      byUrgency(members).slice(0, all ? members.length : MEMBERS_SHOWN).map(memberCells)));
-  by('all-members').hidden = members.length <= MEMBERS_SHOWN;
+      (all ? byUrgency(members) : few).map(memberCells)));
+  by('all-members').hidden = members.length === few.length;
   update(by('all-members'), all ? 'show fewer' : `show all ${members.length}`);
 }
 

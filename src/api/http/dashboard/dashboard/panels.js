@@ -32,6 +32,15 @@ function restNote(total, command) {
   return total > ROWS ? note(`${exact(total - ROWS)} more: `, element('code', '', command)) : '';
 }
 
+/**
+ * Of many rows, those with the most weight, in their order.
+ * @template T @param {T[]} rows @param {(row: T) => number} weight
+ */
+export function heaviest(rows, weight) {
+  const kept = [...rows].sort((a, b) => weight(b) - weight(a)).slice(0, ROWS);
+  return rows.filter((row) => kept.includes(row));
+}
+
 /** @param {string} text */
 function termsCell(text) {
   return element('span', text === 'blocked' ? 'alarm' : '', text);
@@ -60,16 +69,18 @@ export function nodesPanel(limit) {
     ['asked/s', 'wide', (bucket) => number(bucket.offered_per_s)],
     ['admitted/s', '', ({admitted}) => number(admitted)], ['refused/s', '', ({refused}) => number(refused)], ...limit.spread ? loans : []];
   const made = panel('Nodes',
-      table(columns.map(([title, className]) => [title, className]), limit.buckets.map((bucket) => columns.map(([, , cell]) => cell(bucket)))),
+      table(columns.map(([title, className]) => [title, className]),
+          heaviest(limit.buckets, (bucket) => bucket.offered_per_s).map((bucket) => columns.map(([, , cell]) => cell(bucket)))),
+      restNote(limit.buckets.length, 'brigade status --all'),
       limit.uncounted?.length ? note(`Not counted on ${limit.uncounted.join(', ')} (older program).`) : '');
   made.classList.toggle('whole', Boolean(limit.spread));
   return made;
 }
 
 /** @param {Limit} limit */
-export function ceilingsPanel({ceilings}) {
+export function ceilingsPanel({name, ceilings}) {
   if (!ceilings?.length) return '';
-  const rows = ceilings.map((ceiling) => {
+  const rows = heaviest(ceilings, ({rate_per_s: rate, cause, problem}) => rate !== null ? 2 : cause || problem ? 1 : 0).map((ceiling) => {
     const {node, server, latency_ms: latency, since_s: since, cause, why, problem} = ceiling;
     return [node, ceilingCell(ceiling), ...[server.cpu, server.memory, server.network, server.stalls].map((part) => (100 * part).toFixed(0)),
             latency ? number(latency) : '',
@@ -78,7 +89,7 @@ export function ceilingsPanel({ceilings}) {
   });
   const made = panel('Ceilings', table(
       [['node', 'wraps'], ['ceiling', '', 'tokens/s'], ['CPU', 'wide', '%'], ['memory', 'wide', '%'], ['network', 'wide', '%'],
-       ['stalls', 'wide', '%'], ['latency', 'wide', 'ms'], ['why', 'long']], rows));
+       ['stalls', 'wide', '%'], ['latency', 'wide', 'ms'], ['why', 'long']], rows), restNote(ceilings.length, `brigade buckets ${name}`));
   made.classList.add('whole');
   return made;
 }

@@ -38,7 +38,7 @@ export class Quotas {
     this.#answers = shards.every(({leader}) => leader);
     const edits = events.filter(({who, key}) => who !== 'brigade' && !key).map((one) => one.at_ms);
     const state = String([this.outages, this.#answers, total, Math.max(0, ...edits),
-                          cluster.members.map((member) => member.id + member.state)]);
+                          cluster.members.filter(({guest}) => !guest).map((member) => member.id + member.state)]);
     if (state !== this.#state) this.#changes++;
     this.#state = state;
     const {changes, at, names} = this.#last;

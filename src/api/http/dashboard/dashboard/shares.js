@@ -5,7 +5,7 @@ import {sharesChart} from './charts.js';
 import {LimitChoice} from './choice.js';
 import {by, element, note, table, update} from './dom.js';
 import {exact, number} from './format.js';
-import {ROWS, bar} from './panels.js';
+import {ROWS, bar, heaviest} from './panels.js';
 
 const COLOURS = 6;  // the classes node-0 and so on
 
@@ -23,8 +23,7 @@ function moreNote(total, limit) {
 
 /** Of many nodes, those with the largest shares. @param {MeasuredLimit} limit @param {StyleOf} styleOf */
 function sharesTable({name, buckets, effective}, styleOf) {
-  const largest = [...buckets].sort((a, b) => (b.size ?? 0) - (a.size ?? 0)).slice(0, ROWS);
-  const rows = buckets.filter((bucket) => largest.includes(bucket)).map((bucket) => [
+  const rows = heaviest(buckets, ({size = 0}) => size).map((bucket) => [
     nodeName(bucket.node, styleOf), (100 * (bucket.size ?? 0) / (effective?.burst || 1)).toFixed(0),
     number(bucket.offered_per_s), number(bucket.admitted), number(bucket.borrowed)]);
   return [table([['node', 'wraps'], ['share', '', '%'], ['asked', '', 'tokens/s'],

@@ -11,6 +11,7 @@ export interface Member {
   name: string;
   state: string;
   draining: boolean;
+  guest: boolean;
   votes: number;
   region: string;
   zone: string;
@@ -18,7 +19,7 @@ export interface Member {
   load: {cpu: number, memory_bytes: number, request_ms_p99: number, offered_per_s: number,
          sync_ms: number, clock_offset_ms: number, server: Server};
   troubles: ('overloaded' | 'slow_disk' | 'slow_loop' | 'slow_network' | 'wrong_clock' |
-             'undecided' | 'unknown_limits' | 'wrong_tokens' | 'other_users')[];
+             'undecided' | 'unknown_limits' | 'wrong_tokens' | 'other_users' | 'no_users')[];
   unknown_limit?: string;
 }
 
@@ -129,6 +130,7 @@ export interface Status {
   cluster: {name: string, members: Member[]};
   shards: Shard[];
   limits_incomplete?: boolean;
+  clock_wait?: string;
   limits: Limit[];
   limits_total: number;
   throttle?: Limit;
