@@ -1,5 +1,7 @@
 #include "node/store/node_table.h"
 
+#include <algorithm>
+
 namespace brigade::node {
 
 void NodeTable::note_replica(NodeId node, std::uint16_t generation) {
@@ -10,11 +12,34 @@ void NodeTable::note_replica(NodeId node, std::uint16_t generation) {
   }
 }
 
-bool NodeTable::remove(NodeId node) {
-  if (!node || (nodes_.size() >= kMaxNodes && !nodes_.contains(node))) {
+std::uint32_t NodeTable::next_removal() {
+  const NodeRecord* oldest = nullptr;
+  std::uint32_t latest = 0;
+  std::size_t count = 0;
+  for (const auto& [id, record] : nodes_) {
+    if (record.removed) {
+      oldest = oldest == nullptr || record.removal < oldest->removal ? &record : oldest;
+      latest = std::max(latest, record.removal);
+      ++count;
+    }
+  }
+  if (count >= kMaxNodes) {
+    const NodeId id = oldest->node;
+    writes_.drop(*oldest);
+    nodes_.erase(id);
+  }
+  return latest + 1;
+}
+
+bool NodeTable::remove(NodeId node, ClusterVersion version) {
+  const bool makes_room = version >= kGuestsVersion;
+  if (!node || (!makes_room && nodes_.size() >= kMaxNodes && !nodes_.contains(node))) {
     return false;
   }
   NodeRecord& record = nodes_.try_emplace(node, NodeRecord{.node = node}).first->second;
+  if (makes_room && !record.removed) {
+    record.removal = next_removal();
+  }
   record.removed = true;
   writes_.touch(record);
   return true;

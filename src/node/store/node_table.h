@@ -1,7 +1,8 @@
-// What a shard never forgets about a node: the newest replica id that it had here, and whether it
+// What a shard remembers about a node: the newest replica id that it had here, and whether it
 // was removed from the cluster.
 //
-// Threads: single-threaded (owner: token store). Limits: removals are refused beyond kMaxNodes.
+// Threads: single-threaded (owner: token store). Limits: the latest kMaxNodes removals. Below
+// kGuestsVersion, removals are refused beyond so many nodes.
 #pragma once
 
 #include <cstddef>
@@ -15,12 +16,12 @@ namespace brigade::node {
 
 class NodeTable {
  public:
-  static constexpr std::size_t kMaxNodes = 10'000;  // removed ones included
+  static constexpr std::size_t kMaxNodes = 10'000;
 
   // Marks the node's replica ids up to `generation` as used.
   void note_replica(NodeId node, std::uint16_t generation);
   // Marks the node as removed. False: the id is empty, or the table is full.
-  bool remove(NodeId node);
+  bool remove(NodeId node, ClusterVersion version = kNewestVersion);
 
   [[nodiscard]] std::uint16_t last_generation(NodeId node) const;
   [[nodiscard]] bool removed(NodeId node) const;
@@ -31,6 +32,9 @@ class NodeTable {
   [[nodiscard]] PendingWrites& writes() { return writes_; }
 
  private:
+  // Makes room for another removal, and returns its number.
+  std::uint32_t next_removal();
+
   std::map<NodeId, NodeRecord> nodes_;
   PendingWrites writes_;
 };

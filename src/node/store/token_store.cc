@@ -374,7 +374,7 @@ Outcome TokenStore::apply_one(std::uint64_t, const RaiseVersion& command) {
 
 Outcome TokenStore::apply_one(std::uint64_t, const RemoveNode& command) {
   advance(command.stamp);
-  if (!nodes_.remove(command.node)) {
+  if (!nodes_.remove(command.node, meta_.version)) {
     return {.applied = Applied::kRefused, .reason = "too many nodes were removed"};
   }
   overrides_.drop_all({}, command.node);  // no name is left to clear them by

@@ -120,12 +120,13 @@ struct KeyRecord {
   friend bool operator==(const KeyRecord&, const KeyRecord&) = default;
 };
 
-// What a shard never forgets of a node: the newest id that a replica of it had here (ids are not
+// What a shard remembers of a node: the newest id that a replica of it had here (ids are not
 // used twice), and whether the node was removed from the cluster.
 struct NodeRecord {
   NodeId node;
   std::uint16_t generation = 0;
   bool removed = false;
+  std::uint32_t removal = 0;  // numbers the removals, from kGuestsVersion on
   friend bool operator==(const NodeRecord&, const NodeRecord&) = default;
 };
 

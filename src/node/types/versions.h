@@ -117,7 +117,11 @@ constexpr ClusterVersion kLinksVersion = 12;
 constexpr ClusterVersion kVeiledIdsVersion = 12;
 // A cluster that is founded at this one gives all limits of a key one owner.
 constexpr ClusterVersion kOneOwnerVersion = 12;
+// Nodes tell a hash of their users.
+constexpr ClusterVersion kUsersHashVersion = 12;
 
+// From this one on guests may join, and a removal displaces the oldest one from a full table.
+constexpr ClusterVersion kGuestsVersion = 13;
 // From this one on a limit with `adapt.per` needs no rate.
 constexpr ClusterVersion kOnlyCeilingsVersion = 13;
 
