@@ -2,13 +2,13 @@
 // none after a later one of the same process (protocol 4.13).
 //
 // Threads: single-threaded (owner: ShardLeader). Limits: one ticket for each process that has
-// proposed in this term; RecentAnswers::kMost outcomes.
+// proposed lately; RecentAnswers::kMost outcomes.
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <set>
 
+#include "node/leader/sender_table.h"
 #include "node/types/messages.h"
 #include "node/types/recent_answers.h"
 
@@ -18,8 +18,8 @@ class AcceptedCommands {
  public:
   // Whether its ticket is above all that were accepted from its sender.
   [[nodiscard]] bool is_new(const ProposeRequest& request) const {
-    const auto found = highest_.find(request.sender);
-    return found == highest_.end() || request.ticket > found->second;
+    const Ticket* const highest = highest_.find(request.sender);
+    return highest == nullptr || request.ticket > *highest;
   }
   [[nodiscard]] bool is_under_way(Ticket ticket) const { return under_way_.contains(ticket); }
   // Null: it has no outcome, or that is forgotten.
@@ -39,8 +39,11 @@ class AcceptedCommands {
   // It ends without an outcome.
   void dropped(Ticket ticket) { under_way_.erase(ticket); }
 
+  void forget_silent() { highest_.sweep(); }
+  [[nodiscard]] std::size_t senders() const { return highest_.size(); }
+
  private:
-  std::map<std::uint64_t, Ticket> highest_;  // by sender
+  SenderTable<Ticket> highest_;
   std::set<Ticket> under_way_;
   RecentAnswers<ProposeReply> answers_{base::seconds(10)};
 };

@@ -14,12 +14,12 @@
 #include <ranges>
 #include <set>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "node/leader/changed_keys.h"
 #include "node/leader/leader_context.h"
+#include "node/leader/sender_table.h"
 #include "node/owner/owned_buckets.h"
 
 namespace brigade::node {
@@ -73,6 +73,9 @@ class GivenAdvances {
   // Those that may still be spent.
   [[nodiscard]] std::vector<OpenAdvance> list(const KeyHash& key, Instant now) const;
 
+  void forget_silent() { highest_.sweep(); }
+  [[nodiscard]] std::size_t senders() const { return highest_.size(); }
+
  private:
   struct Given {
     OpenAdvance open;
@@ -105,8 +108,8 @@ class GivenAdvances {
   const LeaderContext& context_;
   OwnedBuckets& owned_;
   All given_;
-  std::map<std::string, base::TimePoint> unknown_until_;      // by limit, after a crash
-  std::unordered_map<std::uint64_t, std::uint64_t> highest_;  // request, by sender
+  std::map<std::string, base::TimePoint> unknown_until_;  // by limit, after a crash
+  SenderTable<std::uint64_t> highest_;                    // request
   // The latest ids that were settled and not listed. Their requests may still come.
   std::set<KeyHash> called_off_;
   std::deque<KeyHash> called_off_in_order_;

@@ -2,16 +2,16 @@
 // it has refused one (protocol 6.1).
 //
 // Threads: single-threaded (owner: ShardLeader). Limits: one number for each process that was
-// refused in this term; StrictBatches::kTakesMax requests on their way to the log.
+// refused lately; StrictBatches::kTakesMax requests on their way to the log.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <optional>
-#include <unordered_map>
 
 #include "base/key_map.h"
 #include "node/leader/leader_context.h"
+#include "node/leader/sender_table.h"
 #include "node/owner/owned_buckets.h"
 #include "node/owner/strict_batches.h"
 
@@ -25,8 +25,8 @@ class RepeatedRequests {
 
   // Whether this round or a later one of its sender was refused.
   [[nodiscard]] bool is_closed(const DecisionRequest& request) const {
-    const auto found = highest_.find(request.attempt.sender);
-    return found != highest_.end() && checks(request) && request.round.number <= found->second;
+    const std::uint64_t* const highest = highest_.find(request.attempt.sender);
+    return highest != nullptr && checks(request) && request.round.number <= *highest;
   }
   // Call as a copy arrives. Returns whether it was under way for longer than a node waits (O5).
   bool is_overdue(const DecisionRequest& request, base::TimePoint now);
@@ -66,6 +66,12 @@ class RepeatedRequests {
     return charged && asked->takes ? std::optional(asked->attempt) : std::nullopt;
   }
   void end_logging(Ticket ticket) { logging_.erase(key_of(ticket)); }
+
+  void forget_silent() {
+    highest_.sweep();
+    quickest_.sweep();
+  }
+  [[nodiscard]] std::size_t senders() const { return highest_.size() + quickest_.size(); }
 
  private:
   struct Asked {
@@ -107,8 +113,8 @@ class RepeatedRequests {
   const LeaderContext& context_;
   const OwnedBuckets& owned_;
   ShardTime began_;
-  std::unordered_map<std::uint64_t, std::uint64_t> highest_;  // by sender
-  std::unordered_map<std::uint64_t, Quickest> quickest_;      // by sender
+  SenderTable<std::uint64_t> highest_;
+  SenderTable<Quickest> quickest_;
   base::KeyMap<Asked> logging_;
 };
 

@@ -6,7 +6,7 @@ namespace brigade::node {
 
 void ReportedLimits::on(NodeId from, const AdaptReports& reports, base::TimePoint now,
                         std::vector<Send>& sends) {
-  auto& [boot, sequence] = latest_[from];
+  auto& [boot, sequence] = latest_[from.value()];
   if (boot == reports.boot && reports.sequence <= sequence) {
     COVERED("a report of outcomes arrives twice or late");
     return;

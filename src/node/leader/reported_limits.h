@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "node/leader/reported_limit.h"
+#include "node/leader/sender_table.h"
 #include "node/store/token_store.h"
 #include "node/types/actions.h"
 #include "node/types/adapt_status.h"
@@ -26,6 +27,9 @@ class ReportedLimits {
   [[nodiscard]] std::vector<AdaptStatus> rates(base::TimePoint now) const;
   [[nodiscard]] std::vector<WatchStatus> watches(base::TimePoint now) const;
 
+  void forget_silent() { latest_.sweep(); }
+  [[nodiscard]] std::size_t senders() const { return latest_.size(); }
+
  private:
   // Null unless nodes report about the limit to this shard.
   [[nodiscard]] const bucket::LimitSpec* spec_of(const std::string& limit) const;
@@ -36,7 +40,7 @@ class ReportedLimits {
   std::uint64_t term_;
   std::uint64_t rounds_ = 0;  // of all limits, so that one that is declared anew goes on counting
   std::map<std::string, ReportedLimit> limits_;
-  std::map<NodeId, std::pair<std::uint64_t, std::uint64_t>> latest_;  // boot and sequence
+  SenderTable<std::pair<std::uint64_t, std::uint64_t>> latest_;  // boot and sequence
   base::TimePoint forget_at_{};
 };
 

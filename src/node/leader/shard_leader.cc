@@ -658,6 +658,13 @@ void ShardLeader::end(const Proposal& proposal) {
 // ---- turns ----
 
 void ShardLeader::run(Instant now) {
+  if (now.slow >= senders_swept_at_ + context_.rules.senders_kept) {
+    senders_swept_at_ = now.slow;
+    accepted_.forget_silent();
+    repeated_.forget_silent();
+    advances_.forget_silent();
+    reported_.forget_silent();
+  }
   finish_read(now);
   if (waiting_.any(Wait::kChange) && !owned_.change_under_way()) {
     decide_waiting(Wait::kChange, now);

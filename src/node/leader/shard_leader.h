@@ -140,6 +140,10 @@ class ShardLeader {
   [[nodiscard]] const SlotOwner& slots() const { return slots_.owner(); }
   [[nodiscard]] const QueueServer& queues() const { return queues_; }
   [[nodiscard]] SlotControllers& slot_controllers() { return slots_.controllers(); }
+  // For checkers: the entries that it keeps about senders.
+  [[nodiscard]] std::size_t senders() const {
+    return accepted_.senders() + repeated_.senders() + advances_.senders() + reported_.senders();
+  }
   // The shard's time by this leader's clock.
   [[nodiscard]] ShardTime stamp(Instant now) const { return sessions_.stamp(now.slow); }
   // Ledgers led here, and limits whose tokens are all here.
@@ -248,6 +252,7 @@ class ShardLeader {
   ChangeQueue changes_{context_, owned_, advances_, rotation_};
   WaitingRequests waiting_;
   base::TimePoint next_counted_{};  // when the waiting requests of quotas are decided again
+  base::TimePoint senders_swept_at_{};
 };
 
 }  // namespace brigade::node

@@ -18,6 +18,8 @@ struct Rules {
   // How long a proxy uses what it was assigned, and how long that may be on its way to it.
   base::Duration assignment = base::seconds(15);
   base::Duration assignment_way = base::seconds(5);
+  // No message is under way for so long: a leader may then forget a silent sender.
+  base::Duration senders_kept = std::chrono::hours(1);
   Bug bug = {};
 };
 
