@@ -17,6 +17,7 @@ ShareBucket::ShareBucket(std::uint64_t first_lease, Drift drift, Bug bug)
 void ShareBucket::open(Account account, TimePoint now) {
   lapse();
   account_ = account;
+  opened_at_ = now;
   bucket_ = bucket::TokenBucket(Rate{}, Tokens{}, Tokens{}, now);
 }
 

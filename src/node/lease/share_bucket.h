@@ -108,6 +108,7 @@ class ShareBucket {
 
   [[nodiscard]] Account account() const { return account_; }
   [[nodiscard]] TimePoint valid_until() const { return valid_until_; }
+  [[nodiscard]] TimePoint opened_at() const { return opened_at_; }
   [[nodiscard]] Epoch epoch() const { return epoch_; }
   [[nodiscard]] Rate rate() const { return rate_; }
   // What it was last told to have; less than it has while leases or assignments take more.
@@ -152,6 +153,7 @@ class ShareBucket {
   Bug bug_;
   bucket::GivenLeases given_;
   std::optional<Rights> postponed_;  // a shrink that waits for its leases to end
+  TimePoint opened_at_;              // slow line
   TimePoint postponed_at_;           // slow line
   Reservations reservations_;
   BucketTotals totals_;

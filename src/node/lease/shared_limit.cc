@@ -59,6 +59,15 @@ bool SharedLimit::covers(Tokens cost, std::size_t index, Instant now) const {
   return (share_.valid(now) || !held_.empty()) && available(index, now) >= cost;
 }
 
+// The shares of crashed processes are held for up to tau. A new session that has got nothing
+// meanwhile knows nothing against the request (protocol 3.3).
+[[gnu::noinline]] Verdict SharedLimit::verdict_if_short(Instant now) const {
+  const bool is_due_a_share = !share_.epoch() && is_half_full_ && !no_borrow_ &&
+                              admitted_at_ < share_.opened_at() &&
+                              now.slow < share_.opened_at() + rules_.tau + rules_.tau / 3;
+  return share_.valid(now) && !is_due_a_share ? Verdict::kRefused : Verdict::kNoRights;
+}
+
 void SharedLimit::fill(Decision& out, Tokens cost, std::size_t index, Instant now) const {
   out.remaining = available(0, now);
   out.burst = config_.spec.burst;
@@ -212,20 +221,18 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
     return Status::kDecided;
   }
   if (request.peek) {
-    out.verdict = covers(request.cost, index, now) ? Verdict::kAdmitted
-                  : share_.valid(now)              ? Verdict::kRefused
-                                                   : Verdict::kNoRights;
+    out.verdict = covers(request.cost, index, now) ? Verdict::kAdmitted : verdict_if_short(now);
     fill(out, request.cost, index, now);
     invite(request, now, out);
     // It finds out as a request would, if that seems likely to succeed.
-    const bool asks = out.verdict == Verdict::kRefused && has_plenty(request.cost, index);
+    const bool asks = !out.admitted() && share_.valid(now) && has_plenty(request.cost, index);
     return asks ? Status::kShort : Status::kDecided;
   }
   if (may_pass(index) && take(request.cost, index, now, out)) {
     fill(out, request.cost, index, now);
     return Status::kDecided;
   }
-  out.verdict = share_.valid(now) ? Verdict::kRefused : Verdict::kNoRights;
+  out.verdict = verdict_if_short(now);
   fill(out, request.cost, index, now);
   if (!again) {
     borrower_.collection().note_short(admitted_at_, now.slow);
@@ -437,9 +444,7 @@ void SharedLimit::serve(Instant now, Actions& out) {
 void SharedLimit::refuse(const std::vector<bucket::Waiting>& parked, Instant now, Actions& out) {
   for (const bucket::Waiting& one : parked) {
     Answer answer{.ticket = one.ticket.value(), .decision = {}};
-    answer.decision.verdict = stopped_            ? Verdict::kDraining
-                              : share_.valid(now) ? Verdict::kRefused
-                                                  : Verdict::kNoRights;
+    answer.decision.verdict = stopped_ ? Verdict::kDraining : verdict_if_short(now);
     const bool may_wait = one.waits_until != TimePoint{} && answer.decision.refused();
     const Tokens counted =
         peeks_.erase(answer.ticket) > 0 || may_wait || answer.decision.is_undecided() ? Tokens{}

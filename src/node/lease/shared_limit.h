@@ -181,6 +181,8 @@ class SharedLimit {
   [[nodiscard]] bool awaits_share(Instant now) const {
     return !share_.valid(now) || (!share_.epoch() && now.slow < first_share_by_);
   }
+  // What a request is told for which this node has found no tokens.
+  [[nodiscard]] Verdict verdict_if_short(Instant now) const;
   // What this class can spend: above its floor in the bucket, and of leases.
   [[nodiscard]] Tokens available(std::size_t index, Instant now) const;
   [[nodiscard]] bool covers(Tokens cost, std::size_t index, Instant now) const;
@@ -254,6 +256,7 @@ class SharedLimit {
   std::size_t peer_count_ = 0;                 // when it last saw the table of peers
   bool no_lend_ = false;
   bool no_borrow_ = false;
+  bool is_half_full_ = true;  // the whole limit, by the last renewal
   bool stopped_ = false;
   bool heard_ = false;  // an answer, or tokens, since requests that wait for a loan were looked at
   std::vector<std::size_t>* waking_ = nullptr;  // where to report

@@ -36,6 +36,7 @@ void SharedLimit::on(const TokensFound& found, Instant now) {
 
 void SharedLimit::told(const ClusterLevel* whole, const PeerTable& peers, Instant now) {
   peer_count_ = peers.size();
+  is_half_full_ = whole == nullptr || whole->level >= config_.spec.burst.scaled(1, 2);
   const LevelEstimate::News news =
       whole == nullptr ? LevelEstimate::News{}
                        : LevelEstimate::News{.level = whole->level, .others = whole->demand};
