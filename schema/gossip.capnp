@@ -19,6 +19,7 @@ struct Member {
   name @3 :Text;
   address @4 :Text;
   meta @5 :Data;
+  goneForS @6 :UInt32;
 }
 
 # Flat, so that a datagram's size is easily bounded: which fields are set depends on the state, which

@@ -47,6 +47,7 @@ struct SetMeta {
 // published at most once per Config::digest_interval. Requires: <= kDigestMax.
 struct SetDigest {
   Bytes content;
+  bool urgent = false;  // it is published at once, and sent to every host
 };
 // Asks these addresses for their members until one answers, and again whenever they are unseen.
 // Names may be repeated after a new resolution; the list replaces the former.
@@ -68,8 +69,15 @@ struct Reached {
   NodeId id;
 };
 
+// No connection to this live member stands. It may not know this node, so it is told. If that
+// `lasts`, a guest is asked whether it has left: probes would take minutes to miss a hundred.
+struct Unreached {
+  NodeId id;
+  bool lasts = false;
+};
+
 using Input = std::variant<DatagramReceived, StreamRequested, StreamAnswered, StreamFailed, Timeout,
-                           SetMeta, SetDigest, Join, Leave, Remove, Reached>;
+                           SetMeta, SetDigest, Join, Leave, Remove, Reached, Unreached>;
 
 // ---- actions ----
 
@@ -93,7 +101,7 @@ struct MemberChanged {
   Member member;
   std::optional<MemberState> before;
 };
-// A member was dead or gone for Config::forget_after, and its record is dropped.
+// A member was dead or gone for long enough, and its record is dropped.
 struct MemberForgotten {
   NodeId id;
 };

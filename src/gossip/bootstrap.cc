@@ -31,7 +31,7 @@ void Bootstrap::use_seeds(std::vector<std::string> seeds) {
   config_.seeds = std::move(seeds);
   std::sort(config_.seeds.begin(), config_.seeds.end());
   config_.seeds.erase(std::unique(config_.seeds.begin(), config_.seeds.end()), config_.seeds.end());
-  founder_ = config_.seeds.size() >= config_.seeds_min &&
+  founder_ = !config_.guest && config_.seeds.size() >= config_.seeds_min &&
              (config_.seeds.empty() || may_found(config_.self.address));
 }
 
@@ -121,6 +121,10 @@ bool Bootstrap::meet(const BootstrapMessage& message, BootstrapActions& out) {
     if (is_seed(from.address)) {
       refuse(BootstrapObstacle::kNameTaken, from.address, out);
     }
+    return false;
+  }
+  // Founders take a seed that answers for one of them.
+  if (config_.guest && !told_ && !refusal && !std::holds_alternative<IdentityReply>(message.body)) {
     return false;
   }
   if (is_seed(from.address) || peers_.contains(from.address) || peers_.size() < kPeersMax) {

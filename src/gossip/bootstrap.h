@@ -59,6 +59,7 @@ struct BootstrapConfig {
   // Once a seed has named its cluster, the others have this long to name another one.
   Duration survey = base::seconds(2);
   BootstrapBug bug = BootstrapBug::kNone;
+  bool guest = false;  // it only joins, whoever lists it as a seed
 };
 
 // Everything that must survive a crash; written whole.

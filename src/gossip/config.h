@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/bytes.h"
 #include "base/time.h"
 
 namespace brigade::gossip {
@@ -72,6 +73,9 @@ struct Config {
 
   // A member dead or gone for this long is forgotten.
   Duration forget_after = std::chrono::hours(24);
+  Duration forget_guest_after = std::chrono::minutes(10);
+  // Whether a member with this metadata is a guest (protocol 8.11). The others are called hosts.
+  bool (*is_guest)(const base::Bytes& meta) = [](const base::Bytes&) { return false; };
   // How long a leaving node keeps telling.
   Duration leave_timeout = seconds(2);
   // A step this much later than next_deadline() shows that the process itself stood still: nobody

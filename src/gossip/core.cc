@@ -133,7 +133,7 @@ void Core::State::on(const SetMeta& input) {
 
 void Core::State::on(const SetDigest& input) {
   BRIGADE_CHECK(input.content.size() <= kDigestMax);
-  digests.set_own(input.content);
+  digests.set_own(input.content, input.urgent);
 }
 
 void Core::State::on(const Join& input) {
@@ -178,6 +178,23 @@ void Core::State::on(const Reached& input) {
   }
 }
 
+void Core::State::on(const Unreached& input) {
+  const Peer* peer = members.find(input.id);
+  if (peer == nullptr || !is_live(peer->member.state) || stage != Stage::kStaying) {
+    return;
+  }
+  // As a ping, so that a member that takes this node for gone says so.
+  emit(peer->member.address, {identity.cluster,
+                              self.id,
+                              self.incarnation,
+                              Ping{ProbeSeq(++last_seq), input.id},
+                              {news_of(self.id)},
+                              {}});
+  if (peer->guest && input.lasts) {
+    hear(Left{input.id, peer->member.incarnation});
+  }
+}
+
 // ---- time ----
 
 void Core::State::run_timers() {
@@ -190,7 +207,9 @@ void Core::State::run_timers() {
   relay_turn();
   if (is_member()) {
     const bool silent = !digests.waiting();
-    digests.publish(self.incarnation, now);
+    if (const auto own = digests.publish(self.incarnation, now)) {
+      tell_hosts(*own);
+    }
     if (silent && digests.waiting()) {
       wake_gossip();
     }
@@ -237,7 +256,7 @@ void Core::State::forget_old() {
     if (is_live(peer.member.state)) {
       continue;
     }
-    const TimePoint due = peer.since + config.forget_after;
+    const TimePoint due = forgotten_at(peer, config);
     if (due <= now) {
       old.push_back(id);
     } else {
@@ -371,7 +390,9 @@ std::vector<std::string> Core::addresses() const {
   std::vector<std::string> others;
   if (!state_->members.live().empty()) {
     for (const auto& [id, peer] : state_->members.peers()) {
-      others.push_back(peer.member.address);
+      if (!peer.guest) {
+        others.push_back(peer.member.address);
+      }
     }
   }
   return others;

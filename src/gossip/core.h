@@ -79,7 +79,7 @@ class Core {
   [[nodiscard]] std::vector<Member> members() const;
   // Null when unknown; this node's own record for its own id. Valid until the next step.
   [[nodiscard]] const Member* find(NodeId id) const;
-  // Where the others are, those that are gone too: seeds for this node's next start, since whoever
+  // Where the hosts are, those that are gone too: seeds for this node's next start, since whoever
   // moves must find those that moved before. Empty while no other member is alive.
   [[nodiscard]] std::vector<std::string> addresses() const;
   // How many members are alive or suspect, this node included.

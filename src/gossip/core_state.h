@@ -79,6 +79,9 @@ struct MemberUpdate {
   const Alive* alive = nullptr;
 };
 
+// Between two push/pull exchanges, among so many live members.
+[[nodiscard]] Duration sync_interval(const Config& config, std::size_t live);
+
 struct Core::State {
   static constexpr std::size_t kRelaysMax = 256;
   static constexpr std::size_t kExchangesMax = 256;
@@ -102,6 +105,7 @@ struct Core::State {
   void on(const Leave&);
   void on(const Remove& input);
   void on(const Reached& input);
+  void on(const Unreached& input);
   void run_timers();
   void forget_old();
   void finish_leaving();
@@ -126,6 +130,7 @@ struct Core::State {
   void expire_suspicions();
   // `asked`: these members were asked for; else they are what `from` says unasked.
   void merge(const std::vector<Member>& told, NodeId from, bool asked);
+  void learn_gone(const Member& member);
   [[nodiscard]] Update news_of(NodeId id) const;
 
   // verifying.cc
@@ -158,6 +163,8 @@ struct Core::State {
   // With as much news as fits in `most` bytes.
   void send(const std::string& address, NodeId to, decltype(Datagram::body) body,
             std::size_t most = SIZE_MAX);
+  void emit(const std::string& address, Datagram datagram);
+  void tell_hosts(const Digest& own);
   void fill(Datagram& datagram, NodeId to, std::size_t most);
   void add_updates(Datagram& datagram, BroadcastQueue::Room& room);
   void spread(NodeId id);
@@ -177,8 +184,7 @@ struct Core::State {
   void on_reply(const Exchange& asked, const StreamMessage& answer);
   void take_reply(const Exchange& asked, const StreamMessage& answer, const SyncReply& reply);
   void expire_exchanges();
-  [[nodiscard]] std::vector<Member> everybody() const;
-  [[nodiscard]] Duration sync_interval() const;
+  [[nodiscard]] std::vector<Member> everybody() const { return members.list(self, now); }
   [[nodiscard]] SyncRequest sync_request() const;
 
   const Config config;

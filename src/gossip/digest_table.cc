@@ -11,7 +11,8 @@ namespace brigade::gossip {
 DigestTable::DigestTable(const Config& config, NodeId self, TimePoint now)
     : config_(config), self_(self), published_at_(now), refilled_at_(now) {}
 
-void DigestTable::set_own(Bytes content) {
+void DigestTable::set_own(Bytes content, bool urgent) {
+  urgent_ = urgent;
   const auto found = newest_.find(self_);
   if (found != newest_.end() && found->second.content == content) {
     unpublished_.reset();
@@ -23,14 +24,14 @@ void DigestTable::set_own(Bytes content) {
 TimePoint DigestTable::deadline() const {
   const bool published = newest_.contains(self_);
   if (unpublished_) {
-    return published ? published_at_ + config_.digest_interval : published_at_;
+    return published && !urgent_ ? published_at_ + config_.digest_interval : published_at_;
   }
   return published ? published_at_ + config_.digest_repeat : base::kNever;
 }
 
-void DigestTable::publish(Incarnation incarnation, TimePoint now) {
+std::optional<Digest> DigestTable::publish(Incarnation incarnation, TimePoint now) {
   if (now < deadline()) {
-    return;
+    return std::nullopt;
   }
   DigestView& own = newest_[self_];
   if (unpublished_) {
@@ -42,6 +43,7 @@ void DigestTable::publish(Incarnation incarnation, TimePoint now) {
   own.received_at = now;
   published_at_ = now;
   announce_own();
+  return of(self_);
 }
 
 void DigestTable::announce_own() {

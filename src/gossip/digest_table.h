@@ -23,9 +23,10 @@ class DigestTable {
   DigestTable(const Config& config, NodeId self, TimePoint now);
 
   // What this node says from its next publication on.
-  void set_own(Bytes content);
-  // Publishes the own digest when a new one waits or the old one needs repeating.
-  void publish(Incarnation incarnation, TimePoint now);
+  void set_own(Bytes content, bool urgent);
+  [[nodiscard]] bool is_urgent() const { return urgent_; }
+  // Publishes the own digest when a new one waits or the old one needs repeating, and returns it.
+  std::optional<Digest> publish(Incarnation incarnation, TimePoint now);
   // When publish() has something to do; base::kNever before the first set_own().
   [[nodiscard]] TimePoint deadline() const;
   // Tells the present digest once more: somebody new listens.
@@ -56,6 +57,7 @@ class DigestTable {
   BroadcastQueue passing_;               // others' digests
   std::uint32_t own_copies_ = 0;         // still to be sent of the own one
   std::optional<Bytes> unpublished_;
+  bool urgent_ = false;
   TimePoint published_at_;
   std::int64_t allowance_ = 0;  // bytes of digests that may be sent now
   TimePoint refilled_at_;

@@ -46,6 +46,20 @@ void Core::State::send(const std::string& address, NodeId to, decltype(Datagram:
   if (pure_gossip && datagram.updates.empty() && datagram.digests.empty()) {
     return;  // the digest budget is used up
   }
+  emit(address, std::move(datagram));
+}
+
+// Hosts place replicas by each other's digests. Those must not drown among the digests of guests.
+void Core::State::tell_hosts(const Digest& own) {
+  if (digests.is_urgent() || members.live_guests() > 0) {
+    for (const NodeId id :
+         members.pick_hosts(digests.is_urgent() ? kMembersMax : config.digest_own_copies, rng)) {
+      emit(find(id)->address, {identity.cluster, self.id, self.incarnation, Gossip{}, {}, {own}});
+    }
+  }
+}
+
+void Core::State::emit(const std::string& address, Datagram datagram) {
   ++stats.datagrams_sent;
   stats.bytes_sent_bound += size_bound(datagram);
   out->add(SendDatagram{address, std::move(datagram)});

@@ -77,7 +77,7 @@ void MemberTable::set_suspect(Peer& peer, const Suspicion& suspicion, TimePoint 
 
 void MemberTable::change_state(Peer& peer, MemberState state, TimePoint now) {
   const bool was_live = is_live(peer.member.state);
-  if (peer.member.state != state) {
+  if (peer.member.state != state && (was_live || is_live(state))) {
     peer.since = now;
   }
   peer.member.state = state;
@@ -116,6 +116,37 @@ std::vector<NodeId> MemberTable::pick_listeners(std::size_t count, TimePoint dea
     }
   }
   return sample(std::move(pool), count, rng);
+}
+
+std::vector<NodeId> MemberTable::pick_hosts(std::size_t count, base::Prng& rng) const {
+  std::vector<NodeId> pool = live_;
+  std::erase_if(pool, [this](NodeId id) { return find(id)->guest; });
+  return sample(std::move(pool), count, rng);
+}
+
+std::size_t MemberTable::live_guests() const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(live_, [this](NodeId id) { return find(id)->guest; }));
+}
+
+std::vector<Member> MemberTable::list(const Member& self, TimePoint now) const {
+  std::vector<Member> all;
+  all.reserve(peers_.size() + 1);
+  bool told_self = false;
+  for (const auto& [id, peer] : peers_) {
+    if (!told_self && self.id < id) {
+      all.push_back(self);
+      told_self = true;
+    }
+    all.push_back(peer.member);
+    all.back().gone_for_s = is_live(peer.member.state)
+                                ? 0
+                                : static_cast<std::uint32_t>((now - peer.since) / seconds(1));
+  }
+  if (!told_self) {
+    all.push_back(self);
+  }
+  return all;
 }
 
 NodeId MemberTable::namesake(const std::string& name, NodeId id) const {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/prng.h"
+#include "gossip/config.h"
 #include "gossip/messages.h"
 #include "gossip/suspicion.h"
 
@@ -21,12 +22,17 @@ struct Peer {
   Member member;
   Incarnation confirmed;               // the newest that it told us itself, in answer to a ping
   NodeId accuser;                      // who called it suspect or dead last; zero: not known
-  TimePoint since;                     // of the state
+  TimePoint since;                     // of the state; dead and left count as one
   std::optional<Suspicion> suspicion;  // of a suspect
+  bool guest = false;
 };
 
 [[nodiscard]] constexpr bool is_live(MemberState state) {
   return state <= MemberState::kSuspect;
+}
+
+[[nodiscard]] inline TimePoint forgotten_at(const Peer& peer, const Config& config) {
+  return peer.since + (peer.guest ? config.forget_guest_after : config.forget_after);
 }
 
 class MemberTable {
@@ -45,6 +51,8 @@ class MemberTable {
 
   [[nodiscard]] const std::map<NodeId, Peer>& peers() const { return peers_; }
   [[nodiscard]] const std::vector<NodeId>& live() const { return live_; }
+  // The peers and `self`, in the order of ids.
+  [[nodiscard]] std::vector<Member> list(const Member& self, TimePoint now) const;
 
   // Up to `count` distinct live peers other than `except`, alive only, in random order.
   [[nodiscard]] std::vector<NodeId> pick_alive(std::size_t count, NodeId except,
@@ -53,6 +61,9 @@ class MemberTable {
   // `dead_since`.
   [[nodiscard]] std::vector<NodeId> pick_listeners(std::size_t count, TimePoint dead_since,
                                                    base::Prng& rng) const;
+  // Up to `count` distinct live peers that are no guests.
+  [[nodiscard]] std::vector<NodeId> pick_hosts(std::size_t count, base::Prng& rng) const;
+  [[nodiscard]] std::size_t live_guests() const;
   // A live peer with this name and another id; zero if there is none.
   [[nodiscard]] NodeId namesake(const std::string& name, NodeId id) const;
   // Earliest suspicion to end; base::kNever without suspects.

@@ -129,6 +129,7 @@ void Core::State::adopt(Peer* peer, const MemberUpdate& news, MemberState next) 
       drop("gossip-roster-full", news.id);
       return;
     }
+    peer->guest = config.is_guest(peer->member.meta);
     meet(*peer);
   } else {
     before = peer->member.state;
@@ -141,6 +142,7 @@ void Core::State::adopt(Peer* peer, const MemberUpdate& news, MemberState next) 
     }
   }
   peer->accuser = news.accuser;
+  next = peer->guest && next == MemberState::kDead ? MemberState::kLeft : next;
   if (next == MemberState::kSuspect) {
     members.set_suspect(*peer, Suspicion(suspicion_bounds(config, live_count()), news.accuser, now),
                         now);
@@ -148,7 +150,10 @@ void Core::State::adopt(Peer* peer, const MemberUpdate& news, MemberState next) 
     members.set_state(*peer, next, now);
   }
   if (!is_live(next)) {
-    forget_at = std::min(forget_at, peer->since + config.forget_after);
+    forget_at = std::min(forget_at, forgotten_at(*peer, config));
+    if (!peer->guest && stage == Stage::kStaying && config.is_guest(self.meta)) {
+      seek_at = std::min(seek_at, now + config.join_retry);  // a host that returns calls no guest
+    }
   } else if (before && !is_live(*before)) {
     COVERED("a member comes back from the dead");
     meet(*peer);
@@ -195,7 +200,7 @@ void Core::State::meet(Peer& peer) {
   if (stage != Stage::kStaying) {
     return;
   }
-  const TimePoint sync_due = now + rng.between(Duration{1}, sync_interval());
+  const TimePoint sync_due = now + rng.between(Duration{1}, sync_interval(config, live_count()));
   sync_at = std::min(sync_at, sync_due);
   if (seek_at == base::kNever) {
     seek_at = now + config.reconnect_interval;
@@ -223,6 +228,20 @@ void Core::State::expire_suspicions() {
   }
 }
 
+// It keeps its age, or newcomers would pass it on for ever.
+void Core::State::learn_gone(const Member& member) {
+  const Duration gone_for = seconds(member.gone_for_s);
+  if (config.is_guest(member.meta) || gone_for >= config.forget_after) {
+    return;
+  }
+  const Alive alive = alive_of(member);
+  adopt(nullptr, {member.id, member.state, member.incarnation, {}, &alive}, member.state);
+  if (Peer* peer = members.find(member.id)) {
+    peer->since = now - gone_for;
+    forget_at = std::min(forget_at, forgotten_at(*peer, config));
+  }
+}
+
 void Core::State::merge(const std::vector<Member>& told, NodeId from, bool asked) {
   const bool is_first = asked && !std::exchange(has_merged, true);
   for (const Member& member : told) {
@@ -232,7 +251,7 @@ void Core::State::merge(const std::vector<Member>& told, NodeId from, bool asked
     // bring back the forgotten.
     if (is_first && !is_live(member.state) && find(member.id) == nullptr && member.id != self.id &&
         member.name != self.name && !members.namesake(member.name, member.id)) {
-      adopt(nullptr, {member.id, member.state, member.incarnation, {}, &alive}, member.state);
+      learn_gone(member);
       continue;
     }
     // Who is unknown is met first, whatever became of it, unless it is gone: then it is no loss.

@@ -69,6 +69,7 @@ struct Member {
   Bytes meta;           // opaque; <= kMetaMax: client addresses, region, zone, version
   Incarnation incarnation;
   MemberState state = MemberState::kAlive;
+  std::uint32_t gone_for_s = 0;  // only in lists of members, and if it is not live
   friend bool operator==(const Member&, const Member&) = default;
 };
 

@@ -29,28 +29,10 @@ void Core::State::expire_exchanges() {
   std::erase_if(exchanges, [this](const auto& entry) { return entry.second.ends <= now; });
 }
 
-std::vector<Member> Core::State::everybody() const {
-  std::vector<Member> all;
-  all.reserve(members.peers().size() + 1);
-  bool told_self = false;
-  for (const auto& [id, peer] : members.peers()) {
-    if (!told_self && self.id < id) {
-      all.push_back(self);
-      told_self = true;
-    }
-    all.push_back(peer.member);
-  }
-  if (!told_self) {
-    all.push_back(self);
-  }
-  return all;
-}
-
 // ---- asking ----
 
 // One multiple more per doubling above 32 members (memberlist).
-Duration Core::State::sync_interval() const {
-  const std::size_t live = live_count();
+Duration sync_interval(const Config& config, std::size_t live) {
   const int multiple = live <= 32 ? 1 : static_cast<int>(std::bit_width(live - 1)) - 4;
   return config.sync_interval * multiple;
 }
@@ -70,7 +52,7 @@ void Core::State::sync_turn() {
     exchange(Purpose::kSync, members.find(partner.front())->member.address, sync_request());
   }
   if (!members.live().empty()) {
-    sync_at = now + sync_interval();
+    sync_at = now + sync_interval(config, live_count());
   }
 }
 
@@ -98,18 +80,19 @@ void Core::State::ask_seeds() {
   }
 }
 
-// Until somebody is found every seed is asked; later one lost address at a time.
+// Until a host is found every seed is asked; later one lost address at a time.
 void Core::State::seek_turn() {
   if (now < seek_at || stage != Stage::kStaying) {
     return;
   }
   seek_at = base::kNever;
-  if (members.live().empty() && !seeds.empty()) {
+  const bool knows_host = members.live().size() > members.live_guests();
+  if (!knows_host && !seeds.empty()) {
     ask_seeds();
   }
   std::vector<std::pair<Purpose, std::string>> lost;
   for (const Seed& seed : seeds) {
-    if (!members.live().empty() && unseen(seed)) {
+    if (knows_host && unseen(seed)) {
       lost.emplace_back(Purpose::kSeed, seed.address);
     }
   }

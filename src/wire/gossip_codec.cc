@@ -91,6 +91,7 @@ void fields(auto io, Is<gossip::Member> auto& member) {
   FIELD(Name, member.name);
   FIELD(Address, member.address);
   FIELD(Meta, member.meta);
+  FIELD(GoneForS, member.gone_for_s);
 }
 
 void fields(auto io, Is<gossip::StreamPing> auto& body) {
