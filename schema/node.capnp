@@ -15,6 +15,7 @@ struct MemberMeta {
   keys @6 :List(UInt32);  # ids of its keys file, newest first; none: it speaks in the clear
   acceptsPlain @7 :Bool;  # talks in the clear with those who do
   clusterVersion @8 :UInt16 = 1;  # the newest that its program knows
+  guest @9 :Bool;
 }
 
 struct NodeDigest {

@@ -82,6 +82,7 @@ struct ClockReading {
   asked @0 :Int64;
   ownMs @1 :Int64;
   agreedMs @2 :Int64;
+  unanimous @3 :List(UInt32);
 }
 
 # ---- replicas ----

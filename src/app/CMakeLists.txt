@@ -33,6 +33,8 @@ brigade_room(app
     watched_users.cc
     zone_age.cc
     cluster/bootstrap_driver.cc
+    cluster/data_directory.cc
+    cluster/dead_members.cc
     cluster/keys_file.cc
     cluster/membership.cc
     cluster/node_facts.cc

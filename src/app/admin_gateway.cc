@@ -154,6 +154,7 @@ void AdminGateway::deliver(std::vector<node::AdminAnswer>& answers) {
       }
       view.cluster_id = facts_.cluster;
       view.cluster_name = facts_.cluster_name;
+      view.clock_wait = node_->clock_wait();
       history_.saw(view, wall_ms());
     }
     found.mapped()(answer.reply);

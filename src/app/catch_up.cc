@@ -10,7 +10,11 @@
 namespace brigade::app {
 
 CatchUp::CatchUp(const node::Node& node, api::AdminService& admin)
-    : node_(node), admin_(admin), is_new_(node.replicas().empty()) {}
+    : node_(node), admin_(admin), is_new_(node.replicas().empty()) {
+  if (node.config().guest) {
+    waits_for_.clear();
+  }
+}
 
 void CatchUp::follow() {
   if (waits_for_.empty() || std::exchange(asks_, true)) {

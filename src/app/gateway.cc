@@ -262,9 +262,10 @@ bool Gateway::relay(api::Protocol protocol, node::RelayRequest request,
   std::vector<base::NodeId> near;
   for (const auto& [id, peer] : node_->peers()) {
     if (peer.live && peer.version >= node::kRelayVersion) {
-      // A peer that is said to drain may be back in service, so it is a last resort.
+      // A peer that is said to drain may be back in service, so it is a last resort. So is a
+      // guest, which may vanish.
       const node::NodeDigest* const digest = node_->digest_of(id);
-      if (peer.state != "alive" || digest == nullptr || digest->draining) {
+      if (peer.state != "alive" || digest == nullptr || digest->draining || peer.guest) {
         peers.insert(peers.begin(), id);
       } else {
         (peer.home.region == node_->config().home.region ? near : peers).push_back(id);
@@ -509,9 +510,10 @@ std::vector<api::ClusterNode> Gateway::cluster_nodes() const {
   std::vector<api::ClusterNode> nodes{at(node_->config().id, *redis_cluster_at_, ready())};
   std::vector<api::ClusterNode> far;
   for (const auto& [id, peer] : node_->peers()) {
-    // A suspect loses its slots at once, since moving them costs nothing.
+    // A suspect loses its slots at once, since moving them costs nothing. A guest serves only its
+    // own server.
     const node::NodeDigest* const digest = node_->digest_of(id);
-    if (peer.state == "alive" && digest != nullptr && digest->takes_hash_slots) {
+    if (peer.state == "alive" && digest != nullptr && digest->takes_hash_slots && !peer.guest) {
       const bool is_near = peer.home.region == node_->config().home.region;
       (is_near ? nodes : far).push_back(at(id, peer.addresses.redis, true));
     }

@@ -110,6 +110,9 @@ base::Status check_seed_dns(const NodeOptions& options, const net::HostPort& adv
   if (!options.seeds.empty()) {
     return Error{"--seed and --seed-dns both name the seeds: leave one out"};
   }
+  if (options.guest) {
+    return base::ok();  // it is not among those addresses
+  }
   if (options.expect.value_or(0) == 0) {
     return Error{
         "--seed-dns needs --expect N, with N more than half of the nodes: so many must be there to "
@@ -159,6 +162,19 @@ base::Status check_peer(const NodeOptions& options) {
     return Error{"--expect " + std::to_string(*options.expect) +
                  ": expected more than half of the " + std::to_string(seeds.size()) +
                  " seeds and at most all of them"};
+  }
+  return base::ok();
+}
+
+base::Status check_guest(const NodeOptions& options) {
+  if (options.guest && options.seeds.empty() && options.seed_dns.empty()) {
+    return Error{
+        "--guest founds no cluster: name the nodes that store shards with --seed or --seed-dns"};
+  }
+  if (options.guest && options.apply_limits) {
+    return Error{
+        "--apply-limits compares with the last start, of which a guest stores nothing: give it to "
+        "a node without --guest"};
   }
   return base::ok();
 }
@@ -273,6 +289,9 @@ base::Status check_values(const NodeOptions& options) {
   if (auto status = check_breaker(breaker_settings(options)); !status) {
     return status;
   }
+  if (auto status = check_guest(options); !status) {
+    return status;
+  }
   if (auto status = check_peer(options); !status) {
     return status;
   }
@@ -302,6 +321,9 @@ void add_identity_flags(CLI::App& node, NodeOptions& options) {
                   "NAME:PORT in place of --seed: every address of this DNS name is a seed");
   node.add_option("--expect", options.expect, "how many founders to wait for (default: all seeds)")
       ->transform(count_reader("--expect", 0, UINT32_MAX, options.report));
+  node.add_flag("--guest", options.guest,
+                "join as a peer that stores no shard, beside a server that comes and goes")
+      ->transform(boolean_reader());
   node.add_option("--region", options.region, "region of this node");
   node.add_option("--zone", options.zone, "zone of this node");
 }

@@ -92,6 +92,7 @@ struct NodeOptions {
   std::vector<std::string> seeds;  // host:port, as given
   std::string seed_dns;            // name:port; each of its addresses is a seed
   std::optional<std::uint32_t> expect;
+  bool guest = false;
   std::string peer = "127.0.0.1:7420";
   std::string advertise;                 // empty: the bound peer address
   std::string keys;                      // a file; empty: BRIGADE_KEYS, or none

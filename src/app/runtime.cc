@@ -20,8 +20,7 @@
 namespace brigade::app {
 namespace {
 
-// How long a stop may take: handing rights back and moving leaderships, then saying goodbye.
-constexpr base::Duration kDrainPatience = base::seconds(3);
+// For saying goodbye, after the drain.
 constexpr base::Duration kLeavePatience = base::milliseconds(2500);
 // Before those two, for moving the replicas: all three fit into the 30 s that Kubernetes gives a
 // pod.
@@ -151,8 +150,8 @@ void Runtime::watch_signals() {
 
 void Runtime::prepare_stop() {
   const base::Duration grace = announced_ ? options_.grace : base::Duration::zero();
-  const bool vacates =
-      options_.on_stop == OnStop::kLeave && !node_->leaving() && node_->may_be_relieved();
+  const bool vacates = options_.on_stop == OnStop::kLeave && !options_.guest && !node_->leaving() &&
+                       node_->may_be_relieved();
   if (!vacates && grace == base::Duration::zero()) {
     begin_stop();
     return;
@@ -213,18 +212,19 @@ void Runtime::begin_stop() {
   stopping_ = true;
   grace_ends_ = base::kNever;
   const base::Instant now = clock_.now();
+  may_prolong_stop_ = vacate_ends_ == base::kNever;  // or it has waited already
   if (std::exchange(vacate_ends_, base::kNever) != base::kNever && !ends_for_good_) {
     spdlog::warn(
         "stopping without leaving: {}; the replicas of {} shards stay in {}",
         node_->may_be_relieved() ? "the move is not finished" : "no other member can take over",
         node_->replicas().size(), options_.data);
     node_->stop_vacating(now);
-    publish_at_ = base::TimePoint{};
   }
   spdlog::info("stopping: handing rights back");
   client_listeners_.stop_accepting();
   node_->drain();
-  stop_deadline_ = now.slow + kDrainPatience;
+  stop_deadline_ = now.slow + node::Lifecycle::kStopPatience;
+  publish_at_ = base::TimePoint{};  // nodes that stop together must hear of each other
   touch();
 }
 
@@ -254,13 +254,12 @@ void Runtime::heed_cluster() {
   }
   tell_drain();
   if (node_->removed()) {
-    std::fprintf(stderr,
-                 "brigade node: this node (%s) was removed from the cluster for good; its data in "
-                 "%s is left as it is: start it with an empty --data directory to join anew\n",
-                 options_.name.c_str(), options_.data.c_str());
-    stopping_ = true;
-    exit_code_ = kCannotWork;
-    stop_deadline_ = clock_.now().slow;  // it has nothing to hand back
+    stop_at_once("this node (" + options_.name + ") was removed from the cluster for good; " +
+                 (options_.guest
+                      ? "start it again"
+                      : "its data in " + options_.data +
+                            " is left as it is: start it with an empty --data directory") +
+                 " to join anew");
   } else if (node_->left()) {
     end_for_good();
   }
@@ -280,12 +279,44 @@ void Runtime::end_for_good() {
   });
 }
 
+// The next process of a guest has a new id, and joins or waits.
+void Runtime::stop_at_once(const std::string& reason) {
+  std::fprintf(stderr, "brigade node: %s\n", base::escaped_lines(reason).c_str());
+  stopping_ = true;
+  exit_code_ = options_.guest ? kMayWorkLater : kCannotWork;
+  stop_deadline_ = clock_.now().slow;
+}
+
+void Runtime::outdated(const std::string& reason) {
+  if (options_.guest && membership_ && !stopping_) {
+    node_->drain();
+    stop_at_once(reason);
+    touch();
+  }
+}
+
+void Runtime::warn_of_losses() const {
+  const node::Lifecycle& lifecycle = node_->lifecycle();
+  const char* const remedy = options_.guest ? "" : ": keep its data directory, and start it again";
+  if (const std::string loss = lifecycle.stop_would_lose(); !loss.empty()) {
+    spdlog::error("this node gives up waiting, and its stop costs {}{}", loss, remedy);
+  } else if (const std::size_t shards = lifecycle.shards_left_short();
+             shards > 0 && !node_->removed()) {
+    spdlog::error("{} shards have no majority without this node, and its votes cannot move{}",
+                  shards, remedy);
+  }
+}
+
 bool Runtime::may_stop(base::TimePoint now) {
   if (!stopping_) {
     return false;
   }
   const bool done = (ends_for_good_ ? node_->left() : node_->drained()) && !gateway_.owes_proxy();
+  if (!leaving_ && may_prolong_stop_) {
+    stop_deadline_ = std::max(stop_deadline_, node_->lifecycle().gives_up_at());
+  }
   if (!leaving_ && (done || now >= stop_deadline_)) {
+    warn_of_losses();
     leaving_ = true;
     stop_deadline_ = now + kLeavePatience;
     membership_->leave();
@@ -356,7 +387,8 @@ void Runtime::duplicate_id(const std::string& problem, net::DuplicateEvidence ev
 // request, unless the caller has proved with a key that it is no stranger.
 void Runtime::called_by_other_cluster(const std::string& address) {
   const base::TimePoint now = clock_.now().slow;
-  if (!node_ || !node_->peers().empty() || facts_.initial_cluster->founders.size() > 1) {
+  if (!node_ || options_.guest || !node_->peers().empty() ||
+      facts_.initial_cluster->founders.size() > 1) {
     return;
   }
   if (mistaken_until_ == base::kNever) {
@@ -393,6 +425,10 @@ void Runtime::publish(base::Instant now) {
     catch_up_->follow();
     startup_limits_->follow();
   }
+  if (dead_members_) {
+    dead_members_->follow(now.slow);
+  }
+  membership_->check_connections();
   unwatched_.follow(*node_, now);
   zone_age_.follow(now.slow, wall_ms);
   node::LoadReport report{.cpu = load.cpu,
@@ -449,7 +485,11 @@ std::vector<api::SampledFamily> Runtime::sampled() {
   const auto add = [&all](std::vector<api::SampledFamily> more) {
     std::move(more.begin(), more.end(), std::back_inserter(all));
   };
-  add(sample_process(options_.data));
+  all.push_back({.name = "brigade_guest",
+                 .help = "1 on a guest, which stores no shard.",
+                 .counter = false,
+                 .samples = {{.labels = {}, .value = options_.guest ? 1.0 : 0.0}}});
+  add(sample_process(options_.guest ? std::string() : options_.data));
   if (node_) {
     add(sample(*node_, now));
   }

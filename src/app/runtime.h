@@ -20,6 +20,7 @@
 #include "app/client_certificate.h"
 #include "app/client_listeners.h"
 #include "app/cluster/bootstrap_driver.h"
+#include "app/cluster/dead_members.h"
 #include "app/cluster/keys_file.h"
 #include "app/cluster/membership.h"
 #include "app/cluster/node_facts.h"
@@ -60,7 +61,6 @@ class Runtime final : public PeerInbox {
   base::Status read_limits();
   base::Status read_users();
   base::Status read_certificate();
-  base::Status identify(storage::Disk& disk, storage::StoredState& contents);
   base::Status open_peers();
   [[nodiscard]] ClusterSettings wished_settings(node::ClusterVersion version) const;
   void compare_settings(const ClusterSettings& founded) const;
@@ -97,6 +97,7 @@ class Runtime final : public PeerInbox {
   void requested(gossip::StreamMessage message, net::Answer answer) override;
   void duplicate_id(const std::string& problem, net::DuplicateEvidence evidence) override;
   void called_by_other_cluster(const std::string& address) override;
+  void outdated(const std::string& reason) override;
   std::optional<gossip::InitialCluster> initial_cluster() override {
     return facts_.initial_cluster;
   }
@@ -121,6 +122,9 @@ class Runtime final : public PeerInbox {
   void heed_cluster();
   // Left: the directory says so before the process ends.
   void end_for_good();
+  // The cluster will not have this node any more, so it has nothing to hand back.
+  void stop_at_once(const std::string& reason);
+  void warn_of_losses() const;
   [[nodiscard]] bool may_stop(base::TimePoint now);
   void stop(int exit_code);
   std::vector<api::SampledFamily> sampled();
@@ -153,6 +157,7 @@ class Runtime final : public PeerInbox {
   std::unique_ptr<net::DeadlineTimer> timer_;
   std::unique_ptr<ServiceWatcher> watcher_;      // null without --watch
   std::optional<CatchUp> catch_up_;              // with the node
+  std::optional<DeadMembers> dead_members_;      // with the node, unless it is a guest
   std::optional<StartupLimits> startup_limits_;  // once it is ready
   UnwatchedWarnings unwatched_;
   ZoneAgeWarning zone_age_;
@@ -178,6 +183,7 @@ class Runtime final : public PeerInbox {
   base::TimePoint vacate_ends_ = base::kNever;  // the stop waits for replicas to move until then
   bool stopping_ = false;
   base::TimePoint stop_deadline_ = base::kNever;
+  bool may_prolong_stop_ = false;
   bool leaving_ = false;
   bool ends_for_good_ = false;
   enum class Drain : std::uint8_t { kNo, kUnderWay, kDone };

@@ -9,7 +9,7 @@
 #include "api/config/limits_file.h"
 #include "api/config/number_warnings.h"
 #include "api/http/key_warnings.h"
-#include "app/directory_conversion.h"
+#include "app/cluster/data_directory.h"
 #include "app/exposure.h"
 #include "app/runtime.h"
 #include "base/hex.h"
@@ -31,6 +31,9 @@ namespace {
 constexpr base::Duration kExplainAfter = base::milliseconds(2500);
 constexpr base::Duration kExplainEvery = base::seconds(5);
 
+// A seed that is down delays a guest by so much. One that joins the wrong cluster stores nothing.
+constexpr base::Duration kGuestSurvey = base::milliseconds(500);
+
 constexpr std::size_t kFilesWanted = 65'536;
 
 // "A, B": of a long list only the beginning.
@@ -47,7 +50,7 @@ std::string listed(const std::vector<std::string>& texts) {
 bool learn_names(MemberNames& names, const std::map<base::NodeId, node::MemberInfo>& peers) {
   bool news = false;
   for (const auto& [id, peer] : peers) {
-    news = (peer.live && learn_name(names, peer.name, id)) || news;
+    news = (peer.live && !peer.guest && learn_name(names, peer.name, id)) || news;
   }
   return news;
 }
@@ -129,56 +132,6 @@ void Runtime::declare_limits() {
   startup_limits_->follow();
 }
 
-base::Status Runtime::identify(storage::Disk& disk, storage::StoredState& contents) {
-  auto facts = read_facts(contents);
-  storage::CommitBatch turn;
-  if (facts && facts->rejoins && facts->initial_cluster) {
-    spdlog::info(
-        "this node left its cluster when it was stopped, and joins it again under a new id");
-    turn = forget_former_node(contents, host::draw_node_id(), facts->initial_cluster->cluster);
-    facts = read_facts(contents);
-  }
-  if (!facts) {
-    return base::Error{"--data " + options_.data + ": " + facts.error().message};
-  }
-  facts_ = std::move(facts).value();
-  auto slots = storage::replica_slots(contents);
-  if (!slots) {
-    return base::Error{"--data " + options_.data +
-                       ": a fact about its replicas is malformed: it is damaged, or of another "
-                       "version of brigade"};
-  }
-  slots_ = *std::move(slots);
-  if (facts_.left) {
-    return base::Error{"--data " + options_.data +
-                       ": its node left the cluster for good; start with an empty directory to "
-                       "join anew"};
-  }
-  if (!facts_.id) {
-    facts_.id = host::draw_node_id();
-  }
-  if (facts_.initial_cluster && facts_.initial_cluster->cluster_name != options_.cluster) {
-    const std::string problem = "--data " + options_.data + " belongs to the cluster \"" +
-                                facts_.initial_cluster->cluster_name + "\", not to --cluster " +
-                                options_.cluster + ": name that one, or another directory";
-    if (!options_.report.config_was_ignored) {
-      return base::Error{problem};
-    }
-    spdlog::warn("{}; the node stays in its cluster", problem);
-    options_.cluster = facts_.initial_cluster->cluster_name;
-  }
-  const auto start = started(facts_.id, ++facts_.starts);
-  turn.identity.insert(turn.identity.end(), start.begin(), start.end());
-  if (auto status = disk.commit(turn); !status) {
-    return status;
-  }
-  boot_ = host::draw_boot();
-  if (options_.name.empty()) {
-    options_.name = "node-" + base::text(facts_.id).substr(0, 6);
-  }
-  return base::ok();
-}
-
 base::Status Runtime::open_peers() {
   const auto wanted = net::parse_host_port(options_.peer);
   if (!wanted) {
@@ -242,29 +195,19 @@ base::Status Runtime::open() {
   if (auto status = read_certificate(); !status) {
     return status;
   }
-  const auto refused = [this](const base::Error& error) {
-    exit_code_ = storage::may_pass(error) ? kMayWorkLater : kCannotWork;
-    return error;
-  };
-  if (auto status = convert_if_old(options_.data); !status) {
-    return refused(status.error());
+  auto directory = open_data_directory(options_);
+  if (!directory) {
+    exit_code_ = storage::may_pass(directory.error()) ? kMayWorkLater : kCannotWork;
+    return directory.error();
   }
-  auto disk = storage::Disk::open(options_.data, {.known = known_version()});
-  if (!disk) {
-    return refused(disk.error());
-  }
-  for (const std::string& file : (*disk)->repaired()) {
-    spdlog::warn("{}: cut off a write that was never finished; nothing acknowledged is lost", file);
-  }
-  auto contents = (*disk)->load();
-  if (!contents) {
-    return refused(contents.error());
-  }
-  if (auto status = identify(**disk, *contents); !status) {
-    return refused(status.error());
+  facts_ = std::move(directory->facts);
+  slots_ = std::move(directory->slots);
+  boot_ = host::draw_boot();
+  if (options_.name.empty()) {
+    options_.name = "node-" + base::text(facts_.id).substr(0, 6);
   }
   timer_ = std::make_unique<net::DeadlineTimer>(io_, [this] { turn(); });
-  start_storage(std::move(disk).value());
+  start_storage(std::move(directory->disk));
   // An address that belongs to another process, or is not there yet, may be free or there later.
   exit_code_ = kMayWorkLater;
   if (auto status = open_peers(); !status) {
@@ -284,7 +227,7 @@ base::Status Runtime::open() {
   explain_at_ = clock_.now().slow + kExplainAfter;
   find_seeds();
   if (facts_.initial_cluster) {
-    start_node(*facts_.initial_cluster, std::move(contents->groups));
+    start_node(*facts_.initial_cluster, std::move(directory->contents.groups));
   }
   return base::ok();
 }
@@ -338,7 +281,9 @@ void Runtime::begin_bootstrap() {
       .seeds = seeds_,
       .expect = options_.seed_dns.empty() ? options_.expect.value_or(0) : 0,
       .seeds_min = options_.seed_dns.empty() ? 0 : options_.expect.value_or(0),
-      .settings = encode(wished_settings(known_version()))};
+      .settings = encode(wished_settings(known_version())),
+      .guest = options_.guest};
+  config.survey = options_.guest ? kGuestSurvey : config.survey;
   bootstrap_ = std::make_unique<BootstrapDriver>(
       BootstrapDriver::Dependencies{
           .peers = *peers_,
@@ -422,6 +367,7 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
       .memory_max = options_.memory_max};
   config.former_members = former_members(initial_cluster, facts_.names);
   config.regional_throttle = options_.regional_throttle;
+  config.guest = options_.guest;
   config.breaker = breaker_settings(options_);
   config.members_expected = facts_.members_expected;
   config.held_slots = std::exchange(facts_.held_slots, std::nullopt);
@@ -444,6 +390,7 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
     node_->add_replica(node_->replica_config(shard, self), std::move(state).value(), now);
   }
   node_->wall_clock(host::Clock::wall_ms(), clock_.now());
+  peers_->need_version(std::min(node_->version(), known_version()));
   own_limits_ = limits_.size();
   catch_up_.emplace(*node_, admin_);
   gateway_.serve(*node_);
@@ -462,7 +409,8 @@ base::Result<base::Bytes> Runtime::description() const {
                         .zone = options_.zone,
                         .version = BRIGADE_VERSION,
                         .accepts_plain = peers_->keys().accepts_plain(),
-                        .cluster_version = known_version()};
+                        .cluster_version = known_version(),
+                        .guest = options_.guest};
   for (const secure::Key& key : peers_->keys().keys) {
     meta.keys.push_back(key.id.value());
   }
@@ -516,6 +464,9 @@ void Runtime::start_membership(const gossip::InitialCluster& initial_cluster) {
                                      }
                                    }},
       std::move(self), base::Prng(host::draw_seed()));
+  if (!options_.guest) {
+    dead_members_.emplace(*membership_, admin_, options_.replace_after);
+  }
   join_members();
 }
 

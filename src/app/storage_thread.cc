@@ -89,10 +89,10 @@ void StorageThread::run() {
                 std::back_inserter(all.identity));
       std::move(job.turn.groups.begin(), job.turn.groups.end(), std::back_inserter(all.groups));
     }
-    const bool syncs = storage::must_last(all);
+    const bool syncs = disk_ && storage::must_last(all);
     const base::Duration before = syncs ? time_off_cpu() : base::Duration::zero();
     watchdog_.begin_write();
-    const base::Status status = disk_->commit(all);
+    const base::Status status = disk_ ? disk_->commit(all) : base::ok();
     watchdog_.end_write();
     {
       const std::lock_guard lock(mutex_);

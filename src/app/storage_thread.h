@@ -25,6 +25,7 @@ namespace brigade::app {
 
 class StorageThread {
  public:
+  // Without a `disk`, as in a guest, every turn succeeds and nothing is kept.
   StorageThread(asio::io_context& io, std::unique_ptr<storage::Disk> disk,
                 std::function<void(const base::Error&)> failed, std::function<void()> hung);
   // Writes what was submitted, then ends; completions that are not delivered yet are dropped.

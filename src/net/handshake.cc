@@ -17,11 +17,14 @@ constexpr std::string_view kOldReleaseAdvice =
     " release b7c2029, which cannot work with this program. Stop all nodes of that release, then "
     "start this program on each node's own data directory, which it converts";
 
+std::string too_old_subject(const std::string& name) {
+  return "the program of " + name + " is too old";
+}
+
 std::string too_old(const Handshake& older, const Handshake& newer) {
-  return "the program of " + older.name + " is too old for the cluster of " + newer.name +
-         ": it knows version " + std::to_string(older.newest) + ", and the cluster is at " +
-         std::to_string(newer.oldest) + ". Start " + older.name +
-         " with the program that the other members have";
+  return too_old_subject(older.name) + " for the cluster of " + newer.name + ": it knows version " +
+         std::to_string(older.newest) + ", and the cluster is at " + std::to_string(newer.oldest) +
+         ". Start " + older.name + " with the program that the other members have";
 }
 
 }  // namespace
@@ -120,6 +123,10 @@ std::optional<Refused> refuse_old_release(const Handshake& mine, const Handshake
 
 bool names_old_release(std::string_view reason) {
   return reason.ends_with(kOldReleaseAdvice);
+}
+
+bool calls_too_old(std::string_view reason, const std::string& name) {
+  return reason.starts_with(too_old_subject(name));
 }
 
 std::string duplicate_id(const Handshake& one, const Handshake& other) {

@@ -78,6 +78,8 @@ std::optional<Refused> decode_refused(std::string_view bytes);
 std::optional<Refused> refuse_old_release(const Handshake& mine, const Handshake& theirs);
 // Whether a refusal's reason, or an error that ends with one, is about such a peer.
 bool names_old_release(std::string_view reason);
+// Whether a refusal's reason says that the program of this node is too old for its cluster.
+bool calls_too_old(std::string_view reason, const std::string& name);
 
 // What is said of two processes with one node id.
 std::string duplicate_id(const Handshake& one, const Handshake& other);

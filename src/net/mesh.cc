@@ -367,6 +367,17 @@ void Mesh::join_cluster(base::ClusterId cluster) {
   }
 }
 
+void Mesh::need_version(std::uint16_t version) {
+  if (std::exchange(context_.self.oldest, version) >= version) {
+    return;
+  }
+  for (const auto& [key, inbound] : std::map(inbounds_)) {
+    if (const auto& hello = inbound->peer(); hello && hello->newest < version) {
+      inbound->close();
+    }
+  }
+}
+
 void Mesh::link_up(const OutboundPeer& link) {
   if (link.target().lane == Purpose::kUrgent) {
     events_.connected(link.target().peer);

@@ -81,8 +81,8 @@ class Mesh final : private OutboundPeer::Owner, private InboundPeer::Owner {
   void accept_from(asio::ip::tcp::acceptor acceptor);
   // This node became a member: leaves peers of other clusters.
   void join_cluster(base::ClusterId cluster);
-  // From now on nodes that do not know this version are refused.
-  void need_version(std::uint16_t version) { context_.self.oldest = version; }
+  // From now on nodes that do not know this version are refused, and their connections end.
+  void need_version(std::uint16_t version);
 
   // Keeps a connection to this peer from now on; again with another address: it moved.
   void know(base::NodeId peer, const std::string& address);

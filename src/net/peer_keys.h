@@ -27,6 +27,8 @@ class PeerKeys {
 
   // The member at this address says that it has these keys. True if that is news.
   bool learn(const std::string& address, std::vector<secure::KeyId> ids);
+  // No member is there any more.
+  void forget(const std::string& address) { others_.erase(address); }
   // Whoever is there spoke under this key; zero: in the clear. Counts until learn() says more.
   void heard(const std::string& address, secure::KeyId key);
 

@@ -26,6 +26,17 @@ bool is_of_key(const LedgerId& id) {
   return id.key != KeyHash{};
 }
 
+// For an injected bug.
+void reclaim_at_once(const Replicas& replicas, NodeId node, Instant now) {
+  for (const auto& [shard, replica] : replicas) {
+    for (const auto& [account, session] : replica->store().sessions()) {
+      if (ShardLeader* const leader = session.node == node ? replica->leading() : nullptr) {
+        leader->propose(ReclaimSession{.stamp = leader->stamp(now), .account = account}, now);
+      }
+    }
+  }
+}
+
 }  // namespace
 
 Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
@@ -259,6 +270,9 @@ void Node::seen(const MemberInfo& peer, Instant now) {
   }
   if (peer.state == "left") {
     limits_.peers().forget(peer.id);
+    if (config_.rules.bug == Bug::kMissedGuestReclaimed) {
+      reclaim_at_once(replicas_, peer.id, now);
+    }
   }
 }
 
@@ -316,7 +330,7 @@ void Node::loaded(const LoadReport& load, Instant now) {
 std::map<NodeId, Duration> Node::links_to(const std::set<NodeId>& voters) {
   std::map<NodeId, Duration> links;
   for (const auto& [id, peer] : members_.peers()) {
-    if (peer.live && (voters.contains(id) || links_.matters(id)) &&
+    if (peer.live && !peer.guest && !config_.guest && (voters.contains(id) || links_.matters(id)) &&
         config_.rules.bug != Bug::kSlowNodeLeads &&
         std::min(peer.version, config_.version) >= kLinksVersion) {
       links[id] = limits_.peers().distance(id);
@@ -352,6 +366,7 @@ std::vector<NodeId> Node::clock_sources() const {
     for (const auto& [id, peer] : peers) {
       const NodeDigest* const digest = members_.digest(id);
       if (peer.live && !voters.contains(id) &&
+          (!peer.guest || config_.rules.bug == Bug::kGuestClocksCount) &&
           votes == (digest != nullptr && digest->replicas > 0)) {
         sources.push_back(id);
       }
@@ -367,25 +382,48 @@ void Node::ask_clocks(Instant now) {
     return;
   }
   std::vector<NodeId> sources = clock_sources();
-  const bool counts_absent = !sources.empty() && config_.rules.bug != Bug::kAbsentClocksIgnored;
+  const bool counts_absent =
+      !sources.empty() && !config_.guest && config_.rules.bug != Bug::kAbsentClocksIgnored;
   const std::size_t all = std::max(sources.size(), counts_absent ? members_.expected() : 0);
   const bool are_all = agreed_clock_.needs_all() || all <= kClocksAsked;
   sources.resize(std::min(sources.size(), are_all ? all : kClocksAsked));
-  const bool cut_off =
-      replicas_.empty() &&
-      std::ranges::none_of(members_.peers(), [](const auto& one) { return one.second.live; });
-  const ClockQuery query = agreed_clock_.begin_round(
-      {.others = are_all ? all : sources.size(),
-       .are_all = are_all,
-       .waits = cut_off,
-       .not_before_ms = wall_clock_.known() ? 0 : replica_host_.logged_wall_ms()},
-      now);
+  const auto counts = [](const auto& one) { return one.second.live && !one.second.guest; };
+  const bool cut_off = replicas_.empty() && std::ranges::none_of(members_.peers(), counts);
+  AgreedClock::Round round{
+      .others = are_all ? all : sources.size(),
+      .are_all = are_all,
+      .waits = cut_off,
+      .follows = config_.guest,
+      .shards = config_.rules.bug == Bug::kOwnVotersSuffice ? 1 : config_.shards};
+  if (!wall_clock_.known()) {
+    round.not_before_ms = replica_host_.logged_wall_ms();
+    round.voters = replica_host_.fellow_voters_by_shard();
+  }
+  const ClockQuery query = agreed_clock_.begin_round(round, now);
   for (const NodeId id : sources) {
     outbox_.send(id, query);
   }
   if (wall_clock_.awaited) {
     follow_agreed_time(now);
   }
+}
+
+std::string Node::clock_wait() const {
+  if (!wall_clock_.awaited) {
+    return {};
+  }
+  if (config_.guest || agreed_clock_.clocks() == 1) {
+    return "waiting for a member that tells the agreed time";
+  }
+  std::string silent;
+  for (const NodeId id : clock_sources()) {
+    if (!agreed_clock_.has_answer_of(id)) {
+      silent += (silent.empty() ? ", but not " : ", ") + members_.name_of(id);
+    }
+  }
+  return "waiting for the clocks of most members or of all voters: " +
+         std::to_string(agreed_clock_.answers()) + " of " + std::to_string(agreed_clock_.clocks()) +
+         " have answered" + silent;
 }
 
 void Node::follow_agreed_time(Instant now) {
@@ -732,8 +770,8 @@ std::string Node::not_ready_because(Instant now) const {
     return "removed from the cluster for good";
   }
   const std::string missing = sessions_.not_ready_because(now);
-  if (missing.empty() && wall_clock_.awaited) {
-    return kNoAgreedTime;
+  if (wall_clock_.awaited) {
+    return missing.empty() ? clock_wait() : missing + "; " + clock_wait();
   }
   return missing.empty() && draining() ? "draining" : missing;
 }
@@ -743,7 +781,7 @@ std::vector<SlotsStatus> Node::slots(Instant) const {
 }
 
 ClusterVersion Node::version() const {
-  ClusterVersion version = kOldestVersion;
+  ClusterVersion version = config_.guest ? kGuestsVersion : kOldestVersion;
   for (const auto& [shard, replica] : replicas_) {
     version = std::max(version, replica->store().meta().version);
   }

@@ -134,6 +134,7 @@ class Node {
   [[nodiscard]] bool draining() const { return lifecycle_.draining(); }
   [[nodiscard]] bool leaving() const { return lifecycle_.leaving(); }
   [[nodiscard]] bool drained() const { return lifecycle_.drained(); }
+  [[nodiscard]] const Lifecycle& lifecycle() const { return lifecycle_; }
   [[nodiscard]] bool left() const { return lifecycle_.left(); }
   [[nodiscard]] bool removed() const { return lifecycle_.is_removed(); }
 
@@ -145,8 +146,10 @@ class Node {
   // node is neither drained nor removed.
   [[nodiscard]] bool ready(Instant now) const;
   [[nodiscard]] std::string not_ready_because(Instant now) const;
+  // Whose clocks this node awaits. Empty: it has the agreed time.
+  [[nodiscard]] std::string clock_wait() const;
   [[nodiscard]] NodeDigest digest(Instant now);
-  // The cluster's, as far as this node's shards know; the oldest where it keeps none.
+  // The cluster's, as far as this node's shards know; the oldest possible if it keeps none.
   [[nodiscard]] ClusterVersion version() const;
   [[nodiscard]] const NodeConfig& config() const { return config_; }
   [[nodiscard]] const Replicas& replicas() const { return replicas_; }

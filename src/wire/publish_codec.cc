@@ -20,6 +20,7 @@ void fields(auto io, Is<node::MemberMeta> auto& meta) {
   LIST(Keys, meta.keys);
   FIELD(AcceptsPlain, meta.accepts_plain);
   FIELD(ClusterVersion, meta.cluster_version);
+  FIELD(Guest, meta.guest);
 }
 
 void fields(auto io, Is<node::LeadReport> auto& lead) {

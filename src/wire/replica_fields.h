@@ -41,6 +41,7 @@ void fields(auto io, Is<node::ClockReply> auto& message) {
   FIELD(Asked, message.asked, span);
   FIELD(OwnMs, message.own_ms);
   FIELD(AgreedMs, message.agreed_ms);
+  LIST_IF_ANY(Unanimous, message.unanimous);
 }
 
 }  // namespace brigade::wire

@@ -112,7 +112,7 @@ void BootstrapDriver::heard(const std::string& address,
     spdlog::debug("seed {}: {}", address, answer.error().message);
     one = {.problem = answer.error().message};
     if (!in_cluster_ && net::names_old_release(one.problem)) {
-      deps_.refused(one.problem, true);
+      deps_.refused(one.problem, !config_.guest);
     }
     return;
   }
@@ -176,8 +176,9 @@ void BootstrapDriver::fetch_initial_cluster() {
     return;
   }
   deps_.peers.ask_initial_cluster(
-      address, [this, address, alive = std::weak_ptr<int>(alive_)](
-                   const base::Result<gossip::InitialCluster>& initial_cluster) {
+      address, config_.guest,
+      [this, address, alive = std::weak_ptr<int>(alive_)](
+          const base::Result<gossip::InitialCluster>& initial_cluster) {
         if (alive.expired()) {
           return;
         }
@@ -186,9 +187,11 @@ void BootstrapDriver::fetch_initial_cluster() {
           deps_.joined(*initial_cluster);
           return;
         }
-        spdlog::warn(
-            "{} did not tell its charter: {}", address,
-            initial_cluster ? "it belongs to another cluster" : initial_cluster.error().message);
+        join_problem_ =
+            initial_cluster ? "it belongs to another cluster" : initial_cluster.error().message;
+        // A guest may wait for days, and tells why in waiting_for().
+        spdlog::log(config_.guest ? spdlog::level::debug : spdlog::level::warn,
+                    "{} did not tell its charter: {}", address, join_problem_);
         join_at_ = deps_.clock.now().slow + kInitialClusterRetry;
         deps_.touch();
       });
@@ -243,9 +246,10 @@ std::string BootstrapDriver::waiting_to_join(const gossip::BootstrapProgress& pr
   }
   const bool listed = std::find(config_.seeds.begin(), config_.seeds.end(), config_.self.address) !=
                       config_.seeds.end();
-  const std::string why = listed ? "is not among the first " +
-                                       std::to_string(gossip::kFoundersMax) + " of its seed list"
-                                 : "is not in its own seed list";
+  const std::string why = config_.guest ? "is a guest"
+                          : listed      ? "is not among the first " +
+                                         std::to_string(gossip::kFoundersMax) + " of its seed list"
+                                   : "is not in its own seed list";
   return "waiting to join (" + config_.self.address + ", this node, " + why +
          ") a cluster of: " + join(seeds);
 }
@@ -256,6 +260,9 @@ std::string BootstrapDriver::waiting_for() const {
                        progress.phase == gossip::BootstrapProgress::Phase::kPersisting;
   if (progress.clusters.size() > 1) {
     return mixed_seeds(progress);
+  }
+  if (config_.guest && !join_problem_.empty()) {
+    return "waiting to join as a guest: " + join_problem_;
   }
   if (!progress.clusters.empty()) {
     return "joining the cluster of " + join(progress.clusters.begin()->second);

@@ -73,6 +73,7 @@ class BootstrapDriver {
   gossip::JoinCluster join_;                  // whose initial cluster is wanted
   base::TimePoint join_at_ = base::kNever;    // when it is asked for again
   std::size_t initial_cluster_asked_ = 0;     // how often
+  std::string join_problem_;                  // why the last try failed
   std::map<std::string, SeedContact> heard_;  // by seed
   std::shared_ptr<int> alive_ = std::make_shared<int>(0);
 };

@@ -1,5 +1,6 @@
 #include "app/cluster/membership.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -14,6 +15,13 @@ namespace brigade::app {
 namespace {
 
 constexpr base::Duration kBlockedToldEvery = base::seconds(60);
+// By then a member that has just joined is connected, even on a busy machine.
+constexpr int kUnreachedChecks = 4;
+
+bool describes_guest(const base::Bytes& bytes) {
+  const auto meta = wire::decode_meta(bytes.view());
+  return meta && meta->guest;
+}
 
 std::vector<secure::KeyId> keys_of(const node::MemberMeta& meta) {
   std::vector<secure::KeyId> keys;
@@ -45,7 +53,7 @@ const char* to_text(gossip::MemberState state) {
 
 Membership::Membership(Dependencies deps, gossip::Identity self, base::Prng rng)
     : deps_(std::move(deps)),
-      core_(gossip::Config(), std::move(self), rng, deps_.clock.now().slow) {}
+      core_({.is_guest = describes_guest}, std::move(self), rng, deps_.clock.now().slow) {}
 
 void Membership::step(const gossip::Input& input) {
   core_.step(input, deps_.clock.now().slow, actions_);
@@ -72,7 +80,20 @@ void Membership::requested(gossip::StreamMessage message, net::Answer answer) {
 }
 
 void Membership::publish(const node::NodeDigest& digest) {
-  step(gossip::SetDigest{wire::encode(digest)});
+  step(gossip::SetDigest{.content = wire::encode(digest), .urgent = digest.stopping});
+}
+
+// Guests leave each other to the hosts: a hundred would ask a hundred.
+void Membership::check_connections() {
+  auto before = std::exchange(unreached_, {});
+  for (const auto& [id, peer] : deps_.node.peers()) {
+    if (peer.live && !(peer.guest && deps_.node.config().guest) && !deps_.peers.is_connected(id)) {
+      unreached_[id] = before[id] + 1;
+    }
+  }
+  for (const auto& [id, checks] : unreached_) {
+    step(gossip::Unreached{.id = id, .lasts = checks >= kUnreachedChecks});
+  }
 }
 
 void Membership::describe(base::Bytes meta) {
@@ -147,6 +168,7 @@ void Membership::changed(const gossip::Member& member) {
     view.home = {.region = std::move(meta->region), .zone = std::move(meta->zone)};
     view.version = meta->cluster_version;
     view.program = std::move(meta->version);
+    view.guest = meta->guest;
     keys = keys_of(*meta);
   }
   // The dead stay known: whoever is only unreachable by UDP is dead to gossip, not to Raft.
@@ -172,6 +194,17 @@ void Membership::forget_replaced(const node::MemberInfo& member) {
     if (other.live != member.live && same_machine(other.name, other.addresses.peer)) {
       deps_.peers.forget(member.live ? id : member.id);
     }
+  }
+}
+
+void Membership::forget(base::NodeId member) {
+  const auto& peers = deps_.node.peers();
+  const std::string address = peers.contains(member) ? peers.at(member).addresses.peer : "";
+  deps_.peers.forget(member);
+  deps_.node.forgotten(member);
+  if (std::ranges::none_of(peers,
+                           [&](const auto& one) { return one.second.addresses.peer == address; })) {
+    deps_.peers.forget_keys_at(address);
   }
 }
 
@@ -232,14 +265,16 @@ void Membership::perform(const gossip::Action& action) {
   } else if (const auto* change = std::get_if<gossip::MemberChanged>(&action)) {
     if (!change->before || *change->before != change->member.state) {
       const bool gone = change->member.state == gossip::MemberState::kLeft;
-      spdlog::info("member {} {} {}", change->member.name, gone ? "has" : "is",
-                   to_text(change->member.state));
+      const bool among_guests = deps_.node.config().guest && describes_guest(change->member.meta);
+      spdlog::log(among_guests ? spdlog::level::debug : spdlog::level::info, "member {} {} {}",
+                  change->member.name, gone ? "has" : "is", to_text(change->member.state));
     }
     changed(change->member);
-    deps_.members_changed();
+    if (!describes_guest(change->member.meta)) {
+      deps_.members_changed();
+    }
   } else if (const auto* forgotten = std::get_if<gossip::MemberForgotten>(&action)) {
-    deps_.peers.forget(forgotten->id);
-    deps_.node.forgotten(forgotten->id);
+    forget(forgotten->id);
   } else if (const auto* digest = std::get_if<gossip::DigestChanged>(&action)) {
     heard(digest->id);
   } else if (const auto* conflict = std::get_if<gossip::Conflict>(&action)) {

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -42,11 +43,13 @@ class Membership {
   void received(const std::string& from, gossip::Datagram datagram);
   void requested(gossip::StreamMessage message, net::Answer answer);
   void publish(const node::NodeDigest& digest);
+  // Tells gossip of the members to which no connection stands. Call about once a second.
+  void check_connections();
   // What this node says of itself for good has changed.
   void describe(base::Bytes meta);
   // A connection to this member stands.
   void reached(base::NodeId member);
-  // The cluster removed this member for good.
+  // The cluster removed this member, or needs it no more: it counts as left.
   void removed(base::NodeId member);
   // Says goodbye, so that a stop on purpose is not taken for a failure.
   void leave();
@@ -64,6 +67,7 @@ class Membership {
   void perform(const gossip::Action& action);
   void changed(const gossip::Member& member);
   void forget_replaced(const node::MemberInfo& member);
+  void forget(base::NodeId member);
   void heard(base::NodeId from);
   void ask(const gossip::SendStream& send);
   void answers_by_stream(base::NodeId member);
@@ -74,8 +78,9 @@ class Membership {
   gossip::Core core_;
   gossip::Actions actions_;
   bool left_ = false;
-  base::TimePoint blocked_told_at_{};  // not again before
-  net::Answer answer_;                 // of the exchange that this step answers
+  std::map<base::NodeId, int> unreached_;  // at so many checks in a row
+  base::TimePoint blocked_told_at_{};      // not again before
+  net::Answer answer_;                     // of the exchange that this step answers
   // Exchanges that end when this object is gone see that.
   std::shared_ptr<int> alive_ = std::make_shared<int>(0);
 };

@@ -98,6 +98,9 @@ void Peers::distrusted(const std::string& reason) {
   if (net::names_old_release(reason)) {
     old_release_until_ = now + kOldReleaseNear;
   }
+  if (net::calls_too_old(reason, name_)) {
+    inbox_.outdated(reason);
+  }
   if (now - told_since_ >= kTellAgain) {
     told_since_ = now;
     told_.clear();
@@ -175,12 +178,19 @@ void Peers::ask(const std::string& address, const gossip::StreamMessage& message
             });
 }
 
-void Peers::ask_initial_cluster(const std::string& address,
+void Peers::ask_initial_cluster(const std::string& address, bool as_guest,
                                 std::function<void(base::Result<gossip::InitialCluster>)> done) {
   mesh_.ask(address, question(kInitialCluster, {}), kInitialClusterPatience,
-            [done = std::move(done)](const base::Result<net::Exchanged>& answer) {
+            [as_guest, done = std::move(done)](const base::Result<net::Exchanged>& answer) {
               if (!answer) {
                 done(answer.error());
+                return;
+              }
+              if (as_guest && answer->peer.oldest < node::kGuestsVersion) {
+                done(base::Error{"a guest needs version " + std::to_string(node::kGuestsVersion) +
+                                 " of the cluster, and " + answer->peer.name + " is at " +
+                                 std::to_string(answer->peer.oldest) +
+                                 ": first upgrade all nodes that store shards"});
                 return;
               }
               auto initial_cluster = wire::decode_initial_cluster(answer->answer);

@@ -47,6 +47,8 @@ class PeerInbox {
   virtual void duplicate_id(const std::string& problem, net::DuplicateEvidence evidence) = 0;
   // A member of another cluster takes this address for one of its own.
   virtual void called_by_other_cluster(const std::string& /*address*/) {}
+  // A member has refused this node, because its program does not know the cluster's version.
+  virtual void outdated(const std::string& /*reason*/) {}
   // The initial cluster as this node has it, for one that wants to join.
   virtual std::optional<gossip::InitialCluster> initial_cluster() = 0;
 };
@@ -70,6 +72,8 @@ class Peers final : private net::MeshEvents {
   // `keys`: of this member's keys file, as it says.
   void know(base::NodeId peer, const std::string& address, std::vector<secure::KeyId> keys);
   void forget(base::NodeId peer) { mesh_.forget(peer); }
+  void forget_keys_at(const std::string& address) { keys_->forget(address); }
+  [[nodiscard]] bool is_connected(base::NodeId peer) const { return mesh_.is_connected(peer); }
 
   // Nodes whose programs do not know this version of the cluster are refused from now on, and
   // spoken to as it says.
@@ -97,7 +101,8 @@ class Peers final : private net::MeshEvents {
   // `done` gets the answer, or nothing when there was none or it made no sense.
   void ask(const std::string& address, const gossip::StreamMessage& message,
            base::Duration patience, std::function<void(std::optional<gossip::StreamMessage>)> done);
-  void ask_initial_cluster(const std::string& address,
+  // `as_guest`: it is an error if that cluster's version knows no guests.
+  void ask_initial_cluster(const std::string& address, bool as_guest,
                            std::function<void(base::Result<gossip::InitialCluster>)> done);
 
   // Whether a node of release b7c2029 was heard in the last seconds.

@@ -27,7 +27,7 @@ bool make_own_directory(const std::string& path) {
 }  // namespace
 
 void fall_back_to_writable_data(const Environment& environment, NodeOptions& options) {
-  if (exists_or_can_be_made(options.data) || !options.envoy.opens()) {
+  if (options.guest || exists_or_can_be_made(options.data) || !options.envoy.opens()) {
     return;
   }
   // The same after a restart, and another one for each instance on this machine.

@@ -123,7 +123,9 @@ class DeleteOverrideCommand final : public ProposingCommand {
                   entries_, now);
       return std::nullopt;
     }
-    const NodeId node = context_.node.members.named(request_.node);
+    // The override of a forgotten member is listed under its id.
+    const NodeId named = context_.node.members.named(request_.node);
+    const NodeId node = named ? named : context_.node.members.gone(request_.node);
     entries_.propose(context_.home_of(request_.limit),
                      ClearOverride{.limit = request_.limit, .node = node}, now);
     return mistake_in(request_, context_.declared(request_.limit), node);

@@ -121,6 +121,10 @@ std::vector<MemberView> member_views(const Surveys& surveys, const Members& memb
     }
   }
   for (MemberView& member : views) {
+    const bool has_told =
+        member.info.id == own.info.id || members.digest(member.info.id) != nullptr;
+    member.lacks_users = !by_users.empty() && member.info.live && has_told &&
+                         member.load.users == 0 && member.info.version >= kUsersHashVersion;
     member.has_other_users =
         by_users.size() > 1 && by_users.contains(member.load.users) &&
         std::ranges::any_of(by_users, [&](const auto& one) {
@@ -208,7 +212,8 @@ StatusView status_of(const Surveys& surveys, const Members& members, const OwnSt
                            .addresses = self.addresses,
                            .home = self.home,
                            .live = true,
-                           .version = self.version},
+                           .version = self.version,
+                           .guest = self.guest},
                   .uptime_s = own.uptime_s};
   view.members = member_views(surveys, members,
                               {.info = view.node, .load = own.load, .draining = own.draining});

@@ -53,7 +53,7 @@ void KeySurvey::begin_page(const LedgerId& from, Instant now) {
 void KeySurvey::ask(Instant now) {
   node_.outbox.send(node_.config.id, request_);
   for (const auto& [id, peer] : node_.members.peers()) {
-    if (peer.live) {
+    if (peer.live && !peer.guest) {
       node_.outbox.send(id, survey_for(peer, request_));
     }
   }

@@ -1,6 +1,7 @@
 #include "node/admin/lifecycle.h"
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -16,6 +17,20 @@ constexpr Duration kAdvancesSettle = base::seconds(1);
 constexpr Duration kHandoverCommits = base::milliseconds(500);
 // Where there are spares, nodes that stop at the same time must hear of each other.
 constexpr Duration kStopsHeard = base::seconds(1);
+// A guest sends its last outcomes of adaptive limits within this time.
+constexpr Duration kOutcomesSent = base::milliseconds(200);
+// These fit into the 30 s that Kubernetes gives a pod.
+constexpr Duration kSparePatience = base::seconds(20);
+constexpr Duration kDeliveryPatience = base::seconds(10);
+
+bool has_majority(const Replica& replica, const std::function<bool(NodeId)>& counts) {
+  const auto& voters = replica.core().membership().voters;
+  raft::Votes votes;
+  for (const raft::ReplicaId id : voters.ids()) {
+    votes[id] = counts(node_of(id));
+  }
+  return voters.result(votes) == raft::VoteResult::kWon;
+}
 
 // The first entry of its term makes the last Handover void, so it must lead and hand over again.
 bool takes_over(const Replica& replica) {
@@ -40,6 +55,21 @@ bool Lifecycle::may_have_advances() const {
          (node_.config.regional_throttle || std::ranges::any_of(limits_.configs(), is_regional));
 }
 
+void Lifecycle::plan_stop(TimePoint now) {
+  stop_began_ = now;
+  const bool lingers = may_have_advances();
+  steps_down_at_ = lingers ? now + kAdvancesSettle : now;
+  ends_at_ = lingers ? steps_down_at_ + kHandoverCommits : now;
+  const auto may_vote = [](const auto& one) { return one.second.live && !one.second.guest; };
+  if (node_.config.guest) {
+    steps_down_at_ = now;
+    ends_at_ = now + kOutcomesSent;
+  } else if (std::cmp_greater_equal(std::ranges::count_if(node_.members.peers(), may_vote),
+                                    node_.config.replicas)) {
+    ends_at_ = std::max(ends_at_, now + kStopsHeard);
+  }
+}
+
 // A leader that moves on takes no command any more: what it owes to its own shard goes first.
 void Lifecycle::run(Instant now) {
   if (!draining_) {
@@ -57,14 +87,12 @@ void Lifecycle::run(Instant now) {
     }
   }
   if (has_just_stopped()) {
-    const bool lingers = may_have_advances();
-    steps_down_at_ = lingers ? now.slow + kAdvancesSettle : now.slow;
-    ends_at_ = lingers ? steps_down_at_ + kHandoverCommits : now.slow;
-    const auto is_live = [](const auto& one) { return one.second.live; };
-    if (std::cmp_greater_equal(std::ranges::count_if(node_.members.peers(), is_live),
-                               node_.config.replicas)) {
-      ends_at_ = std::max(ends_at_, now.slow + kStopsHeard);
-    }
+    plan_stop(now.slow);
+  }
+  if (stop_began_ != base::kNever && !stop_would_lose().empty()) {
+    gives_up_at_ =
+        std::min(now.slow + kStopPatience,
+                 stop_began_ + (node_.config.guest ? kDeliveryPatience : kSparePatience));
   }
   if (steps_down_at_ != base::kNever && now.slow < steps_down_at_) {
     lingers_until_ = steps_down_at_;
@@ -73,7 +101,8 @@ void Lifecycle::run(Instant now) {
   lingers_until_ = now.slow < ends_at_ ? ends_at_ : base::kNever;
   for (auto& [shard, replica] : node_.replicas) {
     if (sessions_.of(shard).clear() || node_.config.rules.bug == Bug::kReturnedOnce) {
-      replica->begin_step_down(for_good_ && !leaving_, now);
+      // Where all voters stop, their leader must go on until it has brought a spare in.
+      replica->begin_step_down(phase().stopping && !awaits_spare(*replica), now);
     }
   }
 }
@@ -96,30 +125,66 @@ std::optional<Refusal> Lifecycle::end_drain(Instant now) {
   return std::nullopt;
 }
 
-bool Lifecycle::awaits_spare() const {
-  return for_good_ && !leaving_ && std::ranges::any_of(node_.replicas, [&](const auto& one) {
-           const Replica& replica = *one.second;
-           const auto& voters = replica.core().membership().voters;
-           std::size_t staying = 0;
-           bool has_spare = false;
-           for (const auto& [id, peer] : node_.members.peers()) {
-             const NodeDigest* const digest = node_.members.digest(id);
-             if (peer.state == "alive" && digest != nullptr && !digest->stopping) {
-               staying += replica.votes_with(id) ? 1U : 0U;
-               has_spare = has_spare || (!replica.votes_with(id) && !digest->draining);
-             }
-           }
-           const std::size_t all = voters.ids().size();
-           const bool is_changing = all > voters.incoming.voters().size();
-           return replica.leader() && replica.votes_with(node_.config.id) && all > 2 &&
-                  2 * staying <= all && (has_spare || is_changing);
-         });
+bool Lifecycle::stays(NodeId node) const {
+  const auto peer = node_.members.peers().find(node);
+  const NodeDigest* const digest = node_.members.digest(node);
+  return peer != node_.members.peers().end() && peer->second.state == "alive" &&
+         digest != nullptr && !digest->stopping;
+}
+
+bool Lifecycle::awaits_spare(const Replica& replica) const {
+  const auto& voters = replica.core().membership().voters;
+  if (!phase().stopping || !replica.votes_with(node_.config.id) || voters.ids().size() <= 2 ||
+      node_.config.rules.bug == Bug::kMajorityAbandoned) {
+    return false;
+  }
+  const auto& peers = node_.members.peers();
+  const auto runs = [&](NodeId id) {
+    return id == node_.config.id || (peers.contains(id) && peers.at(id).live);
+  };
+  // A member that has only just joined has sent no digest yet.
+  const auto is_spare = [&](const auto& one) {
+    const NodeDigest* const digest = node_.members.digest(one.first);
+    return !one.second.guest && one.second.state == "alive" && !replica.votes_with(one.first) &&
+           (digest == nullptr || !(digest->draining || digest->leaving));
+  };
+  const bool is_changing = voters.ids().size() > voters.incoming.voters().size();
+  return !has_majority(replica, std::bind_front(&Lifecycle::stays, this)) &&
+         has_majority(replica, runs) && (is_changing || std::ranges::any_of(peers, is_spare));
+}
+
+std::string Lifecycle::stop_would_lose() const {
+  if (node_.config.guest) {
+    const bool owes =
+        decisions_.owes_settlements() && node_.config.rules.bug != Bug::kGuestDropsReports;
+    return owes ? "settlements or reports that no leader has confirmed" : "";
+  }
+  std::string shards;
+  for (const auto& [shard, replica] : node_.replicas) {
+    if (awaits_spare(*replica)) {
+      shards +=
+          (shards.empty() ? "the majority of the shards " : ", ") + std::to_string(shard.value());
+    }
+  }
+  return shards;
+}
+
+std::size_t Lifecycle::shards_left_short() const {
+  const auto staying = std::bind_front(&Lifecycle::stays, this);
+  if (std::ranges::none_of(node_.members.peers(), [&](const auto& one) {
+        return !one.second.guest && stays(one.first);
+      })) {
+    return 0;
+  }
+  return static_cast<std::size_t>(std::ranges::count_if(node_.replicas, [&](const auto& one) {
+    return one.second->votes_with(node_.config.id) && !has_majority(*one.second, staying);
+  }));
 }
 
 bool Lifecycle::drained() const {
   const auto& sessions = sessions_.all();
   return draining_ && !has_just_stopped() && lingers_until_ == base::kNever &&
-         decisions_.holds_nothing() && !awaits_spare() &&
+         decisions_.holds_nothing() && stop_would_lose().empty() &&
          std::all_of(sessions.begin(), sessions.end(),
                      [](const SessionClient& one) { return one.clear(); }) &&
          std::all_of(node_.replicas.begin(), node_.replicas.end(), [](const auto& one) {
@@ -162,7 +227,7 @@ std::optional<Refusal> Lifecycle::leave(Instant now) {
   const bool has_successor = std::any_of(peers.begin(), peers.end(), [&](const auto& one) {
     return host_.eligibility(one.second, now) == Eligibility::kEligible;
   });
-  if (!has_successor) {
+  if (!has_successor && !node_.config.guest) {
     return Refusal::conflict(
         "no other live member can take over what this node stores: leaving would lose the limits "
         "and their tokens; to stop this node and keep its data, send it SIGTERM");
@@ -187,7 +252,8 @@ bool Lifecycle::may_be_relieved() const {
   const auto& peers = node_.members.peers();
   return std::any_of(peers.begin(), peers.end(), [&](const auto& one) {
     const NodeDigest* const digest = node_.members.digest(one.first);
-    return one.second.live && (digest == nullptr || !(digest->draining || digest->leaving));
+    return one.second.live && !one.second.guest &&
+           (digest == nullptr || !(digest->draining || digest->leaving));
   });
 }
 
@@ -196,13 +262,13 @@ bool Lifecycle::emptied() const {
 }
 
 bool Lifecycle::left() const {
-  return emptied() && deregistered_.size() == node_.config.shards;
+  return emptied() && (node_.config.guest || deregistered_.size() == node_.config.shards);
 }
 
 // A copy of this node's directory, or the directory itself, must not come back as this node: ids of
-// its replicas are used up, and others count on it to be gone.
+// its replicas are used up, and others count on it to be gone. A guest has no directory.
 void Lifecycle::deregister() {
-  for (std::uint32_t i = 0; emptied() && i < node_.config.shards; ++i) {
+  for (std::uint32_t i = 0; !node_.config.guest && emptied() && i < node_.config.shards; ++i) {
     const ShardId shard(i);
     if (!deregistered_.contains(shard)) {
       node_.outbox.propose(shard, deregistering_[shard], RemoveNode{.node = node_.config.id});

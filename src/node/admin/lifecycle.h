@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 
 #include "node/cluster/region_map.h"
 #include "node/cluster/replica_host.h"
@@ -19,6 +20,9 @@ namespace brigade::node {
 
 class Lifecycle {
  public:
+  // For handing rights back and moving leaderships.
+  static constexpr Duration kStopPatience = base::seconds(3);
+
   // All must outlive this.
   Lifecycle(const NodeContext& node, ReplicaHost& host, Sessions& sessions, LocalLimits& limits,
             const DecisionClient& decisions, const RegionMap& regions)
@@ -58,6 +62,12 @@ class Lifecycle {
   }
   // Nothing of this node's is left to give back or to hand over.
   [[nodiscard]] bool drained() const;
+  // A stop that is not drained() ends after kStopPatience, but not before this time; slow line.
+  [[nodiscard]] TimePoint gives_up_at() const { return gives_up_at_; }
+  // What the end of the process would cost now, and waiting can still save. Empty: nothing.
+  [[nodiscard]] std::string stop_would_lose() const;
+  // How many shards have no majority after this node's stop, although the cluster goes on.
+  [[nodiscard]] std::size_t shards_left_short() const;
   // All that this node held is elsewhere now, and every shard has it on record that this node is to
   // get nothing again.
   [[nodiscard]] bool left() const;
@@ -69,8 +79,11 @@ class Lifecycle {
  private:
   // Why some shard could not do without this node.
   [[nodiscard]] std::optional<Refusal> why_needed(Instant now) const;
-  // A shard would have no majority after this node's stop, and a spare can still change that.
-  [[nodiscard]] bool awaits_spare() const;
+  // The shard would have no majority after this node's stop, and a spare can still change that.
+  [[nodiscard]] bool awaits_spare(const Replica& replica) const;
+  // It is another member, which is alive and has said that it does not stop.
+  [[nodiscard]] bool stays(NodeId node) const;
+  void plan_stop(TimePoint now);
   [[nodiscard]] bool emptied() const;
   void deregister();
   // The process is to end, and run() has not seen that yet.
@@ -95,6 +108,8 @@ class Lifecycle {
   TimePoint steps_down_at_ = base::kNever;
   TimePoint ends_at_ = base::kNever;
   TimePoint lingers_until_ = base::kNever;  // the next of them that is still to come
+  TimePoint stop_began_ = base::kNever;
+  TimePoint gives_up_at_ = TimePoint::min();
 };
 
 }  // namespace brigade::node

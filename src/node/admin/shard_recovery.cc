@@ -35,10 +35,11 @@ std::string buckets_text(int withhold, bool has_copy) {
 
 }  // namespace
 
-NodeId ShardRecovery::chosen(ShardId shard, const Surveys& surveys) {
-  NodeId best = surveys.begin()->first;
+NodeId ShardRecovery::chosen(ShardId shard, const Surveys& surveys) const {
+  NodeId best;
   std::tuple<bool, raft::Term, raft::Index> most;
   for (const auto& [id, survey] : surveys) {
+    best = best || node_.members.is_guest(id) ? best : id;
     for (const ReplicaReport& copy : survey.replicas) {
       const std::tuple knows(!copy.voters.empty(), copy.log_end.term, copy.log_end.index);
       if (copy.shard == shard && knows > most) {
@@ -72,8 +73,9 @@ std::optional<Refusal> ShardRecovery::begin(const RecoverShard& recover, const S
   if (shard.value() >= node_.config.shards) {
     return Refusal::not_found("there is no " + name);
   }
-  if (!silent.empty()) {
-    return Refusal::unavailable(node_.members.name_of(*silent.begin()) +
+  const auto is_guest = [&](NodeId id) { return node_.members.is_guest(id); };
+  if (const auto awaited = std::ranges::find_if_not(silent, is_guest); awaited != silent.end()) {
+    return Refusal::unavailable(node_.members.name_of(*awaited) +
                                 " is alive but has not reported its copy of " + name +
                                 ": try again");
   }
@@ -89,7 +91,12 @@ std::optional<Refusal> ShardRecovery::begin(const RecoverShard& recover, const S
       }
     }
   }
-  if (const NodeId best = chosen(shard, surveys); best != node_.config.id) {
+  const NodeId best = chosen(shard, surveys);
+  if (!best) {
+    return Refusal::conflict(
+        "only guests are left, and they store no shard: start a node without --guest");
+  }
+  if (best != node_.config.id) {
     return Refusal::conflict("ask " + node_.members.name_of(best) + " (--node " + address_of(best) +
                              "): it has the most recent copy of " + name);
   }

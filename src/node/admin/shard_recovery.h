@@ -41,7 +41,7 @@ class ShardRecovery {
 
   [[nodiscard]] base::Duration assigned_for() const;
   // Who has the copy that knows most; of equals, and where nobody has any, the lowest id.
-  [[nodiscard]] static NodeId chosen(ShardId shard, const Surveys& surveys);
+  [[nodiscard]] NodeId chosen(ShardId shard, const Surveys& surveys) const;
   [[nodiscard]] std::string address_of(NodeId node) const;
   // By a node that lives, as far as this node knows.
   [[nodiscard]] bool is_led(ShardId shard) const;

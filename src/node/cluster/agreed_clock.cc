@@ -45,13 +45,14 @@ ClockQuery AgreedClock::begin_round(const Round& round, base::Instant now) {
 ClockReply AgreedClock::answer(const ClockQuery& query, base::Instant now) const {
   return {.asked = query.asked,
           .own_ms = own_.ms_at(now),
-          .agreed_ms = agreed_.known() ? agreed_.ms_at(now) : 0};
+          .agreed_ms = agreed_.known() ? agreed_.ms_at(now) : 0,
+          .unanimous = unanimous_shards(now)};
 }
 
 void AgreedClock::on(NodeId from, const ClockReply& reply, base::Instant now) {
   const base::TimePoint asked(reply.asked);
   if (round_.others == 0 || asked < round_began_ || asked > now.slow ||
-      std::min(reply.own_ms, reply.agreed_ms) < 0 ||
+      (round_.follows && reply.agreed_ms == 0) || std::min(reply.own_ms, reply.agreed_ms) < 0 ||
       std::max(reply.own_ms, reply.agreed_ms) > kLatestWallMs) {
     return;
   }
@@ -70,8 +71,9 @@ void AgreedClock::on(NodeId from, const ClockReply& reply, base::Instant now) {
                            agreed_.ms_at(now) - read_ms <= trip_ms + kCloseMs;
     return WallClock{.read_ms = read_ms + (was_ahead ? trip_ms : 0), .read_at = now.slow};
   };
-  readings_[from] = present(reply.own_ms);
+  readings_[from] = present(round_.follows ? reply.agreed_ms : reply.own_ms);
   if (!agreed_.known()) {
+    unanimous_[from] = reply.unanimous;
     const std::optional<std::int64_t> first =
         reply.agreed_ms != 0 ? reply.agreed_ms : first_time(now);
     if (!first) {
@@ -80,6 +82,39 @@ void AgreedClock::on(NodeId from, const ClockReply& reply, base::Instant now) {
     agreed_ = present(*first);
   }
   take_median(now);
+}
+
+bool AgreedClock::shows_own_time(NodeId id, base::Instant now) const {
+  const auto found = readings_.find(id);
+  return found != readings_.end() && std::abs(found->second.ms_at(now) - own_.ms_at(now)) <= kFarMs;
+}
+
+std::vector<ShardId> AgreedClock::unanimous_shards(base::Instant now) const {
+  std::vector<ShardId> shards;
+  for (const auto& [shard, voters] : round_.voters) {
+    if (std::ranges::all_of(voters, [&](NodeId id) { return shows_own_time(id, now); })) {
+      shards.push_back(shard);
+    }
+  }
+  return shards;
+}
+
+// A majority of all clocks is better, so the others get their time to answer.
+std::optional<std::int64_t> AgreedClock::time_of_voters(base::Instant now) {
+  const std::vector<ShardId> own = unanimous_shards(now);
+  std::set<ShardId> shards(own.begin(), own.end());
+  for (const auto& [id, told] : unanimous_) {
+    if (shows_own_time(id, now)) {
+      shards.insert(told.begin(), told.end());
+    }
+  }
+  if (shards.size() < round_.shards ||
+      own_.ms_at(now) < std::max(round_.not_before_ms, kEarliestWallMs)) {
+    return std::nullopt;
+  }
+  unanimous_at_ = std::min(unanimous_at_, now.slow);
+  return now.slow >= unanimous_at_ + kAbsentClocksAwaited ? std::optional(own_.ms_at(now))
+                                                          : std::nullopt;
 }
 
 // A majority of the clocks has a right one. The absent ones count as the earliest, so the median is
@@ -91,7 +126,7 @@ std::optional<std::int64_t> AgreedClock::first_time(base::Instant now) {
   }
   const std::size_t all = std::max(round_.others + 1, shown.size());
   if (2 * shown.size() <= all) {
-    return std::nullopt;
+    return time_of_voters(now);
   }
   std::ranges::sort(shown);
   majority_at_ = std::min(majority_at_, now.slow);
@@ -106,11 +141,12 @@ std::optional<std::int64_t> AgreedClock::first_time(base::Instant now) {
 }
 
 void AgreedClock::take_median(base::Instant now) {
-  std::vector<WallClock> clocks{own_};
+  const std::size_t own = round_.follows ? 0 : 1;
+  std::vector<WallClock> clocks(own, own_);
   for (const auto& [id, clock] : readings_) {
     clocks.push_back(clock);
   }
-  clocks.resize(std::max(clocks.size(), round_.others + 1) | 1U, agreed_);
+  clocks.resize(std::max(clocks.size(), round_.others + own) | 1U, agreed_);
   std::ranges::stable_sort(clocks, {}, [&](const WallClock& clock) { return clock.ms_at(now); });
   const WallClock& median = clocks[clocks.size() / 2];
   if (round_.are_all || std::abs(median.ms_at(now) - agreed_.ms_at(now)) <= kFarMs) {

@@ -10,6 +10,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
+#include <vector>
 
 #include "node/types/messages.h"
 #include "node/types/wall_clock.h"
@@ -31,6 +33,10 @@ class AgreedClock {
     bool are_all = true;
     bool waits = false;              // without others, the own clock does not count alone
     std::int64_t not_before_ms = 0;  // by the log
+    bool follows = false;            // the others' agreed times count, and no machine's clock
+    // Until there is an agreed time: the other voters of the shards that this node has, of so many.
+    std::map<ShardId, std::set<NodeId>> voters = {};
+    std::size_t shards = 0;
   };
   // Send the query to those others.
   ClockQuery begin_round(const Round& round, base::Instant now);
@@ -41,6 +47,10 @@ class AgreedClock {
   void skip(std::int64_t ms, base::Instant now);
 
   [[nodiscard]] bool has_reading() const { return own_.known(); }
+  [[nodiscard]] bool has_answer_of(NodeId id) const { return readings_.contains(id); }
+  // Both count the own clock.
+  [[nodiscard]] std::size_t answers() const { return readings_.size() + 1; }
+  [[nodiscard]] std::size_t clocks() const { return round_.others + 1; }
   [[nodiscard]] WallClock time(base::Instant now) const;
   // The median itself, which differs less from node to node than time() does.
   [[nodiscard]] std::int64_t micros(base::Instant now) const {
@@ -55,6 +65,10 @@ class AgreedClock {
  private:
   // Nullopt: it needs more readings.
   [[nodiscard]] std::optional<std::int64_t> first_time(base::Instant now);
+  [[nodiscard]] bool shows_own_time(NodeId id, base::Instant now) const;
+  [[nodiscard]] std::vector<ShardId> unanimous_shards(base::Instant now) const;
+  // The own time, once all voters of all shards have shown it for a while.
+  [[nodiscard]] std::optional<std::int64_t> time_of_voters(base::Instant now);
   void take_median(base::Instant now);
 
   WallClock own_;
@@ -64,6 +78,8 @@ class AgreedClock {
   bool alone_ = false;
   std::map<NodeId, WallClock> readings_;  // of this round
   std::map<NodeId, base::Duration> round_trips_;
+  std::map<NodeId, std::vector<ShardId>> unanimous_;  // as others told before the first time
+  base::TimePoint unanimous_at_ = base::kNever;
   base::TimePoint round_began_{};
   base::TimePoint majority_at_ = base::kNever;
   base::TimePoint next_round_ = base::kNever;

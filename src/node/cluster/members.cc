@@ -9,6 +9,10 @@ namespace brigade::node {
 
 void Members::seen(const MemberInfo& peer) {
   peers_[peer.id] = peer;
+  if (const NodeDigest* const last = digest(peer.id);
+      peer.state == "left" && last != nullptr && last->replicas == 0) {
+    present_at_.erase(peer.id);
+  }
   if (!peer.live) {
     digests_.erase(peer.id);
   }
@@ -21,7 +25,7 @@ void Members::forgotten(NodeId peer) {
 
 void Members::count_present(const NodeTable* logged, base::TimePoint now) {
   for (const auto& [id, digest] : digests_) {
-    if (digest.leaving) {
+    if (digest.leaving || (digest.stopping && digest.replicas == 0) || is_guest(id)) {
       present_at_.erase(id);
     } else if (const auto peer = peers_.find(id); peer != peers_.end() && peer->second.live) {
       present_at_[id] = now;
@@ -51,6 +55,11 @@ const NodeDigest* Members::digest(NodeId peer) const {
   return found == digests_.end() ? nullptr : &found->second;
 }
 
+bool Members::is_guest(NodeId id) const {
+  const auto found = peers_.find(id);
+  return id == config_.id ? config_.guest : found != peers_.end() && found->second.guest;
+}
+
 const std::string* Members::region_of(NodeId id) const {
   const auto found = peers_.find(id);
   return id == config_.id        ? &config_.home.region
@@ -60,7 +69,8 @@ const std::string* Members::region_of(NodeId id) const {
 
 bool Members::spans_regions() const {
   return std::ranges::any_of(peers_, [&](const auto& peer) {
-    return peer.second.state != "left" && peer.second.home.region != config_.home.region;
+    return !peer.second.guest && peer.second.state != "left" &&
+           peer.second.home.region != config_.home.region;
   });
 }
 
@@ -101,7 +111,7 @@ NodeId Members::gone(const std::string& name) const {
 bool Members::succeeded(const MemberInfo& peer) const {
   const NodeId holder = peer.name.empty() ? peer.id : named(peer.name);
   const auto found = peers_.find(holder);
-  return holder != peer.id &&
+  return holder != peer.id && is_guest(holder) == peer.guest &&
          (holder == config_.id || (found != peers_.end() && found->second.live));
 }
 

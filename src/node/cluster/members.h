@@ -27,7 +27,7 @@ class Members {
   // Call once a second. `logged`: the nodes as one of this node's replicas has them, or null.
   void count_present(const NodeTable* logged, base::TimePoint now);
   // How many others have been members within `replace_after`, before this process too, and have not
-  // left for good or been removed.
+  // left for good, stopped without replicas or been removed. Guests do not count.
   [[nodiscard]] std::size_t expected() const {
     return std::max(present_at_.size(), of_last_process_);
   }
@@ -38,9 +38,11 @@ class Members {
   // Null: it has said nothing since it was seen last.
   [[nodiscard]] const NodeDigest* digest(NodeId peer) const;
 
+  // Also for this node. False: it is not known.
+  [[nodiscard]] bool is_guest(NodeId id) const;
   // Null: the node is not known.
   [[nodiscard]] const std::string* region_of(NodeId id) const;
-  // Whether some member that has not left is in another region.
+  // Whether some member that has not left, and is no guest, is in another region.
   [[nodiscard]] bool spans_regions() const;
 
   // Zero: nobody has this name. Of several the one that lives.

@@ -116,7 +116,9 @@ NodeId Outbox::leader_or_any(ShardId shard) const {
     std::vector<NodeId> live;
     std::vector<NodeId> gone;  // as gossip has it, which may be late when a network is back
     for (const auto& [id, peer] : members_.peers()) {
-      (peer.live ? live : gone).push_back(id);
+      if (!peer.guest) {
+        (peer.live ? live : gone).push_back(id);
+      }
     }
     const std::vector<NodeId>& some = live.empty() ? gone : live;
     leader = some.empty() ? self : some[rng_.below(some.size())];

@@ -33,8 +33,12 @@ const RegionMap::Table& RegionMap::table() const {
     return table_;
   }
   const NodeConfig& self = members_.self();
+  const auto is_far = [&](const auto& one) {
+    return one.second.live && one.second.home.region != self.home.region;
+  };
   table_ = {.is_current = true,
-            .active = members_.spans_regions() && self.version >= kRegionsVersion};
+            .active = (members_.spans_regions() || std::ranges::any_of(members_.peers(), is_far)) &&
+                      self.version >= kRegionsVersion};
   std::vector<NodeId> near{self.id};
   for (const auto& [id, peer] : members_.peers()) {
     const NodeDigest* const digest = members_.digest(id);
@@ -43,6 +47,11 @@ const RegionMap::Table& RegionMap::table() const {
         (digest == nullptr || !digest->draining) && !silent_since_.contains(id)) {
       near.push_back(id);
     }
+  }
+  // A deputy that crashes loses its advances, and guests do that daily.
+  const auto is_guest = [&](NodeId id) { return members_.is_guest(id); };
+  if (!std::ranges::all_of(near, is_guest)) {
+    std::erase_if(near, is_guest);
   }
   for (std::size_t group = 0; table_.active && group < kGroups; ++group) {
     table_.deputies.at(group) = std::ranges::max(near, {}, [&](NodeId id) {

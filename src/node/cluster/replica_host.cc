@@ -103,7 +103,8 @@ void ReplicaHost::recover(ShardId shard, const Known& known, int withhold, Insta
     // As its leader would, but now: only then is use counted, and can be marked as incomplete.
     RaiseVersion raise{.version = node_.config.version};
     for (const auto& [id, peer] : node_.members.peers()) {
-      raise.version = std::min(raise.version, peer.version);
+      raise.version =
+          peer.guest && !peer.live ? raise.version : std::min(raise.version, peer.version);
     }
     copy.store.apply(1, raise);
     copy.store.apply(1, all);
@@ -111,7 +112,9 @@ void ReplicaHost::recover(ShardId shard, const Known& known, int withhold, Insta
   }
   std::vector<NodeId> members;
   for (const auto& [id, peer] : node_.members.peers()) {
-    members.push_back(id);
+    if (!peer.guest) {
+      members.push_back(id);
+    }
   }
   const RecoveredShard next = recovered(std::move(copy), node_.config.id, members);
   add(config_of(shard, next.self), next.state, now);
@@ -170,7 +173,8 @@ void ReplicaHost::end(ShardId shard) {
 // Whom a Raft message reaches here. A replica that is not here begins when its leader speaks to it:
 // a leader speaks only to members of the committed configuration.
 Replica* ReplicaHost::addressee(ShardId shard, const raft::Message& message, Instant now) {
-  if (shard.value() >= node_.config.shards || node_of(message.to) != node_.config.id) {
+  if (node_.config.guest || shard.value() >= node_.config.shards ||
+      node_of(message.to) != node_.config.id) {
     return nullptr;
   }
   const auto slot = slots_.find(shard);
@@ -265,6 +269,17 @@ std::set<NodeId> ReplicaHost::fellow_voters() const {
   return voters;
 }
 
+std::map<ShardId, std::set<NodeId>> ReplicaHost::fellow_voters_by_shard() const {
+  std::map<ShardId, std::set<NodeId>> all;
+  for (const auto& [shard, replica] : replicas_) {
+    for (const raft::ReplicaId id : replica->core().membership().voters.ids()) {
+      all[shard].insert(node_of(id));
+      all[shard].erase(node_.config.id);
+    }
+  }
+  return all;
+}
+
 std::int64_t ReplicaHost::logged_wall_ms() const {
   std::int64_t latest = 0;
   for (const auto& [shard, replica] : replicas_) {
@@ -279,6 +294,9 @@ std::int64_t ReplicaHost::logged_wall_ms() const {
 }
 
 Eligibility ReplicaHost::eligibility(const MemberInfo& peer, Instant now) const {
+  if (peer.guest && node_.config.rules.bug != Bug::kGuestPlaced) {
+    return Eligibility::kExcluded;
+  }
   const NodeDigest* const digest = node_.members.digest(peer.id);
   if (peer.live) {
     if (digest != nullptr && digest->leaving) {
@@ -292,7 +310,10 @@ Eligibility ReplicaHost::eligibility(const MemberInfo& peer, Instant now) const 
   }
   const auto missed = missed_since_.find(peer.id);
   if (missed == missed_since_.end()) {
-    return Eligibility::kKept;
+    const auto gone = gone_since_.find(peer.id);
+    const bool over =
+        gone != gone_since_.end() && now.slow - gone->second >= node_.config.replace_after;
+    return over ? Eligibility::kLost : Eligibility::kKept;
   }
   // A rolling restart stops one node at a time.
   const bool scales_down = peer.state == "left" && several_missed_at_ >= missed->second;
@@ -300,6 +321,31 @@ Eligibility ReplicaHost::eligibility(const MemberInfo& peer, Instant now) const 
   const bool over = now.slow - missed->second >= node_.config.replace_after ||
                     (node_.config.newcomers_replace && is_replaced);
   return over ? Eligibility::kLost : Eligibility::kKept;
+}
+
+void ReplicaHost::follow_members(const std::set<NodeId>& placed, TimePoint now) {
+  const auto& peers = node_.members.peers();
+  for (const auto& [id, peer] : peers) {
+    if (peer.guest) {
+      continue;
+    }
+    if (peer.live) {
+      missed_since_.erase(id);
+      gone_since_.erase(id);
+    } else {
+      gone_since_.try_emplace(id, now);
+      if (placed.contains(id)) {
+        missed_since_.try_emplace(id, now);
+      }
+    }
+    const NodeDigest* const digest = node_.members.digest(id);
+    if (digest != nullptr && digest->replicas == 0 && !placed.contains(id) &&
+        newcomers_.insert(id).second) {
+      newcomer_at_ = now;
+    }
+  }
+  std::erase_if(gone_since_, [&](const auto& one) { return !peers.contains(one.first); });
+  std::erase_if(newcomers_, [&](NodeId id) { return !peers.contains(id); });
 }
 
 std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Instant now) {
@@ -325,17 +371,12 @@ std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Inst
       placed.insert(node_of(id));
     }
   }
+  follow_members(placed, now.slow);
   for (const auto& [id, peer] : node_.members.peers()) {
-    if (peer.live) {
-      missed_since_.erase(id);
-    } else if (placed.contains(id)) {
-      missed_since_.try_emplace(id, now.slow);
+    if (peer.guest && node_.config.rules.bug != Bug::kGuestPlaced) {
+      continue;
     }
     const NodeDigest* const digest = node_.members.digest(id);
-    if (digest != nullptr && digest->replicas == 0 && !placed.contains(id) &&
-        newcomers_.insert(id).second) {
-      newcomer_at_ = now.slow;
-    }
     all.push_back({.node = id,
                    .region = peer.home.region,
                    .zone = peer.home.zone,
@@ -358,7 +399,6 @@ std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Inst
   }
   std::erase_if(missed_since_, [&](const auto& one) { return !placed.contains(one.first); });
   several_missed_at_ = missed_since_.size() > 1 ? now.slow : several_missed_at_;
-  std::erase_if(newcomers_, [&](NodeId id) { return !node_.members.peers().contains(id); });
   return all;
 }
 
@@ -397,6 +437,11 @@ void ReplicaHost::place(const Phase& phase, Instant now) {
                        .replicas = node_.config.replicas,
                        .silence = std::min(kSilence, node_.config.replace_after),
                        .balance = false};
+  for (const auto& [id, peer] : node_.members.peers()) {
+    if (peer.guest && peer.live) {
+      order.guests_know = std::min(order.guests_know, peer.version);
+    }
+  }
   if (is_calm(order.candidates, now.slow)) {
     order.balance = now.slow >= next_balance_;
   } else {

@@ -73,6 +73,8 @@ class ReplicaHost {
   void set_load(const LoadReport& load) { load_ = load; }
   // The other nodes that vote in a shard of which this one has a replica.
   [[nodiscard]] std::set<NodeId> fellow_voters() const;
+  // The same for each of those shards, if its replica has a configuration.
+  [[nodiscard]] std::map<ShardId, std::set<NodeId>> fellow_voters_by_shard() const;
 
   // What placement may do with this node.
   [[nodiscard]] Eligibility eligibility(const MemberInfo& peer, Instant now) const;
@@ -86,6 +88,9 @@ class ReplicaHost {
   [[nodiscard]] bool is_from_removed(const Replica* mine, const raft::Message& message);
   void probe_removal(const Replica& replica);
   std::vector<PlacementCandidate> candidates(const Phase& phase, Instant now);
+  // Since when members are missed, and who is new. `placed`: those that are in a shard of this
+  // node.
+  void follow_members(const std::set<NodeId>& placed, TimePoint now);
   // For a while now nobody came, went, or began or ended to drain.
   bool is_calm(const std::vector<PlacementCandidate>& candidates, TimePoint now);
   [[nodiscard]] std::size_t leading() const;  // replicas here that lead
@@ -99,6 +104,7 @@ class ReplicaHost {
   std::uint64_t decided_ = 0;                 // by replicas that are here no more
   BanTotals ban_totals_;                      // likewise
   std::map<NodeId, TimePoint> missed_since_;  // with replicas, but not live; slow line
+  std::map<NodeId, TimePoint> gone_since_;    // the same, with or without replicas
   std::set<NodeId> newcomers_;                // members that were seen without replicas
   TimePoint newcomer_at_ = TimePoint::min();  // when the last one first was
   // The last time. One of them may be replaced before the others have been missed long enough.

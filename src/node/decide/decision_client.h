@@ -111,6 +111,12 @@ class DecisionClient {
   [[nodiscard]] bool holds_nothing() const {
     return reservations_.idle() && slots_.idle() && keys_.count() == 0 && advances_.empty();
   }
+  // A settlement, report or charge that this node has accepted is not delivered yet.
+  [[nodiscard]] bool owes_settlements() const {
+    return reservations_.settling() > 0 || !slots_.idle() ||
+           std::any_of(pending_.begin(), pending_.end(),
+                       [](const auto& one) { return one.second.request.charge; });
+  }
   // For checkers: whether a client waits for the reply with this ticket.
   [[nodiscard]] bool awaits(Ticket request) const { return pending_.contains(request); }
 

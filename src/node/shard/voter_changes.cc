@@ -163,7 +163,7 @@ bool VoterChanges::is_wrong(base::NodeId node) const {
 }
 
 ClusterVersion VoterChanges::known_by_all(const PlacementOrder& order) const {
-  ClusterVersion all = std::numeric_limits<ClusterVersion>::max();
+  ClusterVersion all = order.guests_know;
   for (const PlacementCandidate& candidate : order.candidates) {
     const bool comes_back =
         candidate.eligibility <= Eligibility::kKept && !store_.removed(candidate.node);

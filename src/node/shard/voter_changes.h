@@ -4,6 +4,7 @@
 // Threads: single-threaded (owner: replica).
 #pragma once
 
+#include <limits>
 #include <map>
 #include <optional>
 #include <set>
@@ -26,6 +27,8 @@ struct PlacementOrder {
   base::Duration silence{0};
   // This shard may take a step now that only levels the nodes.
   bool balance = false;
+  // Guests are no candidates. All that live know this version.
+  ClusterVersion guests_know = std::numeric_limits<ClusterVersion>::max();
 };
 
 class VoterChanges final : public Successors {

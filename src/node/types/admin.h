@@ -39,6 +39,7 @@ struct MemberInfo {
   bool live = false;                        // alive or suspect: worth talking to
   ClusterVersion version = kOldestVersion;  // the newest that its program knows
   std::string program = {};                 // "0.1.0"; empty: not known
+  bool guest = false;                       // it stores no shard (protocol 8.11)
 };
 
 // ---- status (docs/monitoring.md) ----
@@ -48,6 +49,7 @@ struct MemberView {
   bool draining = false;         // hands its rights back and admits nothing
   std::uint32_t votes = 0;       // shards in which it is a voter, dead or alive
   bool has_other_users = false;  // than most members that live
+  bool lacks_users = false;      // it lives and has none, while another member has some
 };
 struct ShardView {
   std::uint32_t id = 0;
@@ -112,6 +114,7 @@ struct StatusView {
   std::optional<ThrottleView> throttle = {};
   std::optional<BreakersView> breakers = {};  // unless the user's permissions leave them out
   bool limits_incomplete = false;  // the node may lack limits, or have old ones (protocol 4.14)
+  std::string clock_wait = {};     // Node::clock_wait(), filled by the caller
 };
 
 struct Explanation {

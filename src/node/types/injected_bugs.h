@@ -253,6 +253,12 @@ namespace brigade::node {
   BUG(kSlowNodeLeads, kSlowDisk, "a node keeps its shards, however slow it is") \
   BUG(kOwnClockTrusted, kWrongClock, "a node follows its own wall clock") \
   BUG(kAbsentClocksIgnored, kDirected, "a starting node counts only the clocks that it has met") \
+  BUG(kOwnVotersSuffice, kDirected, "the voters of one shard set the time of all shards") \
+  BUG(kMajorityAbandoned, kDirected, "a node stops although a spare could take its needed vote") \
+  BUG(kGuestPlaced, kDirected, "a leader gives a guest a replica") \
+  BUG(kGuestClocksCount, kDirected, "the clocks of guests count towards a majority") \
+  BUG(kGuestDropsReports, kDirected, "a guest stops before it has delivered what it accepted") \
+  BUG(kMissedGuestReclaimed, kDirected, "a leader frees the shares of a guest that gossip misses") \
   BUG(kGateOpen, kDirected, "a node answers commands from a part of the limits") \
   BUG(kOtherKeysRate, kPlans, "keys of a blocked limit all drain at the first one's rate") \
   /* Ceilings */ \

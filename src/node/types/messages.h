@@ -583,7 +583,8 @@ struct ClockQuery {
 struct ClockReply {
   base::Duration asked{0};  // of the query
   std::int64_t own_ms = 0;
-  std::int64_t agreed_ms = 0;  // 0: the sender has none yet
+  std::int64_t agreed_ms = 0;           // 0: the sender has none yet
+  std::vector<ShardId> unanimous = {};  // until then: shards whose voters all show `own_ms`
 };
 
 using PeerMessage = std::variant<

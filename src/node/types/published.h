@@ -24,6 +24,7 @@ struct MemberMeta {
   std::vector<std::uint32_t> keys;  // secure::KeyId, newest first; none: it speaks in the clear
   bool accepts_plain = false;       // talks in the clear with those who do
   ClusterVersion cluster_version = kOldestVersion;  // the newest that its program knows
+  bool guest = false;
 };
 struct LeadReport {
   ShardId shard;

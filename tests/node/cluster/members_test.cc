@@ -18,4 +18,37 @@ TEST_CASE("a member that is removed after a restart is no longer expected") {
   CHECK(members.expected() == 2);
 }
 
+TEST_CASE("neither a guest is expected, nor a member that has stopped without replicas") {
+  const NodeConfig config;
+  Members members(config, {});
+  for (const std::uint32_t id : {1U, 2U, 3U}) {
+    members.seen({.id = NodeId(id), .state = "alive", .live = true, .guest = id == 3});
+    members.heard(NodeId(id), {.replicas = id == 1 ? 4U : 0U});
+  }
+  members.count_present(nullptr, {});
+  CHECK(members.expected() == 2);
+  members.seen({.id = NodeId(1), .state = "left"});
+  members.seen({.id = NodeId(2), .state = "left"});
+  members.count_present(nullptr, {});
+  CHECK(members.expected() == 1);
+}
+
+TEST_CASE("a removal displaces the oldest one from a full table, and no node that stays") {
+  constexpr auto kMost = static_cast<std::uint32_t>(NodeTable::kMaxNodes);
+  NodeTable table;
+  table.note_replica(NodeId(1), 3);
+  for (std::uint32_t i = 1; i <= kMost; ++i) {
+    table.restore({.node = NodeId(2 * kMost - i), .removed = true, .removal = i});
+  }
+  CHECK(!table.remove(NodeId(2), kGuestsVersion - 1));
+  for (const std::uint32_t id : {2U, 3U, 3U}) {
+    CHECK(table.remove(NodeId(id)));
+  }
+  CHECK(table.all().size() == kMost + 1);
+  CHECK(table.removed(NodeId(2)));
+  CHECK(!table.removed(NodeId(2 * kMost - 2)));
+  CHECK(table.removed(NodeId(2 * kMost - 3)));
+  CHECK(table.last_generation(NodeId(1)) == 3);
+}
+
 }  // namespace brigade::node::members_test

@@ -1,0 +1,163 @@
+"""Real nodes come and go: guests, and members that store shards (protocol 8.1, 8.4, 8.11)."""
+
+import contextlib
+import signal
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from lib.decisions import decided
+from lib.nodes import BRIGADE, ENDS_WITHIN, HOST, Node, Redis, cluster, free_ports, running, until
+
+LIMITS = """limits:
+  - {name: site, rate: 1000/s, burst: 1000}
+  - {name: pace, per: key, rate: 100/s, burst: 100}
+  - {name: slow, per: key, rate: 10/h, burst: 100}
+  - {name: jobs, per: key, in_flight: 50}
+  - {name: calls, per: key, window: month, burst: 1000, mode: strict}
+"""
+
+
+def beside(seeds: list[Node], name: str, *flags: str) -> Node:
+    addresses = ",".join(f"{HOST}:{seed.ports['peer']}" for seed in seeds)
+    return Node(Path(seeds[0].log).parent, name, addresses, free_ports(3), *flags)
+
+
+def states(asked: Node, name: str) -> list[str]:
+    return sorted(one["state"] for one in asked.get("/v1/status")["cluster"]["members"] if one["name"] == name)
+
+
+def voters(asked: Node) -> set[str]:
+    return {voter for shard in asked.get("/v1/shards")["shards"] for voter in shard["voters"]}
+
+
+def log_of(node: Node) -> str:
+    return Path(node.log).read_text()[node.log_start:]
+
+
+def call(node: Node, request: str) -> None:
+    assert decided(node, {"limit": "calls", "key": "ann", "id": request})[0] == 200
+
+
+@contextlib.contextmanager
+def started(node: Node) -> Iterator[Node]:
+    """For a node that need not become ready."""
+    node.start()
+    try:
+        yield node
+    finally:
+        node.end(signal.SIGKILL)
+
+
+def test_guests_decide_everything_store_nothing_and_are_not_missed() -> None:
+    with cluster(3, "--shards", "4", limits=LIMITS) as hosts, running([beside(hosts, f"g{i}", "--guest") for i in range(4)]) as guests:
+        for guest in guests:
+            until(lambda at=guest: decided(at, {"limit": "site"})[0] == 200, "a share or a loan")
+            for limit in ("pace", "slow", "jobs"):
+                assert decided(guest, {"limit": limit, "key": "ann"})[0] == 200
+            assert Redis(guest.redis).ask("CL.THROTTLE", "ann", "99", "100", "1", lines=5)[0] == b"*5\r\n"
+            call(guest, guest.name)
+            assert not Path(guest.log).with_suffix("").exists()
+        guests[0].cli("limit", "apply", "-", stdin="limits: [{name: new, rate: 5/s, burst: 5}]")
+        assert guests[0].end() == 0
+        guests[1].cli("leave", "g1", "--yes")
+        assert guests[1].process.wait(ENDS_WITHIN) == 0
+        for guest in guests[2:]:
+            guest.end(signal.SIGKILL)
+        guests[3].start()
+        guests[3].await_ready()
+        expected = [["left"], ["left"], ["left"], ["alive", "left"]]
+        until(lambda: [states(hosts[0], guest.name) for guest in guests] == expected, "the old guests have left")
+        until(lambda: "\nhealthy: " in hosts[0].cli("status"), "healthy")
+        assert voters(hosts[0]) == {"n1", "n2", "n3"}
+        assert decided(guests[3], {"limit": "calls", "key": "ann", "cost": 0})[2]["remaining"] == 996
+
+
+def test_guests_come_back_after_a_pause_and_after_restarts_of_the_cluster() -> None:
+    with cluster(1, "--shards", "2", limits=LIMITS) as (host,), running([beside([host], f"g{i}", "--guest") for i in range(2)]) as guests:
+        guests[0].process.send_signal(signal.SIGSTOP)
+        until(lambda: states(host, "g0") == ["left"], "the paused guest has left")
+        guests[0].process.send_signal(signal.SIGCONT)
+        call(guests[0], "paused")
+        for how in (signal.SIGTERM, signal.SIGKILL):
+            host.end(how)
+            host.start()
+            for guest in guests:
+                call(guest, f"{guest.name}-{how}")
+        assert voters(host) == {"n1"}
+
+
+def test_a_guest_waits_for_a_cluster_of_its_own_version(monkeypatch: pytest.MonkeyPatch) -> None:
+    def restart(version: int) -> None:
+        host.end()
+        monkeypatch.setenv("BRIGADE_TEST_VERSION", str(version))
+        host.start()
+        host.await_ready()
+        monkeypatch.setenv("BRIGADE_TEST_VERSION", "13")
+
+    monkeypatch.setenv("BRIGADE_TEST_VERSION", "12")
+    with cluster(1, "--shards", "1") as (host,):
+        monkeypatch.setenv("BRIGADE_TEST_VERSION", "13")
+        with started(beside([host], "guest", "--guest")) as guest:
+            until(lambda: "a guest needs version 13 of the cluster, and n1 is at 12" in log_of(guest), "it says why")
+            assert states(host, "guest") == []
+            restart(13)
+            guest.await_ready()
+            guest.process.send_signal(signal.SIGSTOP)
+            restart(14)
+            until(lambda: "version 14" in host.cli("status"), "the version rises without the guest")
+            guest.process.send_signal(signal.SIGCONT)
+            assert guest.process.wait(ENDS_WITHIN) == 3
+            guest.start()
+            until(lambda: "waiting to join" in log_of(guest) and "is too old" in log_of(guest), "the next process waits")
+            assert not guest.ready()
+
+
+def test_a_guest_founds_no_cluster(tmp_path: Path) -> None:
+    alone = subprocess.run([BRIGADE, "node", "--guest", "--check"], capture_output=True, text=True, check=False)
+    assert alone.returncode == 2
+    assert "--guest founds no cluster" in alone.stderr
+    ports = free_ports(6)
+    seeds = f"{HOST}:{ports[0]},{HOST}:{ports[3]}"
+    with started(Node(tmp_path, "guest", seeds, ports[:3], "--guest")) as guest, started(Node(tmp_path, "n1", seeds, ports[3:])) as host:
+        until(lambda: "is a guest" in log_of(guest) and "1 of 2 founders" in log_of(host), "both wait")
+
+
+def test_a_guest_refuses_a_directory_until_its_replicas_have_moved() -> None:
+    with cluster(2, "--shards", "1", limits=LIMITS) as (_, node):
+        call(node, "first")
+        node.end()
+        refused = subprocess.run([*node.command, "--guest"], capture_output=True, text=True, timeout=ENDS_WITHIN, check=False)
+        assert refused.returncode == 2
+        assert "has replicas of shards" in refused.stderr
+        node.start()
+        node.await_ready()
+        until(lambda: "\nhealthy: " in node.cli("status"), "healthy")
+        until(lambda: "no other live member" not in node.run("leave", "n2", "--yes")[2], "it has heard of n1")
+        assert node.process.wait(ENDS_WITHIN) == 0
+        node.command.append("--guest")
+        node.start()
+        node.await_ready()
+        call(node, "second")
+
+
+def test_all_voters_stop_at_once_and_their_shards_go_on() -> None:
+    with cluster(3, "--shards", "2", limits=LIMITS) as old, running([beside(old, f"new{i}") for i in range(3)]) as new:
+        call(old[0], "before")
+        until(lambda: all(states(one, other.name) == ["alive"] for one in old for other in new), "all have met")
+        for node in old:
+            node.process.terminate()
+        assert [node.process.wait(ENDS_WITHIN) for node in old] == [0, 0, 0]
+        until(lambda: all(shard["leader"] for shard in new[0].get("/v1/shards")["shards"]), "every shard has a leader")
+        assert decided(new[0], {"limit": "calls", "key": "ann", "cost": 0})[2]["remaining"] == 999
+
+
+def test_a_dead_member_counts_as_left_unless_it_votes_and_a_costly_stop_says_so() -> None:
+    with cluster(3, "--shards", "1", "--replace-after", "2s") as hosts, running([beside(hosts, "spare")]) as (spare,):
+        until(lambda: all(states(host, "spare") == ["alive"] for host in hosts), "all have met")
+        spare.end(signal.SIGKILL)
+        hosts[2].end(signal.SIGKILL)
+        until(lambda: (states(hosts[0], "spare"), states(hosts[0], "n3")) == (["left"], ["dead"]), "only the voter is missed")
+        assert hosts[0].end() == 0
+        assert "no majority without this node" in log_of(hosts[0])
