@@ -36,6 +36,7 @@ brigade_room(sim_cluster
     cluster/checkers/virtual_queue.cc
     cluster/checkers/window_checker.cc
     cluster/few_tokens.cc
+    cluster/guest_list.cc
     cluster/loads.cc
     cluster/prediction.cc
     cluster/random_loads.cc

@@ -120,6 +120,7 @@ std::string flags_of(const ClusterOptions& options) {
     flags += std::string(" ") + workload.flag;
   }
   flags += options.seed_run.members ? " --members" : "";
+  flags += options.seed_run.guests ? " --guests" : "";
   flags += options.seed_run.stops ? " --stops" : "";
   for (const std::string& feature : options.features) {
     flags += " --with " + feature;
@@ -142,6 +143,9 @@ int run_mixed(const ClusterOptions& options) {
   if (options.seed_run.stops) {
     wanted.insert("stops");
   }
+  if (options.seed_run.guests) {
+    wanted.insert("guests");
+  }
   return run(mix);
 }
 
@@ -162,6 +166,7 @@ int run_cluster(ClusterOptions options) {
   }
   // The members of the backup's two clusters cannot change.
   if (options.mixed || chosen.size() > 1 || (seed_run.backup && seed_run.members) ||
+      (seed_run.guests && (seed_run.backup || seed_run.members)) ||
       (chosen.size() == 1 && chosen.front().own_world == nullptr)) {
     return run_mixed(options);
   }
@@ -298,6 +303,8 @@ void declare_cluster(CLI::App& command, ClusterOptions& cluster) {
   command.add_flag("--trace", mix.trace, "print every step and answer")->needs(mixed);
   command.add_flag("--keep-going", mix.keep_going, "go on after a seed that fails")->needs(mixed);
   command.add_flag("--members", cluster.seed_run.members, "members join, are removed and leave");
+  command.add_flag("--guests", cluster.seed_run.guests,
+                   "some nodes are guests, with a new id at each start");
   command.add_flag("--stops", cluster.seed_run.stops,
                    "processes are told to stop and started again");
   for (const Workload& workload : kWorkloads) {

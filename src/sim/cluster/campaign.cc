@@ -482,6 +482,8 @@ Verdict try_cluster(const SeedRun& seed_run) {
     config.faults = all_faults(seed_run.seed);
   }
   config.version = seed_run.version;
+  config.guests = seed_run.guests ? 2 : 0;
+  config.founders -= config.guests;
   config.faults.stop_every = seed_run.stops ? base::seconds(2) : Duration{0};
   const MixedZoneDatabases databases;
   config.codecs = seed_run.windows ? databases.codecs() : config.codecs;

@@ -25,6 +25,7 @@ struct SeedRun {
   bool prices = false;   // rates adapt, with factors at random
   bool stops = false;    // processes are told to stop, some at once, and started again
   bool backup = false;   // a backup is restored into a second cluster; only with `stops`
+  bool guests = false;   // two of the five machines are guests; not with `members` or `backup`
   node::Bug bug = node::Bug::kNone;
   Duration lasts = base::seconds(30);
   Duration bms_term = base::seconds(4);                 // leadership moves on after this long

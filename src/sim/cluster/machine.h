@@ -110,11 +110,18 @@ class Process {
 // The outcome of a spare machine, which no other knows of yet.
 constexpr const char* kNotJoined = "not joined";
 
+// Each process of a guest has the id of the last one plus this.
+constexpr std::uint64_t kNextGuestId = std::uint64_t{1} << 16U;
+constexpr std::size_t machine_of(node::NodeId id) {
+  return id.value() % kNextGuestId - 1;
+}
+
 struct Machine {
   std::size_t number = 0;
   node::NodeId id;
   std::string name;
   std::size_t region = 0;
+  bool guest = false;
   Disk disk;
   node::ClusterVersion version = node::kNewestVersion;  // that its next process knows
   Process node;
@@ -134,6 +141,7 @@ struct Machine {
   Duration late{0};                               // what is sent to it takes so much longer
   std::string outcome;                            // why it never comes back; empty: it does
   bool stopping = false;                          // its process ends when it is drained
+  bool starts_again = false;                      // once that stop is over
   Duration lingers{0};                            // and so much longer
   std::optional<TimePoint> drained_at;            // of a process that lingers
   std::uint32_t loss_permille = 0;                // of its messages, in and out
@@ -168,6 +176,16 @@ struct Machine {
   [[nodiscard]] node::Location home() const {
     return {.region = std::array{"us", "eu", "ap"}.at(region), .zone = {}};
   }
+  [[nodiscard]] node::MemberInfo info() const {
+    return {.id = id,
+            .name = name,
+            .state = outcome.empty() ? "alive" : outcome,
+            .addresses = {},
+            .home = home(),
+            .live = outcome.empty(),
+            .version = node ? node->config().version : version,
+            .guest = guest};
+  }
   // One way.
   [[nodiscard]] Duration distance_to(const Machine& other) const {
     const int ms =
@@ -175,5 +193,8 @@ struct Machine {
     return base::milliseconds(ms);
   }
 };
+
+// Gives its new process the replicas of its disk.
+void boot_replicas(Machine& machine, const node::Codec& codec, Instant now);
 
 }  // namespace brigade::sim

@@ -46,6 +46,7 @@ World::World(const WorldConfig& config, const node::Codec& codec)
     machine->name = "n" + std::to_string(i + 1);
     machine->region = i % config_.regions;
     machine->version = config_.version;
+    machine->guest = i >= config_.founders && i < config_.founders + config_.guests;
     machine->outcome = i + config_.spares < config_.machines ? "" : kNotJoined;
     if (config_.faults.drift) {
       // Two clocks of one machine, both honest: the slow line is the slower, the fast the faster.
@@ -111,9 +112,13 @@ const node::Codec& World::codec_of(const Machine& machine) const {
 void World::boot(Machine& machine) {
   ++machine.life;
   machine.committing = false;
-  machine.stopping = false;
+  machine.stopping = machine.starts_again = false;
   machine.drained_at.reset();
   machine.to_write.clear();
+  if (machine.guest) {
+    machine.id = NodeId(machine.id.value() + kNextGuestId);
+    machine.held_slots.reset();
+  }
   const Instant now = clock(machine);
   node::NodeConfig config{
       .id = machine.id,
@@ -124,6 +129,8 @@ void World::boot(Machine& machine) {
       .bms_term = config_.bms_term,
       .start = machine.life,
       .rules = {.tau = config_.tau, .assignment = config_.assignment, .bug = config_.bug}};
+  config.guest = machine.guest;
+  config.rules.senders_kept = config_.senders_kept;
   config.key_seed = config_.key_seed;
   config.regional_throttle = config_.regional_throttle;
   config.version = machine.version;
@@ -137,7 +144,7 @@ void World::boot(Machine& machine) {
   config.held_slots = std::exchange(machine.held_slots, std::nullopt);
   machine.node.begin(
       std::make_unique<node::Node>(std::move(config), codec_of(machine), Prng(rng_.next()), now));
-  boot_replicas(machine, now);
+  boot_replicas(machine, codec_of(machine), now);
   if (machine.wall_clock.known()) {
     machine.node->wall_clock(machine.wall_clock.ms_at(now), now);
   }
@@ -308,11 +315,15 @@ void World::commit(Machine& machine) {
 // `act` is what the receiver does when it comes.
 template <class Act>
 void World::deliver(NodeId from, NodeId to, Kind kind, Act act, std::size_t parts) {
-  if (!to || to.value() > machines_.size() || (raft_cut_ && kind == Kind::kRaft)) {
+  if (machine_of(to) >= machines_.size() || machines_[machine_of(to)]->id != to ||
+      (raft_cut_ && kind == Kind::kRaft)) {
     return;
   }
-  Machine& sender = *machines_[from.value() - 1];
-  Machine& receiver = *machines_[to.value() - 1];
+  Machine& sender = *machines_[machine_of(from)];
+  Machine& receiver = *machines_[machine_of(to)];
+  if (receiver.guest && kind == Kind::kRaft) {
+    checkers_->fail("the guest " + receiver.name + " is given a replica");
+  }
   if (sender.cut || receiver.cut || receiver.deaf_to.contains(sender.number) ||
       rng_.below(1000) <
           config_.faults.loss_permille + sender.loss_permille + receiver.loss_permille) {
@@ -343,8 +354,8 @@ void World::carry(const Machine& sender, Machine& receiver, Kind kind, Act act, 
                           config_.message_cost * static_cast<std::int64_t>(parts);
     arrives = std::max(arrives, receiver.busy_until);
   }
-  at(arrives, [this, &receiver, act = std::move(act)] {
-    if (!receiver.node) {
+  at(arrives, [this, &receiver, id = receiver.id, act = std::move(act)] {
+    if (!receiver.node || receiver.id != id) {
       return;
     }
     if (now_ < receiver.paused_until) {
@@ -362,6 +373,7 @@ void World::carry(const Machine& sender, Machine& receiver, Kind kind, Act act, 
 }
 
 void World::gossip() {
+  guests_.follow(now_);
   // Where one link is broken, a third machine passes the news on.
   const auto teller_of = [&](const Machine& source, const Machine& hearer) -> const Machine& {
     const auto relays = [&](const auto& one) {
@@ -393,8 +405,10 @@ void World::gossip() {
     for (const auto& other : machines_) {
       if (other != machine && other->outcome != kNotJoined) {
         deliver(teller_of(*machine, *other).id, other->id, Kind::kNode,
-                [id = machine->id, digest](Machine& to, Instant when) {
-                  to.node->heard(id, digest, when);
+                [this, id = machine->id, digest](Machine& to, Instant when) {
+                  if (id.value() < kNextGuestId || guests_.is_live(id)) {
+                    to.node->heard(id, digest, when);
+                  }
                 });
       }
     }

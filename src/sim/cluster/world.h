@@ -16,6 +16,7 @@
 #include "base/prng.h"
 #include "node/node.h"
 #include "node/shard/replica.h"
+#include "sim/cluster/guest_list.h"
 #include "sim/cluster/totals.h"
 
 namespace brigade::sim {
@@ -64,6 +65,10 @@ struct WorldConfig {
   std::size_t spares = 0;                       // the last machines; they run once they join()
   node::ClusterVersion version = node::kNewestVersion;  // that programs know until they upgrade()
   std::size_t memory_max = 0;
+  // The machines after the founders. Each of their processes has a new id, and no disk.
+  std::size_t guests = 0;
+  Duration forget_guest_after = base::seconds(2);
+  Duration senders_kept = node::Rules().senders_kept;
   // Machines lie in turn in so many of the regions us, eu and ap, which are 70, 140 and 200 ms of
   // round trip apart.
   std::size_t regions = 1;
@@ -165,9 +170,11 @@ class World {
   // To whom its leader is giving this shard's leadership just now.
   [[nodiscard]] std::optional<std::size_t> transfer_target(node::ShardId shard) const;
 
-  // SIGTERM: the process ends when it has handed over what it held, or after kStopPatience.
+  // SIGTERM: the process ends when it has handed over what it held, or gives up.
   // It `lingers` as a real one does while gossip spreads that it leaves.
   void stop(std::size_t machine, Duration lingers = {});
+  // Starts its process, at once or when the present one has finished its stop.
+  void start_again(std::size_t machine);
   [[nodiscard]] bool stopped(std::size_t machine) const;
   // Every token of a shared limit that somebody could spend now: in its pool, in buckets and on
   // their way between them.
@@ -186,6 +193,7 @@ class World {
   }
   [[nodiscard]] std::size_t machines() const { return machines_.size(); }
   [[nodiscard]] const Machine& machine(std::size_t number) const { return *machines_[number]; }
+  [[nodiscard]] const GuestList& guests() const { return guests_; }
   [[nodiscard]] Checkers& checkers() { return *checkers_; }
 
   // Faults by hand.
@@ -251,8 +259,8 @@ class World {
   [[nodiscard]] const node::Codec& codec_of(const Machine& machine) const;
   void boot(Machine& machine);
   void exit_cleanly(Machine& machine);
+  void give_up_stop(Machine& machine, TimePoint when);
   void found(Machine& machine);
-  void boot_replicas(Machine& machine, Instant now);
   void meet(Machine& machine);
   void end(Machine& machine, const char* outcome);
   void insist_on_removal(const std::string& name, int tries);
@@ -331,6 +339,7 @@ class World {
   std::uint64_t order_ = 0;
   std::vector<Event> events_;  // a heap, the next one first
   std::vector<std::unique_ptr<Machine>> machines_;
+  GuestList guests_{machines_, config_.forget_guest_after};
   std::vector<std::unique_ptr<Proxy>> proxies_;
   node::ProxyId next_proxy_ = 0;
   std::map<std::string, node::ThrottleRequest, std::less<>> throttles_;  // by their limit's name

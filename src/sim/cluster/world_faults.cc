@@ -37,7 +37,7 @@ void World::end_faults() {
     restart(machine->number);
     if (machine->stopping) {
       // It was told to stop, and may take its time for it.
-      at(now_ + base::seconds(4), [this, &machine] { restart(machine->number); });
+      at(now_ + base::seconds(4), [this, &machine] { start_again(machine->number); });
     }
   }
 }

@@ -12,20 +12,9 @@ using node::NodeId;
 using node::ShardId;
 
 constexpr Duration kMissedAfter = base::seconds(5);
-constexpr Duration kStopPatience = base::seconds(3);
 constexpr Duration kInsistEvery = base::seconds(2);
 constexpr int kInsistTries = 30;
 constexpr std::size_t kVoters = 3;
-
-node::MemberInfo view_of(const Machine& machine) {
-  return {.id = machine.id,
-          .name = machine.name,
-          .state = machine.outcome.empty() ? "alive" : machine.outcome,
-          .addresses = {},
-          .home = machine.home(),
-          .live = machine.outcome.empty(),
-          .version = machine.node ? machine.node->config().version : machine.version};
-}
 
 }  // namespace
 
@@ -48,7 +37,7 @@ void World::found(Machine& machine) {
   }
 }
 
-void World::boot_replicas(Machine& machine, Instant now) {
+void boot_replicas(Machine& machine, const node::Codec& codec, Instant now) {
   for (const auto& [shard, slot] : machine.disk.slots) {
     if (slot.removed) {
       machine.node->had_replica(shard, slot.id);
@@ -65,7 +54,7 @@ void World::boot_replicas(Machine& machine, Instant now) {
                                       .entries = group.entries,
                                       .applied = raft::Index(group.applied)}};
     for (const auto& [key, record] : group.records) {
-      BRIGADE_CHECK(codec_of(machine).decode(record, state.records.emplace_back()));
+      BRIGADE_CHECK(codec.decode(record, state.records.emplace_back()));
     }
     machine.node->add_replica(machine.node->replica_config(shard, self), std::move(state), now);
   }
@@ -75,13 +64,14 @@ void World::boot_replicas(Machine& machine, Instant now) {
 void World::meet(Machine& machine) {
   const Instant now = clock(machine);
   for (const auto& other : machines_) {
-    if (other->outcome != kNotJoined) {
-      machine.node->seen(view_of(*other), now);
+    if (other->guest ? guests_.is_live(other->id) : other->outcome != kNotJoined) {
+      machine.node->seen(other->info(), now);
     }
-    if (other->node && other.get() != &machine) {
-      other->node->seen(view_of(machine), clock(*other));
+    if (other->node && other.get() != &machine && !machine.guest) {
+      other->node->seen(machine.info(), clock(*other));
     }
   }
+  guests_.came(machine, now_);
 }
 
 void World::end(Machine& machine, const char* outcome) {
@@ -89,8 +79,8 @@ void World::end(Machine& machine, const char* outcome) {
   crash(machine.number);
   at(now_ + kMissedAfter, [this, &machine] {
     for (const auto& other : machines_) {
-      if (other->node) {
-        other->node->seen(view_of(machine), clock(*other));
+      if (other->node && !machine.guest) {
+        other->node->seen(machine.info(), clock(*other));
       }
     }
   });
@@ -171,17 +161,32 @@ void World::stop(std::size_t number, Duration lingers) {
   machine.node->drain();
   machine.stopping = true;
   machine.lingers = lingers;
-  at(now_ + kStopPatience, [this, &machine, life = machine.life] {
+  give_up_stop(machine, now_ + node::Lifecycle::kStopPatience);
+  settle(machine);
+}
+
+void World::give_up_stop(Machine& machine, TimePoint when) {
+  at(when, [this, &machine, life = machine.life] {
     if (machine.life == life) {
-      exit_cleanly(machine);
+      const TimePoint later = machine.node->lifecycle().gives_up_at();
+      later > clock(machine).slow ? give_up_stop(machine, truly(machine, later))
+                                  : exit_cleanly(machine);
     }
   });
-  settle(machine);
 }
 
 void World::exit_cleanly(Machine& machine) {
   machine.held_slots = machine.node->held_slots(clock(machine));
   crash(machine.number);
+  guests_.left(machine, now_);
+  if (machine.starts_again) {
+    at(now_, [this, &machine] { restart(machine.number); });
+  }
+}
+
+void World::start_again(std::size_t number) {
+  machines_[number]->starts_again = machines_[number]->stopping;
+  restart(number);
 }
 
 bool World::stopped(std::size_t number) const {

@@ -342,6 +342,29 @@ void add_joint_limit(Story& story, Dice dice, Features& used) {
   story.insert(story.begin() + 1, Step{.verb = "apply", .fields = std::move(limit)});
 }
 
+void add_guests(Story& story, Dice dice, bool calm, Features& used) {
+  if (story.front().fields.has("version") ||
+      !(dice.allowed.contains("guests") || dice.chance(25))) {
+    return;
+  }
+  used.emplace("guests");
+  const std::int64_t nodes = story.front().fields.number("nodes");
+  const std::int64_t guests = dice.between(1, 4);
+  story.front().fields.set("guests", guests);
+  for (auto& [at_ms, verb, fields] : story) {
+    if (fields.has("node") && (fields.has("limit") || verb == "server") && dice.chance(50)) {
+      fields.set("node", nodes + fields.number("node") % guests);
+    }
+  }
+  for (std::int64_t faults = calm ? 0 : dice.between(0, 4); faults > 0; --faults) {
+    Step fault{.at_ms = dice.between(0, story.back().at_ms),
+               .verb = dice.pick({"stop", "stop", "crash", "crash", "pause", "cut"})};
+    fault.fields.set("guest", dice.between(0, guests - 1));
+    fault.fields.set("for", dice.pick({50, 700, 2000, 5000}));
+    story.insert(std::ranges::upper_bound(story, fault.at_ms, {}, &Step::at_ms), fault);
+  }
+}
+
 void add_delays(Story& story, Dice dice) {
   const bool stalls = dice.chance(30);
   for (auto& [at_ms, verb, fields] : story) {

@@ -26,6 +26,9 @@ void add_ceilings(Story& story, Dice dice, Features& used);
 void add_pauses(Story& story, Dice dice, Features& used);
 // Where a key has one owner, many requests also name the limit "j", which has keys.
 void add_joint_limit(Story& story, Dice dice, Features& used);
+// A cluster of the newest version gets guests. They take half of the requests and commands, and
+// unless the story is `calm` they stop, crash, pause and are cut off.
+void add_guests(Story& story, Dice dice, bool calm, Features& used);
 // Requests arrive after their reports, admissions expire unsent, and stopped processes linger.
 void add_delays(Story& story, Dice dice);
 

@@ -385,7 +385,10 @@ void Changes::send(const Step& step, const Change& change, const std::function<v
       step.fields.number("node"), change.request, [=, this](const node::AdminReply& reply) {
         const auto* refusal = std::get_if<node::Refusal>(&reply);
         const auto* succeeded = std::get_if<node::Done>(&reply);
-        const bool lags = succeeded != nullptr && !succeeded->laggards.empty();
+        const bool declares = step.verb == "apply" || step.verb == "delete";
+        const bool lags =
+            succeeded != nullptr &&
+            (!succeeded->laggards.empty() || (declares && stage_.world.guests().misses_one()));
         stage_.tell(step.verb + (refusal != nullptr ? " is refused: " + refusal->message
                                  : lags             ? " is done, but not everywhere"
                                                     : " is done"));

@@ -19,7 +19,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 68> kFeatures{{
+constexpr std::array<Feature, 69> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -100,6 +100,8 @@ constexpr std::array<Feature, 68> kFeatures{{
     {"max_pause", 0},
     // see add_joint_limit()
     {"joint", 0},
+    // see add_guests()
+    {"guests", 0},
 }};
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
@@ -507,6 +509,8 @@ Drawn draw(std::uint64_t seed, const DrawOptions& options) {
   Drawn drawn = Author(seed, options).write();
   vary_clients(drawn.story, {.rng = base::Prng(~seed)});
   add_delays(drawn.story, {.rng = base::Prng(~seed ^ 1U)});
+  add_guests(drawn.story, {.rng = base::Prng(~seed ^ 2U), .allowed = options.wanted}, options.calm,
+             drawn.features);
   return drawn;
 }
 

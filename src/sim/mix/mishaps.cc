@@ -49,6 +49,10 @@ bool accepts_after_its_stop(const World& world, node::ShardId shard) {
 }  // namespace
 
 std::size_t Mishaps::victim(const Fields& step) const {
+  if (step.has("guest") && stage_.config.guests > 0) {
+    return stage_.config.founders +
+           static_cast<std::size_t>(step.number("guest")) % stage_.config.guests;
+  }
   const node::ShardId shard(static_cast<std::uint32_t>(step.number("leader")) %
                             stage_.config.shards);
   const auto leader = step.has("leader") ? stage_.world.leader(shard) : std::nullopt;
@@ -103,16 +107,19 @@ bool Mishaps::perform(const Step& step) {
 }
 
 void Mishaps::stop(std::size_t machine, double lasts, Duration lingers) {
-  World& world = stage_.world;
-  stage_.trouble(lasts);
-  world.stop(machine, lingers);
-  // Its process ends at once if it can hand over, and otherwise when its patience does.
-  stage_.after(lasts, [this, &world, machine] {
-    if (world.stopped(machine)) {
-      world.restart(machine);
-    } else if (world.machine(machine).stopping) {
-      stage_.trouble(kStopTakes);
-      stage_.after(kStopTakes, [&world, machine] { world.restart(machine); });
+  restart_after(machine, lasts);
+  stage_.world.stop(machine, lingers);
+}
+
+// Its process ends at once if it can hand over, and otherwise when its patience does.
+void Mishaps::restart_after(std::size_t machine, double seconds) {
+  // No later process answers for the slots of a guest.
+  stage_.world.machine(machine).guest ? stage_.lose_process(seconds) : stage_.trouble(seconds);
+  stage_.after(seconds, [this, machine] {
+    if (stage_.world.stopped(machine)) {
+      stage_.world.restart(machine);
+    } else if (stage_.world.machine(machine).stopping) {
+      restart_after(machine, kStopTakes);
     }
   });
 }
@@ -205,6 +212,9 @@ void Mishaps::begin_wrong_clock(std::size_t machine, double error, double lasts,
   }
   stage_.has_wrong_clock = true;
   wrong_clock_[machine] = error;
+  for (std::size_t guest = 0; guest < stage_.config.guests; ++guest) {
+    wrong_clock_[stage_.config.founders + guest] = error;
+  }
   const auto runs = [&](std::int64_t one) { return stage_.running(one) == std::size_t(one); };
   if (two && stage_.world.machines() == 5 && stage_.config.founders == 5 &&
       std::ranges::all_of(std::array{0, 1, 2, 3, 4}, runs)) {

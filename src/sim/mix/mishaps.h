@@ -25,6 +25,7 @@ class Mishaps {
  private:
   [[nodiscard]] std::size_t victim(const Fields& step) const;
   void stop(std::size_t machine, double lasts, Duration lingers = {});
+  void restart_after(std::size_t machine, double seconds);
   void begin_weather(const Fields& step);
   void jump_to_midnight(const Fields& step);
   void begin_skew(std::size_t machine, double error, double lasts);

@@ -23,8 +23,10 @@ WorldConfig config_of(const Fields& cluster, node::Bug bug) {
   const auto nodes =
       static_cast<std::size_t>(std::clamp<std::int64_t>(cluster.number("nodes", 3), 1, 9));
   const auto spares = static_cast<std::size_t>(cluster.has("spare") ? 1 : 0);
+  const auto guests =
+      static_cast<std::size_t>(std::clamp<std::int64_t>(cluster.number("guests"), 0, 9));
   return {
-      .machines = nodes + spares,
+      .machines = nodes + guests + spares,
       .founders = nodes,
       .shards =
           static_cast<std::uint32_t>(std::clamp<std::int64_t>(cluster.number("shards", 1), 1, 16)),
@@ -39,6 +41,7 @@ WorldConfig config_of(const Fields& cluster, node::Bug bug) {
       .spares = spares,
       .version = static_cast<node::ClusterVersion>(cluster.number("version", node::kNewestVersion)),
       .memory_max = static_cast<std::size_t>(cluster.number("memory_max")),
+      .guests = guests,
       .regions =
           static_cast<std::size_t>(std::clamp<std::int64_t>(cluster.number("regions", 1), 1, 3)),
       .regional_throttle = cluster.has("regional_throttle")};

@@ -23,7 +23,7 @@ void ignore(const node::AdminReply& /*reply*/) {}
 std::vector<std::size_t> Upkeep::members() const {
   std::vector<std::size_t> all;
   for (std::size_t machine = 0; machine < stage_.world.machines(); ++machine) {
-    if (!stage_.world.ended(machine)) {
+    if (!stage_.world.ended(machine) && !stage_.world.machine(machine).guest) {
       all.push_back(machine);
     }
   }

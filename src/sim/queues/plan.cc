@@ -119,6 +119,9 @@ Plan draw_plan(std::uint64_t seed) {
   for (const double at : {4, 12, 20}) {
     plan.phases.push_back(draw_phase(dice, plan, at));
   }
+  if (plan.nodes > 1 && dice.chance(0.4)) {
+    plan.guests = plan.nodes - (plan.nodes > 3 ? 3 : 1);
+  }
   return plan;
 }
 

@@ -47,6 +47,7 @@ struct Phase {
 struct Plan {
   std::uint64_t seed = 1;
   std::size_t nodes = 3;
+  std::size_t guests = 0;  // the last of those
   std::uint32_t shards = 1;
   bool rotates = false;  // leaders hand over every few seconds
   std::vector<bucket::LimitSpec> limits = {};

@@ -26,14 +26,15 @@ class Play {
         limits_(plan.limits),
         dice_(~plan.seed),
         world_({.machines = plan.nodes,
-                .founders = plan.nodes,
+                .founders = plan.nodes - plan.guests,
                 .shards = plan.shards,
                 .seed = plan.seed,
                 .key_seed = {.one_owner = plan.seed % 3 != 0},
                 .bms_term = base::seconds(plan.rotates ? 3 : 0),
                 .looks_every = 4096,
                 .faults = {},
-                .bug = bug},
+                .bug = bug,
+                .guests = plan.guests},
                codec_),
         start_(world_.now() + adapt::to_duration(2 * kForming)) {}
 

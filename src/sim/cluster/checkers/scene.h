@@ -31,7 +31,7 @@ class Scene {
   [[nodiscard]] std::int64_t elapsed_us() const { return (now_ - began_).count() / 1000; }
   [[nodiscard]] Instant clock(const Machine& machine) const { return machine.clock(now_); }
   [[nodiscard]] const std::vector<const Machine*>& machines() const { return machines_; }
-  [[nodiscard]] const Machine& machine(node::NodeId id) const { return *machines_[id.value() - 1]; }
+  [[nodiscard]] const Machine& machine(node::NodeId id) const { return *machines_[machine_of(id)]; }
   [[nodiscard]] const std::vector<std::unique_ptr<Proxy>>& proxies() const { return proxies_; }
   [[nodiscard]] std::uint32_t shards() const { return shards_; }
   [[nodiscard]] const node::Codec& codec() const { return codec_; }

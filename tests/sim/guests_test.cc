@@ -1,0 +1,237 @@
+// Guests come and go beside nodes that last (protocol 8.11).
+#include <algorithm>
+#include <cstdint>
+#include <cstdlib>
+#include <map>
+#include <string>
+
+#include <doctest/doctest.h>
+
+#include "tests/sim/caught.h"
+#include "tests/sim/fleet.h"
+#include "wire/peer_codec.h"
+
+namespace brigade::sim::guests_test {
+
+using node::Bug;
+
+constexpr std::size_t kHosts = 3;
+
+WorldConfig with_guests(std::size_t guests, Bug bug = Bug::kNone) {
+  return {.machines = kHosts + guests, .founders = kHosts, .bug = bug, .guests = guests};
+}
+
+TEST_CASE("the bound holds while guests stop, crash, pause and are cut off") {
+  for (const std::uint64_t seed : seeds(1, 4)) {
+    CAPTURE(seed);
+    const Verdict verdict = try_cluster({.seed = seed,
+                                         .faults = true,
+                                         .reserve = seed > 2,
+                                         .stops = true,
+                                         .guests = true,
+                                         .lasts = base::seconds(15)});
+    CHECK_MESSAGE(verdict.held, verdict.broken);
+    CHECK_MESSAGE(verdict.stalled.empty(), verdict.stalled);
+  }
+}
+
+TEST_CASE("a replica at a guest is caught") {
+  CHECK(caught({.guests = true, .bug = Bug::kGuestPlaced, .lasts = base::seconds(10)},
+               "is given a replica"));
+}
+
+TEST_CASE("to free the shares of a guest that is only missed is caught") {
+  CHECK(caught({.faults = true, .guests = true, .bug = Bug::kMissedGuestReclaimed}));
+}
+
+TEST_CASE("the slots of a forgotten guest stay taken for their hold, also under a new leader") {
+  Fleet fleet(with_guests(1));
+  bucket::LimitSpec one = Fleet::limit("one", true);
+  one.in_flight = 1;
+  one.hold = base::seconds(30);
+  fleet.world.ask(0, node::PutLimits{.limits = {one}});
+  fleet.pass(2);
+  fleet.ask(kHosts, {"one"});
+  fleet.pass(1);
+  fleet.world.crash(kHosts);
+  for (std::uint32_t shard = 0; shard < 3; ++shard) {
+    fleet.pass(6);
+    REQUIRE(fleet.world.machine(0).node->peers().size() == kHosts - 1);
+    fleet.ask(0, {"one"});
+    fleet.pass(1);
+    fleet.world.crash_leader(node::ShardId(shard));
+  }
+  CHECK(fleet.verdicts[node::Verdict::kRefused] == 3);
+  fleet.pass(35);
+  fleet.ask(0, {"one"});
+  fleet.pass(1);
+  CHECK(fleet.verdicts[node::Verdict::kAdmitted] == 2);
+}
+
+TEST_CASE("guests take the time of the voters, and do not move it, or are caught") {
+  for (const Bug bug : {Bug::kNone, Bug::kGuestClocksCount}) {
+    Fleet fleet(with_guests(4, bug));
+    CHECK((fleet.show({90, 0, 0, 90, 90, 90, 90}) == Fleet::Days(7, 0)) == (bug == Bug::kNone));
+  }
+  CHECK(Fleet(with_guests(4)).show({7, 7, 7, 0, 0, 0, 0}) == Fleet::Days(7, 7));
+  CHECK(Fleet({.machines = 3, .founders = 1, .guests = 2}).show({7, 0, 0}) == Fleet::Days(3, 7));
+}
+
+TEST_CASE("no start waits for the clocks of guests") {
+  Fleet fleet(with_guests(4));
+  for (std::size_t i = 0; i < 7; ++i) {
+    fleet.world.crash(i);
+  }
+  fleet.world.restart(0);
+  fleet.world.restart(1);
+  CHECK(fleet.show(Fleet::Days(7, 0)) == Fleet::Days{0, 0});
+}
+
+TEST_CASE("a guest that stops delivers the reports that it has accepted, or is caught") {
+  for (const Bug bug : {Bug::kNone, Bug::kGuestDropsReports}) {
+    Fleet fleet(with_guests(1, bug));
+    // Without a share to return, nothing else holds its stop up.
+    fleet.world.ask(0, node::DeleteLimit{.name = "site"});
+    fleet.world.ask(0, node::DeleteLimit{.name = "adapts"});
+    fleet.pass(2);
+    fleet.world.crash(kHosts);
+    fleet.world.restart(kHosts);
+    fleet.pass(2);
+    fleet.world.cut(kHosts, {}, base::milliseconds(500));
+    fleet.world.at_node(kHosts, [&](node::Node& node, Instant now) {
+      const node::SettleRequest report{.limit = "calls",
+                                       .key = "ann",
+                                       .actual = Tokens::whole(7),
+                                       .report = node::SettleRequest::Report{.call = "served"}};
+      REQUIRE(!node.settle_reservation(report, fleet.world.new_ticket(), now));
+    });
+    fleet.world.stop(kHosts);
+    fleet.pass(3);
+    CHECK(fleet.world.stopped(kHosts));
+    CHECK(fleet.billed() == (bug == Bug::kNone ? 7 : 0));
+  }
+}
+
+TEST_CASE("a guest that leaves logs no removal") {
+  Fleet fleet(with_guests(1));
+  fleet.world.leave(kHosts);
+  fleet.pass(3);
+  CHECK(fleet.world.ended(kHosts));
+  CHECK(fleet.world.leading(node::ShardId(0))->store().nodes().all().empty());
+}
+
+// The guests get so many calls a second together. Half of them end at once, twice, and new ones
+// start. A guest gets calls from 300 ms after its start.
+void check_deploy(std::size_t guests, int rate, bool kills) {
+  WorldConfig config = with_guests(guests);
+  config.gossip_every = base::seconds(3);
+  Fleet fleet(config);
+  Prng rng(1);
+  std::int64_t calls = 0;
+  const auto serve = [&](double seconds, std::size_t first, std::size_t count) {
+    for (int call = 0; call < seconds * rate; ++call, ++calls) {
+      fleet.ask(first + rng.below(count), {"site", "pace", "calls"});
+      fleet.pass(1.0 / rate);
+    }
+  };
+  serve(2, kHosts, guests);
+  const std::size_t half = guests / 2;
+  for (const auto& [old, others] : {std::pair(kHosts, kHosts + half), {kHosts + half, kHosts}}) {
+    serve(0.4, others, half);
+    for (std::size_t i = old; i < old + half; ++i) {
+      kills ? fleet.world.crash(i) : fleet.world.stop(i);
+    }
+    serve(1, others, half);
+    for (std::size_t i = old; i < old + half; ++i) {
+      fleet.world.restart(i);
+    }
+    serve(0.3, others, half);
+    serve(4, kHosts, guests);
+  }
+  fleet.pass(1);
+  CHECK(fleet.verdicts[node::Verdict::kRefused] == 0);
+  CHECK(fleet.verdicts[node::Verdict::kAdmitted] >= calls - calls / 200);
+  CHECK(fleet.billed() == fleet.verdicts[node::Verdict::kAdmitted]);
+}
+
+TEST_CASE("no call is refused while guests are replaced, and the bill is exact") {
+  for (const std::size_t guests : {8U, 100U}) {
+    for (const int rate : {10, 250}) {
+      for (const bool kills : {false, true}) {
+        CAPTURE(guests);
+        CAPTURE(rate);
+        CAPTURE(kills);
+        check_deploy(guests, rate, kills);
+      }
+    }
+  }
+}
+
+// The largest size of each table, log and message.
+struct Peaks {
+  void note(const std::string& name, std::size_t size) { all[name] = std::max(all[name], size); }
+  void note(const Machine& host, TimePoint now) {
+    note("members", host.node->peers().size());
+    note("breakers", host.node->peer_table().breakers(now).size());
+    note("clocks", host.node->members_expected());
+    for (const auto& [shard, group] : host.disk.groups) {
+      std::size_t bytes = 0;
+      for (const auto& [key, record] : group.records) {
+        bytes += record.size();
+      }
+      note("records", group.records.size());
+      note("bytes of records", bytes);
+      note("log entries", group.entries.size());
+      if (const node::ShardLeader* leader = host.node->replicas().at(shard)->leading()) {
+        note("senders", leader->senders());
+      }
+    }
+  }
+  std::map<std::string, std::size_t> all;
+};
+
+// A deploy takes a second here, and a third of the guests are killed. One leader stays throughout.
+// BRIGADE_TEST_DAYS=365 plays a whole year.
+TEST_CASE("nothing grows with the number of guests that have left") {
+  constexpr std::size_t kGuests = 30;
+  constexpr int kFirstDays = 10;
+  const char* const days = std::getenv("BRIGADE_TEST_DAYS");
+  const int deploys = 3 * (days != nullptr ? std::stoi(days) : 40);
+  WorldConfig config = with_guests(kGuests);
+  config.shards = 1;
+  config.gossip_every = base::seconds(2);
+  config.senders_kept = base::seconds(5);
+  Fleet fleet(config);
+  Peaks peaks;
+  Peaks first;
+  fleet.world.listen([&](const node::Actions& actions) {
+    fleet.hear(actions);
+    for (const node::Send& send : actions.sends) {
+      peaks.note("bytes of a message", wire::encode(send.message, wire::Packing::kPlain).size());
+    }
+  });
+  for (int deploy = 0; deploy < deploys; ++deploy) {
+    for (std::size_t guest = kHosts; guest < kHosts + kGuests; ++guest) {
+      for (const char* limit : {"site", "pace", "calls", "slots", "adapts"}) {
+        fleet.ask(guest, {limit});
+      }
+    }
+    fleet.pass(0.3);
+    for (std::size_t guest = kHosts; guest < kHosts + kGuests; ++guest) {
+      guest % 3 == 0 ? fleet.world.crash(guest) : fleet.world.stop(guest);
+      fleet.world.start_again(guest);
+    }
+    fleet.pass(0.7);
+    for (std::size_t host = 0; host < kHosts; ++host) {
+      peaks.note(fleet.world.machine(host), fleet.world.now());
+    }
+    first = deploy < 3 * kFirstDays ? peaks : first;
+  }
+  CHECK(fleet.verdicts[node::Verdict::kAdmitted] > 4 * std::int64_t{kGuests} * deploys);
+  for (const auto& peak : peaks.all) {
+    CAPTURE(peak.first);
+    CHECK(peak.second <= first.all[peak.first] * 3 / 2 + kGuests);
+  }
+}
+
+}  // namespace brigade::sim::guests_test
