@@ -69,12 +69,19 @@ void ClusterHistory::saw(const node::MemberInfo& self,
       ++known;
       continue;
     }
-    keep({.at_ms = wall_ms,
-          .member = known->second.name,
-          .shards = {},
-          .from = known->second.state,
-          .to = {}});
-    known = members_.erase(known);
+    forget(members_.extract(known++).mapped(), wall_ms);
+  }
+}
+
+void ClusterHistory::forget(const SeenMember& member, std::int64_t wall_ms) {
+  if (!member.guest) {
+    keep({.at_ms = wall_ms, .member = member.name, .shards = {}, .from = member.state, .to = {}});
+  }
+  if (std::ranges::none_of(members_,
+                           [&](const auto& one) { return one.second.name == member.name; })) {
+    for (auto& [name, series] : limits_) {
+      series.counted.erase(member.name);
+    }
   }
 }
 
@@ -86,13 +93,16 @@ void ClusterHistory::saw(node::NodeId id, const node::MemberInfo& member, std::i
     return;
   }
   if (!fresh || settled) {
+    sighting.since_ms = wall_ms;
+  }
+  if ((!fresh || settled) && !member.guest) {
     keep({.at_ms = wall_ms,
           .member = member.name,
           .shards = {},
           .from = sighting.state,
           .to = member.state});
-    sighting.since_ms = wall_ms;
   }
+  sighting.guest = member.guest;
   sighting.name = member.name;
   sighting.state = member.state;
 }

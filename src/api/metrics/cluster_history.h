@@ -21,7 +21,8 @@
 namespace brigade::api {
 
 // A member came, changed or went, or the leader of shards did and they have another one. Texts are
-// empty for what was not there before, or is gone.
+// empty for what was not there before, or is gone. Guests cause none: one deploy would push out
+// all other events.
 struct ClusterEvent {
   std::int64_t at_ms = 0;  // since 1970, as all times here
   std::string member;
@@ -52,6 +53,7 @@ class ClusterHistory {
     std::string name;
     std::string state;
     std::optional<std::int64_t> since_ms;  // nullopt: it was so when this node started
+    bool guest = false;
   };
   struct Point {
     std::int64_t from_ms = 0;
@@ -96,6 +98,7 @@ class ClusterHistory {
   };
 
   void saw(node::NodeId id, const node::MemberInfo& member, std::int64_t wall_ms);
+  void forget(const SeenMember& member, std::int64_t wall_ms);
   void saw_leaders(const node::StatusView& status, std::int64_t wall_ms);
   // 0: not known.
   [[nodiscard]] std::int64_t gone_since(const std::string& name) const;

@@ -78,6 +78,22 @@ TEST_CASE("members that come, die and are forgotten are events; those met at the
   CHECK(members[2]["since_ms"] == kStart + 30'000);
 }
 
+TEST_CASE("a guest causes no event, and its counts are forgotten with it") {
+  ClusterHistory history;
+  const MemberInfo self = member(1, "n1");
+  MemberInfo guest = member(2, "g1");
+  guest.guest = true;
+  history.saw(self, {}, kStart);
+  history.saw(self, {{guest.id, guest}}, kStart + kMinute);
+  history.saw(status({{"g1", totals(5)}}), kStart + kMinute);
+  guest.state = "left";
+  history.saw(self, {{guest.id, guest}}, kStart + (2 * kMinute));
+  history.saw(self, {}, kStart + (3 * kMinute));
+  CHECK(history.events().size() == 1);
+  history.saw(status({{"g1", totals(9)}}), kStart + (4 * kMinute));
+  CHECK(history.last_hour().empty());  // both were first readings
+}
+
 TEST_CASE("shards whose leader went away are an event, those that it handed on are not") {
   ClusterHistory history;
   std::string third = "alive";
