@@ -2165,6 +2165,7 @@ components:
             uncounted: {type: array, items: {type: string}, description: Members whose older program does not count it.}
         breakers: {$ref: "#/components/schemas/Breakers"}
         limits_total: {type: integer, description: Only with `top` or `search`. How many limits match.}
+        clock_wait: {type: string, description: "Only while the node decides nothing because it waits for other nodes' clocks. It names them."}
         limits_incomplete: {type: boolean, description: "Only if true. The node has just started or is cut off, so `limits` may lack some or be out of date."}
         limits: {type: array, items: {$ref: "#/components/schemas/LimitState"}}
         events: {type: array, items: {$ref: "#/components/schemas/Event"}}
@@ -2195,10 +2196,11 @@ components:
         region: {type: string}
         zone: {type: string}
         load: {$ref: "#/components/schemas/Load"}
+        guest: {type: boolean, description: "It stores no shard. A guest that has died is `left`, never `dead`."}
         votes: {type: integer, description: The number of shards in which the member is a voter.}
         version: {type: string, nullable: true, description: The version of its program.}
         cluster_version: {type: integer, description: The newest cluster version that its program supports.}
-        troubles: {type: array, items: {type: string}, description: "Any of `overloaded`, `slow_disk`, `slow_loop`, `slow_network`, `wrong_clock`, `undecided`, `unknown_limits`, `wrong_tokens` and `other_users`."}
+        troubles: {type: array, items: {type: string}, description: "Any of `overloaded`, `slow_disk`, `slow_loop`, `slow_network`, `wrong_clock`, `undecided`, `unknown_limits`, `wrong_tokens`, `other_users` and `no_users`."}
         unknown_limit: {type: string, description: "With `unknown_limits`, the latest such name. It is cut to 64 characters, and has `?` for those that no name may have."}
     Load:
       description: monitoring.md explains each value.

@@ -83,4 +83,11 @@ std::string pressed_clause(const node::LoadReport& load) {
   return text;
 }
 
+std::vector<std::pair<const char*, bool>> load_troubles(const node::LoadReport& load) {
+  return {{"overloaded", load.overloaded},         {"slow_disk", load.slow_disk},
+          {"slow_loop", load.slow_loop},           {"slow_network", load.slow_network},
+          {"wrong_clock", load.has_wrong_clock()}, {"undecided", load.undecided},
+          {"unknown_limits", load.unknown_limits}, {"wrong_tokens", load.wrong_tokens}};
+}
+
 }  // namespace brigade::api

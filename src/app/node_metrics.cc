@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "api/load_text.h"
 #include "app/adaptation_metrics.h"
 #include "app/ban_metrics.h"
 #include "node/shard/replica.h"
@@ -111,7 +112,7 @@ api::SampledFamily lend_peers(const node::Node& node) {
       family.samples.push_back(
           {.labels = {{"peer", peer.name}, {"kind", kind}}, .value = amount.as_double()});
     };
-    if (peer.live) {
+    if (peer.live && !peer.guest) {
       add("lent", traded.lent);
       add("borrowed", traded.borrowed);
     }
@@ -128,6 +129,10 @@ void add_breakers(const node::Node& node, base::Instant now,
   }
   std::map<std::string, node::BreakerReport> by_name;  // a live member may have a dead one's
   for (const auto& [id, peer] : node.peers()) {
+    // A series for each pair of guests would flood Prometheus with every deploy.
+    if (peer.guest && reports[id].opened == 0) {
+      continue;
+    }
     if (peer.live || (peer.state != "left" && !by_name.contains(peer.name))) {
       by_name[peer.name] = reports[id];
     }
@@ -298,6 +303,30 @@ api::SampledFamily missing_voters(const node::Node& node, base::Instant now) {
                {{.labels = {}, .value = static_cast<double>(missing.size())}});
 }
 
+void add_guests(const node::Node& node, std::vector<api::SampledFamily>& families) {
+  double guests = 0;
+  std::map<std::string, double> by_trouble;
+  const auto count = [&](const node::LoadReport& load, double weight) {
+    guests += weight;
+    for (const auto& [trouble, has] : api::load_troubles(load)) {
+      by_trouble[trouble] += has ? weight : 0;
+    }
+  };
+  count(node.load(), node.config().guest ? 1 : 0);
+  for (const auto& [id, peer] : node.peers()) {
+    if (peer.live && peer.guest) {
+      const node::NodeDigest* const digest = node.digest_of(id);
+      count(digest != nullptr ? digest->load : node::LoadReport{}, 1);
+    }
+  }
+  families.push_back(gauge("brigade_guests", "Guests that run, as far as this node knows.",
+                           {{.labels = {}, .value = guests}}));
+  families.push_back(gauge("brigade_guests_troubled", "Guests that report this trouble.", {}));
+  for (const auto& [trouble, troubled] : by_trouble) {
+    families.back().samples.push_back({.labels = {{"trouble", trouble}}, .value = troubled});
+  }
+}
+
 api::SampledFamily region_count(const node::Node& node) {
   std::set<std::string> regions{node.config().home.region};
   for (const auto& [id, peer] : node.peers()) {
@@ -385,6 +414,7 @@ std::vector<api::SampledFamily> sample(node::Node& node, base::Instant now) {
   families.push_back(has_leader(node));
   families.push_back(missing_voters(node, now));
   families.push_back(region_count(node));
+  add_guests(node, families);
   families.push_back(raft(node, now, "brigade_raft_term", "Term of the shard's replica here.",
                           [](const auto& r) { return static_cast<double>(r.term); }));
   families.push_back(raft(node, now, "brigade_raft_leader", "1 where this node leads the shard.",

@@ -39,16 +39,12 @@ ordered_json member_json(const node::MemberView& member) {
   out["votes"] = member.votes;
   out["version"] = member.info.program.empty() ? ordered_json() : ordered_json(member.info.program);
   out["cluster_version"] = member.info.version;
+  out["guest"] = member.info.guest;
   out["troubles"] = ordered_json::array();
-  for (const auto& [name, has] : {std::pair{"overloaded", member.load.overloaded},
-                                  std::pair{"slow_disk", member.load.slow_disk},
-                                  std::pair{"slow_loop", member.load.slow_loop},
-                                  std::pair{"slow_network", member.load.slow_network},
-                                  std::pair{"wrong_clock", member.load.has_wrong_clock()},
-                                  std::pair{"undecided", member.load.undecided},
-                                  std::pair{"unknown_limits", member.load.unknown_limits},
-                                  std::pair{"wrong_tokens", member.load.wrong_tokens},
-                                  std::pair{"other_users", member.has_other_users}}) {
+  auto troubles = load_troubles(member.load);
+  troubles.emplace_back("other_users", member.has_other_users);
+  troubles.emplace_back("no_users", member.lacks_users);
+  for (const auto& [name, has] : troubles) {
     if (has) {
       out["troubles"].push_back(name);
     }
@@ -302,6 +298,9 @@ std::string status_text(const node::StatusView& status, std::int64_t as_of_ms) {
   }
   if (status.limits_incomplete) {
     out["limits_incomplete"] = true;
+  }
+  if (!status.clock_wait.empty()) {
+    out["clock_wait"] = status.clock_wait;
   }
   std::string text = dump(out);
   text.back() = ',';
