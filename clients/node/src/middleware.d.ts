@@ -5,7 +5,7 @@ type OfRequest<T> = (request: any) => T | Promise<T>;
 export interface Limit {
   name: string;
   /** Who is limited, for a limit with `per: key`. */
-  key?: OfRequest<Key | undefined>;
+  key?: OfRequest<Key | string[] | null | undefined>;
   cost?: number | OfRequest<number>;
   priority?: string | OfRequest<string | undefined>;
   /** The real cost, when the response has ended. `cost` is then reserved. A 3xx or 4xx without a real cost is free. */

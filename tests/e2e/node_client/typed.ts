@@ -1,0 +1,34 @@
+// A user's program, which must pass `tsc --strict`. It is not run.
+import express, {Request} from 'express';
+import {rateLimit as libraryLimit} from 'express-rate-limit';
+import fastify, {FastifyRequest} from 'fastify';
+import * as flexible from 'rate-limiter-flexible';
+import {Client, RefusedError, addressKey} from 'brigade-client';
+import {rateLimit} from 'brigade-client/express';
+import {BrigadeStore} from 'brigade-client/express-rate-limit';
+import {rateLimit as hook} from 'brigade-client/fastify';
+import {brigadeLimiter} from 'brigade-client/rate-limiter-flexible';
+
+const client = new Client('127.0.0.1:7421', {undecided: 'refuse'});
+
+const app = express();
+app.use(rateLimit({client, limit: 'web', key: (req) => addressKey(req.ip), skip: ['/health']}));
+app.use(libraryLimit({limit: 5, store: new BrigadeStore(client)}));
+app.get('/:id', rateLimit({client, limit: 'web', key: (req: Request) => req.headers['x-user']}), (req, res) => res.send(req.params.id));
+
+const limit = hook({client, limits: [{name: 'web', key: (request: FastifyRequest) => request.ip, cost: 0.5}]});
+fastify().addHook('onRequest', limit).get('/', {preHandler: limit}, async () => 'hello');
+
+brigadeLimiter(flexible, {client, points: 5, duration: 60});
+
+export async function work(): Promise<number> {
+  const decision = await client.acquire('llm', {key: 'alice', cost: 0.5, reserve: true});
+  await client.settle(decision, 0.25, {outcome: 'ok'});
+  // @ts-expect-error: the types are not `any`
+  await client.acquire('llm', {cost: 'much'});
+  try {
+    return await client.call('partner', {waitMs: 1000}, async (call) => call.decision.remaining);
+  } catch (error) {
+    return error instanceof RefusedError ? error.decision.retryAfterMs : 0;
+  }
+}
