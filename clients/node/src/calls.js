@@ -9,7 +9,7 @@
 const OUTCOMES = ['ok', 'overload', 'ignore', 'left'];
 const OVERLOADED = [502, 503, 504, 529];
 const BUSY = 'server_busy'; // the reason of a refusal by the node's ceiling
-const TIMEOUT = /timeout|ETIMEDOUT|ECONNABORTED/i; // in the name or code of an error; the last one is axios's
+const TIMEOUT = /timeout|ETIMEDOUT|ECONNABORTED/i; // in the name, code or classes of an error; the last one is axios's
 
 class RefusedError extends Error {
   /**
@@ -47,11 +47,19 @@ function statusIn(holder) {
 
 /**
  * @param {any} error
+ * @returns {string[]}
+ */
+function classesOf(error) {
+  return error ? [error.constructor?.name, ...classesOf(Object.getPrototypeOf(error))] : [];
+}
+
+/**
+ * @param {any} error
  * @param {number[]} overloaded
  * @returns {Outcome}
  */
 function outcomeOfError(error, overloaded) {
-  if ([error, error?.cause].some((one) => TIMEOUT.test(`${one?.name} ${one?.code}`))) return 'overload';
+  if ([error, error?.cause].some((one) => TIMEOUT.test(`${one?.name} ${one?.code} ${classesOf(one)}`))) return 'overload';
   if (error?.name === 'AbortError') return 'left';
   return outcomeOfStatus(statusIn(error) ?? 500, true, overloaded) === 'overload' ? 'overload' : 'ignore';
 }
