@@ -159,7 +159,7 @@ class Client {
   // milliseconds for which it is now paused. 0: no node confirmed it.
   async pause(limit, forMs, {key} = {}) {
     const bucket = keyWord(key ?? '');
-    const words = ['BRIGADE.PAUSE', limit, Math.ceil(forMs), ...(bucket.length > 0 ? ['KEY', bucket] : [])];
+    const words = ['BRIGADE.PAUSE', limit, Math.max(1, Math.ceil(forMs)), ...(bucket.length > 0 ? ['KEY', bucket] : [])];
     try {
       return (await this.#ask(this.#inOrder(performance.now()), {words, timeoutMs: Math.max(SETTLING_MS, this.timeoutMs)}))?.answer ?? 0;
     } catch (error) {
