@@ -3,7 +3,9 @@ package brigade
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log"
+	"strings"
 	"sync"
 	"time"
 )
@@ -53,9 +55,8 @@ func outcomeOfStatus(status int, overloaded []int) Outcome {
 
 // outcomeOfCall is the outcome of an outgoing call. A status of 0 means none.
 func (c *Client) outcomeOfCall(status int, err error) Outcome {
-	var slow interface{ Timeout() bool }
 	switch {
-	case status == 429 || c.OutcomeOfStatus(status) == Overload || errors.As(err, &slow) && slow.Timeout():
+	case status == 429 || c.OutcomeOfStatus(status) == Overload || isTimeout(err):
 		return Overload
 	case errors.Is(err, context.Canceled):
 		return Left
@@ -66,6 +67,22 @@ func (c *Client) outcomeOfCall(status int, err error) Outcome {
 	default:
 		return c.OutcomeOfStatus(status)
 	}
+}
+
+// isTimeout looks at every cause, because a wrapper such as url.Error knows only the next. Some SDKs tell it only by a type's name.
+func isTimeout(err error) bool {
+	slow, tells := err.(interface{ Timeout() bool })
+	if tells && slow.Timeout() || !tells && strings.Contains(fmt.Sprintf("%T", err), "Timeout") {
+		return true
+	}
+	if joined, is := err.(interface{ Unwrap() []error }); is {
+		for _, cause := range joined.Unwrap() {
+			if isTimeout(cause) {
+				return true
+			}
+		}
+	}
+	return err != nil && isTimeout(errors.Unwrap(err))
 }
 
 // RefusedError says that the limit did not admit a call. Its Decision says when to try again.
