@@ -68,7 +68,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			c.failovers.Add(rejected.overrule())
 			node.setFailed(time.Time{})
 			return node, answer, nil
-		case int: // of BRIGADE.REPORT, BRIGADE.RENEW or BRIGADE.PAUSE
+		case int: // of BRIGADE.REPORT, BRIGADE.RENEW, BRIGADE.PAUSE or BRIGADE.RESET
 			c.failovers.Add(rejected.overrule())
 			if !asked.once { // a node that takes a report may still be too slow to decide
 				node.setFailed(time.Time{})

@@ -11,18 +11,33 @@ import (
 // Pause makes the limit, or its key, admit nothing for so long, for all clients. The limit needs max_pause, and the key is empty if
 // the limit has none. It returns for how long the pause now lasts, or 0 if no node confirmed it.
 func (c *Client) Pause(ctx context.Context, limit string, lasts time.Duration, key string) (time.Duration, error) {
+	lasts = longer(lasts, time.Millisecond) // Retry-After may be 0, or a date that has passed
 	ms := lasts.Milliseconds()
 	if lasts%time.Millisecond > 0 {
 		ms++
 	}
-	words := append([]string{"BRIGADE.PAUSE", limit, strconv.FormatInt(ms, 10)}, Request{Key: key}.options()...)
+	paused, err := c.control(ctx, "pause", key, limit, strconv.FormatInt(ms, 10))
+	return time.Duration(paused) * time.Millisecond, err
+}
+
+// Reset fills the key's bucket, and lifts its ban or pause. The limit needs client_reset. It returns false if an operator has blocked
+// the key, or no node confirmed it.
+func (c *Client) Reset(ctx context.Context, limit, key string) (bool, error) {
+	done, err := c.control(ctx, "reset", key, limit)
+	return done == 1, err
+}
+
+// control returns the number that a node answers, or 0 if none does.
+func (c *Client) control(ctx context.Context, action, key string, arguments ...string) (int, error) {
+	words := append([]string{"BRIGADE." + strings.ToUpper(action)}, arguments...)
+	words = append(words, Request{Key: key}.options()...)
 	_, answer, err := c.ask(ctx, c.inOrder(nil, true), &command{words: words, timeout: longer(settling, c.Timeout())})
 	var wrong *RequestError
 	if errors.As(err, &wrong) && strings.HasPrefix(wrong.Message, "unknown command") {
-		return 0, &RequestError{"ERR", "this node is too old for a pause: upgrade the cluster"}
+		return 0, &RequestError{"ERR", "this node is too old for a " + action + ": upgrade the cluster"}
 	}
 	if answer == nil {
 		return 0, err
 	}
-	return time.Duration(answer[0].(int)) * time.Millisecond, nil
+	return answer[0].(int), nil
 }
