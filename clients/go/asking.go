@@ -2,7 +2,7 @@ package brigade
 
 import (
 	"context"
-	"strconv"
+	"strings"
 	"time"
 )
 
@@ -22,6 +22,7 @@ type command struct {
 	attempts      []*attempt    // that may have arrived, but were not decided
 	goesOn        func() bool   // of a call that waits: whether it may ask again
 	lingersUntil  time.Time     // and until when an attempt that it gave up may be in its way
+	queuedAt      time.Time     // when its first request was sent; zero: none was
 	wasClosed     bool          // Close has ended its wait
 }
 
@@ -47,6 +48,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		told := c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
 		if asked.goesOn != nil {
 			told = withFullQueueRefused(told, asked)
+			if asked.queuedAt.IsZero() && mayHaveQueued(told) {
+				asked.queuedAt = tried.written
+			}
 			tried.sent = tried.sent.Add(longer(0, time.Since(tried.sent)-deciding))
 		}
 		silent, _ := told.(silence)
@@ -81,6 +85,10 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 				if answer.moves() && isOnlyAddress(node, nodes) {
 					nodes = append(nodes[:i+1:i+1], nodes[i:]...) // asks it again
 				}
+			case !asked.queuedAt.IsZero() && strings.HasPrefix(string(answer), "ERR unknown option 'WAITED'"):
+				node.unwaitedUntil.Store(time.Now().Add(oldNode).UnixNano())
+				i--
+				continue
 			case tried != nil && node.learnRelease(tried, answer):
 				ends = ends.Add(time.Since(tried.sent))
 				i--
@@ -203,7 +211,7 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 		sending := words
 		if asked.wait > 0 {
 			waiting = longer(0, time.Until(*ends)-asked.timeout)
-			sending = append(sending, "WAIT", strconv.FormatInt(waiting.Milliseconds(), 10))
+			sending, tried.written = append(sending, asked.waitWords(n, waiting)...), time.Now()
 		}
 		answering := waiting + patience
 		if asked.once {

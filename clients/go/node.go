@@ -20,9 +20,9 @@ type node struct {
 	connections []*connection
 	watch       watch
 
-	// In Unix nanoseconds: its release does not know the option SLOT, CALL, or ROUTE.
-	oldUntil, unnamedUntil, unroutedUntil atomic.Int64
-	openingTook                           atomic.Int64 // nanoseconds, for its latest connection
+	// In Unix nanoseconds: its release does not know the option SLOT, CALL, ROUTE or WAITED.
+	oldUntil, unnamedUntil, unroutedUntil, unwaitedUntil atomic.Int64
+	openingTook                                          atomic.Int64 // nanoseconds, for its latest connection
 }
 
 func newNode(at endpoint) *node {

@@ -3,6 +3,7 @@ package brigade
 import (
 	"context"
 	"math/rand"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -45,6 +46,23 @@ func (c *Client) askWhileWaiting(ctx context.Context, owner *node, asked *comman
 		}
 	}
 	return nil, nil, nil
+}
+
+// waitWords lets a call that asks again keep its place in the queue.
+func (c *command) waitWords(n *node, wait time.Duration) (words []string) {
+	waited := time.Since(c.queuedAt).Milliseconds()
+	if !c.queuedAt.IsZero() && waited > 0 && time.Now().UnixNano() >= n.unwaitedUntil.Load() {
+		words = []string{"WAITED", strconv.FormatInt(waited, 10)}
+	}
+	return append(words, "WAIT", strconv.FormatInt(wait.Milliseconds(), 10))
+}
+
+func mayHaveQueued(told any) bool {
+	if silent, is := told.(silence); is {
+		return silent.sent
+	}
+	wrong, _ := told.(failure)
+	return !strings.HasPrefix(string(wrong), "ERR unknown option")
 }
 
 // withFullQueueRefused returns the refusal that a node of an earlier release means by its error for a full queue, or else the answer.
