@@ -17,6 +17,7 @@ type command struct {
 	limit, key    string        // of a decision
 	once          bool          // each copy that arrives has its effect
 	parts         []taking      // of an acquire
+	undecided     Undecided     // of an acquire that has its own
 	arrival       *Arrival      // of a middleware's acquire, or nil
 	holds         bool          // its answer is likely to call for a settlement
 	attempts      []*attempt    // that may have arrived, but were not decided
@@ -251,34 +252,4 @@ func (c *Client) shareHasCrashed(ctx context.Context, limit string, n, other *no
 	connection := other.connection(patience, false)
 	peeked, _ := connection.await(ctx, connection.send([]string{"BRIGADE.PEEK", limit, "COST", "0"}, nil), patience).([]any)
 	return len(peeked) > 3 && peeked[3] == "local"
-}
-
-// serves is whether the call of an acquire is let in if no node decides.
-func (c *Client) serves(asked *command) bool {
-	return asked.parts != nil && (c.admits() && !asked.wasClosed || asked.parts[0].charge)
-}
-
-func (c *Client) surelyServes(asked *command) bool {
-	return c.options.Undecided == Admit || asked.parts[0].charge
-}
-
-// unsentAttempt stands for an acquire that no node has got.
-func (c *Client) unsentAttempt(parts []taking, begun time.Time, isServed bool) *attempt {
-	a := &attempt{parts: parts, name: newName(), sent: begun, answer: failure("UNAVAILABLE")}
-	a.isServed.Store(isServed)
-	for _, n := range c.nodes {
-		a.isNamed = a.isNamed || n.takesNames()
-	}
-	return a
-}
-
-// giveUp leaves attempts to the backlog. If the call is served, the last one bears its cost, and the names of its calls are returned.
-func (c *Client) giveUp(attempts []*attempt, served bool) (calls []string) {
-	for i, a := range attempts {
-		c.courier.change(func(b *backlog, now time.Time) { calls = b.giveUp(a, now, served && i+1 == len(attempts)) })
-	}
-	if !served {
-		return nil
-	}
-	return calls
 }

@@ -92,7 +92,7 @@ type RefusedError struct {
 }
 
 func (e *RefusedError) Error() string {
-	if !e.Decision.Decided {
+	if !e.Decision.Decided && e.Decision.Reason == "" {
 		return "limit " + e.Limit + ": no node decided"
 	}
 	return "limit " + e.Limit + ": refused"

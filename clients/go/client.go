@@ -37,7 +37,7 @@ type Decision struct {
 	Remaining    int    `json:"remaining"`      // whole tokens that are left
 	RetryAfterMs int    `json:"retry_after_ms"` // -1: admitted or not decided, -2: no wait helps
 	ResetAfterMs int    `json:"reset_after_ms"` // until the bucket is full again; only Throttle knows it
-	Source       string `json:"source"`         // local, borrowed, home, strict, shadow or none
+	Source       string `json:"source"`         // local, borrowed, home, strict, shadow, none, or client for a local rate
 	Reservation  string `json:"reservation"`    // empty: none
 	Node         string `json:"node"`           // HOST:PORT of the node that decided
 	WantsReport  bool   `json:"-"`              // the limit's rate follows the outcomes of requests: see Begin
@@ -94,6 +94,8 @@ type Request struct {
 	Reserve  bool // the unused part can be given back with Settle
 	ID       string
 	Charge   bool // the tokens were used already, and are taken below zero, too
+
+	Undecided Undecided // in place of Options.Undecided; Refuse also overrules a local rate
 }
 
 // Client may be used by many goroutines at once.
@@ -103,6 +105,7 @@ type Client struct {
 	options                         Options
 	overloaded                      []int // HTTP statuses; nil: the usual ones
 	limits                          limits
+	local                           localRates
 	reports                         reports
 	ending                          ending
 	warning                         rareWarning
@@ -118,7 +121,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 	if options.TimeoutMs == 0 {
 		options.TimeoutMs = 80
 	}
-	c := &Client{options: options}
+	c := &Client{options: options, local: localRates{byLimit: map[string]*localRate{}}}
 	c.courier.client, c.courier.backlog = c, newBacklog(&c.limits)
 	preferred, err := parseEndpoints(nodes, "address", options)
 	if err != nil {
@@ -185,6 +188,9 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, cos
 		parts: []taking{{limit, keyWord(request.Key), cost, keyWord(request.ID), request.Reserve, request.Charge}}}
 	asked.once = request.ID == "" // a strict limit charges an id once, however often it comes
 	asked.holds = request.Reserve || asked.once && !request.Charge && c.limits.of(limit).mayHaveSlots()
+	if err := asked.choose(request.Undecided); err != nil {
+		return Decision{}, err
+	}
 	return c.decide(ctx, asked, acquired, !request.Reserve && !request.Charge)
 }
 
@@ -266,11 +272,7 @@ func (c *Client) settle(ctx context.Context, decision Decision, cost string, out
 // NoDecision is the answer when no node decides.
 func (c *Client) NoDecision() Decision {
 	c.undecided.Add(1)
-	return Decision{Admitted: c.admits(), RetryAfterMs: -1, ResetAfterMs: -1, Source: "none"}
-}
-
-func (c *Client) admits() bool {
-	return c.options.Undecided == 0 || c.options.Undecided == Admit
+	return undecidedAll(c.options.Undecided.admits(), 1).Results[0]
 }
 
 func (c *Client) Counts() Counts {
@@ -305,17 +307,12 @@ func (c *Client) Timeout() time.Duration {
 }
 
 func (c *Client) decide(ctx context.Context, asked *command, read func([]any) Decision, showsSlot bool) (Decision, error) {
-	node, answer, calls, err := c.askOwner(ctx, asked)
+	node, answer, own, err := c.askOwner(ctx, asked)
 	if err != nil {
 		return Decision{}, err
 	}
 	if answer == nil {
-		decision := c.NoDecision()
-		decision.Admitted = decision.Admitted && !asked.wasClosed
-		if calls != nil {
-			decision.call = calls[0]
-		}
-		return decision, nil
+		return own.Results[0], nil
 	}
 	cost := ""
 	if asked.parts != nil {
@@ -334,8 +331,8 @@ func (d Decision) from(n *node, cost string) Decision {
 	return d
 }
 
-// askOwner returns the node and its answer. If none answers, it returns the names of the calls that are served.
-func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, []string, error) {
+// askOwner returns the node and its answer. If none answers, it returns the client's own.
+func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, Decisions, error) {
 	var first *node
 	now := time.Now()
 	if c.routes != nil {
@@ -353,15 +350,11 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, []
 	if answer != nil && c.routes != nil {
 		c.routes.decided(asked.limit)
 	}
-	if answer == nil && err == nil && !asked.wasClosed {
-		fate := map[bool]string{true: "admitted", false: "refused"}[c.admits()]
-		c.warning.say(false, "no node decided, so calls are %s: %s", fate, troubles(c.nodes))
+	if answer == nil && err == nil {
+		return nil, nil, c.answerAlone(asked, now), nil
 	}
-	served := answer == nil && c.serves(asked) && (err == nil || err == ctx.Err() && asked.parts[0].charge)
-	if served && asked.attempts == nil {
-		asked.attempts = []*attempt{c.unsentAttempt(asked.parts, now, c.surelyServes(asked))}
-	}
-	return node, answer, c.giveUp(asked.attempts, served), err
+	c.giveUp(asked, now, answer == nil && err == ctx.Err() && asked.isCharge())
+	return node, answer, Decisions{}, err
 }
 
 func (c *Client) fetchRoute(connection *connection, n *node, limit string, patience time.Duration) {

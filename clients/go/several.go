@@ -16,6 +16,8 @@ type Part struct {
 	Priority string
 	Reserve  bool
 	ID       string
+
+	Undecided Undecided // as in Request, for the whole call; Refuse in any part wins
 }
 
 // Decisions is the answer of several limits together.
@@ -48,12 +50,12 @@ func (c *Client) acquireAll(ctx context.Context, parts []Part, waitMs int, arriv
 	}
 	part := parts[0]
 	one, err := c.AcquireFloat(ctx, part.Limit, part.cost(),
-		Request{Key: part.Key, WaitMs: waitMs, Priority: part.Priority, Reserve: part.Reserve, ID: part.ID})
+		Request{Key: part.Key, WaitMs: waitMs, Priority: part.Priority, Reserve: part.Reserve, ID: part.ID, Undecided: part.Undecided})
 	decisions := Decisions{Decided: one.Decided, Admitted: one.Admitted, RetryAfterMs: one.RetryAfterMs, Reason: one.Reason}
 	if one.Decided || one.Admitted {
 		decisions.Results = []Decision{one}
 	}
-	if one.Decided && !one.Admitted {
+	if !one.Admitted && (one.Decided || one.Reason != "") {
 		decisions.RefusedBy = part.Limit
 	}
 	return decisions, err
@@ -76,19 +78,14 @@ func takings(parts []Part) []taking {
 
 // NoDecisions is for a middleware: the answer for parts that AcquireAll has rejected. If it admits them, they are reported as served.
 func (c *Client) NoDecisions(parts []Part) Decisions {
-	if !c.admits() {
-		return c.undecidedAll(false, nil)
+	if !c.NoDecision().Admitted {
+		return undecidedAll(false, 0)
 	}
-	return c.undecidedAll(true, c.giveUp([]*attempt{c.unsentAttempt(takings(parts), time.Now(), true)}, true))
-}
-
-func (c *Client) undecidedAll(isAdmitted bool, calls []string) Decisions {
-	one := c.NoDecision()
-	decisions := Decisions{Admitted: isAdmitted, RetryAfterMs: -1}
-	for _, one.call = range calls {
-		decisions.Results = append(decisions.Results, one)
+	all := undecidedAll(true, len(parts))
+	for i, call := range c.giveUp(&command{parts: takings(parts), undecided: Admit}, time.Now(), true) {
+		all.Results[i].call = call
 	}
-	return decisions
+	return all
 }
 
 func (c *Client) commandFor(parts []Part, waitMs int) *command {
@@ -120,12 +117,20 @@ func (c *Client) commandFor(parts []Part, waitMs int) *command {
 func (c *Client) decideAll(ctx context.Context, parts []Part, waitMs int, arrival *Arrival) (Decisions, error) {
 	asked := c.commandFor(parts, waitMs)
 	asked.arrival = arrival
-	node, answer, calls, err := c.askOwner(ctx, asked)
+	for _, part := range parts {
+		if err := asked.choose(part.Undecided); err != nil {
+			return Decisions{}, err
+		}
+	}
+	node, answer, own, err := c.askOwner(ctx, asked)
 	if err != nil {
 		return Decisions{}, err
 	}
 	if answer == nil {
-		return c.undecidedAll(calls != nil, calls), nil
+		if !own.Decided && !own.Admitted {
+			own.Results = nil
+		}
+		return own, nil
 	}
 	decisions := Decisions{Decided: true, Admitted: answer[0] == 1, RetryAfterMs: answer[1].(int)}
 	decisions.RefusedBy, _ = answer[2].(string)

@@ -266,7 +266,7 @@ func fit(parts []brigade.Part) bool {
 
 func (g *gate) refuse(w http.ResponseWriter, r *http.Request, decisions brigade.Decisions) {
 	status, body := http.StatusTooManyRequests, any("too many requests\n")
-	if !decisions.Decided {
+	if !decisions.Decided && decisions.Reason == "" { // a local rate gives a reason
 		status, body = http.StatusServiceUnavailable, "no decision\n"
 	} else if decisions.Reason == serverBusy {
 		status, body = http.StatusServiceUnavailable, "server busy\n"

@@ -1,0 +1,97 @@
+package brigade
+
+import "time"
+
+// What a client answers, and reports later, when no node decides.
+
+func (u Undecided) admits() bool {
+	return u == 0 || u == Admit
+}
+
+// choose takes the Undecided of a call, or of one of its parts. Refuse wins.
+func (c *command) choose(own Undecided) error {
+	if !own.admits() && own != Refuse {
+		return &RequestError{"ERR", "expected Admit or Refuse as Undecided"}
+	}
+	if own != 0 && c.undecided != Refuse {
+		c.undecided = own
+	}
+	return nil
+}
+
+func (c *command) isCharge() bool {
+	return c.parts != nil && c.parts[0].charge
+}
+
+func (c *Client) choiceFor(asked *command) Undecided {
+	if asked.undecided != 0 {
+		return asked.undecided
+	}
+	return c.options.Undecided
+}
+
+// serves is whether the call of an acquire is let in if no node decides, unless a local rate refuses it.
+func (c *Client) serves(asked *command) bool {
+	mayAdmit := c.choiceFor(asked).admits() || asked.undecided != Refuse && c.local.covers(asked.parts)
+	return asked.isCharge() || asked.parts != nil && mayAdmit && !asked.wasClosed
+}
+
+func (c *Client) surelyServes(asked *command) bool {
+	return c.choiceFor(asked) == Admit || asked.isCharge()
+}
+
+func undecidedAll(isAdmitted bool, results int) Decisions {
+	all := Decisions{Admitted: isAdmitted, RetryAfterMs: -1}
+	for len(all.Results) < results {
+		all.Results = append(all.Results, Decision{Admitted: isAdmitted, RetryAfterMs: -1, ResetAfterMs: -1, Source: "none"})
+	}
+	return all
+}
+
+// answerAlone ends a command that no node has decided. Its answer has at least one result.
+func (c *Client) answerAlone(asked *command, begun time.Time) Decisions {
+	c.undecided.Add(1)
+	all := undecidedAll(c.choiceFor(asked).admits() && !asked.wasClosed, 1)
+	if c.serves(asked) && !asked.isCharge() {
+		all = c.local.take(asked.parts, time.Now())
+	}
+	fate := map[bool]string{true: "admitted", false: "refused"}[all.Admitted]
+	if all.Results[0].Source == localSource {
+		fate = "held to their local rates"
+	}
+	if !asked.wasClosed {
+		c.warning.say(false, "no node decided, so calls are %s: %s", fate, troubles(c.nodes))
+	}
+	for i, call := range c.giveUp(asked, begun, all.Admitted && asked.parts != nil || asked.isCharge()) {
+		all.Results[i].call = call
+	}
+	return all
+}
+
+// giveUp leaves a command's attempts to the backlog. If the call is served, the last one bears its cost, and the names of its calls
+// are returned.
+func (c *Client) giveUp(asked *command, begun time.Time, served bool) (calls []string) {
+	if served && asked.attempts == nil {
+		asked.attempts = []*attempt{c.unsentAttempt(asked.parts, begun, c.surelyServes(asked))}
+	}
+	for i, a := range asked.attempts {
+		if !served {
+			a.isServed.Store(false)
+		}
+		c.courier.change(func(b *backlog, now time.Time) { calls = b.giveUp(a, now, served && i+1 == len(asked.attempts)) })
+	}
+	if !served {
+		return nil
+	}
+	return calls
+}
+
+// unsentAttempt stands for an acquire that no node has got.
+func (c *Client) unsentAttempt(parts []taking, begun time.Time, isServed bool) *attempt {
+	a := &attempt{parts: parts, name: newName(), sent: begun, answer: failure("UNAVAILABLE")}
+	a.isServed.Store(isServed)
+	for _, n := range c.nodes {
+		a.isNamed = a.isNamed || n.takesNames()
+	}
+	return a
+}
