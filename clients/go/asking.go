@@ -25,6 +25,7 @@ type command struct {
 	lingersUntil  time.Time     // and until when an attempt that it gave up may be in its way
 	queuedAt      time.Time     // when its first request was sent; zero: none was
 	wasClosed     bool          // Close has ended its wait
+	lacksRoom     bool          // its last round met a shortage
 }
 
 func (c *command) isClosing() bool {
@@ -35,18 +36,20 @@ func (c *command) isClosing() bool {
 // what the request may wait for tokens. A command that must arrive only once keeps to the node that it was sent to, unless it waits.
 func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node, []any, error) {
 	ends, rejected := time.Now().Add(asked.wait+asked.timeout), rejections{}
+	asked.lacksRoom = false
 	for i := 0; i < len(nodes) && time.Now().Before(ends) && ctx.Err() == nil; i++ {
 		node := nodes[i]
-		var tried *attempt
-		if asked.parts != nil { // any limit may have got slots since the last call
-			tried = &attempt{parts: asked.parts, name: newName(), sent: time.Now(), isNamed: node.takesNames(),
-				namesSlot: asked.once && !asked.parts[0].charge && !node.isOld()}
-			tried.isServed.Store(c.surelyServes(asked))
-			if asked.arrival != nil && node.takesArrivals() {
-				tried.arrival = asked.arrival
-			}
-		}
+		tried := c.attemptAt(node, asked)
 		told := c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
+		if silent, _ := told.(silence); silent.isShort && asked.wait == 0 { // now it shares a connection, if one is open
+			told = c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
+		}
+		silent, _ := told.(silence)
+		if silent.isShort {
+			asked.lacksRoom = true
+			c.shortage.say(false, "this program cannot open a socket, so calls may be refused with queue_full: raise its limit of open files")
+			continue
+		}
 		if asked.goesOn != nil {
 			told = withFullQueueRefused(told, asked)
 			if asked.queuedAt.IsZero() && mayHaveQueued(told) {
@@ -54,7 +57,6 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			}
 			tried.sent = tried.sent.Add(longer(0, time.Since(tried.sent)-deciding))
 		}
-		silent, _ := told.(silence)
 		wrong, _ := told.(failure)
 		mayBeCharged := silent.sent || wrong.code() == "UNCERTAIN"
 		if tried != nil && mayBeCharged {
@@ -137,6 +139,20 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		return nil, nil, err
 	}
 	return nil, nil, rejected.mistake(len(c.nodes))
+}
+
+// attemptAt returns nil unless it is an acquire. It names a slot, because any limit may have got slots since the last call.
+func (c *Client) attemptAt(n *node, asked *command) *attempt {
+	if asked.parts == nil {
+		return nil
+	}
+	tried := &attempt{parts: asked.parts, name: newName(), sent: time.Now(), isNamed: n.takesNames(),
+		namesSlot: asked.once && !asked.isCharge() && !n.isOld()}
+	tried.isServed.Store(c.surelyServes(asked))
+	if n.takesArrivals() {
+		tried.arrival = asked.arrival
+	}
+	return tried
 }
 
 // isOnlyAddress is whether n is the only preferred node, or the only fallback node, and is listed once.

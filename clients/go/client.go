@@ -108,7 +108,7 @@ type Client struct {
 	local                           localRates
 	reports                         reports
 	ending                          ending
-	warning                         rareWarning
+	warning, shortage               rareWarning
 	courier                         courier
 	undecided, failovers, unsettled atomic.Int64
 	closings                        atomic.Int64 // Close ends the calls that wait

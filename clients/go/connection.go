@@ -32,6 +32,7 @@ type silence struct {
 	closed  bool  // the other side refused or closed the connection; false: the time was over
 	cause   error // if it is closed
 	wasIdle bool  // an idle connection has failed its PING, so a new one may work
+	isShort bool  // this program could not make a socket
 }
 
 // lateAnswer says what becomes of the answer to an acquire if nobody waits for it any more.
@@ -69,7 +70,7 @@ type connection struct {
 	pending []*request
 	alone   bool // its request may wait for long: others would wait for it
 	closed  bool
-	refused any   // the answer to a wrong token
+	refused any   // the answer to a wrong token, or a shortage
 	leaves  bool  // its node is drained or full, or nobody waits for its answers
 	byNode  error // how the other side has closed it
 	opened  time.Time
@@ -97,6 +98,10 @@ func dial(address string, trust *tls.Config, patience time.Duration) (net.Conn, 
 func (c *connection) run(n *node, patience time.Duration) {
 	begun := time.Now()
 	conn, err := dial(n.address, n.trust, patience)
+	if isShortage(err) {
+		c.endShort(n)
+		return
+	}
 	if err != nil {
 		var slow net.Error
 		if errors.As(err, &slow) && slow.Timeout() {

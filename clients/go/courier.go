@@ -161,8 +161,13 @@ func (c *courier) deliver(n *node, jobs []*job, greeted time.Duration, ends time
 		}
 		return span
 	}
-	connection := open(n, greeted)
-	defer connection.close(nil)
+	var connection *connection
+	if n.isShort() {
+		connection = n.connection(greeted, false)
+	} else {
+		connection = open(n, greeted)
+		defer connection.close(nil)
+	}
 	if connection.ping(context.Background(), within(greeted)) != "PONG" {
 		if !connection.isOpen() && connection.wasClosedByNode() {
 			return refusedToOpen

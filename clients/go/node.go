@@ -23,6 +23,7 @@ type node struct {
 	// In Unix nanoseconds: its release does not know the option SLOT, CALL, ROUTE or WAITED.
 	oldUntil, unnamedUntil, unroutedUntil, unwaitedUntil atomic.Int64
 	openingTook                                          atomic.Int64 // nanoseconds, for its latest connection
+	shortUntil                                           atomic.Int64 // in Unix nanoseconds: see sparing
 }
 
 func newNode(at endpoint) *node {
@@ -135,7 +136,8 @@ func (n *node) connection(patience time.Duration, alone bool) *connection {
 		}
 	}
 	n.connections = kept
-	if best == nil || least > 0 && (alone || free < connectionsMax) {
+	isLast := alone && free == 1 && len(kept) > 1 && n.isShort() // settlements need it, to free the slots that calls wait for
+	if best == nil || isLast || least > 0 && (alone || free < connectionsMax && !n.isShort()) {
 		n.connections = append(n.connections, open(n, patience))
 		if !isBestOpen || alone || n.openingTook.Load() < int64(patience/2) { // otherwise it is for later calls
 			best = n.connections[len(n.connections)-1]

@@ -50,6 +50,9 @@ func undecidedAll(isAdmitted bool, results int) Decisions {
 
 // answerAlone ends a command that no node has decided. Its answer has at least one result.
 func (c *Client) answerAlone(asked *command, begun time.Time) Decisions {
+	if asked.lacksRoom && asked.attempts == nil && !asked.isCharge() && !asked.wasClosed {
+		return queueFull(asked)
+	}
 	c.undecided.Add(1)
 	all := undecidedAll(c.choiceFor(asked).admits() && !asked.wasClosed, 1)
 	if c.serves(asked) && !asked.isCharge() {

@@ -119,7 +119,8 @@ func (n *node) isLost(since time.Time) bool {
 func (n *node) check() {
 	isLost := true
 	for i := 0; i < pings && isLost; i++ {
-		_, isLost = n.connection(watching, false).ping(context.Background(), watching).(silence)
+		silent, is := n.connection(watching, false).ping(context.Background(), watching).(silence)
+		isLost = is && !silent.isShort
 	}
 	if isLost {
 		n.setFailed(time.Now().Add(leftAlone))

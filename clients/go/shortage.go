@@ -1,0 +1,54 @@
+package brigade
+
+import (
+	"errors"
+	"net"
+	"os"
+	"syscall"
+	"time"
+)
+
+// A socket that this program cannot make says nothing about a node, and must admit no call.
+
+const sparing = 5 * time.Second // after a shortage, requests make do with the connections that are open
+
+func isShortage(err error) bool {
+	var lookup *net.DNSError
+	if errors.As(err, &lookup) { // a resolver hides why it failed
+		var file *os.File
+		if file, err = os.Open(os.DevNull); err == nil {
+			file.Close()
+		}
+	}
+	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, syscall.ENOBUFS) ||
+		errors.Is(err, syscall.ENOMEM)
+}
+
+func (n *node) isShort() bool {
+	return time.Now().UnixNano() < n.shortUntil.Load()
+}
+
+// endShort ends a connection that got no socket.
+func (c *connection) endShort(n *node) {
+	n.shortUntil.Store(time.Now().Add(sparing).UnixNano())
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.refused = silence{isShort: true}
+	for _, r := range c.pending {
+		r.end(c.refused)
+	}
+	c.closeLocked(nil)
+}
+
+// queueFull is the refusal of a command for which the client has no room.
+func queueFull(asked *command) Decisions {
+	one := Decision{Decided: true, RetryAfterMs: queueRetryMs, ResetAfterMs: -1, Source: "none", Reason: "queue_full"}
+	all := Decisions{Decided: true, RetryAfterMs: queueRetryMs, Reason: one.Reason, Results: []Decision{one}}
+	if asked.parts != nil {
+		all.RefusedBy = asked.parts[0].limit
+	}
+	for one.Reason = ""; len(all.Results) < len(asked.parts); {
+		all.Results = append(all.Results, one)
+	}
+	return all
+}
