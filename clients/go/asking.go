@@ -26,6 +26,7 @@ type command struct {
 	queuedAt      time.Time     // when its first request was sent; zero: none was
 	wasClosed     bool          // Close has ended its wait
 	lacksRoom     bool          // its last round met a shortage
+	timedOut      bool          // at one node or more
 }
 
 func (c *command) isClosing() bool {
@@ -106,6 +107,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			if asked.isClosing() { // nor is this
 				return nil, nil, nil
 			}
+			asked.timedOut = asked.timedOut || !silent.closed
 			isFar := node.isFallback && i > 0                                 // the nodes before it may have left too little time
 			hasWaited := asked.goesOn != nil && silent.sent && !silent.closed // its watch judges the node
 			if !isFar && !hasWaited {

@@ -109,6 +109,7 @@ type Client struct {
 	reports                         reports
 	ending                          ending
 	warning, shortage               rareWarning
+	outage                          outage
 	courier                         courier
 	undecided, failovers, unsettled atomic.Int64
 	closings                        atomic.Int64 // Close ends the calls that wait
@@ -128,7 +129,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 		return nil, err
 	}
 	for _, at := range preferred {
-		c.nodes = append(c.nodes, newNode(at))
+		c.nodes = append(c.nodes, newNode(at, &c.outage))
 	}
 	dice := rand.New(rand.NewSource(time.Now().UnixNano()))
 	dice.Shuffle(len(c.nodes), func(i, j int) { c.nodes[i], c.nodes[j] = c.nodes[j], c.nodes[i] })
@@ -141,7 +142,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 			return nil, err
 		}
 		for _, at := range others {
-			c.nodes = append(c.nodes, newNode(at).remote)
+			c.nodes = append(c.nodes, newNode(at, &c.outage).remote)
 		}
 	}
 	return c, nil
@@ -345,7 +346,7 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, De
 		node, answer, err = c.askWhileWaiting(ctx, first, asked)
 		now, asked.wasClosed = time.Now(), asked.isClosing()
 	} else {
-		node, answer, err = c.ask(ctx, c.inOrder(first, true), asked)
+		node, answer, err = c.askUnlessSilent(ctx, first, asked)
 	}
 	if answer != nil && c.routes != nil {
 		c.routes.decided(asked.limit)

@@ -132,7 +132,10 @@ func (c *connection) run(n *node, patience time.Duration) {
 	defer func() { c.close(err) }()
 	for in := bufio.NewReader(conn); err == nil; {
 		var answer any
-		if answer, err = decode(in); err == nil && !c.receive(answer, login) {
+		if answer, err = decode(in); err != nil {
+			return
+		}
+		if n.outage.hear(); !c.receive(answer, login) {
 			return
 		}
 	}

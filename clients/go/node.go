@@ -19,6 +19,7 @@ type node struct {
 	trouble     string    // why it last gave no decision
 	connections []*connection
 	watch       watch
+	outage      *outage
 
 	// In Unix nanoseconds: its release does not know the option SLOT, CALL, ROUTE or WAITED.
 	oldUntil, unnamedUntil, unroutedUntil, unwaitedUntil atomic.Int64
@@ -26,10 +27,10 @@ type node struct {
 	shortUntil                                           atomic.Int64 // in Unix nanoseconds: see sparing
 }
 
-func newNode(at endpoint) *node {
-	remote := &node{endpoint: at, isFallback: true}
+func newNode(at endpoint, shared *outage) *node {
+	remote := &node{endpoint: at, isFallback: true, outage: shared}
 	remote.remote = remote
-	return &node{endpoint: at, remote: remote}
+	return &node{endpoint: at, remote: remote, outage: shared}
 }
 
 func (n *node) failed() time.Time {
