@@ -23,9 +23,10 @@ type command struct {
 	attempts      []*attempt    // that may have arrived, but were not decided
 	goesOn        func() bool   // of a call that waits: whether it may ask again
 	lingersUntil  time.Time     // and until when an attempt that it gave up may be in its way
+	waitMax       time.Duration // for one of its requests
 	queuedAt      time.Time     // when its first request was sent; zero: none was
 	wasClosed     bool          // Close has ended its wait
-	lacksRoom     bool          // its last round met a shortage
+	lacksRoom     bool          // its last round met a shortage, or its turn never came
 	timedOut      bool          // at one node or more
 }
 

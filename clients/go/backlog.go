@@ -27,8 +27,8 @@ const (
 
 // taking is what an acquire asks of one limit, in a command's words.
 type taking struct {
-	limit, key, cost, id string
-	reserve, charge      bool
+	limit, key, cost, id, priority string
+	reserve, charge                bool
 }
 
 // attempt is an acquire as it is sent to one node. Its random name is its CALL if isNamed, and its SLOT if namesSlot.

@@ -110,6 +110,8 @@ type Client struct {
 	ending                          ending
 	warning, shortage               rareWarning
 	outage                          outage
+	lines                           lines
+	lanes                           chan struct{} // has an element for each call that polls just now
 	courier                         courier
 	undecided, failovers, unsettled atomic.Int64
 	closings                        atomic.Int64 // Close ends the calls that wait
@@ -123,6 +125,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 		options.TimeoutMs = 80
 	}
 	c := &Client{options: options, local: localRates{byLimit: map[string]*localRate{}}}
+	c.lines.byName, c.lanes = map[string]*line{}, make(chan struct{}, lanesMax)
 	c.courier.client, c.courier.backlog = c, newBacklog(&c.limits)
 	preferred, err := parseEndpoints(nodes, "address", options)
 	if err != nil {
@@ -186,7 +189,7 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, cos
 	}
 	asked := &command{words: c.withReason(words), timeout: timeout, wait: time.Duration(request.WaitMs) * time.Millisecond,
 		limit: limit, key: request.Key,
-		parts: []taking{{limit, keyWord(request.Key), cost, keyWord(request.ID), request.Reserve, request.Charge}}}
+		parts: []taking{{limit, keyWord(request.Key), cost, keyWord(request.ID), request.Priority, request.Reserve, request.Charge}}}
 	asked.once = request.ID == "" // a strict limit charges an id once, however often it comes
 	asked.holds = request.Reserve || asked.once && !request.Charge && c.limits.of(limit).mayHaveSlots()
 	if err := asked.choose(request.Undecided); err != nil {
@@ -334,19 +337,15 @@ func (d Decision) from(n *node, cost string) Decision {
 
 // askOwner returns the node and its answer. If none answers, it returns the client's own.
 func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, Decisions, error) {
-	var first *node
 	now := time.Now()
-	if c.routes != nil {
-		first = c.routes.owner(asked.limit, asked.key, now)
-	}
 	var node *node
 	var answer []any
 	var err error
 	if asked.wait > 0 {
-		node, answer, err = c.askWhileWaiting(ctx, first, asked)
+		node, answer, err = c.askInTurn(ctx, asked)
 		now, asked.wasClosed = time.Now(), asked.isClosing()
 	} else {
-		node, answer, err = c.askUnlessSilent(ctx, first, asked)
+		node, answer, err = c.askUnlessSilent(ctx, asked)
 	}
 	if answer != nil && c.routes != nil {
 		c.routes.decided(asked.limit)
@@ -356,6 +355,14 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, De
 	}
 	c.giveUp(asked, now, answer == nil && err == ctx.Err() && asked.isCharge())
 	return node, answer, Decisions{}, err
+}
+
+// owner returns the node to ask first, or nil for any.
+func (c *Client) owner(asked *command) *node {
+	if c.routes == nil {
+		return nil
+	}
+	return c.routes.owner(asked.limit, asked.key, time.Now())
 }
 
 func (c *Client) fetchRoute(connection *connection, n *node, limit string, patience time.Duration) {

@@ -28,13 +28,13 @@ func (o *outage) hear() {
 }
 
 // askUnlessSilent is for a decision that does not wait. Whoever has a long timeout wants the nodes asked.
-func (c *Client) askUnlessSilent(ctx context.Context, owner *node, asked *command) (*node, []any, error) {
+func (c *Client) askUnlessSilent(ctx context.Context, asked *command) (*node, []any, error) {
 	o, isHurried := &c.outage, asked.timeout < probing
 	if isHurried && o.isSilent.Load() && o.skips(c.nodes) {
 		return nil, nil, ctx.Err()
 	}
 	replies := o.replies.Load()
-	n, answer, err := c.ask(ctx, c.inOrder(owner, true), asked)
+	n, answer, err := c.ask(ctx, c.inOrder(c.owner(asked), true), asked)
 	if isHurried && asked.timedOut && o.replies.Load() == replies {
 		o.mutex.Lock()
 		defer o.mutex.Unlock()

@@ -91,11 +91,7 @@ func (c *Client) reportUnheard(n *node, a *attempt, told any) {
 	if len(answer) <= 4 || answer[0] != 1 {
 		return
 	}
-	each, several := answer[4].([]any)
-	if !several {
-		each = []any{answer}
-	}
-	for i, one := range each {
+	for i, one := range resultsOf(answer) {
 		decision, route := acquired(one.([]any)), routeToReport(one.([]any), a.arrival)
 		if route != "" {
 			c.addOutcome(a.parts[i].limit, n.address, report{Ignore, a.sent, 0, route})

@@ -71,7 +71,7 @@ func (p Part) cost() float64 {
 func takings(parts []Part) []taking {
 	all := make([]taking, len(parts))
 	for i, p := range parts {
-		all[i] = taking{limit: p.Limit, key: keyWord(p.Key), cost: costWord(p.cost()), id: keyWord(p.ID), reserve: p.Reserve}
+		all[i] = taking{limit: p.Limit, key: keyWord(p.Key), cost: costWord(p.cost()), id: keyWord(p.ID), priority: p.Priority, reserve: p.Reserve}
 	}
 	return all
 }

@@ -23,11 +23,11 @@ const (
 )
 
 // askWhileWaiting asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
-func (c *Client) askWhileWaiting(ctx context.Context, owner *node, asked *command) (*node, []any, error) {
-	ends, closings := time.Now().Add(asked.wait), c.closings.Load()
-	asked.goesOn = func() bool { return c.closings.Load() == closings }
+func (c *Client) askWhileWaiting(ctx context.Context, asked *command, ends time.Time, waitMax time.Duration) (*node, []any, error) {
+	asked.waitMax, asked.queuedAt = waitMax, time.Time{}
 	for most := backOff; asked.goesOn(); most = shorter(2*most, backOffMax) {
-		n, answer, err := c.ask(ctx, c.inOrder(owner, false), asked)
+		asked.wait = longer(0, time.Until(ends))
+		n, answer, err := c.round(ctx, asked)
 		left := time.Until(ends)
 		sleep := shorter(most/2+time.Duration(rand.Int63n(int64(most/2))), left)
 		if answer != nil { // its own earlier request may be why it is refused
@@ -40,12 +40,20 @@ func (c *Client) askWhileWaiting(ctx context.Context, owner *node, asked *comman
 		}
 		select {
 		case <-time.After(sleep):
-			asked.wait = longer(0, time.Until(ends))
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()
 		}
 	}
 	return nil, nil, nil
+}
+
+// round asks each node once, for a call that waits. Those that are held learn from it how the nodes are.
+func (c *Client) round(ctx context.Context, asked *command) (*node, []any, error) {
+	n, answer, err := c.ask(ctx, c.inOrder(c.owner(asked), false), asked)
+	if answer != nil || err == nil && !asked.lacksRoom && !asked.isClosing() {
+		c.lines.noteRound(answer != nil, time.Now())
+	}
+	return n, answer, err
 }
 
 // waitWords lets a call that asks again keep its place in the queue.
@@ -54,7 +62,7 @@ func (c *command) waitWords(n *node, wait time.Duration) (words []string) {
 	if !c.queuedAt.IsZero() && waited > 0 && time.Now().UnixNano() >= n.unwaitedUntil.Load() {
 		words = []string{"WAITED", strconv.FormatInt(waited, 10)}
 	}
-	return append(words, "WAIT", strconv.FormatInt(wait.Milliseconds(), 10))
+	return append(words, "WAIT", strconv.FormatInt(shorter(wait, c.waitMax).Milliseconds(), 10))
 }
 
 func mayHaveQueued(told any) bool {
