@@ -1,5 +1,6 @@
 package brigade;
 
+import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -112,7 +113,7 @@ public final class Running {
         }
         Throwable cause = error;
         for (int depth = 0; cause != null && depth < CAUSES_MAX; depth++) {
-            if (cause.getClass().getSimpleName().contains("Timeout")) { // the JDK's timeouts have no common class
+            if (isTimeout(cause)) {
                 return Outcome.OVERLOAD;
             }
             if (cause instanceof CancellationException || cause instanceof InterruptedException) {
@@ -121,5 +122,15 @@ public final class Running {
             cause = cause.getCause();
         }
         return error == null ? ofStatus : Outcome.IGNORE;
+    }
+
+    /** Timeouts have no common class. OkHttp, on which many SDKs are built, tells that of a whole call only by its message. */
+    private static boolean isTimeout(Throwable error) {
+        for (Class<?> kind = error.getClass(); kind != null; kind = kind.getSuperclass()) {
+            if (kind.getSimpleName().contains("Timeout")) {
+                return true;
+            }
+        }
+        return error instanceof InterruptedIOException && "timeout".equals(error.getMessage());
     }
 }
