@@ -8,6 +8,7 @@ import brigade.Resp.Failure;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -28,6 +29,7 @@ final class Asking<T> {
     private static final long DECIDING = 60 * Background.SECOND;
     // A request that was given up may hold its tokens, or its place in the queue, for so long.
     private static final long LINGERING = 2 * Background.SECOND;
+    private static final Map<String, String> CONTROLS = Map.of("BRIGADE.PAUSE", "pause", "BRIGADE.RESET", "reset");
 
     private final Cluster cluster;
     private final List<Node> nodes;
@@ -266,8 +268,8 @@ final class Asking<T> {
             cluster.setLacksAcquireAll();
             command = command.older();
             next();
-        } else if (command.words().get(0).equals("BRIGADE.PAUSE") && failure.text().startsWith("ERR unknown command")) {
-            fail(new RequestException("ERR", "this node is too old for a pause: upgrade the cluster"));
+        } else if (CONTROLS.containsKey(command.words().get(0)) && failure.text().startsWith("ERR unknown command")) {
+            fail(new RequestException("ERR", "this node is too old for a " + CONTROLS.get(command.words().get(0)) + ": upgrade the cluster"));
         } else if (failure.code().equals("UNAVAILABLE")) {
             turn.node().setFailed(true);
             if (failure.moves()) {

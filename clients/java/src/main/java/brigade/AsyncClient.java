@@ -87,6 +87,10 @@ public final class AsyncClient implements AutoCloseable {
         return Asking.start(cluster, cluster.inOrder(node -> false, true), commands.pause(limit, forMs, key), executor);
     }
 
+    public CompletableFuture<Boolean> reset(String limit, String key) {
+        return Asking.start(cluster, cluster.inOrder(node -> false, true), commands.reset(limit, key), executor);
+    }
+
     /** As {@link Client#call}. The call lasts until the future of its work completes. Cancelling the result cancels that future. */
     public <T> CompletableFuture<T> call(Request request, Function<Running, CompletableFuture<T>> work) {
         CompletableFuture<T> result = new CompletableFuture<>();

@@ -96,6 +96,14 @@ public final class Client implements AutoCloseable {
     }
 
     /**
+     * Fills the key's bucket, and lifts its ban or pause. The limit needs {@code client_reset}. Returns false if an operator has blocked
+     * the key, or no node confirmed it.
+     */
+    public boolean reset(String limit, String key) {
+        return Futures.await(direct.reset(limit, key));
+    }
+
+    /**
      * Acquires, runs the work while it renews the slot, and tells the limit how the work ended.
      *
      * @throws RefusedException if the limit does not admit the call

@@ -9,6 +9,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiFunction;
+import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
@@ -82,13 +83,23 @@ final class Commands {
         }, null);
     }
 
+    /** Retry-After may be 0, or a date that has passed. */
     Command<Long> pause(String limit, long forMs, String key) {
-        List<String> words = new ArrayList<>(List.of("BRIGADE.PAUSE", Words.of(limit), Long.toString(forMs)));
+        return control(key, paused -> paused, "BRIGADE.PAUSE", Words.of(limit), Long.toString(Math.max(1, forMs)));
+    }
+
+    Command<Boolean> reset(String limit, String key) {
+        return control(key, done -> done == 1, "BRIGADE.RESET", Words.of(limit));
+    }
+
+    /** Reads the number that a node answers, or 0 if none does. */
+    private <T> Command<T> control(String key, LongFunction<T> read, String... first) {
+        List<String> words = new ArrayList<>(List.of(first));
         if (key != null && !key.isEmpty()) {
             Collections.addAll(words, "KEY", Words.key(key));
         }
         return new Command<>(words, Math.max(timeout, Command.SETTLING), Target.NONE, Effect.NONE,
-                (node, answer) -> answer == null ? 0 : (Long) answer, null);
+                (node, answer) -> read.apply(answer == null ? 0 : (Long) answer), null);
     }
 
     /** A node of an earlier release answers a full queue with an error. Returns the refusal that it means, or else the answer. */
