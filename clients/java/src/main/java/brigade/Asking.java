@@ -39,6 +39,7 @@ final class Asking<T> {
     private final long closings;
     private long backOff = BACK_OFF;
     private long lingersUntil;
+    private long queuedAt; // when the first request of a call that waits was sent, or 0
     private Attempt undecided; // the latest that may have arrived
     private Rejections rejections = new Rejections(); // of this round
     private Command<T> command;
@@ -168,6 +169,10 @@ final class Asking<T> {
         Command.Effect effect = command.effect();
         List<String> words = new ArrayList<>(command.words());
         long waiting = waitLeft();
+        long sentAt = now();
+        if (queuedAt != 0 && sentAt - queuedAt >= Background.MILLISECOND && turn.node().takesWaited()) { // it keeps its place
+            Collections.addAll(words, "WAITED", Long.toString((sentAt - queuedAt) / Background.MILLISECOND));
+        }
         if (waits()) {
             Collections.addAll(words, "WAIT", Long.toString(waiting / Background.MILLISECOND));
         }
@@ -189,7 +194,16 @@ final class Asking<T> {
         if (waits() && cluster.size() > 1) {
             turn.node().watch().follow(sent, now());
         }
-        return await(sent, effect.once() ? ends - now() : waiting + turn.patience());
+        return await(sent, effect.once() ? ends - now() : waiting + turn.patience()).thenApply(told -> {
+            if (waits() && queuedAt == 0 && mayHaveQueued(told)) {
+                queuedAt = sentAt;
+            }
+            return told;
+        });
+    }
+
+    private static boolean mayHaveQueued(Object told) {
+        return told instanceof Failure failure ? !failure.text().startsWith("ERR unknown") : told != Connection.UNSENT && mayHaveArrived(told);
     }
 
     private CompletableFuture<Object> await(Connection.Sent sent, long patience) {

@@ -33,6 +33,7 @@ final class Node {
     private volatile long oldUntil;
     private volatile long unnamedUntil;
     private volatile long unroutedUntil;
+    private volatile long unwaitedUntil;
 
     Node(Endpoint endpoint, boolean isFallback) {
         this.endpoint = endpoint;
@@ -116,9 +117,18 @@ final class Node {
         return now() >= unroutedUntil;
     }
 
+    /** Whether its release has the option WAITED. */
+    boolean takesWaited() {
+        return now() >= unwaitedUntil;
+    }
+
     /** Returns whether it has rejected an option of the attempt that its release does not know. */
     boolean learnRelease(Attempt attempt, Object answer) {
         String text = answer instanceof Resp.Failure failure ? failure.text() : "";
+        if (text.startsWith("ERR unknown option 'WAITED'")) {
+            unwaitedUntil = now() + OLD;
+            return true;
+        }
         if (attempt.arrival() != null && text.startsWith("ERR unknown option 'ROUTE'")) {
             unroutedUntil = now() + OLD;
             return true;
