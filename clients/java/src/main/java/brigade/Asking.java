@@ -89,7 +89,7 @@ final class Asking<T> {
         List<Request> parts = command.effect().parts();
         Attempt attempt = parts.isEmpty() ? null // any limit may have got slots since the last call
                 : new Attempt(parts, now(), node.takesNames(), command.effect().once() && !parts.get(0).charge() && !node.isOld(),
-                        node.takesArrivals() ? command.effect().arrival() : null).served(cluster.surelyServes(parts));
+                        node.takesArrivals() ? command.effect().arrival() : null).served(cluster.own().surelyServes(parts));
         long left = ends - now();
         long waiting = waitLeft();
         Turn turn = new Turn(node, attempt, waiting, (left - waiting) / (hasNext() ? 2 : 1));
@@ -187,7 +187,7 @@ final class Asking<T> {
             words.addAll(attempt.arrival().words());
         }
         Connection.Late late = attempt == null ? null
-                : new Connection.Late(effect.holds(), cluster.serves(effect.parts()), waits(), attempt::isServed,
+                : new Connection.Late(effect.holds(), cluster.own().serves(effect.parts()), waits(), attempt::isServed,
                         told -> cluster.hear(turn.node(), attempt, told));
         cluster.fetchRoute(connection, turn.node(), command.target().limit(), turn.patience());
         Connection.Sent sent = connection.send(words, late);
@@ -220,7 +220,7 @@ final class Asking<T> {
             turn.attempt().setSent(Math.max(turn.attempt().sent(), now() - DECIDING));
         }
         if (turn.attempt() != null && mayHaveArrived(told)) {
-            giveUp(false);
+            giveUp();
             undecided = told instanceof Silence ? turn.attempt() : turn.attempt().answered(told);
         }
         if (rejections.note(node, told)) {
@@ -268,10 +268,11 @@ final class Asking<T> {
         return told instanceof Silence silence ? silence.sent() : !(told instanceof Failure failure) || failure.code().equals("UNCERTAIN");
     }
 
-    private Command.Served giveUp(boolean served) {
-        Attempt last = undecided;
+    private void giveUp() {
+        if (undecided != null) {
+            cluster.giveUp(undecided);
+        }
         undecided = null;
-        return last == null ? null : cluster.giveUp(last, served);
     }
 
     private void judgeFailure(Turn turn, Failure failure) {
@@ -317,37 +318,44 @@ final class Asking<T> {
     }
 
     private void finish(Node node, Object answer) {
-        List<Request> parts = command.effect().parts();
-        boolean isCharge = !parts.isEmpty() && parts.get(0).charge();
-        boolean isCancelled = answer == null && result.isDone();
-        boolean wasClosed = answer == null && isClosing();
-        boolean served = isCancelled || wasClosed ? isCharge : answer == null && cluster.serves(parts);
-        if (served && undecided == null) {
-            undecided = cluster.unsent(parts, waits() ? now() : begun).served(cluster.surelyServes(parts));
-        }
-        if (isCancelled) {
-            giveUp(served);
+        boolean isCharge = OwnAnswers.isCharge(command.effect().parts());
+        if (answer == null && result.isDone() && !isCharge) {
+            giveUp();
             return;
         }
-        if (answer == null && !wasClosed && !command.target().limit().isEmpty()) {
-            cluster.warnOfUndecided();
-        }
-        Attempt last = answer != null || served ? undecided : null;
-        Object told = answer != null ? answer : giveUp(served);
-        T value = command.read().apply(node, wasClosed ? Command.CLOSED : told);
+        T value = command.read().apply(node, answer == null && command.isDecision() ? answerAlone() : answer);
         if (answer != null) {
             cluster.decided(command.target().limit());
         }
+        Attempt last = undecided;
         executor.execute(() -> {
             if (!result.complete(value) && last != null && !isCharge) { // it was cancelled just now
-                cluster.giveUp(last, false);
+                cluster.giveUp(last);
                 cluster.reports().addUnheard(node, last, answer);
             }
         });
     }
 
+    private Decisions answerAlone() {
+        List<Request> parts = command.effect().parts();
+        boolean isCharge = OwnAnswers.isCharge(parts);
+        boolean wasClosed = isClosing();
+        Decisions own = cluster.own().answer(parts, wasClosed);
+        if (!wasClosed && !result.isDone()) {
+            cluster.warnOfUndecided(own.results().get(0));
+        }
+        if (parts.isEmpty() || !own.admitted() && !isCharge) {
+            giveUp();
+            return own;
+        }
+        if (undecided == null) {
+            undecided = cluster.unsent(parts, waits() ? now() : begun).served(cluster.own().surelyServes(parts));
+        }
+        return cluster.serve(undecided, own.results());
+    }
+
     private Void fail(Throwable error) {
-        giveUp(false);
+        giveUp();
         executor.execute(() -> result.completeExceptionally(error));
         return null;
     }

@@ -1,5 +1,6 @@
 package brigade;
 
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -22,7 +23,7 @@ public final class AsyncClient implements AutoCloseable {
     /** Takes the nodes' {@code --redis} addresses, with commas: HOST:PORT, or a redis:// or rediss:// URL. It connects at the first request. */
     public AsyncClient(String nodes, Options options) {
         cluster = new Cluster(nodes, options);
-        commands = new Commands(options, cluster.limits(), cluster::undecided);
+        commands = new Commands(options, cluster.limits());
         executor = Background.THREADS;
     }
 
@@ -88,6 +89,7 @@ public final class AsyncClient implements AutoCloseable {
     }
 
     public CompletableFuture<Boolean> reset(String limit, String key) {
+        cluster.own().reset(limit, key);
         return Asking.start(cluster, cluster.inOrder(node -> false, true), commands.reset(limit, key), executor);
     }
 
@@ -143,13 +145,16 @@ public final class AsyncClient implements AutoCloseable {
     }
 
     public Decision undecided() {
-        return cluster.undecided();
+        return cluster.own().plain(List.of(), false);
     }
 
     public Decisions undecidedAll(List<Request> requests) {
         List<Request> parts = List.copyOf(requests);
-        Attempt attempt = cluster.unsent(parts, Background.now()).served(true);
-        return commands.undecidedAll(parts, cluster.serves(parts) ? cluster.giveUp(attempt, true) : null);
+        Decision one = cluster.own().plain(parts, false);
+        if (!one.admitted() || parts.isEmpty()) {
+            return Decisions.of(null, one);
+        }
+        return cluster.serve(cluster.unsent(parts, Background.now()).served(true), Collections.nCopies(parts.size(), one));
     }
 
     public Options options() {

@@ -15,6 +15,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** A client's nodes: in which order they are asked, and what must reach them before the client is closed. */
@@ -24,7 +25,7 @@ final class Cluster {
     private final Routes routes; // null: every request goes to the first node that works
     private final Limits limits = new Limits();
     private final Set<CompletableFuture<?>> underWay = ConcurrentHashMap.newKeySet();
-    private final AtomicLong undecided = new AtomicLong();
+    private final OwnAnswers own;
     private final AtomicLong failovers = new AtomicLong();
     private final AtomicLong unsettled = new AtomicLong();
     private final AtomicLong closings = new AtomicLong();
@@ -35,6 +36,7 @@ final class Cluster {
 
     Cluster(String addresses, Options options) {
         this.options = options;
+        own = new OwnAnswers(options);
         Endpoint.parseAll(addresses, "address", options).forEach(one -> nodes.add(new Node(one, false)));
         Collections.shuffle(nodes);
         routes = options.routeKeys() && nodes.size() > 1 ? new Routes(List.copyOf(nodes)) : null;
@@ -61,18 +63,17 @@ final class Cluster {
     }
 
     Counts counts() {
-        return new Counts(undecided.get(), failovers.get(), unsettled.get());
+        return new Counts(own.count(), failovers.get(), unsettled.get());
     }
 
-    Decision undecided() {
-        undecided.incrementAndGet();
-        return new Decision(false, options.undecided() == Options.Undecided.ADMIT, 0, -1, -1, "none", null, null, null, false, 0);
+    OwnAnswers own() {
+        return own;
     }
 
-    void warnOfUndecided() {
+    void warnOfUndecided(Decision given) {
         List<String> causes = nodes.stream().filter(node -> node.trouble() != null).map(node -> node.address() + ": " + node.trouble()).toList();
-        warning.say("no node decided, so calls are " + (options.undecided() == Options.Undecided.ADMIT ? "admitted: " : "refused: ")
-                + String.join("; ", causes), false);
+        String fate = given.source().equals(LocalRate.SOURCE) ? "held to their local rates" : given.admitted() ? "admitted" : "refused";
+        warning.say("no node decided, so calls are " + fate + ": " + String.join("; ", causes), false);
     }
 
     void countFailover() {
@@ -191,24 +192,21 @@ final class Cluster {
         }));
     }
 
-    /** Whether the call of an acquire is let in if no node decides. */
-    boolean serves(List<Request> parts) {
-        return !parts.isEmpty() && (options.undecided() == Options.Undecided.ADMIT || parts.get(0).charge());
-    }
-
-    boolean surelyServes(List<Request> parts) {
-        return options.servesUndecided() || parts.get(0).charge();
-    }
-
     /** Stands for an acquire that no node has got. */
     Attempt unsent(List<Request> parts, long begun) {
         return new Attempt(parts, begun, nodes.stream().anyMatch(Node::takesNames), false, null).answered(new Resp.Failure("UNAVAILABLE"));
     }
 
-    /** Leaves an attempt to the backlog. */
-    Command.Served giveUp(Attempt attempt, boolean served) {
-        courier.change(backlog -> backlog.giveUp(attempt, now(), served));
-        return served ? new Command.Served(attempt.calls().stream().map(Job::name).toList()) : null;
+    /** Leaves an attempt to the backlog. Its call is not served. */
+    void giveUp(Attempt attempt) {
+        courier.change(backlog -> backlog.giveUp(attempt.served(false), now(), false));
+    }
+
+    /** Leaves an attempt to the backlog. Its call is served with these results, which get the backlog's names. */
+    Decisions serve(Attempt attempt, List<Decision> results) {
+        courier.change(backlog -> backlog.giveUp(attempt, now(), true));
+        return Decisions.own(null, IntStream.range(0, results.size())
+                .mapToObj(i -> results.get(i).of(attempt.parts().get(i), attempt.calls().get(i).name())).toList());
     }
 
     void hear(Node node, Attempt attempt, Object answer) {

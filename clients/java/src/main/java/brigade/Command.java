@@ -10,15 +10,13 @@ import java.util.function.BiFunction;
  * @param timeout for all attempts
  * @param target what it decides about
  * @param effect what a copy that arrives does
- * @param read makes the result from a node and its answer, which are null if none answered, or null and a {@link Served} or {@link #CLOSED}
+ * @param read makes the result from a node and its answer, which are null if none answered; a decision then gets one of {@link OwnAnswers}
  * @param older for a node that does not know this command, or null
  * @param <T> the result
  */
 record Command<T>(List<String> words, long timeout, Target target, Effect effect, BiFunction<Node, Object, T> read, Command<T> older) {
     /** The time for what must reach one node: a settlement, a renewal, a report, or a cost that was used already. */
     static final long SETTLING = 2 * Background.SECOND;
-    /** In place of the answer to a call that still waited when its client was closed. */
-    static final Object CLOSED = new Object();
 
     /** A limit, and the word of a key, whose owner is asked first. */
     record Target(String limit, String key) {
@@ -39,8 +37,8 @@ record Command<T>(List<String> words, long timeout, Target target, Effect effect
         static final Effect ONCE = new Effect(true, false, 0, List.of(), null);
     }
 
-    /** In place of the answer to an acquire that is served undecided: the backlog's name for each part. */
-    record Served(List<String> calls) {
+    boolean isDecision() {
+        return target != Target.NONE;
     }
 
     /** A command that is no decision. Its result is the answer, or null. */

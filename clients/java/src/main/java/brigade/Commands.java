@@ -1,7 +1,6 @@
 package brigade;
 
 import brigade.Command.Effect;
-import brigade.Command.Served;
 import brigade.Command.Target;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -10,8 +9,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BiFunction;
 import java.util.function.LongFunction;
-import java.util.function.Supplier;
-import java.util.stream.IntStream;
 
 /** Writes the commands that decide, and reads their answers. It does no I/O. */
 final class Commands {
@@ -20,13 +17,11 @@ final class Commands {
 
     private final Options options;
     private final Limits limits;
-    private final Supplier<Decision> undecided;
     private final long timeout;
 
-    Commands(Options options, Limits limits, Supplier<Decision> undecided) {
+    Commands(Options options, Limits limits) {
         this.options = options;
         this.limits = limits;
-        this.undecided = undecided;
         this.timeout = Background.ofMillis(options.timeoutMs());
     }
 
@@ -73,7 +68,7 @@ final class Commands {
                 Long.toString(quantity));
         return new Command<>(words, timeout, target, quantity == 0 ? Effect.NONE : Effect.ONCE, (node, answer) -> {
             if (!(answer instanceof List<?> fields)) {
-                return undecided.get();
+                return ((Decisions) answer).results().get(0);
             }
             boolean admitted = (Long) fields.get(0) == 0;
             long seconds = (Long) fields.get(3); // -1 means both: it was admitted, or it never can be
@@ -163,11 +158,8 @@ final class Commands {
 
     private BiFunction<Node, Object, Decision> reader(Request request, boolean showsSlot) {
         return (node, answer) -> {
-            if (answer == Command.CLOSED) {
-                return undecided.get().refused();
-            }
             if (!(answer instanceof List<?> fields)) {
-                return answer instanceof Served served ? undecided.get().of(request, served.calls().get(0)) : undecided.get();
+                return ((Decisions) answer).results().get(0);
             }
             Decision decision = decision(request, node, fields);
             limits.note(request.limit(), decision, showsSlot);
@@ -175,20 +167,10 @@ final class Commands {
         };
     }
 
-    /** {@code served} is null if the client refuses. */
-    Decisions undecidedAll(List<Request> parts, Served served) {
-        Decision one = undecided.get();
-        List<Decision> results = served == null ? List.of()
-                : IntStream.range(0, parts.size()).mapToObj(i -> one.of(parts.get(i), served.calls().get(i))).toList();
-        return new Decisions(false, one.admitted(), -1, null, null, results, Map.of());
-    }
-
     private Decisions readAll(List<Request> parts, Arrival arrival, Node node, Object answer) {
-        if (answer == Command.CLOSED) {
-            return Decisions.of(null, undecided.get().refused());
-        }
         if (!(answer instanceof List<?> fields)) {
-            return undecidedAll(parts, (Served) answer);
+            Decisions own = (Decisions) answer;
+            return own.decided() || own.admitted() ? own : Decisions.of(own.refusedBy(), own.results().get(0));
         }
         boolean admitted = (Long) fields.get(0) == 1;
         List<Decision> results = new ArrayList<>();

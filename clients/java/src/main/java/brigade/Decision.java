@@ -3,12 +3,12 @@ package brigade;
 /**
  * The answer to a request for tokens.
  *
- * @param decided if false, no node decided, and {@code admitted} follows {@link Options#undecided}
+ * @param decided if false, no node decided, and {@code admitted} follows a local rate or {@link Options#undecided}
  * @param admitted whether to serve the request
  * @param remaining whole tokens that are left
  * @param retryAfterMs -1 if admitted or undecided, -2 if no wait helps
  * @param resetAfterMs until the bucket is full again; -1 except after a throttle
- * @param source local, borrowed, home, strict, shadow or none
+ * @param source local, borrowed, home, strict, shadow, none, or client for a local rate
  * @param reservation what to settle, or null
  * @param reason why it was refused, with {@link Options#reasons}; otherwise null
  * @param node HOST:PORT of the node that decided, or null
@@ -22,11 +22,6 @@ public record Decision(boolean decided, boolean admitted, long remaining, long r
     public Decision(boolean decided, boolean admitted, long remaining, long retryAfterMs, long resetAfterMs, String source,
             String reservation, String reason, String node, boolean wantsReport, double cost) {
         this(decided, admitted, remaining, retryAfterMs, resetAfterMs, source, reservation, reason, node, wantsReport, cost, false, null);
-    }
-
-    /** This undecided answer, for a call that must not run. */
-    Decision refused() {
-        return new Decision(decided, false, remaining, retryAfterMs, resetAfterMs, source, null, null, null, false, cost);
     }
 
     /** This undecided answer, for a call that is served. */

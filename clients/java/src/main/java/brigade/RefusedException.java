@@ -6,7 +6,7 @@ public final class RefusedException extends RuntimeException {
     private final transient Decision decision;
 
     RefusedException(String limit, Decision decision) {
-        super("limit " + limit + (decision.decided() ? ": refused" : ": no node decided"));
+        super("limit " + limit + (decision.decided() || decision.reason() != null ? ": refused" : ": no node decided"));
         this.decision = decision;
     }
 

@@ -28,12 +28,12 @@ final class Words {
     /** A key that is too long for a node ends in its SHA-256. */
     static String key(String text) {
         String word = of(text);
-        if (word.length() <= KEY_MAX) {
-            return word;
-        }
+        return word.length() <= KEY_MAX ? word : word.substring(0, KEPT_PREFIX) + "#" + hash(word);
+    }
+
+    static String hash(String word) {
         try {
-            byte[] hash = MessageDigest.getInstance("SHA-256").digest(word.getBytes(ISO_8859_1));
-            return word.substring(0, KEPT_PREFIX) + "#" + HexFormat.of().formatHex(hash);
+            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(word.getBytes(ISO_8859_1)));
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException(e);
         }

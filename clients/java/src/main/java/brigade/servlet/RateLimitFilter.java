@@ -281,7 +281,7 @@ public final class RateLimitFilter implements Filter {
     }
 
     private void refuse(HttpServletRequest request, HttpServletResponse response, Decisions decisions) throws IOException {
-        boolean isLimited = decisions.decided() && !SERVER_BUSY.equals(decisions.reason());
+        boolean isLimited = (decisions.decided() || decisions.reason() != null) && !SERVER_BUSY.equals(decisions.reason());
         response.setStatus(isLimited ? TOO_MANY_REQUESTS : HttpServletResponse.SC_SERVICE_UNAVAILABLE);
         if (decisions.retryAfterMs() >= 0) {
             response.setHeader("Retry-After", Long.toString(Math.max(1, (decisions.retryAfterMs() + 999) / 1000)));

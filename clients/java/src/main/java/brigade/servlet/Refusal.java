@@ -11,7 +11,7 @@ public interface Refusal {
     Refusal PLAIN = (request, response, decisions) -> {
         response.setContentType("text/plain; charset=utf-8");
         String refused = RateLimitFilter.SERVER_BUSY.equals(decisions.reason()) ? "server busy\n" : "too many requests\n";
-        response.getWriter().write(decisions.decided() ? refused : "no decision\n");
+        response.getWriter().write(decisions.decided() || decisions.reason() != null ? refused : "no decision\n"); // a local rate gives a reason
     };
 
     void write(HttpServletRequest request, HttpServletResponse response, Decisions decisions) throws IOException;

@@ -5,6 +5,7 @@ import brigade.Running;
 import brigade.Visitors;
 import brigade.servlet.Limit;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
@@ -13,7 +14,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 @ConfigurationProperties(prefix = "brigade", ignoreUnknownFields = false)
 record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided undecided, String token,
         String sslBundle, @DefaultValue("true") boolean routeKeys, boolean reasons, Set<Integer> overloadStatuses,
-        @DefaultValue List<String> fallback, @DefaultValue Filter filter) {
+        @DefaultValue List<String> fallback, @DefaultValue Map<String, String> localRates, @DefaultValue Filter filter) {
     record Filter(@DefaultValue List<OneLimit> limits, @DefaultValue List<String> skip, @DefaultValue("true") boolean headers,
             @DefaultValue("0") List<String> proxies, @DefaultValue("32") int ipv4Prefix, @DefaultValue("64") int ipv6Prefix, int order,
             boolean serverless) {
@@ -70,7 +71,7 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
         Options usual = Options.DEFAULT;
         return new Options(timeoutMs != null ? timeoutMs : usual.timeoutMs(), undecided != null ? undecided : usual.undecided(), token, null,
                 routeKeys, reasons, overloadStatuses != null ? overloadStatuses : usual.overloadStatuses(), String.join(",", fallback),
-                undecided != null);
+                undecided != null, localRates);
     }
 
     /** Leaves out the token, and the addresses, which may hold one. */

@@ -1,0 +1,86 @@
+package brigade;
+
+import brigade.Options.Undecided;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** What a client answers when no node decides. Each answer has at least one result. A command that is no acquire has no parts. */
+final class OwnAnswers {
+    private final Options options;
+    private final Map<String, LocalRate> rates = new HashMap<>();
+    private final AtomicLong count = new AtomicLong();
+
+    OwnAnswers(Options options) {
+        this.options = options;
+        options.localRates().forEach((limit, rate) -> rates.put(limit, new LocalRate(limit, rate)));
+    }
+
+    long count() {
+        return count.get();
+    }
+
+    static boolean isCharge(List<Request> parts) {
+        return !parts.isEmpty() && parts.get(0).charge();
+    }
+
+    private static boolean chooses(List<Request> parts, Undecided choice) {
+        return parts.stream().anyMatch(part -> part.undecided() == choice);
+    }
+
+    private boolean admits(List<Request> parts) {
+        return !chooses(parts, Undecided.REFUSE) && (options.undecided() == Undecided.ADMIT || chooses(parts, Undecided.ADMIT));
+    }
+
+    /** Whether the call of an acquire is let in, unless a local rate refuses it. */
+    boolean serves(List<Request> parts) {
+        return !parts.isEmpty() && (isCharge(parts) || admits(parts)
+                || parts.stream().allMatch(part -> part.undecided() != Undecided.REFUSE && rates.containsKey(part.limit())));
+    }
+
+    boolean surelyServes(List<Request> parts) {
+        return isCharge(parts) || (options.servesUndecided() || chooses(parts, Undecided.ADMIT)) && admits(parts);
+    }
+
+    /** Counts a call, and answers it without a local rate. */
+    Decision plain(List<Request> parts, boolean wasClosed) {
+        count.incrementAndGet();
+        return new Decision(false, admits(parts) && !wasClosed, 0, -1, -1, "none", null, null, null, false, 0);
+    }
+
+    Decisions answer(List<Request> parts, boolean wasClosed) {
+        Decision plain = plain(parts, wasClosed);
+        return serves(parts) && !isCharge(parts) && !wasClosed ? take(parts, plain) : Decisions.own(null, List.of(plain));
+    }
+
+    /** Takes the tokens of all parts that have a rate, or of none. A refusal has only the result with the longest wait. */
+    private synchronized Decisions take(List<Request> parts, Decision plain) {
+        long now = Background.now();
+        List<Decision> results = new ArrayList<>();
+        List<Request> taken = new ArrayList<>();
+        Decisions refusal = null;
+        for (Request part : parts) {
+            LocalRate rate = rates.get(part.limit());
+            Decision one = rate == null ? plain : rate.take(part, now);
+            results.add(one);
+            if (rate != null && one.admitted()) {
+                taken.add(part);
+            } else if (rate != null && (refusal == null || Long.compareUnsigned(one.retryAfterMs(), refusal.retryAfterMs()) > 0)) {
+                refusal = Decisions.own(part.limit(), List.of(one)); // unsigned, -2 is the longest
+            }
+        }
+        if (refusal == null) {
+            return Decisions.own(null, results);
+        }
+        taken.forEach(part -> rates.get(part.limit()).giveBack(part, now));
+        return refusal;
+    }
+
+    synchronized void reset(String limit, String key) {
+        if (key != null && rates.containsKey(limit)) {
+            rates.get(limit).reset(key, Background.now());
+        }
+    }
+}
