@@ -45,6 +45,7 @@ final class Asking<T> {
     private Command<T> command;
     private long ends;
     private int at;
+    private boolean lacksRoom; // this round has met a shortage
     private volatile Connection.Sent awaited;
 
     private Asking(Cluster cluster, List<Node> nodes, Command<T> command, Executor executor) {
@@ -95,6 +96,7 @@ final class Asking<T> {
         Turn turn = new Turn(node, attempt, waiting, (left - waiting) / (hasNext() ? 2 : 1));
         send(turn)
                 .thenCompose(told -> told == Connection.UNSENT && !isClosing() ? send(turn) : completedFuture(told))
+                .thenCompose(told -> told == Connection.SHORTAGE && waiting == 0 ? send(turn) : completedFuture(told)) // now it shares
                 .thenApply(told -> waits() ? Commands.withFullQueueRefused(told, command) : told)
                 .thenAccept(told -> judge(turn, told == Connection.UNSENT ? new Silence(false, false) : told))
                 .exceptionally(this::fail);
@@ -124,6 +126,7 @@ final class Asking<T> {
             nodes.addAll(cluster.inOrder(node -> false, false));
             rejections = new Rejections();
             at = 0;
+            lacksRoom = false;
             next();
         }, Background.THREADS).exceptionally(this::fail));
     }
@@ -138,7 +141,7 @@ final class Asking<T> {
 
     private CompletableFuture<Object> send(Turn turn) {
         Node node = turn.node();
-        boolean waits = waits();
+        boolean waits = waits() && (turn.waiting() > 0 || !node.isShort());
         Connection connection = node.connection(turn.patience(), waits);
         boolean isIdle = connection.isIdle();
         boolean takes = command.effect().once() || turn.attempt() != null;
@@ -155,7 +158,7 @@ final class Asking<T> {
                 askAgainIfAlone(node);
             }
             if (!(pong instanceof String)) {
-                return completedFuture(pong instanceof Silence silence ? new Silence(false, silence.closed(), silence.cause()) : pong);
+                return completedFuture(pong instanceof Silence lost && lost.sent() ? new Silence(false, lost.closed(), lost.cause()) : pong);
             }
             ends += Math.max(0, now() - due); // this program was held up, not the node
             return sendOn(waits || connection.load() < 0 ? node.connection(turn.patience(), waits) : connection, turn);
@@ -223,7 +226,12 @@ final class Asking<T> {
             giveUp();
             undecided = told instanceof Silence ? turn.attempt() : turn.attempt().answered(told);
         }
-        if (rejections.note(node, told)) {
+        if (told == Connection.SHORTAGE) {
+            cluster.warnOfShortage();
+            lacksRoom = true;
+            at++;
+            next();
+        } else if (rejections.note(node, told)) {
             if (((Failure) told).code().equals("WRONGPASS") && nodes.size() == 1) {
                 askAgainIfAlone(node);
             }
@@ -340,6 +348,9 @@ final class Asking<T> {
         List<Request> parts = command.effect().parts();
         boolean isCharge = OwnAnswers.isCharge(parts);
         boolean wasClosed = isClosing();
+        if (lacksRoom && undecided == null && !isCharge && !wasClosed) {
+            return OwnAnswers.queueFull(parts);
+        }
         Decisions own = cluster.own().answer(parts, wasClosed);
         if (!wasClosed && !result.isDone()) {
             cluster.warnOfUndecided(own.results().get(0));

@@ -32,6 +32,7 @@ final class Cluster {
     private final Courier courier;
     private final Reports reports = new Reports(this);
     private final RareWarning warning = new RareWarning();
+    private final RareWarning shortage = new RareWarning();
     private volatile long lacksAcquireAllUntil;
 
     Cluster(String addresses, Options options) {
@@ -74,6 +75,10 @@ final class Cluster {
         List<String> causes = nodes.stream().filter(node -> node.trouble() != null).map(node -> node.address() + ": " + node.trouble()).toList();
         String fate = given.source().equals(LocalRate.SOURCE) ? "held to their local rates" : given.admitted() ? "admitted" : "refused";
         warning.say("no node decided, so calls are " + fate + ": " + String.join("; ", causes), false);
+    }
+
+    void warnOfShortage() {
+        shortage.say("this program cannot open a socket, so calls may be refused with queue_full: raise its limit of open files", false);
     }
 
     void countFailover() {

@@ -12,8 +12,8 @@ import java.util.function.LongFunction;
 
 /** Writes the commands that decide, and reads their answers. It does no I/O. */
 final class Commands {
-    // For a full queue at a node that tells no time.
-    private static final long QUEUE_RETRY_MS = 1000;
+    /** For a full queue that tells no time. */
+    static final long QUEUE_RETRY_MS = 1000;
 
     private final Options options;
     private final Limits limits;

@@ -21,6 +21,8 @@ import java.util.function.Consumer;
 final class Connection {
     /** The answer of a connection that had ended before the request, or has got one that waits for tokens. */
     static final Object UNSENT = new Object();
+    /** The answer of a connection that got no socket. It says nothing about the node, and must admit no call. */
+    static final Silence SHORTAGE = new Silence(false, false, "no socket");
     /** So many unanswered bytes fit any socket's buffer. */
     static final int BUFFERED = 8192;
     /** A timer that fires later than this shows that the program itself was held up. */
@@ -134,6 +136,7 @@ final class Connection {
     private boolean isClosed;
     private boolean isClosedByNode;
     private volatile String cause;
+    private volatile boolean isShort;
     private boolean leaves; // its node is drained or full, or nobody waits for its answers
     private Failure refusal; // of the access token
     private Future<?> expiry; // set while only late answers are awaited
@@ -161,6 +164,9 @@ final class Connection {
             for (boolean isUseful = true; isUseful;) {
                 isUseful = receive(Resp.decode(in));
             }
+        } catch (Link.Shortage e) {
+            node.setShort();
+            isShort = true;
         } catch (IOException e) {
             byNode = !(e instanceof SocketTimeoutException);
             cause = e.toString();
@@ -240,7 +246,7 @@ final class Connection {
         synchronized (this) {
             if (isClosed || expiry != null || !pending.isEmpty() && pending.peekLast().waits()) { // two threads may choose it at once
                 sent.ended = true;
-                sent.answer.complete(refusal != null ? refusal : UNSENT);
+                sent.answer.complete(refusal != null ? refusal : isShort ? SHORTAGE : UNSENT);
                 return sent;
             }
             pending.add(sent);
@@ -302,7 +308,7 @@ final class Connection {
             if (expiry != null) {
                 expiry.cancel(false);
             }
-            lost = isClosedByNode ? new Silence(isOpen, true, cause) : new Silence(isOpen, false);
+            lost = isShort ? SHORTAGE : isClosedByNode ? new Silence(isOpen, true, cause) : new Silence(isOpen, false);
             unanswered = List.copyOf(pending);
             pending.clear();
         }

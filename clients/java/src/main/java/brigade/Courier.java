@@ -155,7 +155,8 @@ final class Courier {
     /** Returns how many are done, or REFUSED. A PING comes first, because only a report's first copy can say UNCHARGED. */
     private int deliver(Node node, List<Job> jobs, long greeted, long ends) {
         long greeting = Math.max(0, Math.min(greeted, ends - now()));
-        Connection connection = Connection.open(node, greeting);
+        boolean borrows = node.isShort();
+        Connection connection = borrows ? node.connection(greeting, false) : Connection.open(node, greeting);
         Map<Job, CompletableFuture<Object>> answers = new LinkedHashMap<>();
         if ("PONG".equals(connection.send(List.of("PING"), null).within(greeting).join())) {
             for (Job job : jobs) {
@@ -170,7 +171,9 @@ final class Courier {
             Object answer = sent.getValue().join();
             done += with(false, lent -> lent.answered(sent.getKey(), answer, now(), node, nodes.size() > 1)) ? 1 : 0;
         }
-        connection.close(false);
+        if (!borrows) {
+            connection.close(false);
+        }
         return connection.isClosedByNode() && !connection.isOpen() ? REFUSED : done;
     }
 }

@@ -19,6 +19,11 @@ final class Link {
     // Milliseconds after which the next address of a name is tried.
     private static final int NEXT_ADDRESS = 250;
 
+    /** This program cannot make a socket. */
+    static final class Shortage extends IOException {
+        private static final long serialVersionUID = 1;
+    }
+
     private final ByteArrayOutputStream queued = new ByteArrayOutputStream();
     private volatile Socket plain = new Socket();
     private volatile boolean isClosed;
@@ -29,7 +34,6 @@ final class Link {
     InputStream open(List<InetSocketAddress> addresses, SSLContext tls, long patience) throws IOException {
         int millis = (int) Math.min(Integer.MAX_VALUE, patience / Background.MILLISECOND + 1);
         InetSocketAddress address = connect(addresses, millis);
-        plain.setTcpNoDelay(true);
         plain.setKeepAlive(true);
         if (plain.supportedOptions().contains(ExtendedSocketOptions.TCP_KEEPIDLE)) {
             plain.setOption(ExtendedSocketOptions.TCP_KEEPIDLE, KEEPALIVE);
@@ -53,6 +57,11 @@ final class Link {
     private InetSocketAddress connect(List<InetSocketAddress> addresses, int millis) throws IOException {
         for (int i = 0;; i++) {
             boolean isLast = i + 1 == addresses.size();
+            try {
+                plain.setTcpNoDelay(true); // this makes the socket; later, only a translated message would tell why that has failed
+            } catch (IOException e) {
+                throw isClosed ? e : new Shortage();
+            }
             try {
                 plain.connect(addresses.get(i), isLast ? millis : NEXT_ADDRESS);
                 return addresses.get(i);

@@ -20,6 +20,8 @@ final class Node {
     private static final int CONNECTIONS_MAX = 16;
     // A node that failed is asked last for so long.
     private static final long LEFT_ALONE = 2 * SECOND;
+    // After a shortage of sockets, requests make do with the connections that are open.
+    private static final long SPARING = 5 * SECOND;
 
     private final Endpoint endpoint;
     private final boolean isFallback;
@@ -30,6 +32,7 @@ final class Node {
     private volatile long failedUntil; // 0: it answered last time
     private volatile String trouble; // why it last gave no decision, or null
     private volatile long openingTook; // for its latest connection
+    private volatile long shortUntil;
     private volatile long oldUntil;
     private volatile long unnamedUntil;
     private volatile long unroutedUntil;
@@ -84,6 +87,14 @@ final class Node {
 
     void setFailed(boolean failed) {
         failedUntil = failed ? now() + LEFT_ALONE : 0;
+    }
+
+    boolean isShort() {
+        return now() < shortUntil;
+    }
+
+    void setShort() {
+        shortUntil = now() + SPARING;
     }
 
     long openingTook() {
@@ -164,7 +175,9 @@ final class Node {
                 }
             }
             connections.removeAll(spare);
-            if (best == null || least > 0 && (alone || usable < CONNECTIONS_MAX)) {
+            // Settlements need the last one, to free the slots that calls wait for.
+            boolean isLast = alone && usable == 1 && connections.size() > 1 && isShort();
+            if (best == null || isLast || least > 0 && (alone || usable < CONNECTIONS_MAX && !isShort())) {
                 connections.add(Connection.open(this, patience));
                 if (best == null || !best.isOpen() || alone || openingTook < patience / 2) { // otherwise it is for later calls
                     best = connections.get(connections.size() - 1);

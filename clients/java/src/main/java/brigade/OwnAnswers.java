@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
 
 /** What a client answers when no node decides. Each answer has at least one result. A command that is no acquire has no parts. */
 final class OwnAnswers {
@@ -42,6 +43,12 @@ final class OwnAnswers {
 
     boolean surelyServes(List<Request> parts) {
         return isCharge(parts) || (options.servesUndecided() || chooses(parts, Undecided.ADMIT)) && admits(parts);
+    }
+
+    /** The refusal of a command for which the client has no room. */
+    static Decisions queueFull(List<Request> parts) {
+        return Decisions.own(parts.isEmpty() ? null : parts.get(0).limit(), IntStream.range(0, Math.max(1, parts.size())).mapToObj(i ->
+                new Decision(true, false, 0, Commands.QUEUE_RETRY_MS, -1, "none", null, i == 0 ? "queue_full" : null, null, false, 0)).toList());
     }
 
     /** Counts a call, and answers it without a local rate. */

@@ -40,7 +40,7 @@ final class Watch {
 
     private void check(long begun, int pings) {
         node.connection(WATCHING, false).send(List.of("PING"), null).within(WATCHING).thenAccept(pong -> {
-            if (pong instanceof Connection.Silence) {
+            if (pong instanceof Connection.Silence && pong != Connection.SHORTAGE) {
                 if (pings > 1) {
                     check(begun, pings - 1);
                     return;
