@@ -26,6 +26,7 @@ final class Cluster {
     private final Limits limits = new Limits();
     private final Set<CompletableFuture<?>> underWay = ConcurrentHashMap.newKeySet();
     private final OwnAnswers own;
+    private final Outage outage = new Outage(nodes);
     private final AtomicLong failovers = new AtomicLong();
     private final AtomicLong unsettled = new AtomicLong();
     private final AtomicLong closings = new AtomicLong();
@@ -67,6 +68,10 @@ final class Cluster {
         return new Counts(own.count(), failovers.get(), unsettled.get());
     }
 
+    Outage outage() {
+        return outage;
+    }
+
     OwnAnswers own() {
         return own;
     }
@@ -103,6 +108,9 @@ final class Cluster {
     }
 
     <T> CompletableFuture<T> decide(Command<T> command, Executor executor) {
+        if (Outage.concerns(command) && outage.skips()) {
+            return Asking.start(this, List.of(), command, executor);
+        }
         Node owner = routes == null ? null : routes.owner(command.target().limit(), command.target().key(), now());
         return Asking.start(this, inOrder(node -> node == owner, command.effect().waiting() <= 0), command, executor);
     }

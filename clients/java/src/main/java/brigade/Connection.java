@@ -162,7 +162,9 @@ final class Connection {
             InputStream in = link.open(addresses, node.endpoint().tls(), patience);
             sendWhatWaits(node.endpoint().token(), node.isFallback());
             for (boolean isUseful = true; isUseful;) {
-                isUseful = receive(Resp.decode(in));
+                Object reply = Resp.decode(in);
+                node.setHeard();
+                isUseful = receive(reply);
             }
         } catch (Link.Shortage e) {
             node.setShort();

@@ -32,6 +32,7 @@ final class Node {
     private volatile long failedUntil; // 0: it answered last time
     private volatile String trouble; // why it last gave no decision, or null
     private volatile long openingTook; // for its latest connection
+    private volatile long heardAt; // its latest reply of any kind
     private volatile long shortUntil;
     private volatile long oldUntil;
     private volatile long unnamedUntil;
@@ -87,6 +88,14 @@ final class Node {
 
     void setFailed(boolean failed) {
         failedUntil = failed ? now() + LEFT_ALONE : 0;
+    }
+
+    long heardAt() {
+        return heardAt;
+    }
+
+    void setHeard() {
+        heardAt = now();
     }
 
     boolean isShort() {
