@@ -37,6 +37,8 @@ final class Asking<T> {
     private final CompletableFuture<T> result = new CompletableFuture<>();
     private final long begun = now();
     private final long closings;
+    private final Waiter waiter; // null unless it waits
+    private long waitMax; // for one of its requests
     private long backOff = BACK_OFF;
     private long lingersUntil;
     private long queuedAt; // when the first request of a call that waits was sent, or 0
@@ -46,7 +48,7 @@ final class Asking<T> {
     private long ends;
     private int at;
     private boolean timedOut; // at one node or more
-    private boolean lacksRoom; // this round has met a shortage
+    private boolean lacksRoom; // this round has met a shortage, or its turn never came
     private volatile Connection.Sent awaited;
 
     private Asking(Cluster cluster, List<Node> nodes, Command<T> command, Executor executor) {
@@ -56,17 +58,41 @@ final class Asking<T> {
         this.executor = executor;
         this.closings = cluster.closings();
         this.ends = Math.max(now() + command.timeout(), WARM) + command.effect().waiting();
+        this.waiter = waits() ? new Waiter(cluster, this, command) : null;
     }
 
     /** The executor completes the result. Whoever completes it first cancels the command. */
     static <T> CompletableFuture<T> start(Cluster cluster, List<Node> nodes, Command<T> command, Executor executor) {
         Asking<T> asking = new Asking<>(cluster, nodes, command, executor);
         asking.result.whenComplete((value, error) -> asking.cancel());
-        asking.next();
+        if (asking.waits()) {
+            asking.waiter.start();
+        } else {
+            asking.next();
+        }
         return asking.result;
     }
 
+    /** Lets a call that waits ask the nodes, also if its wait is over. An earlier turn has ended in a refusal, which took nothing. */
+    void takeTurn(long most) {
+        waitMax = most;
+        ends = Math.max(ends, now() + command.timeout());
+        queuedAt = 0;
+        undecided = null;
+        beginRound();
+    }
+
+    /** Ends a call that waits outside its turn. */
+    void endUnsent(boolean isQueueFull) {
+        lacksRoom = isQueueFull;
+        undecided = null;
+        complete(null, null);
+    }
+
     private void cancel() {
+        if (waiter != null) {
+            waiter.cancel();
+        }
         Connection.Sent sent = awaited;
         if (sent != null) {
             sent.cancel();
@@ -74,16 +100,20 @@ final class Asking<T> {
     }
 
     private void next() {
-        Optional<Failure> mistake = at == nodes.size() || now() >= ends ? rejections.mistake(cluster.size()) : Optional.empty();
+        boolean isRoundOver = at == nodes.size() || now() >= ends;
+        Optional<Failure> mistake = isRoundOver ? rejections.mistake(cluster.size()) : Optional.empty();
         if (mistake.isPresent()) {
             fail(mistake.get().exception());
             return;
+        }
+        if (isRoundOver && waits() && !lacksRoom) {
+            waiter.onFailedRound();
         }
         if (at == nodes.size() && goesOn() && waitLeft() > 0) {
             nextRound(Math.min(ThreadLocalRandom.current().nextLong(backOff / 2, backOff), waitLeft())); // the last begins as the wait ends
             return;
         }
-        if (at == nodes.size() || now() >= ends || result.isDone() || waits() && !goesOn()) {
+        if (isRoundOver || result.isDone() || waits() && !goesOn()) {
             finish(null, null);
             return;
         }
@@ -107,11 +137,15 @@ final class Asking<T> {
         return command.effect().waiting() > 0;
     }
 
-    private long waitLeft() {
+    long timeLeft() {
+        return ends - now();
+    }
+
+    long waitLeft() {
         return Math.max(0, Math.min(ends - now() - command.timeout(), command.effect().waiting()));
     }
 
-    private boolean goesOn() {
+    boolean goesOn() {
         return waits() && now() < ends && !result.isDone() && !isClosing();
     }
 
@@ -122,14 +156,16 @@ final class Asking<T> {
 
     private void nextRound(long sleep) {
         backOff = Math.min(2 * backOff, BACK_OFF_MAX);
-        Background.after(sleep, () -> CompletableFuture.runAsync(() -> {
-            nodes.clear();
-            nodes.addAll(cluster.inOrder(node -> false, false));
-            rejections = new Rejections();
-            at = 0;
-            lacksRoom = false;
-            next();
-        }, Background.THREADS).exceptionally(this::fail));
+        Background.after(sleep, () -> CompletableFuture.runAsync(this::beginRound, Background.THREADS).exceptionally(this::fail));
+    }
+
+    private void beginRound() {
+        nodes.clear();
+        nodes.addAll(cluster.ownerFirst(command.target(), false));
+        rejections = new Rejections();
+        at = 0;
+        lacksRoom &= now() >= ends; // a round that begins too late learns nothing
+        next();
     }
 
     /** One node's. Only an acquire has an attempt. */
@@ -178,7 +214,7 @@ final class Asking<T> {
             Collections.addAll(words, "WAITED", Long.toString((sentAt - queuedAt) / Background.MILLISECOND));
         }
         if (waits()) {
-            Collections.addAll(words, "WAIT", Long.toString(waiting / Background.MILLISECOND));
+            Collections.addAll(words, "WAIT", Long.toString(Math.min(waiting, waitMax) / Background.MILLISECOND));
         }
         Attempt attempt = turn.attempt();
         if (attempt != null && attempt.namesSlot()) {
@@ -287,7 +323,7 @@ final class Asking<T> {
 
     private void judgeFailure(Turn turn, Failure failure) {
         if (turn.attempt() != null && turn.node().learnRelease(turn.attempt(), failure)) {
-            ends += now() - turn.attempt().sent();
+            ends += waitLeft() > 0 ? 0 : now() - turn.attempt().sent();
             next();
         } else if (command.older() != null && failure.text().startsWith("ERR unknown command")) {
             cluster.setLacksAcquireAll();
@@ -328,6 +364,14 @@ final class Asking<T> {
     }
 
     private void finish(Node node, Object answer) {
+        if (waits()) {
+            waiter.onAnswer(answer, () -> complete(node, answer));
+        } else {
+            complete(node, answer);
+        }
+    }
+
+    private void complete(Node node, Object answer) {
         boolean isCharge = OwnAnswers.isCharge(command.effect().parts());
         if (answer == null && result.isDone() && !isCharge) {
             giveUp();
@@ -370,7 +414,10 @@ final class Asking<T> {
         return cluster.serve(undecided, own.results());
     }
 
-    private Void fail(Throwable error) {
+    Void fail(Throwable error) {
+        if (waits()) {
+            waiter.onAnswer(null, () -> { });
+        }
         giveUp();
         executor.execute(() -> result.completeExceptionally(error));
         return null;

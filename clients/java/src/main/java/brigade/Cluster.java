@@ -26,6 +26,7 @@ final class Cluster {
     private final Limits limits = new Limits();
     private final Set<CompletableFuture<?>> underWay = ConcurrentHashMap.newKeySet();
     private final OwnAnswers own;
+    private final Lines lines = new Lines();
     private final Outage outage = new Outage(nodes);
     private final AtomicLong failovers = new AtomicLong();
     private final AtomicLong unsettled = new AtomicLong();
@@ -68,6 +69,10 @@ final class Cluster {
         return new Counts(own.count(), failovers.get(), unsettled.get());
     }
 
+    Lines lines() {
+        return lines;
+    }
+
     Outage outage() {
         return outage;
     }
@@ -80,6 +85,10 @@ final class Cluster {
         List<String> causes = nodes.stream().filter(node -> node.trouble() != null).map(node -> node.address() + ": " + node.trouble()).toList();
         String fate = given.source().equals(LocalRate.SOURCE) ? "held to their local rates" : given.admitted() ? "admitted" : "refused";
         warning.say("no node decided, so calls are " + fate + ": " + String.join("; ", causes), false);
+    }
+
+    boolean isShort() {
+        return nodes.stream().anyMatch(Node::isShort);
     }
 
     void warnOfShortage() {
@@ -108,11 +117,13 @@ final class Cluster {
     }
 
     <T> CompletableFuture<T> decide(Command<T> command, Executor executor) {
-        if (Outage.concerns(command) && outage.skips()) {
-            return Asking.start(this, List.of(), command, executor);
-        }
-        Node owner = routes == null ? null : routes.owner(command.target().limit(), command.target().key(), now());
-        return Asking.start(this, inOrder(node -> node == owner, command.effect().waiting() <= 0), command, executor);
+        boolean asksNow = command.effect().waiting() <= 0 && !(Outage.concerns(command) && outage.skips());
+        return Asking.start(this, asksNow ? ownerFirst(command.target(), true) : List.of(), command, executor);
+    }
+
+    List<Node> ownerFirst(Command.Target target, boolean probes) {
+        Node owner = routes == null ? null : routes.owner(target.limit(), target.key(), now());
+        return inOrder(node -> node == owner, probes);
     }
 
     /** Puts nodes that failed last, but for one request after a while, which finds out how they are. One that waits would tell that too late. */

@@ -41,6 +41,14 @@ final class Commands {
         return new Command<>(withReason(words), timeout, target(request), Effect.NONE, reader(request, false), null);
     }
 
+    /** The peek of a call that waits. Its result is the answer, or null. */
+    static Command<Object> poll(Request request, long timeout) {
+        List<String> words = new ArrayList<>(List.of("BRIGADE.PEEK"));
+        addAsking(words, request);
+        words.add("REASON");
+        return new Command<>(words, timeout, Target.NONE, Effect.NONE, (node, answer) -> answer, null);
+    }
+
     Command<Decisions> acquireAll(List<Request> parts, Arrival arrival) {
         if (parts.isEmpty() || parts.stream().anyMatch(Request::charge)) {
             throw new IllegalArgumentException("expected at least one request, and none with charge");
@@ -137,7 +145,7 @@ final class Commands {
         return words;
     }
 
-    private static Target target(Request request) {
+    static Target target(Request request) {
         return new Target(request.limit(), Words.key(request.key()));
     }
 
