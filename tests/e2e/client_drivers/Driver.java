@@ -1,3 +1,4 @@
+import brigade.AsyncClient;
 import brigade.Client;
 import brigade.Decision;
 import brigade.Decisions;
@@ -20,6 +21,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -70,10 +72,15 @@ final class Driver {
 
         Request request() {
             return new Request(text("limit"), text("key"), number("cost", 1), whole("wait_ms", 0), text("priority"), flag("reserve"),
-                    text("id"), flag("charge"));
+                    text("id"), flag("charge")).undecided(undecided());
+        }
+
+        Options.Undecided undecided() {
+            return has("undecided") ? Options.Undecided.valueOf(text("undecided").toUpperCase(Locale.ROOT)) : null;
         }
     }
 
+    private final Queue<Integer> order = new ConcurrentLinkedQueue<>(); // in which the jobs of a batch were admitted
     private Client client;
     private List<Decision> reserved;
     private List<CompletableFuture<Decision>> waiting;
@@ -105,7 +112,8 @@ final class Driver {
             }
             case "acquire_all" -> {
                 Decisions decisions = client.acquireAll(told.fields().getAsJsonArray("parts").asList().stream()
-                        .map(part -> new Told(part.getAsJsonObject()).request().waitMs(told.whole("wait_ms", 0))).toList());
+                        .map(part -> new Told(part.getAsJsonObject()).request().waitMs(told.whole("wait_ms", 0)).undecided(told.undecided()))
+                        .toList());
                 reserved = decisions.results();
                 yield decisions;
             }
@@ -141,6 +149,9 @@ final class Driver {
                 yield Map.of();
             }
             case "end_waiting" -> Map.of("decisions", waiting.stream().map(CompletableFuture::join).toList());
+            case "begin_batch" -> beginBatch(told);
+            case "end_batch" -> Map.of("decisions", waiting.stream().map(CompletableFuture::join).toList(), "order", order);
+            case "reset" -> Map.of("reset", client.reset(told.text("limit"), told.text("key")));
             case "each" -> each(told);
             case "load" -> load(told);
             default -> throw new IllegalArgumentException(told.text("do"));
@@ -152,9 +163,34 @@ final class Driver {
                 .fallback(told.text("fallback"))
                 .routeKeys(!told.has("route_keys") || told.flag("route_keys"));
         if (told.has("undecided")) {
-            options = options.undecided(Options.Undecided.valueOf(told.text("undecided").toUpperCase(Locale.ROOT)));
+            options = options.undecided(told.undecided());
         }
-        client = new Client(String.join(",", told.texts("nodes")), told.has("tls_ca") ? options.tls(trusting(told.text("tls_ca"))) : options);
+        Map<String, String> rates = new HashMap<>();
+        if (told.has("local_rates")) {
+            told.fields().getAsJsonObject("local_rates").asMap().forEach((limit, rate) -> rates.put(limit, rate.getAsString()));
+        }
+        options = options.localRates(rates).tls(told.has("tls_ca") ? trusting(told.text("tls_ca")) : null);
+        try {
+            client = new Client(String.join(",", told.texts("nodes")), options);
+        } catch (IllegalArgumentException e) {
+            if (rates.isEmpty()) {
+                throw e;
+            }
+            return Map.of("invalid", e.getMessage());
+        }
+        return Map.of();
+    }
+
+    private Object beginBatch(Told told) {
+        AsyncClient asked = client.async();
+        List<String> keys = told.texts("keys");
+        order.clear();
+        waiting = IntStream.range(0, keys.size()).mapToObj(i -> asked.acquire(told.request().key(keys.get(i))).thenCompose(decision -> {
+            if (decision.admitted()) {
+                order.add(i);
+            }
+            return asked.settle(decision).thenApply(settled -> decision);
+        })).toList();
         return Map.of();
     }
 

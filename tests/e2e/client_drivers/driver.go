@@ -52,7 +52,8 @@ type call struct {
 	ForMs     int      `json:"for_ms"`
 	Outcome   string   `json:"outcome"`
 
-	Parts []brigade.Part `json:"parts"`
+	Parts      []brigade.Part    `json:"parts"`
+	LocalRates map[string]string `json:"local_rates"`
 
 	Peer         string   `json:"peer"`
 	ForwardedFor []string `json:"forwarded_for"`
@@ -66,6 +67,8 @@ var (
 	client     *brigade.Client
 	reserved   []brigade.Decision
 	waiting    chan brigade.Decision
+	endBatch   func() any
+	choices    = map[string]brigade.Undecided{"admit": brigade.Admit, "refuse": brigade.Refuse}
 )
 
 func visitor(c call) any {
@@ -91,7 +94,7 @@ func open(c call) (any, error) {
 		nodes = strings.Join(addresses, ",")
 	}
 	options := brigade.Options{TimeoutMs: c.TimeoutMs, Token: c.Token, Reasons: c.Reasons, Fallback: c.Fallback}
-	options.Undecided = map[string]brigade.Undecided{"admit": brigade.Admit, "refuse": brigade.Refuse}[c.Undecided]
+	options.Undecided = choices[c.Undecided]
 	if c.TLSCA != "" {
 		text, err := os.ReadFile(c.TLSCA)
 		if err != nil {
@@ -105,11 +108,17 @@ func open(c call) (any, error) {
 	if err == nil && c.RouteKeys != nil && !*c.RouteKeys {
 		client.DisableKeyRouting()
 	}
+	for limit, rate := range c.LocalRates {
+		if err := client.SetLocalRate(limit, rate); err != nil {
+			return map[string]any{"invalid": err.Error()}, nil
+		}
+	}
 	return struct{}{}, err
 }
 
 func do(c call) (any, error) {
-	request := brigade.Request{Key: c.Key, Cost: c.Cost, WaitMs: c.WaitMs, Reserve: c.Reserve, ID: c.ID, Charge: c.Charge}
+	request := brigade.Request{Key: c.Key, Cost: c.Cost, WaitMs: c.WaitMs, Reserve: c.Reserve, ID: c.ID, Charge: c.Charge,
+		Undecided: choices[c.Undecided]}
 	switch c.Do {
 	case "open":
 		return open(c)
@@ -135,6 +144,9 @@ func do(c call) (any, error) {
 		client.Close()
 		return struct{}{}, nil
 	case "acquire_all":
+		for i := range c.Parts {
+			c.Parts[i].Undecided = request.Undecided
+		}
 		decisions, err := client.AcquireAll(background, c.Parts, c.WaitMs)
 		reserved = decisions.Results
 		return decisions, err
@@ -163,6 +175,14 @@ func do(c call) (any, error) {
 	case "pause":
 		paused, err := client.Pause(background, c.Limit, time.Duration(c.ForMs)*time.Millisecond, c.Key)
 		return map[string]any{"paused_ms": paused.Milliseconds()}, err
+	case "reset":
+		done, err := client.Reset(background, c.Limit, c.Key)
+		return map[string]any{"reset": done}, err
+	case "begin_batch":
+		endBatch = beginBatch(client, c)
+		return struct{}{}, nil
+	case "end_batch":
+		return endBatch(), nil
 	case "call":
 		return struct{}{}, client.Call(background, c.Limit, request, func() (int, error) {
 			time.Sleep(time.Duration(c.Seconds * float64(time.Second)))
@@ -193,6 +213,31 @@ func do(c call) (any, error) {
 		return load(c), nil
 	}
 	return nil, errors.New("no such call: " + c.Do)
+}
+
+// beginBatch starts a job for each key, and returns what waits for them.
+func beginBatch(asked *brigade.Client, c call) func() any {
+	var jobs sync.WaitGroup
+	var admitted atomic.Int64
+	decisions, order := make([]brigade.Decision, len(c.Keys)), make([]int, len(c.Keys))
+	for i := range c.Keys {
+		jobs.Add(1)
+		begun := make(chan struct{})
+		go func(i int) {
+			defer jobs.Done()
+			close(begun)
+			if decisions[i], _ = asked.Acquire(background, c.Limit, brigade.Request{Key: c.Keys[i], WaitMs: c.WaitMs}); decisions[i].Admitted {
+				order[admitted.Add(1)-1] = i
+				_, _ = asked.Settle(background, decisions[i], 1)
+			}
+		}(i)
+		<-begun
+		time.Sleep(time.Millisecond)
+	}
+	return func() any {
+		jobs.Wait()
+		return map[string]any{"decisions": decisions, "order": order[:admitted.Load()]}
+	}
 }
 
 func burst(c call) any {
