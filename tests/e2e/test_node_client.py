@@ -19,6 +19,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = ROOT / "tests/e2e/node_client"
 LIMITS = """limits:
   - {name: slots, per: key, in_flight: 1, hold: 10m, queue: {max_wait: 10m}}
+  - {name: paced, per: key, rate: 2000/s, burst: 20, queue: {max_wait: 10m}}
 """
 
 

@@ -55,6 +55,11 @@ export interface Asked {
   priority?: string;
 }
 
+export interface Asking {
+  /** Cancels the call until it is decided. It then rejects with the signal's reason. */
+  signal?: AbortSignal;
+}
+
 export type Outcome = 'ok' | 'overload' | 'ignore' | 'left';
 
 export interface Call {
@@ -88,8 +93,8 @@ export class Client {
   readonly timeoutMs: number;
   readonly overloadStatuses: number[];
   readonly counts: {undecided: number; failovers: number; unsettled: number};
-  acquire(limit: string, options?: Asked & {waitMs?: number; reserve?: boolean; id?: string; charge?: boolean}): Promise<Decision>;
-  acquireAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[], options?: {waitMs?: number}): Promise<Decisions>;
+  acquire(limit: string, options?: Asked & Asking & {waitMs?: number; reserve?: boolean; id?: string; charge?: boolean}): Promise<Decision>;
+  acquireAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[], options?: Asking & {waitMs?: number}): Promise<Decisions>;
   peek(limit: string, options?: Asked): Promise<Decision>;
   throttle(key: Key, maxBurst: number, count: number, period: number, quantity?: number,
     options?: {ban?: {after: number; withinMs: number; forMs: number}; blockMs?: number}): Promise<Decision>;
@@ -97,7 +102,7 @@ export class Client {
   renew(decision: Decision): Promise<number>;
   pause(limit: string, forMs: number, options?: {key?: Key}): Promise<number>;
   call<T>(limit: string, work: (call: Call) => T | Promise<T>): Promise<T>;
-  call<T>(limit: string, options: Asked & {waitMs?: number; reserve?: boolean}, work: (call: Call) => T | Promise<T>): Promise<T>;
+  call<T>(limit: string, options: Asked & Asking & {waitMs?: number; reserve?: boolean}, work: (call: Call) => T | Promise<T>): Promise<T>;
   begin(limit: string, decision: Decision, begun?: number):
     (((outcome: Outcome, cost?: number) => Promise<void>) & {firstByte?: (outcome: Outcome) => void}) | undefined;
   undecided(): Decision;

@@ -1,6 +1,5 @@
 'use strict';
 const {setImmediate, setTimeout} = require('node:timers');
-const {setTimeout: sleep} = require('node:timers/promises');
 const {addressKey} = require('./addresses');
 const {ARRIVAL} = require('./arrivals');
 const {Attempt} = require('./backlog');
@@ -15,14 +14,17 @@ const {SHIPPED, asDecisions} = require('./own_acquire');
 const {Rejections} = require('./rejections');
 const {Renewal} = require('./renewals');
 const {Reports} = require('./reports');
-const {Failure, Silence, encode} = require('./resp');
+const {Failure, SHORTAGE, Silence, encode} = require('./resp');
 const {Routes} = require('./routes');
-const {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, WATCHING_MS, backOff, withFullQueueRefused} = require('./waiting');
+const {Stop} = require('./stops');
+const {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, NO_ROOM, QUEUE_RETRY_MS, WATCHING_MS, withFullQueueRefused} = require('./waiting');
+const {Waits} = require('./waits');
 const {RareWarning} = require('./warnings');
 
 const CHARGING_MS = 2000; // for a cost that was used already
 const UNANSWERED_MS = 30_000; // after which a handler whose visitor has left is taken to answer no more
-const CLOSED = {isClosed: true}; // close() has ended a call that waited. It has not had its turn, so it is never admitted.
+const QUEUE_FULL = {decided: true, admitted: false, remaining: 0, retryAfterMs: QUEUE_RETRY_MS, resetAfterMs: -1, source: 'none',
+  reservation: null, node: null, repeated: false, reason: 'queue_full'};
 
 // The caller's mistake, which every node would answer alike: no such limit, a key that is missing, a wrong token.
 // `code` is the first word of the node's answer.
@@ -43,7 +45,8 @@ class Client {
   #charges = new Set(); // under way: a caller who does not await one may close at once
   #servesAll; // the program has said that it serves undecided calls
   #toldOfCost = false;
-  #closing = new AbortController(); // close() ends the calls that wait
+  #shortage = new RareWarning();
+  #waits = new Waits((request, attempts) => this.#askOwner(request, attempts));
   #lacksAllUntil = 0; // a node does not know BRIGADE.ACQUIREALL
   #reports = new Reports((address, words) => this.#report(address, words));
 
@@ -74,17 +77,18 @@ class Client {
   }
 
   // Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were used
-  // already, and are taken below zero, too.
-  async acquire(limit, {key, cost = 1, waitMs = 0, priority, reserve = false, id, charge = false, [ARRIVAL]: arrival} = {}) {
+  // already, and are taken below zero, too. `signal`: cancels the call, which then rejects with its reason.
+  async acquire(limit, {key, cost = 1, waitMs = 0, priority, reserve = false, id, charge = false, signal,
+    [ARRIVAL]: arrival} = {}) {
     const bucket = keyWord(key ?? '');
     const words = ['BRIGADE.ACQUIRE', limit, ...options(bucket, cost, priority, id), ...this.#reason];
     if (reserve) words.push('RESERVE');
     if (charge) words.push('CHARGE');
     const timeoutMs = charge ? Math.max(CHARGING_MS, this.timeoutMs) : this.timeoutMs;
-    const part = {limit, key: bucket, cost: cost ?? 1, reserve, id: keyWord(id ?? ''), charge};
+    const part = {limit, key: bucket, cost: cost ?? 1, priority, reserve, id: keyWord(id ?? ''), charge};
     const once = part.id.length === 0; // a strict limit charges an id once, however often it comes
     const holds = reserve || (once && !charge && this.#limits.mayHaveSlots(limit));
-    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, holds, parts: [part], arrival};
+    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, holds, parts: [part], arrival, signal};
     const decision = this.#decide(request, acquired, !reserve && !charge);
     if (!charge) return decision;
     this.#charges.add(decision);
@@ -93,18 +97,18 @@ class Client {
 
   // Either all limits admit their request, or none is charged. Each request has `limit`, and perhaps `key`, `cost`,
   // `priority`, `reserve` and `id`.
-  async acquireAll(requests, {waitMs = 0} = {}) {
+  async acquireAll(requests, {waitMs = 0, signal} = {}) {
     if (requests.length === 0) throw new TypeError('requests: expected at least one');
     if (requests.length > 1 || this.#lacksAllUntil <= performance.now()) {
       try {
-        return await this.#decideAll(requests, waitMs);
+        return await this.#decideAll(requests, {waitMs, signal});
       } catch (error) {
-        if (requests.length > 1 || !error.message.startsWith('unknown command')) throw error;
+        if (requests.length > 1 || !error?.message?.startsWith('unknown command')) throw error;
         this.#lacksAllUntil = performance.now() + OLD_NODE_MS;
       }
     }
     const [{limit, key, cost, priority, reserve, id}] = requests;
-    return asDecisions(limit, await this.acquire(limit, {key, cost, priority, reserve, id, waitMs}));
+    return asDecisions(limit, await this.acquire(limit, {key, cost, priority, reserve, id, waitMs, signal}));
   }
 
   // What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans.
@@ -173,8 +177,8 @@ class Client {
   // Throws a RefusedError unless admitted. `reserve`: the call's `cost` can refund tokens of a limit without slots, too.
   async call(limit, options, work) {
     if (work === undefined) [options, work] = [{}, options];
-    const {key, cost, waitMs, priority, reserve} = options;
-    const decision = await this.acquire(limit, {key, cost, waitMs, priority, reserve});
+    const {key, cost, waitMs, priority, reserve, signal} = options;
+    const decision = await this.acquire(limit, {key, cost, waitMs, priority, reserve, signal});
     if (!decision.admitted) throw new RefusedError(limit, decision);
     const call = new Call(decision);
     const end = this.begin(limit, decision);
@@ -228,7 +232,8 @@ class Client {
   // For a middleware: the answer for requests that acquireAll() has rejected. If it admits them, they are reported as served.
   undecidedAll(requests) {
     const calls = this.admitUndecided ? this.#giveUp([this.#unsent(requests.map(partOf))], true) : [];
-    return undecidedAll(this.undecided(), calls);
+    const decision = this.undecided();
+    return ownDecisions({decision, results: calls.map((call) => ({...decision, call}))});
   }
 
   // For a middleware whose process may be frozen: tries to deliver the backlog, for `timeoutMs` at most. Never rejects.
@@ -239,10 +244,9 @@ class Client {
   // Resolves when the backlog is empty, or after a few seconds. Calls that still wait are refused.
   async close() {
     if (this.#charges.size > 0) await Promise.allSettled(this.#charges);
-    this.#closing.abort();
-    this.#closing = new AbortController();
     this.#reports.flush();
     for (const node of this.nodes) node.close();
+    this.#waits.close();
     await new Promise(setImmediate); // the calls that this has ended join the backlog
     await this.#courier.drain();
   }
@@ -259,15 +263,14 @@ class Client {
   // `once`: each copy that arrives has its effect. An acquire has `parts`, and `holds`: its answer is likely to call for a
   // settlement.
   async #decide(request, read, showsSlot = false) {
-    const {node, answer, calls, isClosed} = await this.#askOwner(request);
-    if (isClosed) return {...this.undecided(), admitted: false};
-    if (!node) return calls.length > 0 ? {...this.undecided(), call: calls[0]} : this.undecided();
+    const {node, answer, decision: own, results} = await this.#find(request);
+    if (!node) return results[0] ?? own;
     const decision = read(answer, node.address, request.parts?.[0].cost, request.arrival);
     this.#limits.note(request.limit, decision, showsSlot);
     return decision;
   }
 
-  async #decideAll(requests, waitMs) {
+  async #decideAll(requests, asked) {
     const parts = requests.map(partOf);
     const words = ['BRIGADE.ACQUIREALL', ...parts.flatMap(({limit, key, cost, priority, reserve, id}) =>
       [limit, ...options(key, cost, priority, id), ...(reserve ? ['RESERVE'] : []), 'AND'])];
@@ -276,9 +279,8 @@ class Client {
     const holds = parts.some(({limit, reserve}) => reserve || (once && this.#limits.mayHaveSlots(limit)));
     const {limit, key} = parts.find((one) => one.key.length > 0) ?? parts[0]; // its owner is asked
     const arrival = requests.find((one) => one[ARRIVAL])?.[ARRIVAL];
-    const found = await this.#askOwner({words, timeoutMs: this.timeoutMs, limit, key, waitMs, once, holds, parts, arrival});
-    if (found.isClosed) return undecidedAll({...this.undecided(), admitted: false}, []);
-    if (!found.node) return undecidedAll(this.undecided(), found.calls);
+    const found = await this.#find({words, timeoutMs: this.timeoutMs, limit, key, once, holds, parts, arrival, ...asked});
+    if (!found.node) return ownDecisions(found);
     const [admitted, retryAfterMs, refusedBy, reason, each, policy, state] = found.answer;
     const results = each.map((one, i) => acquired(one, found.node.address, parts[i].cost, arrival));
     if (admitted) results.forEach((one, i) => this.#limits.note(parts[i].limit, one, !parts[i].reserve));
@@ -286,54 +288,56 @@ class Client {
       headers: policy ? {'RateLimit-Policy': policy, 'RateLimit': state} : {}};
   }
 
-  // The node and its answer. If none answers: the names of the `calls` that are served.
-  async #askOwner(request) {
-    const now = performance.now();
-    const owner = this.#routes?.owner(request.limit, request.key, now);
+  // The node and its answer, or else the client's own decision.
+  async #find(request) {
+    const {parts, signal, waitMs} = request;
+    const begun = performance.now();
     const attempts = [];
-    let found;
+    if (signal || waitMs > 0) request.stop = new Stop(signal);
     try {
-      found = await (request.waitMs > 0 ? this.#askWhileWaiting(request, owner, attempts)
-        : this.#ask(this.#inOrder(now, owner), request, owner, attempts));
-      if (!found) {
-        const causes = this.nodes.filter(({trouble}) => trouble).map(({address, trouble}) => `${address}: ${trouble}`).join('; ');
-        this.#warning.say(`no node decided, so calls are ${this.admitUndecided ? 'admitted' : 'refused'}: ${causes}`);
+      const found = await (waitMs > 0 ? this.#waits.decide(request, attempts) : this.#askOwner(request, attempts));
+      if (found?.node) return found;
+      if (found === NO_ROOM && !request.stop?.isStopped && !parts?.[0].charge) {
+        return {decision: {...QUEUE_FULL}, results: parts?.map(() => ({...QUEUE_FULL})) ?? [], refusedBy: parts?.[0].limit};
       }
-      if (!found && request.parts && this.#serves(request)) {
-        if (attempts.length === 0) attempts.push(this.#unsent(request.parts, request.waitMs > 0 ? performance.now() : now));
-        return {calls: this.#giveUp(attempts.splice(-1), true, this.#surelyServes(request))};
-      }
+      return this.#decideAlone(request, attempts, waitMs > 0 ? performance.now() : begun);
     } finally {
+      request.stop?.release();
       if (attempts.length > 0) this.#giveUp(attempts, false);
     }
-    if (found?.node) this.#routes?.decided(request.limit);
-    return found ?? {calls: []};
   }
 
-  // Asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
-  async #askWhileWaiting(request, owner, attempts) {
-    const {signal: closing} = this.#closing;
-    const ends = performance.now() + request.waitMs;
-    const asked = {...request, closing, lingersUntil: 0};
-    for (let rounds = 0; !closing.aborted; rounds++) {
-      const found = await this.#ask(this.#inOrder(performance.now(), owner, false), asked, owner, attempts);
-      const now = performance.now();
-      // Its own earlier request may be why it is refused.
-      const isFinal = found ? found.answer[0] !== 0 || now >= asked.lingersUntil || asked.lingersUntil >= ends : now >= ends;
-      if (closing.aborted) return found ?? CLOSED;
-      if (isFinal) return found;
-      await sleep(found ? Math.ceil(asked.lingersUntil - now) : Math.min(backOff(rounds), ends - now));
-      asked.waitMs = Math.max(0, ends - performance.now());
-    }
-    return CLOSED;
+  // The `decision` when no node has taken one. A call that is served has `results`, which name its parts.
+  #decideAlone(request, attempts, begun) {
+    const {parts, signal, stop} = request;
+    const calls = parts && this.#serves(request)
+      ? this.#giveUp([attempts.pop() ?? this.#unsent(parts, begun)], true, this.#surelyServes(request)) : [];
+    if (signal?.aborted) throw signal.reason;
+    if (stop?.isStopped) return {decision: {...this.undecided(), admitted: false}, results: []}; // close() came before its turn
+    const causes = this.nodes.filter(({trouble}) => trouble).map(({address, trouble}) => `${address}: ${trouble}`).join('; ');
+    this.#warning.say(`no node decided, so calls are ${this.admitUndecided ? 'admitted' : 'refused'}: ${causes}`);
+    const decision = this.undecided();
+    return {decision, results: calls.map((call) => ({...decision, call}))};
   }
 
-  #serves({parts}) {
-    return this.admitUndecided || Boolean(parts[0].charge);
+  // Asks each node once at most, the owner first. NO_ROOM: the request was not sent, for lack of a socket.
+  async #askOwner(request, attempts) {
+    const now = performance.now();
+    const owner = this.#routes?.owner(request.limit, request.key, now);
+    const failures = request.failures = [];
+    const found = await this.#ask(this.#inOrder(now, owner, !request.waits), request, owner, attempts);
+    if (found) this.#routes?.decided(request.limit);
+    if (found || !failures.includes(SHORTAGE) || failures.some(mayHaveArrived)) return found;
+    this.#shortage.say(`${SHORTAGE.cause}, so calls may be refused with queue_full: raise its limit of open files`);
+    return NO_ROOM;
   }
 
-  #surelyServes({parts}) {
-    return this.#servesAll || Boolean(parts[0].charge);
+  #serves({parts, stop}) {
+    return Boolean(parts[0].charge) || (this.admitUndecided && !stop?.isStopped);
+  }
+
+  #surelyServes(request) {
+    return Boolean(request.parts[0].charge) || (this.#servesAll && this.#serves(request));
   }
 
   #unsent(parts, now = performance.now()) {
@@ -347,35 +351,42 @@ class Client {
 
   // The first node that answers, and its answer. Each but the last may take half of the time that is left, beside what
   // the request may wait for tokens. A request that must arrive only once keeps to the node that it was sent to,
-  // unless it waits: then it has `closing`.
+  // unless it `waits`. Its `failures` get what came in place of an answer.
   // `attempts` gets those of an acquire that may have arrived, but were not decided.
   async #ask(nodes, request, owner = undefined, attempts = []) {
-    const {limit, parts, closing} = request;
+    const {limit, parts, waits, stop} = request;
     const budget = {left: (request.waitMs ?? 0) + request.timeoutMs};
     const rejections = new Rejections();
     for (const [i, node] of nodes.entries()) {
-      if (budget.left <= 0) break;
+      if (budget.left <= 0 || stop?.isStopped) break;
       // A request that is forwarded or retried may wait for an election: it must not hold up those sent to their owner.
       const batch = i > 0 || limit === undefined ? undefined : node === owner ? `to owner ${limit}` : limit;
       const now = performance.now();
       // Any limit may have got slots since the last call.
       const attempt = parts && new Attempt(parts, now, node.unnamedUntil <= now, request.once && !parts[0].charge && node.oldUntil <= now);
       if (attempt && node.unroutedUntil <= now) attempt.arrival = request.arrival;
+      if (waits && node.unwaitedUntil <= now) attempt.waitedMs = Math.floor(now - (request.queuedAt ?? now));
       const {left} = budget;
       const told = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
-      const answer = closing ? withFullQueueRefused(told, request) : told;
-      if (closing) attempt.sent = Math.max(now, performance.now() - DECIDING_MS);
-      const mayBeCharged = answer.sent || answer.code === 'UNCERTAIN';
+      const answer = waits ? withFullQueueRefused(told, request) : told;
+      if (waits) attempt.sent = Math.max(now, performance.now() - DECIDING_MS);
+      const mayBeCharged = mayHaveArrived(answer);
       if (attempt && mayBeCharged) attempts.push(attempt);
       if (attempt && answer instanceof Failure) attempt.answer = answer;
-      if (closing?.aborted && answer instanceof Silence) break; // that is not the node's fault
+      if (waits && answer.sent !== false && answer.code !== 'ERR') request.queuedAt ??= now;
+      if (stop?.isStopped && answer instanceof Silence) break; // that is not the node's fault
+      if (answer instanceof Silence || answer instanceof Failure) request.failures?.push(answer);
+      if (answer === SHORTAGE) {
+        if (!waits && nodes[i - 1] !== node) nodes.splice(i + 1, 0, node); // it now shares a connection, if there is one
+        continue;
+      }
       if (rejections.note(node, answer)) {
         if (answer.code === 'WRONGPASS' && nodes.length === 1) nodes.push(node); // a new connection to it may reach another node
         continue;
       }
       if (answer instanceof Silence || answer.code === 'UNAVAILABLE') {
         const isFar = answer instanceof Silence && node.isFallback && i > 0; // the nodes before it may have left too little time
-        const hasWaited = closing && answer.sent && !answer.closed; // its Watch judges the node
+        const hasWaited = waits && answer.sent && !answer.closed; // its Watch judges the node
         if (!isFar && !hasWaited) node.failedUntil = performance.now() + LEFT_ALONE_MS;
         if (answer.moves && nodes.filter((one) => one.isFallback === node.isFallback).length === 1) nodes.splice(i + 1, 0, node);
       } else if (!(answer instanceof Failure)) {
@@ -384,7 +395,7 @@ class Client {
         if (request.words[0] !== 'BRIGADE.REPORT') Object.assign(node, {failedUntil: 0, trouble: ''});
         return {node, answer};
       } else if (attempt && node.learnRelease(attempt, answer)) {
-        budget.left = left;
+        budget.left = Math.max(budget.left, Math.min(left, request.timeoutMs)); // a wait goes on meanwhile
         nodes.splice(i + 1, 0, node);
         continue;
       } else if (!['UNCERTAIN', 'TRYAGAIN'].includes(answer.code)) {
@@ -392,8 +403,8 @@ class Client {
       }
       node.trouble = answer.cause ?? answer.text;
       this.counts.failovers++;
-      if (closing) {
-        if (budget.left <= 0 || closing.aborted) break;
+      if (waits) {
+        if (budget.left <= 0 || stop.isStopped) break;
         if (attempts.length > 0) request.lingersUntil = performance.now() + LINGERING_MS;
         for (const one of attempts.splice(0)) this.#courier.change((backlog, at) => backlog.replace(one, at));
       } else if (request.once && mayBeCharged) {
@@ -408,7 +419,7 @@ class Client {
 
   // Takes its time out of `budget`. The route of the limit is fetched on the way when it is due.
   async #try(node, request, {budget, hasNext, batch, attempt}) {
-    const {limit, waitMs = 0, once, holds} = request;
+    const {limit, waitMs = 0, waitMaxMs = Infinity, once, holds, stop} = request;
     const waiting = Math.max(0, budget.left - request.timeoutMs);
     const patience = (budget.left - waiting) / (hasNext ? 2 : 1);
     const greeting = Math.min(waiting / 4, WATCHING_MS); // many calls that wait may open their connections at once
@@ -416,7 +427,8 @@ class Client {
     if (attempt?.namesSlot) words.push('SLOT', attempt.name);
     if (attempt?.isNamed) words.push('CALL', attempt.name);
     if (attempt?.arrival) words.push(...attempt.arrival.words);
-    const command = (ms) => encode(waitMs ? [...words, 'WAIT', Math.floor(Math.max(0, ms))] : words);
+    if (attempt?.waitedMs > 0) words.push('WAITED', attempt.waitedMs);
+    const command = (ms) => encode(waitMs || request.waits ? [...words, 'WAIT', Math.floor(Math.min(Math.max(0, ms), waitMaxMs))] : words);
     let bytes = request.hasAges ? command : command(waiting); // may throw: then no connection waits for an answer
     const choose = () => node.connection(this.connecting, patience, waitMs > 0, batch);
     let connection = choose();
@@ -426,13 +438,14 @@ class Client {
     // After a rejected token, the node would decide the request as an anonymous one.
     if (isIdle || (connection.isNew && (once || attempt) && (hasNext || node.failedUntil > 0 || this.connecting.token || node.password))) {
       const pinging = Math.max(isIdle ? (budget.left - waiting) / 2 : patience, greeting);
-      const pinged = connection.ping(pinging, holds ? '' : bytes);
+      const pinged = connection.ping(pinging, holds ? '' : bytes, stop);
       const {clock} = connection;
       const pong = await pinged;
       const took = Math.min(connection.clock - clock, pinging);
       budget.left -= took;
       if (waitMs > 0) [spent, bytes] = [Math.min(took, waiting), command(waiting - took)];
-      if (pong instanceof Failure || pong === LEFT) return pong;
+      if (pong instanceof Failure || pong === LEFT || pong === SHORTAGE) return pong;
+      if (stop?.isStopped) return new Silence(false, false);
       if (pong instanceof Silence) {
         // A gateway that has forgotten one idle connection has forgotten the others, also those to other nodes.
         if (isIdle) for (const one of this.nodes) one.closeIdle();
@@ -447,10 +460,10 @@ class Client {
     }
     const ms = once ? budget.left : waiting - spent + patience;
     const watch = waitMs > 0 && this.nodes.length > 1 ? node.watch : undefined;
-    const late = attempt && {holds, serves: this.#serves(request), hear: (answer) => this.#hear(node, attempt, answer),
+    const late = attempt && {holds, serves: () => this.#serves(request), hear: (answer) => this.#hear(node, attempt, answer),
       isServed: () => (this.#surelyServes(request) || attempt.isClaimed) && !watch?.hasLost(begun),
       waits: waitMs > 0, isLost: watch && (() => watch.poll(begun, this.connecting))};
-    const answer = await connection.ask(bytes, ms, late);
+    const answer = await connection.ask(bytes, ms, late, stop);
     budget.left -= Math.min(performance.now() - begun, ms); // more is the time of a program that was busy
     return answer;
   }
@@ -500,13 +513,16 @@ function options(key, cost, priority, id) {
   return words;
 }
 
+function mayHaveArrived(answer) {
+  return answer.sent || answer.code === 'UNCERTAIN';
+}
+
 function partOf({limit, key, cost, priority, reserve, id}) {
   return {limit, key: keyWord(key ?? ''), cost: cost ?? 1, priority, reserve, id: keyWord(id ?? '')};
 }
 
-function undecidedAll(decision, calls) {
-  return {decided: false, admitted: decision.admitted, retryAfterMs: -1, refusedBy: null, reason: null,
-    results: calls.map((call) => ({...decision, call})), headers: {}};
+function ownDecisions({decision: {decided, admitted, retryAfterMs, reason = null}, results, refusedBy = null}) {
+  return {decided, admitted, retryAfterMs, refusedBy, reason, results, headers: {}};
 }
 
 function acquired([admitted, remaining, retryAfterMs, source, reservation, , wants, reason, repeated], node, cost, arrival) {

@@ -2,7 +2,8 @@
 const net = require('node:net');
 const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
 const tls = require('node:tls');
-const {Failure, Silence, decode, encode} = require('./resp');
+const {Failure, SHORTAGE, Silence, decode, encode} = require('./resp');
+const {isShortage} = require('./shortage');
 const {WATCHING_MS, Watch} = require('./waiting');
 
 // To one node. Requests share them when there are more: a thousand at once must not open a thousand.
@@ -14,7 +15,8 @@ const OPENING_MS = 5000; // for which a connection goes on opening, for later ca
 const LISTENING_MS = 600_000; // for which a connection is kept for a late answer: as long as a reservation can be settled
 const SETTLING_MS = 2000; // for which such an answer may delay the end of the program
 const CLAIMING_MS = 50; // in which a program can show that it serves an undecided call, before its request is withdrawn
-const OLD_NODE_MS = 60_000; // for which a node that rejected the option CALL, SLOT or ROUTE, or BRIGADE.ACQUIREALL, is asked without it
+const OLD_NODE_MS = 60_000; // for which a node that rejected the option CALL, SLOT, ROUTE or WAITED, or BRIGADE.ACQUIREALL, is asked without it
+const SHARING_MS = 5000; // after a shortage, in which requests share the open connections, and waits leave one to settlements
 const PING = encode(['PING']);
 const REMOTE = encode(['CLIENT', 'REMOTE']); // this server is not the one beside the node; the error of an earlier release does no harm
 
@@ -52,7 +54,13 @@ class Connection {
     for (const stage of ['lookup', 'connect', 'secureConnect']) this.socket.once(stage, () => (this.#hasAdvanced = true));
     this.socket.on('data', (part) => this.#receive(part));
     let cause = 'closed by the node';
-    this.socket.on('error', (error) => (cause = error.message || error.code));
+    this.socket.on('error', (error) => {
+      cause = error.message || error.code;
+      if (this.isOpen || !isShortage(error)) return;
+      node.shortUntil = performance.now() + SHARING_MS;
+      for (const request of this.pending) this.#end(request, SHORTAGE);
+      this.close();
+    });
     this.socket.on('close', () => this.close(cause));
   }
 
@@ -61,7 +69,7 @@ class Connection {
     this.isOpen = true;
     this.#openedAt = performance.now();
     this.socket.setKeepAlive(true, KEEPALIVE_MS);
-    const waiting = this.pending.splice(0);
+    const waiting = this.pending.splice(0).filter(({answered}) => !answered);
     if (token) this.ask(encode(['AUTH', token]), TRUSTED_MS);
     this.login = this.pending[0];
     if (isRemote) this.ask(REMOTE, TRUSTED_MS);
@@ -80,8 +88,8 @@ class Connection {
   }
 
   // `held`: a request that waits for this answer. leave() sends it, and then answers LEFT.
-  ping(ms, held = '') {
-    const pong = this.ask(PING, ms);
+  ping(ms, held = '', stop = undefined) {
+    const pong = this.ask(PING, ms, undefined, stop);
     if (!this.closed) this.pending.at(-1).held = held;
     return pong;
   }
@@ -93,16 +101,26 @@ class Connection {
 
   // The answer, or a Silence. All requests of one turn of the event loop are written together. An acquire has `late`:
   // {hear, holds, serves, isServed}. hear() gets the answer if nobody waits for it any more, or a Silence if it is lost. `holds`: that
-  // answer may call for a settlement. `serves`: the call is let in if no answer comes. isServed(): the program goes on with it.
+  // answer may call for a settlement. serves(): the call is let in if no answer comes. isServed(): the program goes on with it.
   // If it waits for tokens, it also has `waits`, and perhaps isLost(): its node has stopped answering.
-  // `bytes` may be a function, which is called when they are written.
-  ask(bytes, ms, late) {
+  // `bytes` may be a function, which is called when they are written. `stop` can end the wait for the answer.
+  ask(bytes, ms, late, stop) {
     return new Promise((resolve) => {
       if (this.closed) return resolve(new Silence(false, false));
       if (this.pending.length === 0) this.socket.ref();
-      this.pending.push({resolve, answered: false, until: this.#deadline(ms), late, bytes});
+      const request = {resolve, answered: false, until: this.#deadline(ms), late, bytes};
+      this.pending.push(request);
+      if (stop) stop.interrupt = () => this.#cancel(request);
       if (this.isOpen ? this.#unsent.push(bytes) === 1 : this.batch !== undefined) setImmediate(() => this.#flush());
     });
+  }
+
+  #cancel(request) {
+    if (request.answered) return;
+    this.#end(request, new Silence(this.isOpen, false));
+    if (!this.alone) return; // the next tick is near
+    clearTimeout(this.#timer);
+    this.#tick();
   }
 
   // Whether it may be asked more: an answer that is late holds up those behind it.
@@ -190,7 +208,7 @@ class Connection {
     this.#flush();
     if (!holds || this.alone) {
       const withdraw = () => this.closed || acquires.some(({late}) => late.isServed()) || this.socket.end();
-      if (acquires.some(({late}) => late.serves)) setTimeout(withdraw, CLAIMING_MS).unref();
+      if (acquires.some(({late}) => late.serves())) setTimeout(withdraw, CLAIMING_MS).unref();
       else withdraw();
     }
     this.#timer = setTimeout(() => {
@@ -256,6 +274,8 @@ class Node {
     this.oldUntil = 0; // its release does not know the option SLOT
     this.unnamedUntil = 0; // nor CALL
     this.unroutedUntil = 0; // nor ROUTE
+    this.unwaitedUntil = 0; // nor WAITED
+    this.shortUntil = 0; // this process could open no socket
     this.openingMs = 0; // that its latest connection took
     this.watch = new Watch(this);
     this.connections = [];
@@ -277,6 +297,10 @@ class Node {
       this.unroutedUntil = until;
       return true;
     }
+    if (attempt.waitedMs > 0 && answer.text?.startsWith("ERR unknown option 'WAITED'")) {
+      this.unwaitedUntil = until;
+      return true;
+    }
     if (attempt.namesSlot && answer.text?.startsWith("ERR unknown option 'SLOT'")) this.oldUntil = until;
     else if (!(attempt.isNamed && answer.text?.startsWith("ERR unknown option 'CALL'"))) return false;
     this.unnamedUntil = until;
@@ -295,7 +319,9 @@ class Node {
     for (const surplus of idle.slice(CONNECTIONS_MAX)) surplus.close(); // left by requests that waited
     const open = free.filter(({isOpen}) => isOpen);
     let best = (open.length > 0 ? open : free).reduce((a, b) => (b.pending.length < a.pending.length ? b : a), open[0] ?? free[0]);
-    if (!best || fresh || (best.pending.length > 0 && (alone || free.length < CONNECTIONS_MAX))) {
+    const isShort = this.shortUntil > performance.now();
+    const hasRoom = free.length < CONNECTIONS_MAX && !isShort;
+    if (!best || fresh || (alone && isShort && free.length === 1) || (best.pending.length > 0 && (alone || hasRoom))) {
       this.connections.push(new Connection(this, options, connectingMs));
       // Otherwise it is for later calls.
       if (!best?.isOpen || fresh || alone || this.openingMs < connectingMs / 2) best = this.connections.at(-1);

@@ -3,6 +3,7 @@
 const {createHash} = require('node:crypto');
 
 const KEY_MAX = 64 * 1024; // bytes of one argument that a node accepts
+const NAME_MAX = 128; // bytes of a key that the client remembers as they are
 const KEPT_PREFIX = 256; // bytes of a longer key that stay readable, so that a user's `keys: ["eu:*"]` still matches
 
 class KeyError extends TypeError {
@@ -29,6 +30,14 @@ function keyWord(key, prefix = '') {
   if (Buffer.byteLength(word) <= KEY_MAX) return word;
   const digest = createHash('sha256').update(word).digest('hex');
   return Buffer.concat([Buffer.from(word).subarray(0, KEPT_PREFIX), Buffer.from(`#${digest}`)]);
+}
+
+/**
+ * A short text for the client's own tables, which is the same for the same bytes.
+ * @param {string | Buffer} word
+ */
+function keyName(word) {
+  return (Buffer.byteLength(word) > NAME_MAX ? createHash('sha256').update(word).digest() : Buffer.from(word)).toString('latin1');
 }
 
 /**
@@ -71,4 +80,4 @@ function forbidsKey(error) {
   return error.code === 'NOPERM' && error.message.includes(' may not use the key ');
 }
 
-module.exports = {KeyError, forbidsKey, keyWord};
+module.exports = {KeyError, forbidsKey, keyName, keyWord};

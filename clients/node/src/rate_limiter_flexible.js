@@ -98,8 +98,8 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
       if (amount >= 1) { // with less, every key is refused anyway
         const quota = new Quota(amount, seconds);
         const word = keyWord(key, `${this.keyPrefix}:`);
-        const {decided, admitted} = await client.throttle(word, quota.tokens - 1, quota.count, quota.period, 0, {blockMs});
-        if (!decided) throw new Undecided();
+        const {decided, admitted, reason} = await client.throttle(word, quota.tokens - 1, quota.count, quota.period, 0, {blockMs});
+        if (!decided || reason === 'queue_full') throw new Undecided();
         if (admitted) throw new Error('brigade: the key is not blocked: its shard has as many bans as it can keep');
       }
       return new RateLimiterRes(0, blockSeconds === 0 ? -1 : blockMs, amount + 1, false);

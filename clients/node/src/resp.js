@@ -26,6 +26,9 @@ class Silence {
   }
 }
 
+// It says nothing about the node.
+const SHORTAGE = new Silence(false, false, 'this process can open no more sockets');
+
 function encode(words) {
   if (words.some(Buffer.isBuffer)) {
     const parts = words.map((word) => (Buffer.isBuffer(word) ? word : Buffer.from(String(word))));
@@ -70,4 +73,4 @@ function value(data, at) {
   return [kind === '-' ? new Failure(text) : text, at];
 }
 
-module.exports = {Failure, Silence, decode, encode};
+module.exports = {Failure, SHORTAGE, Silence, decode, encode};

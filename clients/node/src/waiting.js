@@ -1,6 +1,6 @@
 'use strict';
 // What a call with `waitMs` needs to outlive its node.
-const {Failure, Silence} = require('./resp');
+const {Failure, SHORTAGE, Silence} = require('./resp');
 
 const LEFT_ALONE_MS = 2000; // for which a node that failed is asked last
 const WATCHING_MS = 1000; // between the PINGs to a node at which calls wait, and for their answers
@@ -9,7 +9,8 @@ const BACK_OFF_MS = 50; // after a round in which no node decided; it doubles
 const BACK_OFF_MAX_MS = 1000;
 const LINGERING_MS = 2000; // for which a request that was given up may still hold its tokens, or its place in the queue
 const PINGS = 2; // that a node must miss in a row
-const QUEUE_RETRY_MS = 1000; // for a full queue at a node that tells no time
+const QUEUE_RETRY_MS = 1000; // for a full queue at a node that tells no time, and for the client's own
+const NO_ROOM = {}; // in place of a node's answer: the client had no connection for the call
 
 /**
  * Milliseconds to sleep after so many earlier rounds.
@@ -62,7 +63,10 @@ class Watch {
     const begun = performance.now();
     this.#due = Infinity;
     let missed = 0;
-    while (missed < PINGS && await this.#node.connection(connecting, WATCHING_MS, false).ping(WATCHING_MS) instanceof Silence) missed++;
+    for (; missed < PINGS; missed++) {
+      const pong = await this.#node.connection(connecting, WATCHING_MS, false).ping(WATCHING_MS);
+      if (!(pong instanceof Silence) || pong === SHORTAGE) break;
+    }
     if (missed === PINGS) {
       this.#lostAt = performance.now();
       this.#node.failedUntil = this.#lostAt + LEFT_ALONE_MS;
@@ -71,4 +75,4 @@ class Watch {
   }
 }
 
-module.exports = {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, WATCHING_MS, Watch, backOff, withFullQueueRefused};
+module.exports = {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, NO_ROOM, QUEUE_RETRY_MS, WATCHING_MS, Watch, backOff, withFullQueueRefused};

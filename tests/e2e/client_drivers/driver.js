@@ -8,6 +8,7 @@ const {Client, RequestError, addressKey} = require('../../../clients/node');
 let client;
 let reserved;
 let waiting;
+let order;
 
 const snake = (named) => Object.fromEntries(
   Object.entries(named).map(([name, value]) => [name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), value]));
@@ -26,6 +27,10 @@ const calls = {
     const decisions = await client.acquireAll(parts, {waitMs});
     reserved = decisions.results;
     return decisions;
+  },
+  cancel({after_ms: afterMs, limit, wait_ms: waitMs, ...options}) {
+    const signal = AbortSignal.timeout(afterMs);
+    return client.acquire(limit, {waitMs, signal, ...options}).then(() => ({cancelled: false}), (error) => ({cancelled: error === signal.reason}));
   },
   peek: ({limit, ...options}) => client.peek(limit, options),
   throttle: ({key, max_burst: maxBurst, count, period, quantity}) =>
@@ -51,6 +56,18 @@ const calls = {
     return {};
   },
   end_waiting: async () => ({decisions: (await Promise.all(waiting)).map(snake)}),
+
+  begin_batch({limit, keys, wait_ms: waitMs}) {
+    order = [];
+    waiting = keys.map(async (key, i) => {
+      const decision = await client.acquire(limit, {key, waitMs});
+      if (decision.admitted) order.push(i);
+      await client.settle(decision);
+      return decision;
+    });
+    return {};
+  },
+  end_batch: async () => ({...await calls.end_waiting(), order}),
 
   // Asks once for each key; without a limit, by throttle(). Counts the decisions of each node.
   async each({keys, limit, peek, workers = 1}) {

@@ -1,7 +1,35 @@
 'use strict';
 const assert = require('node:assert/strict');
+const {getEventListeners} = require('node:events');
+const {closeSync, openSync} = require('node:fs');
 const {test} = require('node:test');
+const {Client} = require('../../../clients/node');
 const {newClient} = require('../adapter_tests/support');
+
+const waitMs = 600_000;
+const numbers = (length) => Array.from({length}, (_, i) => i);
+
+function useUpFiles(t) {
+  const files = [];
+  assert.throws(() => {
+    for (;;) files.push(openSync(__filename));
+  }, {code: 'EMFILE'});
+  t.after(() => files.forEach((file) => closeSync(file)));
+}
+
+test('without open files, calls share a connection or are refused', async (t) => {
+  const connected = newClient();
+  await connected.peek('slots', {key: t.name});
+  useUpFiles(t);
+  const shared = await Promise.all(['slots', 'paced'].map((limit) => connected.acquire(limit, {key: t.name})));
+  assert.ok(shared.every(({decided, admitted}) => decided && admitted));
+  for (const client of [newClient(), new Client(process.env.TEST_NODE.replace(/.*:/, 'localhost:'), {timeoutMs: 60_000})]) {
+    for (const options of [{key: 'short'}, {key: 'short', waitMs: 100}]) {
+      const {admitted, reason} = await client.acquire('slots', options);
+      assert.deepEqual([admitted, reason, client.counts.failovers], [false, 'queue_full', 0], client.nodes[0].trouble);
+    }
+  }
+});
 
 test('a timeout is known by the classes of its error', async (t) => {
   class APIConnectionTimeoutError extends Error {}
@@ -12,4 +40,46 @@ test('a timeout is known by the classes of its error', async (t) => {
     await assert.rejects(client.call('slots', {key: t.name}, () => Promise.reject(error)));
   }
   assert.deepEqual(mock.calls.map((call) => call.arguments[2].outcome), ['overload', 'overload', 'overload', 'ignore', 'ignore', 'ignore']);
+});
+
+test('10,000 jobs in one Promise.all are all decided, and none runs far before its turn', async (t) => {
+  const [client, order] = [newClient(), []];
+  t.after(() => client.close());
+  await Promise.all(numbers(10_000).map((i) => client.call('paced', {key: t.name, waitMs}, () => order.push(i))));
+  assert.equal(client.counts.undecided, 0);
+  assert.ok(order.every((job, place) => job < place + 32));
+});
+
+test('one signal cancels calls that wait at the node, in the client and by polling', async (t) => {
+  const [client, controller] = [newClient({undecided: 'admit'}), new AbortController()];
+  t.after(() => client.close());
+  const keys = numbers(100).map((i) => `cancelled${i}`);
+  const slots = await Promise.all(keys.map((key) => client.acquire('slots', {key})));
+  const {signal} = controller;
+  const calls = Promise.allSettled(keys.flatMap((key) => [
+    client.acquire('slots', {key, waitMs, signal}),
+    client.acquireAll([{limit: 'slots', key}], {waitMs, signal}),
+    client.call('slots', {key, waitMs, signal}, assert.fail),
+  ]));
+  assert.ok((await client.acquire('slots', {key: t.name, waitMs})).admitted, 'they hold up no other key');
+  assert.equal(getEventListeners(signal, 'abort').length, 1);
+  controller.abort('gone');
+  assert.deepEqual(await calls, Array(300).fill({status: 'rejected', reason: 'gone'}));
+  assert.equal(getEventListeners(signal, 'abort').length, 0);
+  await Promise.all(slots.map((slot) => client.settle(slot)));
+  await Promise.all(keys.map((key) => client.call('slots', {key, waitMs}, () => {})));
+  assert.deepEqual(client.counts, {undecided: 0, failovers: 0, unsettled: 0});
+});
+
+test('a call that is cancelled before it is sent takes nothing', async (t) => {
+  const client = newClient();
+  for (const options of [{key: t.name}, {key: t.name, waitMs}]) {
+    const controller = new AbortController();
+    const connecting = client.acquire('slots', {...options, signal: controller.signal});
+    controller.abort();
+    await assert.rejects(connecting, {name: 'AbortError'});
+    await assert.rejects(client.acquire('slots', {...options, signal: controller.signal}), {name: 'AbortError'});
+    await assert.rejects(client.acquire('slots', {...options, signal: controller}), /expected an AbortSignal/);
+  }
+  assert.ok((await client.acquire('slots', {key: t.name})).admitted);
 });

@@ -1,0 +1,187 @@
+'use strict';
+// Takes a call with `waitMs` through its line, and then through its rounds at the nodes.
+const {costWord} = require('./costs');
+const {keyName} = require('./keys');
+const {Lines} = require('./lines');
+const {NO_ROOM, backOff} = require('./waiting');
+
+const PEEKING_MS = 1000;
+const POLLED_WAIT_MS = 100; // for which a call without a seat waits at a node
+const FAILING_MS = 5000; // for which a round without a decision stands for the calls that were never sent
+const WORKING_MS = 1000; // for which a decision does
+
+/**
+ * @typedef {import('./backlog').Attempt} Attempt
+ * @typedef {import('./backlog').Part & {priority?: string}} Part
+ * @typedef {import('./stops').Stop} Stop
+ * @typedef {{parts: Part[], waitMs: number, timeoutMs: number, stop: Stop}} Request
+ * @typedef {{answer?: any[]} | undefined} Found a node's answer, NO_ROOM, or nothing
+ * @typedef {{request: Request, attempts: Attempt[], place: import('./lines').Place, ends: number, expires: number}} Wait
+ */
+
+class Waits {
+  #lines = new Lines();
+  /** @type {Set<Stop>} */
+  #stops = new Set();
+  #askNodes;
+  #decidedAt = -Infinity;
+  #failedAt = -Infinity;
+
+  /** @param {(request: object, attempts?: Attempt[]) => Promise<Found>} askNodes asks each node once at most */
+  constructor(askNodes) {
+    this.#askNodes = askNodes;
+  }
+
+  /**
+   * @param {Request} request
+   * @param {Attempt[]} attempts
+   */
+  async decide(request, attempts) {
+    const {parts, stop} = request;
+    const name = JSON.stringify(parts.map(({limit, key, priority}) => [limit, keyName(key), priority || '']));
+    const place = this.#lines.join(name, () => stop.wake?.());
+    this.#stops.add(stop);
+    let found;
+    try {
+      found = await this.#wait({request, attempts, place, ends: performance.now() + Number(request.waitMs), expires: Infinity});
+      return found;
+    } finally {
+      this.#stops.delete(stop);
+      this.#lines.leave(place, found?.answer && spareOf(found.answer, parts));
+    }
+  }
+
+  close() {
+    for (const stop of this.#stops) stop.stop();
+  }
+
+  /**
+   * @param {Wait} wait
+   * @returns {Promise<Found>}
+   */
+  async #wait(wait) {
+    const {request: {stop}, place, ends} = wait;
+    let pollsSince;
+    while (await this.#mayAsk(wait)) {
+      if (place.isSeated) {
+        this.#lines.freeLane(place);
+        return this.#askInRounds(wait, Infinity);
+      }
+      pollsSince ??= performance.now();
+      let answer = await this.#peek(wait.request);
+      if (answer && isFinal(answer, ends)) {
+        const found = await this.#askInRounds(wait, POLLED_WAIT_MS);
+        answer = found?.answer;
+        if (!answer || isFinal(answer, ends)) return found;
+      }
+      const now = performance.now();
+      if (!answer && now >= ends) break;
+      this.#lines.freeLane(place);
+      if (!place.isSeated) await stop.sleep(Math.min(pauseOf(answer, now - pollsSince), ends - now));
+      this.#lines.wantLane(place);
+    }
+    const now = performance.now();
+    return this.#failedAt > Math.max(this.#decidedAt, now - FAILING_MS) && this.#decidedAt < now - WORKING_MS ? undefined : NO_ROOM;
+  }
+
+  /**
+   * Waits for a seat or a lane. The timeout begins when the call sees that its wait is over, since the program may have been blocked.
+   * @param {Wait} wait
+   */
+  async #mayAsk(wait) {
+    const {request: {stop, timeoutMs}, place, ends} = wait;
+    while (!stop.isStopped && !place.isSeated && !place.hasLane) {
+      const now = performance.now();
+      if (now >= wait.expires) return false;
+      if (now >= ends) wait.expires = Math.min(wait.expires, now + timeoutMs);
+      await stop.sleep((now < ends ? ends : wait.expires) - now);
+    }
+    return !stop.isStopped;
+  }
+
+  /**
+   * The first refusal, or else an admission. Unlike a refused acquire, a peek does not count towards a ban.
+   * @param {Request} request
+   */
+  async #peek({parts, timeoutMs, stop}) {
+    const admitted = {answer: [1]};
+    for (const {limit, key, cost, priority} of parts) {
+      const words = ['BRIGADE.PEEK', limit, 'COST', costWord(cost), 'REASON',
+        ...(key.length > 0 ? ['KEY', key] : []), ...(priority ? ['PRIORITY', priority] : [])];
+      // The acquire will meet the same error, unless it is an old node's for REASON.
+      const found = await this.#round({words, timeoutMs: Math.max(timeoutMs, PEEKING_MS), limit, key, stop}).catch(() => admitted);
+      if (found?.answer?.[0] !== 1) return found?.answer;
+    }
+    return admitted.answer;
+  }
+
+  /**
+   * Asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
+   * @param {Wait} wait
+   * @param {number} waitMaxMs
+   */
+  async #askInRounds({request, attempts, ends}, waitMaxMs) {
+    const asked = Object.assign(request, {waits: true, waitMaxMs, lingersUntil: 0});
+    for (let rounds = 0; !request.stop.isStopped; rounds++) {
+      asked.waitMs = Math.max(0, Math.ceil(ends - performance.now()));
+      const found = await this.#round(asked, attempts);
+      const now = performance.now();
+      // Its own earlier request may be why it is refused.
+      if (found?.answer ? found.answer[0] !== 0 || now >= asked.lingersUntil || asked.lingersUntil >= ends : now >= ends) return found;
+      await request.stop.sleep(found?.answer ? asked.lingersUntil - now : Math.min(backOff(rounds), ends - now));
+    }
+    return undefined;
+  }
+
+  /**
+   * @param {{stop: Stop} & Record<string, unknown>} request
+   * @param {Attempt[]} [attempts]
+   */
+  async #round(request, attempts) {
+    const found = await this.#askNodes(request, attempts);
+    if (found?.answer) this.#decidedAt = performance.now();
+    else if (!found && !request.stop.isStopped) this.#failedAt = performance.now();
+    return found;
+  }
+}
+
+/**
+ * The wait that a refusal tells: -2 for ever, and -1 if nobody knows.
+ * @param {any[]} answer for one limit, or for several
+ * @returns {number}
+ */
+function retryOf(answer) {
+  const [ms, reason] = Array.isArray(answer[4]) ? [answer[1], answer[3]] : [answer[2], answer[7]];
+  return reason === 'no_slot' && ms !== -2 ? -1 : ms;
+}
+
+/**
+ * Whether polling on would change nothing.
+ * @param {any[]} answer
+ * @param {number} ends
+ */
+function isFinal(answer, ends) {
+  const [ms, left] = [retryOf(answer), ends - performance.now()];
+  return answer[0] === 1 || ms === -2 || left <= 0 || ms > left;
+}
+
+/**
+ * Until the next poll. It grows with the call's age, so that thousands of long waits cost little.
+ * @param {any[] | undefined} answer
+ * @param {number} ageMs
+ */
+function pauseOf(answer, ageMs) {
+  const ms = answer ? retryOf(answer) : -1;
+  return ms < 0 ? Math.min(Math.max(50, ageMs / 4), 5000) : Math.min(Math.max(10, ms), Math.max(1000, ageMs));
+}
+
+/**
+ * @param {any[]} answer
+ * @param {Part[]} parts
+ */
+function spareOf(answer, parts) {
+  const each = Array.isArray(answer[4]) ? answer[4] : [answer];
+  return answer[0] === 1 ? Math.min(...parts.map(({cost}, i) => (cost > 0 ? Math.floor(each[i][1] / cost) : Infinity))) : 0;
+}
+
+module.exports = {Waits};
