@@ -14,10 +14,10 @@ const TIMEOUT = /timeout|ETIMEDOUT|ECONNABORTED/i; // in the name, code or class
 class RefusedError extends Error {
   /**
    * @param {string} limit
-   * @param {{decided: boolean}} decision
+   * @param {{decided: boolean, reason?: string}} decision
    */
   constructor(limit, decision) {
-    super(`limit ${limit}: ${decision.decided ? 'refused' : 'no node decided'}`);
+    super(`limit ${limit}: ${decision.decided || decision.reason ? 'refused' : 'no node decided'}`);
     this.name = 'RefusedError';
     this.decision = decision;
   }

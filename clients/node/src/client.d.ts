@@ -9,6 +9,8 @@ export interface Options {
   reasons?: boolean;
   overloadStatuses?: number[];
   fallback?: string | string[];
+  /** By limit, a rate such as '100/m' that holds for each key in this process when no node decides. */
+  localRates?: Record<string, string>;
 }
 
 export interface Decision {
@@ -17,7 +19,7 @@ export interface Decision {
   remaining: number;
   retryAfterMs: number;
   resetAfterMs: number;
-  source: 'local' | 'borrowed' | 'home' | 'strict' | 'shadow' | 'none';
+  source: 'local' | 'borrowed' | 'home' | 'strict' | 'shadow' | 'client' | 'none';
   reservation: string | null;
   node: string | null;
   /** The limit had counted its id before. */
@@ -58,6 +60,8 @@ export interface Asked {
 export interface Asking {
   /** Cancels the call until it is decided. It then rejects with the signal's reason. */
   signal?: AbortSignal;
+  /** In place of the client's option. */
+  undecided?: 'admit' | 'refuse';
 }
 
 export type Outcome = 'ok' | 'overload' | 'ignore' | 'left';

@@ -10,6 +10,7 @@ const {Courier} = require('./courier');
 const {endpoints} = require('./endpoints');
 const {keyWord} = require('./keys');
 const {Limits} = require('./limits');
+const {LocalRates} = require('./local_rates');
 const {SHIPPED, asDecisions} = require('./own_acquire');
 const {Rejections} = require('./rejections');
 const {Renewal} = require('./renewals');
@@ -17,6 +18,7 @@ const {Reports} = require('./reports');
 const {Failure, SHORTAGE, Silence, encode} = require('./resp');
 const {Routes} = require('./routes');
 const {Stop} = require('./stops');
+const {Undecided, checkChoice} = require('./undecided');
 const {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, NO_ROOM, QUEUE_RETRY_MS, WATCHING_MS, withFullQueueRefused} = require('./waiting');
 const {Waits} = require('./waits');
 const {RareWarning} = require('./warnings');
@@ -41,9 +43,9 @@ class Client {
   #reason; // the words that ask for the reason of a refusal, if any
   #limits = new Limits();
   #courier = new Courier(this, this.#limits);
-  #warning = new RareWarning();
   #charges = new Set(); // under way: a caller who does not await one may close at once
-  #servesAll; // the program has said that it serves undecided calls
+  #localRates;
+  #undecided;
   #toldOfCost = false;
   #shortage = new RareWarning();
   #waits = new Waits((request, attempts) => this.#askOwner(request, attempts));
@@ -57,11 +59,11 @@ class Client {
   // `routeKeys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek() ask why a
   // request was refused; nodes of earlier releases reject that. `overloadStatuses`: the HTTP statuses that tell an adaptive
   // limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed.
+  // `localRates`: by limit, a rate such as '100/m' that holds for each key in this process when no node decides.
   constructor(nodes, {timeoutMs = 80, undecided, token, tls, routeKeys = true, reasons = false,
-    overloadStatuses = OVERLOADED, fallback} = {}) {
-    if (![undefined, 'admit', 'refuse'].includes(undecided)) {
-      throw new TypeError(`undecided: expected 'admit' or 'refuse': ${undecided}`);
-    }
+    overloadStatuses = OVERLOADED, fallback, localRates} = {}) {
+    this.#localRates = new LocalRates(localRates ?? {});
+    this.#undecided = new Undecided(this, this.#courier, this.#localRates, undecided);
     const preferred = shuffled(endpoints(nodes, 'node').map((one) => new Node(one)));
     this.nodes = [...preferred, ...endpoints(fallback || [], 'fallback').map((one) => new Node(one, true))];
     if (routeKeys && preferred.length > 1) this.#routes = new Routes(preferred);
@@ -69,7 +71,6 @@ class Client {
     this.timeoutMs = timeoutMs;
     this.overloadStatuses = [...overloadStatuses];
     this.admitUndecided = undecided !== 'refuse';
-    this.#servesAll = undecided === 'admit';
     this.connecting = {token, tls};
     // Decisions that no node took; requests that one node did not answer, or could not decide; settlements, and
     // reports of undecided calls, that no node took.
@@ -78,7 +79,7 @@ class Client {
 
   // Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were used
   // already, and are taken below zero, too. `signal`: cancels the call, which then rejects with its reason.
-  async acquire(limit, {key, cost = 1, waitMs = 0, priority, reserve = false, id, charge = false, signal,
+  async acquire(limit, {key, cost = 1, waitMs = 0, priority, reserve = false, id, charge = false, signal, undecided,
     [ARRIVAL]: arrival} = {}) {
     const bucket = keyWord(key ?? '');
     const words = ['BRIGADE.ACQUIRE', limit, ...options(bucket, cost, priority, id), ...this.#reason];
@@ -88,7 +89,7 @@ class Client {
     const part = {limit, key: bucket, cost: cost ?? 1, priority, reserve, id: keyWord(id ?? ''), charge};
     const once = part.id.length === 0; // a strict limit charges an id once, however often it comes
     const holds = reserve || (once && !charge && this.#limits.mayHaveSlots(limit));
-    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, holds, parts: [part], arrival, signal};
+    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, holds, parts: [part], arrival, signal, undecided};
     const decision = this.#decide(request, acquired, !reserve && !charge);
     if (!charge) return decision;
     this.#charges.add(decision);
@@ -97,18 +98,18 @@ class Client {
 
   // Either all limits admit their request, or none is charged. Each request has `limit`, and perhaps `key`, `cost`,
   // `priority`, `reserve` and `id`.
-  async acquireAll(requests, {waitMs = 0, signal} = {}) {
+  async acquireAll(requests, {waitMs = 0, signal, undecided} = {}) {
     if (requests.length === 0) throw new TypeError('requests: expected at least one');
     if (requests.length > 1 || this.#lacksAllUntil <= performance.now()) {
       try {
-        return await this.#decideAll(requests, {waitMs, signal});
+        return await this.#decideAll(requests, {waitMs, signal, undecided});
       } catch (error) {
         if (requests.length > 1 || !error?.message?.startsWith('unknown command')) throw error;
         this.#lacksAllUntil = performance.now() + OLD_NODE_MS;
       }
     }
     const [{limit, key, cost, priority, reserve, id}] = requests;
-    return asDecisions(limit, await this.acquire(limit, {key, cost, priority, reserve, id, waitMs, signal}));
+    return asDecisions(limit, await this.acquire(limit, {key, cost, priority, reserve, id, waitMs, signal, undecided}));
   }
 
   // What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans.
@@ -177,8 +178,8 @@ class Client {
   // Throws a RefusedError unless admitted. `reserve`: the call's `cost` can refund tokens of a limit without slots, too.
   async call(limit, options, work) {
     if (work === undefined) [options, work] = [{}, options];
-    const {key, cost, waitMs, priority, reserve, signal} = options;
-    const decision = await this.acquire(limit, {key, cost, waitMs, priority, reserve, signal});
+    const {key, cost, waitMs, priority, reserve, signal, undecided} = options;
+    const decision = await this.acquire(limit, {key, cost, waitMs, priority, reserve, signal, undecided});
     if (!decision.admitted) throw new RefusedError(limit, decision);
     const call = new Call(decision);
     const end = this.begin(limit, decision);
@@ -231,7 +232,7 @@ class Client {
 
   // For a middleware: the answer for requests that acquireAll() has rejected. If it admits them, they are reported as served.
   undecidedAll(requests) {
-    const calls = this.admitUndecided ? this.#giveUp([this.#unsent(requests.map(partOf))], true) : [];
+    const calls = this.admitUndecided ? this.#undecided.serve(requests.map(partOf), true) : [];
     const decision = this.undecided();
     return ownDecisions({decision, results: calls.map((call) => ({...decision, call}))});
   }
@@ -293,6 +294,7 @@ class Client {
     const {parts, signal, waitMs} = request;
     const begun = performance.now();
     const attempts = [];
+    checkChoice(request.undecided);
     if (signal || waitMs > 0) request.stop = new Stop(signal);
     try {
       const found = await (waitMs > 0 ? this.#waits.decide(request, attempts) : this.#askOwner(request, attempts));
@@ -300,24 +302,11 @@ class Client {
       if (found === NO_ROOM && !request.stop?.isStopped && !parts?.[0].charge) {
         return {decision: {...QUEUE_FULL}, results: parts?.map(() => ({...QUEUE_FULL})) ?? [], refusedBy: parts?.[0].limit};
       }
-      return this.#decideAlone(request, attempts, waitMs > 0 ? performance.now() : begun);
+      return this.#undecided.decide(request, attempts, waitMs > 0 ? performance.now() : begun);
     } finally {
       request.stop?.release();
-      if (attempts.length > 0) this.#giveUp(attempts, false);
+      for (const attempt of attempts) this.#courier.change((backlog, now) => backlog.giveUp(attempt, now, false));
     }
-  }
-
-  // The `decision` when no node has taken one. A call that is served has `results`, which name its parts.
-  #decideAlone(request, attempts, begun) {
-    const {parts, signal, stop} = request;
-    const calls = parts && this.#serves(request)
-      ? this.#giveUp([attempts.pop() ?? this.#unsent(parts, begun)], true, this.#surelyServes(request)) : [];
-    if (signal?.aborted) throw signal.reason;
-    if (stop?.isStopped) return {decision: {...this.undecided(), admitted: false}, results: []}; // close() came before its turn
-    const causes = this.nodes.filter(({trouble}) => trouble).map(({address, trouble}) => `${address}: ${trouble}`).join('; ');
-    this.#warning.say(`no node decided, so calls are ${this.admitUndecided ? 'admitted' : 'refused'}: ${causes}`);
-    const decision = this.undecided();
-    return {decision, results: calls.map((call) => ({...decision, call}))};
   }
 
   // Asks each node once at most, the owner first. NO_ROOM: the request was not sent, for lack of a socket.
@@ -330,23 +319,6 @@ class Client {
     if (found || !failures.includes(SHORTAGE) || failures.some(mayHaveArrived)) return found;
     this.#shortage.say(`${SHORTAGE.cause}, so calls may be refused with queue_full: raise its limit of open files`);
     return NO_ROOM;
-  }
-
-  #serves({parts, stop}) {
-    return Boolean(parts[0].charge) || (this.admitUndecided && !stop?.isStopped);
-  }
-
-  #surelyServes(request) {
-    return Boolean(request.parts[0].charge) || (this.#servesAll && this.#serves(request));
-  }
-
-  #unsent(parts, now = performance.now()) {
-    const attempt = new Attempt(parts, now, this.nodes.some((node) => node.unnamedUntil <= now), false);
-    return Object.assign(attempt, {answer: new Failure('UNAVAILABLE')});
-  }
-
-  #giveUp(attempts, served, known = true) {
-    return attempts.flatMap((attempt) => this.#courier.change((backlog, now) => backlog.giveUp(attempt, now, served, known)));
   }
 
   // The first node that answers, and its answer. Each but the last may take half of the time that is left, beside what
@@ -460,8 +432,8 @@ class Client {
     }
     const ms = once ? budget.left : waiting - spent + patience;
     const watch = waitMs > 0 && this.nodes.length > 1 ? node.watch : undefined;
-    const late = attempt && {holds, serves: () => this.#serves(request), hear: (answer) => this.#hear(node, attempt, answer),
-      isServed: () => (this.#surelyServes(request) || attempt.isClaimed) && !watch?.hasLost(begun),
+    const late = attempt && {holds, serves: () => this.#undecided.serves(request), hear: (answer) => this.#hear(node, attempt, answer),
+      isServed: () => (this.#undecided.surelyServes(request) || attempt.isClaimed) && !watch?.hasLost(begun),
       waits: waitMs > 0, isLost: watch && (() => watch.poll(begun, this.connecting))};
     const answer = await connection.ask(bytes, ms, late, stop);
     budget.left -= Math.min(performance.now() - begun, ms); // more is the time of a program that was busy

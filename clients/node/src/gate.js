@@ -191,8 +191,8 @@ class Gate {
     if (retryAfterMs >= 0) headers['Retry-After'] = String(Math.max(1, Math.ceil(retryAfterMs / 1000)));
     if (refusedBy) headers['Brigade-Limit'] = refusedBy;
     if (reason) headers['Brigade-Reason'] = reason;
-    const status = decided && reason !== BUSY ? 429 : 503;
-    const usual = reason === BUSY ? 'server busy\n' : decided ? 'too many requests\n' : 'no decision\n';
+    const status = (decided || reason) && reason !== BUSY ? 429 : 503; // a local rate gives a reason without a decision
+    const usual = reason === BUSY ? 'server busy\n' : status === 429 ? 'too many requests\n' : 'no decision\n';
     const body = (await this.#refusal?.(request, decisions)) ?? usual;
     if (typeof body === 'string' || Buffer.isBuffer(body)) return {headers, refusal: {status, type: 'text/plain; charset=utf-8', body}};
     return {headers, refusal: {status, type: 'application/json', body: JSON.stringify(body)}};

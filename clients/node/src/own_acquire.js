@@ -33,7 +33,7 @@ async function acquireOne(client, request) {
  */
 function asDecisions(limit, one) {
   const {decided, admitted, retryAfterMs, reason = null} = one;
-  return {decided, admitted, retryAfterMs, refusedBy: decided && !admitted ? limit : null, reason,
+  return {decided, admitted, retryAfterMs, refusedBy: (decided || reason) && !admitted ? limit : null, reason,
     results: decided === false && !one.call ? [] : [one], headers: {}};
 }
 

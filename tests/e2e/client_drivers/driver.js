@@ -14,8 +14,13 @@ const snake = (named) => Object.fromEntries(
   Object.entries(named).map(([name, value]) => [name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), value]));
 
 const calls = {
-  open({nodes, timeout_ms: timeoutMs, undecided, token, tls_ca: ca, route_keys: routeKeys, reasons, fallback}) {
-    client = new Client(nodes, {timeoutMs, undecided, token, routeKeys, reasons, fallback, tls: ca && {ca: fs.readFileSync(ca)}});
+  open({nodes, timeout_ms: timeoutMs, undecided, token, tls_ca: ca, route_keys: routeKeys, reasons, fallback, local_rates: localRates}) {
+    try {
+      client = new Client(nodes, {timeoutMs, undecided, token, routeKeys, reasons, fallback, localRates, tls: ca && {ca: fs.readFileSync(ca)}});
+    } catch (error) {
+      if (!localRates) throw error;
+      return {invalid: error.message};
+    }
     return {};
   },
   async acquire({limit, wait_ms: waitMs, ...options}) {
@@ -23,8 +28,8 @@ const calls = {
     if (options.reserve || !decision.decided) reserved = [decision];
     return decision;
   },
-  async acquire_all({parts, wait_ms: waitMs}) {
-    const decisions = await client.acquireAll(parts, {waitMs});
+  async acquire_all({parts, wait_ms: waitMs, undecided}) {
+    const decisions = await client.acquireAll(parts, {waitMs, undecided});
     reserved = decisions.results;
     return decisions;
   },

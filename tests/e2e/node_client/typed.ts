@@ -9,7 +9,7 @@ import {BrigadeStore} from 'brigade-client/express-rate-limit';
 import {rateLimit as hook} from 'brigade-client/fastify';
 import {brigadeLimiter} from 'brigade-client/rate-limiter-flexible';
 
-const client = new Client('127.0.0.1:7421', {undecided: 'refuse'});
+const client = new Client('127.0.0.1:7421', {undecided: 'refuse', localRates: {web: '100/m'}});
 
 const app = express();
 app.use(rateLimit({client, limit: 'web', key: (req) => addressKey(req.ip), skip: ['/health']}));
@@ -21,13 +21,13 @@ fastify().addHook('onRequest', limit).get('/', {preHandler: limit}, async () => 
 
 brigadeLimiter(flexible, {client, points: 5, duration: 60});
 
-export async function work(): Promise<number> {
+export async function work(signal: AbortSignal): Promise<number> {
   const decision = await client.acquire('llm', {key: 'alice', cost: 0.5, reserve: true});
   await client.settle(decision, 0.25, {outcome: 'ok'});
   // @ts-expect-error: the types are not `any`
   await client.acquire('llm', {cost: 'much'});
   try {
-    return await client.call('partner', {waitMs: 1000}, async (call) => call.decision.remaining);
+    return await client.call('partner', {waitMs: 1000, signal, undecided: 'admit'}, async (call) => call.decision.remaining);
   } catch (error) {
     return error instanceof RefusedError ? error.decision.retryAfterMs : 0;
   }

@@ -1,0 +1,116 @@
+'use strict';
+// What a client answers when no node has decided, and what it then owes the nodes.
+const {Attempt} = require('./backlog');
+const {Failure} = require('./resp');
+const {RareWarning} = require('./warnings');
+
+/**
+ * @typedef {import('./backlog').Part} Part
+ * @typedef {import('./client').Decision} Decision
+ * @typedef {'admit' | 'refuse' | undefined} Choice
+ * @typedef {{parts?: Part[], undecided?: Choice, signal?: AbortSignal, stop?: import('./stops').Stop, isOverRate?: boolean}} Request
+ */
+
+class Undecided {
+  #client;
+  #courier;
+  #rates;
+  #choice;
+  #warning = new RareWarning();
+
+  /**
+   * @param {{nodes: import('./connection').Node[], admitUndecided: boolean, undecided: () => Decision}} client
+   * @param {import('./courier').Courier} courier
+   * @param {import('./local_rates').LocalRates} rates
+   * @param {Choice} choice the client's option
+   */
+  constructor(client, courier, rates, choice) {
+    checkChoice(choice);
+    this.#client = client;
+    this.#courier = courier;
+    this.#rates = rates;
+    this.#choice = choice;
+  }
+
+  /**
+   * Only a call that is served has `results`. Its last attempt is taken out of `attempts`.
+   * @param {Request} request
+   * @param {Attempt[]} attempts
+   * @param {number} begun
+   */
+  decide(request, attempts, begun) {
+    const {parts, signal, stop} = request;
+    const limited = parts && !isCharge(request) && this.#admits(request) ? parts : [];
+    const {marks, refusal} = this.#rates.take(limited, performance.now());
+    request.isOverRate = refusal !== undefined;
+    const calls = parts && this.serves(request) ? this.serve(parts, this.surelyServes(request), begun, attempts.pop()) : [];
+    if (signal?.aborted) throw signal.reason;
+    const usual = this.#client.undecided();
+    const isLocal = marks.some(Boolean);
+    const decision = isLocal || request.undecided || stop?.isStopped ? {...usual, admitted: this.#admits(request)} : usual;
+    if (!stop?.isStopped) this.#warn(isLocal ? 'held to their local rates' : decision.admitted ? 'admitted' : 'refused');
+    if (!refusal) return {decision, results: calls.map((call, i) => ({...decision, ...marks[i], call}))};
+    const {refusedBy, ...why} = refusal;
+    return {decision: {...decision, ...marks[0], ...why}, results: [], refusedBy};
+  }
+
+  /**
+   * Whether the program may go on with the call if no answer comes.
+   * @param {Request} request
+   */
+  serves(request) {
+    return isCharge(request) || this.#admits(request);
+  }
+
+  /**
+   * Whether it has said that it will.
+   * @param {Request} request
+   */
+  surelyServes(request) {
+    return isCharge(request) || ((request.undecided ?? this.#choice) === 'admit' && this.#admits(request));
+  }
+
+  /**
+   * Returns a name for each part, by which it can be settled.
+   * @param {Part[]} parts
+   * @param {boolean} isSure
+   */
+  serve(parts, isSure, begun = performance.now(), attempt = this.#unsent(parts, begun)) {
+    return this.#courier.change((backlog, now) => backlog.giveUp(attempt, now, true, isSure));
+  }
+
+  /** @param {Request} request */
+  #admits({parts, undecided, stop, isOverRate}) {
+    if (stop?.isStopped || isOverRate) return false;
+    if (undecided) return undecided === 'admit';
+    return this.#client.admitUndecided || (parts !== undefined && this.#rates.coverAll(parts));
+  }
+
+  /**
+   * @param {Part[]} parts
+   * @param {number} begun
+   * @returns {Attempt}
+   */
+  #unsent(parts, begun) {
+    const attempt = new Attempt(parts, begun, this.#client.nodes.some((node) => node.unnamedUntil <= begun), false);
+    return Object.assign(attempt, {answer: new Failure('UNAVAILABLE')});
+  }
+
+  /** @param {string} fate */
+  #warn(fate) {
+    const causes = this.#client.nodes.filter(({trouble}) => trouble).map(({address, trouble}) => `${address}: ${trouble}`);
+    this.#warning.say(`no node decided, so calls are ${fate}: ${causes.join('; ')}`);
+  }
+}
+
+/** @param {Request} request */
+function isCharge({parts}) {
+  return Boolean(parts?.[0].charge);
+}
+
+/** @param {Choice} choice */
+function checkChoice(choice) {
+  if (choice !== undefined && choice !== 'admit' && choice !== 'refuse') throw new TypeError(`undecided: expected 'admit' or 'refuse': ${choice}`);
+}
+
+module.exports = {Undecided, checkChoice};
