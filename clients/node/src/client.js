@@ -1,5 +1,6 @@
 'use strict';
-const {setImmediate, setTimeout} = require('node:timers');
+const {setTimeout} = require('node:timers');
+const {setImmediate: nextTurn} = require('node:timers/promises');
 const {addressKey} = require('./addresses');
 const {ARRIVAL} = require('./arrivals');
 const {Attempt} = require('./backlog');
@@ -11,6 +12,7 @@ const {endpoints} = require('./endpoints');
 const {keyWord} = require('./keys');
 const {Limits} = require('./limits');
 const {LocalRates} = require('./local_rates');
+const {Outage, PROBING_MS} = require('./outage');
 const {SHIPPED, asDecisions} = require('./own_acquire');
 const {Rejections} = require('./rejections');
 const {Renewal} = require('./renewals');
@@ -44,6 +46,7 @@ class Client {
   #limits = new Limits();
   #courier = new Courier(this, this.#limits);
   #charges = new Set(); // under way: a caller who does not await one may close at once
+  #outage = new Outage(this);
   #localRates;
   #undecided;
   #toldOfCost = false;
@@ -248,7 +251,7 @@ class Client {
     this.#reports.flush();
     for (const node of this.nodes) node.close();
     this.#waits.close();
-    await new Promise(setImmediate); // the calls that this has ended join the backlog
+    await nextTurn(); // the calls that this has ended join the backlog
     await this.#courier.drain();
   }
 
@@ -312,10 +315,13 @@ class Client {
   // Asks each node once at most, the owner first. NO_ROOM: the request was not sent, for lack of a socket.
   async #askOwner(request, attempts) {
     const now = performance.now();
+    const isHurried = !request.waits && request.timeoutMs < PROBING_MS;
+    if (isHurried && this.#outage.skips(now)) return nextTurn(); // a loop of calls must not starve the probe
     const owner = this.#routes?.owner(request.limit, request.key, now);
     const failures = request.failures = [];
     const found = await this.#ask(this.#inOrder(now, owner, !request.waits), request, owner, attempts);
     if (found) this.#routes?.decided(request.limit);
+    else if (isHurried && failures.some(({isTimeout}) => isTimeout)) this.#outage.noteTimeout(now);
     if (found || !failures.includes(SHORTAGE) || failures.some(mayHaveArrived)) return found;
     this.#shortage.say(`${SHORTAGE.cause}, so calls may be refused with queue_full: raise its limit of open files`);
     return NO_ROOM;

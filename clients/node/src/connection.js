@@ -52,7 +52,10 @@ class Connection {
       this.#open(token || node.password, node.isFallback);
     });
     for (const stage of ['lookup', 'connect', 'secureConnect']) this.socket.once(stage, () => (this.#hasAdvanced = true));
-    this.socket.on('data', (part) => this.#receive(part));
+    this.socket.on('data', (part) => {
+      this.#heardAt = node.heardAt = performance.now();
+      this.#receive(part);
+    });
     let cause = 'closed by the node';
     this.socket.on('error', (error) => {
       cause = error.message || error.code;
@@ -218,7 +221,6 @@ class Connection {
   }
 
   #receive(part) {
-    this.#heardAt = performance.now();
     this.data = this.data ? Buffer.concat([this.data, part]) : part;
     let at = 0;
     while (at < this.data.length) {
@@ -268,6 +270,7 @@ class Node {
     this.isFallback = isFallback;
     this.#remote = isFallback ? undefined : new Node(endpoint, true);
     this.failedUntil = 0; // 0: it answered last time
+    this.heardAt = 0; // the time of its latest answer
     this.trouble = ''; // why it last gave no decision
     this.id = ''; // this and idExpires are kept by Routes
     this.idExpires = 0;

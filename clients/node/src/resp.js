@@ -1,6 +1,7 @@
 'use strict';
 // The Redis protocol (RESP2), as far as Brigade's answers need it. No socket.
 
+const TIMEOUT = 'no answer in time';
 const BY_USERS_OR_LIMITS = /^(WRONGPASS|NOAUTH|NOPERM|ERR (no such limit|expected KEY|expected no |the PRIORITY))/;
 
 // An answer that begins with `-`: UNAVAILABLE, ERR and others.
@@ -19,10 +20,11 @@ class Failure {
 // In place of an answer. `sent`: the request may have reached the node. `closed`: the other side refused or closed the
 // connection; otherwise the time was over.
 class Silence {
-  constructor(sent, closed, cause = 'no answer in time') {
+  constructor(sent, closed, cause = TIMEOUT) {
     this.sent = sent;
     this.closed = closed;
     this.cause = cause;
+    this.isTimeout = cause === TIMEOUT;
   }
 }
 
