@@ -105,6 +105,7 @@ export class Client {
   settle(decision: Decision, cost?: number, options?: {outcome?: Outcome}): Promise<Settlement>;
   renew(decision: Decision): Promise<number>;
   pause(limit: string, forMs: number, options?: {key?: Key}): Promise<number>;
+  reset(limit: string, key: Key): Promise<boolean>;
   call<T>(limit: string, work: (call: Call) => T | Promise<T>): Promise<T>;
   call<T>(limit: string, options: Asked & Asking & {waitMs?: number; reserve?: boolean}, work: (call: Call) => T | Promise<T>): Promise<T>;
   begin(limit: string, decision: Decision, begun?: number):

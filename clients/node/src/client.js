@@ -168,11 +168,22 @@ class Client {
   async pause(limit, forMs, {key} = {}) {
     const bucket = keyWord(key ?? '');
     const words = ['BRIGADE.PAUSE', limit, Math.max(1, Math.ceil(forMs)), ...(bucket.length > 0 ? ['KEY', bucket] : [])];
+    return this.#change('pause', words);
+  }
+
+  // Fills the key's bucket, and lifts its ban. The limit needs `client_reset`. False: the key is blocked, or no node confirmed it.
+  async reset(limit, key) {
+    const bucket = keyWord(key ?? '');
+    this.#localRates.reset(limit, bucket);
+    return await this.#change('reset', ['BRIGADE.RESET', limit, 'KEY', bucket]) === 1;
+  }
+
+  async #change(what, words) {
     try {
       return (await this.#ask(this.#inOrder(performance.now()), {words, timeoutMs: Math.max(SETTLING_MS, this.timeoutMs)}))?.answer ?? 0;
     } catch (error) {
       if (!error.message.startsWith('unknown command')) throw error;
-      throw new RequestError(new Failure('ERR this node is too old for a pause: upgrade the cluster'));
+      throw new RequestError(new Failure(`ERR this node is too old for a ${what}: upgrade the cluster`));
     }
   }
 

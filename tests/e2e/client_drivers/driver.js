@@ -44,6 +44,7 @@ const calls = {
   counts: () => client.counts,
   renew: async () => ({holdMs: await client.renew(reserved[0])}),
   pause: async ({limit, for_ms: forMs, key}) => ({pausedMs: await client.pause(limit, forMs, {key})}),
+  reset: async ({limit, key}) => ({reset: await client.reset(limit, key)}),
   call: ({limit, used, seconds = 0, wait_ms: waitMs, ...options}) =>
     client.call(limit, {waitMs, ...options}, (call) => sleep(1000 * seconds, {cost: call.cost = used})),
   addresses: ({keys}) => ({keys: keys.map(addressKey)}),
