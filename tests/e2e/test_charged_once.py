@@ -30,7 +30,7 @@ LIMITS = f"""limits:
 IMPATIENT_MS = 150  # for calls that wait for their timeout
 PATIENT_MS = 60_000
 KEYS = (f"key{i}" for i in itertools.count())
-CANCELLING = ["asyncio", "go", "java"]  # the others have no way to cancel a call
+CANCELLING = ["asyncio", "node", "go", "java"]  # the blocking client has no way to cancel a call
 
 
 @pytest.fixture(scope="module")

@@ -25,9 +25,11 @@ LIMITS = f"""limits:
   - {{name: wait-slots, per: key, rate: 1/d, burst: {BURST}, in_flight: 1, hold: 10m, {QUEUE}}}
   - {{name: wait-slot-quota, per: key, window: year, burst: {BURST}, in_flight: 1, hold: 10m, {QUEUE}}}
   - {{name: wait-turn, per: key, rate: 1/s, burst: 1, {QUEUE}}}
+  - {{name: wait-one, per: key, in_flight: 1, hold: 10m, {QUEUE}}}
   - {{name: wait-few, per: key, in_flight: 1, hold: 10m, queue: {{max_wait: 10m, max_waiting: 1}}}}
 """
 PATIENT_MS = int(1000 * PATIENCE)
+WIDTH = 4  # calls for one bucket that a client lets wait at the nodes
 KEYS = (f"key{i}" for i in itertools.count())
 
 
@@ -124,6 +126,19 @@ def test_a_call_is_undecided_only_when_its_wait_is_over_and_is_billed_once(clien
     until(lambda: left(nodes[0], "wait-bill", key) == BURST - COST, "the call is billed")
 
 
+@pytest.mark.parametrize("is_old", [False, True], ids=["new node", "old node"])
+def test_a_call_that_asks_again_says_how_long_it_has_waited(client: Driver, relays: Relays, is_old: bool) -> None:
+    fault, relays.rejects_waited = relays.arm("unavailable"), is_old
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    client.do("begin_waiting", requests=1, limit="wait-bill", key=next(KEYS), wait_ms=PATIENT_MS)
+    until(lambda: len(waits_asked(relays)) > 9, "the client asks round after round")
+    fault.release()
+    assert [(one["decided"], one["remaining"]) for one in client.do("end_waiting")["decisions"]] == [(True, BURST - 1)]
+    told = [re.search(rb"\nWAITED\r\n.*\r\n(\d+)", command) for command in relays.commands if b"ACQUIRE" in command]
+    waited = [int(found[1]) for found in told if found]
+    assert not told[0] and waited == sorted(waited) and 50 <= waited[-1] < PATIENT_MS
+
+
 def test_waiting_calls_leave_other_calls_and_a_healthy_node_alone(client: Driver, relays: Relays) -> None:
     """They wait for longer than a node may miss its PINGs."""
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS, route_keys=False)
@@ -154,10 +169,10 @@ def test_closing_admits_no_call_that_waits(client: Driver, relays: Relays) -> No
     key = next(KEYS)
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS, undecided="admit")
     assert client.do("acquire", limit="wait-slots", key=key)["admitted"]
-    client.do("begin_waiting", requests=5, limit="wait-slots", key=key, wait_ms=10 * PATIENT_MS)
-    until(lambda: len(waits_asked(relays)) >= 5, "all calls wait")
+    client.do("begin_waiting", requests=WIDTH, limit="wait-slots", key=key, wait_ms=10 * PATIENT_MS)
+    until(lambda: len(waits_asked(relays)) >= WIDTH, "all calls wait")
     client.do("close")
-    assert [(one["decided"], one["admitted"]) for one in client.do("end_waiting")["decisions"]] == [(False, False)] * 5
+    assert [(one["decided"], one["admitted"]) for one in client.do("end_waiting")["decisions"]] == [(False, False)] * WIDTH
 
 
 def test_a_full_queue_refuses(client: Driver, nodes: list[Node]) -> None:

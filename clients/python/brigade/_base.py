@@ -25,12 +25,14 @@ from ._reports import Reports
 from ._requests import WATCHING, Ask, Charge, Part, Silence
 from ._resp import Failure
 from ._routes import Routes
-from ._waiting import DECIDING, LEFT_ALONE, LINGERING, Watch, back_offs, with_full_queue_refused
+from ._waiting import DECIDING, LEFT_ALONE, Watch, full_queue, with_full_queue_refused
+from ._waiting_call import Closed, WaitingCall
 from ._warnings import RareWarning
 
 SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
 CHARGING = 2.0  # seconds for a cost that was used already
-OLD_NODE = 60.0  # seconds for which a node that rejected the option CALL, SLOT or ROUTE, or BRIGADE.ACQUIREALL, is asked without it
+SHORT = 5.0  # seconds for which a shortage of files is remembered
+OLD_NODE = 60.0  # seconds for which a node that rejected the option CALL, SLOT, ROUTE or WAITED, or BRIGADE.ACQUIREALL, is asked without it
 
 
 class RequestError(Exception):
@@ -99,6 +101,8 @@ class Node:
         self.old_until = 0.0  # its release does not know the option SLOT
         self.unnamed_until = 0.0  # nor CALL
         self.unrouted_until = 0.0  # nor ROUTE
+        self.unwaited_until = 0.0  # nor WAITED
+        self.short_until = 0.0  # this process lacks files, so calls that wait leave the last connection to settlements
         self.opening_took = 0.0  # AsyncClient: seconds, for its latest connection
         self.watch = Watch(self)
         self.connections = []  # Client: those that wait for a request
@@ -109,6 +113,9 @@ class Node:
             return False
         if attempt.arrival and answer.startswith("ERR unknown option 'ROUTE'"):
             self.unrouted_until = time.monotonic() + OLD_NODE
+            return True
+        if attempt.waited_ms and answer.startswith("ERR unknown option 'WAITED'"):
+            self.unwaited_until = time.monotonic() + OLD_NODE
             return True
         if attempt.names_slot and answer.startswith("ERR unknown option 'SLOT'"):
             self.old_until = time.monotonic() + OLD_NODE
@@ -136,12 +143,13 @@ class Request(typing.NamedTuple):
     parts: tuple = ()  # of an acquire
     holds: bool = False  # its answer is likely to call for a settlement
     hurried: bool = False  # it may have too little time to judge a node by
-    goes_on: object = None  # of a call that waits: a function that says whether it may ask again
-    replaced_at: object = None  # and a list of the times at which it gave up a request that may have arrived
+    waiter: object = None  # the WaitingCall that sends it
 
 
-class _Closed(Exception):
-    """close() has ended a call that waited. It has not had its turn, so it is never admitted."""
+class _Undecided(typing.NamedTuple):
+    """What acquire() and acquire_all() return if no node decides."""
+    alone: Decision
+    together: Decisions
 
 
 class _Default(str):
@@ -176,7 +184,7 @@ class BaseClient:
         self._counts = dict.fromkeys(Counts._fields, 0)
         self._counting = threading.Lock()
         self._courier = self._new_courier()
-        self._warning = RareWarning()
+        self._warning, self._shortage_warning = RareWarning(), RareWarning()
         self._told_of_cost = False
         self._lacks_all_until = 0.0  # a node does not know BRIGADE.ACQUIREALL
 
@@ -277,11 +285,7 @@ class BaseClient:
         if self._reports.add(target, outcome, seconds, route):
             self._report_later(target)
 
-    def _closings(self):
-        """Changes whenever close() ends the calls that wait."""
-        return 0
-
-    # Generators: they yield an Ask and are sent the node's answer, or a Silence; or seconds to sleep. _run() does what they ask.
+    # Generators: they yield an Ask and are sent the node's answer, or a Silence; or a Sleep. _run() does what they ask.
 
     def _acquire(self, limit, key, cost, wait_ms=0, priority=None, reserve=False, id=None, charge=False):
         part = Part(limit, _optional_key(key), 1 if cost is None else cost, priority, reserve, _optional_key(id), charge)
@@ -317,14 +321,11 @@ class BaseClient:
         holds = any(part.reserve or (once and self._limits.may_have_slots(part.limit)) for part in parts)
         first = next((part for part in parts if part.key), parts[0])  # its owner is asked
         request = Request(words, self._timeout, first.limit, first.key, wait_ms / 1000, once, tuple(parts), holds)
-        try:
-            node, answer = yield from self._ask_owner(request)
-        except _Closed:
-            return _undecided_all(dataclasses.replace(self.undecided(), admitted=False), [])
-        if node is None:
-            return _undecided_all(self.undecided(), answer)
+        address, answer = yield from self._answer(request)
+        if isinstance(answer, _Undecided):
+            return answer.together
         admitted, retry_after_ms, refused_by, reason, each, policy, state = answer[:7]
-        results = tuple(_acquired(one, node.address, part.cost) for one, part in zip(each, parts))
+        results = tuple(_acquired(one, address, part.cost) for one, part in zip(each, parts))
         for part, one in zip(parts, results if admitted else ()):
             self._learn(part.limit, one, not part.reserve)
         headers = {"RateLimit-Policy": policy, "RateLimit": state} if policy else {}
@@ -334,6 +335,14 @@ class BaseClient:
         key = _optional_key(key)
         words = ["BRIGADE.PEEK", limit, *_options(key, cost, priority), *self._reason]
         return self._decide(Request(words, self._timeout, limit, key), _acquired)
+
+    def _poll(self, part, timeout, ask):
+        """A peek's answer, or None. A mistake counts as an admission, so that the acquire raises it: old nodes reject REASON."""
+        words = ["BRIGADE.PEEK", part.limit, *_options(part.key, part.cost, part.priority), "REASON"]
+        try:
+            return (yield from ask(Request(words, max(timeout, self._timeout), part.limit, part.key)))[1]
+        except RequestError:
+            return [1]
 
     def _renew(self, decision):
         if decision.reservation is None:
@@ -354,60 +363,51 @@ class BaseClient:
         return paused_ms or 0
 
     def _decide(self, request, read, shows_slot=False):
-        try:
-            node, answer = yield from self._ask_owner(request)
-        except _Closed:
-            return dataclasses.replace(self.undecided(), admitted=False)
-        if node is None:
-            return dataclasses.replace(self.undecided(), call=answer[0]) if answer else self.undecided()
-        decision = read(answer, node.address, request.parts[0].cost if request.parts else None)
+        address, answer = yield from self._answer(request)
+        if isinstance(answer, _Undecided):
+            return answer.alone
+        decision = read(answer, address, request.parts[0].cost if request.parts else None)
         self._learn(request.limit, decision, shows_slot)
         return decision
 
-    def _ask_owner(self, request):
-        """The node and its answer. If none answers: None, and the names of the calls that are served."""
-        now = time.monotonic()
-        owner = self._routes and self._routes.owner(request.limit, request.key, now)
-        attempts, is_charge = [], bool(request.parts) and request.parts[0].charge
+    def _answer(self, request):
+        """A node's address and its answer. Or else None, and the client's own refusal or an _Undecided."""
+        begun, attempts, silences = time.monotonic(), [], []
+        is_charge = bool(request.parts) and request.parts[0].charge
+        waiter = WaitingCall(self, request, attempts, silences) if request.wait > 0 else None
         try:
-            if request.wait > 0:
-                node, answer = yield from self._ask_while_waiting(request, owner, attempts)
-                now = time.monotonic()
-            else:
-                node, answer = yield from self._ask(self._in_order(now, owner), request, owner, attempts)
+            node, answer = yield from (waiter.run() if waiter else self._ask_owner(request, attempts, silences))
         except BaseException as error:
             self._give_up(attempts, is_charge and not isinstance(error, RequestError))
+            if isinstance(error, Closed):
+                return None, _Undecided(dataclasses.replace(self.undecided(), admitted=False), Decisions(False, False))
             raise
-        if node is None:
-            causes = "; ".join(f"{one.address}: {one.trouble}" for one in self._nodes if one.trouble)
-            self._warning.say(f"no node decided, so calls are {'admitted' if self._admit_undecided else 'refused'}: {causes}")
-            if request.parts and self._serves(request):
-                return None, self._give_up(attempts or [self._unsent(request.parts, now)], True, self._surely_serves(request))
-            return None, self._give_up(attempts, False)
-        self._give_up(attempts, False)
-        if self._routes:
+        if node:
+            self._give_up(attempts, False)
+            return node.address, answer
+        is_short = any(one.is_shortage for one in silences) and not any(one.sent for one in silences)
+        if not (attempts or is_charge) and (is_short or waiter and waiter.is_crowded_out):
+            return None, full_queue(request.words[0], request.parts, request.parts[0].limit if request.parts else None)
+        return None, self._without_nodes(request, attempts, time.monotonic() if waiter else begun)
+
+    def _ask_owner(self, request, attempts, silences):
+        """One round of the nodes."""
+        now = time.monotonic()
+        owner = self._routes and self._routes.owner(request.limit, request.key, now)
+        node, answer = yield from self._ask(self._in_order(now, owner, probes=not request.waiter), request, owner, attempts, silences)
+        if node and self._routes:
             self._routes.decided(request.limit)
         return node, answer
 
-    def _ask_while_waiting(self, request, owner, attempts):
-        """Asks the nodes round after round, each time for the wait that is left."""
-        ends, closings = time.monotonic() + request.wait, self._closings()
-        request = request._replace(goes_on=lambda: self._closings() == closings, replaced_at=[])
-        sleeps = back_offs(ends)
-        while request.goes_on():
-            node, answer = yield from self._ask(self._in_order(time.monotonic(), owner, probes=False), request, owner, attempts)
-            if not (node or request.goes_on()):
-                break
-            gone_at, now = max(request.replaced_at, default=-math.inf) + LINGERING, time.monotonic()
-            if node:  # its own earlier request may be why it is refused
-                seconds = gone_at - now if answer[0] == 0 and now < gone_at < ends else None
-            else:
-                seconds = next(sleeps, None)
-            if seconds is None or not request.goes_on():
-                return node, answer
-            yield seconds
-            request = request._replace(wait=max(0.0, ends - time.monotonic()))
-        raise _Closed
+    def _without_nodes(self, request, attempts, now):
+        causes = "; ".join(f"{one.address}: {one.trouble}" for one in self._nodes if one.trouble)
+        self._warning.say(f"no node decided, so calls are {'admitted' if self._admit_undecided else 'refused'}: {causes}")
+        decision = self.undecided()
+        if not (request.parts and self._serves(request)):
+            self._give_up(attempts, False)
+            return _Undecided(decision, _undecided_all(decision, []))
+        together = _undecided_all(decision, self._give_up(attempts or [self._unsent(request.parts, now)], True, self._surely_serves(request)))
+        return _Undecided(together.results[0], together)
 
     def _serves(self, request):
         return self._admit_undecided or request.parts[0].charge
@@ -491,13 +491,13 @@ class BaseClient:
                     backlog.settle(words, time.monotonic())
         return Settlement(settled=False) if answer is None else Settlement(True, *answer)
 
-    def _ask(self, nodes, request, owner=None, attempts=None):
+    def _ask(self, nodes, request, owner=None, attempts=None, silences=None):
         """The first node that answers, and its answer. Each but the last may take half of the time that is left, beside
         what the request may wait for tokens. A request that must arrive only once keeps to the node that it was sent to,
         unless it waits.
-        `attempts` gets those of an acquire that may have arrived, but were not decided."""
+        `attempts` gets those of an acquire that may have arrived, but were not decided, and `silences` each Silence."""
         left = request.wait + request.timeout
-        nodes, rejections = list(nodes), Rejections()
+        nodes, rejections, waiter = list(nodes), Rejections(), request.waiter
         for i, node in enumerate(nodes):
             if left <= 0:
                 break
@@ -511,10 +511,12 @@ class BaseClient:
                                   names_slot=names_slot and node.old_until <= begun)
                 if (arrival := ARRIVAL.get()) and node.unrouted_until <= begun and any(part.limit in arrival.limits for part in request.parts):
                     attempt.arrival = arrival
+                if waiter and waiter.first_sent and node.unwaited_until <= begun:
+                    attempt.waited_ms = int(1000 * (begun - waiter.first_sent))
                 attempts.append(attempt)
             ask = self._try(node, request, left, i + 1 < len(nodes), batch, attempt)
             answer = yield ask
-            if request.goes_on:
+            if waiter:
                 attempt.sent = max(begun, time.monotonic() - DECIDING)
                 answer = with_full_queue_refused(answer, request.words[0], request.parts)
             if attempt and isinstance(answer, Failure) and answer.code == "UNCERTAIN":
@@ -529,9 +531,18 @@ class BaseClient:
                 return node, answer
             if attempt and node.learn_release(attempt, answer):
                 nodes.insert(i + 1, node)
+                left = max(min(left, request.timeout), left - (time.monotonic() - begun))  # it has used the wait, not the timeout
                 continue
             silent = isinstance(answer, Silence)
-            if silent and (request.hurried or request.goes_on and not request.goes_on()):
+            if silent and silences is not None:
+                silences.append(answer)
+            if silent and answer.is_shortage:
+                node.short_until = time.monotonic() + SHORT
+                self._shortage_warning.say(f"this process cannot open a connection, so calls may be refused: {answer.cause}")
+                continue
+            if waiter and (not silent or answer.sent):
+                waiter.first_sent = waiter.first_sent or begun
+            if silent and (request.hurried or waiter and not waiter.goes_on()):
                 break
             # More is the time of a program that was busy.
             allowed = ask.answering if not silent or answer.sent else ask.pinging if answer.was_idle else ask.connecting
@@ -542,7 +553,7 @@ class BaseClient:
                 continue
             if silent or answer.code == "UNAVAILABLE":
                 is_far = silent and node.is_fallback and i  # the nodes before it may have left too little time
-                has_waited = silent and request.goes_on and answer.sent and not answer.closed  # its Watch judges the node
+                has_waited = silent and waiter and answer.sent and not answer.closed  # its Watch judges the node
                 if not (is_far or has_waited):
                     node.failed_until = time.monotonic() + LEFT_ALONE
                 if (answer.was_idle if silent else answer.moves) and sum(one.is_fallback == node.is_fallback for one in nodes) == 1:
@@ -551,13 +562,13 @@ class BaseClient:
                 raise RequestError(answer)
             node.trouble = answer.cause if silent else str(answer)
             self._count("failovers")
-            if request.goes_on:
-                if left < request.timeout / 4 or not request.goes_on():  # less is too little for another node
+            if waiter:
+                if left < request.timeout / 4 or not waiter.goes_on():  # less is too little for another node
                     break
                 with self._backlog() as backlog:
                     while attempts:
                         backlog.replace(attempts.pop(), time.monotonic())
-                        request.replaced_at.append(time.monotonic())
+                        waiter.replaced_at = time.monotonic()
             elif request.once and (answer.sent if silent else answer.code == "UNCERTAIN"):
                 begun = time.monotonic()
                 may_go_on = silent and answer.closed and left > 0 and i + 1 < len(nodes) and len(request.parts) <= 1
@@ -580,13 +591,15 @@ class BaseClient:
         if attempt:
             words = words + ["SLOT", attempt.name] * attempt.names_slot + ["CALL", attempt.name] * attempt.is_named
             words += attempt.arrival.words() if attempt.arrival else ()
+            words += ["WAITED", attempt.waited_ms] if attempt.waited_ms else ()
             charge = Charge(checks_new, functools.partial(self._hear, node, attempt), request.holds,
                             self._serves(request),
                             lambda: (self._surely_serves(request) or attempt.is_claimed) and not (is_watched and node.watch.has_lost(now)))
         elif request.once:
             charge = Charge(checks_new, None, False, False)
         return Ask(node, words, max(patience, greeting), left if request.once else waiting + patience, request.wait > 0, route, batch,
-                   charge, pinging=max((left - waiting) / 2, greeting), wait=waiting if request.wait else None,
+                   charge, pinging=max((left - waiting) / 2, greeting), wait=waiting if request.waiter else None,
+                   longest_wait=request.waiter.longest_wait if request.waiter else math.inf,
                    is_lost=functools.partial(node.watch.poll, now, self._spawn) if is_watched else None)
 
     def _share_has_crashed(self, limit, node, other, seconds):

@@ -10,10 +10,11 @@ import time
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from ._requests import KEEPALIVE, OPENING, TRUSTED, WATCHING
+from ._requests import KEEPALIVE, OPENING, TRUSTED, WATCHING, Silence
 from ._resp import decode
 
 STEP = 0.005  # seconds; the shortest that a Clock waits at a time
+SHORTAGES = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
 Result = TypeVar("Result")
 
 
@@ -21,6 +22,17 @@ def keep_alive(opened: Any) -> None:
     with contextlib.suppress(OSError, AttributeError):  # not every system has TCP_KEEPIDLE
         opened.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, KEEPALIVE)
+
+
+def silence_of(error: BaseException, *, sent: bool) -> Silence:
+    """For a connection that has failed."""
+    if isinstance(error, socket.gaierror):  # a resolver without files may say that it does not know the name
+        try:
+            socket.socket().close()
+        except OSError as cause:
+            error = cause
+    is_shortage = not sent and getattr(error, "errno", None) in SHORTAGES
+    return Silence(sent, closed=not is_shortage, cause=str(error) or repr(error), is_shortage=is_shortage)
 
 
 class Clock:

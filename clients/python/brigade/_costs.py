@@ -4,6 +4,7 @@ import decimal
 import math
 import numbers
 import re
+from typing import Any
 
 MICRO = 1_000_000  # a node counts in millionths of a token
 MICRO_MAX = 2**60
@@ -27,3 +28,11 @@ def cost_word(cost: object) -> object:
 def whole_word(number: object) -> object:
     """60.0, as timedelta.total_seconds() returns it, is 60."""
     return int(number) if isinstance(number, float) and number.is_integer() else number
+
+
+def cost_number(cost: Any) -> float:
+    """Infinite for what is no valid cost, so that no bucket admits it."""
+    try:
+        return float(cost) if float(cost) >= 0 else math.inf
+    except (TypeError, ValueError, OverflowError):
+        return math.inf

@@ -1,5 +1,7 @@
 """What the logic of _base.py and the connections of the two clients say to each other."""
 
+import math
+import time
 import typing
 from collections.abc import Callable, Generator
 
@@ -20,6 +22,24 @@ class Silence(typing.NamedTuple):
     closed: bool  # the other side refused or closed the connection; False: the time was over
     cause: str = "no answer in time"
     was_idle: bool = False  # an idle connection has failed its PING, so a new one may work
+    is_shortage: bool = False  # this process could not make a socket, which says nothing about the node
+
+    @property
+    def is_timeout(self) -> bool:
+        return not (self.closed or self.is_shortage)
+
+
+class Event(typing.Protocol):
+    """That of threading, or of asyncio."""
+
+    def set(self) -> None: ...
+
+    def clear(self) -> None: ...
+
+
+class Sleep(typing.NamedTuple):
+    seconds: float
+    event: Event  # ends it early
 
 
 class Part(typing.NamedTuple):
@@ -56,10 +76,17 @@ class Ask(typing.NamedTuple):
     pinging: float = 0.0  # seconds for the PING of an idle connection; 0: it gets none
     wait: float | None = None  # seconds for which the node may keep it
     is_lost: Callable[[], bool] | None = None  # whether its node has stopped answering; call it at least every WATCHING
+    longest_wait: float = math.inf  # bounds `wait`
 
     def command(self, spent: float) -> list[object]:
         """The words, for sending after so many seconds of the try."""
-        return self.words if self.wait is None else [*self.words, "WAIT", int(1000 * max(0.0, self.wait - spent))]
+        if self.wait is None:
+            return self.words
+        return [*self.words, "WAIT", math.ceil(1000 * max(0.0, min(self.wait - spent, self.longest_wait)))]
+
+    def spared(self) -> int:
+        """How many of its node's free connections it must leave to others."""
+        return int(self.alone and self.node.short_until > time.monotonic())
 
     def stays_open(self, *, cancelled: bool, waited: bool = False) -> bool:
         """Whether the connection stays open both ways when nobody waits for the answer. Otherwise the client ends its sending

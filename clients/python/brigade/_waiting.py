@@ -29,8 +29,17 @@ def with_full_queue_refused(answer: object, command: object, parts: Sequence[Par
     if not (isinstance(answer, Failure) and answer.startswith("UNAVAILABLE too many requests wait")):
         return answer
     limit = next((part.limit for part in parts if answer.endswith(f"(limit {part.limit})")), parts[0].limit)
+    return full_queue(command, parts, limit)
+
+
+def full_queue(command: object, parts: Sequence[Part], limit: object) -> object:
+    """The refusal with which a node would answer."""
+    if command == "CL.THROTTLE":
+        return [1, 0, 0, QUEUE_RETRY_MS // 1000, QUEUE_RETRY_MS // 1000]
+    if command != "BRIGADE.ACQUIREALL":
+        return [0, 0, QUEUE_RETRY_MS, "none", None, None, None, "queue_full"]
     each = [[0, 0, QUEUE_RETRY_MS, "none", None, None, None, "queue_full" if part.limit == limit else None] for part in parts]
-    return each[0] if command == "BRIGADE.ACQUIRE" else [0, QUEUE_RETRY_MS, limit, "queue_full", each, None, None]
+    return [0, QUEUE_RETRY_MS, limit, "queue_full", each, None, None]
 
 
 class Watch:
@@ -53,7 +62,8 @@ class Watch:
 
     def _check(self, begun: float) -> Steps:
         for _ in range(PINGS):
-            if not isinstance((yield Ask(self._node, ["PING"], WATCHING, WATCHING)), Silence):
+            answer = yield Ask(self._node, ["PING"], WATCHING, WATCHING)
+            if not isinstance(answer, Silence) or answer.is_shortage:
                 break
         else:
             self._lost_at = time.monotonic()

@@ -7,9 +7,10 @@ import socket
 
 from ._base import SETTLING, BaseClient
 from ._calls import AsyncScope
-from ._connection import keep_alive
+from ._connection import keep_alive, silence_of
+from ._lines import Lines
 from ._reports import COLLECTING
-from ._requests import CLAIMING, LISTENING, OPENING, REMOTE, TRUSTED, WATCHING, Silence
+from ._requests import CLAIMING, LISTENING, OPENING, REMOTE, TRUSTED, WATCHING, Silence, Sleep
 from ._resp import Failure, decode, encode
 
 # To one node. Requests share them when there are more: a thousand at once must not open a thousand.
@@ -33,7 +34,7 @@ class AsyncClient(BaseClient):
 
     async def _close_pool(self):
         pool = self._pool()
-        pool.closings += 1
+        pool.lines.close()
         for target in self._reports.targets():
             self._start(self._report(target))
         await pool.close()
@@ -72,8 +73,8 @@ class AsyncClient(BaseClient):
 
     _spawn = _start
 
-    def _closings(self):
-        return self._pool().closings
+    def _lines(self):
+        return self._pool().lines
 
     def _report_later(self, target):
         asyncio.get_running_loop().call_later(COLLECTING, self._start, self._report(target))
@@ -93,40 +94,45 @@ class AsyncClient(BaseClient):
                 ask = steps.send(answer)
             except StopIteration as end:
                 return end.value
-            if isinstance(ask, float):
-                answer = await asyncio.sleep(ask)
+            if isinstance(ask, Sleep):
+                answer = await _sleep(ask)
                 continue
             request = encode(ask.command(0))  # may raise: then no connection waits for an answer
-            connection, seconds = pool.connection(ask), ask.answering
-            is_idle = ask.pinging > 0 and connection.is_idle()
-            if is_idle or ask.charge and ask.charge.checks_new and connection.heard_at is None:
-                begun = connection.clock
-                answer = await connection.ask(encode(["PING"]), ask.pinging if is_idle else ask.connecting)
-                if isinstance(answer, Silence):
-                    answer = answer._replace(sent=False, was_idle=is_idle)
-                    if is_idle:
-                        pool.close_idle()
-                if isinstance(answer, (Silence, Failure)):
-                    continue
-                seconds -= connection.clock - begun
-                request = encode(ask.command(connection.clock - begun))
-                connection = connection if connection.is_free() else pool.connection(ask)
-                connection.alone = ask.alone
-            if pool.in_flight and ask.batch is not None:  # a lone caller does not wait for the end of the turn
-                connection.gather(ask.batch)
-            if ask.route is not None:
-                self._fetch_route(connection, ask)
-            pool.in_flight += 1
-            reply = connection.ask(request, seconds, ask if ask.charge and ask.charge.late else None)
-            try:
-                answer = await reply
-            except asyncio.CancelledError:
-                connection.hurry()
-                if reply.done() and not reply.cancelled() and isinstance(reply.result(), list):  # it came just before
-                    connection.give_back(ask, reply.result())
-                raise
-            finally:
-                pool.in_flight -= 1
+            answer = await self._exchange(pool, pool.connection(ask), ask, request)
+            if isinstance(answer, Silence) and answer.is_shortage and (shared := pool.open_connection(ask)):
+                answer = await self._exchange(pool, shared, ask, request)
+
+    async def _exchange(self, pool, connection, ask, request):
+        seconds = ask.answering
+        is_idle = ask.pinging > 0 and connection.is_idle()
+        if is_idle or ask.charge and ask.charge.checks_new and connection.heard_at is None:
+            begun = connection.clock
+            answer = await connection.ask(encode(["PING"]), ask.pinging if is_idle else ask.connecting)
+            if isinstance(answer, Silence):
+                answer = answer._replace(sent=False, was_idle=is_idle)
+                if is_idle:
+                    pool.close_idle()
+            if isinstance(answer, (Silence, Failure)):
+                return answer
+            seconds -= connection.clock - begun
+            request = encode(ask.command(connection.clock - begun))
+            connection = connection if connection.is_free() else pool.connection(ask)
+            connection.alone = ask.alone
+        if pool.in_flight and ask.batch is not None:  # a lone caller does not wait for the end of the turn
+            connection.gather(ask.batch)
+        if ask.route is not None:
+            self._fetch_route(connection, ask)
+        pool.in_flight += 1
+        reply = connection.ask(request, seconds, ask if ask.charge and ask.charge.late else None)
+        try:
+            return await reply
+        except asyncio.CancelledError:
+            connection.hurry()
+            if reply.done() and not reply.cancelled() and isinstance(reply.result(), list):  # it came just before
+                connection.give_back(ask, reply.result())
+            raise
+        finally:
+            pool.in_flight -= 1
 
     def _fetch_route(self, connection, ask):
         def learn(reply):
@@ -144,7 +150,7 @@ class _Pool:
         self.tasks = set()  # settlements and reports; the loop keeps only weak references
         self.in_flight = 0  # requests
         self.closer = None
-        self.closings = 0
+        self.lines = Lines(asyncio.Event)
 
     def connection(self, ask):
         if ask.batch is not None:
@@ -156,12 +162,17 @@ class _Pool:
         for surplus in [c for c in free if not c.pending][CONNECTIONS_MAX:]:  # left by requests that waited
             surplus.close()
         best = min(free, key=lambda c: (not c.transport, len(c.pending)), default=None)
-        if best is None or ask.fresh or best.pending and (ask.alone or len(free) < CONNECTIONS_MAX):
+        if len(free) <= ask.spared() or ask.fresh or best.pending and (ask.alone or len(free) < CONNECTIONS_MAX):
             connections.append(_Connection(ask))
             if best is None or ask.fresh or ask.alone or not best.transport or ask.node.opening_took < ask.connecting / 2:
                 best = connections[-1]  # otherwise it is for later calls
         best.alone = ask.alone
         return best
+
+    def open_connection(self, ask):
+        """One that the request can share, or None."""
+        usable = (c for c in self.connections[ask.node] if c.transport and c.is_free() and not (ask.alone or ask.fresh))
+        return min(usable, key=lambda c: len(c.pending), default=None)
 
     def close_idle(self):
         """A gateway that has forgotten one idle connection has forgotten the others, also those to other nodes."""
@@ -265,8 +276,8 @@ class _Connection(asyncio.Protocol):
         self.expiry.cancel()
         if self.transport:
             self.transport.abort()
-        silence = Silence(sent=self.transport is not None, closed=error is not None)
-        silence = silence if error is None else silence._replace(cause=str(error) or repr(error))
+        sent = self.transport is not None
+        silence = Silence(sent, closed=False) if error is None else silence_of(error, sent=sent)
         while self.pending:
             answer, _, acquire = self.pending.popleft()
             _end(answer, silence)
@@ -376,6 +387,14 @@ class _Connection(asyncio.Protocol):
         if (self.refused or self.leaves) and not self.pending:
             self.close()  # the node may know the token by the next request
         self.alone = self.alone and bool(self.pending)
+
+
+async def _sleep(sleep):
+    timer = asyncio.get_running_loop().call_later(sleep.seconds, sleep.event.set)
+    try:
+        await sleep.event.wait()
+    finally:
+        timer.cancel()
 
 
 def _end(answer, value):

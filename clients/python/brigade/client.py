@@ -7,10 +7,11 @@ import time
 
 from ._base import BaseClient
 from ._calls import Scope
-from ._connection import Clock, Connection
+from ._connection import Clock, Connection, silence_of
+from ._lines import Lines
 from ._renewals import Watcher
 from ._reports import COLLECTING
-from ._requests import CLAIMING, LISTENING, REMOTE, Silence
+from ._requests import CLAIMING, LISTENING, REMOTE, Silence, Sleep
 from ._resp import Failure, encode
 
 IDLE_MAX = 64  # connections to a node that are kept while nobody needs them
@@ -24,6 +25,7 @@ class Client(BaseClient):
         super().__init__(nodes, **options)
         self._process = os.getpid()
         self._calls = Watcher()
+        self._waiting = Lines(threading.Event)
 
     def close(self):
         for target in self._reports.targets():
@@ -42,6 +44,11 @@ class Client(BaseClient):
         if self._calls.process != os.getpid():  # the parent goes on to renew its calls
             self._calls = Watcher()
         return self._calls
+
+    def _lines(self):
+        if self._waiting.process != os.getpid():  # the threads that wait are the parent's
+            self._waiting = Lines(threading.Event)
+        return self._waiting
 
     def _start(self, steps):
         self._run(steps)
@@ -64,7 +71,7 @@ class Client(BaseClient):
             except StopIteration as end:
                 return end.value
             try:
-                answer = time.sleep(ask) if isinstance(ask, float) else self._exchange(ask)
+                answer = ask.event.wait(min(ask.seconds, threading.TIMEOUT_MAX)) if isinstance(ask, Sleep) else self._exchange(ask)
             except BaseException:
                 steps.close()
                 raise
@@ -77,7 +84,7 @@ class Client(BaseClient):
         clock = Clock(ask.is_lost)
         commands = [ask.command(0)] if ask.route is None else [["CLIENT", "ROUTE", ask.route], ask.command(0)]
         request = b"".join(map(encode, commands))
-        if ask.node.connections and not ask.fresh:
+        if len(ask.node.connections) > ask.spared() and not ask.fresh:
             with contextlib.suppress(IndexError):  # another thread took the last one
                 answer = self._on(ask.node.connections.pop(), ask, request, clock)
                 if not (isinstance(answer, Silence) and answer.closed) or answer.sent and ask.charge:
@@ -85,7 +92,7 @@ class Client(BaseClient):
         try:
             connection = Connection(ask.node.host, ask.node.port, ask.node.tls)
         except OSError as error:
-            return Silence(sent=False, closed=True, cause=str(error))
+            return silence_of(error, sent=False)
         return self._on(connection, ask, request, clock)
 
     def _on(self, connection, ask, request, clock):
@@ -119,7 +126,7 @@ class Client(BaseClient):
                     self._close_idle()
                 return Silence(sent, closed=False, was_idle=is_idle and not sent)
             ask.node.close()  # the others are closed, too
-            return Silence(sent, closed=True, cause=str(error))
+            return silence_of(error, sent=sent)
         if not sent or isinstance(answer, Failure) and answer.moves:
             connection.close()
             ask.node.close()  # so may the others

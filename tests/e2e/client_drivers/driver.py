@@ -3,7 +3,7 @@ driver.py sync|asyncio"""
 
 import asyncio
 import collections
-import concurrent.futures
+import concurrent.futures.thread  # now, since a test takes all files away
 import dataclasses
 import json
 import ssl
@@ -29,7 +29,12 @@ class Calls:
 
     def open(self, tls_ca=None, **options):
         tls = ssl.create_default_context(cafile=tls_ca) if tls_ca else None
-        self.client = (brigade.AsyncClient if self.loop else brigade.Client)(tls=tls, **options)
+        try:
+            self.client = (brigade.AsyncClient if self.loop else brigade.Client)(tls=tls, **options)
+        except ValueError as error:
+            if "local_rates" not in options:
+                raise
+            return {"invalid": str(error)}
         return {}
 
     def acquire(self, **options):
@@ -58,6 +63,9 @@ class Calls:
 
     def pause(self, **options):
         return {"paused_ms": self.ask("pause", **options)}
+
+    def reset(self, **options):
+        return {"reset": self.ask("reset", **options)}
 
     def call(self, used=None, seconds=0, **options):
         def blocking():
@@ -107,6 +115,28 @@ class Calls:
 
     def end_waiting(self):
         return {"decisions": [vars(one.result()) for one in self.waiting]}
+
+    def begin_batch(self, limit, keys, wait_ms):
+        def blocking(index, key):
+            decision = self.client.acquire(limit, key, wait_ms=wait_ms)
+            self.order += [index] * decision.admitted
+            self.client.settle(decision)
+            return decision
+
+        async def awaited(index, key):
+            decision = await self.client.acquire(limit, key, wait_ms=wait_ms)
+            self.order += [index] * decision.admitted
+            await self.client.settle(decision)
+            return decision
+
+        self.order, pool = [], concurrent.futures.ThreadPoolExecutor(len(keys))
+        self.waiting = [asyncio.run_coroutine_threadsafe(awaited(*job), self.loop) if self.loop else pool.submit(blocking, *job)
+                        for job in enumerate(keys)]
+        pool.shutdown(wait=False)
+        return {}
+
+    def end_batch(self):
+        return {**self.end_waiting(), "order": self.order}
 
     def each(self, keys, limit=None, peek=False, workers=1):
         """Asks once for each key; without a limit, by throttle(). Counts the decisions of each node."""
