@@ -59,6 +59,12 @@ def test_a_call_waits_out_the_pause_of_a_limit(client: Driver, nodes: list[Node]
     assert answer["decided"] and answer["admitted"]
 
 
+def test_a_time_that_has_passed_is_the_shortest_pause(client: Driver, nodes: list[Node]) -> None:
+    client.do("open", nodes=addresses(nodes), timeout_ms=PATIENT_MS)
+    for for_ms in (0, -300):
+        assert client.do("pause", limit="pause-keys", key=next(KEYS), for_ms=for_ms)["paused_ms"] < 1000
+
+
 def test_a_pause_that_fails(client: Driver, relays: Relays) -> None:
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
     for words, message in CASES["wrong pauses"]:

@@ -226,7 +226,7 @@ class BaseClient:
     def pause(self, limit, for_ms, key=None):
         """Makes the limit, or its key, admit nothing for so long, for all clients. The limit needs `max_pause`. Returns the
         milliseconds for which it is now paused. 0: no node confirmed it."""
-        return self._run(self._pause(limit, math.ceil(for_ms), _optional_key(key)))
+        return self._run(self._pause(limit, max(1, math.ceil(for_ms)), _optional_key(key)))
 
     def call(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False):
         """A scope around an outgoing call, for `with` (Client) or `async with` (AsyncClient). Entering it acquires, and raises
