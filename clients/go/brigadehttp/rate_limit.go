@@ -5,14 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"log"
 	"net/http"
 	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,9 +22,8 @@ const (
 	keyMax         = 64 << 10  // a longer key is sent as its hash
 	keysMax        = 200 << 10 // bytes of all keys, so that they fit into one command
 	priorityMax    = 128
-	asksMax        = 4    // for a request whose key keeps getting slots back
-	noKey          = "-"  // shared by all without one: the limit could not count them otherwise
-	quotaSeconds   = 3590 // a limit that takes about an hour or more to refill is a quota
+	asksMax        = 4   // for a request whose key keeps getting slots back
+	noKey          = "-" // shared by all without one: the limit could not count them otherwise
 	// The reason of a refusal by the node's ceiling: this server is full, not the visitor's quota.
 	serverBusy = "server_busy"
 )
@@ -58,6 +55,8 @@ type Options struct {
 	// Route names the kind of a request for a ceiling, such as "GET /users/{id}". nil or empty: the pattern of a ServeMux right
 	// before or behind the middleware, or else a guess from the path.
 	Route func(*http.Request) string
+	// ForRoute: it stands beside one route, and the quotas of earlier middlewares do not bill a request that it refuses.
+	ForRoute bool
 }
 
 // RateLimit asks the limit before each request. key is given the request and says who is limited, for a limit with
@@ -66,12 +65,20 @@ func RateLimit(client *brigade.Client, limit string, key func(*http.Request) str
 	return New(client, Options{Limits: []Limit{{Name: limit, Key: key}}})
 }
 
+// RouteLimit is RateLimit with Options.ForRoute, to wrap the handler of one route.
+func RouteLimit(client *brigade.Client, limit string, key func(*http.Request) string) func(http.Handler) http.Handler {
+	return New(client, Options{Limits: []Limit{{Name: limit, Key: key}}, ForRoute: true})
+}
+
 // New asks all limits together before each request. It panics if there are none.
 func New(client *brigade.Client, options Options) func(http.Handler) http.Handler {
 	if len(options.Limits) == 0 {
 		panic("brigadehttp: expected at least one limit")
 	}
 	options.Serverless = options.Serverless || os.Getenv("AWS_LAMBDA_FUNCTION_NAME") != ""
+	if options.ForRoute {
+		hasRouteLimits.Store(true)
+	}
 	gate := &gate{client: client, Options: options, preflights: newPreflights()}
 	return func(next http.Handler) http.Handler {
 		var own http.HandlerFunc
@@ -90,7 +97,7 @@ type gate struct {
 	Options
 	client     *brigade.Client
 	said       atomic.Int64
-	warned     sync.Map // quotas that were asked without a key
+	quotas     quotas
 	freeing    freeing
 	preflights *preflights
 }
@@ -160,10 +167,11 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 		g.refuse(w, r, brigade.Decisions{Decided: true, RetryAfterMs: -2})
 		return
 	}
-	asked := time.Now()
-	decisions, err := g.acquire(r.Context(), parts, arrival)
+	asked, wanted := time.Now(), g.quotas.refundable(parts)
+	decisions, err := g.acquire(r.Context(), wanted, arrival)
 	waited := sinceAdmission(asked, decisions)
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) { // the visitor is gone, or a deadline has passed: an empty answer would be a 200
+		g.refundOuter(r)
 		http.Error(w, "no decision", http.StatusServiceUnavailable)
 		return
 	}
@@ -173,15 +181,13 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 		case mayBeChosen(err):
 			decisions = brigade.Decisions{Decided: true}
 		case len(parts) > 1: // the other limits still count it
-			decisions = g.client.NoDecisions(parts)
+			decisions = g.client.NoDecisions(wanted)
 		default:
 			decisions = brigade.Decisions{Admitted: g.client.NoDecision().Admitted}
 		}
 	}
 	for _, part := range parts {
-		if part.Key == noKey {
-			g.warnIfQuota(part.Limit, decisions.Headers["RateLimit-Policy"])
-		}
+		g.quotas.note(part, decisions.Headers["RateLimit-Policy"])
 	}
 	running, mustEnd := make([]*brigade.Running, len(decisions.Results)), false
 	for i, one := range decisions.Results {
@@ -265,6 +271,7 @@ func fit(parts []brigade.Part) bool {
 }
 
 func (g *gate) refuse(w http.ResponseWriter, r *http.Request, decisions brigade.Decisions) {
+	g.refundOuter(r)
 	status, body := http.StatusTooManyRequests, any("too many requests\n")
 	if !decisions.Decided && decisions.Reason == "" { // a local rate gives a reason
 		status, body = http.StatusServiceUnavailable, "no decision\n"
@@ -295,18 +302,6 @@ func (g *gate) refuse(w http.ResponseWriter, r *http.Request, decisions brigade.
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(body)
-}
-
-func (g *gate) warnIfQuota(name, policy string) {
-	var burst, seconds int64
-	_, item, _ := strings.Cut(policy, `"`+name+`";`)
-	if _, err := fmt.Sscanf(item, "q=%d;w=%d", &burst, &seconds); err != nil || seconds < quotaSeconds {
-		return
-	}
-	if _, isKnown := g.warned.LoadOrStore(name, true); !isKnown {
-		log.Printf("brigade: limit %s: requests without a key share one quota, and are all refused once it is used up: "+
-			"authenticate before the limiter, or skip them", name)
-	}
 }
 
 func (g *gate) complain(err error) {

@@ -19,13 +19,13 @@ func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http
 	costs, returned := &usedCosts{}, false
 	response.onHead = func() {
 		for _, one := range running {
-			one.FirstByte(outcomeOf(r.Context(), g.client, response, true))
+			one.FirstByte(outcomeOf(r.Context(), g.client, response, !costs.isRefused.Load()))
 		}
 	}
 	inner := costs.with(r)
 	defer func() {
 		r.MultipartForm = inner.MultipartForm // the server deletes the files of its own request
-		outcome := outcomeOf(r.Context(), g.client, response, returned)
+		outcome := outcomeOf(r.Context(), g.client, response, returned && !costs.isRefused.Load())
 		for i, one := range running {
 			if cost, told := costs.of(parts[i].Limit); told {
 				one.Used(cost)

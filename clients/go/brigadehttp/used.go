@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"sync"
+	"sync/atomic"
 )
 
 const costMax = 1e12
@@ -17,6 +18,14 @@ func SetUsed(r *http.Request, limit string, cost float64) {
 	}
 }
 
+// refundOuter makes a request that a route's limit refuses free for the middlewares before it.
+func (g *gate) refundOuter(r *http.Request) {
+	costs, _ := r.Context().Value(usedKey{}).(*usedCosts)
+	for ; costs != nil && g.ForRoute; costs = costs.outer {
+		costs.isRefused.Store(true)
+	}
+}
+
 func isCost(cost float64) bool {
 	return cost >= 0 && cost <= costMax
 }
@@ -25,8 +34,9 @@ type usedKey struct{}
 
 // usedCosts is what a handler has told one middleware.
 type usedCosts struct {
-	byLimit sync.Map
-	outer   *usedCosts // of a middleware before this one
+	byLimit   sync.Map
+	isRefused atomic.Bool // by a route's limit
+	outer     *usedCosts  // of a middleware before this one
 }
 
 func (u *usedCosts) with(r *http.Request) *http.Request {
@@ -35,6 +45,9 @@ func (u *usedCosts) with(r *http.Request) *http.Request {
 }
 
 func (u *usedCosts) of(limit string) (float64, bool) {
+	if u.isRefused.Load() {
+		return 0, true
+	}
 	told, _ := u.byLimit.Load(limit)
 	cost, isTold := told.(float64)
 	return cost, isTold
