@@ -37,6 +37,7 @@ final class Ending implements AsyncListener {
     private final Set<String> told = ConcurrentHashMap.newKeySet(); // the limits that have their cost
     private final AtomicBoolean ended = new AtomicBoolean();
     private volatile Outcome failure;
+    private volatile boolean isRefused; // by a route's limit
     private volatile AsyncContext context;
     private volatile BooleanSupplier endsAtTimeout = () -> false;
 
@@ -87,6 +88,14 @@ final class Ending implements AsyncListener {
         for (Ending ending = (Ending) request.getAttribute(ATTRIBUTE); ending != null; ending = ending.outer) {
             ending.told.add(limit);
             ending.limits.stream().filter(one -> one.getKey().limit().equals(limit)).forEach(one -> one.getValue().used(cost));
+        }
+    }
+
+    /** Makes a request that a route's limit refuses free for the filters before it. */
+    static void refund(HttpServletRequest request) {
+        for (Ending ending = (Ending) request.getAttribute(ATTRIBUTE); ending != null; ending = ending.outer) {
+            ending.isRefused = true;
+            ending.failure = Outcome.IGNORE;
         }
     }
 
@@ -156,7 +165,7 @@ final class Ending implements AsyncListener {
         boolean isFree = status >= HttpServletResponse.SC_MULTIPLE_CHOICES && status < HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
         List<CompletableFuture<?>> settlements = new ArrayList<>();
         for (Map.Entry<Request, Running> one : limits) {
-            if (isFree && one.getKey().reserve() && !told.contains(one.getKey().limit())) { // the framework may have answered
+            if (isRefused || isFree && one.getKey().reserve() && !told.contains(one.getKey().limit())) { // the framework may have answered
                 one.getValue().used(0);
             }
             CompletableFuture<?> settlement = one.getValue().end(outcome);

@@ -22,13 +22,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.regex.Pattern;
 
 /** Asks all its limits together before each request. Either all admit it, or none is charged. Each setting returns a changed copy. */
 public final class RateLimitFilter implements Filter {
@@ -43,8 +40,6 @@ public final class RateLimitFilter implements Filter {
     private static final long SAID_AGAIN_AFTER = Duration.ofMinutes(1).toNanos();
     private static final Decisions NEVER = new Decisions(true, false, -2, null, null, List.of(), Map.of());
     private static final Decisions UNCOUNTED = new Decisions(true, true, -1, null, null, List.of(), Map.of());
-    private static final int QUOTA_SECONDS = 3590; // a limit that takes about an hour or more to refill is a quota
-    private static final Pattern POLICY = Pattern.compile("\"([^\"]+)\";q=\\d+;w=(\\d+)");
 
     private final Client client;
     private final List<Limit> limits;
@@ -53,21 +48,22 @@ public final class RateLimitFilter implements Filter {
     private final Refusal refusal;
     private final boolean serverless;
     private final Function<HttpServletRequest, String> route;
+    private final boolean isForRoute;
     private final String heldName = Held.class.getName() + System.identityHashCode(this); // of a request's attribute
     private final Freeing freeing = new Freeing();
     private final Preflights preflights = new Preflights();
-    private final Set<String> warned = ConcurrentHashMap.newKeySet(); // quotas that were asked without a key
+    private final Quotas quotas = new Quotas();
     private final AtomicLong saidAt = new AtomicLong(System.nanoTime() - SAID_AGAIN_AFTER);
 
     public RateLimitFilter(Client client, List<Limit> limits) {
-        this(client, List.copyOf(limits), request -> false, true, Refusal.PLAIN, false, request -> null);
+        this(client, List.copyOf(limits), request -> false, true, Refusal.PLAIN, false, request -> null, false);
         if (limits.isEmpty()) {
             throw new IllegalArgumentException("expected at least one limit");
         }
     }
 
     private RateLimitFilter(Client client, List<Limit> limits, Predicate<HttpServletRequest> skips, boolean headers, Refusal refusal,
-            boolean serverless, Function<HttpServletRequest, String> route) {
+            boolean serverless, Function<HttpServletRequest, String> route, boolean isForRoute) {
         this.client = client;
         this.limits = limits;
         this.skips = skips;
@@ -75,6 +71,7 @@ public final class RateLimitFilter implements Filter {
         this.refusal = refusal;
         this.serverless = serverless || System.getenv("AWS_LAMBDA_FUNCTION_NAME") != null;
         this.route = route;
+        this.isForRoute = isForRoute;
     }
 
     /** Adds what is not limited: paths within the application, such as /health or one that ends in an asterisk, and methods. */
@@ -83,26 +80,32 @@ public final class RateLimitFilter implements Filter {
     }
 
     public RateLimitFilter skip(Predicate<HttpServletRequest> rule) {
-        return new RateLimitFilter(client, limits, skips.or(rule), headers, refusal, serverless, route);
+        return new RateLimitFilter(client, limits, skips.or(rule), headers, refusal, serverless, route, isForRoute);
     }
 
     /** Whether responses have RateLimit and RateLimit-Policy. */
     public RateLimitFilter headers(boolean value) {
-        return new RateLimitFilter(client, limits, skips, value, refusal, serverless, route);
+        return new RateLimitFilter(client, limits, skips, value, refusal, serverless, route, isForRoute);
     }
 
     public RateLimitFilter refusal(Refusal value) {
-        return new RateLimitFilter(client, limits, skips, headers, value, serverless, route);
+        return new RateLimitFilter(client, limits, skips, headers, value, serverless, route, isForRoute);
     }
 
     /** Whether the process may be frozen once it has answered, so that a request waits for its settlements. Always so in AWS Lambda. */
     public RateLimitFilter serverless(boolean value) {
-        return new RateLimitFilter(client, limits, skips, headers, refusal, value, route);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, value, route, isForRoute);
     }
 
     /** Names the kind of a request for a ceiling, such as {@code GET /users/{id}}. If it returns null, that is guessed from the path. */
     public RateLimitFilter route(Function<HttpServletRequest, String> value) {
-        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, value);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, value, isForRoute);
+    }
+
+    /** Makes it the limit of the routes for which it is registered: the quotas of earlier filters do not bill a request that it refuses. */
+    public RateLimitFilter forRoute() {
+        Quotas.expectRouteLimits();
+        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, true);
     }
 
     /** Tells a request's real cost to a limit that reserves or has slots. A cost below 0 or above 1e12 is ignored. */
@@ -141,8 +144,8 @@ public final class RateLimitFilter implements Filter {
             }
         }
         long begun = System.nanoTime();
-        Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(requests, arrival);
-        requests.stream().filter(one -> one.key().equals(Limit.NO_KEY)).forEach(one -> warnIfQuota(one.limit(), decisions));
+        Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(quotas.refundable(requests), arrival);
+        quotas.note(requests, decisions);
         if (serverless && (decisions.decided() || !decisions.admitted())) { // a request that is let in undecided does so when it ends
             client.flush();
         }
@@ -281,6 +284,9 @@ public final class RateLimitFilter implements Filter {
     }
 
     private void refuse(HttpServletRequest request, HttpServletResponse response, Decisions decisions) throws IOException {
+        if (isForRoute) {
+            Ending.refund(request);
+        }
         boolean isLimited = (decisions.decided() || decisions.reason() != null) && !SERVER_BUSY.equals(decisions.reason());
         response.setStatus(isLimited ? TOO_MANY_REQUESTS : HttpServletResponse.SC_SERVICE_UNAVAILABLE);
         if (decisions.retryAfterMs() >= 0) {
@@ -294,15 +300,6 @@ public final class RateLimitFilter implements Filter {
         }
         response.setHeader("X-Content-Type-Options", "nosniff");
         refusal.write(request, response, decisions);
-    }
-
-    private void warnIfQuota(String name, Decisions decisions) {
-        boolean isQuota = POLICY.matcher(decisions.headers().getOrDefault("RateLimit-Policy", "")).results()
-                .anyMatch(item -> item.group(1).equals(name) && Double.parseDouble(item.group(2)) >= QUOTA_SECONDS);
-        if (isQuota && warned.add(name)) {
-            System.getLogger("brigade").log(System.Logger.Level.WARNING, "limit " + name + ": requests without a key share one quota, "
-                    + "and are all refused once it is used up: authenticate before the limiter, or skip them");
-        }
     }
 
     private void complain(String what) {
