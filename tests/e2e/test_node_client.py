@@ -1,8 +1,11 @@
 """What only the Node package has: its types, its signals and its middlewares. The programs are in node_client/."""
 
+import contextlib
+import http.client
 import os
 import re
 import shutil
+import signal
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -12,6 +15,7 @@ import pytest
 from lib.decisions import peek
 from lib.frameworks import INSTALLED, REASON
 from lib.nodes import HOST, LIBRARIES, PATIENCE, cluster, free_ports, until
+from lib.shown_commands import parts, shown_file
 
 pytestmark = pytest.mark.skipif(not INSTALLED["node"], reason=REASON)
 
@@ -20,6 +24,11 @@ PROGRAMS = ROOT / "tests/e2e/node_client"
 LIMITS = """limits:
   - {name: slots, per: key, in_flight: 1, hold: 10m, queue: {max_wait: 10m}}
   - {name: paced, per: key, rate: 2000/s, burst: 20, queue: {max_wait: 10m}}
+  - {name: quota, per: key, window: year, burst: 100}
+  - {name: bill, per: key, window: year, burst: 100, mode: strict}
+  - {name: words, per: key, window: year, burst: 100, mode: strict}
+  - {name: quick, per: key, rate: 100/m, burst: 100, mode: strict}
+  - {name: once, per: key, rate: 1/d, burst: 1}
 """
 
 
@@ -44,6 +53,28 @@ def project() -> Iterator[Path]:
 @pytest.mark.parametrize("program", sorted(path.name for path in PROGRAMS.glob("*.test.js")))
 def test_with_256_open_files(environment: dict[str, str], program: str) -> None:
     subprocess.run(["prlimit", "--nofile=256", "node", PROGRAMS / program], env=environment, check=True, timeout=5 * PATIENCE)
+
+
+def test_the_site_of_the_readme_is_limited_also_in_an_outage(project: Path) -> None:
+    def visit(path: str, token: str = "s3cret") -> int | None:
+        with contextlib.suppress(ConnectionRefusedError), contextlib.closing(http.client.HTTPConnection(HOST, port, PATIENCE)) as site:
+            site.request("GET", path, headers={"Authorization": f"Bearer {token}"})
+            return site.getresponse().status
+        return None
+
+    (port,), shown = free_ports(1), [text for _, text, *_ in parts((ROOT / "clients/node/README.md").read_text())]
+    (limits,), (program,) = (text for text in shown if text.startswith("limits:")), (text for text in shown if shown_file(text) == "site.mjs")
+    with cluster(1, "--shards", "1", limits=limits) as (node,), contextlib.ExitStack() as stack:
+        for limit in ("address", "user", "export"):
+            until(lambda limit=limit: peek(node, limit, "first", cost=2 if limit == "export" else 10)[0], f"{limit} has tokens")
+        program = program.replace("listen(8000)", f"listen({port}, '{HOST}')")
+        (project / "site.mjs").write_text(re.sub(r"'[\d.:,]+7421', \{", "'{}:{}', {{timeoutMs: 60000, ".format(*node.redis), program))
+        stack.callback(stack.enter_context(subprocess.Popen(["node", "site.mjs"], cwd=project)).kill)
+        until(lambda: visit("/") == 200, "the site listens")
+        for _ in ("by the node", "by the local rates"):
+            assert [visit("/export", "wrong"), *map(visit, ["/export"] * 3), visit("/me")] == [401, 200, 200, 429, 200]
+            node.process.send_signal(signal.SIGTERM)
+            node.process.wait(PATIENCE)
 
 
 @pytest.mark.parametrize(("module", "name"), [("commonjs", "app.ts"), ("nodenext", "app.mts")])

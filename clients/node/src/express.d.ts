@@ -3,3 +3,6 @@ import type {Limit, Options} from './middleware.js';
 
 export function rateLimit(options: Options & {client: Client; limit?: string; key?: Limit['key'];
   graceMs?: number}): (request: any, response: any, next: (error?: unknown) => void) => Promise<void>;
+
+/** For one route. A request that it refuses is not billed by the quotas of the limiters before it. */
+export const routeLimit: typeof rateLimit;

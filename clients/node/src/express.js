@@ -1,10 +1,17 @@
 'use strict';
 // Middleware for Express. middleware.d.ts explains its options.
 //   app.use(rateLimit({client, limit: 'web', key: (req) => addressKey(req.ip)}));
-const {Gate} = require('./gate');
+const {Gate, RouteGate} = require('./gate');
 
 function rateLimit(options) {
-  const gate = new Gate(options);
+  return middlewareOf(new Gate(options));
+}
+
+function routeLimit(options) {
+  return middlewareOf(new RouteGate(options));
+}
+
+function middlewareOf(gate) {
   return async (req, res, next) => {
     let verdict;
     try {
@@ -18,4 +25,4 @@ function rateLimit(options) {
   };
 }
 
-module.exports = {rateLimit};
+module.exports = {rateLimit, routeLimit};

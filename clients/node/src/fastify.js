@@ -1,11 +1,20 @@
 'use strict';
 // A hook for Fastify. middleware.d.ts explains its options.
 //   app.addHook('onRequest', rateLimit({client, limit: 'web', key: (request) => addressKey(request.ip)}));
-const {Gate} = require('./gate');
+const {Gate, RouteGate} = require('./gate');
 
 /** @param {import('./middleware').Options} options */
 function rateLimit(options) {
-  const gate = new Gate(options);
+  return hookOf(new Gate(options));
+}
+
+/** @param {import('./middleware').Options} options */
+function routeLimit(options) {
+  return hookOf(new RouteGate(options));
+}
+
+/** @param {Gate} gate */
+function hookOf(gate) {
   // After an async hook, Fastify would go on to the handler if the visitor left before the refusal was sent.
   return (/** @type {any} */ request, /** @type {any} */ reply, /** @type {(error?: unknown) => void} */ done) => {
     gate.judge(request, reply, reply.raw).then(({headers, refusal}) => {
@@ -16,4 +25,4 @@ function rateLimit(options) {
   };
 }
 
-module.exports = {rateLimit};
+module.exports = {rateLimit, routeLimit};

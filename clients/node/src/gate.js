@@ -9,6 +9,7 @@ const {forbidsKey, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
 const {Preflights, isPreflight} = require('./preflights');
 const {isMadeUp, watchHead, watchResponse} = require('./responses');
+const {Quotas, routeLimits} = require('./route_limits');
 const {RareWarning, Warnings} = require('./warnings');
 
 /**
@@ -22,7 +23,6 @@ const COST_MAX = 1e12;
 const KEYS_MAX = 200 * 1024; // bytes of all keys, so that they fit into one command
 const PRIORITY_MAX = 128;
 const ASKS_MAX = 4; // for a request whose key keeps getting slots back
-const QUOTA_SECONDS = 3590; // a limit that takes about an hour or more to refill is a quota
 /** @type {Decisions} */
 const NEVER = {decided: true, admitted: false, retryAfterMs: -2, refusedBy: null, reason: null, results: [], headers: {}};
 
@@ -39,8 +39,11 @@ class Gate {
   #route;
   /** @type {Set<string | null>} limits that may have a ceiling */
   #adaptive = new Set();
+  /** @type {Set<string>} limits that were asked without a key */
+  #keyless = new Set();
   #names;
   #freeing = new Freeing();
+  #quotas = new Quotas();
   #preflights;
   #warnings;
   #warning = new RareWarning();
@@ -132,11 +135,15 @@ class Gate {
     if (adaptive) Object.assign(adaptive, {[ARRIVAL]: arrivalOf(await this.#route?.(request) || routeOf(request), await wait)});
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
+    if (routeLimits.exist) for (const one of wanted) one.reserve ||= this.#quotas.has(one.limit) ?? true;
     const asked = performance.now();
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
     const isLetIn = decisions.admitted && !decisions.decided; // its own report comes when it ends
     if (!isLetIn && (this.#serverless || isMadeUp(raw?.req))) await this.#client.flush?.();
-    for (const {limit, key} of wanted) if (key === '-') this.#warnIfQuota(limit, decisions.headers?.['RateLimit-Policy']);
+    for (const {limit, key} of wanted) {
+      if (decisions.admitted && (routeLimits.exist || key === '-')) this.#quotas.learn(limit, decisions.headers?.['RateLimit-Policy']);
+      if (key === '-' && !this.#keyless.has(limit)) this.#warnOfMissingKey(limit);
+    }
     const isBusy = !decisions.admitted && decisions.reason === BUSY; // this server is full, not the visitor's quota
     if (isBusy) this.#adaptive.add(decisions.refusedBy);
     const headers = this.#headers && !isBusy ? {...decisions.headers} : {};
@@ -146,8 +153,9 @@ class Gate {
     const ends = decisions.results.map((one, i) => this.#client.begin?.(counting[i].name, one, begun));
     if (ends.some(Boolean)) {
       decisions.results.forEach(({wantsReport}, i) => wantsReport && this.#adaptive.add(counting[i].name));
-      // The 503 of a later limiter is no outcome.
-      const outcomeOf = (/** @type {import('./calls').Outcome} */ seen) => (response.getHeader?.('Brigade-Reason') === BUSY ? 'ignore' : seen);
+      // The refusal of a later limiter is no outcome.
+      const outcomeOf = (/** @type {import('./calls').Outcome} */ seen) =>
+        (routeLimits.refused.has(raw) || response.getHeader?.('Brigade-Reason') === BUSY ? 'ignore' : seen);
       if (ends.some((end) => end?.firstByte)) {
         watchHead(raw, this.#client.overloadStatuses, (seen) => ends.forEach((end) => end?.firstByte?.(outcomeOf(seen))));
       }
@@ -155,7 +163,8 @@ class Gate {
         needsCost: counting[i].used !== undefined,
         end: async (/** @type {import('./calls').Outcome} */ seen) => {
           const outcome = outcomeOf(seen);
-          const settlement = this.#used(counting[i], request, response, raw.statusCode).then((used) => end?.(outcome, used));
+          const cost = routeLimits.refused.has(raw) ? Promise.resolve(0) : this.#used(counting[i], request, response, raw.statusCode);
+          const settlement = cost.then((used) => end?.(outcome, used));
           if (wanted[i].key && decisions.results[i].reservation) this.#freeing.note(wanted[i], settlement);
           await settlement;
         },
@@ -232,16 +241,34 @@ class Gate {
   }
 
   /** @param {string} name */
-  #warnIfQuota(name, policy = '') {
-    if (Number(policy.split(`"${name}";`)[1]?.match(/^q=\d+;w=(\d+)/)?.[1]) >= QUOTA_SECONDS) {
-      this.#warnings.say(`limit ${name}: requests without a key share one quota, and are all refused once it is used up: `
-        + 'authenticate before the limiter, or skip them');
-    }
+  #warnOfMissingKey(name) {
+    this.#keyless.add(name);
+    this.#warnings.say(`limit ${name}: requests without a key share one ${this.#quotas.has(name) ? 'quota' : 'bucket'}, `
+      + 'and are all refused once it is used up: authenticate before the limiter, or skip them');
   }
 
   /** @param {string} what */
   #complain(what) {
     this.#warning.say(`limit ${this.#names}: ${what}`);
+  }
+}
+
+// A gate beside a route, which may stand behind others.
+class RouteGate extends Gate {
+  /** @param {import('./middleware').Options} options */
+  constructor(options) {
+    super(options);
+    routeLimits.exist = true;
+  }
+
+  /** @type {Gate['judge']} */
+  async judge(request, response, raw) {
+    const verdict = await super.judge(request, response, raw);
+    if (verdict.refusal) routeLimits.refused.add(raw);
+    for (const name of ['RateLimit', 'RateLimit-Policy']) {
+      if (verdict.headers[name] && response.getHeader(name)) verdict.headers[name] = `${response.getHeader(name)}, ${verdict.headers[name]}`;
+    }
+    return verdict;
   }
 }
 
@@ -279,4 +306,4 @@ function checked(cost) {
   throw new RangeError('brigade: expected a cost from 0 to 1e12');
 }
 
-module.exports = {Gate};
+module.exports = {Gate, RouteGate};

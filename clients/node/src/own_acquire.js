@@ -22,7 +22,7 @@ async function acquireOne(client, request) {
   const all = (Object.hasOwn(client, 'acquireAll') ? client : Object.getPrototypeOf(client))?.acquireAll;
   // A mock has every method, but only those that its test has set up give an answer.
   const answer = all && !SHIPPED.has(all) && await client.acquireAll([request]);
-  const options = {key: request.key, ...(ARRIVAL in request && {[ARRIVAL]: request[ARRIVAL]})};
+  const options = {key: request.key, ...(request.reserve && {reserve: true}), ...(ARRIVAL in request && {[ARRIVAL]: request[ARRIVAL]})};
   return answer || asDecisions(request.limit, await client.acquire(request.limit, options));
 }
 

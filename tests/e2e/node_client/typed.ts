@@ -4,9 +4,9 @@ import {rateLimit as libraryLimit} from 'express-rate-limit';
 import fastify, {FastifyRequest} from 'fastify';
 import * as flexible from 'rate-limiter-flexible';
 import {Client, RefusedError, addressKey} from 'brigade-client';
-import {rateLimit} from 'brigade-client/express';
+import {rateLimit, routeLimit} from 'brigade-client/express';
 import {BrigadeStore} from 'brigade-client/express-rate-limit';
-import {rateLimit as hook} from 'brigade-client/fastify';
+import {rateLimit as hook, routeLimit as routeHook} from 'brigade-client/fastify';
 import {brigadeLimiter} from 'brigade-client/rate-limiter-flexible';
 
 const client = new Client('127.0.0.1:7421', {undecided: 'refuse', localRates: {web: '100/m'}});
@@ -14,10 +14,10 @@ const client = new Client('127.0.0.1:7421', {undecided: 'refuse', localRates: {w
 const app = express();
 app.use(rateLimit({client, limit: 'web', key: (req) => addressKey(req.ip), skip: ['/health']}));
 app.use(libraryLimit({limit: 5, store: new BrigadeStore(client)}));
-app.get('/:id', rateLimit({client, limit: 'web', key: (req: Request) => req.headers['x-user']}), (req, res) => res.send(req.params.id));
+app.get('/:id', routeLimit({client, limit: 'web', key: (req: Request) => req.headers['x-user']}), (req, res) => res.send(req.params.id));
 
 const limit = hook({client, limits: [{name: 'web', key: (request: FastifyRequest) => request.ip, cost: 0.5}]});
-fastify().addHook('onRequest', limit).get('/', {preHandler: limit}, async () => 'hello');
+fastify().addHook('onRequest', limit).get('/', {preHandler: routeHook({client, limit: 'web'})}, async () => 'hello');
 
 brigadeLimiter(flexible, {client, points: 5, duration: 60});
 

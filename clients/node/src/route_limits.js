@@ -1,0 +1,36 @@
+'use strict';
+// Keeps a quota from billing a request that a route's limit refuses later. Only a reservation can be taken back, and it costs
+// a settlement. So a middleware reserves only what may be a quota, and only in a program that has a route limit.
+
+const QUOTA_SECONDS = 3590; // a limit that takes about an hour or more to refill is a quota
+
+const routeLimits = {
+  exist: false,
+  /** @type {WeakSet<import('node:http').ServerResponse>} */
+  refused: new WeakSet(),
+};
+
+// Which of a middleware's limits are quotas, for any key so far.
+class Quotas {
+  /** @type {Map<string, boolean>} */
+  #known = new Map();
+
+  /**
+   * @param {string} limit
+   * @param {string} policy the header RateLimit-Policy
+   */
+  learn(limit, policy = '') {
+    const [, terms] = policy.split(`"${limit}";`);
+    if (terms && !this.has(limit)) this.#known.set(limit, Number(/^q=\d+;w=(\d+)/.exec(terms)?.[1]) >= QUOTA_SECONDS);
+  }
+
+  /**
+   * @param {string} limit
+   * @returns {boolean | undefined} undefined until a decision has shown it
+   */
+  has(limit) {
+    return this.#known.get(limit);
+  }
+}
+
+module.exports = {Quotas, routeLimits};
