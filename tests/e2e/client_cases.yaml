@@ -106,6 +106,40 @@ waits:
   - {fault: frozen, undecided: admit, left: {wait-bill: 900, wait-quota: 900}}
   - {fault: frozen late, scope: true, left: {wait-slots: 900}}
 
+# No node answers. The client's options come first, and then its calls in order, each with what it must return.
+outages:
+  a call's own undecided wins:
+    - {undecided: refuse}
+    - [{limit: api, undecided: admit}, {admitted: true, source: none}]
+    - [{parts: [{limit: api}], undecided: admit}, {admitted: true}]
+    - [{limit: api}, {admitted: false}]
+  a call that fails closed gets no local rate:
+    - {local_rates: {api: 1/d}}
+    - [{limit: api, undecided: refuse}, {admitted: false, source: none}]
+    - [{parts: [{limit: api}], undecided: refuse, wait_ms: 50}, {admitted: false}]
+    - [{limit: api, undecided: admit}, {admitted: true, source: client}]
+    - [{limit: api, undecided: admit}, {admitted: false, source: client}]
+  each key has a local rate:
+    - {local_rates: {api: 3/d}}
+    - [{limit: api, key: ann, cost: 2}, {admitted: true, source: client, remaining: 1}]
+    - [{limit: api, key: ann, cost: 2}, {admitted: false, source: client, remaining: 1, reason: empty}]
+    - [{limit: api, key: ann, wait_ms: 50}, {admitted: true, source: client, remaining: 0}]
+    - [{limit: api, key: ann, charge: true}, {source: none}]
+    - [{limit: api, key: bob, cost: 4}, {admitted: false, reason: too_costly, retry_after_ms: -2}]
+    - [{limit: api, key: bob}, {admitted: true, remaining: 2}]
+    - [{limit: other, key: ann}, {admitted: true, source: none}]
+  all local rates admit, or none is charged:
+    - {local_rates: {api: 2/d, export: 0.5/d}}
+    - [{parts: [{limit: api}, {limit: export}, {limit: other}]}, {admitted: true}]
+    - [{parts: [{limit: api}, {limit: export}]}, {admitted: false, refused_by: export, reason: empty}]
+    - [{limit: api}, {admitted: true, remaining: 0}]
+  a client that fails closed admits only by local rates:
+    - {undecided: refuse, local_rates: {api: 1/d}}
+    - [{parts: [{limit: api}, {limit: other}]}, {admitted: false, retry_after_ms: -1}]
+    - [{limit: api}, {admitted: true, source: client}]
+
+wrong local rates: ["", "100", 0/s, -1/s, 1/0s, 1/week, many/s, 1/s/s]
+
 # A client asks three nodes with a token. The first node has an older users file. `others` says what is in place of the other two.
 # It gets a decision, none, or an error with this code.
 outdated users:

@@ -19,6 +19,8 @@ from ._courier import Courier
 from ._endpoints import endpoints
 from ._keys import key_bytes
 from ._limits import Limits
+from ._local_rates import LocalRates
+from ._outage import PATIENT, Outage
 from ._outcomes import OVERLOADED
 from ._rejections import Rejections
 from ._reports import Reports
@@ -52,7 +54,7 @@ class Decision:
     remaining: int = 0  # whole tokens that are left
     retry_after_ms: int = -1  # -1: admitted or not decided, -2: no wait helps
     reset_after_ms: int = -1  # until the bucket is full again; only throttle() knows it
-    source: str = "none"  # local, borrowed, home, strict or shadow
+    source: str = "none"  # local, borrowed, home, strict or shadow; client: no node decided, and a local rate has
     reservation: typing.Optional[str] = None
     node: typing.Optional[str] = None  # HOST:PORT of the node that decided
     wants_report: bool = dataclasses.field(default=False, repr=False)  # the limit's rate follows the outcomes of requests
@@ -143,6 +145,7 @@ class Request(typing.NamedTuple):
     parts: tuple = ()  # of an acquire
     holds: bool = False  # its answer is likely to call for a settlement
     hurried: bool = False  # it may have too little time to judge a node by
+    undecided: object = None  # "admit" or "refuse", in place of the client's option
     waiter: object = None  # the WaitingCall that sends it
 
 
@@ -163,17 +166,19 @@ class BaseClient:
     `token`: sent as AUTH. `tls`: an ssl.SSLContext that trusts the nodes' certificates; None:
     in the clear. `route_keys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek()
     ask why a request was refused; nodes of earlier releases reject that. `overload_statuses`: the HTTP statuses that
-    tell an adaptive limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed."""
+    tell an adaptive limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed.
+    `local_rates`: such as {"api": "100/m"}, what this process admits for each key of a limit while no node decides."""
 
     def __init__(self, nodes, *, timeout_ms=80, undecided="admit", token=None, tls=None, route_keys=True, reasons=False,
-                 overload_statuses=OVERLOADED, fallback=None):
-        if undecided not in ("admit", "refuse"):
-            raise ValueError(f'undecided: expected "admit" or "refuse": {undecided!r}')
+                 overload_statuses=OVERLOADED, fallback=None, local_rates=None):
+        _check_undecided(undecided)
         preferred = [Node(one) for one in endpoints(nodes, "node", token, tls)]
         random.shuffle(preferred)
         self._nodes = preferred + [Node(one, is_fallback=True) for one in endpoints(fallback or (), "fallback", token, tls)]
         self._routes = Routes(preferred) if route_keys and len(preferred) > 1 else None
         self._limits = Limits()
+        self._local_rates = LocalRates(local_rates or {})
+        self._outage = Outage(self._nodes)
         self._reports = Reports()
         self._timeout = timeout_ms / 1000
         self._admit_undecided = undecided != "refuse"
@@ -190,15 +195,15 @@ class BaseClient:
 
     __init__.__kwdefaults__["undecided"] = _Default("admit")
 
-    def acquire(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False, id=None, charge=False):
+    def acquire(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False, id=None, charge=False, undecided=None):
         """Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were
-        used already, and are taken below zero, too."""
-        return self._run(self._acquire(limit, key, cost, wait_ms, priority, reserve, id, charge))
+        used already, and are taken below zero, too. `undecided`: the client's option, for this call."""
+        return self._run(self._acquire(limit, key, cost, wait_ms, priority, reserve, id, charge, undecided))
 
-    def acquire_all(self, requests, *, wait_ms=0):
+    def acquire_all(self, requests, *, wait_ms=0, undecided=None):
         """Either all limits admit their request, or none is charged. Each request is a dict with `limit`, and perhaps `key`,
         `cost`, `priority`, `reserve` and `id`. Returns Decisions."""
-        return self._run(self._acquire_all([_part(**request) for request in requests], wait_ms))
+        return self._run(self._acquire_all([_part(**request) for request in requests], wait_ms, undecided))
 
     def peek(self, limit, key=None, *, cost=1, priority=None):
         """What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans."""
@@ -228,13 +233,15 @@ class BaseClient:
         milliseconds for which it is now paused. 0: no node confirmed it."""
         return self._run(self._pause(limit, max(1, math.ceil(for_ms)), _optional_key(key)))
 
-    def call(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False):
+    def call(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False, undecided=None):
         """A scope around an outgoing call, for `with` (Client) or `async with` (AsyncClient). Entering it acquires, and raises
         Refused unless admitted. It renews the call's slot, and leaving it tells the limit how the call ended. `reserve`: the
         call's `cost` can refund tokens of a limit without slots, too."""
         options = {"cost": cost, "wait_ms": wait_ms, "priority": priority}
         if reserve:  # an application's own acquire() may not take it
             options["reserve"] = reserve
+        if undecided is not None:
+            options["undecided"] = undecided
         return self._scope(self, limit, (key, priority), lambda: self.acquire(limit, key, **options))
 
     def undecided(self):
@@ -285,34 +292,35 @@ class BaseClient:
         if self._reports.add(target, outcome, seconds, route):
             self._report_later(target)
 
-    # Generators: they yield an Ask and are sent the node's answer, or a Silence; or a Sleep. _run() does what they ask.
+    # Generators: they yield an Ask and are sent the node's answer, or a Silence; or a Sleep; or None, to let other tasks run.
+    # _run() does what they ask.
 
-    def _acquire(self, limit, key, cost, wait_ms=0, priority=None, reserve=False, id=None, charge=False):
+    def _acquire(self, limit, key, cost, wait_ms=0, priority=None, reserve=False, id=None, charge=False, undecided=None):
         part = Part(limit, _optional_key(key), 1 if cost is None else cost, priority, reserve, _optional_key(id), charge)
         words = ["BRIGADE.ACQUIRE", limit, *_options(part.key, cost, priority, id)]
         words += ["RESERVE"] * reserve + ["CHARGE"] * charge + self._reason
         timeout = max(CHARGING, self._timeout) if charge else self._timeout
         once = not part.id  # a strict limit charges an id once, however often it comes
         holds = reserve or (once and not charge and self._limits.may_have_slots(limit))
-        request = Request(words, timeout, limit, part.key, wait_ms / 1000, once, (part,), holds)
+        request = Request(words, timeout, limit, part.key, wait_ms / 1000, once, (part,), holds, undecided=undecided)
         return self._decide(request, _acquired, shows_slot=not (reserve or charge))
 
-    def _acquire_all(self, parts, wait_ms):
+    def _acquire_all(self, parts, wait_ms, undecided):
         if not parts:
             raise ValueError("requests: expected at least one")
         if len(parts) > 1 or self._lacks_all_until <= time.monotonic():
             try:
-                return (yield from self._decide_all(parts, wait_ms))
+                return (yield from self._decide_all(parts, wait_ms, undecided))
             except RequestError as error:
                 if len(parts) > 1 or not str(error).startswith("unknown command"):
                     raise
                 self._lacks_all_until = time.monotonic() + OLD_NODE
         limit, key, cost, priority, reserve, id, _ = parts[0]
-        one = yield from self._acquire(limit, key, cost, wait_ms, priority, reserve, id)
-        refused_by = limit if one.decided and not one.admitted else None
+        one = yield from self._acquire(limit, key, cost, wait_ms, priority, reserve, id, undecided=undecided)
+        refused_by = limit if (one.decided or one.reason) and not one.admitted else None
         return Decisions(one.decided, one.admitted, one.retry_after_ms, refused_by, one.reason, (one,) * (one.decided or one.admitted))
 
-    def _decide_all(self, parts, wait_ms):
+    def _decide_all(self, parts, wait_ms, undecided):
         words = ["BRIGADE.ACQUIREALL"]
         for part in parts:
             words += [part.limit, *_options(part.key, part.cost, part.priority, part.id), *["RESERVE"] * part.reserve, "AND"]
@@ -320,7 +328,7 @@ class BaseClient:
         once = not all(part.id for part in parts)
         holds = any(part.reserve or (once and self._limits.may_have_slots(part.limit)) for part in parts)
         first = next((part for part in parts if part.key), parts[0])  # its owner is asked
-        request = Request(words, self._timeout, first.limit, first.key, wait_ms / 1000, once, tuple(parts), holds)
+        request = Request(words, self._timeout, first.limit, first.key, wait_ms / 1000, once, tuple(parts), holds, undecided=undecided)
         address, answer = yield from self._answer(request)
         if isinstance(answer, _Undecided):
             return answer.together
@@ -372,9 +380,16 @@ class BaseClient:
 
     def _answer(self, request):
         """A node's address and its answer. Or else None, and the client's own refusal or an _Undecided."""
+        if request.undecided is not None:
+            _check_undecided(request.undecided)
         begun, attempts, silences = time.monotonic(), [], []
         is_charge = bool(request.parts) and request.parts[0].charge
         waiter = WaitingCall(self, request, attempts, silences) if request.wait > 0 else None
+        is_impatient = not waiter and request.timeout < PATIENT
+        if is_impatient and self._outage.skips(begun):
+            self._outage.note_silence(begun, self._spawn)
+            yield None  # a loop of such calls must not starve the probe
+            return None, self._without_nodes(request, attempts, begun)
         try:
             node, answer = yield from (waiter.run() if waiter else self._ask_owner(request, attempts, silences))
         except BaseException as error:
@@ -385,6 +400,8 @@ class BaseClient:
         if node:
             self._give_up(attempts, False)
             return node.address, answer
+        if is_impatient and any(one.is_timeout for one in silences):
+            self._outage.note_silence(begun, self._spawn)
         is_short = any(one.is_shortage for one in silences) and not any(one.sent for one in silences)
         if not (attempts or is_charge) and (is_short or waiter and waiter.is_crowded_out):
             return None, full_queue(request.words[0], request.parts, request.parts[0].limit if request.parts else None)
@@ -400,20 +417,37 @@ class BaseClient:
         return node, answer
 
     def _without_nodes(self, request, attempts, now):
+        decision, local = self.undecided(), {}
+        if request.parts and not request.parts[0].charge and self._admits(request):
+            local = self._local_rates.take(request.parts, time.monotonic())
+        longest = max(local.values(), key=lambda one: one.wait, default=None)
+        if local or request.undecided:
+            decision = dataclasses.replace(decision, admitted=not longest.wait if local else request.undecided == "admit")
+        fate = "held to their local rates" if local else "admitted" if decision.admitted else "refused"
         causes = "; ".join(f"{one.address}: {one.trouble}" for one in self._nodes if one.trouble)
-        self._warning.say(f"no node decided, so calls are {'admitted' if self._admit_undecided else 'refused'}: {causes}")
-        decision = self.undecided()
+        self._warning.say(f"no node decided, so calls are {fate}: {causes}")
+        if local and longest.wait:
+            self._give_up(attempts, False)
+            refusal = dataclasses.replace(decision, **longest.fields())
+            return _Undecided(refusal, Decisions(False, False, refusal.retry_after_ms, longest.limit, refusal.reason))
         if not (request.parts and self._serves(request)):
             self._give_up(attempts, False)
-            return _Undecided(decision, _undecided_all(decision, []))
-        together = _undecided_all(decision, self._give_up(attempts or [self._unsent(request.parts, now)], True, self._surely_serves(request)))
-        return _Undecided(together.results[0], together)
+            return _Undecided(decision, Decisions(False, decision.admitted))
+        calls = self._give_up(attempts or [self._unsent(request.parts, now)], True, self._surely_serves(request))
+        results = tuple(dataclasses.replace(decision, call=call, **(local[i].fields() if i in local else {})) for i, call in enumerate(calls))
+        return _Undecided(results[0], Decisions(False, decision.admitted, results=results))
+
+    def _admits(self, request):
+        """If no node decides, and no local rate refuses."""
+        if request.undecided:
+            return request.undecided == "admit"
+        return self._admit_undecided or self._local_rates.cover(request.parts)
 
     def _serves(self, request):
-        return self._admit_undecided or request.parts[0].charge
+        return self._admits(request) or request.parts[0].charge
 
     def _surely_serves(self, request):
-        return self._serves_all or request.parts[0].charge
+        return (request.undecided == "admit" if request.undecided else self._serves_all) or request.parts[0].charge
 
     def _unsent(self, parts, now):
         attempt = Attempt(parts, now, is_named=any(node.unnamed_until <= now for node in self._nodes))
@@ -516,6 +550,8 @@ class BaseClient:
                 attempts.append(attempt)
             ask = self._try(node, request, left, i + 1 < len(nodes), batch, attempt)
             answer = yield ask
+            if not isinstance(answer, Silence):
+                self._outage.note_reply()
             if waiter:
                 attempt.sent = max(begun, time.monotonic() - DECIDING)
                 answer = with_full_queue_refused(answer, request.words[0], request.parts)
@@ -633,6 +669,11 @@ class BaseClient:
         with self._counting:
             self._counts[what] += number
             return self._counts[what]
+
+
+def _check_undecided(undecided):
+    if undecided not in ("admit", "refuse"):
+        raise ValueError(f'undecided: expected "admit" or "refuse": {undecided!r}')
 
 
 def _optional_key(key):

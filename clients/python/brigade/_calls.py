@@ -20,7 +20,12 @@ class Refused(Exception):
         self.limit, self.decision = limit, decision
 
     def __str__(self) -> str:
-        return f"limit {self.limit}: {'refused' if self.decision.decided else 'no node decided'}"
+        return f"limit {self.limit}: {'refused' if self.decision.decided or is_local(self.decision) else 'no node decided'}"
+
+
+def is_local(decision: Decision) -> bool:
+    """Whether a local rate has decided. A stub's decision may lack the field."""
+    return getattr(decision, "source", None) == "client"
 
 
 class Call:

@@ -13,7 +13,7 @@ import typing
 
 from ._arrivals import ARRIVAL, UNMATCHED, Arrival, Wait, route_word
 from ._base import BaseClient, Decision, Decisions, RequestError, forbids_key
-from ._calls import Call
+from ._calls import Call, is_local
 from ._exemptions import is_preflight, skips
 from ._freeing import Freeing
 from ._keys import is_pending, key_bytes, wait_for
@@ -192,7 +192,7 @@ class HttpLimit:
         headers.update((name, str(value)) for name, value in named.items() if value)
         if is_preflight(request) and not is_busy:  # a CORS layer that only adds headers can still approve it
             return Verdict(headers, (), 204)
-        status, body = (429, "too many requests\n") if decisions.decided else (503, "no decision\n")
+        status, body = (429, "too many requests\n") if decisions.decided or isinstance(decisions.reason, str) else (503, "no decision\n")
         if is_busy:
             status, body = 503, "server busy\n"
         if self._refusal and (own := (yield self._refusal(request, decisions))) is not None:
@@ -301,9 +301,9 @@ def _as_decisions(one, limit=None):
     """`limit` has decided `one`. A stub's decision may lack the fields that its case does not need."""
     if one.admitted:
         return Decisions(getattr(one, "decided", True), True, results=(one,) if limit else ())
-    if not one.decided:
+    if not (one.decided or is_local(one)):
         return Decisions(False, False)
-    return Decisions(True, False, one.retry_after_ms, limit, getattr(one, "reason", None), (one,) if limit else ())
+    return Decisions(one.decided, False, one.retry_after_ms, limit, getattr(one, "reason", None), (one,) if limit else ())
 
 
 def _checked(cost):

@@ -94,8 +94,8 @@ class AsyncClient(BaseClient):
                 ask = steps.send(answer)
             except StopIteration as end:
                 return end.value
-            if isinstance(ask, Sleep):
-                answer = await _sleep(ask)
+            if ask is None or isinstance(ask, Sleep):
+                answer = await (_sleep(ask) if ask else asyncio.sleep(0))
                 continue
             request = encode(ask.command(0))  # may raise: then no connection waits for an answer
             answer = await self._exchange(pool, pool.connection(ask), ask, request)

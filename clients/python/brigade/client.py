@@ -71,7 +71,10 @@ class Client(BaseClient):
             except StopIteration as end:
                 return end.value
             try:
-                answer = ask.event.wait(min(ask.seconds, threading.TIMEOUT_MAX)) if isinstance(ask, Sleep) else self._exchange(ask)
+                if isinstance(ask, Sleep):
+                    ask.event.wait(min(ask.seconds, threading.TIMEOUT_MAX))
+                elif ask:
+                    answer = self._exchange(ask)
             except BaseException:
                 steps.close()
                 raise
