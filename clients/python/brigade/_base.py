@@ -233,6 +233,11 @@ class BaseClient:
         milliseconds for which it is now paused. 0: no node confirmed it."""
         return self._run(self._pause(limit, max(1, math.ceil(for_ms)), _optional_key(key)))
 
+    def reset(self, limit, key):
+        """Fills the key's bucket, and lifts its ban or pause. The limit needs `client_reset`. Returns False if no node confirmed
+        it, or an operator has blocked the key."""
+        return self._run(self._reset(limit, _optional_key(key)))
+
     def call(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False, undecided=None):
         """A scope around an outgoing call, for `with` (Client) or `async with` (AsyncClient). Entering it acquires, and raises
         Refused unless admitted. It renews the call's slot, and leaving it tells the limit how the call ended. `reserve`: the
@@ -361,14 +366,22 @@ class BaseClient:
         return hold_ms or 0
 
     def _pause(self, limit, for_ms, key):
-        request = Request(["BRIGADE.PAUSE", limit, for_ms, *(["KEY", key] if key else [])], max(SETTLING, self._timeout))
+        return self._change("pause", ["BRIGADE.PAUSE", limit, for_ms], key)
+
+    def _reset(self, limit, key):
+        self._local_rates.reset(limit, key)
+        return (yield from self._change("reset", ["BRIGADE.RESET", limit], key)) == 1
+
+    def _change(self, name, words, key):
+        """The number that a node answers, or 0."""
+        request = Request(words + (["KEY", key] if key else []), max(SETTLING, self._timeout))
         try:
-            _, paused_ms = yield from self._ask(self._in_order(time.monotonic(), None), request)
+            _, answer = yield from self._ask(self._in_order(time.monotonic(), None), request)
         except RequestError as error:
             if str(error).startswith("unknown command"):
-                raise RequestError("ERR this node is too old for a pause: upgrade the cluster") from error
+                raise RequestError(f"ERR this node is too old for a {name}: upgrade the cluster") from error
             raise
-        return paused_ms or 0
+        return answer or 0
 
     def _decide(self, request, read, shows_slot=False):
         address, answer = yield from self._answer(request)
