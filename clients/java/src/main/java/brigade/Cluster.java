@@ -38,6 +38,7 @@ final class Cluster {
     private volatile long lacksAcquireAllUntil;
 
     Cluster(String addresses, Options options) {
+        Link.prepare();
         this.options = options;
         own = new OwnAnswers(options);
         Endpoint.parseAll(addresses, "address", options).forEach(one -> nodes.add(new Node(one, false)));

@@ -4,6 +4,7 @@ import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.util.List;
@@ -30,6 +31,16 @@ final class Link {
     private Socket socket; // null until it is open
     private boolean isWriting;
     private boolean endsSending;
+
+    /** The first socket loads native libraries, which fails for good if no file can be opened then. */
+    static void prepare() {
+        try (Socket first = new Socket()) {
+            first.supportedOptions();
+            InetAddress.getLoopbackAddress();
+        } catch (IOException e) {
+            Background.LOG.log(System.Logger.Level.DEBUG, "a socket did not close", e);
+        }
+    }
 
     InputStream open(List<InetSocketAddress> addresses, SSLContext tls, long patience) throws IOException {
         int millis = (int) Math.min(Integer.MAX_VALUE, patience / Background.MILLISECOND + 1);
