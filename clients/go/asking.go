@@ -229,7 +229,7 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 		}
 		c.fetchRoute(connection, n, asked.limit, patience)
 		sending := words
-		if asked.wait > 0 {
+		if asked.goesOn != nil {
 			waiting = longer(0, time.Until(*ends)-asked.timeout)
 			sending, tried.written = append(sending, asked.waitWords(n, waiting)...), time.Now()
 		}
