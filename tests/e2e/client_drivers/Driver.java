@@ -17,6 +17,7 @@ import com.google.gson.JsonParser;
 import java.io.BufferedReader;
 import java.io.FileInputStream;
 import java.io.InputStreamReader;
+import java.io.InterruptedIOException;
 import java.nio.charset.StandardCharsets;
 import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
@@ -31,6 +32,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntConsumer;
@@ -42,6 +44,8 @@ import javax.net.ssl.TrustManagerFactory;
 final class Driver {
     private static final Gson JSON = new GsonBuilder().serializeNulls()
             .setFieldNamingPolicy(FieldNamingPolicy.LOWER_CASE_WITH_UNDERSCORES).create();
+    private static final Map<String, Exception> FAILURES = Map.of("own type", new TimeoutException() { },
+            "wrapped", new RuntimeException(new InterruptedIOException("timeout")), "other", new InterruptedIOException());
 
     /** A line's fields. */
     private record Told(JsonObject fields) {
@@ -124,6 +128,8 @@ final class Driver {
             case "renew" -> Map.of("hold_ms", client.renew(reserved.get(0)));
             case "pause" -> Map.of("paused_ms", client.pause(told.text("limit"), told.whole("for_ms", 0), told.text("key")));
             case "call" -> call(told);
+            case "failing_call" -> client.async().call(told.request(), running -> CompletableFuture.failedFuture(FAILURES.get(told.text("error"))))
+                    .exceptionally(error -> Map.of()).join();
             case "addresses" -> Map.of("keys", told.texts("keys").stream().map(Visitors.DIRECT::key).toList());
             case "visitor" -> Map.of("key", Visitors.DIRECT.proxies(told.text("proxies")).ipv4Prefix(told.whole("ipv4_prefix", 32))
                     .ipv6Prefix(told.whole("ipv6_prefix", 64)).key(told.text("peer"), told.texts("forwarded_for")));

@@ -8,7 +8,9 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/netip"
+	"net/url"
 	"os"
 	"strconv"
 	"strings"
@@ -51,6 +53,7 @@ type call struct {
 	AfterMs   int      `json:"after_ms"`
 	ForMs     int      `json:"for_ms"`
 	Outcome   string   `json:"outcome"`
+	Error     string   `json:"error"`
 
 	Parts      []brigade.Part    `json:"parts"`
 	LocalRates map[string]string `json:"local_rates"`
@@ -70,6 +73,14 @@ var (
 	endBatch   func() any
 	choices    = map[string]brigade.Undecided{"admit": brigade.Admit, "refuse": brigade.Refuse}
 )
+
+type sdkTimeoutError struct{ error }
+
+var failures = map[string]error{
+	"own type": sdkTimeoutError{errors.New("slow")},
+	"wrapped":  &url.Error{Op: "Get", Err: fmt.Errorf("retries: %w", context.DeadlineExceeded)},
+	"other":    &url.Error{Op: "Get", Err: errors.New("broken")},
+}
 
 func visitor(c call) any {
 	visitors := brigade.Visitors{IPv4Prefix: c.IPv4Prefix, IPv6Prefix: c.IPv6Prefix}
@@ -188,6 +199,9 @@ func do(c call) (any, error) {
 			time.Sleep(time.Duration(c.Seconds * float64(time.Second)))
 			return 0, nil
 		})
+	case "failing_call":
+		_ = client.Call(background, c.Limit, request, func() (int, error) { return 0, failures[c.Error] })
+		return struct{}{}, nil
 	case "counts":
 		return client.Counts(), nil
 	case "burst":
@@ -339,6 +353,7 @@ func load(c call) any {
 }
 
 func main() {
+	time.Sleep(time.Nanosecond) // the runtime's first timer needs files, which a test may take away
 	lines := bufio.NewScanner(os.Stdin)
 	lines.Buffer(nil, 64<<20)
 	out := json.NewEncoder(os.Stdout)
