@@ -312,10 +312,11 @@ def test_a_withheld_stream_ends(shop, folder, node):
         until(lambda: would_admit(node, "shop-busy", key) and bill_of(node, "-") == before + 1, f"{path} has ended")  # noqa: B023
 
 
-def test_requests_without_a_key_cause_one_warning_for_each_quota(shop, folder):
+def test_requests_without_a_key_cause_one_warning_for_each_limit(shop, folder):
     for _ in range(3):
         until(lambda: "RateLimit" in exchange(shop, "GET", "/nosuch", {})[1].headers, "a visit is decided")
-    assert re.findall(r"limit (\S+): requests without a key", (folder / "log").read_text()) == ["shop-used", "shop-fixed"]
+    warned = re.findall(r"limit (\S+): requests without a key", (folder / "log").read_text())
+    assert sorted(warned) == ["shop-busy", "shop-fixed", "shop-used"]
 
 
 @pytest.mark.parametrize("folder", ["tomcat"], indirect=True)

@@ -71,6 +71,12 @@ class Call:
         if route:
             self._client._add_outcome((self._limit, self.decision.node), self._outcome(error), time.monotonic() - self._begun, route)
 
+    def _call_off(self) -> None:
+        """It will end without a cost."""
+        self._used, self.outcome = None, "ignore"
+        if self.decision.reservation is not None or getattr(self.decision, "call", None):
+            self.cost = 0
+
     def _announce_end(self) -> None:
         if self._find_bucket and not self._bucket:
             self._bucket = self._find_bucket()

@@ -7,7 +7,6 @@ import json
 import logging
 import numbers
 import os
-import re
 import time
 import typing
 
@@ -18,13 +17,13 @@ from ._exemptions import is_preflight, skips
 from ._freeing import Freeing
 from ._keys import is_pending, key_bytes, wait_for
 from ._outcomes import BUSY
+from ._route_limits import Reserving, is_quota
 
 SAID_AGAIN_AFTER = 60.0  # seconds
 COST_MAX = 1e12
 KEYS_MAX = 200 * 1024  # bytes of all keys, so that they fit into one command
 PRIORITY_MAX = 128
 ASKS_MAX = 4  # for a request whose key keeps getting slots back
-QUOTA_SECONDS = 3590  # a limit that takes about an hour or more to refill is a quota
 PAUSE = 0.001  # seconds
 SHIPPED = (BaseClient.acquire, BaseClient.acquire_all)  # before an application can patch them
 
@@ -69,7 +68,8 @@ class HttpLimit:
         self._serverless = serverless or bool(os.environ.get("AWS_LAMBDA_FUNCTION_NAME"))
         self._said = float("-inf")
         self._freeing = Freeing()
-        self._warned = set()  # quotas that were asked without a key
+        self._warned = set()  # limits that were asked without a key
+        self._reserving = Reserving()
         self._route = route
         self._adaptive = set()  # limits that may have a ceiling
 
@@ -157,7 +157,7 @@ class HttpLimit:
             cost = (yield limit.cost(request)) if callable(limit.cost) else limit.cost
             priority = (yield limit.priority(request)) if callable(limit.priority) else limit.priority
             wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
-                           "reserve": limit.used is not None})
+                           "reserve": limit.used is not None or self._reserving.applies_to(limit.name)})
         if not wanted:
             return Verdict({})
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
@@ -172,8 +172,10 @@ class HttpLimit:
         if self._serverless and issubclass(type(self.client), BaseClient) and (decisions.decided or not decisions.admitted):
             yield _Flush  # a request that is let in undecided does so when it ends
         for one in wanted:
-            if one["key"] == b"-" and one["limit"] not in self._warned:
-                self._warn_if_quota(one["limit"], str(decisions.headers.get("RateLimit-Policy")))  # it may be a mock's
+            if one["key"] == b"-" and one["limit"] not in self._warned and decisions.decided:
+                self._warn_of_missing_key(one["limit"], decisions.headers.get("RateLimit-Policy"))
+            if Reserving.is_on and decisions.admitted:
+                self._reserving.note_admission(one["limit"], decisions.headers.get("RateLimit-Policy"))
         is_busy = not decisions.admitted and decisions.reason == BUSY  # this server is full, not the visitor's quota
         if is_busy:
             self._adaptive.add(decisions.refused_by)
@@ -250,12 +252,10 @@ class HttpLimit:
                 self._complain(f"`used` failed, so the reserved cost counts: {error!r}")
             return untold
 
-    def _warn_if_quota(self, name, policy):
-        window = re.search(rf'"{re.escape(str(name))}";q=\d+;w=(\d+)', policy)
-        if window and int(window[1]) >= QUOTA_SECONDS:
-            self._warned.add(name)
-            logging.getLogger("brigade").warning("limit %s: requests without a key share one quota, and are all refused once it is used up: "
-                                                 "authenticate before the limiter, or skip them", name)
+    def _warn_of_missing_key(self, name, policy):
+        self._warned.add(name)
+        logging.getLogger("brigade").warning("limit %s: requests without a key share one %s, and are all refused once it is used up: "
+                                             "authenticate before the limiter, or skip them", name, "quota" if is_quota(name, policy) else "bucket")
 
     def _complain(self, what):
         if time.monotonic() - self._said > SAID_AGAIN_AFTER:

@@ -38,7 +38,7 @@ class Place:
 class Lines:
     def __init__(self, new_event: Callable[[], Event]) -> None:
         self.process = os.getpid()
-        self.closings = 0
+        self.closings: int = 0
         self._new_event = new_event
         self._lock = threading.RLock()  # the collector may end a call in any thread
         self._lines: dict[Hashable, _Line] = {}

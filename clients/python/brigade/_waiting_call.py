@@ -28,7 +28,7 @@ class WaitingCall:
         """`attempts` gets the requests that may have arrived, and `silences` those of the last round."""
         self._client, self._request, self._attempts, self._silences = client, request, attempts, silences
         self._lines: Lines = client._lines()
-        self._closings = self._lines.closings
+        self._closings: int = self._lines.closings
         self._ends: float = time.monotonic() + request.wait
         self._expires: float = self._ends + request.timeout
         self.longest_wait = math.inf  # that a node is asked for

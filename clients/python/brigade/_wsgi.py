@@ -41,10 +41,10 @@ class EndsCalls:
         if not calls:
             return body
         report_first_byte(calls)  # only now has Flask told the exception behind a 500
-        return body if _is_file(body, environ) and not is_serverless(calls) and _ends_at_close(body, calls) else _Body(body, calls)
+        return body if _is_file(body, environ) and not is_serverless(calls) and _ends_at_close(body, calls) else Body(body, calls)
 
 
-class _Body:
+class Body:
     def __init__(self, body: Iterable[bytes], calls: list[Call]) -> None:
         self._body, self._calls = body, calls
         self._is_closed = False

@@ -2,15 +2,19 @@
 
     BRIGADE = {"client": Client(...), "limits": [Limit("web", key=lambda request: address_key(request.META["REMOTE_ADDR"]))]}
 
-`client` is a Client, also under ASGI, where Django runs this middleware in a thread.
+`client` is a Client, also under ASGI, where Django runs this middleware in a thread. RouteLimit is the same as a view's decorator.
 """
 
 import asyncio
+import contextlib
+import functools
 import importlib
 import threading
 import time
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
-from typing import Any
+from typing import Any, TypeVar, cast
+
+import asgiref.sync
 
 from ._arrivals import ENTERED, UNMATCHED, Wait, since_entered, since_stamp, wsgi_wait
 from ._calls import Call, end_calls, is_serverless, report_first_byte
@@ -19,7 +23,10 @@ from ._exemptions import is_preflight
 from ._http import HttpLimit, Verdict
 from ._loop_lag import lag_of
 from ._outcomes import BUSY, outcome_of_error
+from ._route_limits import Reserving, note_verdict
 from ._uploads import discard_upload, has_body
+
+View = TypeVar("View", bound=Callable[..., Any])
 
 _streaming = threading.local()  # under ASGI, each request has a thread
 
@@ -32,6 +39,9 @@ class RateLimit(HttpLimit):
         listed = map(importlib.import_module("django.utils.module_loading").import_string, settings.MIDDLEWARE)
         self._sees_views = type(self) in listed and type(self).process_view is RateLimit.process_view
         self._get_response = get_response
+        self._connect()
+
+    def _connect(self) -> None:
         self._response = importlib.import_module("django.http").HttpResponse
         self._resolve = importlib.import_module("django.urls").resolve
         signals = importlib.import_module("django.core.signals")
@@ -39,16 +49,21 @@ class RateLimit(HttpLimit):
         signals.request_finished.connect(_end_dropped)
 
     def __call__(self, request: Any) -> Any:
+        _import_views()
         if self._sees_views and is_preflight(request):
             verdict = vars(request).setdefault("brigade_waiting", {})[self] = Verdict({}, [])  # process_view() fills it
         else:
             verdict = self._judge(request, request.path_info)
         if verdict.status:
             return self._refuse(request, verdict)
+        note_verdict(request.META, verdict, beside_route=False)
         request.brigade_calls = verdict.calls
         visit = Visit()
+        return self._serve(request, verdict, visit, lambda: visit.respond(self._get_response, request))
+
+    def _serve(self, request: Any, verdict: Verdict, visit: Visit, respond: Callable[[], Any]) -> Any:
         try:
-            response = visit.respond(self._get_response, request)
+            response = respond()
             for call in verdict.calls:
                 call.status = response.status_code
                 if response.headers.get("Brigade-Reason") == BUSY:
@@ -70,7 +85,7 @@ class RateLimit(HttpLimit):
             if hasattr(request, "scope"):  # under ASGI, it closes neither after a stream has failed
                 watch = _watch_async if getattr(response, "is_async", False) else _watch
                 response.streaming_content = watch(response.streaming_content, verdict.calls)
-                _streaming.calls = verdict.calls
+                _streaming.calls = [*getattr(_streaming, "calls", ()), *verdict.calls]
             elif not (getattr(response, "is_async", False) or (getattr(response, "file_to_stream", None) and not self._serverless)):  # a file keeps sendfile
                 response.streaming_content = _watch(response.streaming_content, verdict.calls)
         else:  # a middleware before this one may replace the response, and never close it
@@ -111,6 +126,52 @@ class RateLimit(HttpLimit):
         """Django answers every exception with 500, also a timeout."""
         for call in getattr(request, "brigade_calls", ()):
             call.outcome = outcome_of_error(error, outgoing=False)
+
+
+class RouteLimit(RateLimit):
+    """A decorator for a view, with the arguments of the setting BRIGADE. Put it below the authentication."""
+
+    def __init__(self, client: Any, limit: str | None = None, key: Callable[[Any], object] | None = None, **options: Any) -> None:
+        HttpLimit.__init__(self, client, limit, key, **options)
+        Reserving.is_on = True
+        self._connect()
+
+    def __call__(self, view: View) -> View:
+        def limited(request: Any, /, *args: Any, **kwargs: Any) -> Any:
+            return self._guard(request, lambda: view(request, *args, **kwargs))
+
+        async def limited_async(request: Any, /, *args: Any, **kwargs: Any) -> Any:
+            return await asgiref.sync.sync_to_async(self._guard)(request, lambda: asgiref.sync.async_to_sync(view)(request, *args, **kwargs))
+
+        is_async = getattr(asgiref.sync, "iscoroutinefunction", None) or asyncio.iscoroutinefunction
+        return cast("View", functools.wraps(view)(limited_async if is_async(view) else limited))
+
+    def _guard(self, request: Any, view: Callable[[], Any]) -> Any:
+        def respond() -> Any:
+            try:
+                return view()
+            except Exception as error:
+                for call in verdict.calls:
+                    call.status = _status_of(error)
+                raise
+
+        verdict = self._judge(request, request.path_info)
+        note_verdict(request.META, verdict, beside_route=True)
+        return self._refuse(request, verdict) if verdict.status else self._serve(request, verdict, Visit(), respond)
+
+
+def _status_of(error: Exception) -> int:
+    """With which Django or REST Framework will answer."""
+    statuses = {"Http404": 404, "PermissionDenied": 403, "BadRequest": 400, "SuspiciousOperation": 400, "MultiPartParserError": 400,
+                "APIException": getattr(error, "status_code", 500)}
+    return next((statuses[kind.__name__] for kind in type(error).__mro__ if kind.__name__ in statuses), 500)
+
+
+@functools.cache
+def _import_views() -> None:
+    """Django would do so only behind the middlewares, but the first request must know of a RouteLimit, too."""
+    with contextlib.suppress(Exception):  # Django reports it when it tries
+        importlib.import_module(importlib.import_module("django.conf").settings.ROOT_URLCONF)
 
 
 def _note_entry(environ: dict[str, Any] | None = None, scope: dict[str, Any] | None = None, **_: object) -> None:

@@ -2,22 +2,29 @@
 limited, for a limit with `per: key`. It may be async, and read the body.
 
     app.add_middleware(RateLimit, client=client, limit="web", key=lambda request: address_key(request.client.host))
+
+    @app.get("/export", dependencies=[Depends(RouteLimit(client, "export", Depends(user_id)))])
 """
 
 import asyncio
 import collections
 import contextlib
+import dataclasses
 import functools
+import inspect
 import time
 
 from ._base import BaseClient
 from ._asgi_arrivals import asgi_route, asgi_wait
 from ._asgi_preflights import defer
-from ._calls import must_flush, report_first_byte
+from ._calls import is_serverless, must_flush, report_first_byte
 from ._exemptions import is_preflight
 from ._http import HttpLimit
 from ._outcomes import BUSY
+from ._route_limits import Reserving, note_verdict
 
+_ROUTE_LIMITS = "brigade.route_limits"  # in a request's scope: takes the client and the Verdict of a RouteLimit that admits it
+_KEYS = "brigade.keys"  # there too: what the dependencies of a RouteLimit have returned
 _MAY_HAVE_LEFT_AFTER = 0.15  # seconds; a node takes no quicker request for a timeout
 
 
@@ -43,12 +50,12 @@ class RateLimit(HttpLimit):
 
     def __init__(self, app, client, limit=None, key=None, **options):
         super().__init__(client, limit, key, **options)
-        self.app = app
+        self.app = RouteLimits(app) if Reserving.is_on else app
         self._lifespan_recurs = False  # Mangum begins and ends it around every request
 
     async def __call__(self, scope, receive, send):
         if scope["type"] == "lifespan" and isinstance(self.client, BaseClient):
-            send = self._draining(send)
+            send = _draining(self, [self.client], send)
         if scope["type"] != "http":
             return await self.app(scope, receive, send)
         from starlette.requests import Request
@@ -65,16 +72,6 @@ class RateLimit(HttpLimit):
     def _route_of(self, request):
         return asgi_route(self.app, request.scope, _routed_path(request.scope))
 
-    def _draining(self, send):
-        """uvicorn ends by its signal, which leaves out atexit."""
-        async def drain_and_send(message):
-            is_last = message["type"].startswith("lifespan.shutdown.") and not self._lifespan_recurs
-            if is_last and not (courier := self.client._own_courier()).is_idle():
-                await asyncio.to_thread(courier.drain)
-            await send(message)
-
-        return drain_and_send
-
     async def _guard(self, paths, app, scope, receive, send):
         from starlette.requests import ClientDisconnect, Request
         from starlette.responses import Response
@@ -87,94 +84,173 @@ class RateLimit(HttpLimit):
             receive = body.replay
         if verdict.status:
             return await Response(verdict.body, verdict.status, verdict.headers, verdict.content_type)(scope, receive, send)
+        note_verdict(scope, verdict, beside_route=False)
         if verdict.headers:
-            send = _adding(verdict.headers, send)
-        return await (self._serve(verdict.calls, app, scope, receive, send) if verdict.calls else app(scope, receive, send))
+            send = _adding([verdict], send)
+        return await (_serve(verdict.calls, app, scope, receive, send) if verdict.calls else app(scope, receive, send))
 
-    async def _serve(self, calls, app, scope, receive, send):
-        """The calls end with the response's last byte, before any background task. If the visitor leaves, they end when the
-        handler does."""
-        import anyio
-        from starlette.requests import ClientDisconnect
-        has_begun, began, receiving, unread = False, time.monotonic(), 0, []
-        unflushed = must_flush(calls)
-        held = None  # a task that sends the message which completes a serverless response
 
-        def tell(name, value):
-            for call in calls:
-                setattr(call, name, value)
+class RouteLimits:
+    """Adds the headers of RouteLimit to the response and ends its calls, which a dependency cannot do. RateLimit includes it."""
 
-        def end(error=None):
-            for call in calls:
-                call.end(error)
+    def __init__(self, app):
+        self.app = app
+        self._clients = set()
+        self._lifespan_recurs = False
 
-        async def ended():
-            end()
-            for call in calls:
-                await call.ended()
-            while unflushed:
-                await unflushed.pop()._flush_async()
+    async def __call__(self, scope, receive, send):
+        if scope["type"] != "http":
+            return await self.app(scope, receive, _draining(self, self._clients, send) if scope["type"] == "lifespan" else send)
+        verdicts, calls = [], []
 
-        async def watched_receive():
-            nonlocal receiving
-            receiving += 1
-            try:
-                message = unread.pop() if unread else await receive()
-            finally:
-                receiving -= 1
-            if message["type"] == "http.disconnect":
-                tell("outcome", "left")
-            return message
+        def admit(client, verdict):
+            if isinstance(client, BaseClient):
+                self._clients.add(client)
+            verdicts.append(verdict)
+            for call in verdict.calls:
+                call.status = 500
+                calls.append(call)
 
-        async def look_for_visitor():
-            """A server drops the answer to a visitor who has left, and tells only a handler that reads."""
-            with contextlib.suppress(Exception), anyio.CancelScope() as at_once:
-                at_once.cancel()
-                unread.append(await watched_receive())
+        self._lifespan_recurs = "aws.event" in scope
+        scope[_ROUTE_LIMITS] = admit
+        return await _serve(calls, self.app, scope, receive, _adding(verdicts, send))
 
-        async def send_when_ended(message):
-            await ended()
-            with contextlib.suppress(OSError):  # the visitor has left
-                await send(message)
 
-        async def watched_send(message):
-            nonlocal has_begun, held
-            if held:
-                await asyncio.shield(held)
-            is_last = completes = message["type"] in ("http.response.body", "http.response.pathsend") and not message.get("more_body")
-            if message["type"] == "http.response.start":
-                has_begun = True
-                if not receiving and time.monotonic() - began > _MAY_HAVE_LEFT_AFTER:
-                    await look_for_visitor()
-                tell("status", message["status"])
-                if message["status"] == 503 and (b"brigade-reason", BUSY.encode()) in message.get("headers", ()):
-                    tell("outcome", "ignore")
-                report_first_byte(calls)
-                completes = scope["method"] == "HEAD" or message["status"] in (204, 304)
-                if self._serverless and not completes:  # nor may its last byte
-                    message = {**message, "headers": [line for line in message.get("headers", ()) if line[0].lower() != b"content-length"]}
-            if completes and self._serverless and not held:  # the handler goes on: its own timeout must not take the answer back
-                end()
-                held = asyncio.ensure_future(send_when_ended(message))
-                return
-            try:
-                await send(message)
-            except OSError:
-                tell("outcome", "left")
-                raise
-            if is_last:
-                end()
+class RouteLimit(HttpLimit):
+    """A dependency with the arguments of RateLimit. A key may also be `Depends(function)`, which then returns it."""
 
-        tell("status", 500)  # what the server sends for a handler that ends without a response
+    def __init__(self, client, limit=None, key=None, **options):
+        from fastapi.params import Depends
+        from starlette.requests import HTTPConnection
+        super().__init__(client, limit, key, **options)
+        Reserving.is_on = True
+        parameter = functools.partial(inspect.Parameter, kind=inspect.Parameter.KEYWORD_ONLY)
+        parameters = [parameter("request", annotation=HTTPConnection)]
+        for index, one in enumerate(self.limits):
+            if isinstance(one.key, Depends):
+                parameters.append(parameter(name := f"key{index}", default=one.key))
+                self.limits[index] = dataclasses.replace(one, key=lambda request, name=name: request.scope[_KEYS][name])
+        self.key = key and self.limits[0].key
+        self.__signature__ = inspect.Signature(parameters)
+
+    async def __call__(self, request, **keys):
+        scope = request.scope
+        if scope["type"] != "http":
+            return
+        if _ROUTE_LIMITS not in scope:
+            raise RuntimeError("brigade: a RouteLimit needs a middleware: call app.add_middleware(brigade.fastapi.RouteLimits)")
+        scope[_KEYS] = keys
+        verdict = await self._judge_async(request, scope["path"], _routed_path(scope))
+        note_verdict(scope, verdict, beside_route=True)
+        if verdict.status:
+            from ._asgi_refusal import Refusal
+            raise Refusal(scope, verdict)
+        scope[_ROUTE_LIMITS](self.client, verdict)
+
+    def _wait_of(self, request):
+        return asgi_wait(request.scope, request.receive)
+
+    def _route_of(self, request):
+        return asgi_route(request.app, request.scope, _routed_path(request.scope))
+
+
+def _draining(middleware, clients, send):
+    """uvicorn ends by its signal, which leaves out atexit."""
+    async def drain_and_send(message):
+        is_last = message["type"].startswith("lifespan.shutdown.") and not middleware._lifespan_recurs
+        for client in list(clients) if is_last else ():
+            if not (courier := client._own_courier()).is_idle():
+                await asyncio.to_thread(courier.drain)
+        await send(message)
+
+    return drain_and_send
+
+
+async def _serve(calls, app, scope, receive, send):
+    """The calls end with the response's last byte, before any background task. If the visitor leaves, they end when the
+    handler does. Limits beside the route add to `calls` meanwhile."""
+    import anyio
+    from starlette.requests import ClientDisconnect
+    has_begun, began, receiving, unread = False, time.monotonic(), 0, []
+    unflushed = set()
+    held = None  # a task that sends the message which completes a serverless response
+
+    def tell(name, value):
+        for call in calls:
+            setattr(call, name, value)
+
+    def end(error=None):
+        unflushed.update(must_flush(calls))
+        for call in calls:
+            call.end(error)
+
+    async def ended():
+        end()
+        for call in calls:
+            await call.ended()
+        while unflushed:
+            await unflushed.pop()._flush_async()
+
+    async def watched_receive():
+        nonlocal receiving
+        receiving += 1
         try:
-            await app(scope, watched_receive, watched_send)
-        except BaseException as error:
-            if isinstance(error, ClientDisconnect) and not has_begun:
-                tell("status", 400)  # as FastAPI answers when it reads the body itself
-            end(error)
-            raise
+            message = unread.pop() if unread else await receive()
         finally:
-            await (asyncio.shield(held) if held else ended())
+            receiving -= 1
+        if message["type"] == "http.disconnect":
+            tell("outcome", "left")
+        return message
+
+    async def look_for_visitor():
+        """A server drops the answer to a visitor who has left, and tells only a handler that reads."""
+        with contextlib.suppress(Exception), anyio.CancelScope() as at_once:
+            at_once.cancel()
+            unread.append(await watched_receive())
+
+    async def send_when_ended(message):
+        await ended()
+        with contextlib.suppress(OSError):  # the visitor has left
+            await send(message)
+
+    async def watched_send(message):
+        nonlocal has_begun, held
+        if held:
+            await asyncio.shield(held)
+        is_last = completes = message["type"] in ("http.response.body", "http.response.pathsend") and not message.get("more_body")
+        if message["type"] == "http.response.start":
+            has_begun = True
+            if calls and not receiving and time.monotonic() - began > _MAY_HAVE_LEFT_AFTER:
+                await look_for_visitor()
+            tell("status", message["status"])
+            if message["status"] == 503 and (b"brigade-reason", BUSY.encode()) in message.get("headers", ()):
+                tell("outcome", "ignore")
+            report_first_byte(calls)
+            completes = scope["method"] == "HEAD" or message["status"] in (204, 304)
+            if is_serverless(calls) and not completes:  # nor may its last byte
+                message = {**message, "headers": [line for line in message.get("headers", ()) if line[0].lower() != b"content-length"]}
+        if completes and is_serverless(calls) and not held:  # the handler goes on: its own timeout must not take the answer back
+            end()
+            held = asyncio.ensure_future(send_when_ended(message))
+            return
+        try:
+            await send(message)
+        except OSError:
+            tell("outcome", "left")
+            raise
+        if is_last:
+            end()
+
+    tell("status", 500)  # what the server sends for a handler that ends without a response
+    try:
+        await app(scope, watched_receive, watched_send)
+    except BaseException as error:
+        if isinstance(error, ClientDisconnect) and not has_begun:
+            tell("status", 400)  # as FastAPI answers when it reads the body itself
+        end(error)
+        raise
+    finally:
+        await (asyncio.shield(held) if held else ended())
 
 
 def _routed_path(scope):
@@ -183,11 +259,11 @@ def _routed_path(scope):
     return path[len(root):] if path.startswith(root + "/") else path
 
 
-def _adding(headers, send):
-    lines = [(name.lower().encode(), value.encode()) for name, value in headers.items()]
-
+def _adding(verdicts, send):
     async def send_with_headers(message):
-        is_start = message["type"] == "http.response.start"
-        await send({**message, "headers": [*message.get("headers", ()), *lines]} if is_start else message)
+        if message["type"] == "http.response.start":
+            lines = [(name.lower().encode(), value.encode()) for verdict in verdicts for name, value in verdict.headers.items()]
+            message = {**message, "headers": [*message.get("headers", ()), *lines]}
+        await send(message)
 
     return send_with_headers

@@ -2,14 +2,22 @@
 `per: key`. It may be async.
 
     RateLimit(app, client=client, limit="web", key=lambda request: address_key(request.remote_addr))
+
+    @app.get("/export")
+    @login_required
+    @RouteLimit(client, "export", lambda request: current_user.id)
 """
 
+import functools
+
 from ._arrivals import UNMATCHED, wsgi_wait
+from ._calls import end_calls, report_first_byte
 from ._exemptions import is_preflight
 from ._http import HttpLimit
 from ._outcomes import BUSY, outcome_of_error
+from ._route_limits import Reserving, note_verdict
 from ._uploads import discard_upload
-from ._wsgi import CALLS, EndsCalls
+from ._wsgi import CALLS, Body, EndsCalls
 
 WAITING = "brigade.waiting"  # in the environ of a preflight: what counts it if it reaches a view
 
@@ -41,6 +49,7 @@ class RateLimit(HttpLimit):
     def _guard(self):
         from flask import after_this_request, request
         verdict = self._judge(request._get_current_object(), request.path)  # `used` gets it after the request's context
+        note_verdict(request.environ, verdict, beside_route=isinstance(self, RouteLimit))
         if verdict.headers.get("Brigade-Reason") == BUSY:
             after_this_request(_discarding_upload)
         if verdict.status:
@@ -58,6 +67,55 @@ class RateLimit(HttpLimit):
             return response
 
         return None
+
+
+class RouteLimit(RateLimit):
+    """A decorator for a view, with the arguments of RateLimit. Put it below the route and the authentication."""
+
+    def __init__(self, client, limit=None, key=None, **options):
+        HttpLimit.__init__(self, client, limit, key, **options)
+        Reserving.is_on = True
+
+    def __call__(self, view):
+        from flask import current_app, make_response, request
+
+        @functools.wraps(view)
+        def limited(*args, **kwargs):
+            def respond():
+                refusal = self._guard()
+                return make_response(refusal) if refusal else current_app.ensure_sync(view)(*args, **kwargs)
+
+            return respond() if CALLS in request.environ else self._ending_calls(respond)
+
+        return limited
+
+    def _ending_calls(self, respond):
+        """In an application without RateLimit, which would do that."""
+        from flask import make_response, request
+        from werkzeug.exceptions import HTTPException
+        calls = request.environ[CALLS] = []
+        try:
+            response = respond()
+            if not calls:
+                return response
+            response = make_response(response)
+        except BaseException as error:
+            for call in calls:
+                call.status = error.get_response().status_code if isinstance(error, HTTPException) else 500
+            end_calls(calls, error)
+            raise
+        finally:
+            del request.environ[CALLS]
+        for call in calls:
+            call.status = response.status_code
+        report_first_byte(calls)
+        if response.is_streamed and request.method != "HEAD" and response.status_code not in (204, 304):
+            if self._serverless:  # its last byte must not complete it
+                del response.headers["Content-Length"]
+            response.response = Body(response.response, calls)
+        else:
+            end_calls(calls)
+        return response
 
 
 def _discarding_upload(response):

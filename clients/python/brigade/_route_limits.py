@@ -1,0 +1,42 @@
+"""How a limit beside its route works with the limits that have already admitted the request. Does no I/O."""
+
+import re
+from collections.abc import MutableMapping
+from typing import Any
+
+ADMISSIONS = "brigade.admissions"  # in a request's environ or scope: the Verdict of each limiter that it has passed
+QUOTA_SECONDS = 3590  # a limit that takes about an hour or more to refill is a quota
+
+
+def is_quota(name: object, policy: object) -> bool | None:
+    """By the header RateLimit-Policy, which may be a mock's. None: that does not show the limit."""
+    shown = re.search(rf'"{re.escape(str(name))}";q=\d+(?:;w=(\d+))?', str(policy))
+    return int(shown[1] or 0) >= QUOTA_SECONDS if shown else None
+
+
+class Reserving:
+    """Which of a middleware's limits it reserves, since a quota refunds nothing else. Short rates are spared the settlement."""
+
+    is_on = False  # this process has a route's limit
+
+    def __init__(self) -> None:
+        self._quotas: dict[object, bool] = {}
+
+    def applies_to(self, name: object) -> bool:
+        return self.is_on and self._quotas.get(name, True)
+
+    def note_admission(self, name: object, policy: object) -> None:
+        if not self._quotas.get(name) and (shown := is_quota(name, policy)) is not None:
+            self._quotas[name] = shown
+
+
+def note_verdict(notes: MutableMapping[str, Any], verdict: Any, *, beside_route: bool) -> None:
+    """A route's limit moves its RateLimit headers to the outer limiter's, and its refusal makes the request free."""
+    admissions = notes.setdefault(ADMISSIONS, [])
+    for outer in admissions if beside_route else ():
+        for name in ("RateLimit-Policy", "RateLimit"):
+            if name in outer.headers and name in verdict.headers:
+                outer.headers[name] += f", {verdict.headers.pop(name)}"
+        for call in outer.calls if verdict.status else ():
+            call._call_off()
+    admissions.append(verdict)
