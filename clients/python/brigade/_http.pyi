@@ -1,0 +1,46 @@
+import dataclasses
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from typing import Any, NamedTuple, TypeAlias, TypedDict
+
+from typing_extensions import Unpack
+
+from ._base import BaseClient, Cost, Decision, Decisions, RequestError
+from ._calls import Call
+
+OfRequest: TypeAlias = Callable[[Any], object]
+_Skip: TypeAlias = str | OfRequest | Iterable[str | OfRequest]
+
+@dataclasses.dataclass(frozen=True)
+class Limit:
+    name: str
+    key: OfRequest | None = None
+    cost: Cost | Callable[[Any], Cost | Awaitable[Cost]] = 1
+    priority: str | OfRequest | None = None
+    used: Callable[[Any], Cost | None] | None = None
+    skip: _Skip = ()
+
+class Options(TypedDict, total=False):
+    limits: Iterable[Limit] | None
+    skip: _Skip
+    headers: bool
+    refusal: Callable[[Any, Decisions], object] | None
+    serverless: bool
+    route: OfRequest | None
+
+class Verdict(NamedTuple):
+    headers: dict[str, str]
+    calls: Sequence[Call] = ()
+    status: int | None = None
+    body: bytes = b""
+    content_type: str = ...
+
+class HttpLimit:
+    client: Any
+    limit: str | None
+    key: OfRequest | None
+    limits: list[Limit]
+    _serverless: bool
+    def __init__(self, client: BaseClient, limit: str | None = None, key: OfRequest | None = None, **options: Unpack[Options]) -> None: ...
+    def key_of(self, request: Any) -> object: ...
+    def undecided(self, error: RequestError) -> Decision: ...
+    def _judge(self, request: Any, *paths: str) -> Verdict: ...
