@@ -42,7 +42,7 @@ def token(users: pathlib.Path) -> str:
 
 @pytest.fixture(scope="module")
 def nodes(users: pathlib.Path, token: str) -> Iterator[list[Node]]:
-    with cluster(3, "--shards", "1", "--users", str(users), limits=FILES["limits.yaml"]) as started:
+    with cluster(3, "--shards", "1", "--users", str(users), limits=FILES["recipes.yaml"]) as started:
         yield started
 
 
@@ -91,6 +91,15 @@ def test_successes_never_lock_and_clear_the_failures(relays: Relays, token: str,
         assert [log_in(client, name, password) for password in passwords] == [200 if one == "right" else 401 for one in passwords]
 
 
+def test_support_sees_and_lifts_a_lock_out_by_name(relays: Relays, nodes: list[Node], token: str, login: tuple[Any, str]) -> None:
+    log_in, name = login
+    with Client(relays.addresses, token=token, timeout_ms=PATIENT_MS) as client:
+        assert [log_in(client, name, "wrong") for _ in range(6)][-1] == 429
+        assert "refused" in nodes[0].run("explain", "login", "--key", name)[1].splitlines()[0]
+        nodes[0].cli("reset", "login", "--key", name)
+        assert log_in(client, name, "right") == 200
+
+
 @pytest.mark.parametrize("options", [{}, {"undecided": "admit"}], ids=["default", "admit"])
 def test_the_login_fails_closed_on_a_client_that_fails_open(relays: Relays, nodes: list[Node], token: str, login: tuple[Any, str],
                                                             options: dict[str, str]) -> None:
@@ -102,7 +111,7 @@ def test_the_login_fails_closed_on_a_client_that_fails_open(relays: Relays, node
         relays.is_down = True
         assert log_in(client, name, "right") == 503 and client.acquire("address", name).admitted
         relays.is_down = False
-        until(lambda: peek(nodes[0], "login", f"{name}:0", cost=5)[0], "neither try has counted")
+        until(lambda: peek(nodes[0], "login", name, cost=5)[0], "neither try has counted")
 
 
 @pytest.fixture(scope="module")
