@@ -134,7 +134,7 @@ func (t *turn) width() int {
 
 // napAfter grows with the time for which a call has polled, so that many calls do not keep the nodes busy.
 func napAfter(refusal Decision, age time.Duration) time.Duration {
-	if !refusal.Decided || refusal.Reason == noSlot {
+	if !refusal.Decided || refusal.Reason == noSlot || refusal.RetryAfterMs < 0 {
 		return shorter(longer(age/4, backOff), napMax)
 	}
 	return shorter(longer(time.Duration(refusal.RetryAfterMs)*time.Millisecond, napMin), longer(time.Second, age))

@@ -1,4 +1,4 @@
-"""What only the Go and Java clients must get right: their SDKs' timeouts, and a first call that finds no free file."""
+"""Corner cases of the Go and Java clients, such as their SDKs' timeouts, and a first call that finds no free file."""
 
 import pytest
 from lib import language_drivers
@@ -18,6 +18,13 @@ def test_the_timeout_of_an_sdk_is_overload(client: Driver, relays: Relays, error
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
     client.do("failing_call", limit="wait-one", key=next(KEYS), wait_ms=PATIENT_MS, error=error)
     until(lambda: any(b"BRIGADE.SETTLE" in command and outcome in command for command in relays.commands), "the outcome is told")
+
+
+def test_a_wait_can_be_refused_without_a_result_for_each_limit(client: Driver, relays: Relays) -> None:
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    relays.arm("busy")
+    parts = [{"limit": limit, "key": next(KEYS)} for limit in ("wait-rate", "wait-bill")]
+    assert client.do("acquire_all", parts=parts, wait_ms=PATIENT_MS)["reason"] == "server_busy"
 
 
 def test_a_first_call_without_files_leaves_the_program_working(client: Driver, nodes: list[Node]) -> None:

@@ -39,7 +39,7 @@ func (q *quotas) note(part brigade.Part, policy string) {
 		return
 	}
 	kind := "bucket"
-	for _, item := range strings.Split(policy, ", ") { // a limit with slots and a rate has two
+	for _, item := range strings.Split(policy, ", ") {
 		_, window, hasRate := strings.Cut(item, ";w=")
 		if !hasRate || !strings.HasPrefix(item, `"`+part.Limit+`";`) {
 			continue

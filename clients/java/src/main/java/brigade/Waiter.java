@@ -146,7 +146,7 @@ final class Waiter {
 
     /** Without a reason after a peek that admitted, the next peek tells the real one. */
     private boolean tellsTime(Told refusal) {
-        return refusal != null && (refusal.reason() == null ? !peekAdmitted : !NO_SLOT.equals(refusal.reason()));
+        return refusal != null && refusal.retryAfterMs() >= 0 && (refusal.reason() == null ? !peekAdmitted : !NO_SLOT.equals(refusal.reason()));
     }
 
     private boolean isHopeless(Told refusal) {
@@ -193,7 +193,7 @@ final class Waiter {
     /** How many calls like this one the buckets have tokens for, within bounds. */
     private int widthAfter(Told told) {
         double width = told.admitted() ? Lines.WIDTH_MAX : 0;
-        for (int i = 0; i < parts.size(); i++) {
+        for (int i = 0; told.admitted() && i < parts.size(); i++) {
             if (parts.get(i).cost() > 0) {
                 width = Math.min(width, (Long) ((List<?>) told.results().get(i)).get(1) / parts.get(i).cost());
             }
