@@ -119,7 +119,8 @@ class Courier {
    */
   async #deliver(node, jobs, greetedMs, ends) {
     const within = (/** @type {number} */ ms) => Math.min(ms, ends - performance.now());
-    const connection = new Connection(node, this.#client.connecting, within(greetedMs));
+    const [{connecting}, borrows] = [this.#client, node.shortUntil > performance.now()]; // this process has no socket to spare
+    const connection = borrows ? node.connection(connecting, within(greetedMs), false) : new Connection(node, connecting, within(greetedMs));
     this.#connections.add(connection);
     const pong = await connection.ping(within(greetedMs));
     const taken = pong === 'PONG' ? this.change((backlog, now) => backlog.take(jobs, now)) : [];
@@ -127,7 +128,7 @@ class Courier {
       const answer = await connection.ask(encode(words), within(ANSWERING_MS));
       return this.change((backlog, now) => backlog.answered(job, answer, now, this.#client.nodes.length > 1 ? node.address : ''));
     }));
-    connection.close();
+    if (!borrows) connection.close();
     this.#connections.delete(connection);
     return pong.closed && !pong.sent ? REFUSED : done.filter(Boolean).length;
   }

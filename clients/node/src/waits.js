@@ -121,7 +121,7 @@ class Waits {
    * @param {number} waitMaxMs
    */
   async #askInRounds({request, attempts, ends}, waitMaxMs) {
-    const asked = Object.assign(request, {waits: true, waitMaxMs, lingersUntil: 0});
+    const asked = Object.assign(request, {waits: true, waitMaxMs, lingersUntil: 0, queuedAt: undefined});
     for (let rounds = 0; !request.stop.isStopped; rounds++) {
       asked.waitMs = Math.max(0, Math.ceil(ends - performance.now()));
       const found = await this.#round(asked, attempts);

@@ -3,6 +3,7 @@ const assert = require('node:assert/strict');
 const {getEventListeners} = require('node:events');
 const {closeSync, openSync} = require('node:fs');
 const {test} = require('node:test');
+const {setTimeout: sleep} = require('node:timers/promises');
 const {Client} = require('../../../clients/node');
 const {newClient} = require('../adapter_tests/support');
 
@@ -17,12 +18,15 @@ function useUpFiles(t) {
   t.after(() => files.forEach((file) => closeSync(file)));
 }
 
-test('without open files, calls share a connection or are refused', async (t) => {
+test('without open files, calls share a connection or are refused', {timeout: 60_000}, async (t) => {
   const connected = newClient();
   await connected.peek('slots', {key: t.name});
   useUpFiles(t);
   const shared = await Promise.all(['slots', 'paced'].map((limit) => connected.acquire(limit, {key: t.name})));
   assert.ok(shared.every(({decided, admitted}) => decided && admitted));
+  const [served] = connected.undecidedAll([{limit: 'bill', key: t.name}]).results;
+  await connected.settle(served);
+  while ((await connected.peek('bill', {key: t.name})).remaining !== 99) await sleep(20, null, {signal: t.signal}); // the backlog shares it too
   for (const client of [newClient(), new Client(process.env.TEST_NODE.replace(/.*:/, 'localhost:'), {timeoutMs: 60_000})]) {
     for (const options of [{key: 'short'}, {key: 'short', waitMs: 100}]) {
       const {admitted, reason} = await client.acquire('slots', options);
