@@ -178,7 +178,10 @@ void add_override_set(CLI::App& parent, int& exit_code) {
             return rate ? std::string() : rate.error().message;
           },
           "RATE"));
-  settings->add_option("--burst", wanted->burst, "with --key: the key's burst")->check(amount());
+  settings
+      ->add_option("--burst", wanted->burst,
+                   "with --key: the key's burst (default: the number in the rate)")
+      ->check(amount());
   settings->add_option("--in-flight", wanted->in_flight, "with --key: the key's slots")
       ->transform(whole_number(1, bucket::kInFlightMax));
   settings->add_option("--plan", wanted->plan, "with --key: one of the limit's plans");

@@ -43,11 +43,11 @@ base::Status RuleSlots::read(std::string_view name, std::string_view text) {
     return base::ok();
   }
   if (name == "adapt.per") {
-    adapt.per_node = text == "node";
+    adapt.per_node = base::ascii_lower(base::trim_blanks(text)) == "node";
     return adapt.per_node ? base::ok() : base::expected_error("node", text);
   }
   if (name == "fairness") {
-    tenants = text == "maxmin";
+    tenants = base::ascii_lower(base::trim_blanks(text)) == "maxmin";
     return tenants ? base::ok() : base::expected_error("maxmin", text);
   }
   const auto duration = base::read_duration(text);

@@ -129,7 +129,8 @@ Reader::Field adapt(Reader& reader, bucket::AdaptSpec& spec) {
     };
     const auto watch = [&](const YamlNode& inner) { spec.watch = reader.text(inner, "a name"); };
     const auto per = [&](const YamlNode& inner) {
-      spec.per_node = inner.is_text() && inner.text() == "node";
+      spec.per_node =
+          inner.is_text() && base::ascii_lower(base::trim_blanks(inner.text())) == "node";
       if (!spec.per_node) {
         reader.fail(inner, "expected node; without `per`, the whole limit adapts");
       }
@@ -153,13 +154,16 @@ void check_complete(Reader& reader, const YamlNode& node, const LimitSpec& spec,
     missing.erase("burst");
   } else if (!spec.has_tokens() && missing.empty()) {
     reader.fail(node, "burst: expected at least 1, or neither rate nor burst");
+  } else if (!spec.has_windows()) {
+    missing.erase("burst");
   }
   std::string names;
   for (const std::string& one : missing) {
     names += (names.empty() ? "" : " and ") + one;
   }
   if (!names.empty()) {
-    reader.fail(node, "a limit needs name, rate and burst: expected " + names);
+    reader.fail(node,
+                "a limit needs a name, and a rate or a window with a burst: expected " + names);
   }
 }
 
@@ -181,12 +185,17 @@ Reader::Fields sizing_fields(Reader& reader, bucket::SizingSpec& sizing) {
           {"predict", reader.flag(sizing.predict)}};
 }
 
+Tokens default_burst(const bucket::DeclaredRate& rate) {
+  return std::max(Tokens::whole(1), rate.amount);
+}
+
 Reader::Field limit_rate(Reader& reader, LimitSpec& spec, std::set<std::string>& missing) {
   return [&](const YamlNode& node) {
     std::optional<bucket::DeclaredRate> value;
     reader.rate(value)(node);
     if (value) {
       spec.set_rate(*value);
+      spec.burst = missing.contains("burst") ? default_burst(*value) : spec.burst;
     }
     missing.erase("rate");
   };
@@ -364,10 +373,12 @@ base::Result<bucket::KeyTerms> key_terms(const WrittenTerms& written, bucket::Wi
     const bool blocks = terms.burst == Tokens{};
     terms.rate = {.amount = terms.burst,
                   .period = blocks ? base::seconds(1) : bucket::usual_length(window)};
+  } else if (!quota && written.rate && !written.burst) {
+    terms.burst = default_burst(*written.rate);
   } else if (written.rate ? !written.burst : written.burst || terms.sets_rate()) {
     return Error{quota ? "expected burst, which is the key's quota, or `rate: 0`, or in_flight, "
                          "a plan or exempt"
-                       : "expected rate and burst, or `rate: 0`, or in_flight, a plan or exempt"};
+                       : "expected a rate, or in_flight, a plan or exempt"};
   }
   const auto status = bucket::validate(terms);
   return status ? base::Result<bucket::KeyTerms>(terms) : status.error();

@@ -120,12 +120,12 @@ void read_key_terms(JsonFields& fields, bucket::Window window,
   }
   const bool blocks = written.rate && written.rate->amount == base::Tokens{};
   const bool keeps_rate = (slots > 0 || has_start) && !written.rate && !written.burst;
-  const bool complete = blocks || keeps_rate || written.exempt || !written.plan.empty() ||
-                        (written.burst && (written.rate || window != bucket::Window::kNone));
+  const bool complete =
+      blocks || keeps_rate || written.exempt || !written.plan.empty() ||
+      (window == bucket::Window::kNone ? written.rate.has_value() : written.burst.has_value());
   if (!complete || (block && (!rate.empty() || written.burst))) {
-    fields.fail(window == bucket::Window::kNone
-                    ? "expected rate and burst, or block, plan or exempt"
-                    : "expected burst, or block, plan or exempt");
+    fields.fail(window == bucket::Window::kNone ? "expected rate, or block, plan or exempt"
+                                                : "expected burst, or block, plan or exempt");
   } else if (const auto made = key_terms(written, window)) {
     terms = *made;
   } else {

@@ -254,15 +254,31 @@ Doubt doubt_of_pattern(const bucket::Pattern& pattern) {
 
 // ---- requests ----
 
+Doubt doubt_about_queue(const bucket::LimitSpec& limit) {
+  if (limit.queue.max_waiting == bucket::QueueSpec().max_waiting) {
+    return {};
+  }
+  if (limit.queue.max_wait == base::Duration::zero()) {
+    return "without `queue.max_wait`: no request waits";
+  }
+  return limit.per_key && !limit.has_slots()
+             ? Doubt("with `per: key`: only `queue.max_wait` bounds the queue of a key")
+             : Doubt();
+}
+
 std::vector<std::string> retired_warnings(std::span<const bucket::LimitSpec> limits) {
   constexpr std::size_t kRetiredMax = 10;
   std::vector<std::string> all;
   for (const bucket::LimitSpec& limit : limits) {
     std::ranges::move(bucket::retired_settings(limit), std::back_inserter(all));
+    if (const Doubt doubt = doubt_about_queue(limit)) {
+      all.push_back(limit.name + ": `queue.max_waiting` has no effect " + *doubt);
+    }
   }
   if (const std::size_t count = all.size(); count > kRetiredMax) {
     all.resize(kRetiredMax);
-    all.push_back(std::to_string(count - kRetiredMax) + " more retired settings are not listed");
+    all.push_back(std::to_string(count - kRetiredMax) +
+                  " more settings without effect are not listed");
   }
   return all;
 }

@@ -60,8 +60,9 @@ TEST_CASE("what is wrong is named with its line and what was expected") {
   CHECK(
       error_of("limits:\n  - {name: a, rate: 1/s, burst: 1}\n  - {name: a, rate: 1/s, burst: 1}") ==
       "limits.yaml:3: a: another limit has the same name");
-  CHECK(error_of("limits:\n  - name: a\n    rate: 1/s\n") ==
-        "limits.yaml:2: a: a limit needs name, rate and burst: expected burst");
+  CHECK(error_of("limits:\n  - name: a\n    window: day\n") ==
+        "limits.yaml:2: a: a limit needs a name, and a rate or a window with a burst: expected "
+        "burst");
   CHECK(error_of("- 1") == "limits.yaml:1: expected fields such as `limits: [...]`, got a list");
   CHECK(error_of("") == "limits.yaml:1: expected fields such as `limits: [...]`, got nothing");
   CHECK(error_of("limits: api") == "limits.yaml:1: limits: expected a list, got 'api'");
@@ -236,9 +237,8 @@ TEST_CASE("keys with other limits are read in order, and senseless ones are told
   };
   CHECK(with("keys: {a: {rate: 0}}").find("keys: expected only with `per: key`") !=
         std::string::npos);
-  CHECK(with("per: key, keys: {a: {rate: 5/s}}") ==
-        "limits.yaml:2: a: keys.a: expected rate and burst, or `rate: 0`, or in_flight, a plan or "
-        "exempt");
+  CHECK(with("per: key, keys: {a: {burst: 5}}") ==
+        "limits.yaml:2: a: keys.a: expected a rate, or in_flight, a plan or exempt");
   CHECK(with("per: key, keys: {a: {rate: 5/s, burst: 0.5}}").find("burst: expected between") !=
         std::string::npos);
   CHECK(with("per: key, keys: {'': {rate: 0}}").find("1 to 1024 bytes") != std::string::npos);

@@ -86,13 +86,13 @@ TEST_CASE("all mistakes are told at once, each once") {
     burst: [1]
     shadow: "may\nbe"
   - {name: c, rate: 1/s, burst: 1, max_keys: 5}
-  - {name: d, rate: 1/s}
+  - {name: d, burst: 1}
 )") == "f:2: a: rate: '3,000' is ambiguous: write 3000 if the comma separates thousands, or 3.000 "
        "if it is a decimal comma\n"
        "f:5: b: burst: expected a number of tokens, got a list\n"
        "f:6: b: shadow: expected true or false, got 'may\\nbe'\n"
        "f:7: c: max_keys: expected only with `per: key`: this limit has one bucket for all\n"
-       "f:8: d: a limit needs name, rate and burst: expected burst");
+       "f:8: d: a limit needs a name, and a rate or a window with a burst: expected rate");
   std::string many = "limits:\n";
   for (int i = 0; i < 500; ++i) {
     many += "- wrong\n";

@@ -89,8 +89,8 @@ TEST_CASE("mistakes in plans and patterns are told with their line") {
   CHECK(says("match: [{range: 10.0.0.0/8, prefix: a, rate: 0}]", "either range or prefix"));
   CHECK(says("match: [{rate: 0}]", "either range or prefix"));
   CHECK(says("match: [{prefix: '', rate: 0}]", "expected 1 to 1024 bytes"));
-  CHECK(says("match: [{prefix: a}]", "expected rate and burst"));
-  CHECK(says("match: [{prefix: a, exempt: false}]", "expected rate and burst"));
+  CHECK(says("match: [{prefix: a}]", "expected a rate"));
+  CHECK(says("match: [{prefix: a, exempt: false}]", "expected a rate"));
   CHECK(says("match: [{prefix: a, exempt: true, rate: 0}]", "no other terms"));
   CHECK(says("match: [{prefix: a, in_flight: 1}]", "only if the limit has `in_flight`"));
   CHECK(says("match: {prefix: a}", "expected a list"));

@@ -130,7 +130,7 @@ TEST_CASE("one limit takes its name from the path") {
   CHECK(refused("PUT", "/v1/limits/a", R"({"name":"b","rate":"5/s","burst":7})") ==
         "name: expected 'a', as in the path");
   CHECK(refused("PUT", "/v1/limits/a", "{}") ==
-        "body:1: a: a limit needs name, rate and burst: expected burst and rate");
+        "body:1: a: a limit needs a name, and a rate or a window with a burst: expected rate");
   CHECK(refused("PUT", "/v1/limits/a", "rate: 5/s") == "expected one valid JSON object");
   CHECK(refused("PUT", "/v1/limits/a%2", R"({"rate":"5/s","burst":7})") ==
         "the path is not percent-encoded");
@@ -216,10 +216,9 @@ TEST_CASE("a key is overridden by its rate and burst, or blocked") {
   };
   CHECK(why(R"({"rate":"5/s","burst":"+500","reason":"x"})")
             .starts_with("override: burst: expected no sign"));
-  CHECK(why(R"({"rate":"5/s","reason":"x"})") ==
-        "override: expected rate and burst, or block, plan or exempt");
+  CHECK(why(R"({"burst":5,"reason":"x"})") == "override: expected rate, or block, plan or exempt");
   CHECK(why(R"({"rate":"5/s","burst":7,"block":true,"reason":"x"})") ==
-        "override: expected rate and burst, or block, plan or exempt");
+        "override: expected rate, or block, plan or exempt");
   CHECK(why(R"({"rate":"5/s","burst":0.5,"reason":"x"})").find("burst: expected between") !=
         std::string::npos);
   CHECK(request<node::DeleteOverride>("DELETE", "/v1/overrides/a", "", "key=k").key == "k");
