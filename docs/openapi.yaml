@@ -541,7 +541,8 @@ paths:
       operationId: reset
       tags: [overrides]
       summary: Refill one bucket
-      x-permission: operate
+      description: It needs `operate`, unless the limit has `client_reset`.
+      x-permission: decide
       requestBody:
         required: true
         content:
@@ -1681,8 +1682,8 @@ components:
         - {type: integer, minimum: 1, maximum: 31}
     Limit:
       description: >-
-        A limit needs `name` (except in the body of `PUT /v1/limits/{limit}`), and `burst` with either `rate` or `window`,
-        or `in_flight`, or both. With `adapt.per` it needs none of these.
+        A limit needs `name` (except in the body of `PUT /v1/limits/{limit}`), and `rate`, or `window` with `burst`,
+        or `in_flight`, or both. `burst` defaults to the number in the rate. With `adapt.per` it needs none of these.
         reference/fields.md explains each field. Replies have `keep_keys` only if it is false.
       type: object
       properties:
@@ -1697,6 +1698,7 @@ components:
         count_all: {type: boolean, default: false, description: "Needs `window`."}
         regional: {type: boolean, default: false, description: "Needs `per: key`."}
         protect: {type: boolean, default: false}
+        client_reset: {type: boolean, default: false, description: "Needs `per: key` and `rate`, without `regional` or `keep_keys: false`."}
         in_flight: {type: integer, minimum: 1, maximum: 100000}
         hold: {type: string, default: 30s}
         ban:
@@ -1806,7 +1808,7 @@ components:
 
     # ---- overrides ----
     KeyOverrideRequest:
-      description: Send `rate` and `burst`, or `block`; or `in_flight`; or both. Or send only `plan`, or only `exempt`. For a calendar quota, send `burst` without `rate`; `starts_on` and `time_zone` may stand alone or beside any terms. Send at most one of `for_ms` and `expires_ms`. Without `layer`, the terms choose their layer, and those above it are removed. The node also accepts a KeyOverride that it has returned, and ignores the fields that only replies have.
+      description: Send `rate` and perhaps `burst`, or `block`; or `in_flight`; or both. Or send only `plan`, or only `exempt`. For a calendar quota, send `burst` without `rate`; `starts_on` and `time_zone` may stand alone or beside any terms. Send at most one of `for_ms` and `expires_ms`. Without `layer`, the terms choose their layer, and those above it are removed. The node also accepts a KeyOverride that it has returned, and ignores the fields that only replies have.
       type: object
       additionalProperties: false
       required: [reason]
@@ -1943,6 +1945,7 @@ components:
       properties:
         limit: {type: string}
         key: {type: string, maxLength: 1024, description: Required for a per-key limit.}
+        as_client: {type: boolean, default: false, description: "The reset needs `client_reset`, and is no audit event. Always true for a user without `operate`."}
     Reset:
       type: object
       required: [limit, key, reset]
@@ -2309,6 +2312,12 @@ components:
         adapt: {$ref: "#/components/schemas/AdaptState"}
         ceilings: {$ref: "#/components/schemas/Ceilings"}
         waiting: {$ref: "#/components/schemas/Waiting"}
+        pause:
+          description: Only while a limit without keys is paused.
+          type: object
+          required: [ends_ms]
+          properties:
+            ends_ms: {type: integer, format: int64}
     Waiting:
       description: Only while requests wait for the limit. It covers all keys, and the nodes that answered.
       type: object

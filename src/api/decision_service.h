@@ -93,6 +93,13 @@ class DecisionService {
                                               std::uint64_t /*token*/) {
     return node::Decision{.verdict = node::Verdict::kNoRights};
   }
+  // Resets a key for a client, and answers like acquire(). kAdmitted: it is reset. kNever: it is
+  // blocked. kBadRequest: the limit lacks `client_reset`.
+  virtual std::optional<node::Decision> reset(std::string_view /*limit*/, std::string_view /*key*/,
+                                              DecisionReceiver& /*receiver*/,
+                                              std::uint64_t /*token*/) {
+    return node::Decision{.verdict = node::Verdict::kNoRights};
+  }
   // Settles now, or has a shard's leader settle, returns nullopt and later calls
   // receiver.settled(token) once.
   virtual std::optional<node::SettleReply> settle(const node::SettleRequest& request,
@@ -146,6 +153,10 @@ class DecisionService {
   [[nodiscard]] virtual bool was_replaced(const std::string& /*limit*/) const { return false; }
   // A proxy at this address got no decision about its visitor.
   virtual void undecided(std::string_view /*address*/, std::string_view /*why*/) {}
+  // A check of the proxy at this address was not charged, because its id had been.
+  virtual void note_repeat(std::string_view /*address*/, std::string_view /*id*/) {}
+  // Whether that has happened more often than a proxy repeats one check.
+  [[nodiscard]] virtual bool is_overused(std::string_view /*id*/) const { return false; }
   virtual bool ready() const = 0;
   // What the node still waits for; empty when ready.
   virtual std::string not_ready_because() const = 0;

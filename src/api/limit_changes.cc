@@ -330,6 +330,9 @@ std::vector<ChangeEvent> override_events(const node::AdminRequest& request,
         return {override_event(cleared, true, overrides, done)};
       },
       [](const node::ResetBucket& reset) -> Events {
+        if (reset.by_client) {
+          return {};
+        }
         if (reset.only_ban) {
           return {{.limit = reset.limit,
                    .key = reset.key,

@@ -20,12 +20,31 @@ node::Decision no_node() {
   return {.verdict = node::Verdict::kNoRights};
 }
 
+node::Verdict verdict_of_reset(const node::AdminReply& reply) {
+  const auto* const refusal = std::get_if<node::Refusal>(&reply);
+  if (refusal == nullptr) {
+    return node::Verdict::kAdmitted;
+  }
+  switch (refusal->kind) {
+    case node::Refusal::Kind::kBadRequest:
+      return node::Verdict::kBadRequest;
+    case node::Refusal::Kind::kNotFound:
+      return node::Verdict::kUnknownLimit;
+    case node::Refusal::Kind::kConflict:
+      return node::Verdict::kNever;
+    case node::Refusal::Kind::kUnavailable:
+      break;
+  }
+  return refusal->unconfirmed ? node::Verdict::kUncertain : node::Verdict::kNoRights;
+}
+
 }  // namespace
 
 Gateway::Gateway(host::Clock& clock, GatewayCalls calls)
     : clock_(clock), calls_(std::move(calls)), starts_until_(clock.now().slow + kStartTakes) {}
 
-void Gateway::serve(node::Node& node) {
+void Gateway::serve(node::Node& node, api::AdminService* admin) {
+  admin_ = admin;
   node_ = &node;
   relay_.emplace(*this, calls_.send, node.config().boot.low);
   starts_until_ = clock_.now().slow + kStartTakes;
@@ -311,6 +330,26 @@ std::optional<node::Decision> Gateway::pause(const node::PauseRequest& request,
   return decision;
 }
 
+std::optional<node::Decision> Gateway::reset(std::string_view limit, std::string_view key,
+                                             api::DecisionReceiver& receiver, std::uint64_t token) {
+  if (admin_ == nullptr) {
+    return no_node();
+  }
+  if (node_->draining()) {
+    return node::Decision{.verdict = node::Verdict::kDraining};
+  }
+  const node::Ticket ticket = next_ticket_++;
+  await_uncounted(ticket, receiver, token);
+  admin_->admin(
+      node::ResetBucket{.limit = std::string(limit), .key = std::string(key), .by_client = true},
+      {}, [this, ticket](const node::AdminReply& reply) {
+        if (const auto waiting = end_wait(ticket)) {
+          waiting->receiver->decided(waiting->token, {.verdict = verdict_of_reset(reply)});
+        }
+      });
+  return std::nullopt;
+}
+
 void Gateway::await_uncounted(node::Ticket ticket, api::DecisionReceiver& receiver,
                               std::uint64_t token) {
   waiting_.emplace(ticket, Waiting{.receiver = &receiver, .token = token, .parts = {}});
@@ -547,6 +586,17 @@ void Gateway::undecided(std::string_view address, std::string_view why) {
     std::string line(why);  // names what was asked for, which may have come from anywhere
     std::replace_if(line.begin(), line.end(), [](char c) { return c >= 0 && c < ' '; }, ' ');
     log_warning({"--http: no decision for the proxy at ", address, ": ", line});
+  }
+}
+
+void Gateway::note_repeat(std::string_view address, std::string_view id) {
+  repeats_.note(id);
+  const base::TimePoint now = clock_.now().slow;
+  if (repeats_.is_overused(id) && now >= warn_overused_again_) {
+    warn_overused_again_ = now + kWarnEvery;
+    log_warning({"--http: the proxy at ", address,
+                 " sends the same `id` with many checks, so each of them is charged from now on. "
+                 "Give each request an id of its own: is the variable in the URL expanded?"});
   }
 }
 

@@ -16,7 +16,9 @@
 #include <utility>
 #include <vector>
 
+#include "api/admin_service.h"
 #include "api/decision_service.h"
+#include "api/http/repeated_ids.h"
 #include "api/metrics/decision_metrics.h"
 #include "api/metrics/metrics_page.h"
 #include "app/relay.h"
@@ -45,7 +47,8 @@ class Gateway final : public api::DecisionService {
   // yet, and the address lives as long as any is.
   void offer_hash_slots(const std::string& redis_address) { redis_cluster_at_ = &redis_address; }
   // From now on requests go to this node. Requires: it outlives this gateway.
-  void serve(node::Node& node);
+  // Clients' resets go to `admin`.
+  void serve(node::Node& node, api::AdminService* admin = nullptr);
   // Why this node is not ready yet; empty once it was: from then on it says so itself.
   void explain(std::string reason) {
     reason_ = std::move(reason);
@@ -91,6 +94,9 @@ class Gateway final : public api::DecisionService {
   std::optional<node::Decision> pause(const node::PauseRequest& request,
                                       api::DecisionReceiver& receiver,
                                       std::uint64_t token) override;
+  std::optional<node::Decision> reset(std::string_view limit, std::string_view key,
+                                      api::DecisionReceiver& receiver,
+                                      std::uint64_t token) override;
   std::optional<node::SettleReply> settle(const node::SettleRequest& request,
                                           api::DecisionReceiver& receiver,
                                           std::uint64_t token) override;
@@ -125,6 +131,10 @@ class Gateway final : public api::DecisionService {
   void note_replaced(const std::string& limit) override;
   [[nodiscard]] bool was_replaced(const std::string& limit) const override;
   void undecided(std::string_view address, std::string_view why) override;
+  void note_repeat(std::string_view address, std::string_view id) override;
+  [[nodiscard]] bool is_overused(std::string_view id) const override {
+    return repeats_.is_overused(id);
+  }
   bool ready() const override;
   std::string not_ready_because() const override;
   [[nodiscard]] std::string not_caught_up_because() const override {
@@ -197,6 +207,7 @@ class Gateway final : public api::DecisionService {
   GatewayCalls calls_;
   const access::AccessControl* access_control_ = nullptr;
   node::Node* node_ = nullptr;
+  api::AdminService* admin_ = nullptr;
   std::optional<Relay> relay_;  // with the node
   base::TimePoint starts_until_;
   const std::string* redis_cluster_at_ = nullptr;
@@ -204,6 +215,8 @@ class Gateway final : public api::DecisionService {
   std::string doubt_;
   api::DecisionMetrics metrics_;
   mutable api::MetricsPage page_;
+  api::RepeatedIds repeats_;
+  base::TimePoint warn_overused_again_;
   node::Ticket next_ticket_ = 1;
   bool turns_away_ = false;
   bool in_batch_ = false;

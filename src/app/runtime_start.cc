@@ -446,7 +446,7 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
   node_->wall_clock(host::Clock::wall_ms(), clock_.now());
   own_limits_ = limits_.size();
   catch_up_.emplace(*node_, admin_);
-  gateway_.serve(*node_);
+  gateway_.serve(*node_, &admin_);
   admin_.serve(*node_, {.version = BRIGADE_VERSION,
                         .cluster = initial_cluster.cluster,
                         .cluster_name = initial_cluster.cluster_name});

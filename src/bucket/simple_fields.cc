@@ -34,6 +34,17 @@ constexpr Prerequisite kNeedsStoredKeys{
     .of_rule =
         "a level without a `value`, and a calendar quota or `ban`: no other rule stores its keys"};
 
+// A reset waits for the advances of a regional key, and writes the key's text to the log.
+constexpr Prerequisite kNeedsRateOfKeys{
+    .holds =
+        [](const LimitSpec& spec) {
+          return spec.per_key && spec.has_tokens() && !spec.has_windows() && !spec.regional &&
+                 spec.keep_keys;
+        },
+    .what = "`per: key` and `rate`, without `regional` or `keep_keys: false`",
+    .why = ". Only operators reset a quota, since that changes its bill",
+    .of_rule = {}};
+
 constexpr auto kSimpleFields = std::to_array<SimpleField>({
     {.name = "max_keys",
      .member = &LimitSpec::max_keys,
@@ -82,6 +93,13 @@ constexpr auto kSimpleFields = std::to_array<SimpleField>({
      .place = SimpleField::Place::kAfterAdapt,
      .meaning = "Whether the limit is [protected](../customers.md#protect-a-limit) from being "
                 "deleted or pruned."},
+    {.name = "client_reset",
+     .member = &LimitSpec::client_reset,
+     .needs = kNeedsRateOfKeys,
+     .version = 13,
+     .place = SimpleField::Place::kAfterQueue,
+     .meaning = "Whether whoever may acquire a key may also "
+                "[reset](../reference/redis.md#brigadereset) it."},
     {.name = "shadow",
      .member = &LimitSpec::shadow,
      .place = SimpleField::Place::kAfterQueue,

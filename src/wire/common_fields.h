@@ -112,6 +112,7 @@ void fields(auto io, Is<bucket::LimitSpec> auto& spec) {
   LIST_IF_ANY(NotifyAt, spec.notify_at);
   FIELD(CountAll, spec.count_all);
   FIELD(Protect, spec.protect);
+  FIELD(ClientReset, spec.client_reset);
   FIELD(Regional, spec.regional);
   FIELD(Predict, spec.sizing.predict);
   FIELD(Charges, spec.charges);

@@ -64,6 +64,34 @@ TEST_CASE("planned changes of leader deduct no allowance and cost no key a token
   CHECK(totals.worst_loss < Tokens::whole(1).scaled(1, 10));
 }
 
+TEST_CASE("resets close no allowance of another limit") {
+  const wire::StoreCodec codec;
+  World world({.machines = 3, .founders = 3, .shards = 1}, codec);
+  bucket::LimitSpec limit;
+  limit.per_key = true;
+  limit.set_rate({.amount = Tokens::whole(100), .period = base::seconds(60)});
+  limit.burst = Tokens::whole(100);
+  for (const char* name : {"slow", "login"}) {
+    limit.name = name;
+    world.declare(limit);
+  }
+  const TimePoint begin = world.now() + base::seconds(4);
+  const TimePoint end = begin + base::seconds(12);
+  for (int key = 0; key < 60; ++key) {
+    world.load({.limit = key == 0 ? "login" : "slow",
+                .key = std::to_string(key),
+                .per_second = 1,
+                .from = begin,
+                .until = end});
+  }
+  for (TimePoint at = begin + base::seconds(2); at < end; at += base::seconds(1)) {
+    REQUIRE_MESSAGE(world.run(at), world.broken());
+    world.reset({.limit = "login", .key = "0"});
+  }
+  CHECK(world.totals().resets >= 8);
+  CHECK(world.totals().allowances == 1);
+}
+
 // After `waits` keys have waited for the log, the leader is cut off. One more key waits, which may
 // make it propose an allowance that nobody else ever sees. Then alice asks for all of that
 // allowance.

@@ -175,6 +175,22 @@ ParsedCall parse_call(const Routed& routed, const HttpRequest& request, std::int
   return call;
 }
 
+// Whoever is no operator resets as a client. Returns false, and answers, if the limit forbids that.
+bool allow_reset(const Exchange& exchange, const access::User& user, node::ResetBucket& reset) {
+  const auto refusal = access::refusal(user, access::Permission::kOperate);
+  const bucket::LimitSpec* const spec = exchange.decisions.declared_limit(reset.limit);
+  reset.by_client = reset.by_client || refusal;
+  if (!refusal ||
+      (spec != nullptr ? spec->client_reset : exchange.decisions.is_unsure_of(reset.limit))) {
+    return true;
+  }
+  const std::string why = *refusal + "; clients reset only limits with `client_reset: true`";
+  exchange.decisions.denied(Protocol::kHttp,
+                            user.name.empty() ? Denial::kNoToken : Denial::kNotAllowed);
+  exchange.answer(user.name.empty() ? needs_token(why) : error_response(403, "forbidden", why));
+  return false;
+}
+
 void carry_out(const Exchange& exchange, ParsedCall call) {
   if (auto* response = std::get_if<HttpResponse>(&call)) {
     exchange.answer(std::move(*response));
@@ -185,6 +201,10 @@ void carry_out(const Exchange& exchange, ParsedCall call) {
     if (const auto refusal = authorize(*exchange.user, admin.request)) {
       exchange.decisions.denied(Protocol::kHttp, Denial::kNotAllowed);
       exchange.answer(error_response(403, "forbidden", *refusal));
+      return;
+    }
+    if (auto* const reset = std::get_if<node::ResetBucket>(&admin.request);
+        reset != nullptr && !allow_reset(exchange, *exchange.user, *reset)) {
       return;
     }
   }

@@ -155,6 +155,9 @@ Call reset(const AdminInput& in, bool only_ban) {
   JsonFields fields(*object, only_ban ? "unban" : "reset");
   fields.name("limit", reset.limit, kNameMax);
   fields.text("key", reset.key, bucket::kKeyMax);
+  if (!only_ban) {
+    fields.flag("as_client", reset.by_client);
+  }
   if (const auto status = fields.done(); !status) {
     return bad_request(status.error().message);
   }
@@ -427,7 +430,7 @@ std::span<const RouteEntry> admin_routes() {
       {"PUT", "/v1/block", Permission::kOperate, Route::kBlock},
       {"DELETE", "/v1/block", Permission::kOperate, Route::kUnblock},
       {"POST", "/v1/forget", Permission::kOperate, Route::kForget},
-      {"POST", "/v1/reset", Permission::kOperate,
+      {"POST", "/v1/reset", Permission::kDecide,
        [](const AdminInput& in) { return reset(in, /*only_ban=*/false); }},
       {"POST", "/v1/unban", Permission::kOperate,
        [](const AdminInput& in) { return reset(in, /*only_ban=*/true); }},

@@ -17,15 +17,16 @@ struct Described {
   std::string_view lower_case;
   bool decides;
 };
-constexpr std::array<Described, 9> kDescribed{{{"CL.THROTTLE", "cl.throttle", true},
-                                               {"BRIGADE.ACQUIRE", "brigade.acquire", true},
-                                               {"BRIGADE.ACQUIREALL", "brigade.acquireall", true},
-                                               {"BRIGADE.PEEK", "brigade.peek", true},
-                                               {"BRIGADE.SETTLE", "brigade.settle", false},
-                                               {"BRIGADE.RENEW", "brigade.renew", false},
-                                               {"BRIGADE.USED", "brigade.used", false},
-                                               {"BRIGADE.REPORT", "brigade.report", false},
-                                               {"BRIGADE.PAUSE", "brigade.pause", true}}};
+constexpr std::array<Described, 10> kDescribed{{{"CL.THROTTLE", "cl.throttle", true},
+                                                {"BRIGADE.ACQUIRE", "brigade.acquire", true},
+                                                {"BRIGADE.ACQUIREALL", "brigade.acquireall", true},
+                                                {"BRIGADE.PEEK", "brigade.peek", true},
+                                                {"BRIGADE.SETTLE", "brigade.settle", false},
+                                                {"BRIGADE.RENEW", "brigade.renew", false},
+                                                {"BRIGADE.USED", "brigade.used", false},
+                                                {"BRIGADE.REPORT", "brigade.report", false},
+                                                {"BRIGADE.PAUSE", "brigade.pause", true},
+                                                {"BRIGADE.RESET", "brigade.reset", true}}};
 
 const Described* described(std::string_view name) {
   const auto* const found =

@@ -140,7 +140,7 @@ void RedisSession::execute_common(std::string_view name) {
               std::string(name.substr(0, 64)) +
               "'; Brigade is a rate limiter and stores no data: limits are asked with CL.THROTTLE, "
               "BRIGADE.ACQUIRE, BRIGADE.ACQUIREALL, BRIGADE.PEEK, BRIGADE.SETTLE, BRIGADE.RENEW, "
-              "BRIGADE.USED, BRIGADE.REPORT and BRIGADE.PAUSE");
+              "BRIGADE.USED, BRIGADE.REPORT, BRIGADE.PAUSE and BRIGADE.RESET");
   }
 }
 

@@ -1,4 +1,4 @@
-// The commands that take, settle and renew tokens and slots, and pause limits
+// The commands that take, settle and renew tokens and slots, pause limits and reset keys
 // (docs/reference/redis.md).
 #include <algorithm>
 #include <span>
@@ -67,6 +67,64 @@ const char* refusal_text(node::Verdict verdict) {
     default:
       return nullptr;
   }
+}
+
+std::string pause_error(const node::Decision& decision) {
+  if (decision.verdict == node::Verdict::kBadRequest) {
+    return std::string("ERR ") + kPauseNotAllowed;
+  }
+  if (decision.verdict == node::Verdict::kUncertain) {
+    return std::string("UNCERTAIN ") + kPauseUncertain;
+  }
+  if (const char* refusal = refusal_text(decision.verdict)) {
+    return refusal;
+  }
+  return has_no_room(decision) ? std::string("UNAVAILABLE ") + kNoRoomForPause : "";
+}
+
+const char* reset_error(node::Verdict verdict) {
+  switch (verdict) {
+    case node::Verdict::kBadRequest:
+      return "ERR this limit lets no client reset a key: declare `client_reset: true`";
+    case node::Verdict::kUncertain:
+      return "UNCERTAIN the key may have been reset, no answer came in time: ask again";
+    case node::Verdict::kNoRights:
+      return "UNAVAILABLE this node is not ready, or has too many resets under way: ask another";
+    default:
+      return refusal_text(verdict);
+  }
+}
+
+const char* settle_error(node::SettleVerdict verdict) {
+  switch (verdict) {
+    case node::SettleVerdict::kSettled:
+      return nullptr;
+    case node::SettleVerdict::kConflict:
+      return "CONFLICT this reservation was settled before, or is older than ten minutes";
+    case node::SettleVerdict::kNoWay:
+      return "TRYAGAIN the shard's leader or the node that issued the reservation did not answer: "
+             "settle it again";
+    default:
+      return "ERR no such reservation: the id is wrong, the node that issued it has restarted, or "
+             "it is a slot that has ended";
+  }
+}
+
+std::string renew_error(node::SettleVerdict verdict) {
+  switch (verdict) {
+    case node::SettleVerdict::kSettled:
+      break;
+    case node::SettleVerdict::kNoWay:
+    case node::SettleVerdict::kUnavailable:
+      return std::string("TRYAGAIN ") + kRenewalUnconfirmed;
+    case node::SettleVerdict::kBadRequest:
+    case node::SettleVerdict::kNoQuota:
+      return std::string("ERR ") + kNotRenewable;
+    case node::SettleVerdict::kConflict:
+    case node::SettleVerdict::kUnknown:
+      return std::string("GONE ") + kSlotGone;
+  }
+  return {};
 }
 
 base::Duration time_for(Tokens amount, std::int64_t count, std::int64_t period_s) {
@@ -220,17 +278,30 @@ void RedisSession::pause_limit() {
 }
 
 void RedisSession::reply_pause(const node::Decision& decision) {
-  if (decision.verdict == node::Verdict::kBadRequest) {
-    add_error(std::string("ERR ") + kPauseNotAllowed);
-  } else if (decision.verdict == node::Verdict::kUncertain) {
-    add_error(std::string("UNCERTAIN ") + kPauseUncertain);
-  } else if (const char* refusal = refusal_text(decision.verdict)) {
-    add_error(refusal);
-  } else if (has_no_room(decision)) {
-    add_error(std::string("UNAVAILABLE ") + kNoRoomForPause);
-  } else {
-    add_number(paused_ms(decision));
+  const std::string error = pause_error(decision);
+  error.empty() ? add_number(paused_ms(decision)) : add_error(error);
+}
+
+void RedisSession::reset_key() {
+  if (args_.size() != 4 || !same(args_[2], "KEY") || args_[3].empty() ||
+      args_[3].size() > bucket::kKeyMax) {
+    add_error("ERR expected BRIGADE.RESET limit KEY key, with a key of 1 to 1024 bytes");
+    return;
   }
+  if (caller_.restricted() && !may_use(args_[1], args_[3])) {
+    return;
+  }
+  const std::uint64_t token = next_token_++;
+  if (const auto decision = service_.reset(args_[1], args_[3], *this, token)) {
+    reply_reset(decision->verdict);
+  } else {
+    await({.token = token, .shape = Shape::kReset});
+  }
+}
+
+void RedisSession::reply_reset(node::Verdict verdict) {
+  const char* const error = reset_error(verdict);
+  error == nullptr ? add_number(verdict == node::Verdict::kAdmitted ? 1 : 0) : add_error(error);
 }
 
 void RedisSession::settle() {
@@ -254,25 +325,12 @@ void RedisSession::settle() {
 }
 
 void RedisSession::reply_settle(const node::SettleReply& settled) {
-  switch (settled.verdict) {
-    case node::SettleVerdict::kSettled:
-      add("*2\r\n");
-      add_number(settled.refunded.floor());
-      add_number(settled.overdraft.floor());
-      return;
-    case node::SettleVerdict::kConflict:
-      add_error("CONFLICT this reservation was settled before, or is older than ten minutes");
-      return;
-    case node::SettleVerdict::kNoWay:
-      add_error(
-          "TRYAGAIN the shard's leader or the node that issued the reservation did not answer: "
-          "settle it again");
-      return;
-    default:
-      add_error(
-          "ERR no such reservation: the id is wrong, the node that issued it has restarted, or "
-          "it is a slot that has ended");
+  if (const char* const error = settle_error(settled.verdict)) {
+    return add_error(error);
   }
+  add("*2\r\n");
+  add_number(settled.refunded.floor());
+  add_number(settled.overdraft.floor());
 }
 
 void RedisSession::report_use() {
@@ -318,19 +376,8 @@ void RedisSession::renew_slot() {
 }
 
 void RedisSession::reply_renew(const node::SettleReply& renewed) {
-  switch (renewed.verdict) {
-    case node::SettleVerdict::kSettled:
-      return add_number(renewed.hold / base::milliseconds(1));
-    case node::SettleVerdict::kNoWay:
-    case node::SettleVerdict::kUnavailable:
-      return add_error(std::string("TRYAGAIN ") + kRenewalUnconfirmed);
-    case node::SettleVerdict::kBadRequest:
-    case node::SettleVerdict::kNoQuota:
-      return add_error(std::string("ERR ") + kNotRenewable);
-    case node::SettleVerdict::kConflict:
-    case node::SettleVerdict::kUnknown:
-      return add_error(std::string("GONE ") + kSlotGone);
-  }
+  const std::string error = renew_error(renewed.verdict);
+  error.empty() ? add_number(renewed.hold / base::milliseconds(1)) : add_error(error);
 }
 
 void RedisSession::reply_throttle(const node::Decision& decision, const Refill& refill) {

@@ -288,6 +288,8 @@ void RedisSession::execute() {
     report();
   } else if (same(name, "BRIGADE.PAUSE")) {
     pause_limit();
+  } else if (same(name, "BRIGADE.RESET")) {
+    reset_key();
   } else if (!service_.is_redis_cluster() || !execute_for_cluster(name)) {
     execute_common(name);
   }
@@ -347,6 +349,8 @@ void RedisSession::decided(std::uint64_t token, const node::Decision& decision) 
       reply_acquire_all(decision, command);
     } else if (command.shape == Shape::kPause) {
       reply_pause(decision);
+    } else if (command.shape == Shape::kReset) {
+      reply_reset(decision.verdict);
     } else {
       reply_acquire(decision, command.user, command.with_reason, command.named != 0);
     }

@@ -88,6 +88,7 @@ class RedisSession final : public DecisionReceiver {
     kAcquire,
     kAcquireAll,
     kPause,
+    kReset,
     kSettle,
     kRenew,
     kUsed
@@ -151,6 +152,7 @@ class RedisSession final : public DecisionReceiver {
   // Whether the caller may make the request, which becomes its own. `id` keeps the new id.
   bool claim(node::AcquireRequest& request, std::string& id);
   void pause_limit();
+  void reset_key();
   void settle();
   void renew_slot();
   void report_use();
@@ -162,6 +164,7 @@ class RedisSession final : public DecisionReceiver {
   void reply_acquire_all(const node::Decision& decision, const Awaited& command);
   void add_decision(const node::Decision& decision, std::uint64_t user,
                     std::optional<node::Reason> reason, bool named);
+  void reply_reset(node::Verdict verdict);
   void reply_pause(const node::Decision& decision);
   void reply_settle(const node::SettleReply& settled);
   void reply_used(const node::SettleReply& reported);

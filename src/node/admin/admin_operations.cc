@@ -45,7 +45,10 @@ void AdminOperations::refuse(Ticket ticket, Refusal refusal) const {
 void AdminOperations::begin(AdminRequest request, Ticket ticket, Instant now) {
   // Those that are held leave room for the commands that mend the cluster.
   const bool is_held = unknown_shard(context_, request).has_value();
-  if ((is_held ? held_.size() : commands_.size()) >= kMost) {
+  // So do clients.
+  const auto* const reset = std::get_if<ResetBucket>(&request);
+  const std::size_t most = reset != nullptr && reset->by_client ? kMost / 2 : kMost;
+  if ((is_held ? held_.size() : commands_.size()) >= most) {
     refuse(ticket, Refusal::unavailable("too many requests at once; try again"));
   } else if (is_held) {
     held_.push_back(

@@ -149,6 +149,9 @@ class ResetBucketCommand final : public ProposingCommand {
     base::Prng& rng = context_.node.rng;
     auto [shard, command] = context_.keys().reset(request_, {rng.next(), rng.next()});
     entries_.propose(shard, std::move(command), now);
+    if (request_.by_client) {
+      entries_.keep_quiet();
+    }
     return mistake_in(request_, context_.declared(request_.limit));
   }
 
@@ -250,8 +253,10 @@ CommandPtr make_command(AdminContext& context, const DeleteOverride& request) {
 }
 
 CommandPtr make_command(AdminContext& context, const ResetBucket& request) {
-  if (request.only_ban || request.limit.starts_with(bucket::kImplicitNames) ||
-      (request.limit == bucket::kThrottleName && context.declared(request.limit) == nullptr)) {
+  const bool of_throttle =
+      request.limit.starts_with(bucket::kImplicitNames) ||
+      (request.limit == bucket::kThrottleName && context.declared(request.limit) == nullptr);
+  if (request.only_ban || (of_throttle && !request.by_client)) {
     return make_unban(context, request);
   }
   return std::make_unique<ResetBucketCommand>(context, request);

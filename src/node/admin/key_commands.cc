@@ -102,6 +102,10 @@ std::optional<Refusal> mistake_in_key(const std::string& limit, const bucket::Li
 }
 
 std::optional<Refusal> mistake_in(const ResetBucket& reset, const bucket::LimitSpec* spec) {
+  if (reset.by_client && spec != nullptr && !spec->client_reset) {
+    return Refusal::bad_request(reset.limit +
+                                " lets no client reset a key: declare `client_reset: true`");
+  }
   if (spec == nullptr || !reset.key.empty() || spec->has_only_ceilings()) {
     return mistake_in_key(reset.limit, spec);
   }

@@ -69,7 +69,7 @@ void ProposeStep::on_reply(NodeId from, const ProposeReply& reply, Instant now) 
   done_.layers = reply.outcome.layers;
   done_.removed = reply.outcome.removed;
   done_.topped_up = reply.outcome.topped_up;
-  if (waiting_.empty()) {
+  if (waiting_.empty() && announces_) {
     announce(now);
   }
   if (waiting_.empty() || refused_) {

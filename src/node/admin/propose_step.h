@@ -22,6 +22,8 @@ class ProposeStep {
 
   // Adds the entry for a shard. The next result() proposes it.
   void propose(ShardId shard, Command command, Instant now);
+  // For entries that change nothing that members serve: they are not told.
+  void keep_quiet() { announces_ = false; }
   void on_reply(NodeId from, const ProposeReply& reply, Instant now);
   // Returns Done once all entries have committed, and a refusal if a shard rejected its entry or
   // timed out. Otherwise proposes the missing entries again.
@@ -52,6 +54,7 @@ class ProposeStep {
   bool resent_ = false;    // a ticket was sent more than once
   bool repeated_ = false;  // an earlier attempt may have committed without a reply
   bool no_effect_ = false;
+  bool announces_ = true;
 };
 
 // A command whose only step is a ProposeStep.

@@ -120,7 +120,8 @@ bool ChangeQueue::prepare_first(Instant now) {
     return false;
   }
   Configure& first = changes_.front().command;
-  const bool wound_down = advances_.wind_down(first, now) && owned_.wind_down_for_change(now) &&
+  const bool wound_down = advances_.wind_down(first, now) &&
+                          owned_.wind_down_for_change(first, now) &&
                           !owned_.quotas().awaits_window(first, now);
   look_again_ = wound_down ? base::kNever : now.slow + Rotation::kLookAgain;
   return wound_down && !owned_.ahead().in_flight() && !owned_.quotas().has_windows_due();

@@ -81,7 +81,8 @@ void Allowances::note_wait(const LedgerId& id, const BucketTerms& implicit, Toke
   if (waits.count == 0 || now.slow - waits.since > kBusyWithin) {
     waits = {.count = 0, .since = now.slow};
   }
-  if (++waits.count >= kBusy && !changing_ && now.slow >= opens_from_ &&
+  const bool is_closed = now.slow < closed_until_ && TableId(limit).limit() == closed_limit_;
+  if (++waits.count >= kBusy && !changing_ && !is_closed && now.slow >= opens_from_ &&
       command.allowances.size() < kChangesMax) {
     waits_.erase(limit);
     open(id, implicit, view->terms, command);
@@ -120,6 +121,19 @@ bool Allowances::close_all(Instant now) {
     close(allowance);
   }
   return empty();
+}
+
+bool Allowances::close_of(const std::string& limit, Instant now) {
+  closed_limit_ = limit;
+  closed_until_ = now.slow + kStaysClosed;
+  bool closed = inherited_.empty();
+  for (auto& [table, allowance] : open_) {
+    if (TableId(table).limit() == limit) {
+      close(allowance);
+      closed = false;
+    }
+  }
+  return closed;
 }
 
 // ---- logging spends ----

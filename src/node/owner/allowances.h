@@ -78,6 +78,8 @@ class Allowances {
   // Closes every allowance, and opens none for a while. Returns whether all are closed; call again
   // until then. Goes before a handover and before a change of limits (A5, A6).
   bool close_all(Instant now);
+  // The same for those of one declared limit.
+  bool close_of(const std::string& limit, Instant now);
   // None is opened while a change of limits is on its way to the log.
   void set_changing(bool changing) { changing_ = changing; }
   [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
@@ -121,8 +123,10 @@ class Allowances {
   base::CachedMap<std::map<std::string, Allowance, std::less<>>> open_;
   std::map<std::string, AllowanceChange, std::less<>> inherited_;
   std::map<std::string, Waits, std::less<>> waits_;  // of limits without an allowance
-  std::optional<LedgerId> pass_;                     // where the pass goes on
-  bool closes_ = false;                              // some allowance needs another pass at once
+  std::string closed_limit_;                         // of the last close_of()
+  base::TimePoint closed_until_{};
+  std::optional<LedgerId> pass_;  // where the pass goes on
+  bool closes_ = false;           // some allowance needs another pass at once
   bool changing_ = false;
   base::TimePoint opens_from_{};
   base::TimePoint next_pass_;

@@ -244,6 +244,14 @@ bool InMemoryBuckets::stop_lending(Instant now) {
   return lender_.empty() || bug_ == Bug::kHandoverAroundLeases;
 }
 
+bool InMemoryBuckets::stop_lending(const KeyHash& key, Instant now) {
+  if (lent(key) > Tokens{}) {
+    lender_.stop(key, now.slow + kStopsLending);
+    settle_leases(now);
+  }
+  return lent(key) == Tokens{};
+}
+
 void InMemoryBuckets::settle_leases(Instant now) {
   for (const LedgerId& id : lender_.ended(now.slow)) {
     const std::string limit = store_.bucket_of(id).limit;

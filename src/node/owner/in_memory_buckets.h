@@ -72,6 +72,7 @@ class InMemoryBuckets {
   void hear(NodeId holder, const LeaseReturn& back, Instant now);
   // Lends nothing for a while. Returns whether all leases have ended.
   bool stop_lending(Instant now);
+  bool stop_lending(const KeyHash& key, Instant now);
   [[nodiscard]] Tokens lent(const KeyHash& key) const { return lender_.out(key); }
 
   // ---- changes and handovers; `room` counts down the keys that the entry can still list ----

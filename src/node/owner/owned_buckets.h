@@ -98,9 +98,8 @@ class OwnedBuckets {
     const bool ready = wind_down(now);
     return quotas_.wind_down(ready, now) && ready;
   }
-  bool wind_down_for_change(Instant now) {
-    return bug_ == Bug::kAllowanceBesideChange ? in_memory_.stop_lending(now) : wind_down(now);
-  }
+  // A reset, which may follow every login, leaves the other limits alone.
+  bool wind_down_for_change(const Configure& change, Instant now);
   // What other nodes may still spend of this key.
   [[nodiscard]] Tokens lent(const KeyHash& key) const { return in_memory_.lent(key); }
 

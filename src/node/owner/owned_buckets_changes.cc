@@ -55,6 +55,18 @@ OwnedBuckets::Names OwnedBuckets::plan_limits(const Configure& entry) {
   return altered;
 }
 
+bool OwnedBuckets::wind_down_for_change(const Configure& change, Instant now) {
+  if (bug_ == Bug::kAllowanceBesideChange) {
+    return in_memory_.stop_lending(now);
+  }
+  if (change.keys.size() != 1 || change.keys.front().act != KeyChange::Act::kReset) {
+    return wind_down(now);
+  }
+  const LedgerId& id = change.keys.front().id;
+  const bool closed = ahead_.allowances().close_of(id.limit, now);
+  return in_memory_.stop_lending(id.key, now) && closed;
+}
+
 void OwnedBuckets::begin_change(Configure& entry, Instant now) {
   quotas_.begin_change(entry, now);
   changed_ = plan_limits(entry);

@@ -80,6 +80,7 @@ struct LimitView {
   std::optional<AdaptStatus> adapt = {};  // of an adaptive limit that a leader reports
   SlotsStatus slots = {};                 // of a limit with `in_flight`
   std::optional<WatchStatus> watch = {};  // of a limit with `watch` that its leader reports
+  std::int64_t paused_until_ms = 0;       // of a limit without keys; 0: it is not paused
 };
 struct ThrottleView {
   std::vector<std::pair<std::string, ThrottleReport>> nodes;  // by name
@@ -210,7 +211,8 @@ struct ForgetKey {
 struct ResetBucket {
   std::string limit;
   std::string key;
-  bool only_ban = false;  // lifts the key's ban, and leaves its bucket as it is
+  bool only_ban = false;   // lifts the key's ban, and leaves its bucket as it is
+  bool by_client = false;  // it needs `client_reset`, and is no audit event
 };
 // Gives a key of a calendar quota tokens beyond it, once for each id.
 struct AddCredit {

@@ -41,7 +41,9 @@ bool any_take(const Command& command, bool (*holds)(const StrictTake&)) {
 }
 
 bool uses_only_ceilings(const Command& command) {
-  return any_limit(command, [](const auto& spec) { return spec.has_only_ceilings(); });
+  return any_limit(command, [](const auto& spec) {
+    return spec.has_only_ceilings() || bucket::simple_fields_version(spec) >= kOnlyCeilingsVersion;
+  });
 }
 
 bool uses_ceilings(const Command& command) {

@@ -118,7 +118,7 @@ constexpr ClusterVersion kVeiledIdsVersion = 12;
 // A cluster that is founded at this one gives all limits of a key one owner.
 constexpr ClusterVersion kOneOwnerVersion = 12;
 
-// From this one on a limit with `adapt.per` needs no rate.
+// From this one on a limit with `adapt.per` needs no rate, and limits may have `client_reset`.
 constexpr ClusterVersion kOnlyCeilingsVersion = 13;
 
 }  // namespace brigade::node

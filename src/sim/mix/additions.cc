@@ -342,6 +342,37 @@ void add_joint_limit(Story& story, Dice dice, Features& used) {
   story.insert(story.begin() + 1, Step{.verb = "apply", .fields = std::move(limit)});
 }
 
+void add_client_resets(Story& story, Dice dice, Features& used) {
+  if (story.front().fields.has("version") ||
+      !(dice.allowed.contains("client_reset") || dice.chance(15))) {
+    return;
+  }
+  std::set<std::string> limits;
+  Story more;
+  for (Step& step : story) {
+    const std::string limit = step.fields.text("limit");
+    if (step.verb == "apply" && limit != kThrottle) {
+      Fields allowing = step.fields;
+      allowing.all.erase("node");
+      allowing.set("client_reset", "");
+      if (spec_of(allowing)) {
+        used.emplace("client_reset");
+        step.fields.set("client_reset", "");
+        limits.insert(limit);
+      }
+    } else if (step.verb == "ask" && limits.contains(limit) && step.fields.has("key") &&
+               dice.chance(25)) {
+      Step reset{.at_ms = step.at_ms + dice.pick({1, 30, 600}), .verb = "reset"};
+      reset.fields.all = {{"limit", limit}, {"key", step.fields.text("key")}, {"client", ""}};
+      reset.fields.set("node", dice.between(0, 4));
+      more.push_back(reset);
+    }
+  }
+  for (const Step& step : more) {
+    story.insert(std::ranges::upper_bound(story, step.at_ms, {}, &Step::at_ms), step);
+  }
+}
+
 void add_delays(Story& story, Dice dice) {
   const bool stalls = dice.chance(30);
   for (auto& [at_ms, verb, fields] : story) {

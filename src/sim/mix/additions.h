@@ -24,6 +24,8 @@ void add_support(Story& story, Dice dice, Features& used);
 void add_ceilings(Story& story, Dice dice, Features& used);
 // From cluster version 12 on, clients pause limits and keys, beside requests that wait.
 void add_pauses(Story& story, Dice dice, Features& used);
+// Limits get `client_reset` where they may, and clients reset the keys that they use.
+void add_client_resets(Story& story, Dice dice, Features& used);
 // Where a key has one owner, many requests also name the limit "j", which has keys.
 void add_joint_limit(Story& story, Dice dice, Features& used);
 // Requests arrive after their reports, admissions expire unsent, and stopped processes linger.

@@ -61,6 +61,13 @@ std::function<void(Settings&)> edit_without_keys(const Fields& before, Fields li
   };
 }
 
+node::ResetBucket reset_of(const Step& step, const std::string& key) {
+  return {.limit = step.fields.text("limit"),
+          .key = key,
+          .only_ban = step.verb == "unban",
+          .by_client = step.fields.has("client")};
+}
+
 }  // namespace
 
 bool Changes::perform(const Step& step, const std::function<void()>& done) {
@@ -200,10 +207,9 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
   }
   const std::string key = declared->second.has("per") ? step.fields.text("key") : "";
   if (step.verb == "reset" || step.verb == "unban") {
-    return Change{
-        .request = node::ResetBucket{.limit = limit, .key = key, .only_ban = step.verb == "unban"},
-        .command = {.resets = step.verb == "reset", .lifts_ban = true},
-        .key = key};
+    return Change{.request = reset_of(step, key),
+                  .command = {.resets = step.verb == "reset", .lifts_ban = true},
+                  .key = key};
   }
   if (step.verb == "credit") {
     return credit(step.fields, key);

@@ -134,6 +134,7 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
   spec.count_all = limit.has("count_all");
   spec.regional = limit.has("regional");
   spec.protect = limit.has("protect");
+  spec.client_reset = limit.has("client_reset");
   if (limit.has("notify")) {
     spec.notify_at.assign(model::kThresholds.begin(), model::kThresholds.end());
   }

@@ -19,7 +19,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 68> kFeatures{{
+constexpr std::array<Feature, 69> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -100,6 +100,8 @@ constexpr std::array<Feature, 68> kFeatures{{
     {"max_pause", 0},
     // see add_joint_limit()
     {"joint", 0},
+    // see add_client_resets()
+    {"client_reset", 0},
 }};
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
@@ -168,6 +170,8 @@ class Author {
     add_pauses(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed}, dice_.used);
     add_joint_limit(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
                     dice_.used);
+    add_client_resets(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
+                      dice_.used);
     return {.story = std::move(story_), .features = std::move(dice_.used)};
   }
 

@@ -1,0 +1,37 @@
+// Finds the ids of checks that come too often to be a proxy's retries, such as a variable that the
+// proxy does not expand. Such an id would make every check free.
+//
+// Threads: single-threaded. Limits: kMost ids; those that were repeated least are forgotten first.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <functional>
+#include <string_view>
+#include <unordered_map>
+
+namespace brigade::api {
+
+class RepeatedIds {
+ public:
+  static constexpr int kFreeRepeats = 10;
+  static constexpr std::size_t kMost = 4096;
+
+  void note(std::string_view id) {
+    const bool is_full = repeats_.size() >= kMost;
+    for (int few = 1; is_full && repeats_.size() > kMost / 2; ++few) {
+      std::erase_if(repeats_, [few](const auto& one) { return one.second <= few; });
+    }
+    int& repeats = repeats_[std::hash<std::string_view>()(id)];
+    repeats = std::min(repeats + 1, kFreeRepeats);
+  }
+  [[nodiscard]] bool is_overused(std::string_view id) const {
+    const auto found = repeats_.find(std::hash<std::string_view>()(id));
+    return found != repeats_.end() && found->second == kFreeRepeats;
+  }
+
+ private:
+  std::unordered_map<std::size_t, int> repeats_;  // by hash
+};
+
+}  // namespace brigade::api
