@@ -54,7 +54,7 @@ def check(page, port, node, limit, customer, wait_header):
     for own in ({"X-Customer": "victim"}, {"Connection": "X-Customer"}):
         assert send(port, "GET", api_key | own)[0] == 429
     billed = {one["key"]: one["used"] for one in json.loads(node.cli("usage", limit, "--json"))["keys"]}
-    assert billed[customer] == QUOTA and billed.keys() <= set(PROXIES)
+    assert billed[customer] == QUOTA and {key.removesuffix("-hidden") for key in billed} <= set(PROXIES)
 
 
 @pytest.mark.parametrize("name", PROXIES)
@@ -62,8 +62,25 @@ def test_proxy(page, node, tmp_path, name):
     if not is_installed(name):
         pytest.skip(f"{name} is not installed")
     address, limit, wait_header = (envoy_address(node), ENVOY_QUOTA, "x-ratelimit-reset") if name == "envoy" else (node.http, "calls", "retry-after")
-    service = PaidService([name])
+    service = PaidService([name, f"{name}-hidden"])
     with paid_proxy(name, Site(tmp_path, service, [address] * 3, origin=page.run("origin"), own_timeouts=False)) as port:
         check(page, port, node, limit, name, wait_header)
-    assert service.told == {name} or name == "envoy"
+        assert send(port, "GET", {"X-Api-Key": f"sk_{name}-hidden", "Connection": "keep-alive, x-CUSTOMER"})[0] == 200
+    assert service.told == {name, f"{name}-hidden"} or name == "envoy"
     service.shutdown()
+
+
+@pytest.mark.parametrize("terms", ["window: year", "window: year, mode: strict", "rate: 1/h, mode: strict"])
+@pytest.mark.parametrize("limits", ["few", "many,few"])
+def test_an_id_that_never_changes_is_charged(terms: str, limits: str) -> None:
+    declared = f"limits: [{{name: few, per: key, burst: 3, {terms}}}, {{name: many, per: key, rate: 1000/h}}]"
+    with cluster(1, "--shards", "1", limits=declared) as (one,):
+        until(lambda: would_admit(one, "few", "acme"), "the limit is served")
+
+        def status() -> int:
+            with contextlib.closing(http.client.HTTPConnection(one.http, timeout=PATIENCE)) as connection:
+                connection.request("GET", f"/v1/check/{limits}&key=acme&undecided=503&id=$request_id")
+                return connection.getresponse().status
+
+        assert [status() for _ in range(15)] == [200] * (3 + 10) + [429] * 2
+        until(lambda: "the same `id` with many checks" in one.said(), "the node warns")

@@ -244,8 +244,11 @@ std::string_view class_in(const std::string& limit, const CheckOptions& options,
 
 bool name_requests(const CheckRequest& check, const DecisionService& service,
                    std::span<node::AcquireRequest> requests, std::vector<std::string>& names) {
+  if (check.options.id.empty() || service.is_overused(check.options.id)) {
+    return false;
+  }
   bool has_quota = false;
-  for (std::size_t i = 0; !check.options.id.empty() && i < requests.size(); ++i) {
+  for (std::size_t i = 0; i < requests.size(); ++i) {
     const bucket::LimitSpec* const spec = service.declared_limit(check.limits[i]);
     const bool is_strict = spec != nullptr && bucket::kind_of(*spec) == bucket::LimitKind::kStrict;
     if (is_strict || (spec != nullptr && spec->has_windows())) {
@@ -262,7 +265,7 @@ bool name_requests(const CheckRequest& check, const DecisionService& service,
     }
   }
   for (node::AcquireRequest& request : requests) {
-    request.repeatable = !check.options.id.empty() && (has_quota || requests.size() > 1);
+    request.repeatable = has_quota || requests.size() > 1;
   }
   return has_quota;
 }

@@ -384,6 +384,9 @@ std::optional<std::string> HttpSession::refuse_proxy(const HttpRequest& request,
 HttpResponse HttpSession::checked(const std::vector<std::string>& limits,
                                   const node::Decision& decision, CheckStatuses statuses,
                                   std::string_view client) {
+  if (decision.repeated || std::ranges::any_of(decision.each, &node::Decision::repeated)) {
+    service_.note_repeat(client, check_.options.id);
+  }
   // Its quotas have billed an earlier try, and only the answer to that was lost (protocol 6.29).
   if (!decision.admitted() && decision.repeated && !decision.each.empty()) {
     return check_response({}, {.verdict = node::Verdict::kAdmitted}, statuses.refused);
