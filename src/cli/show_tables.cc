@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "cli/adaptation_table.h"
+#include "cli/answer_text.h"
 #include "cli/loans_table.h"
 #include "cli/rate_unit.h"
 #include "cli/table.h"
@@ -137,6 +138,11 @@ Table buckets_table(bool named, bool shadow) {
 std::string kind_text(const json& limit) {
   const std::string kind = text_at(limit, "kind");
   return kind == "slots" || kind == "ceilings" ? kind + " only" : or_dash(kind);
+}
+
+std::string pause_text(const json& limit) {
+  const double ends_ms = number_at(at(limit, "pause"), "ends_ms");
+  return ends_ms > 0 ? "paused until " + utc_text(ends_ms, "%T") + " UTC" : "";
 }
 
 std::string limits_text(const std::vector<json>& limits) {

@@ -9,6 +9,8 @@ namespace brigade::cli {
 
 // The cell of the column KIND, in the words of docs/concepts.md.
 std::string kind_text(const json& limit);
+// Such as "paused until 14:05:00 UTC". Empty if the limit is not paused.
+std::string pause_text(const json& limit);
 // An empty line and a row for each limit and node, or nothing if there is no bucket.
 std::string all_buckets_text(const std::vector<json>& limits);
 // `limits` is a list, as inside the status.

@@ -153,6 +153,14 @@ std::string throttle_text(const json& throttle) {
   return asked > 0 ? '\n' + table.text() + note : "";
 }
 
+std::string holdup_text(const json& limit) {
+  std::string text = pause_text(limit);
+  if (const double waiting = number_at(at(limit, "waiting"), "requests"); waiting > 0) {
+    text += (text.empty() ? "" : ", ") + number_text(waiting) + " waiting";
+  }
+  return text;
+}
+
 // Each limit as declared, with the sums over its nodes.
 Table traffic_table(const std::vector<json>& limits) {
   std::vector<Column> columns{{"LIMIT"}, {"MODE"}, {"PER"}};
@@ -160,6 +168,11 @@ Table traffic_table(const std::vector<json>& limits) {
     columns.push_back({title, Align::kRight});
   }
   columns.push_back({"KIND"});
+  const bool holds_up =
+      std::ranges::any_of(limits, [](const json& one) { return !holdup_text(one).empty(); });
+  if (holds_up) {
+    columns.push_back({"STATE"});
+  }
   Table table(std::move(columns));
   for (const json& limit : limits) {
     const bool lacks_rate = text_at(limit, "rate") == "none";
@@ -177,6 +190,9 @@ Table traffic_table(const std::vector<json>& limits) {
                                                         : number_text(std::round(10 * sum) / 10));
     }
     cells.push_back(kind_text(limit));
+    if (holds_up) {
+      cells.push_back(or_dash(holdup_text(limit)));
+    }
     table.row(std::move(cells));
   }
   return table;

@@ -70,7 +70,7 @@ Pressed measured_limit(const json& before, const json& now, double seconds, cons
   for (const char* key : {"name", "kind", "mode", "per", "shadow", "rate"}) {
     limit[key] = at(now, key);
   }
-  for (const char* key : {"slots", "adapt", "ceilings", "waiting"}) {
+  for (const char* key : {"slots", "adapt", "ceilings", "waiting", "pause"}) {
     if (at(now, key).is_structured()) {
       limit[key] = at(now, key);
     }
@@ -87,8 +87,8 @@ Pressed measured_limit(const json& before, const json& now, double seconds, cons
   limit["last_hour"] = hour;
   const double waiting = number_at(at(now, "waiting"), "requests");
   return {.limit = limit,
-          .idle = offered <= 0 && undecided <= 0 && waiting <= 0 && !hour.is_object() &&
-                  number_at(at(now, "slots"), "in_use") <= 0,
+          .idle = offered <= 0 && undecided <= 0 && waiting <= 0 && !now.contains("pause") &&
+                  !hour.is_object() && number_at(at(now, "slots"), "in_use") <= 0,
           .order = {refused + undecided, waiting, has_one_rate ? offered / declared : 0, offered}};
 }
 

@@ -202,6 +202,11 @@ Table pressed_table(const std::vector<json>& limits, std::size_t columns) {
     return flag_at(limit, "shadow") || number_at(limit, "would_refuse_per_s") > 0;
   });
   std::vector<Column> titles{{"LIMIT"}};
+  const bool paused =
+      std::ranges::any_of(limits, [](const json& one) { return one.contains("pause"); });
+  if (paused) {
+    titles.push_back({"STATE"});
+  }
   for (const char* title : {"REFUSED/S", "ADMITTED/S", "OFFERED/S", "PRESSURE", "RATE"}) {
     titles.push_back({title, Align::kRight});
   }
@@ -224,6 +229,9 @@ Table pressed_table(const std::vector<json>& limits, std::size_t columns) {
   const std::size_t name_most = columns == 0 ? 0 : std::max<std::size_t>(10, columns / 3);
   for (const json& limit : limits) {
     std::vector<std::string> cells{clipped(text_at(limit, "name"), name_most)};
+    if (paused) {
+      cells.push_back(or_dash(pause_text(limit)));
+    }
     for (const char* key : {"refused_per_s", "admitted_per_s", "offered_per_s"}) {
       cells.push_back(measured_text(limit, key));
     }

@@ -118,7 +118,8 @@ def test_the_page_shows_waiting_requests_and_a_pause(page: Page) -> None:
         until(lambda: ask(nodes[0], {"limit": "partner", "for_ms": 1_800_000}, "/v1/pause")[0] == 200, "the limit is paused")
         with waiters(nodes, "partner", 3):
             page.open(f"http://{nodes[0].http}/")
-            page.shows("3 waiting, the longest for")
+            page.shows(", 3 waiting, the longest for")
+            page.shows("burst 100, paused until")
             page.run("document.querySelector('#limits summary').click()")
             page.shows("the whole limit")
 

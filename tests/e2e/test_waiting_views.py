@@ -79,10 +79,16 @@ def test_a_pause_holds_at_every_node_until_it_is_lifted(nodes: Any) -> None:
     assert "paused by a client" in nodes[1].run("acquire", "partner")[1]
     assert re.search(r"has paused the limit.*\npause ends ", nodes[2].cli("explain", "partner"), re.DOTALL)
     until(lambda: re.search(r"partner +\(whole limit\).* pause", nodes[1].cli("bans", "partner")), "the pause is listed")
+    for node in nodes:
+        for view in ("status", "top"):
+            assert re.search(r"partner .*paused until [\d:]+ UTC", node.cli(view))
     with waiters(nodes, "partner", 3) as links:
+        assert " UTC, 3 waiting" in nodes[0].cli("status")
         assert nodes[2].cli("unban", "partner").strip() == "pause of partner is lifted"
         assert [link.getresponse().status for link in links] == [200] * 3
     assert "partner has no pause" in nodes[0].run("unban", "partner")[2]
+    decided(nodes[0], {"limit": "partner", "for_ms": 200}, "/v1/pause")
+    until(lambda: "paused" not in nodes[1].cli("status"), "a pause that has ended is not shown")
 
 
 def test_a_pause_of_a_key_leaves_the_others_alone(nodes: Any) -> None:

@@ -168,6 +168,9 @@ ordered_json limit_view_json(const node::LimitView& limit) {
   }
   add_adaptation(out, limit);
   add_waiting(out, limit);
+  if (limit.paused_until_ms != 0) {
+    out["pause"]["ends_ms"] = limit.paused_until_ms;
+  }
   return out;
 }
 

@@ -15,6 +15,7 @@ struct Usage {
   double admitted = 0;
   double refused = 0;
   double waiting = 0;  // requests, now
+  bool paused = false;
 
   void add(const BucketReport& bucket) {
     offered += bucket.offered.as_double();
@@ -22,10 +23,11 @@ struct Usage {
     refused += bucket.totals.refused.as_double();
     waiting += bucket.waits.waiting;
   }
-  // The higher, the busier. It begins with an estimate of what is refused per second.
-  [[nodiscard]] std::tuple<double, double, double, double, double> rank() const {
-    return {refused > 0 ? offered * refused / (admitted + refused) : 0, waiting, offered, refused,
-            admitted};
+  // The higher, the busier. After the pause comes an estimate of what is refused per second.
+  [[nodiscard]] std::tuple<bool, double, double, double, double, double> rank() const {
+    return {paused,  refused > 0 ? offered * refused / (admitted + refused) : 0,
+            waiting, offered,
+            refused, admitted};
   }
 };
 
@@ -88,6 +90,12 @@ void keep_busiest(ChosenLimits& chosen, const Surveys& surveys, std::size_t most
         ranked[static_cast<std::size_t>(name - names.begin())].first.add(bucket);
       }
     }
+    for (const BanRecord& pause : survey.bans) {
+      const auto name = std::ranges::lower_bound(names, pause.id.limit);
+      if (name != names.end() && *name == pause.id.limit) {
+        ranked[static_cast<std::size_t>(name - names.begin())].first.paused = true;
+      }
+    }
   }
   const auto end = ranked.begin() + static_cast<std::ptrdiff_t>(std::min(most, ranked.size()));
   std::partial_sort(ranked.begin(), end, ranked.end(), [](const auto& a, const auto& b) {
@@ -104,6 +112,9 @@ void keep_busiest(ChosenLimits& chosen, const Surveys& surveys, std::size_t most
 void LimitViews::read(NodeId member, const SurveyReply& survey) {
   for (const PoolReport& pool : survey.pools) {
     reports_[pool.ledger.limit].pool = &pool;
+  }
+  for (const BanRecord& pause : survey.bans) {
+    reports_[pause.id.limit].paused_until_ms = pause.ends_ms;
   }
   for (const SlotsStatus& slots : survey.slots) {
     reports_[slots.limit].slots.add(slots);
@@ -137,6 +148,7 @@ void LimitViews::add(const bucket::LimitSpec& spec) {
   limit.pool = reports.pool != nullptr ? *reports.pool : limit.pool;
   limit.adapt = reports.adapt;
   limit.watch = reports.watch;
+  limit.paused_until_ms = reports.paused_until_ms;
   if (reports.adapt && spec.has_slots() && !spec.per_key) {
     limit.slots.allowed = static_cast<std::uint64_t>(reports.adapt->lowest.limit);
   }

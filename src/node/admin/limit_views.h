@@ -58,6 +58,7 @@ class LimitViews {
     std::optional<AdaptStatus> adapt;
     std::optional<WatchStatus> watch;
     SlotsStatus slots;
+    std::int64_t paused_until_ms = 0;
     std::vector<std::pair<NodeId, const BucketReport*>> buckets;
   };
 

@@ -24,6 +24,25 @@ std::vector<BreakerReport> worth_telling(std::vector<BreakerReport> breakers) {
   return breakers;
 }
 
+std::vector<BanRecord> pauses_of_limits(const Replicas& replicas) {
+  std::vector<BanRecord> pauses;
+  for (const auto& [shard, replica] : replicas) {
+    if (!replica->serves()) {
+      continue;
+    }
+    const TokenStore& store = replica->store();
+    for (const auto& [limit, count] : store.bans().counts()) {
+      if (const ConfigRecord* config = store.limit(limit);
+          config != nullptr && !config->spec.per_key) {
+        std::ranges::move(store.bans().select({.most = 1, .limit = limit}),
+                          std::back_inserter(pauses));
+      }
+    }
+  }
+  keep_first_bans(pauses, BansQuery::kMost);
+  return pauses;
+}
+
 }  // namespace
 
 std::vector<SlotsStatus> slots_of(const Replicas& replicas, std::string_view only) {
@@ -156,6 +175,9 @@ SurveyReply SurveyResponder::answer(const SurveyRequest& request, Instant now) {
     }
   }
   keep_first_bans(answer.bans, request.bans.most);
+  if (request.bans.most == 0) {
+    answer.bans = pauses_of_limits(replicas_);
+  }
   return answer;
 }
 

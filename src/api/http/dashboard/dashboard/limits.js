@@ -3,7 +3,7 @@
 import {presentText} from './adaptive.js';
 import {address, changeAddress, fragment} from './address.js';
 import {by, element, link, note, place, prose, update} from './dom.js';
-import {count, exact, termsText, waitingText} from './format.js';
+import {clock, count, exact, termsText, waitingText} from './format.js';
 import {LimitDetails} from './limit_details.js';
 import {isIdle, isThrottle} from './rates.js';
 
@@ -19,7 +19,8 @@ function titleOf(limit) {
   return element('span', '', element('b', '', limit.name), ' ', ...marks.flatMap((mark) => mark ? [element('span', 'mark', mark), ' '] : []),
       limit.slots || limit.adapt || limit.ceilings ? `${presentText(limit)} ` : '',
       element('span', 'faint', declared),
-      limit.waiting ? ` ${waitingText(limit.waiting)}` : '',
+      limit.pause ? element('span', 'alarm', `, paused until ${clock(limit.pause.ends_ms, true)}`) : '',
+      limit.waiting ? `, ${waitingText(limit.waiting)}` : '',
       limit.shadow ? ` would refuse ${exact(limit.now.would_refuse)}/s` : '');
 }
 

@@ -35,7 +35,7 @@ function measure(limit, before, seconds, hour) {
 }
 
 /** @type {((limit: MeasuredLimit) => number)[]} */
-const URGENCY = [(limit) => Math.sign(limit.now.refused), (limit) => limit.waiting ? 1 : 0, (limit) => limit.hour.refused,
+const URGENCY = [(limit) => Math.sign(limit.now.refused), (limit) => limit.waiting || limit.pause ? 1 : 0, (limit) => limit.hour.refused,
                  (limit) => Math.sign(limit.now.would_refuse), (limit) => limit.hour.would_refuse, (limit) => limit.hour.admitted];
 
 /**
@@ -73,5 +73,6 @@ export function asked(limit) {
 
 /** @param {MeasuredLimit} limit */
 export function isIdle(limit) {
-  return !limit.slots?.in_use && !limit.waiting && [limit.now, limit.hour].every((sum) => sum.admitted + sum.refused + sum.would_refuse === 0);
+  return !limit.slots?.in_use && !limit.waiting && !limit.pause &&
+      [limit.now, limit.hour].every((sum) => sum.admitted + sum.refused + sum.would_refuse === 0);
 }

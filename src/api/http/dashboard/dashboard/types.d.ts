@@ -95,6 +95,7 @@ export interface Limit {
   adapt?: Adapt;
   ceilings?: Ceiling[];
   waiting?: Waiting;
+  pause?: {ends_ms: number};
   /** Only CL.THROTTLE has this field. */
   uncounted?: string[];
 }
