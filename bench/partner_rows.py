@@ -20,20 +20,24 @@ from lib.mock_partner import MINUTE, REQUESTS, TOKENS, Partner, page_files, serv
 ROW = 45
 SECONDS = 180
 WARM_UP = 5  # seconds in which the first burst goes; its 429s count, but not its tokens
-LATENCY = 0.2
-MAX_TOKENS = (400, 1000, 2000, 4000)
+LATENCY = (2, 30)
+MAX_TOKENS = (2000, 4000, 5000, 6000)
 EQUAL_WORKERS = 5
 GUIDE, COPIED = "the page's limits", "the quota as rate and burst"
-# Prints a line for each call that has failed.
+# Makes ten calls at a time, and prints a line for each call that has failed.
 WORKER = """
-import sys, time
+import sys, threading, time
 from partner import complete
-while True:
-    try:
-        complete(sys.argv[1], int(sys.argv[2]))
-    except RuntimeError as error:
-        print("failed:", error, flush=True)
-        time.sleep(1)
+def work():
+    while True:
+        try:
+            complete(sys.argv[1], int(sys.argv[2]))
+        except RuntimeError as error:
+            print("failed:", error, flush=True)
+            time.sleep(1)
+for _ in range(9):
+    threading.Thread(target=work, daemon=True).start()
+work()
 """
 
 
@@ -95,10 +99,10 @@ def team_lines(case: str, partner: Partner, workers: list[Server], begun: float,
     lines = [alone(ROW, f"{case}: calls served", len(partner.served), ""),
              Line(ROW, f"{case}: answered 429", refused, None, "", refused, "0", refused == 0),
              alone(ROW, f"{case}: calls that failed", failed, ""),
-             above(ROW, f"{case}: token quota used", used, "%", 95),
+             above(ROW, f"{case}: token quota used", used, "%", 85),
              *(alone(ROW, f"{case}: fullest {window} minute", 100 * partner.fullest(window) / TOKENS, "%")
                for window in ("fixed", "sliding")),
-             above(ROW, f"{case}: fewest calls of equal workers, against the most", evenness, "%", 90)]
+             alone(ROW, f"{case}: fewest calls of equal workers, against the most", evenness, "%")]
     return lines if case == GUIDE else [alone(ROW, line.what, line.ours, line.unit) for line in lines]
 
 

@@ -58,6 +58,21 @@ api::SampledFamily tokens(const BucketReports& buckets) {
   return family;
 }
 
+api::SampledFamily refunds_dropped(node::Node& node) {
+  api::SampledFamily family{.name = "brigade_refunds_dropped_total",
+                            .help =
+                                "Tokens of a rate that were reserved here and not used, but did "
+                                "not fit back into the bucket.",
+                            .counter = true,
+                            .samples = {}};
+  for (const auto& [name, config] : node.limits()) {
+    if (const double dropped = node.refunds_dropped(name); dropped > 0) {
+      add_of_limit(family, name, dropped);
+    }
+  }
+  return family;
+}
+
 // What is declared.
 void add_limits(const node::Node& node, std::vector<api::SampledFamily>& families) {
   api::SampledFamily rate = gauge("brigade_limit_rate", "Tokens per second, as declared.", {});
@@ -371,6 +386,7 @@ std::vector<api::SampledFamily> sample(node::Node& node, base::Instant now) {
   add_ban_metrics(node, families);
   const BucketReports buckets = node.buckets(now);
   families.push_back(tokens(buckets));
+  families.push_back(refunds_dropped(node));
   families.push_back(offered(buckets));
   add_waiting(node, buckets, families);
   add_ceilings(buckets, families);

@@ -172,6 +172,10 @@ class Node {
   [[nodiscard]] const LoadReport& load() const { return load_; }
   [[nodiscard]] const std::map<NodeId, MemberInfo>& peers() const { return members_.peers(); }
   [[nodiscard]] const NodeDigest* digest_of(NodeId peer) const { return members_.digest(peer); }
+  [[nodiscard]] double refunds_dropped(std::string_view limit) {
+    const ServedLimit* const served = limits_.find(limit);
+    return served != nullptr ? served->refunds_dropped : 0;
+  }
   [[nodiscard]] std::vector<BucketReport> buckets(Instant now) { return limits_.buckets(now); }
   // By limit: the slots of the shards that this node leads, and its totals as a leader.
   [[nodiscard]] std::vector<SlotsStatus> slots(Instant now) const;

@@ -8,6 +8,7 @@ import re
 import runpy
 import subprocess
 import sys
+import time
 from collections.abc import Callable, Iterator
 
 import pytest
@@ -65,11 +66,11 @@ def test_workers_wait_for_their_turns(shared_nodes: list[Node], partner: Partner
     """Their estimates are twice the burst."""
     declare(shared_nodes)
     with program() as complete, concurrent.futures.ThreadPoolExecutor(6) as pool:
-        assert list(pool.map(complete, "abcdef", [1000, 5000, 9000] * 2)) == ["Hello."] * 6
+        assert list(pool.map(complete, "abcdef", [12_000, 20_000, 28_000] * 2)) == ["Hello."] * 6
     assert (len(partner.served), partner.refused) == (6, [])
 
 
-def test_a_429_pauses_every_worker_and_only_what_was_used_is_charged(shared_nodes: list[Node], partner: Partner) -> None:
+def test_a_429_pauses_every_worker_and_each_try_pays_the_usual_cost(shared_nodes: list[Node], partner: Partner) -> None:
     # The tokens hardly refill, so that they can be counted.
     declare(shared_nodes, re.sub(r"partner-tokens, rate: \S+", "counted-tokens, rate: 1/h,", LIMITS))
     pathlib.Path("partner.py").write_text(page_files()["partner.py"].replace("partner-tokens", "counted-tokens"))
@@ -91,8 +92,22 @@ def test_a_429_pauses_every_worker_and_only_what_was_used_is_charged(shared_node
         assert not concurrent.futures.wait(calls, timeout=0.3).done and not partner.served
         shared_nodes[2].cli("unban", "partner-requests")
         assert [call.result(PATIENCE) for call in calls] == ["Hello."] * 2
+        assert before - tokens_left() == 3 * (1 + 2000 // 4)
+        before, learned = tokens_left(), next(call.tokens - 1 for call in partner.served if call.prompt == "first")
+        first("again", 4000 + 2000)
+        assert before - tokens_left() == 1 + 1000 + learned
     assert [call.prompt for call in partner.refused] == ["first"]
-    assert before - tokens_left() == sum(call.tokens for call in partner.served)
+
+
+@pytest.mark.parametrize("kind", ["spread: true", "spread: false", "mode: strict"])
+def test_refunds_that_do_not_fit_are_counted(shared_nodes: list[Node], kind: str) -> None:
+    node, name = shared_nodes[0], "dropped-" + kind.split()[1]
+    declare(shared_nodes, f"limits: [{{name: {name}, rate: 1000/s, {kind}}}]")
+    reservation = until(lambda: ask(node, {"limit": name, "cost": 50, "reserve": True})[2].get("reservation"), "a reservation")
+    time.sleep(0.5)  # the refill takes the room of the refund
+    refunded = ask(node, {"reservation": reservation, "cost": 10}, "/v1/settle")[2]["refunded"]
+    dropped = re.findall(rf'brigade_refunds_dropped_total{{limit="{name}"}} (\S+)', node.get("/metrics"))
+    assert refunded + sum(map(float, dropped)) == pytest.approx(40)
 
 
 def test_without_nodes_nobody_calls_the_partner(partner: Partner, monkeypatch: pytest.MonkeyPatch) -> None:

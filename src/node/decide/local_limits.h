@@ -41,6 +41,7 @@ struct ServedLimit {
   Tokens shadowed;  // of these, let through in shadow
   Tokens busy;      // refused by the ceiling, and in no other total
   Tokens busy_shadowed;
+  double refunds_dropped = 0;  // tokens that settlements here left unused, and did not get back
   LimitHistory history;
   std::map<NodeId, Tokens> lent_to;  // by live peer, less what came back
 

@@ -29,6 +29,12 @@ constexpr Duration kLongestPause = base::milliseconds(2560);
 // A close waits so long for another message to its node, to save a write and a wake-up.
 constexpr Duration kCloseDelay = base::milliseconds(20);
 
+void count_dropped_refund(ServedLimit* served, Tokens unused, Tokens refunded) {
+  if (served != nullptr && unused > refunded) {
+    served->refunds_dropped += (unused - refunded).as_double();
+  }
+}
+
 }  // namespace
 
 ReservationClient::ReservationClient(const NodeContext& node, LocalLimits& limits,
@@ -198,6 +204,7 @@ std::optional<SettleReply> ReservationClient::settle_own(const ReservationId& id
   if (SharedLimit* limit = limits_.bucket(given.bucket)) {
     // A limit that was deleted and declared again knows nothing of it: it stays spent.
     reply = limit->share().settle(id.sequence, actual).value_or(reply);
+    count_dropped_refund(limits_.find(given.bucket.limit), given.reserved - actual, reply.refunded);
   }
   unprice(found->second.priced, reply);
   reserved_.erase(found);
@@ -439,6 +446,7 @@ void ReservationClient::finish(const Settlement& settlement, const Settled& sett
              .overdraft =
                  settled.excess == Excess::kTaken ? settled.overdraft : std::max(Tokens{}, over)};
     unprice(settlement.priced, reply);
+    count_dropped_refund(limits_.find(settlement.request.ledger.limit), -over, settled.refunded);
   }
   const ServedLimit* const served = limits_.find(settlement.request.ledger.limit);
   const bool was_free = settled.excess == Excess::kUnreserved && settlement.reserved == Tokens{};

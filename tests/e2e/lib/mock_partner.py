@@ -30,11 +30,12 @@ class Call(NamedTuple):
 
 
 class Partner(http.server.ThreadingHTTPServer):
-    """Answers 429 to a call that would exceed the quota in a fixed or a sliding minute. A reply has at least half of `max_tokens`."""
+    """Answers 429 to a call that would exceed the quota in a fixed or a sliding minute. A reply has up to half of `max_tokens`,
+    and counts when its call arrives. `latency` has the least and the most seconds of a call."""
 
     request_queue_size = 128
 
-    def __init__(self, latency: float) -> None:
+    def __init__(self, latency: tuple[float, float]) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self.server_port}/"
         self.latency = latency
@@ -69,13 +70,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        tokens = len(asked["prompt"]) // 4 + random.randint(asked["max_tokens"] // 2, asked["max_tokens"])
+        tokens = len(asked["prompt"]) // 4 + random.randint(1, asked["max_tokens"] // 2)
         if wait := self.server.take(asked["prompt"], tokens):
             self.send_response(429)
             self.send_header("Retry-After", str(wait))
             self.end_headers()
             return
-        time.sleep(self.server.latency)
+        time.sleep(random.uniform(*self.server.latency))
         with contextlib.suppress(ConnectionError):  # its worker was stopped
             self.send_response(200)
             self.end_headers()
@@ -86,7 +87,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 @contextlib.contextmanager
-def serving(latency: float = 0) -> Iterator[Partner]:
+def serving(latency: tuple[float, float] = (0, 0)) -> Iterator[Partner]:
     with Partner(latency) as partner:
         threading.Thread(target=partner.serve_forever, args=(0.1,), daemon=True).start()
         try:
