@@ -29,13 +29,14 @@ LIMITS = """limits:
   - {name: words, per: key, window: year, burst: 100, mode: strict}
   - {name: quick, per: key, rate: 100/m, burst: 100, mode: strict}
   - {name: once, per: key, rate: 1/d, burst: 1}
+  - {name: ceiling, adapt: {per: node, min: 1000/s}}
 """
 
 
 @pytest.fixture(scope="module")
 def environment() -> Iterator[dict[str, str]]:
     with cluster(1, "--shards", "1", limits=LIMITS) as (node,):
-        for limit in re.findall(r"name: ([\w-]+)", LIMITS):
+        for limit in re.findall(r"name: ([\w-]+), per: key", LIMITS):
             until(lambda limit=limit: peek(node, limit, "first")[0], f"the node serves {limit}")
         yield {**os.environ, "TEST_NODE": "{}:{}".format(*node.redis), "TEST_CLOSED": f"{HOST}:{free_ports(1)[0]}",
                "NODE_PATH": str(LIBRARIES / "node_modules")}

@@ -135,7 +135,7 @@ class Gate {
     if (adaptive) Object.assign(adaptive, {[ARRIVAL]: arrivalOf(await this.#route?.(request) || routeOf(request), await wait)});
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
-    if (routeLimits.exist) for (const one of wanted) one.reserve ||= this.#quotas.has(one.limit) ?? true;
+    if (routeLimits.exist) for (const one of wanted) one.reserve ||= this.#quotas.has(one.limit) ?? !this.#adaptive.has(one.limit);
     const asked = performance.now();
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
     const isLetIn = decisions.admitted && !decisions.decided; // its own report comes when it ends

@@ -59,11 +59,11 @@ for (const framework of Object.keys(SERVERS)) {
   }
 }
 
-test('a short rate is reserved only until its first admission, and its missing key is told once', async (t) => {
+test('short rates and ceilings are reserved only until their first admission, and a missing key is told once', async (t) => {
   const [client, warnings] = [newClient(), captureWarnings(t)];
   const {mock} = t.mock.method(client, 'acquireAll');
-  const visit = await serve(t, 'express', {client, limits: [{name: 'quick', key() {}}]}, {client, limit: 'once', skip: 'GET'});
+  const visit = await serve(t, 'express', {client, limits: [{name: 'quick', key() {}}, {name: 'ceiling'}]}, {client, limit: 'once', skip: 'GET'});
   for (let i = 0; i < 3; i++) await visit();
-  assert.deepEqual(mock.calls.map((call) => call.arguments[0][0].reserve), [true, false, false]);
+  assert.deepEqual(mock.calls.map((call) => call.arguments[0].filter(({reserve}) => reserve).length), [2, 0, 0]);
   assert.match(warnings(), /^.*limit quick: requests without a key share one bucket.*$/);
 });
