@@ -20,8 +20,9 @@ LIMITS = """limits:
   - {name: calls, per: key, window: year, burst: 1000, mode: strict}
   - {name: plain, per: key, window: year, burst: 1000}
   - {name: export, per: key, rate: 1/d, burst: 2}
+  - {name: server, adapt: {per: node, min: 1000/s, watch: app}}
 """
-LOCAL_RATES = '{"pace": "1000/m", "calls": "1000/m", "plain": "1000/m", "export": "2/d"}'
+LOCAL_RATES = '{"pace": "1000/m", "calls": "1000/m", "server": "1000/m", "plain": "1000/m", "export": "2/d"}'
 Shop = tuple[str, int, Relays]  # its language, its port, and the relays through which it asks
 
 
@@ -31,12 +32,12 @@ def snippet(language: str) -> str:
 
 EXAMPLES = {
     "go": ("go", "api.go", [
-        ("brigade.Options{}", "brigade.Options{TimeoutMs: 60000}"), ('"busy"', '"plain"'),
+        ("brigade.Options{}", "brigade.Options{TimeoutMs: 60000}"), ('"busy"', '"server"}, {Name: "plain"'),
         ("limited :=", f"""for limit, rate := range map[string]string{LOCAL_RATES} {{ client.SetLocalRate(limit, rate) }}
             export := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {{}})
             {snippet("go")} limited :=""")]),
     "java": ("java", "pom.xml", [
-        ("  filter:", f"  timeout-ms: 60000\n  local-rates: {LOCAL_RATES}\n  filter:"), ("name: busy", "name: plain"),
+        ("  filter:", f"  timeout-ms: 60000\n  local-rates: {LOCAL_RATES}\n  filter:"), ("name: busy", "name: server}\n      - {name: plain"),
         ("@SpringBootApplication", """import brigade.Client; import brigade.servlet.*; import jakarta.servlet.http.*; import java.util.List;
             import org.springframework.boot.web.servlet.*; import org.springframework.context.annotation.*; @SpringBootApplication"""),
         ("@GetMapping({", snippet("java") + '@GetMapping({"/export", ')]),
@@ -46,7 +47,8 @@ EXAMPLES = {
 @pytest.fixture(scope="module")
 def node() -> Iterator[Node]:
     with cluster(1, limits=LIMITS) as (one,):
-        until(lambda: all(would_admit(one, limit, "first") for limit in re.findall(r"name: (\w+)", LIMITS)), "the limits are served")
+        until(lambda: all(would_admit(one, limit, "first") for limit in ("pace", "calls", "plain", "export")), "the limits are served")
+        until(lambda: would_admit(one, "server"), "the ceiling is served")
         yield one
 
 
@@ -76,11 +78,11 @@ def test_a_refused_request_is_not_billed(shop: Shop, node: Node, is_down: bool) 
     until(lambda: [billed(node, limit, key) for key in (bob, ann) for limit in ("calls", "plain")] == [1, 1, 3, 3], "the bills are right")
 
 
-def test_all_limits_are_shown_and_a_short_rate_needs_no_settlement(shop: Shop) -> None:
+def test_all_limits_are_shown_and_only_quotas_need_a_settlement(shop: Shop) -> None:
     language, port, relays = shop
     for header in ("RateLimit", "RateLimit-Policy"):
         relays.commands = []
         items = ", ".join(visit(port, language, "/export")[1].get_all(header))
         assert re.findall(r'"(\w+)"', items) == ["pace", "calls", "plain", "export"]
     outer = next(command for command in relays.commands if b"ACQUIREALL" in command)
-    assert [b"RESERVE" in part for part in outer.split(b"\r\nAND\r\n")] == [False, True, True]
+    assert [b"RESERVE" in part for part in outer.split(b"\r\nAND\r\n")] == [False, True, False, True]

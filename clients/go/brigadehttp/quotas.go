@@ -22,14 +22,14 @@ type quotas struct {
 }
 
 // refundable reserves what may be a quota, so that a route's refusal can take it back. A short rate is not worth a settlement.
-func (q *quotas) refundable(parts []brigade.Part) []brigade.Part {
+func (q *quotas) refundable(parts []brigade.Part, adapts func(string) bool) []brigade.Part {
 	if !hasRouteLimits.Load() {
 		return parts
 	}
 	parts = append([]brigade.Part(nil), parts...)
 	for i, part := range parts {
 		isQuota, _ := q.isQuota.Load(part.Limit)
-		parts[i].Reserve = part.Reserve || isQuota != false
+		parts[i].Reserve = part.Reserve || isQuota != false && !adapts(part.Limit) // a ceiling may show no policy
 	}
 	return parts
 }

@@ -167,7 +167,7 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 		g.refuse(w, r, brigade.Decisions{Decided: true, RetryAfterMs: -2})
 		return
 	}
-	asked, wanted := time.Now(), g.quotas.refundable(parts)
+	asked, wanted := time.Now(), g.quotas.refundable(parts, g.client.WantsArrival)
 	decisions, err := g.acquire(r.Context(), wanted, arrival)
 	waited := sinceAdmission(asked, decisions)
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) { // the visitor is gone, or a deadline has passed: an empty answer would be a 200

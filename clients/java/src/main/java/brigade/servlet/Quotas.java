@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
 /** Learns from RateLimit-Policy which limits of a filter are quotas. */
@@ -23,9 +24,9 @@ final class Quotas {
     }
 
     /** Reserves what may be a quota, so that a route's refusal can take it back. A short rate is not worth a settlement. */
-    List<Request> refundable(List<Request> requests) {
-        return !hasRouteLimits ? requests
-                : requests.stream().map(one -> one.reserve(one.reserve() || isQuota.getOrDefault(one.limit(), true))).toList();
+    List<Request> refundable(List<Request> requests, Predicate<String> adapts) {
+        Predicate<String> mayBeQuota = name -> isQuota.getOrDefault(name, true) && !adapts.test(name); // a ceiling may show no policy
+        return hasRouteLimits ? requests.stream().map(one -> one.reserve(one.reserve() || mayBeQuota.test(one.limit()))).toList() : requests;
     }
 
     void note(List<Request> requests, Decisions decisions) {

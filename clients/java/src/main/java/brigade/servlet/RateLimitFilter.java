@@ -144,7 +144,7 @@ public final class RateLimitFilter implements Filter {
             }
         }
         long begun = System.nanoTime();
-        Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(quotas.refundable(requests), arrival);
+        Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(quotas.refundable(requests, client::wantsArrival), arrival);
         quotas.note(requests, decisions);
         if (serverless && (decisions.decided() || !decisions.admitted())) { // a request that is let in undecided does so when it ends
             client.flush();
