@@ -125,6 +125,7 @@ def test_a_client_without_files_refuses_and_blames_no_node(client: Driver, nodes
         for wait_ms in (0, 200):
             assert client.do("acquire", **part, wait_ms=wait_ms).items() >= QUEUE_FULL.items()
         assert client.do("acquire_all", parts=[part]).items() >= {**QUEUE_FULL, "refused_by": "wait-rate"}.items()
+        assert client.do("throttle", key="any", max_burst=1, count=1, period=1, quantity=1).items() >= QUEUE_FULL.items()
         client.do("begin_batch", limit="wait-rate", keys=[part["key"]] * 10, wait_ms=PATIENT_MS)
         assert client.do("counts").items() >= {"failovers": 0, "undecided": 0}.items()
     assert have_their_turn(*client.do("end_batch")["decisions"])

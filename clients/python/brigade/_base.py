@@ -723,6 +723,8 @@ def _acquired(answer, node, cost):
 
 
 def _throttled(answer, node, _cost):
+    if node is None:  # the client's own refusal
+        return _acquired(answer, None, None)
     limited, _, remaining, retry_after, reset_after = answer
     # -1 means both here: it was admitted, or it never can be.
     wait = 1000 * retry_after if retry_after >= 0 else -2 if limited else -1

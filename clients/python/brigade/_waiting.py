@@ -34,8 +34,6 @@ def with_full_queue_refused(answer: object, command: object, parts: Sequence[Par
 
 def full_queue(command: object, parts: Sequence[Part], limit: object) -> object:
     """The refusal with which a node would answer."""
-    if command == "CL.THROTTLE":
-        return [1, 0, 0, QUEUE_RETRY_MS // 1000, QUEUE_RETRY_MS // 1000]
     if command != "BRIGADE.ACQUIREALL":
         return [0, 0, QUEUE_RETRY_MS, "none", None, None, None, "queue_full"]
     each = [[0, 0, QUEUE_RETRY_MS, "none", None, None, None, "queue_full" if part.limit == limit else None] for part in parts]
