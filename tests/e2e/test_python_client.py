@@ -33,6 +33,7 @@ LIMITS = """limits:
   - {name: words, per: key, window: year, burst: 100, mode: strict}
   - {name: work, per: key, window: year, burst: 100, mode: strict}
   - {name: slot, per: key, in_flight: 1, hold: 10m}
+  - {name: ceiling, adapt: {per: node, min: 1000/s}}
   - {name: once, per: key, rate: 1/d, burst: 1}
 """
 SITES = ["uvicorn --factory routes:fastapi_site", "gunicorn routes:flask_site()", "gunicorn routes:django_site()",
@@ -94,6 +95,14 @@ def test_what_a_route_refuses_is_not_billed(site: str, relays: Relays, nodes: li
         relays.is_down = False
         await_left(nodes[0], unheard, bill=99, words=99)
     await_left(nodes[0], unheard, bill=99, words=99)
+
+
+def test_an_own_acquire_reserves_its_quota_and_a_ceiling_does_not(relays: Relays, nodes: list[Node]) -> None:
+    user = next(KEYS)
+    with serving("gunicorn routes:own_acquire_site()", relays, OUTER="") as visit:
+        assert [visit("/once", x_user=user).status for _ in range(3)] == [200, 429, 429]
+        await_left(nodes[0], user, quota=99)
+    assert b"RESERVE" not in [command for command in relays.commands if b"ACQUIRE" in command and b"ceiling" in command][-1]
 
 
 @pytest.mark.parametrize("outer", ["", "1"], ids=["alone", "behind a middleware"])

@@ -3,6 +3,7 @@
 import asyncio
 import dataclasses
 import functools
+import inspect
 import json
 import logging
 import numbers
@@ -157,7 +158,7 @@ class HttpLimit:
             cost = (yield limit.cost(request)) if callable(limit.cost) else limit.cost
             priority = (yield limit.priority(request)) if callable(limit.priority) else limit.priority
             wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
-                           "reserve": limit.used is not None or self._reserving.applies_to(limit.name)})
+                           "reserve": limit.used is not None or (self._reserving.applies_to(limit.name) and limit.name not in self._adaptive)})
         if not wanted:
             return Verdict({})
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
@@ -227,7 +228,8 @@ class HttpLimit:
             # A mock has every method, but only those that its test has set up give an answer.
             if not asks_one or isinstance(getattr(answer, "admitted", None), bool):
                 return _as_decisions(answer) if isinstance(answer, Decision) else answer
-        answer = yield _Acquire(lambda: self.client.acquire(self.limit, wanted[0]["key"]), arrival)
+        options = {"reserve": True} if wanted[0]["reserve"] and _takes_reserve(self.client.acquire) else {}
+        answer = yield _Acquire(lambda: self.client.acquire(self.limit, wanted[0]["key"], **options), arrival)
         return answer if isinstance(answer, Decisions) else _as_decisions(answer, self.limit)
 
     def _call_of(self, limit, key, decision, request, arrival):
@@ -295,6 +297,10 @@ def _is_skipped(rules, request, paths):
 def _has_own(client, name):
     method = getattr(client, name, None)
     return method is not None and getattr(method, "__func__", None) not in SHIPPED
+
+
+def _takes_reserve(acquire):
+    return any(one.name == "reserve" or one.kind == one.VAR_KEYWORD for one in inspect.signature(acquire).parameters.values())
 
 
 def _as_decisions(one, limit=None):

@@ -64,6 +64,19 @@ def flask_site():
     return app
 
 
+def own_acquire_site():
+    from brigade.flask import RateLimit
+
+    class Own(Client):
+        def acquire(self, limit, key=None, **options):
+            return super().acquire(limit, key, **options)
+
+    app = flask_site()
+    RateLimit(app, connect(Own), "quota", visitor)
+    RateLimit(app, connect(Client), "ceiling")
+    return app
+
+
 def django_site(server="wsgi"):
     from django.conf import settings
     from django.core import asgi, wsgi
