@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include "node/types/actions.h"
 #include "sim/cluster/world.h"
 #include "tests/sim/seeds.h"
 #include "wire/store_codec.h"
@@ -46,6 +47,56 @@ TEST_CASE("who survives a leader answers every request, whether or not it votes 
     world.crash(*leader);
     CHECK_MESSAGE(world.run(begin + base::seconds(12)), world.broken());
     CHECK(world.totals().no_rights == before);
+  }
+}
+
+TEST_CASE("an election refuses no key that is far below its rate, and admits no flood") {
+  for (const std::uint64_t seed : seeds(1, 8)) {
+    CAPTURE(seed);
+    const wire::StoreCodec codec;
+    World world({.machines = 3, .founders = 3, .shards = 1, .seed = seed}, codec);
+    bucket::LimitSpec limit;
+    limit.rate = base::Rate::per_second(kRate);
+    limit.burst = Tokens::whole(kRate);
+    limit.per_key = true;
+    for (const char* name : {"pace", "other"}) {
+      limit.name = name;
+      world.declare(limit);
+    }
+    limit.name = "scarce";
+    limit.rate = base::Rate::per_second(20);
+    limit.burst = Tokens::whole(20);
+    world.declare(limit);
+    const TimePoint begin = world.now() + base::seconds(4);
+    const TimePoint end = begin + base::seconds(5);
+    REQUIRE_MESSAGE(world.run(begin), world.broken());
+    const std::size_t leader = world.leader(node::ShardId(0)).value_or(0);
+    World::Demand calm{.machine = (leader + 1) % 3,
+                       .limit = "pace",
+                       .key = "acme",
+                       .per_second = 25,
+                       .from = begin,
+                       .until = end};
+    if (seed % 2 == 0) {
+      calm.with.push_back({.limit = "other", .key = "acme"});
+    }
+    world.load(calm);
+    world.load({.machine = calm.machine,
+                .limit = "scarce",
+                .key = "bot",
+                .per_second = 200,
+                .from = begin,
+                .until = end});
+    int refused = 0;
+    world.listen([&](const node::Actions& actions) {
+      for (const node::Answer& answer : actions.answers) {
+        refused += answer.decision.refused() && answer.decision.burst != limit.burst ? 1 : 0;
+      }
+    });
+    REQUIRE_MESSAGE(world.run(begin + base::seconds(1)), world.broken());
+    world.crash(leader);
+    CHECK_MESSAGE(world.run(end), world.broken());
+    CHECK(refused == 0);
   }
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "bucket/limit_kind.h"
 #include "node/leader/slot_server.h"
 
 namespace brigade::node {
@@ -15,10 +16,27 @@ std::optional<Wait> OwnerDecisions::screen(NodeId from, DecisionRequest& request
   if (!request.advance && parts_.advances.holds_back(request, policy, now)) {
     return Wait::kRecall;
   }
+  if (first_refill_.is_open(now.slow) && awaits_refill(request, policy, now)) {
+    COVERED("a request waits for the refill of a bucket that a crash has emptied");
+    return Wait::kRefill;
+  }
   if (!request.advance && !parts_.queues.screen(from, request, policy, now)) {
     return Wait::kQueue;
   }
   return std::nullopt;
+}
+
+bool OwnerDecisions::awaits_refill(const DecisionRequest& request, const ConfigRecord* policy,
+                                   Instant now) {
+  const bucket::LimitSpec* const spec = policy != nullptr ? &policy->spec : request.implicit.get();
+  if (spec == nullptr || bucket::kind_of(*spec) != bucket::LimitKind::kInMemory || spec->shadow ||
+      request.peek || request.charge || request.advance || request.queue) {
+    return false;
+  }
+  const auto trial = parts_.owned.decide(request, now, Pass::kTrial);
+  return trial && trial->verdict == Verdict::kRefused &&
+         first_refill_.holds(request.ledger.key, trial->retry_after,
+                             spec->rate.time_for(request.cost), now.slow);
 }
 
 std::optional<DecisionReply> OwnerDecisions::decide(NodeId from, DecisionRequest& request,

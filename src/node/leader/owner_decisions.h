@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "node/leader/ban_gate.h"
+#include "node/leader/first_refill.h"
 #include "node/leader/given_advances.h"
 #include "node/leader/queues/queue_server.h"
 #include "node/leader/repeated_requests.h"
@@ -29,6 +30,9 @@ class OwnerDecisions {
   };
   OwnerDecisions(const LeaderContext& context, const Parts& parts)
       : context_(context), parts_(parts) {}
+
+  FirstRefill& first_refill() { return first_refill_; }
+  [[nodiscard]] const FirstRefill& first_refill() const { return first_refill_; }
 
   // All of these require the owner's authority.
 
@@ -56,6 +60,7 @@ class OwnerDecisions {
   [[nodiscard]] KeyEngine engine_of(const DecisionRequest& part) const {
     return context_.store.engine_of(part.ledger, part.key_text, false);
   }
+  bool awaits_refill(const DecisionRequest& request, const ConfigRecord* policy, Instant now);
   // Whether its trial lets the other parts be taken, if it is enforced.
   [[nodiscard]] bool passes(const DecisionRequest& part, const DecisionReply& trial) const;
   // Screens the part, and puts the reply to its trial into `out`.
@@ -65,6 +70,7 @@ class OwnerDecisions {
 
   const LeaderContext& context_;
   Parts parts_;
+  FirstRefill first_refill_;
 };
 
 }  // namespace brigade::node

@@ -52,6 +52,9 @@ ShardLeader::ShardLeader(const LeaderContext& context, const Handover* handover,
       rotation_(context_, owned_, strict_, now),
       rounds_(now),
       waiting_(std::move(held)) {
+  if (handover == nullptr && context.core.first_of_term().value() > OwnerTerm::kFirstBegins) {
+    decisions_.first_refill().expect(now.slow);
+  }
   follow_calendar(clock, now);
   if (clock.known()) {
     expire_overrides(clock.ms_at(now), now);  // a short term may see no reading of the clock
@@ -73,7 +76,8 @@ void ShardLeader::stop() {
   for (const auto& one : owned_.quotas().take_withheld()) {
     send(one.to, not_here<DecisionReply>(one.reply.ticket, true));
   }
-  refuse_waiting({Wait::kLog, Wait::kChange, Wait::kRecall, Wait::kCounters, Wait::kQueue});
+  refuse_waiting(
+      {Wait::kLog, Wait::kChange, Wait::kRecall, Wait::kCounters, Wait::kQueue, Wait::kRefill});
   queues_.stop(not_here<DecisionReply>(0, false).leader);
 }
 
@@ -202,6 +206,9 @@ void ShardLeader::on(NodeId from, const DecisionRequest& request, Instant now) {
   if ((repeated_.is_overdue(request, now.slow) || repeated_.is_closed(request)) &&
       !waiting_.has_round_of(from, request)) {
     return send(from, repeated_.round_sent_back(request));
+  }
+  if (request.attempt_age > Duration::zero()) {
+    decisions_.first_refill().open(now.slow);
   }
   decide_or_hold(from, {.request = request, .since = now.slow}, now);
 }
@@ -669,6 +676,9 @@ void ShardLeader::run(Instant now) {
       decide_waiting(Wait::kCounters, now);
       changes_.hurry_expiries(stamp(now), now);
     }
+    if (decisions_.first_refill().begin_round(now.slow)) {
+      decide_waiting(Wait::kRefill, now);
+    }
     sessions_.tick(now.slow, context_.work);
     for (Command& command : std::exchange(context_.work.proposals, {})) {
       propose(std::move(command), now);
@@ -718,6 +728,7 @@ void ShardLeader::finish_read(Instant now) {
   const bool decided = owned_.in_authority(now);
   owned_.confirmed(round->started, now);
   if (!decided) {
+    decisions_.first_refill().open(now.slow);
     decide_waiting(Wait::kLog, now);
   }
   sessions_.end_round(round->ticket, now.slow, context_.work);
@@ -877,6 +888,7 @@ base::TimePoint ShardLeader::next_deadline(Instant now) const {
   base::TimePoint next = std::min(
       {sessions_.next_deadline(), counters_deadline(now), slots_.next_deadline(now),
        queues_.next_deadline(), owned_.change_under_way() ? base::kNever : bans_.next_deadline(),
+       decisions_.first_refill().next_round(),
        owned_.has_entries_under_way() ? base::kNever : rotation_.due(),
        rounds_.next_deadline({.owners = owned_.wanted(now), .sessions = sessions_.wants_round()})});
   if (now.slow < rotation_.due()) {

@@ -82,6 +82,10 @@ class ShardLeader {
     auto reply = restoring() || advances_.has(take.key) || queues_.has(take.key) ? std::nullopt
                  : bans_.may_concern(take) ? decide_beside_bans(copy_by_fields(take), now)
                                            : owned_.decide(take, now);
+    if (reply && reply->verdict == Verdict::kRefused && !take.charge &&
+        decisions_.first_refill().is_open(now.slow)) [[unlikely]] {
+      reply.reset();  // a turn can hold it
+    }
     context_.totals.decided +=
         reply && !(take.is_trial() && reply->verdict == Verdict::kAdmitted) ? 1 : 0;
     if (reply && reply->retry_after == base::Duration::max()) [[unlikely]] {

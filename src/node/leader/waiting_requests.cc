@@ -7,9 +7,9 @@ namespace brigade::node {
 namespace {
 
 // By reason. A request that was kept longer could be charged when nobody waits for it any more.
-constexpr std::array<base::Duration, 5> kLongestWaits{base::seconds(1), base::milliseconds(100),
-                                                      base::milliseconds(250), base::seconds(1),
-                                                      base::seconds(1)};
+constexpr std::array<base::Duration, 6> kLongestWaits{
+    base::seconds(1), base::milliseconds(100), base::milliseconds(250),
+    base::seconds(1), base::seconds(1),        base::seconds(1)};
 
 }  // namespace
 

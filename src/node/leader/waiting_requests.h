@@ -20,6 +20,7 @@ enum class Wait : std::uint8_t {
   kRecall,    // its key's advances
   kCounters,  // of a quota: a window, a handover or authority
   kQueue,     // the places of its bucket's queue, after a Handover
+  kRefill,    // the first tokens of its bucket, after a crash
 };
 
 class WaitingRequests {
@@ -45,7 +46,7 @@ class WaitingRequests {
  private:
   static constexpr std::size_t index_of(Wait reason) { return static_cast<std::size_t>(reason); }
 
-  std::array<HeldRequests, 5> all_;  // by reason
+  std::array<HeldRequests, 6> all_;  // by reason
 };
 
 }  // namespace brigade::node
