@@ -161,6 +161,7 @@ struct DemandReport {
   forecast @9 :Int64;
   hasCeiling @10 :Bool;
   ceiling @11 :Int64;
+  claimsPart @12 :Bool;
 }
 
 struct RenewReply {
@@ -185,6 +186,12 @@ struct RenewReply {
   noBorrow @18 :List(Text);
   levels @19 :List(ClusterLevel);
   oneOwner @20 :Bool;  # of the seed
+  assured @21 :List(AssuredShare);
+
+  struct AssuredShare {
+    limit @0 :Text;
+    size @1 :Int64;
+  }
 
   struct ClusterLevel {
     limit @0 :Text;

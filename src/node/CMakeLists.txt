@@ -91,6 +91,7 @@ brigade_room(node
     lease/quota_share.cc
     lease/session_client.cc
     lease/shared_limit_leases.cc
+    lease/shared_limit_part.cc
     lease/shared_limit_turns.cc
     lease/token_borrower.cc
     lease/token_collection.cc

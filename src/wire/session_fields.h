@@ -45,6 +45,7 @@ void fields(auto io, Is<node::DemandReport> auto& report) {
   }
   FLAGGED(Forecast, report.forecast, demand);
   FLAGGED(Ceiling, report.ceiling, demand);
+  FIELD(ClaimsPart, report.claims_part);
 }
 
 // Most renewals say nothing new. An empty list would still take 7 bytes.
@@ -62,6 +63,11 @@ void fields(auto io, Is<node::ClusterLevel> auto& level) {
   FIELD(Limit, level.limit);
   FIELD(Level, level.level, held);
   FIELD(Demand, level.demand, demand);
+}
+
+void fields(auto io, Is<node::AssuredShare> auto& share) {
+  FIELD(Limit, share.limit);
+  FIELD(Size, share.size, held);
 }
 
 void fields(auto io, Is<node::RenewReply> auto& message) {
@@ -84,6 +90,7 @@ void fields(auto io, Is<node::RenewReply> auto& message) {
   FIELD(OneOwner, message.seed.one_owner);
   LIST_IF_ANY(NoBorrow, message.no_borrow);
   LIST_IF_ANY(Levels, message.levels);
+  LIST_IF_ANY(Assured, message.assured);
 }
 
 void fields(auto io, Is<node::ConfigHint> auto& message) {

@@ -2,10 +2,13 @@
 #include "bucket/fairness.h"
 
 #include <array>
+#include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
 
+#include "node/node.h"
+#include "sim/cluster/machine.h"
 #include "sim/cluster/world.h"
 #include "wire/store_codec.h"
 
@@ -70,6 +73,129 @@ TEST_CASE("proportional refuses everywhere with the same probability, max-min sp
   CHECK(jain_of(proportional) > jain_of(max_min));
   CHECK(max_min[0] >= 0.8);
   CHECK(max_min[0] > proportional[0] + 0.3);
+}
+
+// A spread limit with a queue, and machines whose part of admissions is measured after a warm-up.
+struct Site {
+  Site(std::size_t machines, std::int64_t burst, bucket::Fairness fairness)
+      : world({.machines = machines, .founders = 3, .shards = 1, .bms_term = base::seconds(12)},
+              codec) {
+    bucket::LimitSpec limit;
+    limit.name = "site";
+    limit.rate = base::Rate::per_second(kSiteRate);
+    limit.burst = Tokens::whole(burst);
+    limit.fairness = fairness;
+    limit.spread = bucket::Spread::kYes;
+    limit.queue.max_wait = base::seconds(5);
+    world.declare(limit);
+    REQUIRE(world.run(begin));
+  }
+  void ask(std::size_t machine, double per_second, std::int64_t cost = 1, Duration wait = {}) {
+    world.load({.machine = machine,
+                .limit = "site",
+                .cost = Tokens::whole(cost),
+                .per_second = per_second,
+                .wait = wait,
+                .from = begin,
+                .until = end});
+  }
+  void run() {
+    REQUIRE_MESSAGE(world.run(end - base::seconds(kSeconds)), world.broken());
+    warm = world.totals();
+    REQUIRE_MESSAGE(world.run(end), world.broken());
+  }
+  [[nodiscard]] double admitted(std::size_t machine) const {
+    return (world.totals().places.at(machine).admitted - warm.places.at(machine).admitted)
+        .as_double();
+  }
+  [[nodiscard]] double served(std::size_t machine) const {
+    return admitted(machine) /
+           (world.totals().places.at(machine).offered - warm.places.at(machine).offered)
+               .as_double();
+  }
+  [[nodiscard]] double used() const {
+    return (world.totals().admitted - warm.admitted).as_double() / kMinted;
+  }
+
+  static constexpr std::int64_t kSiteRate = 150;
+  static constexpr std::int64_t kSeconds = 24;
+  static constexpr double kMinted = kSiteRate * kSeconds;
+  wire::StoreCodec codec;
+  World world;
+  TimePoint begin = world.now() + base::seconds(4);
+  TimePoint end = begin + base::seconds(7 + kSeconds);
+  Totals warm;
+};
+
+TEST_CASE("max-min serves the page loads of a quiet node beside floods, which get the rest") {
+  struct Case {
+    std::size_t machines;
+    std::int64_t burst;
+    double page;  // requests within 50 ms
+    int every_s;
+  };
+  for (const Case& one :
+       {Case{4, 300, 12, 2}, {4, 300, 45, 8}, {3, 100, 10, 1}, {12, 300, 10, 3}}) {
+    INFO(one.machines, " machines, pages of ", one.page);
+    Site site(one.machines, one.burst, bucket::Fairness::kMaxMin);
+    site.ask(0, 200);
+    site.ask(1, 110);
+    for (TimePoint at = site.begin; at < site.end; at += base::seconds(one.every_s)) {
+      site.world.load({.machine = 2,
+                       .limit = "site",
+                       .per_second = 20 * one.page,
+                       .from = at,
+                       .until = at + base::milliseconds(50)});
+    }
+    for (std::size_t machine = 3; machine < one.machines; ++machine) {
+      site.ask(machine, 1);
+    }
+    site.run();
+    CHECK(site.served(2) >= 0.97);
+    CHECK(site.used() >= 0.95);
+    CHECK(site.admitted(1) >= 0.8 * site.admitted(0));
+  }
+}
+
+TEST_CASE("requests that wait leave another node what max-min gives it") {
+  for (const auto& [burst, cost] : {std::pair(150, 1), {150, 5}, {150, 40}, {30, 2}}) {
+    INFO("burst ", int{burst}, ", cost ", int{cost});
+    Site site(3, burst, bucket::Fairness::kMaxMin);
+    site.ask(0, 300.0 / cost, cost, base::seconds(3));
+    site.ask(1, 12);
+    site.run();
+    CHECK(site.served(1) >= 0.95);
+    CHECK(site.used() >= 0.9);
+  }
+}
+
+TEST_CASE("requests that wait leave another node what an override gives it, and else nothing") {
+  const Tokens size = Tokens::whole(30);
+  for (const auto& rule : {node::OverrideRule{.pin = size}, node::OverrideRule{.min = size}}) {
+    Site site(3, 150, bucket::Fairness::kProportional);
+    site.world.ask(
+        0, node::PutOverride{
+               {.limit = "site", .node = site.world.machine(1).node->config().name, .rule = rule}});
+    site.ask(0, 60, 5, base::seconds(3));
+    site.ask(1, 12);
+    site.ask(2, 12);
+    site.run();
+    CHECK(site.served(1) >= 0.97);
+    CHECK(site.served(2) <= 0.05);
+    CHECK(site.used() >= 0.9);
+  }
+}
+
+TEST_CASE("the parts of nodes starve no request that waits") {
+  for (const auto& [others, cost] : {std::pair(200, 5), {200, 70}, {200, 120}, {5, 120}}) {
+    INFO("others ", int{others}, ", cost ", int{cost});
+    Site site(3, 150, bucket::Fairness::kMaxMin);
+    site.ask(0, 300.0 / cost, cost, base::seconds(5));
+    site.ask(1, others);
+    site.ask(2, others);
+    site.run();
+    CHECK(site.admitted(0) >= 0.28 * Site::kMinted);
+  }
 }
 
 }  // namespace brigade::sim::fairness_test

@@ -6,6 +6,24 @@
 #include "base/coverage.h"
 
 namespace brigade::node {
+namespace {
+
+void tell_override(const SetOverride& one, RenewReply& reply) {
+  const OverrideRule& rule = one.rule;
+  if (rule.no_lend) {
+    reply.no_lend.push_back(one.limit);
+  }
+  if (rule.no_borrow) {
+    reply.no_borrow.push_back(one.limit);
+  }
+  if (rule.pin || rule.min || rule.freeze) {
+    const Tokens all = Tokens::micro(Tokens::kMaxMicro);
+    reply.assured.push_back(
+        {.limit = one.limit, .size = rule.pin.value_or(rule.min.value_or(all))});
+  }
+}
+
+}  // namespace
 
 SessionServer::SessionServer(NodeId self, const Rules& rules, const TokenStore& store,
                              const Handover* handover, base::TimePoint now)
@@ -104,11 +122,8 @@ void SessionServer::answer(const Asked& asked, base::TimePoint now, SessionWork&
   if (reply.live) {
     reply.rights = shares_.unconfirmed(renew.account);
     for (const auto& [name, one] : store_.overrides()) {
-      if (one.rule.no_lend && one.node == asked.from) {
-        reply.no_lend.push_back(one.limit);
-      }
-      if (one.rule.no_borrow && one.node == asked.from) {
-        reply.no_borrow.push_back(one.limit);
+      if (one.node == asked.from) {
+        tell_override(one, reply);
       }
     }
     reply.levels = shares_.levels(renew, now, stamp(now));

@@ -25,6 +25,9 @@ constexpr std::int64_t kHeadroom = 1250;              // of 1000
 constexpr std::int64_t kHeadroomWithoutLoans = 1100;  // of 1000
 // Its bucket also holds so many of its requests.
 constexpr std::int64_t kRequestsHeld = 8;
+// From this load on, nodes that claim an equal part get it. Waiting clients ask for no more than
+// they get.
+constexpr std::int64_t kContended = 700;  // of 1000
 // A change of load below this part of the rate is noise.
 constexpr std::int64_t kNoise = 2;  // of 1000
 
@@ -90,12 +93,16 @@ struct Load {
   Rate total;
   Rate sum;
   std::int64_t nodes = 1;
-  Rate foothold;  // no share shrinks below this
+  Rate foothold;    // no share shrinks below this
+  Rate equal_part;  // nor that of a node that claims it
   bool some_have_room = false;
   // Whatever the policy, shares in overload follow the loads themselves, not their proportions.
   bool follows_loads = false;
   bool by_class = false;
   [[nodiscard]] bool holds_back(const Reported& one) const { return one.pressed && some_have_room; }
+  [[nodiscard]] Rate claimed_by(const Reported& one) const {
+    return one.claims_part ? equal_part.scaled(1, holds_back(one) ? 2 : 1) : Rate{};
+  }
   [[nodiscard]] Rate pressed_part() const { return assured_part(total, nodes); }
   [[nodiscard]] bool silent() const { return sum < total.scaled(kSilent, 1000); }
   [[nodiscard]] bool overloaded() const { return sum >= total.scaled(1000 - kKept, 1000); }
@@ -111,6 +118,20 @@ Rate foothold_of(const PlanInput& in, const Load& load) {
   const bool deep = in.ledger.burst() >= in.ledger.rate().over(kDeep);
   const Rate part = load.total.scaled(kKept, 1000 * load.nodes);
   return deep && !minimums && size_of(part, in.ledger) >= Tokens::whole(1) ? part : Rate{};
+}
+
+// Operators' minimums come first, and so do higher classes.
+Rate equal_part_of(const PlanInput& in, const Load& load) {
+  if (load.by_class || load.sum < load.total.scaled(kContended, 1000)) {
+    return {};
+  }
+  Rate supply = load.total.scaled(1000 - kKept, 1000);
+  const Rate equal = supply.scaled(1, load.nodes);
+  for (const auto& [account, reported] : in.reports) {
+    const Rate least = bounds_of(in, reported).min;
+    supply -= least > equal ? std::min(supply, least) : Rate{};
+  }
+  return supply.scaled(1, load.nodes);
 }
 
 std::int64_t nodes_of(const PlanInput& in) {
@@ -138,6 +159,7 @@ Load load_of(const PlanInput& in, const SharePlan& plan) {
     }
   }
   load.foothold = foothold_of(in, load);
+  load.equal_part = in.spec.is_max_min() ? equal_part_of(in, load) : Rate{};
   return load;
 }
 
@@ -168,6 +190,7 @@ AccountDemand wish_of(const PlanInput& in, const Load& load, Account account,
     bounds.max = std::clamp(std::max(share.rate, load.pressed_part()), bounds.min, bounds.max);
   }
   bounds.min = std::max(bounds.min, std::min({load.foothold, share.rate, bounds.max}));
+  bounds.min = std::max(bounds.min, std::min(load.claimed_by(reported), bounds.max));
   const auto within = [&](Rate rate) {
     return std::clamp(rate, bounds.min, bounds.max).nano_per_second();
   };
@@ -240,6 +263,9 @@ void judge(Target& target, const PlanInput& in, const Load& load, Account accoun
                    reported.predicted > least.scaled(sizing.threshold_high, 1000) + much;
     target.spares = most > target.rate.scaled(1250, 1000) + grain;
   }
+  target.lacks =
+      target.lacks || (in_pool(in.ledger) >= Rate{} &&
+                       least < std::min(target.rate, load.claimed_by(reported)).scaled(900, 1000));
   if (reported.ceiling && !target.exact &&
       most > bounds_of(in, reported).max.scaled(1250, 1000) + grain) {
     target.spares = target.sheds = true;
@@ -274,6 +300,7 @@ bool note(Reported& reported, const bucket::BucketState& own, Rate rate, base::T
 
 bool note_details(Reported& reported, const DemandReport& report, Rate rate) {
   bool moved = std::exchange(reported.forecast, report.forecast) != report.forecast;
+  moved = std::exchange(reported.claims_part, report.claims_part) != report.claims_part || moved;
   // A ceiling that creeps is followed with the next sample.
   const std::optional<Rate> before = std::exchange(reported.ceiling, report.ceiling);
   moved = moved || before.has_value() != report.ceiling.has_value() ||

@@ -34,6 +34,7 @@ struct Reported {
   const OverrideRule* rule = nullptr;
   bool for_proxies = false;  // a quota session, which neither lends nor borrows
   bool begins = false;       // its first share comes in parts, and lacks some
+  bool claims_part = false;  // as in DemandReport
 };
 // Takes over what an account says of its bucket. `rate`: the limit's, beside which small changes
 // are no jump. True: its load has changed noticeably, or this is its first report.

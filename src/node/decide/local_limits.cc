@@ -202,6 +202,10 @@ void LocalLimits::follow_leader(NodeId leader, const RenewReply& answer, Instant
   for (const ClusterLevel& level : answer.levels) {
     levels.emplace(level.limit, &level);
   }
+  std::map<std::string_view, Tokens> assured;
+  for (const AssuredShare& share : answer.assured) {
+    assured.emplace(share.limit, share.size);
+  }
   std::size_t count = 0;
   bool due = false;
   for (Bucket& one : buckets_) {
@@ -209,6 +213,7 @@ void LocalLimits::follow_leader(NodeId leader, const RenewReply& answer, Instant
       const std::string& name = one.limit->ledger().limit;
       one.limit->forbid_lending(no_lend.contains(name));
       one.limit->forbid_borrowing(no_borrow.contains(name));
+      one.limit->assure(assured.contains(name) ? assured.at(name) : Tokens{});
       const auto level = levels.find(name);
       one.limit->told(level == levels.end() ? nullptr : level->second, peers_, now);
       one.report_due = one.report_due || is_new;

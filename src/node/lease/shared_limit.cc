@@ -196,6 +196,9 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
   const std::size_t index = config_.spec.class_of(request.priority);
   // No demand either: one client with a wrong number would draw the whole limit to its node.
   const bool never = request.cost > config_.spec.largest_cost(request.priority);
+  if (part_.exists()) {
+    note_for_own_part(request, now);
+  }
   if (holds_back(request, now) && !never) [[unlikely]] {
     share_.mint(now);
     refuse_behind_queue(request, now, out, again);
@@ -351,6 +354,9 @@ void SharedLimit::wish(const AcquireRequest& request, TimePoint until, std::uint
 }
 
 bool SharedLimit::is_short(const AcquireRequest& request, Instant now) {
+  if (part_.exists()) {
+    note_for_own_part(request, now);
+  }
   share_.mint(now);
   held_.expire(now.fast);
   const std::size_t index = config_.spec.class_of(request.priority);
@@ -555,6 +561,7 @@ void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& ou
   turned_at_ = now.slow;
   borrower_.expire(peers, now);
   peer_count_ = peers.size();
+  follow_own_part(now);
   heard_ = heard_ || borrower_.collection().active() || queue_.next_deadline() <= now.slow;
   // A higher class has come to wait since these got their turns (protocol 15.5).
   for (std::size_t i = 1; gate_.is_closed(now.slow) && i <= config_.spec.priorities.size(); ++i) {
@@ -717,6 +724,7 @@ DemandReport SharedLimit::report(Instant now) {
   if (queue_.for_loan() > 0 && has_plenty(queue_.cost(), 0)) {
     report.own.demand = std::max(report.own.demand, demand_.reported());
   }
+  report.claims_part = claims_part(now);
   demand_.complete(report, now.slow);
   return report;
 }

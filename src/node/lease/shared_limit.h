@@ -17,6 +17,7 @@
 #include "node/lease/level_estimate.h"
 #include "node/lease/limit_demand.h"
 #include "node/lease/loan_claims.h"
+#include "node/lease/own_part.h"
 #include "node/lease/peer_table.h"
 #include "node/lease/queue_gate.h"
 #include "node/lease/share_bucket.h"
@@ -57,7 +58,7 @@ class SharedLimit {
   [[nodiscard]] base::Duration least_wait(const AcquireRequest& request, Instant now) const;
   // Requests that wait anywhere in the cluster come before this one.
   [[nodiscard]] bool holds_back(const AcquireRequest& request, Instant now) const {
-    return gate_.is_closed(now.slow) && is_behind_queue(request);
+    return gate_.is_closed(now.slow) && is_behind_queue(request) && !fits_own_part(request, now);
   }
   [[nodiscard]] bool may_borrow() const { return config_.spec.lend.enabled && !no_borrow_; }
   // True while peers may lend what is short.
@@ -103,6 +104,8 @@ class SharedLimit {
   [[nodiscard]] bool lending_forbidden() const { return no_lend_; }
   void forbid_borrowing(bool forbidden) { no_borrow_ = forbidden; }
   [[nodiscard]] bool borrowing_forbidden() const { return no_borrow_; }
+  // An override gives this node a share of at least this size.
+  void assure(Tokens size) { assured_ = size; }
   // The node drains: what it holds of others goes back, it lends no more, and nobody waits here.
   void stop_leasing(bool stop);
 
@@ -137,6 +140,13 @@ class SharedLimit {
 
  private:
   [[nodiscard]] bool is_behind_queue(const AcquireRequest& request) const;
+  void follow_own_part(Instant now);
+  void note_for_own_part(const AcquireRequest& request, Instant now);
+  [[nodiscard]] bool fits_own_part(const AcquireRequest& request, Instant now) const;
+  // As in DemandReport.
+  [[nodiscard]] bool claims_part(Instant now) const;
+  [[nodiscard]] Tokens own_part_kept_from(const LeaseRequest& request, const PeerTable& peers,
+                                          Instant now) const;
   void refuse_behind_queue(const AcquireRequest& request, Instant now, Decision& out, bool again);
   // Tells a refused request that may wait its least wait, if it has that much time.
   void invite(const AcquireRequest& request, Instant now, Decision& out) const;
@@ -234,6 +244,11 @@ class SharedLimit {
   LevelEstimate estimate_;
   LoanClaims claims_;
   QueueGate gate_;
+  OwnPart part_;
+  Tokens assured_;
+  TimePoint part_used_at_ = TimePoint::min();  // the last request that may not wait, slow line
+  bucket::Permille part_reserve_ = 0;          // of its class
+  TimePoint had_turn_at_ = TimePoint::min();   // the last request with a turn, slow line
   Tokens faded_;     // trails the total of admissions: what lies between them was admitted lately
   Tokens shadowed_;  // refused in shadow only, in total
   Tokens unit_;      // the usual cost of a request

@@ -36,6 +36,7 @@ void SharedLimit::on(const TokensFound& found, Instant now) {
 
 void SharedLimit::told(const ClusterLevel* whole, const PeerTable& peers, Instant now) {
   peer_count_ = peers.size();
+  follow_own_part(now);
   const LevelEstimate::News news =
       whole == nullptr ? LevelEstimate::News{}
                        : LevelEstimate::News{.level = whole->level, .others = whole->demand};
@@ -99,10 +100,14 @@ Tokens SharedLimit::withheld(NodeId borrower, const LeaseRequest& request, const
                 .reserve = kept,
                 .pressed = peers.is_pressed(borrower)},
                now.slow);
+  const Tokens part = own_part_kept_from(request, peers, now);
   if (!flooded) {
-    return {};
+    return part;
   }
-  const Rate demand = demand_.rate_within(kept, now.slow);
+  // A large part replaces this node's claim. Those of other nodes then rank the floods above it.
+  const Tokens size = share_.bucket().size();
+  const Tokens below = part >= size.scaled(1, 2) ? part : Tokens{};
+  const Rate demand = below > Tokens{} ? Rate{} : demand_.rate_within(kept, now.slow);
   const Rate own = served(now);
   Tokens claimed = claims_.kept_from(borrower,
                                      {.served = own > Rate{} ? std::min(own, demand) : demand,
@@ -115,9 +120,10 @@ Tokens SharedLimit::withheld(NodeId borrower, const LeaseRequest& request, const
     // fits.
     claimed = std::max(claimed, unit_.scaled(4, 1));
   }
-  const Tokens size = share_.bucket().size();
-  const Tokens lendable = size - std::max(config_.spec.lend.reserve, size.scaled(kept, 1000));
-  return std::min(claimed, std::max(Tokens{}, lendable).scaled(kClaimedMost, 1000));
+  const Tokens lendable =
+      size - below - std::max(config_.spec.lend.reserve, size.scaled(kept, 1000));
+  return std::max(
+      part, below + std::min(claimed, std::max(Tokens{}, lendable).scaled(kClaimedMost, 1000)));
 }
 
 // All but what its own requests need first. Of two nodes that both lack more than they have, the
@@ -160,6 +166,12 @@ LeaseReply SharedLimit::lend(NodeId borrower, const LeaseRequest& request, PeerT
                                                : bucket::kLeaseLasts + peers.distance(borrower);
   const auto* lease = share_.given().answer_to(borrower, request.number);
   const bool lends = config_.spec.lend.enabled && !no_lend_ && !stopped_ && borrower != self_;
+  // Nodes that use up their parts would leave nothing to collect for a cost above a share.
+  if (part_.exists() && gate_.is_closed(now.slow) && request.waits &&
+      request.own.level >= request.own.most.scaled(9, 10) &&
+      offered(now) > config_.spec.rate.scaled(1, static_cast<std::int64_t>(peer_count_) + 1)) {
+    had_turn_at_ = now.slow;
+  }
   const Tokens claimed = withheld(borrower, request, peers, now);
   if (lease == nullptr && lends && request.version == config_.version && share_.valid(now)) {
     const bucket::Reserves reserves = bucket::reserves_of(config_.spec, request.priority);

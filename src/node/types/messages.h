@@ -60,6 +60,7 @@ struct DemandReport {
   std::vector<Rate> classes = {};     // the demand of each, if the limit has reserves
   std::optional<Rate> forecast = {};  // the most that it expects soon (protocol 7.5)
   std::optional<Rate> ceiling = {};   // the most that it admits (protocol 10.4)
+  bool claims_part = false;  // it wants an equal part, however little it uses (protocol 7.6)
 };
 // A bucket that the node has, and which of its rights were adopted; none: the epoch is 0.
 struct Confirmation {
@@ -76,12 +77,6 @@ struct RenewRequest {
   Version config_known;
   std::vector<Confirmation> confirmed;
   std::vector<DemandReport> demands;
-};
-// What all nodes together have of a spread limit that is not full.
-struct ClusterLevel {
-  std::string limit;
-  Tokens level;
-  Rate demand;  // at the other nodes
 };
 struct RenewReply {
   ShardId shard;
@@ -101,6 +96,7 @@ struct RenewReply {
   KeySeed seed = {};
   std::vector<std::string> no_borrow = {};  // like `no_lend`
   std::vector<ClusterLevel> levels = {};
+  std::vector<AssuredShare> assured = {};
 };
 // A limit changed: ask again now instead of at the next renewal. Answered when it is served.
 struct ConfigHint {
@@ -511,7 +507,8 @@ struct SurveyReply {
   ThrottleReport throttle = {};            // zero from a program before kCustomersVersion
   ExplainReport explained = {};
   UsersReport users = {};
-  std::vector<BanRecord> bans = {};  // of the shards led here, if they were asked for
+  // Of the shards led here: those that were asked for, or else the pauses of whole limits.
+  std::vector<BanRecord> bans = {};
   LedgerId keys_end = {};  // `keys` may lack this one and later ones; no limit: it lacks none
   std::vector<ShardNotices> notices = {};    // of the shards led here, if they were asked for
   std::vector<BreakerReport> breakers = {};  // those that have ever opened

@@ -88,4 +88,16 @@ struct BucketTotals {
   Tokens borrowed;
 };
 
+// What all nodes together have of a spread limit that is not full.
+struct ClusterLevel {
+  std::string limit;
+  Tokens level;
+  Rate demand;  // at the other nodes
+};
+// The least size that an override gives a node's share.
+struct AssuredShare {
+  std::string limit;
+  Tokens size;
+};
+
 }  // namespace brigade::node
