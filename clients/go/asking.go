@@ -2,7 +2,7 @@ package brigade
 
 import (
 	"context"
-	"strconv"
+	"strings"
 	"time"
 )
 
@@ -17,12 +17,17 @@ type command struct {
 	limit, key    string        // of a decision
 	once          bool          // each copy that arrives has its effect
 	parts         []taking      // of an acquire
+	undecided     Undecided     // of an acquire that has its own
 	arrival       *Arrival      // of a middleware's acquire, or nil
 	holds         bool          // its answer is likely to call for a settlement
 	attempts      []*attempt    // that may have arrived, but were not decided
 	goesOn        func() bool   // of a call that waits: whether it may ask again
 	lingersUntil  time.Time     // and until when an attempt that it gave up may be in its way
+	waitMax       time.Duration // for one of its requests
+	queuedAt      time.Time     // when its first request was sent; zero: none was
 	wasClosed     bool          // Close has ended its wait
+	lacksRoom     bool          // its last round met a shortage, or its turn never came
+	timedOut      bool          // at one node or more
 }
 
 func (c *command) isClosing() bool {
@@ -33,23 +38,27 @@ func (c *command) isClosing() bool {
 // what the request may wait for tokens. A command that must arrive only once keeps to the node that it was sent to, unless it waits.
 func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node, []any, error) {
 	ends, rejected := time.Now().Add(asked.wait+asked.timeout), rejections{}
+	asked.lacksRoom = false
 	for i := 0; i < len(nodes) && time.Now().Before(ends) && ctx.Err() == nil; i++ {
 		node := nodes[i]
-		var tried *attempt
-		if asked.parts != nil { // any limit may have got slots since the last call
-			tried = &attempt{parts: asked.parts, name: newName(), sent: time.Now(), isNamed: node.takesNames(),
-				namesSlot: asked.once && !asked.parts[0].charge && !node.isOld()}
-			tried.isServed.Store(c.surelyServes(asked))
-			if asked.arrival != nil && node.takesArrivals() {
-				tried.arrival = asked.arrival
-			}
-		}
+		tried := c.attemptAt(node, asked)
 		told := c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
-		if asked.goesOn != nil {
-			told = withFullQueueRefused(told, asked)
-			tried.sent = tried.sent.Add(longer(0, time.Since(tried.sent)-deciding))
+		if silent, _ := told.(silence); silent.isShort && asked.wait == 0 { // now it shares a connection, if one is open
+			told = c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
 		}
 		silent, _ := told.(silence)
+		if silent.isShort {
+			asked.lacksRoom = true
+			c.shortage.say(false, "this program cannot open a socket, so calls may be refused with queue_full: raise its limit of open files")
+			continue
+		}
+		if asked.goesOn != nil {
+			told = withFullQueueRefused(told, asked)
+			if asked.queuedAt.IsZero() && mayHaveQueued(told) {
+				asked.queuedAt = tried.written
+			}
+			tried.sent = tried.sent.Add(longer(0, time.Since(tried.sent)-deciding))
+		}
 		wrong, _ := told.(failure)
 		mayBeCharged := silent.sent || wrong.code() == "UNCERTAIN"
 		if tried != nil && mayBeCharged {
@@ -68,7 +77,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			c.failovers.Add(rejected.overrule())
 			node.setFailed(time.Time{})
 			return node, answer, nil
-		case int: // of BRIGADE.REPORT, BRIGADE.RENEW or BRIGADE.PAUSE
+		case int: // of BRIGADE.REPORT, BRIGADE.RENEW, BRIGADE.PAUSE or BRIGADE.RESET
 			c.failovers.Add(rejected.overrule())
 			if !asked.once { // a node that takes a report may still be too slow to decide
 				node.setFailed(time.Time{})
@@ -81,6 +90,10 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 				if answer.moves() && isOnlyAddress(node, nodes) {
 					nodes = append(nodes[:i+1:i+1], nodes[i:]...) // asks it again
 				}
+			case !asked.queuedAt.IsZero() && strings.HasPrefix(string(answer), "ERR unknown option 'WAITED'"):
+				node.unwaitedUntil.Store(time.Now().Add(oldNode).UnixNano())
+				i--
+				continue
 			case tried != nil && node.learnRelease(tried, answer):
 				ends = ends.Add(time.Since(tried.sent))
 				i--
@@ -95,6 +108,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			if asked.isClosing() { // nor is this
 				return nil, nil, nil
 			}
+			asked.timedOut = asked.timedOut || !silent.closed
 			isFar := node.isFallback && i > 0                                 // the nodes before it may have left too little time
 			hasWaited := asked.goesOn != nil && silent.sent && !silent.closed // its watch judges the node
 			if !isFar && !hasWaited {
@@ -128,6 +142,20 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		return nil, nil, err
 	}
 	return nil, nil, rejected.mistake(len(c.nodes))
+}
+
+// attemptAt returns nil unless it is an acquire. It names a slot, because any limit may have got slots since the last call.
+func (c *Client) attemptAt(n *node, asked *command) *attempt {
+	if asked.parts == nil {
+		return nil
+	}
+	tried := &attempt{parts: asked.parts, name: newName(), sent: time.Now(), isNamed: n.takesNames(),
+		namesSlot: asked.once && !asked.isCharge() && !n.isOld()}
+	tried.isServed.Store(c.surelyServes(asked))
+	if n.takesArrivals() {
+		tried.arrival = asked.arrival
+	}
+	return tried
 }
 
 // isOnlyAddress is whether n is the only preferred node, or the only fallback node, and is listed once.
@@ -201,9 +229,9 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 		}
 		c.fetchRoute(connection, n, asked.limit, patience)
 		sending := words
-		if asked.wait > 0 {
+		if asked.goesOn != nil {
 			waiting = longer(0, time.Until(*ends)-asked.timeout)
-			sending = append(sending, "WAIT", strconv.FormatInt(waiting.Milliseconds(), 10))
+			sending, tried.written = append(sending, asked.waitWords(n, waiting)...), time.Now()
 		}
 		answering := waiting + patience
 		if asked.once {
@@ -243,34 +271,4 @@ func (c *Client) shareHasCrashed(ctx context.Context, limit string, n, other *no
 	connection := other.connection(patience, false)
 	peeked, _ := connection.await(ctx, connection.send([]string{"BRIGADE.PEEK", limit, "COST", "0"}, nil), patience).([]any)
 	return len(peeked) > 3 && peeked[3] == "local"
-}
-
-// serves is whether the call of an acquire is let in if no node decides.
-func (c *Client) serves(asked *command) bool {
-	return asked.parts != nil && (c.admits() && !asked.wasClosed || asked.parts[0].charge)
-}
-
-func (c *Client) surelyServes(asked *command) bool {
-	return c.options.Undecided == Admit || asked.parts[0].charge
-}
-
-// unsentAttempt stands for an acquire that no node has got.
-func (c *Client) unsentAttempt(parts []taking, begun time.Time, isServed bool) *attempt {
-	a := &attempt{parts: parts, name: newName(), sent: begun, answer: failure("UNAVAILABLE")}
-	a.isServed.Store(isServed)
-	for _, n := range c.nodes {
-		a.isNamed = a.isNamed || n.takesNames()
-	}
-	return a
-}
-
-// giveUp leaves attempts to the backlog. If the call is served, the last one bears its cost, and the names of its calls are returned.
-func (c *Client) giveUp(attempts []*attempt, served bool) (calls []string) {
-	for i, a := range attempts {
-		c.courier.change(func(b *backlog, now time.Time) { calls = b.giveUp(a, now, served && i+1 == len(attempts)) })
-	}
-	if !served {
-		return nil
-	}
-	return calls
 }

@@ -37,7 +37,7 @@ type Decision struct {
 	Remaining    int    `json:"remaining"`      // whole tokens that are left
 	RetryAfterMs int    `json:"retry_after_ms"` // -1: admitted or not decided, -2: no wait helps
 	ResetAfterMs int    `json:"reset_after_ms"` // until the bucket is full again; only Throttle knows it
-	Source       string `json:"source"`         // local, borrowed, home, strict, shadow or none
+	Source       string `json:"source"`         // local, borrowed, home, strict, shadow, none, or client for a local rate
 	Reservation  string `json:"reservation"`    // empty: none
 	Node         string `json:"node"`           // HOST:PORT of the node that decided
 	WantsReport  bool   `json:"-"`              // the limit's rate follows the outcomes of requests: see Begin
@@ -94,6 +94,8 @@ type Request struct {
 	Reserve  bool // the unused part can be given back with Settle
 	ID       string
 	Charge   bool // the tokens were used already, and are taken below zero, too
+
+	Undecided Undecided // in place of Options.Undecided; Refuse also overrules a local rate
 }
 
 // Client may be used by many goroutines at once.
@@ -103,9 +105,13 @@ type Client struct {
 	options                         Options
 	overloaded                      []int // HTTP statuses; nil: the usual ones
 	limits                          limits
+	local                           localRates
 	reports                         reports
 	ending                          ending
-	warning                         rareWarning
+	warning, shortage               rareWarning
+	outage                          outage
+	lines                           lines
+	lanes                           chan struct{} // has an element for each call that polls just now
 	courier                         courier
 	undecided, failovers, unsettled atomic.Int64
 	closings                        atomic.Int64 // Close ends the calls that wait
@@ -118,14 +124,15 @@ func NewClient(nodes string, options Options) (*Client, error) {
 	if options.TimeoutMs == 0 {
 		options.TimeoutMs = 80
 	}
-	c := &Client{options: options}
+	c := &Client{options: options, local: localRates{byLimit: map[string]*localRate{}}}
+	c.lines.byName, c.lanes = map[string]*line{}, make(chan struct{}, lanesMax)
 	c.courier.client, c.courier.backlog = c, newBacklog(&c.limits)
 	preferred, err := parseEndpoints(nodes, "address", options)
 	if err != nil {
 		return nil, err
 	}
 	for _, at := range preferred {
-		c.nodes = append(c.nodes, newNode(at))
+		c.nodes = append(c.nodes, newNode(at, &c.outage))
 	}
 	dice := rand.New(rand.NewSource(time.Now().UnixNano()))
 	dice.Shuffle(len(c.nodes), func(i, j int) { c.nodes[i], c.nodes[j] = c.nodes[j], c.nodes[i] })
@@ -138,7 +145,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 			return nil, err
 		}
 		for _, at := range others {
-			c.nodes = append(c.nodes, newNode(at).remote)
+			c.nodes = append(c.nodes, newNode(at, &c.outage).remote)
 		}
 	}
 	return c, nil
@@ -182,9 +189,12 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, cos
 	}
 	asked := &command{words: c.withReason(words), timeout: timeout, wait: time.Duration(request.WaitMs) * time.Millisecond,
 		limit: limit, key: request.Key,
-		parts: []taking{{limit, keyWord(request.Key), cost, keyWord(request.ID), request.Reserve, request.Charge}}}
+		parts: []taking{{limit, keyWord(request.Key), cost, keyWord(request.ID), request.Priority, request.Reserve, request.Charge}}}
 	asked.once = request.ID == "" // a strict limit charges an id once, however often it comes
 	asked.holds = request.Reserve || asked.once && !request.Charge && c.limits.of(limit).mayHaveSlots()
+	if err := asked.choose(request.Undecided); err != nil {
+		return Decision{}, err
+	}
 	return c.decide(ctx, asked, acquired, !request.Reserve && !request.Charge)
 }
 
@@ -266,11 +276,7 @@ func (c *Client) settle(ctx context.Context, decision Decision, cost string, out
 // NoDecision is the answer when no node decides.
 func (c *Client) NoDecision() Decision {
 	c.undecided.Add(1)
-	return Decision{Admitted: c.admits(), RetryAfterMs: -1, ResetAfterMs: -1, Source: "none"}
-}
-
-func (c *Client) admits() bool {
-	return c.options.Undecided == 0 || c.options.Undecided == Admit
+	return undecidedAll(c.options.Undecided.admits(), 1).Results[0]
 }
 
 func (c *Client) Counts() Counts {
@@ -305,17 +311,12 @@ func (c *Client) Timeout() time.Duration {
 }
 
 func (c *Client) decide(ctx context.Context, asked *command, read func([]any) Decision, showsSlot bool) (Decision, error) {
-	node, answer, calls, err := c.askOwner(ctx, asked)
+	node, answer, own, err := c.askOwner(ctx, asked)
 	if err != nil {
 		return Decision{}, err
 	}
 	if answer == nil {
-		decision := c.NoDecision()
-		decision.Admitted = decision.Admitted && !asked.wasClosed
-		if calls != nil {
-			decision.call = calls[0]
-		}
-		return decision, nil
+		return own.Results[0], nil
 	}
 	cost := ""
 	if asked.parts != nil {
@@ -334,34 +335,34 @@ func (d Decision) from(n *node, cost string) Decision {
 	return d
 }
 
-// askOwner returns the node and its answer. If none answers, it returns the names of the calls that are served.
-func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, []string, error) {
-	var first *node
+// askOwner returns the node and its answer. If none answers, it returns the client's own.
+func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, Decisions, error) {
 	now := time.Now()
-	if c.routes != nil {
-		first = c.routes.owner(asked.limit, asked.key, now)
-	}
 	var node *node
 	var answer []any
 	var err error
 	if asked.wait > 0 {
-		node, answer, err = c.askWhileWaiting(ctx, first, asked)
+		node, answer, err = c.askInTurn(ctx, asked)
 		now, asked.wasClosed = time.Now(), asked.isClosing()
 	} else {
-		node, answer, err = c.ask(ctx, c.inOrder(first, true), asked)
+		node, answer, err = c.askUnlessSilent(ctx, asked)
 	}
 	if answer != nil && c.routes != nil {
 		c.routes.decided(asked.limit)
 	}
-	if answer == nil && err == nil && !asked.wasClosed {
-		fate := map[bool]string{true: "admitted", false: "refused"}[c.admits()]
-		c.warning.say(false, "no node decided, so calls are %s: %s", fate, troubles(c.nodes))
+	if answer == nil && err == nil {
+		return nil, nil, c.answerAlone(asked, now), nil
 	}
-	served := answer == nil && c.serves(asked) && (err == nil || err == ctx.Err() && asked.parts[0].charge)
-	if served && asked.attempts == nil {
-		asked.attempts = []*attempt{c.unsentAttempt(asked.parts, now, c.surelyServes(asked))}
+	c.giveUp(asked, now, answer == nil && err == ctx.Err() && asked.isCharge())
+	return node, answer, Decisions{}, err
+}
+
+// owner returns the node to ask first, or nil for any.
+func (c *Client) owner(asked *command) *node {
+	if c.routes == nil {
+		return nil
 	}
-	return node, answer, c.giveUp(asked.attempts, served), err
+	return c.routes.owner(asked.limit, asked.key, time.Now())
 }
 
 func (c *Client) fetchRoute(connection *connection, n *node, limit string, patience time.Duration) {

@@ -3,6 +3,7 @@ package brigade
 import (
 	"context"
 	"math/rand"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -22,11 +23,11 @@ const (
 )
 
 // askWhileWaiting asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
-func (c *Client) askWhileWaiting(ctx context.Context, owner *node, asked *command) (*node, []any, error) {
-	ends, closings := time.Now().Add(asked.wait), c.closings.Load()
-	asked.goesOn = func() bool { return c.closings.Load() == closings }
+func (c *Client) askWhileWaiting(ctx context.Context, asked *command, ends time.Time, waitMax time.Duration) (*node, []any, error) {
+	asked.waitMax, asked.queuedAt = waitMax, time.Time{}
 	for most := backOff; asked.goesOn(); most = shorter(2*most, backOffMax) {
-		n, answer, err := c.ask(ctx, c.inOrder(owner, false), asked)
+		asked.wait = longer(0, time.Until(ends))
+		n, answer, err := c.round(ctx, asked)
 		left := time.Until(ends)
 		sleep := shorter(most/2+time.Duration(rand.Int63n(int64(most/2))), left)
 		if answer != nil { // its own earlier request may be why it is refused
@@ -39,12 +40,37 @@ func (c *Client) askWhileWaiting(ctx context.Context, owner *node, asked *comman
 		}
 		select {
 		case <-time.After(sleep):
-			asked.wait = longer(0, time.Until(ends))
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()
 		}
 	}
 	return nil, nil, nil
+}
+
+// round asks each node once, for a call that waits. Those that are held learn from it how the nodes are.
+func (c *Client) round(ctx context.Context, asked *command) (*node, []any, error) {
+	n, answer, err := c.ask(ctx, c.inOrder(c.owner(asked), false), asked)
+	if answer != nil || err == nil && !asked.lacksRoom && !asked.isClosing() {
+		c.lines.noteRound(answer != nil, time.Now())
+	}
+	return n, answer, err
+}
+
+// waitWords lets a call that asks again keep its place in the queue.
+func (c *command) waitWords(n *node, wait time.Duration) (words []string) {
+	waited := time.Since(c.queuedAt).Milliseconds()
+	if !c.queuedAt.IsZero() && waited > 0 && time.Now().UnixNano() >= n.unwaitedUntil.Load() {
+		words = []string{"WAITED", strconv.FormatInt(waited, 10)}
+	}
+	return append(words, "WAIT", strconv.FormatInt(shorter(wait, c.waitMax).Milliseconds(), 10))
+}
+
+func mayHaveQueued(told any) bool {
+	if silent, is := told.(silence); is {
+		return silent.sent
+	}
+	wrong, _ := told.(failure)
+	return !strings.HasPrefix(string(wrong), "ERR unknown option")
 }
 
 // withFullQueueRefused returns the refusal that a node of an earlier release means by its error for a full queue, or else the answer.
@@ -101,7 +127,8 @@ func (n *node) isLost(since time.Time) bool {
 func (n *node) check() {
 	isLost := true
 	for i := 0; i < pings && isLost; i++ {
-		_, isLost = n.connection(watching, false).ping(context.Background(), watching).(silence)
+		silent, is := n.connection(watching, false).ping(context.Background(), watching).(silence)
+		isLost = is && !silent.isShort
 	}
 	if isLost {
 		n.setFailed(time.Now().Add(leftAlone))

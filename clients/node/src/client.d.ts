@@ -9,6 +9,8 @@ export interface Options {
   reasons?: boolean;
   overloadStatuses?: number[];
   fallback?: string | string[];
+  /** By limit, a rate such as '100/m' that holds for each key in this process when no node decides. */
+  localRates?: Record<string, string>;
 }
 
 export interface Decision {
@@ -17,7 +19,7 @@ export interface Decision {
   remaining: number;
   retryAfterMs: number;
   resetAfterMs: number;
-  source: 'local' | 'borrowed' | 'home' | 'strict' | 'shadow' | 'none';
+  source: 'local' | 'borrowed' | 'home' | 'strict' | 'shadow' | 'client' | 'none';
   reservation: string | null;
   node: string | null;
   /** The limit had counted its id before. */
@@ -55,6 +57,13 @@ export interface Asked {
   priority?: string;
 }
 
+export interface Asking {
+  /** Cancels the call until it is decided. It then rejects with the signal's reason. */
+  signal?: AbortSignal;
+  /** In place of the client's option. */
+  undecided?: 'admit' | 'refuse';
+}
+
 export type Outcome = 'ok' | 'overload' | 'ignore' | 'left';
 
 export interface Call {
@@ -88,16 +97,17 @@ export class Client {
   readonly timeoutMs: number;
   readonly overloadStatuses: number[];
   readonly counts: {undecided: number; failovers: number; unsettled: number};
-  acquire(limit: string, options?: Asked & {waitMs?: number; reserve?: boolean; id?: string; charge?: boolean}): Promise<Decision>;
-  acquireAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[], options?: {waitMs?: number}): Promise<Decisions>;
+  acquire(limit: string, options?: Asked & Asking & {waitMs?: number; reserve?: boolean; id?: string; charge?: boolean}): Promise<Decision>;
+  acquireAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[], options?: Asking & {waitMs?: number}): Promise<Decisions>;
   peek(limit: string, options?: Asked): Promise<Decision>;
   throttle(key: Key, maxBurst: number, count: number, period: number, quantity?: number,
     options?: {ban?: {after: number; withinMs: number; forMs: number}; blockMs?: number}): Promise<Decision>;
   settle(decision: Decision, cost?: number, options?: {outcome?: Outcome}): Promise<Settlement>;
   renew(decision: Decision): Promise<number>;
   pause(limit: string, forMs: number, options?: {key?: Key}): Promise<number>;
+  reset(limit: string, key: Key): Promise<boolean>;
   call<T>(limit: string, work: (call: Call) => T | Promise<T>): Promise<T>;
-  call<T>(limit: string, options: Asked & {waitMs?: number; reserve?: boolean}, work: (call: Call) => T | Promise<T>): Promise<T>;
+  call<T>(limit: string, options: Asked & Asking & {waitMs?: number; reserve?: boolean}, work: (call: Call) => T | Promise<T>): Promise<T>;
   begin(limit: string, decision: Decision, begun?: number):
     (((outcome: Outcome, cost?: number) => Promise<void>) & {firstByte?: (outcome: Outcome) => void}) | undefined;
   undecided(): Decision;

@@ -22,7 +22,7 @@ async function acquireOne(client, request) {
   const all = (Object.hasOwn(client, 'acquireAll') ? client : Object.getPrototypeOf(client))?.acquireAll;
   // A mock has every method, but only those that its test has set up give an answer.
   const answer = all && !SHIPPED.has(all) && await client.acquireAll([request]);
-  const options = {key: request.key, ...(ARRIVAL in request && {[ARRIVAL]: request[ARRIVAL]})};
+  const options = {key: request.key, ...(request.reserve && {reserve: true}), ...(ARRIVAL in request && {[ARRIVAL]: request[ARRIVAL]})};
   return answer || asDecisions(request.limit, await client.acquire(request.limit, options));
 }
 
@@ -33,7 +33,7 @@ async function acquireOne(client, request) {
  */
 function asDecisions(limit, one) {
   const {decided, admitted, retryAfterMs, reason = null} = one;
-  return {decided, admitted, retryAfterMs, refusedBy: decided && !admitted ? limit : null, reason,
+  return {decided, admitted, retryAfterMs, refusedBy: (decided || reason) && !admitted ? limit : null, reason,
     results: decided === false && !one.call ? [] : [one], headers: {}};
 }
 

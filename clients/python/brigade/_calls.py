@@ -20,7 +20,12 @@ class Refused(Exception):
         self.limit, self.decision = limit, decision
 
     def __str__(self) -> str:
-        return f"limit {self.limit}: {'refused' if self.decision.decided else 'no node decided'}"
+        return f"limit {self.limit}: {'refused' if self.decision.decided or is_local(self.decision) else 'no node decided'}"
+
+
+def is_local(decision: Decision) -> bool:
+    """Whether a local rate has decided. A stub's decision may lack the field."""
+    return getattr(decision, "source", None) == "client"
 
 
 class Call:
@@ -65,6 +70,12 @@ class Call:
         route, self._route = self._route, None
         if route:
             self._client._add_outcome((self._limit, self.decision.node), self._outcome(error), time.monotonic() - self._begun, route)
+
+    def _call_off(self) -> None:
+        """It will end without a cost."""
+        self._used, self.outcome = None, "ignore"
+        if self.decision.reservation is not None or getattr(self.decision, "call", None):
+            self.cost = 0
 
     def _announce_end(self) -> None:
         if self._find_bucket and not self._bucket:

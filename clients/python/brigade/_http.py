@@ -3,28 +3,28 @@
 import asyncio
 import dataclasses
 import functools
+import inspect
 import json
 import logging
 import numbers
 import os
-import re
 import time
 import typing
 
 from ._arrivals import ARRIVAL, UNMATCHED, Arrival, Wait, route_word
 from ._base import BaseClient, Decision, Decisions, RequestError, forbids_key
-from ._calls import Call
+from ._calls import Call, is_local
 from ._exemptions import is_preflight, skips
 from ._freeing import Freeing
 from ._keys import is_pending, key_bytes, wait_for
 from ._outcomes import BUSY
+from ._route_limits import Reserving, is_quota
 
 SAID_AGAIN_AFTER = 60.0  # seconds
 COST_MAX = 1e12
 KEYS_MAX = 200 * 1024  # bytes of all keys, so that they fit into one command
 PRIORITY_MAX = 128
 ASKS_MAX = 4  # for a request whose key keeps getting slots back
-QUOTA_SECONDS = 3590  # a limit that takes about an hour or more to refill is a quota
 PAUSE = 0.001  # seconds
 SHIPPED = (BaseClient.acquire, BaseClient.acquire_all)  # before an application can patch them
 
@@ -69,7 +69,8 @@ class HttpLimit:
         self._serverless = serverless or bool(os.environ.get("AWS_LAMBDA_FUNCTION_NAME"))
         self._said = float("-inf")
         self._freeing = Freeing()
-        self._warned = set()  # quotas that were asked without a key
+        self._warned = set()  # limits that were asked without a key
+        self._reserving = Reserving()
         self._route = route
         self._adaptive = set()  # limits that may have a ceiling
 
@@ -157,7 +158,7 @@ class HttpLimit:
             cost = (yield limit.cost(request)) if callable(limit.cost) else limit.cost
             priority = (yield limit.priority(request)) if callable(limit.priority) else limit.priority
             wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
-                           "reserve": limit.used is not None})
+                           "reserve": limit.used is not None or (self._reserving.applies_to(limit.name) and limit.name not in self._adaptive)})
         if not wanted:
             return Verdict({})
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
@@ -172,8 +173,10 @@ class HttpLimit:
         if self._serverless and issubclass(type(self.client), BaseClient) and (decisions.decided or not decisions.admitted):
             yield _Flush  # a request that is let in undecided does so when it ends
         for one in wanted:
-            if one["key"] == b"-" and one["limit"] not in self._warned:
-                self._warn_if_quota(one["limit"], str(decisions.headers.get("RateLimit-Policy")))  # it may be a mock's
+            if one["key"] == b"-" and one["limit"] not in self._warned and decisions.decided:
+                self._warn_of_missing_key(one["limit"], decisions.headers.get("RateLimit-Policy"))
+            if Reserving.is_on and decisions.admitted:
+                self._reserving.note_admission(one["limit"], decisions.headers.get("RateLimit-Policy"))
         is_busy = not decisions.admitted and decisions.reason == BUSY  # this server is full, not the visitor's quota
         if is_busy:
             self._adaptive.add(decisions.refused_by)
@@ -192,7 +195,7 @@ class HttpLimit:
         headers.update((name, str(value)) for name, value in named.items() if value)
         if is_preflight(request) and not is_busy:  # a CORS layer that only adds headers can still approve it
             return Verdict(headers, (), 204)
-        status, body = (429, "too many requests\n") if decisions.decided else (503, "no decision\n")
+        status, body = (429, "too many requests\n") if decisions.decided or isinstance(decisions.reason, str) else (503, "no decision\n")
         if is_busy:
             status, body = 503, "server busy\n"
         if self._refusal and (own := (yield self._refusal(request, decisions))) is not None:
@@ -225,7 +228,8 @@ class HttpLimit:
             # A mock has every method, but only those that its test has set up give an answer.
             if not asks_one or isinstance(getattr(answer, "admitted", None), bool):
                 return _as_decisions(answer) if isinstance(answer, Decision) else answer
-        answer = yield _Acquire(lambda: self.client.acquire(self.limit, wanted[0]["key"]), arrival)
+        options = {"reserve": True} if wanted[0]["reserve"] and _takes_reserve(self.client.acquire) else {}
+        answer = yield _Acquire(lambda: self.client.acquire(self.limit, wanted[0]["key"], **options), arrival)
         return answer if isinstance(answer, Decisions) else _as_decisions(answer, self.limit)
 
     def _call_of(self, limit, key, decision, request, arrival):
@@ -250,12 +254,10 @@ class HttpLimit:
                 self._complain(f"`used` failed, so the reserved cost counts: {error!r}")
             return untold
 
-    def _warn_if_quota(self, name, policy):
-        window = re.search(rf'"{re.escape(str(name))}";q=\d+;w=(\d+)', policy)
-        if window and int(window[1]) >= QUOTA_SECONDS:
-            self._warned.add(name)
-            logging.getLogger("brigade").warning("limit %s: requests without a key share one quota, and are all refused once it is used up: "
-                                                 "authenticate before the limiter, or skip them", name)
+    def _warn_of_missing_key(self, name, policy):
+        self._warned.add(name)
+        logging.getLogger("brigade").warning("limit %s: requests without a key share one %s, and are all refused once it is used up: "
+                                             "authenticate before the limiter, or skip them", name, "quota" if is_quota(name, policy) else "bucket")
 
     def _complain(self, what):
         if time.monotonic() - self._said > SAID_AGAIN_AFTER:
@@ -297,13 +299,17 @@ def _has_own(client, name):
     return method is not None and getattr(method, "__func__", None) not in SHIPPED
 
 
+def _takes_reserve(acquire):
+    return any(one.name == "reserve" or one.kind == one.VAR_KEYWORD for one in inspect.signature(acquire).parameters.values())
+
+
 def _as_decisions(one, limit=None):
     """`limit` has decided `one`. A stub's decision may lack the fields that its case does not need."""
     if one.admitted:
         return Decisions(getattr(one, "decided", True), True, results=(one,) if limit else ())
-    if not one.decided:
+    if not (one.decided or is_local(one)):
         return Decisions(False, False)
-    return Decisions(True, False, one.retry_after_ms, limit, getattr(one, "reason", None), (one,) if limit else ())
+    return Decisions(one.decided, False, one.retry_after_ms, limit, getattr(one, "reason", None), (one,) if limit else ())
 
 
 def _checked(cost):

@@ -122,7 +122,7 @@ constexpr ClusterVersion kUsersHashVersion = 12;
 
 // From this one on guests may join, and a removal displaces the oldest one from a full table.
 constexpr ClusterVersion kGuestsVersion = 13;
-// From this one on a limit with `adapt.per` needs no rate.
+// From this one on a limit with `adapt.per` needs no rate, and limits may have `client_reset`.
 constexpr ClusterVersion kOnlyCeilingsVersion = 13;
 
 }  // namespace brigade::node

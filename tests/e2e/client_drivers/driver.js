@@ -8,13 +8,19 @@ const {Client, RequestError, addressKey} = require('../../../clients/node');
 let client;
 let reserved;
 let waiting;
+let order;
 
 const snake = (named) => Object.fromEntries(
   Object.entries(named).map(([name, value]) => [name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), value]));
 
 const calls = {
-  open({nodes, timeout_ms: timeoutMs, undecided, token, tls_ca: ca, route_keys: routeKeys, reasons, fallback}) {
-    client = new Client(nodes, {timeoutMs, undecided, token, routeKeys, reasons, fallback, tls: ca && {ca: fs.readFileSync(ca)}});
+  open({nodes, timeout_ms: timeoutMs, undecided, token, tls_ca: ca, route_keys: routeKeys, reasons, fallback, local_rates: localRates}) {
+    try {
+      client = new Client(nodes, {timeoutMs, undecided, token, routeKeys, reasons, fallback, localRates, tls: ca && {ca: fs.readFileSync(ca)}});
+    } catch (error) {
+      if (!localRates) throw error;
+      return {invalid: error.message};
+    }
     return {};
   },
   async acquire({limit, wait_ms: waitMs, ...options}) {
@@ -22,10 +28,14 @@ const calls = {
     if (options.reserve || !decision.decided) reserved = [decision];
     return decision;
   },
-  async acquire_all({parts, wait_ms: waitMs}) {
-    const decisions = await client.acquireAll(parts, {waitMs});
+  async acquire_all({parts, wait_ms: waitMs, undecided}) {
+    const decisions = await client.acquireAll(parts, {waitMs, undecided});
     reserved = decisions.results;
     return decisions;
+  },
+  cancel({after_ms: afterMs, limit, wait_ms: waitMs, ...options}) {
+    const signal = AbortSignal.timeout(afterMs);
+    return client.acquire(limit, {waitMs, signal, ...options}).then(() => ({cancelled: false}), (error) => ({cancelled: error === signal.reason}));
   },
   peek: ({limit, ...options}) => client.peek(limit, options),
   throttle: ({key, max_burst: maxBurst, count, period, quantity}) =>
@@ -34,6 +44,7 @@ const calls = {
   counts: () => client.counts,
   renew: async () => ({holdMs: await client.renew(reserved[0])}),
   pause: async ({limit, for_ms: forMs, key}) => ({pausedMs: await client.pause(limit, forMs, {key})}),
+  reset: async ({limit, key}) => ({reset: await client.reset(limit, key)}),
   call: ({limit, used, seconds = 0, wait_ms: waitMs, ...options}) =>
     client.call(limit, {waitMs, ...options}, (call) => sleep(1000 * seconds, {cost: call.cost = used})),
   addresses: ({keys}) => ({keys: keys.map(addressKey)}),
@@ -51,6 +62,18 @@ const calls = {
     return {};
   },
   end_waiting: async () => ({decisions: (await Promise.all(waiting)).map(snake)}),
+
+  begin_batch({limit, keys, wait_ms: waitMs}) {
+    order = [];
+    waiting = keys.map(async (key, i) => {
+      const decision = await client.acquire(limit, {key, waitMs});
+      if (decision.admitted) order.push(i);
+      await client.settle(decision);
+      return decision;
+    });
+    return {};
+  },
+  end_batch: async () => ({...await calls.end_waiting(), order}),
 
   // Asks once for each key; without a limit, by throttle(). Counts the decisions of each node.
   async each({keys, limit, peek, workers = 1}) {

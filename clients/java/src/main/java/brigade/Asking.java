@@ -8,6 +8,7 @@ import brigade.Resp.Failure;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -28,6 +29,7 @@ final class Asking<T> {
     private static final long DECIDING = 60 * Background.SECOND;
     // A request that was given up may hold its tokens, or its place in the queue, for so long.
     private static final long LINGERING = 2 * Background.SECOND;
+    private static final Map<String, String> CONTROLS = Map.of("BRIGADE.PAUSE", "pause", "BRIGADE.RESET", "reset");
 
     private final Cluster cluster;
     private final List<Node> nodes;
@@ -35,13 +37,18 @@ final class Asking<T> {
     private final CompletableFuture<T> result = new CompletableFuture<>();
     private final long begun = now();
     private final long closings;
+    private final Waiter waiter; // null unless it waits
+    private long waitMax; // for one of its requests
     private long backOff = BACK_OFF;
     private long lingersUntil;
+    private long queuedAt; // when the first request of a call that waits was sent, or 0
     private Attempt undecided; // the latest that may have arrived
     private Rejections rejections = new Rejections(); // of this round
     private Command<T> command;
     private long ends;
     private int at;
+    private boolean timedOut; // at one node or more
+    private boolean lacksRoom; // this round has met a shortage, or its turn never came
     private volatile Connection.Sent awaited;
 
     private Asking(Cluster cluster, List<Node> nodes, Command<T> command, Executor executor) {
@@ -51,17 +58,41 @@ final class Asking<T> {
         this.executor = executor;
         this.closings = cluster.closings();
         this.ends = Math.max(now() + command.timeout(), WARM) + command.effect().waiting();
+        this.waiter = waits() ? new Waiter(cluster, this, command) : null;
     }
 
     /** The executor completes the result. Whoever completes it first cancels the command. */
     static <T> CompletableFuture<T> start(Cluster cluster, List<Node> nodes, Command<T> command, Executor executor) {
         Asking<T> asking = new Asking<>(cluster, nodes, command, executor);
         asking.result.whenComplete((value, error) -> asking.cancel());
-        asking.next();
+        if (asking.waits()) {
+            asking.waiter.start();
+        } else {
+            asking.next();
+        }
         return asking.result;
     }
 
+    /** Lets a call that waits ask the nodes, also if its wait is over. An earlier turn has ended in a refusal, which took nothing. */
+    void takeTurn(long most) {
+        waitMax = most;
+        ends = Math.max(ends, now() + command.timeout());
+        queuedAt = 0;
+        undecided = null;
+        beginRound();
+    }
+
+    /** Ends a call that waits outside its turn. */
+    void endUnsent(boolean isQueueFull) {
+        lacksRoom = isQueueFull;
+        undecided = null;
+        complete(null, null);
+    }
+
     private void cancel() {
+        if (waiter != null) {
+            waiter.cancel();
+        }
         Connection.Sent sent = awaited;
         if (sent != null) {
             sent.cancel();
@@ -69,16 +100,20 @@ final class Asking<T> {
     }
 
     private void next() {
-        Optional<Failure> mistake = at == nodes.size() || now() >= ends ? rejections.mistake(cluster.size()) : Optional.empty();
+        boolean isRoundOver = at == nodes.size() || now() >= ends;
+        Optional<Failure> mistake = isRoundOver ? rejections.mistake(cluster.size()) : Optional.empty();
         if (mistake.isPresent()) {
             fail(mistake.get().exception());
             return;
+        }
+        if (isRoundOver && waits() && !lacksRoom) {
+            waiter.onFailedRound();
         }
         if (at == nodes.size() && goesOn() && waitLeft() > 0) {
             nextRound(Math.min(ThreadLocalRandom.current().nextLong(backOff / 2, backOff), waitLeft())); // the last begins as the wait ends
             return;
         }
-        if (at == nodes.size() || now() >= ends || result.isDone() || waits() && !goesOn()) {
+        if (isRoundOver || result.isDone() || waits() && !goesOn()) {
             finish(null, null);
             return;
         }
@@ -86,12 +121,13 @@ final class Asking<T> {
         List<Request> parts = command.effect().parts();
         Attempt attempt = parts.isEmpty() ? null // any limit may have got slots since the last call
                 : new Attempt(parts, now(), node.takesNames(), command.effect().once() && !parts.get(0).charge() && !node.isOld(),
-                        node.takesArrivals() ? command.effect().arrival() : null).served(cluster.surelyServes(parts));
+                        node.takesArrivals() ? command.effect().arrival() : null).served(cluster.own().surelyServes(parts));
         long left = ends - now();
         long waiting = waitLeft();
         Turn turn = new Turn(node, attempt, waiting, (left - waiting) / (hasNext() ? 2 : 1));
         send(turn)
                 .thenCompose(told -> told == Connection.UNSENT && !isClosing() ? send(turn) : completedFuture(told))
+                .thenCompose(told -> told == Connection.SHORTAGE && waiting == 0 ? send(turn) : completedFuture(told)) // now it shares
                 .thenApply(told -> waits() ? Commands.withFullQueueRefused(told, command) : told)
                 .thenAccept(told -> judge(turn, told == Connection.UNSENT ? new Silence(false, false) : told))
                 .exceptionally(this::fail);
@@ -101,11 +137,15 @@ final class Asking<T> {
         return command.effect().waiting() > 0;
     }
 
-    private long waitLeft() {
+    long timeLeft() {
+        return ends - now();
+    }
+
+    long waitLeft() {
         return Math.max(0, Math.min(ends - now() - command.timeout(), command.effect().waiting()));
     }
 
-    private boolean goesOn() {
+    boolean goesOn() {
         return waits() && now() < ends && !result.isDone() && !isClosing();
     }
 
@@ -116,13 +156,16 @@ final class Asking<T> {
 
     private void nextRound(long sleep) {
         backOff = Math.min(2 * backOff, BACK_OFF_MAX);
-        Background.after(sleep, () -> CompletableFuture.runAsync(() -> {
-            nodes.clear();
-            nodes.addAll(cluster.inOrder(node -> false, false));
-            rejections = new Rejections();
-            at = 0;
-            next();
-        }, Background.THREADS).exceptionally(this::fail));
+        Background.after(sleep, () -> CompletableFuture.runAsync(this::beginRound, Background.THREADS).exceptionally(this::fail));
+    }
+
+    private void beginRound() {
+        nodes.clear();
+        nodes.addAll(cluster.ownerFirst(command.target(), false));
+        rejections = new Rejections();
+        at = 0;
+        lacksRoom &= now() >= ends; // a round that begins too late learns nothing
+        next();
     }
 
     /** One node's. Only an acquire has an attempt. */
@@ -135,7 +178,7 @@ final class Asking<T> {
 
     private CompletableFuture<Object> send(Turn turn) {
         Node node = turn.node();
-        boolean waits = waits();
+        boolean waits = waits() && (turn.waiting() > 0 || !node.isShort());
         Connection connection = node.connection(turn.patience(), waits);
         boolean isIdle = connection.isIdle();
         boolean takes = command.effect().once() || turn.attempt() != null;
@@ -152,7 +195,7 @@ final class Asking<T> {
                 askAgainIfAlone(node);
             }
             if (!(pong instanceof String)) {
-                return completedFuture(pong instanceof Silence silence ? new Silence(false, silence.closed(), silence.cause()) : pong);
+                return completedFuture(pong instanceof Silence lost && lost.sent() ? new Silence(false, lost.closed(), lost.cause()) : pong);
             }
             ends += Math.max(0, now() - due); // this program was held up, not the node
             return sendOn(waits || connection.load() < 0 ? node.connection(turn.patience(), waits) : connection, turn);
@@ -166,8 +209,12 @@ final class Asking<T> {
         Command.Effect effect = command.effect();
         List<String> words = new ArrayList<>(command.words());
         long waiting = waitLeft();
+        long sentAt = now();
+        if (queuedAt != 0 && sentAt - queuedAt >= Background.MILLISECOND && turn.node().takesWaited()) { // it keeps its place
+            Collections.addAll(words, "WAITED", Long.toString((sentAt - queuedAt) / Background.MILLISECOND));
+        }
         if (waits()) {
-            Collections.addAll(words, "WAIT", Long.toString(waiting / Background.MILLISECOND));
+            Collections.addAll(words, "WAIT", Long.toString(Math.min(waiting, waitMax) / Background.MILLISECOND));
         }
         Attempt attempt = turn.attempt();
         if (attempt != null && attempt.namesSlot()) {
@@ -180,14 +227,23 @@ final class Asking<T> {
             words.addAll(attempt.arrival().words());
         }
         Connection.Late late = attempt == null ? null
-                : new Connection.Late(effect.holds(), cluster.serves(effect.parts()), waits(), attempt::isServed,
+                : new Connection.Late(effect.holds(), cluster.own().serves(effect.parts()), waits(), attempt::isServed,
                         told -> cluster.hear(turn.node(), attempt, told));
         cluster.fetchRoute(connection, turn.node(), command.target().limit(), turn.patience());
         Connection.Sent sent = connection.send(words, late);
         if (waits() && cluster.size() > 1) {
             turn.node().watch().follow(sent, now());
         }
-        return await(sent, effect.once() ? ends - now() : waiting + turn.patience());
+        return await(sent, effect.once() ? ends - now() : waiting + turn.patience()).thenApply(told -> {
+            if (waits() && queuedAt == 0 && mayHaveQueued(told)) {
+                queuedAt = sentAt;
+            }
+            return told;
+        });
+    }
+
+    private static boolean mayHaveQueued(Object told) {
+        return told instanceof Failure failure ? !failure.text().startsWith("ERR unknown") : told != Connection.UNSENT && mayHaveArrived(told);
     }
 
     private CompletableFuture<Object> await(Connection.Sent sent, long patience) {
@@ -204,10 +260,15 @@ final class Asking<T> {
             turn.attempt().setSent(Math.max(turn.attempt().sent(), now() - DECIDING));
         }
         if (turn.attempt() != null && mayHaveArrived(told)) {
-            giveUp(false);
+            giveUp();
             undecided = told instanceof Silence ? turn.attempt() : turn.attempt().answered(told);
         }
-        if (rejections.note(node, told)) {
+        if (told == Connection.SHORTAGE) {
+            cluster.warnOfShortage();
+            lacksRoom = true;
+            at++;
+            next();
+        } else if (rejections.note(node, told)) {
             if (((Failure) told).code().equals("WRONGPASS") && nodes.size() == 1) {
                 askAgainIfAlone(node);
             }
@@ -233,6 +294,7 @@ final class Asking<T> {
             finish(null, null);
         } else {
             node.setTrouble(silence.cause());
+            timedOut |= !silence.closed();
             boolean isFar = node.isFallback() && at > 0; // the nodes before it may have left too little time
             boolean hasWaited = waits() && silence.sent() && !silence.closed(); // its watch judges the node
             if (!isFar && !hasWaited) {
@@ -252,22 +314,23 @@ final class Asking<T> {
         return told instanceof Silence silence ? silence.sent() : !(told instanceof Failure failure) || failure.code().equals("UNCERTAIN");
     }
 
-    private Command.Served giveUp(boolean served) {
-        Attempt last = undecided;
+    private void giveUp() {
+        if (undecided != null) {
+            cluster.giveUp(undecided);
+        }
         undecided = null;
-        return last == null ? null : cluster.giveUp(last, served);
     }
 
     private void judgeFailure(Turn turn, Failure failure) {
         if (turn.attempt() != null && turn.node().learnRelease(turn.attempt(), failure)) {
-            ends += now() - turn.attempt().sent();
+            ends += waitLeft() > 0 ? 0 : now() - turn.attempt().sent();
             next();
         } else if (command.older() != null && failure.text().startsWith("ERR unknown command")) {
             cluster.setLacksAcquireAll();
             command = command.older();
             next();
-        } else if (command.words().get(0).equals("BRIGADE.PAUSE") && failure.text().startsWith("ERR unknown command")) {
-            fail(new RequestException("ERR", "this node is too old for a pause: upgrade the cluster"));
+        } else if (CONTROLS.containsKey(command.words().get(0)) && failure.text().startsWith("ERR unknown command")) {
+            fail(new RequestException("ERR", "this node is too old for a " + CONTROLS.get(command.words().get(0)) + ": upgrade the cluster"));
         } else if (failure.code().equals("UNAVAILABLE")) {
             turn.node().setFailed(true);
             if (failure.moves()) {
@@ -301,37 +364,61 @@ final class Asking<T> {
     }
 
     private void finish(Node node, Object answer) {
-        List<Request> parts = command.effect().parts();
-        boolean isCharge = !parts.isEmpty() && parts.get(0).charge();
-        boolean isCancelled = answer == null && result.isDone();
-        boolean wasClosed = answer == null && isClosing();
-        boolean served = isCancelled || wasClosed ? isCharge : answer == null && cluster.serves(parts);
-        if (served && undecided == null) {
-            undecided = cluster.unsent(parts, waits() ? now() : begun).served(cluster.surelyServes(parts));
+        if (waits()) {
+            waiter.onAnswer(answer, () -> complete(node, answer));
+        } else {
+            complete(node, answer);
         }
-        if (isCancelled) {
-            giveUp(served);
+    }
+
+    private void complete(Node node, Object answer) {
+        boolean isCharge = OwnAnswers.isCharge(command.effect().parts());
+        if (answer == null && result.isDone() && !isCharge) {
+            giveUp();
             return;
         }
-        if (answer == null && !wasClosed && !command.target().limit().isEmpty()) {
-            cluster.warnOfUndecided();
-        }
-        Attempt last = answer != null || served ? undecided : null;
-        Object told = answer != null ? answer : giveUp(served);
-        T value = command.read().apply(node, wasClosed ? Command.CLOSED : told);
+        T value = command.read().apply(node, answer == null && command.isDecision() ? answerAlone() : answer);
         if (answer != null) {
             cluster.decided(command.target().limit());
         }
+        Attempt last = undecided;
         executor.execute(() -> {
             if (!result.complete(value) && last != null && !isCharge) { // it was cancelled just now
-                cluster.giveUp(last, false);
+                cluster.giveUp(last);
                 cluster.reports().addUnheard(node, last, answer);
             }
         });
     }
 
-    private Void fail(Throwable error) {
-        giveUp(false);
+    private Decisions answerAlone() {
+        List<Request> parts = command.effect().parts();
+        boolean isCharge = OwnAnswers.isCharge(parts);
+        boolean wasClosed = isClosing();
+        if (timedOut && Outage.concerns(command)) {
+            cluster.outage().noteTimeout(begun);
+        }
+        if (lacksRoom && undecided == null && !isCharge && !wasClosed) {
+            return OwnAnswers.queueFull(parts);
+        }
+        Decisions own = cluster.own().answer(parts, wasClosed);
+        if (!wasClosed && !result.isDone()) {
+            cluster.warnOfUndecided(own.results().get(0));
+        }
+        if (parts.isEmpty() || !own.admitted() && !isCharge) {
+            giveUp();
+            return own;
+        }
+        if (undecided == null) {
+            undecided = cluster.unsent(parts, waits() ? now() : begun).served(cluster.own().surelyServes(parts));
+        }
+        return cluster.serve(undecided, own.results());
+    }
+
+    Void fail(Throwable error) {
+        if (waits()) {
+            waiter.onAnswer(null, () -> { });
+        }
+        giveUp();
         executor.execute(() -> result.completeExceptionally(error));
         return null;
     }

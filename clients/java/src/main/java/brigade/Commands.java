@@ -1,7 +1,6 @@
 package brigade;
 
 import brigade.Command.Effect;
-import brigade.Command.Served;
 import brigade.Command.Target;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -9,23 +8,20 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiFunction;
-import java.util.function.Supplier;
-import java.util.stream.IntStream;
+import java.util.function.LongFunction;
 
 /** Writes the commands that decide, and reads their answers. It does no I/O. */
 final class Commands {
-    // For a full queue at a node that tells no time.
-    private static final long QUEUE_RETRY_MS = 1000;
+    /** For a full queue that tells no time. */
+    static final long QUEUE_RETRY_MS = 1000;
 
     private final Options options;
     private final Limits limits;
-    private final Supplier<Decision> undecided;
     private final long timeout;
 
-    Commands(Options options, Limits limits, Supplier<Decision> undecided) {
+    Commands(Options options, Limits limits) {
         this.options = options;
         this.limits = limits;
-        this.undecided = undecided;
         this.timeout = Background.ofMillis(options.timeoutMs());
     }
 
@@ -43,6 +39,14 @@ final class Commands {
         List<String> words = new ArrayList<>(List.of("BRIGADE.PEEK"));
         addAsking(words, request);
         return new Command<>(withReason(words), timeout, target(request), Effect.NONE, reader(request, false), null);
+    }
+
+    /** The peek of a call that waits. Its result is the answer, or null. */
+    static Command<Object> poll(Request request, long timeout) {
+        List<String> words = new ArrayList<>(List.of("BRIGADE.PEEK"));
+        addAsking(words, request);
+        words.add("REASON");
+        return new Command<>(words, timeout, Target.NONE, Effect.NONE, (node, answer) -> answer, null);
     }
 
     Command<Decisions> acquireAll(List<Request> parts, Arrival arrival) {
@@ -72,7 +76,7 @@ final class Commands {
                 Long.toString(quantity));
         return new Command<>(words, timeout, target, quantity == 0 ? Effect.NONE : Effect.ONCE, (node, answer) -> {
             if (!(answer instanceof List<?> fields)) {
-                return undecided.get();
+                return ((Decisions) answer).results().get(0);
             }
             boolean admitted = (Long) fields.get(0) == 0;
             long seconds = (Long) fields.get(3); // -1 means both: it was admitted, or it never can be
@@ -82,13 +86,23 @@ final class Commands {
         }, null);
     }
 
+    /** Retry-After may be 0, or a date that has passed. */
     Command<Long> pause(String limit, long forMs, String key) {
-        List<String> words = new ArrayList<>(List.of("BRIGADE.PAUSE", Words.of(limit), Long.toString(forMs)));
+        return control(key, paused -> paused, "BRIGADE.PAUSE", Words.of(limit), Long.toString(Math.max(1, forMs)));
+    }
+
+    Command<Boolean> reset(String limit, String key) {
+        return control(key, done -> done == 1, "BRIGADE.RESET", Words.of(limit));
+    }
+
+    /** Reads the number that a node answers, or 0 if none does. */
+    private <T> Command<T> control(String key, LongFunction<T> read, String... first) {
+        List<String> words = new ArrayList<>(List.of(first));
         if (key != null && !key.isEmpty()) {
             Collections.addAll(words, "KEY", Words.key(key));
         }
         return new Command<>(words, Math.max(timeout, Command.SETTLING), Target.NONE, Effect.NONE,
-                (node, answer) -> answer == null ? 0 : (Long) answer, null);
+                (node, answer) -> read.apply(answer == null ? 0 : (Long) answer), null);
     }
 
     /** A node of an earlier release answers a full queue with an error. Returns the refusal that it means, or else the answer. */
@@ -131,7 +145,7 @@ final class Commands {
         return words;
     }
 
-    private static Target target(Request request) {
+    static Target target(Request request) {
         return new Target(request.limit(), Words.key(request.key()));
     }
 
@@ -152,11 +166,8 @@ final class Commands {
 
     private BiFunction<Node, Object, Decision> reader(Request request, boolean showsSlot) {
         return (node, answer) -> {
-            if (answer == Command.CLOSED) {
-                return undecided.get().refused();
-            }
             if (!(answer instanceof List<?> fields)) {
-                return answer instanceof Served served ? undecided.get().of(request, served.calls().get(0)) : undecided.get();
+                return ((Decisions) answer).results().get(0);
             }
             Decision decision = decision(request, node, fields);
             limits.note(request.limit(), decision, showsSlot);
@@ -164,20 +175,10 @@ final class Commands {
         };
     }
 
-    /** {@code served} is null if the client refuses. */
-    Decisions undecidedAll(List<Request> parts, Served served) {
-        Decision one = undecided.get();
-        List<Decision> results = served == null ? List.of()
-                : IntStream.range(0, parts.size()).mapToObj(i -> one.of(parts.get(i), served.calls().get(i))).toList();
-        return new Decisions(false, one.admitted(), -1, null, null, results, Map.of());
-    }
-
     private Decisions readAll(List<Request> parts, Arrival arrival, Node node, Object answer) {
-        if (answer == Command.CLOSED) {
-            return Decisions.of(null, undecided.get().refused());
-        }
         if (!(answer instanceof List<?> fields)) {
-            return undecidedAll(parts, (Served) answer);
+            Decisions own = (Decisions) answer;
+            return own.decided() || own.admitted() ? own : Decisions.of(own.refusedBy(), own.results().get(0));
         }
         boolean admitted = (Long) fields.get(0) == 1;
         List<Decision> results = new ArrayList<>();

@@ -20,6 +20,8 @@ final class Node {
     private static final int CONNECTIONS_MAX = 16;
     // A node that failed is asked last for so long.
     private static final long LEFT_ALONE = 2 * SECOND;
+    // After a shortage of sockets, requests make do with the connections that are open.
+    private static final long SPARING = 5 * SECOND;
 
     private final Endpoint endpoint;
     private final boolean isFallback;
@@ -30,9 +32,12 @@ final class Node {
     private volatile long failedUntil; // 0: it answered last time
     private volatile String trouble; // why it last gave no decision, or null
     private volatile long openingTook; // for its latest connection
+    private volatile long heardAt; // its latest reply of any kind
+    private volatile long shortUntil;
     private volatile long oldUntil;
     private volatile long unnamedUntil;
     private volatile long unroutedUntil;
+    private volatile long unwaitedUntil;
 
     Node(Endpoint endpoint, boolean isFallback) {
         this.endpoint = endpoint;
@@ -85,6 +90,22 @@ final class Node {
         failedUntil = failed ? now() + LEFT_ALONE : 0;
     }
 
+    long heardAt() {
+        return heardAt;
+    }
+
+    void setHeard() {
+        heardAt = now();
+    }
+
+    boolean isShort() {
+        return now() < shortUntil;
+    }
+
+    void setShort() {
+        shortUntil = now() + SPARING;
+    }
+
     long openingTook() {
         return openingTook;
     }
@@ -116,9 +137,18 @@ final class Node {
         return now() >= unroutedUntil;
     }
 
+    /** Whether its release has the option WAITED. */
+    boolean takesWaited() {
+        return now() >= unwaitedUntil;
+    }
+
     /** Returns whether it has rejected an option of the attempt that its release does not know. */
     boolean learnRelease(Attempt attempt, Object answer) {
         String text = answer instanceof Resp.Failure failure ? failure.text() : "";
+        if (text.startsWith("ERR unknown option 'WAITED'")) {
+            unwaitedUntil = now() + OLD;
+            return true;
+        }
         if (attempt.arrival() != null && text.startsWith("ERR unknown option 'ROUTE'")) {
             unroutedUntil = now() + OLD;
             return true;
@@ -154,7 +184,9 @@ final class Node {
                 }
             }
             connections.removeAll(spare);
-            if (best == null || least > 0 && (alone || usable < CONNECTIONS_MAX)) {
+            // Settlements need the last one, to free the slots that calls wait for.
+            boolean isLast = alone && usable == 1 && connections.size() > 1 && isShort();
+            if (best == null || isLast || least > 0 && (alone || usable < CONNECTIONS_MAX && !isShort())) {
                 connections.add(Connection.open(this, patience));
                 if (best == null || !best.isOpen() || alone || openingTook < patience / 2) { // otherwise it is for later calls
                     best = connections.get(connections.size() - 1);
