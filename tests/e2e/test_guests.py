@@ -114,6 +114,11 @@ def test_a_guest_waits_for_a_cluster_of_its_own_version(monkeypatch: pytest.Monk
             assert not guest.ready()
 
 
+def test_a_guest_joins_by_another_name_of_its_seed(tmp_path: Path) -> None:
+    with cluster(1, "--shards", "1", limits=LIMITS) as (host,), running([Node(tmp_path, "guest", f"localhost:{host.ports['peer']}", free_ports(3), "--guest")]) as (guest,):
+        call(guest, "first")
+
+
 def test_a_guest_founds_no_cluster(tmp_path: Path) -> None:
     alone = subprocess.run([BRIGADE, "node", "--guest", "--check"], capture_output=True, text=True, check=False)
     assert alone.returncode == 2

@@ -122,6 +122,11 @@ void BootstrapDriver::heard(const std::string& address,
                     ? ""
                     : peer.name + " at " + address + " tells others that it is " + peer.advertised +
                           ": name it so in --seed, or start it with --advertise " + address;
+  // Only founders must agree on their list, so a guest may reach a seed under any address.
+  if (config_.guest && !in_cluster_ && std::ranges::count(config_.seeds, peer.advertised) == 0) {
+    config_.seeds.push_back(peer.advertised);
+    use_seeds(config_.seeds);
+  }
 }
 
 void BootstrapDriver::persist(gossip::PersistBootstrap& persist) {
