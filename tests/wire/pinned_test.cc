@@ -58,7 +58,7 @@ constexpr std::array<std::uint64_t, 21> kRecords{
     12458579940992821539U,  // StrictRefundsRecord
     1269143438533561050U,   // StrictIdRecord
     1637698510500206728U,   // SetOverride
-    14950090396423364976U,  // NodeRecord
+    6204778528455074562U,   // NodeRecord
     4422238459014547124U,   // Reservation
     15818692642416747852U,  // BucketsRecord
     3376461199904887284U,   // BucketRecord
@@ -117,8 +117,8 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     8678908347639069495U,   // AdvanceRecall
     1882367828436247617U,   // DeputyRequests
     7808084106996721716U,   // DeputyReplies
-    15102666149910297130U,  // ClockQuery
-    205622614327085308U,    // ClockReply
+    5673374765705559883U,   // ClockQuery
+    6358421636630454744U,   // ClockReply
     17379213332262305860U,  // QueueUpdate
     13205908116819383038U,  // QueueNews
     8966935907759736058U,   // QueueNotice
@@ -220,12 +220,12 @@ TEST_SUITE("wire/pinned") {
 
   TEST_CASE("membership messages, and what a node publishes, keep their bytes") {
     CHECK(hash_of<gossip::Datagram>(decode_datagram) == 12399934464351004087U);
-    CHECK(hash_of<gossip::StreamMessage>(decode_stream) == 17288311023452703952U);
+    CHECK(hash_of<gossip::StreamMessage>(decode_stream) == 18396698369429413200U);
     CHECK(hash_of<gossip::BootstrapMessage>(decode_bootstrap) == 366082902932357602U);
     CHECK(hash_of<gossip::InitialCluster>(decode_initial_cluster) == 12019865315061911896U);
     CHECK(hash_of<gossip::Vote>(decode_vote) == 4006705658039948651U);
     CHECK(hash_of<gossip::Ballot>(decode_ballot) == 8254326230421419855U);
-    CHECK(hash_of<node::MemberMeta>(decode_meta) == 9008732890770817589U);
+    CHECK(hash_of<node::MemberMeta>(decode_meta) == 2330655425053443742U);
     CHECK(hash_of<node::NodeDigest>(decode_digest) == 11853221605602172218U);
   }
 }
