@@ -99,10 +99,11 @@ TEST_CASE("a guest that stops delivers the reports that it has accepted, or is c
     fleet.pass(2);
     fleet.world.cut(kHosts, {}, base::milliseconds(500));
     fleet.world.at_node(kHosts, [&](node::Node& node, Instant now) {
-      const node::SettleRequest report{.limit = "calls",
-                                       .key = "ann",
-                                       .actual = Tokens::whole(7),
-                                       .report = node::SettleRequest::Report{.call = "served"}};
+      const node::SettleRequest report{
+          .limit = "calls",
+          .key = "ann",
+          .actual = Tokens::whole(7),
+          .report = node::SettleRequest::Report{.call = "served", .cost = Tokens::whole(7)}};
       REQUIRE(!node.settle_reservation(report, fleet.world.new_ticket(), now));
     });
     fleet.world.stop(kHosts);
@@ -175,11 +176,16 @@ struct Peaks {
     note("breakers", host.node->peer_table().breakers(now).size());
     note("clocks", host.node->members_expected());
     for (const auto& [shard, group] : host.disk.groups) {
+      std::size_t records = 0;
       std::size_t bytes = 0;
       for (const auto& [key, record] : group.records) {
-        bytes += record.size();
+        if (!key.starts_with(
+                'i')) {  // the ids of requests last ten minutes, which is 200 days here
+          ++records;
+          bytes += record.size();
+        }
       }
-      note("records", group.records.size());
+      note("records", records);
       note("bytes of records", bytes);
       note("log entries", group.entries.size());
       if (const node::ShardLeader* leader = host.node->replicas().at(shard)->leading()) {
