@@ -34,7 +34,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     2059715324497455624U,   // ReturnSession
     14105109729952029675U,  // ReclaimSession
     4946776405984661898U,   // ChangeShares
-    4190239797199330823U,   // Configure
+    13714935924319775787U,  // Configure
     11231036827314885635U,  // StrictBatch
     16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
@@ -51,7 +51,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
 };
 constexpr std::array<std::uint64_t, 21> kRecords{
     5262449215094292828U,   // MetaRecord
-    8269406949855890468U,   // ConfigRecord
+    13990367412031656301U,  // ConfigRecord
     6584520858109390695U,   // std::monostate
     13984658934448326273U,  // SessionRecord
     15709176582016918973U,  // LedgerRecord
@@ -75,17 +75,17 @@ constexpr std::array<std::uint64_t, 21> kRecords{
 constexpr std::array<std::uint64_t, 49> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
-    12254810049820526176U,  // RenewRequest
-    5032005324061023183U,   // RenewReply
+    15748084636673905928U,  // RenewRequest
+    16480229370966579720U,  // RenewReply
     17107092078656223574U,  // ConfigHint
     8852528140388048291U,   // LeaderHint
     11191927458964968470U,  // RightsNotice
     14257526156055647890U,  // ShrunkNotice
-    6842721803619998696U,   // LeaseRequest
+    12251198956584420065U,  // LeaseRequest
     13846697379202387686U,  // LeaseReply
-    4555176226378137843U,   // DecisionRequests
+    12914650431391424602U,  // DecisionRequests
     13089773404896086728U,  // DecisionReplies
-    17982315554898839580U,  // ProposeRequest
+    14121456880858147016U,  // ProposeRequest
     14166360989790961692U,  // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
@@ -97,7 +97,7 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     11343246819654684608U,  // SettlementRequest
     18011314373854787216U,  // SettlementReply
     2650967279215334581U,   // LeaseReturn
-    9034251397910690690U,   // LoadNotice
+    18438375286710550236U,  // LoadNotice
     2893306872178072299U,   // TokensFound
     11257812325565517051U,  // ForwardedSettleRequest
     10730151909895294206U,  // ForwardedSettleReply
@@ -109,7 +109,7 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     4352373629925499990U,   // AdaptReports
     4124126637989255208U,   // AdaptNotices
     9993535957252083062U,   // BackupRequest
-    9632161616754748430U,   // BackupReply
+    7481586564822792334U,   // BackupReply
     15462920087915738276U,  // UsageRequest
     8578685534375589733U,   // UsageReply
     16081634100823369517U,  // SlotRenewRequest
