@@ -75,10 +75,10 @@ TEST_CASE("/v1/report reads outcomes strictly, and names the one that is wrong")
 TEST_CASE("a route may end with the number of its process") {
   using node::route_of;
   CHECK(route_of("/a#70") != route_of("/a#71"));
-  CHECK(route_of("/a#70") >> adapt::kRouteBits == route_of("/b#70") >> adapt::kRouteBits);
+  CHECK((route_of("/a#70") >> adapt::kRouteBits) == (route_of("/b#70") >> adapt::kRouteBits));
   CHECK(adapt::without_process(route_of("/a#" + std::string(99, '9'))) == route_of("/a"));
   for (const char* plain : {"7", "#", "/a#", "/a7", "users#show"}) {
-    CHECK(route_of(plain) >> adapt::kRouteBits == 0);
+    CHECK((route_of(plain) >> adapt::kRouteBits) == 0);
   }
 }
 
