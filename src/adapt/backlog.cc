@@ -34,7 +34,7 @@ void Backlog::answer(double latency, bool cut_short, double overtook) {
 }
 
 bool Backlog::is_flooded() const {
-  return demand_ > kFlood * usual_demand_ + 2;
+  return demand_ > kFlood * usual_demand_ + 0.5;
 }
 
 void Backlog::follow_demand(double now) {

@@ -208,7 +208,7 @@ void InnerQueue::look_for_queue(double seconds, double now) {
                            latency() + foreseen * rise > work() + kLongWait;
     const bool is_long = is_urgent && open_.count() > pace * allowed_latency(1);
     if (open_.count() > newest_.ahead && (is_long || answers_.are_many_cut_short())) {
-      work_ = few->latency / (is_flooded ? 2 : 1);
+      work_ = few->latency / (setting_.has_lower ? 2 : 1);
       bound_ = {.began = now,
                 .pace = pace,
                 .before = newest_,
