@@ -1,6 +1,7 @@
 """Real nodes come and go: guests, and members that store shards (protocol 8.1, 8.4, 8.11)."""
 
 import contextlib
+import re
 import signal
 import subprocess
 from collections.abc import Iterator
@@ -60,6 +61,7 @@ def test_guests_decide_everything_store_nothing_and_are_not_missed() -> None:
             call(guest, guest.name)
             assert not Path(guest.log).with_suffix("").exists()
         guests[0].cli("limit", "apply", "-", stdin="limits: [{name: new, rate: 5/s, burst: 5}]")
+        hosts[0].cli("override", "set", "site", "--node", "g3", "--no-lend", "--reason", "test")
         assert guests[0].end() == 0
         guests[1].cli("leave", "g1", "--yes")
         assert guests[1].process.wait(ENDS_WITHIN) == 0
@@ -71,6 +73,8 @@ def test_guests_decide_everything_store_nothing_and_are_not_missed() -> None:
         until(lambda: [states(hosts[0], guest.name) for guest in guests] == expected, "the old guests have left")
         until(lambda: "\nhealthy: " in hosts[0].cli("status"), "healthy")
         assert voters(hosts[0]) == {"n1", "n2", "n3"}
+        (old_id,) = re.findall(r"\b[0-9a-f]{12}\b", hosts[0].cli("override", "list"))
+        hosts[0].cli("override", "clear", "site", "--node", old_id)
         assert decided(guests[3], {"limit": "calls", "key": "ann", "cost": 0})[2]["remaining"] == 996
 
 

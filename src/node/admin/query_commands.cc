@@ -154,8 +154,12 @@ class ListOverridesCommand final : public KeyListingCommand {
     std::vector<Override> all = std::move(of_keys_);
     for (const auto& [id, survey] : survey_.replies()) {
       for (const SetOverride& o : survey.overrides) {
-        all.push_back(
-            {.limit = o.limit, .node = o.node ? members.name_of(o.node) : "", .rule = o.rule});
+        std::string name = o.node ? members.name_of(o.node) : "";
+        // A name that has passed to another node would clear that one's override.
+        if (const NodeId holder = members.named(name); o.node && holder && holder != o.node) {
+          name = base::text(o.node);
+        }
+        all.push_back({.limit = o.limit, .node = name, .rule = o.rule});
       }
     }
     if (!request_.limit.empty()) {
