@@ -274,6 +274,9 @@ std::string brief_members(std::vector<json> members) {
   std::erase_if(members, has_left_for_good);
   const std::size_t total = members.size();
   const std::string older = older_programs(members);
+  const auto busy = std::ranges::count_if(members, [](const json& one) {
+    return is_guest_and_well(one) && flag_at(at(one, "load"), "pressed");
+  });
   const std::size_t well = std::erase_if(members, is_guest_and_well);
   if (members.size() > kNodesShown) {
     std::ranges::stable_partition(members, needs_attention);
@@ -284,7 +287,8 @@ std::string brief_members(std::vector<json> members) {
   if (members.size() + well < total) {
     text += std::to_string(kNodesShown) + " of " + std::to_string(total) + " members\n";
   } else if (well > 0) {
-    text += "and " + guests_text(well) + " without trouble\n";
+    text += "and " + guests_text(well) +
+            (busy > 0 ? ", " + std::to_string(busy) + " busy\n" : " without trouble\n");
   }
   return text + older;
 }
