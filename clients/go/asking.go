@@ -86,7 +86,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		case failure:
 			switch code := answer.code(); {
 			case code == "UNAVAILABLE":
-				node.setFailed(time.Now().Add(leftAlone))
+				node.noteFailure(answer.moves())
 				if answer.moves() && isOnlyAddress(node, nodes) {
 					nodes = append(nodes[:i+1:i+1], nodes[i:]...) // asks it again
 				}
@@ -112,7 +112,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			isFar := node.isFallback && i > 0                                 // the nodes before it may have left too little time
 			hasWaited := asked.goesOn != nil && silent.sent && !silent.closed // its watch judges the node
 			if !isFar && !hasWaited {
-				node.setFailed(time.Now().Add(leftAlone))
+				node.noteFailure(silent.closed)
 			}
 			if silent.wasIdle && isOnlyAddress(node, nodes) {
 				nodes = append(nodes[:i+1:i+1], nodes[i:]...)
@@ -154,6 +154,9 @@ func (c *Client) attemptAt(n *node, asked *command) *attempt {
 	tried.isServed.Store(c.surelyServes(asked))
 	if n.takesArrivals() {
 		tried.arrival = asked.arrival
+	}
+	if tried.arrival != nil && !n.isFallback && len(c.nodes) > 1 && c.nodes[1].isFallback {
+		n.isOwn.Store(true)
 	}
 	return tried
 }

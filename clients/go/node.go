@@ -10,16 +10,21 @@ import (
 // To one node. Requests share them when there are more: a thousand at once must not open a thousand.
 const connectionsMax = 16
 
+// A server's own node may decide nothing for so long before it counts as failed.
+const grace = time.Second
+
 type node struct {
 	endpoint
 	isFallback  bool  // its connections say CLIENT REMOTE
 	remote      *node // the same address as a fallback, for the outcomes of another node's requests
 	mutex       sync.Mutex
 	failedUntil time.Time // zero: it answered last time
+	lateSince   time.Time // its first failure since it last answered; zero: none
 	trouble     string    // why it last gave no decision
 	connections []*connection
 	watch       watch
 	outage      *outage
+	isOwn       atomic.Bool // it is the only node before the fallback, and a middleware asks its ceiling
 
 	// In Unix nanoseconds: its release does not know the option SLOT, CALL, ROUTE or WAITED.
 	oldUntil, unnamedUntil, unroutedUntil, unwaitedUntil atomic.Int64
@@ -43,7 +48,20 @@ func (n *node) setFailed(until time.Time) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	if n.failedUntil = until; until.IsZero() {
-		n.trouble = ""
+		n.lateSince, n.trouble = time.Time{}, ""
+	}
+}
+
+// noteFailure lets a server's own node keep its place while it may only be late, because the fallback applies no ceiling.
+func (n *node) noteFailure(isGone bool) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	now := time.Now()
+	if n.lateSince.IsZero() {
+		n.lateSince = now
+	}
+	if isGone || !n.isOwn.Load() || now.Sub(n.lateSince) >= grace {
+		n.failedUntil = now.Add(leftAlone)
 	}
 }
 

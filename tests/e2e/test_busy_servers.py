@@ -205,6 +205,32 @@ def test_an_outcome_goes_to_its_node_after_a_failover(shop: Shop) -> None:
     assert not any(is_remote for _, is_remote, *_ in reports(relays))
 
 
+def test_a_late_own_node_keeps_the_requests_until_it_stays_silent(folder: pathlib.Path, healthy: list[Node]) -> None:
+    """The fallback would apply no ceiling."""
+    def asks(relays: Relays) -> bool:
+        return bool(exchange((port, relays), "GET", "/answer?status=200", {})[0])
+
+    def stays_after(kind: str) -> bool:
+        """A busy machine can change the result, so the callers repeat."""
+        until(lambda: asks(own) and not asks(far), "the own node decides")
+        fault = own.arm(kind)
+        asks(own)
+        own.faults.clear()
+        return fault.release() and asks(own)
+
+    with contextlib.closing(Relays([healthy[1].redis])) as far, \
+            open_shop(folder, healthy[:1], TIMEOUT_MS, "shop-one", FALLBACK=far.addresses[0]) as (port, own):
+        until(lambda: stays_after("late"), "a timeout leaves the own node first")
+        until(lambda: stays_after("unavailable"), "UNAVAILABLE leaves the own node first")
+        until(lambda: not stays_after("dropped"), "a closed connection puts it last")
+        until(lambda: asks(own), "the client returns")
+        own.arm("unavailable")
+        until(lambda: not asks(own), "a node that decides nothing is put last")
+        frozen = own.arm("frozen")
+        until(lambda: asks(far) and frozen.struck.is_set(), "the fallback takes over from a frozen node")
+        frozen.release()
+
+
 def test_a_latency_runs_from_the_admission(folder: pathlib.Path, healthy: list[Node]) -> None:
     """A server that is busy reads its node's answer late."""
     with open_shop(folder, healthy[:1], PATIENT_MS, "shop-one") as (port, relays), concurrent.futures.ThreadPoolExecutor() as pool:

@@ -354,6 +354,7 @@ class Client {
       // Any limit may have got slots since the last call.
       const attempt = parts && new Attempt(parts, now, node.unnamedUntil <= now, request.once && !parts[0].charge && node.oldUntil <= now);
       if (attempt && node.unroutedUntil <= now) attempt.arrival = request.arrival;
+      if (attempt?.arrival && !node.isFallback && this.nodes[1]?.isFallback) node.isOwn = true;
       if (waits && node.unwaitedUntil <= now) attempt.waitedMs = Math.floor(now - (request.queuedAt ?? now));
       const {left} = budget;
       const told = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
@@ -376,12 +377,12 @@ class Client {
       if (answer instanceof Silence || answer.code === 'UNAVAILABLE') {
         const isFar = answer instanceof Silence && node.isFallback && i > 0; // the nodes before it may have left too little time
         const hasWaited = waits && answer.sent && !answer.closed; // its Watch judges the node
-        if (!isFar && !hasWaited) node.failedUntil = performance.now() + LEFT_ALONE_MS;
+        if (!isFar && !hasWaited) node.noteFailure(answer instanceof Silence ? answer.closed : answer.moves);
         if (answer.moves && nodes.filter((one) => one.isFallback === node.isFallback).length === 1) nodes.splice(i + 1, 0, node);
       } else if (!(answer instanceof Failure)) {
         this.counts.failovers += rejections.overrule();
         // A node that takes a report may still be too slow to decide.
-        if (request.words[0] !== 'BRIGADE.REPORT') Object.assign(node, {failedUntil: 0, trouble: ''});
+        if (request.words[0] !== 'BRIGADE.REPORT') Object.assign(node, {failedUntil: 0, lateSince: 0, trouble: ''});
         return {node, answer};
       } else if (attempt && node.learnRelease(attempt, answer)) {
         budget.left = Math.max(budget.left, Math.min(left, request.timeoutMs)); // a wait goes on meanwhile

@@ -4,7 +4,7 @@ const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
 const tls = require('node:tls');
 const {Failure, SHORTAGE, Silence, decode, encode} = require('./resp');
 const {isShortage} = require('./shortage');
-const {WATCHING_MS, Watch} = require('./waiting');
+const {LEFT_ALONE_MS, WATCHING_MS, Watch} = require('./waiting');
 
 // To one node. Requests share them when there are more: a thousand at once must not open a thousand.
 const CONNECTIONS_MAX = 16;
@@ -17,6 +17,7 @@ const SETTLING_MS = 2000; // for which such an answer may delay the end of the p
 const CLAIMING_MS = 50; // in which a program can show that it serves an undecided call, before its request is withdrawn
 const OLD_NODE_MS = 60_000; // for which a node that rejected the option CALL, SLOT, ROUTE or WAITED, or BRIGADE.ACQUIREALL, is asked without it
 const SHARING_MS = 5000; // after a shortage, in which requests share the open connections, and waits leave one to settlements
+const GRACE_MS = 1000; // for which a server's own node may decide nothing before it counts as failed
 const PING = encode(['PING']);
 const REMOTE = encode(['CLIENT', 'REMOTE']); // this server is not the one beside the node; the error of an earlier release does no harm
 
@@ -270,6 +271,8 @@ class Node {
     this.isFallback = isFallback;
     this.#remote = isFallback ? undefined : new Node(endpoint, true);
     this.failedUntil = 0; // 0: it answered last time
+    this.isOwn = false; // it is the only node before the fallback, and a middleware asks its ceiling
+    this.lateSince = 0; // its first failure since it last answered; 0: none
     this.heardAt = 0; // the time of its latest answer
     this.trouble = ''; // why it last gave no decision
     this.id = ''; // this and idExpires are kept by Routes
@@ -291,6 +294,13 @@ class Node {
   // The same node, for the outcomes of another node's requests.
   get remote() {
     return this.#remote ?? this;
+  }
+
+  // A server's own node keeps its place while it may only be late, because the fallback applies no ceiling.
+  noteFailure(isGone) {
+    const now = performance.now();
+    this.lateSince ||= now;
+    if (isGone || !this.isOwn || now - this.lateSince >= GRACE_MS) this.failedUntil = now + LEFT_ALONE_MS;
   }
 
   // Returns whether it has rejected an option of the attempt that its release does not know.

@@ -33,6 +33,7 @@ from ._warnings import RareWarning
 
 SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
 CHARGING = 2.0  # seconds for a cost that was used already
+GRACE = 1.0  # seconds for which a server's own node may decide nothing before it counts as failed
 SHORT = 5.0  # seconds for which a shortage of files is remembered
 OLD_NODE = 60.0  # seconds for which a node that rejected the option CALL, SLOT, ROUTE or WAITED, or BRIGADE.ACQUIREALL, is asked without it
 
@@ -98,6 +99,8 @@ class Node:
         self.is_fallback = is_fallback  # its connections say CLIENT REMOTE
         self.remote = self if is_fallback else Node(endpoint, is_fallback=True)  # for the outcomes of another node's requests
         self.failed_until = 0.0  # 0: it answered last time
+        self.is_own = False  # it is the only node before the fallback, and a middleware asks its ceiling
+        self.late_since = 0.0  # its first failure since it last answered; 0: none
         self.trouble = ""  # why it last gave no decision
         self.id, self.id_expires = "", 0.0  # kept by Routes
         self.old_until = 0.0  # its release does not know the option SLOT
@@ -108,6 +111,13 @@ class Node:
         self.opening_took = 0.0  # AsyncClient: seconds, for its latest connection
         self.watch = Watch(self)
         self.connections = []  # Client: those that wait for a request
+
+    def note_failure(self, is_gone: bool) -> None:
+        """A server's own node keeps its place while it may only be late, because the fallback applies no ceiling."""
+        now = time.monotonic()
+        since = self.late_since = self.late_since or now
+        if is_gone or not self.is_own or now - since >= GRACE:
+            self.failed_until = now + LEFT_ALONE
 
     def learn_release(self, attempt, answer):
         """Returns whether it has rejected an option of the attempt that its release does not know."""
@@ -558,6 +568,7 @@ class BaseClient:
                                   names_slot=names_slot and node.old_until <= begun)
                 if (arrival := ARRIVAL.get()) and node.unrouted_until <= begun and any(part.limit in arrival.limits for part in request.parts):
                     attempt.arrival = arrival
+                    node.is_own = not node.is_fallback and len(self._nodes) > 1 and self._nodes[1].is_fallback
                 if waiter and waiter.first_sent and node.unwaited_until <= begun:
                     attempt.waited_ms = int(1000 * (begun - waiter.first_sent))
                 attempts.append(attempt)
@@ -576,7 +587,7 @@ class BaseClient:
                 if overruled := rejections.overrule():
                     self._count("failovers", overruled)
                 if request.words[0] != "BRIGADE.REPORT":  # a node that takes a report may still be too slow to decide
-                    node.failed_until, node.trouble = 0.0, ""
+                    node.failed_until, node.late_since, node.trouble = 0.0, 0.0, ""
                 return node, answer
             if attempt and node.learn_release(attempt, answer):
                 nodes.insert(i + 1, node)
@@ -604,7 +615,7 @@ class BaseClient:
                 is_far = silent and node.is_fallback and i  # the nodes before it may have left too little time
                 has_waited = silent and waiter and answer.sent and not answer.closed  # its Watch judges the node
                 if not (is_far or has_waited):
-                    node.failed_until = time.monotonic() + LEFT_ALONE
+                    node.note_failure(is_gone=answer.closed if silent else answer.moves)
                 if (answer.was_idle if silent else answer.moves) and sum(one.is_fallback == node.is_fallback for one in nodes) == 1:
                     nodes.insert(i + 1, node)
             elif answer.code not in ("UNCERTAIN", "TRYAGAIN"):

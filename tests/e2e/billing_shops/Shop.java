@@ -41,7 +41,7 @@ public final class Shop extends HttpServlet {
     private static final int TIMEOUT_MS = 500; // Jetty loses a timeout that is due while it is being scheduled
 
     public static void main(String[] arguments) throws Exception {
-        Client client = new Client(arguments[2], Options.DEFAULT.timeoutMs(Long.parseLong(arguments[3])));
+        Client client = new Client(arguments[2], Options.DEFAULT.timeoutMs(Long.parseLong(arguments[3])).fallback(System.getenv("FALLBACK")));
         Function<HttpServletRequest, String> key = request -> request.getHeader("X-Api-Key");
         List<Limit> limits = List.of(
                 Limit.of("shop-used").key(key).cost(request -> 100).reserve(true).skip(request -> request.getHeader("X-Guest") != null),

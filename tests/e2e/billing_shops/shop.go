@@ -155,7 +155,7 @@ func authenticating(next http.Handler) http.Handler {
 
 func main() {
 	timeoutMs, _ := strconv.Atoi(os.Args[3])
-	client, err := brigade.NewClient(os.Args[2], brigade.Options{TimeoutMs: timeoutMs})
+	client, err := brigade.NewClient(os.Args[2], brigade.Options{TimeoutMs: timeoutMs, Fallback: os.Getenv("FALLBACK")})
 	if err != nil {
 		log.Fatal(err)
 	}

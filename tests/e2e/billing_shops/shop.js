@@ -11,7 +11,7 @@ const key = (request) => request.headers['x-api-key'];
 const limits = [{name: 'shop-used', key, cost: 100, used: (request) => request.used, skip: async ({headers}) => 'x-guest' in headers},
   {name: 'shop-fixed', key, skip: ['/unpriced/*']},
   {name: 'shop-busy', key: (request) => request.headers['x-visitor'] ?? key(request), skip: 'HEAD'}];
-const limited = rateLimit({client: new Client(nodes, {timeoutMs: Number(timeoutMs)}), skip: ['/health', '/static/**'],
+const limited = rateLimit({client: new Client(nodes, {timeoutMs: Number(timeoutMs), fallback: process.env.FALLBACK}), skip: ['/health', '/static/**'],
   graceMs: Number(process.env.GRACE_MS ?? 600_000),
   refusal: (request, {reason}) => request.headers['x-own-refusal'] && `own ${reason}`,
   route: (request) => request.headers['x-route'],

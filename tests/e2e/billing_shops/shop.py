@@ -26,7 +26,7 @@ def options(kind, used):
 
     limits = [Limit("shop-used", customer, cost=100, used=used, skip=is_guest), Limit("shop-fixed", customer, skip=["/unpriced/*"]),
               Limit("shop-busy", lambda request: request.headers.get("x-visitor") or customer(request), skip="HEAD")]
-    return {"client": kind(nodes, timeout_ms=int(timeout_ms)), "skip": ["/health", "/static/**"],
+    return {"client": kind(nodes, timeout_ms=int(timeout_ms), fallback=os.environ.get("FALLBACK")), "skip": ["/health", "/static/**"],
             "refusal": lambda request, told: request.headers.get("x-own-refusal") and f"own {told.reason}",
             "route": lambda request: request.headers.get("x-route"),
             **({"limit": os.environ["ONLY"]} if os.environ["ONLY"] else {"limits": limits})}

@@ -225,6 +225,7 @@ final class Asking<T> {
         }
         if (attempt != null && attempt.arrival() != null) {
             words.addAll(attempt.arrival().words());
+            cluster.noteArrival(turn.node());
         }
         Connection.Late late = attempt == null ? null
                 : new Connection.Late(effect.holds(), cluster.own().serves(effect.parts()), waits(), attempt::isServed,
@@ -298,7 +299,7 @@ final class Asking<T> {
             boolean isFar = node.isFallback() && at > 0; // the nodes before it may have left too little time
             boolean hasWaited = waits() && silence.sent() && !silence.closed(); // its watch judges the node
             if (!isFar && !hasWaited) {
-                node.setFailed(true);
+                node.noteFailure(silence.closed());
             }
             boolean mayHaveCrashed = silence.closed() && !waits() && hasNext() && command.effect().parts().size() <= 1;
             if (silence.sent() && command.effect().once() && mayHaveCrashed) {
@@ -332,7 +333,7 @@ final class Asking<T> {
         } else if (CONTROLS.containsKey(command.words().get(0)) && failure.text().startsWith("ERR unknown command")) {
             fail(new RequestException("ERR", "this node is too old for a " + CONTROLS.get(command.words().get(0)) + ": upgrade the cluster"));
         } else if (failure.code().equals("UNAVAILABLE")) {
-            turn.node().setFailed(true);
+            turn.node().noteFailure(failure.moves());
             if (failure.moves()) {
                 askAgainIfAlone(turn.node());
             }

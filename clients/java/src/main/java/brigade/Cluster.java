@@ -152,6 +152,12 @@ final class Cluster {
         return order.size() == 1 ? order : List.of(order.get(0), order.get(1).remote());
     }
 
+    void noteArrival(Node node) {
+        if (!node.isFallback() && nodes.size() > 1 && nodes.get(1).isFallback()) {
+            node.setOwn();
+        }
+    }
+
     void decided(String limit) {
         if (routes != null && !limit.isEmpty()) {
             routes.decided(limit);

@@ -20,6 +20,8 @@ final class Node {
     private static final int CONNECTIONS_MAX = 16;
     // A node that failed is asked last for so long.
     private static final long LEFT_ALONE = 2 * SECOND;
+    // A server's own node may decide nothing for so long before it counts as failed.
+    private static final long GRACE = SECOND;
     // After a shortage of sockets, requests make do with the connections that are open.
     private static final long SPARING = 5 * SECOND;
 
@@ -30,6 +32,8 @@ final class Node {
     private final Watch watch = new Watch(this);
     private CompletableFuture<List<InetSocketAddress>> lookup;
     private volatile long failedUntil; // 0: it answered last time
+    private volatile boolean isOwn; // it is the only node before the fallback, and a middleware asks its ceiling
+    private volatile long graceUntil; // 0: it has not failed since it last answered
     private volatile String trouble; // why it last gave no decision, or null
     private volatile long openingTook; // for its latest connection
     private volatile long heardAt; // its latest reply of any kind
@@ -88,6 +92,25 @@ final class Node {
 
     void setFailed(boolean failed) {
         failedUntil = failed ? now() + LEFT_ALONE : 0;
+        if (!failed) {
+            graceUntil = 0;
+        }
+    }
+
+    void setOwn() {
+        isOwn = true;
+    }
+
+    /** A server's own node keeps its place while it may only be late, because the fallback applies no ceiling. */
+    void noteFailure(boolean isGone) {
+        long until = graceUntil;
+        if (until == 0) {
+            until = now() + GRACE;
+            graceUntil = until;
+        }
+        if (isGone || !isOwn || now() >= until) {
+            setFailed(true);
+        }
     }
 
     long heardAt() {
