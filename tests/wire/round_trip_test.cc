@@ -43,9 +43,9 @@ void check_alternatives(const Encode& encoded, const Decode& decoded) {
 TEST_SUITE("wire/round_trip") {
   TEST_CASE("fields are counted right") {
     CHECK(kFields<node::LeaseRequest> == 15);
-    CHECK(kFields<node::DemandReport> == 7);
+    CHECK(kFields<node::DemandReport> == 8);
     CHECK(kFields<node::LedgerId> == 2);
-    CHECK(kFields<bucket::LimitSpec> == 34);
+    CHECK(kFields<bucket::LimitSpec> == 35);
     CHECK(kFields<raft::TimeoutNow> == 1);
   }
 

@@ -24,9 +24,9 @@ TEST_CASE("each simple field is read, written, and held back until its cluster v
     CAPTURE(name);
     const auto* const flag = std::get_if<bool bucket::LimitSpec::*>(&field.member);
     const std::string value = flag == nullptr ? "7" : plain->front().**flag ? "false" : "true";
-    const auto limits = read_limits(
-        std::string(quota).append(", ").append(name).append(": ").append(value).append("}]"),
-        "file");
+    std::string text = name == "client_reset" ? "limits: [{name: a, per: key, rate: 5/s" : quota;
+    const auto limits =
+        read_limits(text.append(", ").append(name).append(": ").append(value).append("}]"), "file");
     REQUIRE(limits);
     CHECK(field.is_set(limits->front()));
     CHECK_FALSE(field.is_set(plain->front()));
