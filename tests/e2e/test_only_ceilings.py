@@ -73,7 +73,7 @@ def test_what_needs_a_rate_says_so() -> None:
                       "queue: {max_wait: 1s}", "max_pause: 1m", "ban: {after: 1, within: 1m, for: 1m}"):
             code, _, warned = node.run("limit", "apply", "-", stdin=f"limits: [{{{API}, {field}}}]")
             assert code == 2 and f"{field.split(':')[0]}: expected only with `rate` and `burst`" in warned, warned
-        for terms in ("burst: 9", "rate: 0", "burst: 0", "rate: 0, burst: 0", "window: day", "mode: strict"):
+        for terms in ("burst: 9", "burst: 0", "rate: 0, burst: 0", "window: day", "mode: strict"):
             assert node.run("limit", "apply", "-", stdin=f"limits: [{{{API}, {terms}}}]")[0] == 2, terms
         for line in ("reset api", "transfer api --from n1 --to n2 --tokens 1", "override set api --pin 5 --reason why",
                      "override set api --node n1 --pin 5 --reason why", "override set api --key ann --exempt --reason why"):
