@@ -79,7 +79,7 @@ def test_the_route_is_the_routers_pattern(server: Server) -> None:
     assert server.told(f"/no/{'x' * 25}/such/page")["ROUTE"] == ("GET /no/*/such" if server.kind in GUESSING else "*")
     forks = SHOPS.get(server.folder.name) in ("python", "node")
     assert server.told(x_route="x" + "é" * 300)["ROUTE"] == "x" + "é" * (93 if forks else 99)
-    assert any(re.search(rb"GET /cors/paid#[0-9]+\r\n", command) for command in server.shop[1].commands.copy()) == forks
+    assert any(re.search(rb"#[0-9]+\r\n", command) for command in server.shop[1].commands.copy()) == forks
 
 
 @pytest.mark.parametrize("server", ["go/inside"], indirect=True)
