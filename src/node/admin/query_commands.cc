@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/hex.h"
 #include "bucket/key_policy.h"
 #include "node/admin/change_log.h"
 #include "node/admin/commands.h"
