@@ -144,7 +144,8 @@ std::string add_dispensable(const std::vector<json>& members, Findings& findings
     const std::string note = "note: " + text_at(member, "name");
     const std::string state = text_at(member, "state");
     if (state != "alive") {
-      notes.add(note + (state == "suspect" ? " does not answer" : " is " + state), kForNonVoters);
+      const std::string trouble = state == "suspect" ? " does not answer" : " is " + state;
+      notes.add(note + trouble, kForNonVoters);
       continue;
     }
     ++up;
