@@ -44,6 +44,7 @@ brigade_room(sim_cluster
     cluster/world.cc
     cluster/world_changes.cc
     cluster/world_faults.cc
+    cluster/world_hash.cc
     cluster/world_members.cc
     cluster/world_quota.cc
     cluster/world_reserve.cc

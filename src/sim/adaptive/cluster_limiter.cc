@@ -93,6 +93,7 @@ void ClusterLimiter::ask_with(const Server& server, const node::AcquireRequest& 
     }
   });
   if (decision) {
+    world_.add_to_hash(*decision);
     decided(asked, *decision);
   }
 }

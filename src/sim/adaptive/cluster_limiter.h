@@ -31,6 +31,7 @@ class ClusterLimiter final : public Limiter {
   void sampled(const Server& server, const adapt::ServiceLoad& load) override;
   void crash_leader() override;
   [[nodiscard]] std::optional<adapt::Status> status() override;
+  [[nodiscard]] std::uint64_t hash() const { return world_.totals().hash; }
 
  private:
   struct Asked {

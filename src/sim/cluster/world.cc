@@ -225,6 +225,7 @@ void World::note_traffic(const Machine& machine, const node::RaftSend& send) {
 }
 
 void World::perform(Machine& machine, node::Actions& actions, Instant now) {
+  add_to_hash(actions);
   for (node::Send& send : actions.sends) {
     if (now.fast >= send.expires) {
       continue;

@@ -125,6 +125,9 @@ class World {
   [[nodiscard]] const std::string& broken() const;
   [[nodiscard]] const Totals& totals() const { return totals_; }
   [[nodiscard]] TimePoint now() const { return now_; }
+  // The world hashes what comes out of turns. Pass it what a node has answered at once.
+  void add_to_hash(const node::Decision& decision);
+  void add_to_hash(const node::SettleReply& reply);
 
   // Limits that change (world_changes.cc): asked of some living machine, a few times. Requires: a
   // limit of this name is declared.
@@ -259,6 +262,7 @@ class World {
   void insist_on(const node::AdminRequest& request, int tries);
   void settle(Machine& machine);
   void wake(Machine& machine);
+  void add_to_hash(const node::Actions& actions);
   void perform(Machine& machine, node::Actions& actions, Instant now);
   void note_traffic(const Machine& machine, const node::Send& send);
   void note_traffic(const Machine& machine, const node::RaftSend& send);

@@ -216,6 +216,7 @@ void Clients::send(Call call) {
   stage_.world.at_node(*machine, [&](node::Node& node, Instant now) {
     const std::optional<node::Decision> decision = send_to(node, call, ticket, now);
     if (decision) {
+      stage_.world.add_to_hash(*decision);
       return decided(call, ticket, *decision);
     }
     if (call.step.has("timeout") && call.tries == 1) {
@@ -552,8 +553,6 @@ void Clients::judge(const Call& call, const Part& part, const model::Told& told)
   stage_.tell(subject + (told.shadow ? " in shadow" : "") + " by n" +
               std::to_string(call.machine + 1) + ", " + model::to_text(told.remaining.value_or(0)) +
               " remain; the model had " + model::to_text(left));
-  stage_.outcome.hash =
-      base::hash_key(subject + model::to_text(stage_.conditions.now), stage_.outcome.hash).low;
   if (told.outcome == "admitted" || told.outcome == "empty") {
     ++stage_.outcome.judged;
     stage_.outcome.exact += left.most - left.least < 1 ? 1 : 0;
@@ -647,6 +646,7 @@ void Clients::send(Settlement settlement) {
   stage_.world.at_node(*machine, [&](node::Node& node, Instant now) {
     const node::Ticket ticket = stage_.world.new_ticket();
     if (const auto reply = node.settle_reservation(request, ticket, now)) {
+      stage_.world.add_to_hash(*reply);
       settled(settlement, reply);
     } else {
       settlements_.emplace(ticket, settlement);

@@ -49,6 +49,7 @@ class Play {
     stage_.outcome.wrong = stage_.world.broken();
     stage_.outcome.ended = stage_.conditions.now;
     stage_.outcome.events = stage_.world.totals().events;
+    stage_.outcome.hash = stage_.world.totals().hash;
     return stage_.outcome;
   }
 

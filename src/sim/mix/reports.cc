@@ -35,6 +35,7 @@ void Reports::send(Report report) {
                                               .age = base::milliseconds(age_ms),
                                               .uncharged = report.uncharged}};
     if (const auto reply = node.settle_reservation(request, ticket, now)) {
+      stage_.world.add_to_hash(*reply);
       return answered(report, reply->verdict);
     }
     sent_.emplace(ticket, report);

@@ -37,7 +37,7 @@ struct Outcome {
   std::string wrong;  // empty: everything held
   double ended = 0;   // seconds
   std::uint64_t events = 0;
-  std::uint64_t hash = 0;          // of all answers and their times
+  std::uint64_t hash = 0;          // of all answers and messages, and their times
   std::set<std::size_t> commands;  // the alternatives of node::AdminRequest that were sent
   std::uint64_t judged = 0;        // answers that told a level
   std::uint64_t exact = 0;         // those for which the model allowed less than a token of doubt

@@ -59,9 +59,9 @@ int run(const Options& options) {
       print_trace(plan, record);
     }
     const auto [broken, latest] = judge(plan, record);
-    std::printf("seed %s: %s of %zu calls admitted, at most %.0f ms late%s%s\n",
+    std::printf("seed %s: %s of %zu calls admitted, at most %.0f ms late, hash %llx%s%s\n",
                 std::to_string(seed).c_str(), std::to_string(record.admissions).c_str(),
-                record.calls.size(), 1000 * latest,
+                record.calls.size(), 1000 * latest, static_cast<unsigned long long>(record.hash),
                 broken.empty() ? "" : "; BROKEN: ", broken.c_str());
     std::fflush(stdout);
     code = broken.empty() ? code : kBroken;

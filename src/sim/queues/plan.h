@@ -69,6 +69,7 @@ struct Record {
   std::vector<double> confirmed;  // when each phase's command was answered
   std::uint64_t messages = 0;
   std::uint64_t admissions = 0;
+  std::uint64_t hash = 0;
   std::string broken;  // by the checkers of every cluster
 };
 

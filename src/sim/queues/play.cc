@@ -59,6 +59,7 @@ class Play {
     const std::uint64_t before = world_.totals().messages;
     world_.run(start_ + adapt::to_duration(plan_.seconds));
     record_.messages = world_.totals().messages - before;
+    record_.hash = world_.totals().hash;
     record_.broken = world_.broken();
     return std::move(record_);
   }
@@ -90,6 +91,7 @@ class Play {
     world_.at_node(machine,
                    [&](node::Node& node, Instant time) { decision = input(node, ticket, time); });
     if (decision) {
+      world_.add_to_hash(*decision);
       answered(ticket, *decision);
     }
   }

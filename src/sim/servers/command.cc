@@ -76,10 +76,10 @@ int run(const Options& options) {
     if (options.trace) {
       print_trace(farm, contest.brigade);
     }
-    std::printf("seed %s: central %.0f, fixed %.0f, Brigade %.0f; %s\n",
+    std::printf("seed %s: central %.0f, fixed %.0f, Brigade %.0f; %s; hash %llx\n",
                 std::to_string(seed).c_str(), contest.score(contest.central),
                 contest.score(contest.fixed), contest.score(contest.brigade),
-                farm.describe().c_str());
+                farm.describe().c_str(), static_cast<unsigned long long>(contest.brigade.hash));
     if (const std::string wrong = broken_promise(farm, contest.brigade); !wrong.empty()) {
       std::printf("BROKEN: %s\n", wrong.c_str());
       code = kBroken;

@@ -71,7 +71,9 @@ Record by_buckets(const Farm& farm, bool for_each) {
 Record by_brigade(const Farm& farm) {
   const adaptive::Scenario service = farm.service();
   adaptive::ClusterLimiter cluster(service, farm.declared(), farm.seed);
-  return send_traffic(farm, cluster);
+  Record record = send_traffic(farm, cluster);
+  record.hash = cluster.hash();
+  return record;
 }
 
 }  // namespace

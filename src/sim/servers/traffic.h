@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <span>
 #include <string>
 #include <vector>
@@ -29,6 +30,7 @@ struct Record {
   std::vector<std::vector<Second>> phases;
   std::vector<double> admissions;  // when each was, in order
   std::string broken;              // an invariant of the cluster, or empty
+  std::uint64_t hash = 0;          // of the cluster's answers and messages
 };
 
 // Every limiter gets the same arrivals.
