@@ -168,7 +168,7 @@ brigade_room(node
     cluster/outbox.cc
     decide/decision_client.cc
     decide/decision_history.cc
-    decide/joint_plan.cc
+    decide/holds.cc
     decide/joint_requests.cc
     decide/largest_users.cc
     decide/last_refusals.cc
@@ -176,8 +176,12 @@ brigade_room(node
     decide/local_limits.cc
     decide/multi_acquires.cc
     decide/named_requests.cc
+    decide/open_requests.cc
     decide/owner_decision.cc
     decide/quotas/quota_requests.cc
+    decide/request_path.cc
+    decide/take_plan.cc
+    decide/takes.cc
     decide/throttle_limits.cc
     decide/throttle_requests.cc
     decide/throttle_traffic.cc

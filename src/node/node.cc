@@ -4,7 +4,6 @@
 #include <functional>
 #include <utility>
 
-#include "base/flatten.h"
 #include "base/overloaded.h"
 #include "node/shard/replica.h"
 
@@ -52,25 +51,21 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
       multi_acquires_(limits_, decisions_, reservations_, slots_, outbox_,
                       [this] { return admin_.has_version(kCallsVersion); }),
       waiters_(context_, {.limits = limits_,
-                          .multi_acquires = multi_acquires_,
+                          .requests = requests_,
                           .clock = agreed_clock_,
-                          .take = std::bind_front(&Node::take_here, this),
                           .has_queues = [this] { return admin_.has_version(kQueuesVersion); }}),
       reporter_(context_, limits_, quotas_),
       priced_(context_, {.limits = limits_,
                          .reporter = reporter_,
-                         .waiters = waiters_,
                          .reservations = reservations_,
-                         .take = std::bind_front(&Node::take, this),
                          .report = std::bind_front(&Node::report, this)}),
-      ceilings_(context_, {.limits = limits_,
-                           .quotas = quotas_,
-                           .reservations = reservations_,
-                           .decide = std::bind_front(&Node::take_passed, this),
-                           .end_wait = std::bind_front(&Node::end_wait, this)}),
+      ceilings_(context_, {.limits = limits_, .quotas = quotas_, .reservations = reservations_}),
       replica_host_(context_, replicas_, codec),
       lifecycle_(context_, replica_host_, sessions_, limits_, decisions_, regions_),
       history_(context_, limits_, wall_clock_),
+      path_(context_, limits_, requests_,
+            {.ceilings = ceilings_, .waiters = waiters_, .prices = priced_, .takes = takes_},
+            history_),
       admin_(
           context_, sessions_, limits_, lifecycle_,
           {.load = load_, .history = history_, .acquire = std::bind_front(&Node::acquire, this)}),
@@ -96,105 +91,6 @@ void Node::admin(AdminRequest request, Ticket ticket, Instant now) {
 }
 
 // ---- the data path ----
-
-// The decision is written once, in the place where the caller gets it: a copy of it takes as long
-// as the bucket's arithmetic. All that it calls is inlined, except what is marked noinline: the
-// ways of requests that must wait.
-BRIGADE_FLATTEN std::optional<Decision> Node::acquire(const AcquireRequest& request, Ticket ticket,
-                                                      Instant now) {
-  std::optional<Decision> decision(std::in_place);
-  ServedLimit* const served = limits_.find(request.limit);
-  if (const auto refusal = limits_.refusal(served, request)) {
-    decision->verdict = *refusal;
-  } else if (!(served->costs     ? priced_.acquire(*served, request, ticket, now, *decision)
-               : served->ceiling ? take_under_ceiling(request, ticket, now, *decision)
-                                 : take(*served, request, ticket, now, *decision))) {
-    decision.reset();
-    history_.await(ticket, {&request, 1});
-    return decision;
-  }
-  if (served != nullptr) {
-    history_.note(*served, request, *decision, now);
-  }
-  return decision;
-}
-
-std::optional<Decision> Node::acquire_all(std::span<const AcquireRequest> requests, Ticket ticket,
-                                          Instant now) {
-  std::optional<Decision> decision = ceilings_.empty()
-                                         ? priced_.acquire_all(requests, ticket, now)
-                                         : ceilings_.acquire(requests, true, ticket, now);
-  decision ? history_.note(requests, *decision, now) : history_.await(ticket, requests);
-  return decision;
-}
-
-[[gnu::noinline]] bool Node::take_under_ceiling(const AcquireRequest& request, Ticket ticket,
-                                                Instant now, Decision& out) {
-  std::optional<Decision> decision = ceilings_.acquire({&request, 1}, false, ticket, now);
-  if (!decision) {
-    return false;
-  }
-  out = *std::move(decision);
-  return true;
-}
-
-std::optional<Decision> Node::take_passed(std::span<const AcquireRequest> requests, bool several,
-                                          Ticket ticket, Instant now) {
-  if (several) {
-    return priced_.acquire_all(requests, ticket, now);
-  }
-  std::optional<Decision> decision(std::in_place);
-  if (!take(*limits_.find(requests.front().limit), requests.front(), ticket, now, *decision)) {
-    decision.reset();
-  }
-  return decision;
-}
-
-void Node::end_wait(Ticket ticket, Instant now) {
-  multi_acquires_.end_wait(ticket);
-  if (!waiters_.end_wait(ticket, now) && limits_.end_wait(ticket)) {
-    outbox_.answer(Answer{.ticket = ticket, .decision = {}});
-  }
-}
-
-bool Node::take(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
-                Decision& out) {
-  if (request.wait != Duration::zero()) [[unlikely]] {
-    return waiters_.acquire(served, request, ticket, now, out);
-  }
-  const bucket::LimitSpec& spec = served.config.spec;
-  return !(served.has_owner && spec.regional && deputies_.pass_on(spec, request, ticket, now)) &&
-         take_here(served, request, ticket, now, out);
-}
-
-bool Node::take_here(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
-                     Decision& out) {
-  if (served.has_owner) {
-    return decisions_.acquire(served, request, ticket, now, out);
-  }
-  if (!limits_.acquire(served, request, ticket, now, out)) {
-    return false;
-  }
-  if (request.reserve && out.admitted() && !request.peek) {
-    out.reservation = reservations_.reserve(served.shared->ledger(), out, request.cost, now);
-  }
-  return true;
-}
-
-BRIGADE_FLATTEN std::optional<Decision> Node::throttle(const ThrottleRequest& request,
-                                                       Ticket ticket, Instant now) {
-  std::optional<Decision> decision(std::in_place);
-  if (draining()) {
-    decision->verdict = Verdict::kDraining;
-  } else if ((config_.regional_throttle && deputies_.pass_on(request, ticket, now)) ||
-             !decisions_.throttle(request, ticket, now, *decision)) {
-    decision.reset();
-    history_.await(ticket, request);
-    return decision;
-  }
-  history_.note(request, *decision, now);
-  return decision;
-}
 
 std::optional<Decision> Node::pause(const PauseRequest& request, Ticket ticket, Instant now) {
   const ServedLimit* const served = limits_.find(request.limit);
@@ -230,16 +126,6 @@ std::optional<SettleReply> Node::settle_reservation(const SettleRequest& request
     return SettleReply{.verdict = SettleVerdict::kBadRequest};
   }
   return reservations_.settle(request.id, *request.actual, ticket, now, request.outcome);
-}
-
-void Node::abandon(Ticket ticket, Instant now) {
-  history_.abandon(ticket);
-  ceilings_.abandon(ticket);
-  priced_.abandon(ticket);
-  waiters_.abandon(ticket, now);
-  limits_.abandon(ticket);
-  decisions_.abandon(ticket, now);
-  multi_acquires_.abandon(ticket, now);
 }
 
 // ---- peers ----
@@ -535,7 +421,7 @@ void Node::received(NodeId from, const PeerMessage& message, Instant now) {
         is_of_key(m.ledger) ? to_leader(from, home_of(m.ledger), m, now) : limits_.on(from, m, now);
       },
       [&](const AnyOf<TokensFound, QueueNotice> auto& m) { limits_.on(m, now); },
-      [&](const QueueNews& m) { waiters_.on(from, m, now); },
+      [&](const QueueNews& m) { path_.on(from, m, now); },
       [&](const ProposeReply& m) {
         outbox_.on(m);
         sessions_.on(from, m, now);
@@ -647,9 +533,7 @@ void Node::settle(Instant now, Actions& out) {
   lifecycle_.run(now);
   sessions_.run(now, [&](ShardId shard) { return limits_.demands(shard, now); });
   quotas_.run(now);
-  priced_.run(now);
-  waiters_.run(now);
-  waiters_.send(now);
+  path_.run(now);
   reporter_.run(now);
   limits_.run(now, out);
   decisions_.run_keys(now);  // leases go back before the requests that need their tokens
@@ -690,20 +574,10 @@ void Node::settle(Instant now, Actions& out) {
 
 void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
   std::move(outward.begin(), outward.end(), std::back_inserter(out.sends));
-  for (Answer& answer : out.answers) {
-    const auto parked = limits_.unpark(answer.ticket);
-    if (parked && parked->reserve && answer.decision.admitted()) {
-      answer.decision.reservation =
-          reservations_.reserve(parked->ledger, answer.decision, parked->cost, now);
-    }
-  }
   outbox_.flush(out);
-  waiters_.finish(out.answers, now);
+  path_.finish(out.answers, now);
   deputies_.collect(out.answers, now);
   std::ranges::move(outbox_.take_sends(), std::back_inserter(out.sends));
-  priced_.finish(out.answers, now);
-  ceilings_.finish(out.answers, now);
-  history_.note(out.answers, now);
   admin_.collect_peeks(out.answers);
   for (const NodeId removed : admin_.take_removed()) {
     out.removed.push_back(removed);
@@ -774,6 +648,7 @@ void Node::check_invariants() const {
   }
   sessions_.check_invariants();
   limits_.check_invariants();
+  requests_.check_invariants();
   quotas_.check_invariants();
   key_borrower_.check_invariants();
 }

@@ -2,13 +2,12 @@
 // needs. Pure: time is handed in, everything that must be done comes out in Actions.
 //
 // This class passes requests and messages on to its parts and runs their turns:
-//   LocalLimits        buckets of spread limits        Sessions       with the shards
-//   DecisionClient     limits with an owner            ReplicaHost    replicas of shards here
-//   MultiAcquires      several limits at once          Lifecycle      draining and leaving
+//   RequestPath        the stages of a request         Sessions       with the shards
+//   LocalLimits        buckets of spread limits        ReplicaHost    replicas of shards here
+//   DecisionClient     limits with an owner            Lifecycle      draining and leaving
 //   ReservationClient  what may be given back          AdminOperations
 //   QuotaLimits        parts that proxies use alone    LimitReporter  outcomes and samples
-//   PricedRequests     of limits whose rate adapts      SlotClient     slots that it holds
-//   DecisionHistory    last refusals and largest users  ServerCeilings what its own server can take
+//   SlotClient         slots that it holds
 //
 // Threads: single-threaded. Order: inputs, then settle(); every turn of the driver ends with one.
 #pragma once
@@ -26,12 +25,8 @@
 #include "node/cluster/lag_detector.h"
 #include "node/cluster/link_monitor.h"
 #include "node/cluster/overload_detector.h"
-#include "node/decide/decision_history.h"
-#include "node/decide/deputies.h"
-#include "node/decide/multi_acquires.h"
-#include "node/decide/priced_requests.h"
 #include "node/decide/quota_limits.h"
-#include "node/decide/server_ceilings.h"
+#include "node/decide/request_path.h"
 
 namespace brigade::node {
 
@@ -45,10 +40,16 @@ class Node {
 
   // ---- the data path ----
   // Decides, or parks the request and returns nullopt; its Answer{ticket} comes out of a settle().
-  std::optional<Decision> acquire(const AcquireRequest& request, Ticket ticket, Instant now);
+  std::optional<Decision> acquire(const AcquireRequest& request, Ticket ticket, Instant now) {
+    return path_.acquire(request, ticket, now);
+  }
   std::optional<Decision> acquire_all(std::span<const AcquireRequest> requests, Ticket ticket,
-                                      Instant now);
-  std::optional<Decision> throttle(const ThrottleRequest& request, Ticket ticket, Instant now);
+                                      Instant now) {
+    return path_.acquire_all(requests, ticket, now);
+  }
+  std::optional<Decision> throttle(const ThrottleRequest& request, Ticket ticket, Instant now) {
+    return path_.throttle(request, ticket, now);
+  }
   // Settles at once, or lets a shard's leader or the node that keeps the reservation, and answers
   // SettleAnswer{ticket} out of a settle().
   std::optional<SettleReply> settle_reservation(const ReservationId& id, Tokens actual,
@@ -71,7 +72,7 @@ class Node {
     quotas_.leave(limit, proxy, now);
   }
   // Nobody waits for this ticket any more.
-  void abandon(Ticket ticket, Instant now);
+  void abandon(Ticket ticket, Instant now) { path_.abandon(ticket, now); }
   // Like an acquire. If it is decided, `ban_left` is the rest of the pause. kBadRequest: the limit
   // has no `max_pause`.
   std::optional<Decision> pause(const PauseRequest& request, Ticket ticket, Instant now);
@@ -197,18 +198,6 @@ class Node {
   void check_invariants() const;
 
  private:
-  // Decides for the tokens that the request names, into `out`. False: the answer comes later.
-  bool take(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
-            Decision& out);
-  // The same without waiting, and never by a deputy.
-  bool take_here(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
-                 Decision& out);
-  // The same as take(), if this node's ceiling has room for it.
-  bool take_under_ceiling(const AcquireRequest& request, Ticket ticket, Instant now, Decision& out);
-  // Decides what has passed the ceilings.
-  std::optional<Decision> take_passed(std::span<const AcquireRequest> requests, bool several,
-                                      Ticket ticket, Instant now);
-  void end_wait(Ticket ticket, Instant now);
   // For the leader of a shard: if it is not here, who may lead is told.
   template <class Message>
   void to_leader(NodeId from, ShardId shard, const Message& message, Instant now);
@@ -250,7 +239,9 @@ class Node {
   DecisionClient decisions_;
   Deputies deputies_;
   MultiAcquires multi_acquires_;
+  Takes takes_{limits_, decisions_, deputies_, multi_acquires_, reservations_};
   AgreedClock agreed_clock_;
+  OpenRequests requests_;
   Waiters waiters_;
   LimitReporter reporter_;
   PricedRequests priced_;
@@ -264,6 +255,7 @@ class Node {
   LagDetector lag_;
   LinkMonitor links_{members_};
   DecisionHistory history_;
+  RequestPath path_;
   AdminOperations admin_;
   LimitCopies limit_copies_;
 };

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "bucket/demand.h"
+#include "node/types/capped_totals.h"
 #include "node/types/decision.h"
 
 namespace brigade::node {
@@ -16,8 +17,8 @@ struct CostTotals {
   void count(const Decision& decision, Tokens cost, base::Instant now) {
     const bool shadow = decision.source == Source::kShadow;
     demand.offer(cost, now.slow);
-    (decision.admitted() && !shadow ? admitted : refused) += cost;
-    shadowed += shadow ? cost : Tokens{};
+    add_to_total(decision.admitted() && !shadow ? admitted : refused, cost);
+    add_to_total(shadowed, shadow ? cost : Tokens{});
   }
 };
 

@@ -5,7 +5,6 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
-#include "node/types/capped_totals.h"
 #include "node/types/injected_bugs.h"
 
 namespace brigade::node {
@@ -548,7 +547,7 @@ void DecisionClient::count(ServedLimit& served, const Decision& decision, Tokens
   if (may_wait && decision.verdict == Verdict::kRefused) {
     return;
   }
-  count_capped(served, decision, cost);
+  served.count(decision, cost);
   const bool refused = decision.verdict == Verdict::kRefused ||
                        decision.verdict == Verdict::kNever || decision.source == Source::kShadow;
   if (refused && !decision.overdraft && !key.empty()) {

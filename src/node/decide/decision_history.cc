@@ -1,7 +1,8 @@
 #include "node/decide/decision_history.h"
 
 #include <algorithm>
-#include <utility>
+
+#include "node/decide/open_request.h"
 
 namespace brigade::node {
 namespace {
@@ -67,86 +68,28 @@ std::uint64_t DecisionHistory::id_of(const base::HashedName& limit, std::string_
   }
 }
 
-template <class Part>
-void DecisionHistory::note_parts(std::span<const Part> parts, const Decision& decision,
-                                 Instant now) {
-  const bool has_each = decision.each.size() == parts.size();
-  for (std::size_t i = 0; i < parts.size(); ++i) {
-    const Decision& own = has_each ? decision.each[i] : decision;
-    const bool counts =
-        decision.admitted() || i == decision.refused_by || (has_each && !own.had_enough());
-    const Part& part = parts[i];
-    ServedLimit* const served = part.peek ? nullptr : limits_.find(part.limit);
+void DecisionHistory::note(const OpenRequest& open, const Decision& decision, Instant now) {
+  for (const RequestPart& part : open.parts) {
+    const AcquireRequest& request = part.request;
+    const Use use{.key = request.key, .cost = part.cost};
+    if (open.form == OpenRequest::Form::kThrottle && !request.peek) {
+      return note(throttle_, throttle_name_, use, decision, now);
+    }
+    ServedLimit* const served = request.peek ? nullptr : limits_.find(request.limit);
     if (served == nullptr) {
       continue;
     }
-    if (counts) {
-      note(served->history, served->keys.named(part.limit), {.key = part.key, .cost = part.cost},
-           own, now);
-    } else if (!part.key.empty() && decision.why() != Reason::kNone &&
-               decision.refused_by < parts.size()) {
+    const Decision& own = open.of_part(decision, part);
+    if (decision.admitted() || open.index_of(part) == decision.refused_by ||
+        (!decision.each.empty() && !own.had_enough())) {
+      note(served->history, served->keys.named(request.limit), use, own, now);
+    } else if (!use.key.empty() && decision.why() != Reason::kNone) {
       // Support knows the customer, and not the address that was refused.
-      refusals_.put(id_of(served->keys.named(part.limit), part.key),
+      refusals_.put(id_of(served->keys.named(request.limit), use.key),
                     {.at = now.slow,
-                     .cost = part.cost,
+                     .cost = use.cost,
                      .reason = decision.why(),
-                     .by = short_hash_of(parts[decision.refused_by].limit)});
-    }
-  }
-}
-
-void DecisionHistory::note(std::span<const AcquireRequest> requests, const Decision& decision,
-                           Instant now) {
-  note_parts(requests, decision, now);
-}
-
-// ---- later answers ----
-
-[[gnu::noinline]] void DecisionHistory::await(Ticket ticket,
-                                              std::span<const AcquireRequest> requests) {
-  auto entry = awaited_.end();
-  if (spares_.empty()) {
-    entry = awaited_.try_emplace(ticket).first;
-  } else {
-    spares_.back().key() = ticket;
-    entry = awaited_.insert(std::move(spares_.back())).position;
-    spares_.pop_back();
-  }
-  Awaited& awaited = entry->second;
-  awaited.throttle = false;
-  awaited.parts.resize(requests.size());
-  for (std::size_t i = 0; i < requests.size(); ++i) {
-    AwaitedPart& part = awaited.parts[i];
-    part.limit = requests[i].limit;
-    part.key = requests[i].key.substr(0, kKeyBytes);
-    part.cost = requests[i].cost;
-    part.peek = requests[i].peek;
-  }
-}
-
-[[gnu::noinline]] void DecisionHistory::await(Ticket ticket, const ThrottleRequest& request) {
-  if (!request.peek && request.quantity > 0) {
-    const AcquireRequest part{.key = request.key, .cost = Tokens::whole(request.quantity)};
-    await(ticket, {&part, 1});
-    awaited_.at(ticket).throttle = true;
-  }
-}
-
-void DecisionHistory::note(std::span<const Answer> answers, Instant now) {
-  for (const Answer& answer : answers) {
-    auto entry = awaited_.extract(answer.ticket);
-    if (!entry) {
-      continue;
-    }
-    const std::vector<AwaitedPart>& parts = entry.mapped().parts;
-    if (entry.mapped().throttle) {
-      note(throttle_, throttle_name_, {.key = parts.front().key, .cost = parts.front().cost},
-           answer.decision, now);
-    } else {
-      note_parts(std::span(parts), answer.decision, now);
-    }
-    if (parts.size() == 1 && spares_.size() < kSparesMax) {
-      spares_.push_back(std::move(entry));
+                     .by = short_hash_of(open.parts[decision.refused_by].request.limit)});
     }
   }
 }

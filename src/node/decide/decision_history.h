@@ -8,24 +8,23 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <span>
-#include <string>
 #include <string_view>
-#include <unordered_map>
-#include <vector>
 
 #include "node/decide/largest_users.h"
 #include "node/decide/local_limits.h"
+#include "node/decide/stage.h"
 #include "node/types/wall_clock.h"
 
 namespace brigade::node {
 
 class DecisionHistory {
  public:
+  static constexpr std::size_t kKeyBytes = bucket::kKeyMax + 1;
+
   // `limits` and `clock` must outlive this.
   DecisionHistory(const NodeContext& node, LocalLimits& limits, const WallClock& clock);
 
-  // ---- requests that are decided at once ----
+  // ---- answers ----
 
   void note(ServedLimit& served, const AcquireRequest& request, const Decision& decision,
             Instant now) {
@@ -40,14 +39,7 @@ class DecisionHistory {
            decision, now);
     }
   }
-  void note(std::span<const AcquireRequest> requests, const Decision& decision, Instant now);
-
-  // ---- requests that are answered later ----
-
-  void await(Ticket ticket, std::span<const AcquireRequest> requests);
-  void await(Ticket ticket, const ThrottleRequest& request);
-  void abandon(Ticket ticket) { awaited_.erase(ticket); }
-  void note(std::span<const Answer> answers, Instant now);
+  void note(const OpenRequest& open, const Decision& decision, Instant now);
 
   // ---- surveys ----
 
@@ -60,24 +52,10 @@ class DecisionHistory {
   [[nodiscard]] const RequestCounts& throttle_requests() const { return throttle_.requests; }
 
  private:
-  static constexpr std::size_t kKeyBytes = bucket::kKeyMax + 1;
-  static constexpr std::size_t kSparesMax = 1024;
-
   struct Use {
     std::string_view key;
     Tokens cost;
   };
-  struct AwaitedPart {
-    std::string limit;
-    std::string key;
-    Tokens cost;
-    bool peek = false;
-  };
-  struct Awaited {
-    std::vector<AwaitedPart> parts;
-    bool throttle = false;
-  };
-  using AwaitedByTicket = std::unordered_map<Ticket, Awaited>;
 
   void note(LimitHistory& history, const base::HashedName& limit, const Use& use,
             const Decision& decision, Instant now) {
@@ -96,8 +74,6 @@ class DecisionHistory {
   void note_unusual(LimitHistory& history, const base::HashedName& limit, const Use& use,
                     const Decision& decision, Instant now);
   void sample(LimitHistory& history, const base::HashedName& limit, const Use& use, Instant now);
-  template <class Part>
-  void note_parts(std::span<const Part> parts, const Decision& decision, Instant now);
   // Null: this node does not know the limit.
   [[nodiscard]] const LimitHistory* history_of(std::string_view limit);
 
@@ -109,8 +85,6 @@ class DecisionHistory {
   LimitHistory throttle_{.counts_keys = true};
   LastRefusals refusals_;
   LargestUsers users_;
-  AwaitedByTicket awaited_;
-  std::vector<AwaitedByTicket::node_type> spares_;  // reused, so that forwarding allocates no more
 };
 
 }  // namespace brigade::node

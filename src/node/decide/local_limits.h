@@ -21,6 +21,7 @@
 #include "node/decide/throttle_traffic.h"
 #include "node/decide/waiting_counts.h"
 #include "node/lease/shared_limit.h"
+#include "node/types/capped_totals.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
@@ -50,10 +51,10 @@ struct ServedLimit {
     }
     const bool taken = decision.admitted() && decision.source != Source::kShadow;
     const Tokens rest = decision.overdraft.value_or(taken ? Tokens{} : cost);
-    admitted += cost - rest;
-    refused += rest;
+    add_to_total(admitted, cost - rest);
+    add_to_total(refused, rest);
     if (decision.source == Source::kShadow) {
-      shadowed += rest;
+      add_to_total(shadowed, rest);
     }
   }
   void count_busy(Tokens cost) {
@@ -102,6 +103,10 @@ class LocalLimits {
   void serve(const ConfigRecord& config, Instant now);
   // The bucket of this ledger here; null: there is none.
   [[nodiscard]] SharedLimit* bucket(const LedgerId& id) const;
+  [[nodiscard]] SharedLimit* share_of(std::string_view limit) {
+    const ServedLimit* const served = find(limit);
+    return served != nullptr ? served->shared.get() : nullptr;
+  }
   [[nodiscard]] PeerTable& peers() { return peers_; }
   [[nodiscard]] const PeerTable& peers() const { return peers_; }
 

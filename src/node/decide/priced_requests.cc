@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
-#include "node/types/capped_totals.h"
+#include "node/decide/open_request.h"
 
 namespace brigade::node {
 namespace {
@@ -70,177 +70,104 @@ Price PricedRequests::price(const AcquireRequest& request) const {
              : price(*parts_.limits.find(request.limit), request, local->factor);
 }
 
-// ---- one limit ----
-
-[[gnu::noinline]] bool PricedRequests::acquire(ServedLimit& served, const AcquireRequest& request,
-                                               Ticket ticket, Instant now, Decision& out) {
-  LimitReporter::Local* const local = parts_.reporter.find(request.limit);
-  if (local == nullptr) {
-    return parts_.take(served, request, ticket, now, out);  // it is blocked
+Flow PricedRequests::enter(OpenRequest& open, Decision& out, Instant now) {
+  if (parts_.reporter.empty()) {
+    return Flow::kGoOn;
   }
-  const bucket::LimitSpec& spec = served.config.spec;
-  Quote quote{.cost = request.cost, .factor = local->factor, .peek = request.peek};
-  if (!needs_turn(spec, request, price(served, request, local->factor))) {
-    return start(served, request, quote, ticket, now, out);
-  }
-  const Duration wait = local->pacer.wait_for(allowed_early(served, request.cost), now.slow);
-  const Duration patience =
-      request.peek ? Duration::zero() : std::min(request.wait, spec.queue.max_wait);
-  const bool too_long = wait > std::max(patience, Duration::zero());
-  if (too_long ||
-      (wait > Duration::zero() && local->paced >= std::max(1U, spec.queue.max_waiting))) {
-    out = not_its_turn(spec, wait, node_.config.rules.drift);
-    out.reason = too_long ? Reason::kNone : Reason::kQueueFull;
-    conclude(request.limit, quote, out, true, now);
-    return true;
-  }
-  quote.paced = !request.peek;
-  local->pacer.take(quote.paced ? request.cost : Tokens{});
-  if (wait == Duration::zero()) {
-    return start(served, request, quote, ticket, now, out);
-  }
-  COVERED("a request whose price is capped waits for its turn");
-  ++local->paced;
-  held_[ticket] = {.limit = spec.name,
-                   .priority = std::string(request.priority),
-                   .cost = request.cost,
-                   .wait_until = now.slow + patience,
-                   .reserve = request.reserve};
-  turns_.set(ticket, now.slow + wait);
-  return false;
-}
-
-bool PricedRequests::start(ServedLimit& served, const AcquireRequest& request, Quote quote,
-                           Ticket ticket, Instant now, Decision& out) {
-  AcquireRequest priced = request;
-  priced.cost = price(served, request, quote.factor).tokens;
-  if (!parts_.take(served, priced, ticket, now, out)) {
-    pending_[ticket] = {{.limit = std::string(request.limit), .quote = quote}};
-    return false;
-  }
-  conclude(request.limit, quote, out, true, now);
-  return true;
-}
-
-std::optional<PricedRequests::Held> PricedRequests::release(Ticket ticket) {
-  auto held = held_.extract(ticket);
-  if (!held) {
-    return std::nullopt;
-  }
-  turns_.erase(ticket);
-  if (LimitReporter::Local* const local = parts_.reporter.find(held.mapped().limit)) {
-    local->paced -= std::min(local->paced, 1U);
-  }
-  return std::move(held.mapped());
-}
-
-void PricedRequests::start_held(Ticket ticket, Instant now) {
-  const Held held = *release(ticket);
-  const AcquireRequest request{.limit = held.limit,
-                               .cost = held.cost,
-                               .wait = std::max(Duration::zero(), held.wait_until - now.slow),
-                               .priority = held.priority,
-                               .reserve = held.reserve};
-  ServedLimit* const served = parts_.limits.find(held.limit);
-  const LimitReporter::Local* const local = parts_.reporter.find(held.limit);
-  const Quote quote{
-      .cost = held.cost, .factor = local != nullptr ? local->factor : 1, .paced = true};
-  Decision decision;
-  if (const auto refusal = parts_.limits.refusal(served, request)) {
-    decision.verdict = *refusal;
-  } else if (!start(*served, request, quote, ticket, now, decision)) {
-    return;
-  }
-  node_.outbox.answer(Answer{.ticket = ticket, .decision = std::move(decision)});
-}
-
-void PricedRequests::run(Instant now) {
-  while (const auto ticket =
-             turns_.pop(parts_.limits.draining() ? base::kNever - Duration(1) : now.slow)) {
-    start_held(*ticket, now);
-  }
-}
-
-void PricedRequests::abandon(Ticket ticket) {
-  pending_.erase(ticket);
-  if (const auto held = release(ticket)) {
-    if (LimitReporter::Local* const local = parts_.reporter.find(held->limit)) {
-      local->pacer.give_back(held->cost);
-    }
-  }
-}
-
-// ---- several limits ----
-
-std::optional<Decision> PricedRequests::acquire_all(std::span<const AcquireRequest> requests,
-                                                    Ticket ticket, Instant now) {
-  std::vector<AcquireRequest> priced;
-  std::vector<Part> parts;
-  std::optional<Decision> decision;
-  for (std::size_t i = 0; i < requests.size() && !parts_.reporter.empty(); ++i) {
-    const AcquireRequest& request = requests[i];
+  Duration longest{0};
+  for (RequestPart& part : open.parts) {
+    AcquireRequest& request = part.request;
     LimitReporter::Local* const local = parts_.reporter.find(request.limit);
     const ServedLimit* const served = parts_.limits.find(request.limit);
     if (local == nullptr || !served->config.spec.adapts_rate() ||
         parts_.limits.refusal(served, request)) {
       continue;
     }
-    if (priced.empty()) {
-      priced.assign(requests.begin(), requests.end());
-    }
     const Price asked = price(*served, request, local->factor);
-    priced[i].cost = asked.tokens;
-    Quote quote{.index = i, .cost = request.cost, .factor = local->factor, .peek = request.peek};
+    part.quote = {.factor = local->factor};
     if (needs_turn(served->config.spec, request, asked)) {
-      const Duration wait = local->pacer.wait_for(allowed_early(*served, request.cost), now.slow);
-      quote.paced = wait == Duration::zero() && !request.peek;
-      local->pacer.take(quote.paced ? request.cost : Tokens{});
-      if (wait > (decision ? decision->retry_after : Duration::zero())) {
-        decision = not_its_turn(served->config.spec, wait, node_.config.rules.drift);
-        decision->refused_by = static_cast<std::uint32_t>(i);
+      const Duration wait = local->pacer.wait_for(allowed_early(*served, part.cost), now.slow);
+      part.quote->is_paced = wait == Duration::zero() && !request.peek;
+      local->pacer.take(part.quote->is_paced ? part.cost : Tokens{});
+      if (wait > out.retry_after) {
+        longest = wait;
+        Decision own = not_its_turn(served->config.spec, wait, node_.config.rules.drift);
+        own.refused_by = open.index_of(part);
+        out = open.refusal_by(part, own);
       }
     }
-    parts.push_back({.limit = std::string(request.limit), .quote = quote});
+    request.cost = asked.tokens;
   }
-  if (parts.empty()) {
-    return parts_.waiters.acquire_all(requests, ticket, now);
-  }
-  if (decision) {
-    std::vector<Decision> each(requests.size());
-    each[decision->refused_by] = *decision;
-    decision->each = std::move(each);
-  } else {
-    decision = parts_.waiters.acquire_all(priced, ticket, now);
-  }
-  if (decision) {
-    conclude(parts, *decision, now);
-  } else {
-    pending_[ticket] = std::move(parts);
-  }
-  return decision;
+  return longest == Duration::zero() ? Flow::kGoOn : hold(open, longest, out, now);
 }
 
-// ---- answers ----
-
-void PricedRequests::finish(std::vector<Answer>& answers, Instant now) {
-  for (std::size_t i = 0; i < answers.size() && !pending_.empty(); ++i) {
-    if (const auto parts = pending_.extract(answers[i].ticket)) {
-      conclude(parts.mapped(), answers[i].decision, now);
-    }
+Flow PricedRequests::hold(OpenRequest& open, Duration wait, Decision& refusal, Instant now) {
+  RequestPart& part = open.parts.front();
+  if (open.form == OpenRequest::Form::kSeveral || part.request.peek) {
+    return Flow::kDecided;
   }
+  const auto& queue = parts_.limits.find(part.request.limit)->config.spec.queue;
+  LimitReporter::Local& local = *parts_.reporter.find(part.request.limit);
+  const Duration patience = std::min(part.wait, queue.max_wait);
+  if (wait > patience || local.paced >= std::max(1U, queue.max_waiting)) {
+    refusal.reason = wait > patience ? Reason::kNone : Reason::kQueueFull;
+    return Flow::kDecided;
+  }
+  COVERED("a request whose price is capped waits for its turn");
+  local.pacer.take(part.cost);
+  ++local.paced;
+  part.quote->waits_until = now.slow + patience;
+  turns_.set(open.ticket, now.slow + wait);
+  return Flow::kLater;
 }
 
-void PricedRequests::conclude(const std::vector<Part>& parts, Decision& decision, Instant now) {
-  if (decision.each.empty()) {
-    for (const Part& part : parts) {
-      conclude(part.limit, part.quote, decision, part.quote.index == decision.refused_by, now);
+OpenRequest* PricedRequests::next_due(const OpenRequests& requests, Instant now) {
+  const auto ticket = turns_.pop(parts_.limits.draining() ? base::kNever - Duration(1) : now.slow);
+  if (!ticket) {
+    return nullptr;
+  }
+  OpenRequest* const open = requests.find(*ticket);
+  RequestPart& part = open->parts.front();
+  AcquireRequest& request = part.request;
+  LimitReporter::Local* const local = parts_.reporter.find(request.limit);
+  if (local != nullptr) {
+    local->paced -= std::min(local->paced, 1U);
+  }
+  request.cost = part.cost;
+  request.wait = part.wait = std::max(Duration::zero(), *part.quote->waits_until - now.slow);
+  part.quote = {.factor = local != nullptr ? local->factor : 1, .is_paced = true};
+  const ServedLimit* const served = parts_.limits.find(request.limit);
+  if (parts_.limits.refusal(served, request)) {
+    request.wait = part.wait = {};
+    part.quote.reset();
+  } else {
+    request.cost = price(*served, request, part.quote->factor).tokens;
+  }
+  return open;
+}
+
+void PricedRequests::leave(OpenRequest& open, Decision& decision, Instant now) {
+  bool is_priced = false;
+  for (RequestPart& part : open.parts) {
+    if (part.quote && part.quote->waits_until) {
+      turns_.erase(open.ticket);
+      if (LimitReporter::Local* const local = parts_.reporter.find(part.request.limit)) {
+        local->paced -= std::min(local->paced, 1U);
+        local->pacer.give_back(part.cost);
+      }
+    } else if (part.quote && !open.is_abandoned) {
+      is_priced = true;
+      Decision& own = open.of_part(decision, part);
+      conclude(part, own,
+               decision.each.empty() ? open.index_of(part) == decision.refused_by
+                                     : own.retry_after > Duration::zero(),
+               now);
+      decision.wants_report = decision.wants_report || own.wants_report;
     }
+    part.quote.reset();
+  }
+  if (!is_priced || decision.each.empty()) {
     return;
-  }
-  for (const Part& part : parts) {
-    Decision& own = decision.each[part.quote.index];
-    conclude(part.limit, part.quote, own, own.retry_after > Duration::zero(), now);
-    decision.wants_report = decision.wants_report || own.wants_report;
   }
   // The summary repeats the figures of the first limit, or of the one that refused.
   const Decision& shown = decision.each[decision.admitted() ? 0 : decision.refused_by];
@@ -254,26 +181,28 @@ void PricedRequests::conclude(const std::vector<Part>& parts, Decision& decision
 }
 
 // `refusing`: if the request is refused, then by this limit.
-void PricedRequests::conclude(std::string_view limit, const Quote& quote, Decision& decision,
-                              bool refusing, Instant now) {
+void PricedRequests::conclude(const RequestPart& part, Decision& decision, bool refusing,
+                              Instant now) {
+  const std::string_view limit = part.request.limit;
+  const Quote& quote = *part.quote;
   const bool admitted = decision.admitted();
   show_in_costs(decision, quote.factor);
   if (decision.reservation.sequence != 0) {
-    parts_.reservations.set_cost(decision.reservation, limit, quote.cost);
+    parts_.reservations.set_cost(decision.reservation, limit, part.cost);
   }
   LimitReporter::Local* const local = parts_.reporter.find(limit);
-  if (local == nullptr || quote.peek) {
+  if (local == nullptr || part.request.peek) {
     return;
   }
   decision.wants_report = admitted;
-  if (quote.paced && !admitted) {
-    local->pacer.give_back(quote.cost);
+  if (quote.is_paced && !admitted) {
+    local->pacer.give_back(part.cost);
   }
   const bool lacked = decision.refused() || decision.verdict == Verdict::kTooManyWaiting;
   if (admitted || (refusing && lacked)) {
-    parts_.reporter.count(*local, admitted, quote.cost, now);
+    parts_.reporter.count(*local, admitted, part.cost, now);
     if (auto& costs = parts_.limits.find(limit)->costs) {
-      count_capped(*costs, decision, quote.cost, now);
+      costs->count(decision, part.cost, now);
     }
   }
 }

@@ -1,10 +1,10 @@
 #include "node/decide/server_ceilings.h"
 
 #include <algorithm>
-#include <array>
 
 #include "adapt/round.h"
 #include "base/coverage.h"
+#include "node/decide/open_request.h"
 #include "node/decide/owner_decision.h"
 #include "node/types/injected_bugs.h"
 
@@ -34,6 +34,10 @@ adapt::Visit visit_of(const bucket::LimitSpec& spec, const AcquireRequest& reque
           .queued = in_seconds(bug == Bug::kStampTrusted ? arrival.stamped : arrival.queued),
           .stamped = in_seconds(arrival.stamped),
           .busy = in_seconds(arrival.busy)};
+}
+
+double paced_cost(const RequestPart& part) {
+  return part.ceiling == CeilingPass::kShadowed ? 0 : part.cost.as_double();
 }
 
 // A peer without traffic has no server behind it, or none that the balancer uses.
@@ -114,20 +118,15 @@ Decision ServerCeilings::busy(const bucket::LimitSpec& spec, Duration wait) cons
           .rate = spec.rate};
 }
 
-std::optional<Decision> ServerCeilings::acquire(Requests requests, bool several, Ticket ticket,
-                                                Instant now) {
-  const auto is_mistake = [&](const AcquireRequest& one) {
-    return parts_.limits.refusal(parts_.limits.find(one.limit), one).has_value();
+Flow ServerCeilings::enter(OpenRequest& open, Decision& out, Instant now) {
+  const auto is_mistake = [&](const RequestPart& part) {
+    return parts_.limits.refusal(parts_.limits.find(part.request.limit), part.request).has_value();
   };
-  if (requests.size() > kRequestLimitsMax ||
-      (several && std::ranges::any_of(requests, is_mistake))) {
-    return parts_.decide(requests, several, ticket, now);
+  if (empty() || std::ranges::any_of(open.parts, is_mistake)) {
+    return Flow::kGoOn;
   }
-  std::array<Passed, kRequestLimitsMax> room;
-  std::size_t count = 0;
-  std::vector<AcquireRequest> in_shadow;  // the requests, if some are to take nothing
-  for (std::size_t i = 0; i < requests.size(); ++i) {
-    const AcquireRequest& request = requests[i];
+  for (RequestPart& part : open.parts) {
+    const AcquireRequest& request = part.request;
     ServedLimit* const served = under_ceiling(request);
     if (served == nullptr) {
       continue;
@@ -137,55 +136,30 @@ std::optional<Decision> ServerCeilings::acquire(Requests requests, bool several,
         served->ceiling->rule.wait_for(visit_of(spec, request, node_.config.rules.bug), now.slow);
     const bool is_full = wait > Duration::zero();
     if (is_full) {
-      count_refusal(*served, request, now);
+      count_refusal(*served, request);
     }
     if (is_full && !spec.shadow) {
       COVERED("a node's ceiling refuses a request");
-      Decision refusal = busy(spec, wait);
-      if (node_.config.rules.bug == Bug::kBusyTakesTokens) {
-        parts_.decide(requests, several, ticket, now);
+      for (RequestPart& other : open.parts) {
+        other.ceiling = CeilingPass::kNone;
       }
-      if (several) {
-        std::vector<Decision> each(requests.size());
-        each[i] = refusal;
-        refusal.each = std::move(each);
-        refusal.refused_by = static_cast<std::uint32_t>(i);
-      }
-      return refusal;
+      out = open.refusal_by(part, busy(spec, wait));
+      return Flow::kDecided;
     }
+    part.ceiling = is_full ? CeilingPass::kShadowed : CeilingPass::kPassed;
     if (is_full || node_.config.rules.bug == Bug::kCeilingAdmits) {
-      if (in_shadow.empty()) {
-        in_shadow.assign(requests.begin(), requests.end());
-      }
-      in_shadow[i].cost = Tokens{};
-    }
-    room.at(count++) = {.index = i,
-                        .cost = request.cost,
-                        .shadowed = is_full,
-                        .peek = request.peek,
-                        .route = request.arrival.route};
-  }
-  const std::span passed = std::span(room).first(count);
-  for (const Passed& part : passed) {
-    if (!part.peek) {
-      parts_.limits.find(requests[part.index].limit)
-          ->ceiling->rule.enter(part.shadowed ? 0 : part.cost.as_double());
+      part.request.cost = Tokens{};
     }
   }
-  std::optional<Decision> decision =
-      parts_.decide(in_shadow.empty() ? requests : in_shadow, several, ticket, now);
-  if (!decision) {
-    await(ticket, requests, passed);
-    return decision;
+  for (const RequestPart& part : open.parts) {
+    if (part.ceiling != CeilingPass::kNone && !part.request.peek) {
+      parts_.limits.find(part.request.limit)->ceiling->rule.enter(paced_cost(part));
+    }
   }
-  for (const Passed& part : passed) {
-    conclude(requests[part.index].limit, part, *decision, false, now);
-  }
-  return decision;
+  return Flow::kGoOn;
 }
 
-void ServerCeilings::count_refusal(ServedLimit& served, const AcquireRequest& request,
-                                   Instant now) {
+void ServerCeilings::count_refusal(ServedLimit& served, const AcquireRequest& request) {
   const bucket::LimitSpec& spec = served.config.spec;
   if (request.peek) {
     return;
@@ -200,92 +174,67 @@ void ServerCeilings::count_refusal(ServedLimit& served, const AcquireRequest& re
       break;
     }
     waiter = waiters_.erase(waiter);
-    if (!std::exchange(pending_.at(ticket).sent_away, true)) {
-      COVERED("a ceiling ends the wait of a request");
-      parts_.end_wait(ticket, now);
-    }
+    COVERED("a ceiling ends the wait of a request");
+    displaced_.push_back(ticket);
   }
 }
 
-void ServerCeilings::await(Ticket ticket, Requests requests, std::span<const Passed> passed) {
-  const auto waits = [&](const AcquireRequest& one) {
+void ServerCeilings::track(const OpenRequest& open) {
+  const auto waits = [&](const RequestPart& part) {
     const ServedLimit* const served =
-        one.wait > Duration::zero() ? parts_.limits.find(one.limit) : nullptr;
+        part.wait > Duration::zero() ? parts_.limits.find(part.request.limit) : nullptr;
     return served != nullptr && served->config.spec.queue.max_wait > Duration::zero();
   };
-  for (const Passed& part : passed) {
-    const std::string_view limit = requests[part.index].limit;
-    pending_[ticket].parts.emplace_back(limit, part);
-    if (std::ranges::any_of(requests, waits)) {
-      waiters_.emplace(limit, part.route, ticket);
+  for (const RequestPart& part : open.parts) {
+    if (part.ceiling != CeilingPass::kNone && std::ranges::any_of(open.parts, waits)) {
+      waiters_.emplace(part.request.limit, part.request.arrival.route, open.ticket);
     }
   }
 }
 
-void ServerCeilings::forget_waiter(Ticket ticket, const Pending& pending) {
-  for (const auto& [limit, part] : pending.parts) {
-    waiters_.erase({limit, part.route, ticket});
-  }
-}
-
-void ServerCeilings::abandon(Ticket ticket) {
-  if (const auto pending = pending_.extract(ticket)) {
-    forget_waiter(ticket, pending.mapped());
-    Decision none;
-    for (const auto& [limit, part] : pending.mapped().parts) {
-      conclude(limit, part, none, false, {});
+void ServerCeilings::leave(const OpenRequest& open, Decision& decision, Instant now) {
+  for (const RequestPart& part : open.parts) {
+    if (part.ceiling != CeilingPass::kNone) {
+      waiters_.erase({part.request.limit, part.request.arrival.route, open.ticket});
+      conclude(open, part, decision, now);
     }
   }
 }
 
-void ServerCeilings::finish(std::vector<Answer>& answers, Instant now) {
-  for (std::size_t i = 0; i < answers.size() && !pending_.empty(); ++i) {
-    if (const auto pending = pending_.extract(answers[i].ticket)) {
-      forget_waiter(pending.key(), pending.mapped());
-      for (const auto& [limit, part] : pending.mapped().parts) {
-        conclude(limit, part, answers[i].decision, pending.mapped().sent_away, now);
-      }
-    }
-  }
-}
-
-void ServerCeilings::conclude(std::string_view limit, const Passed& part, Decision& decision,
-                              bool sent_away, Instant now) {
+void ServerCeilings::conclude(const OpenRequest& open, const RequestPart& part, Decision& decision,
+                              Instant now) {
+  const std::string_view limit = part.request.limit;
+  const Arrival& arrival = part.request.arrival;
   ServedLimit* const served = parts_.limits.find(limit);
   if (served == nullptr || !served->ceiling) {
     return;
   }
-  Decision& own = decision.each.empty() ? decision : decision.each[part.index];
+  Decision& own = open.of_part(decision, part);
   adapt::Ceiling& rule = served->ceiling->rule;
-  const double paced = part.shadowed ? 0 : part.cost.as_double();
-  if (decision.admitted() && part.shadowed) {
+  const bool is_shadowed = part.ceiling == CeilingPass::kShadowed;
+  const double paced = paced_cost(part);
+  if (decision.admitted() && is_shadowed) {
     own.source = decision.source = Source::kShadow;
     own.reason = Reason::kServerBusy;
   }
-  if (part.peek) {
+  if (part.request.peek) {
     return;
   }
   if (decision.admitted()) {
-    rule.admitted(paced, part.route, now.slow);
+    rule.admitted(paced, arrival.route, now.slow);
     own.wants_report = decision.wants_report = true;
-    own.wants_first_byte = part.route != 0;
-    if (own.reservation.sequence != 0 && !part.shadowed && part.route == 0) {
+    own.wants_first_byte = arrival.route != 0;
+    if (own.reservation.sequence != 0 && !is_shadowed && arrival.route == 0) {
       parts_.reservations.set_cost(own.reservation, limit, part.cost);  // its settlement reports
     }
     return;
   }
   rule.withdraw(paced);
   // Waiters states the reason of a refusal that stands.
-  if (sent_away && decision.why() == Reason::kEmpty && decision.reason == Reason::kNone) {
+  if (open.is_sent_away && !open.is_abandoned && decision.why() == Reason::kEmpty &&
+      decision.reason == Reason::kNone) {
     ++served->ceiling->refused;
-    const Decision refusal = busy(served->config.spec, kWaiterRetry);
-    std::vector<Decision> each(decision.each.size());
-    if (!each.empty()) {
-      each[part.index] = refusal;
-    }
-    decision = refusal;
-    decision.each = std::move(each);
-    decision.refused_by = static_cast<std::uint32_t>(part.index);
+    decision = open.refusal_by(part, busy(served->config.spec, kWaiterRetry));
   }
 }
 

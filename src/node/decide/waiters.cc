@@ -4,7 +4,8 @@
 #include <utility>
 
 #include "base/coverage.h"
-#include "node/decide/waiter.h"
+#include "node/decide/open_request.h"
+#include "node/decide/quotas/quota_requests.h"
 
 namespace brigade::node {
 namespace {
@@ -34,15 +35,19 @@ Duration longest_wait(const ServedLimit* served, const AcquireRequest& request) 
              : std::clamp(request.wait, Duration::zero(), served->config.spec.queue.max_wait);
 }
 
-const Decision& part_of(const Decision& decision, std::size_t index) {
-  return decision.each.empty() ? decision : decision.each[index];
+bool lacks(const OpenRequest& open, const RequestPart& part, const Decision& refusal) {
+  const Decision& own = open.of_part(refusal, part);
+  return refusal.each.empty() ? open.index_of(part) == refusal.refused_by
+                              : own.refused() && !own.had_enough();
 }
 
-// Of a refusal.
-bool lacks(const Decision& decision, std::size_t index) {
-  return decision.each.empty()
-             ? index == decision.refused_by
-             : decision.each[index].refused() && !decision.each[index].had_enough();
+auto& place_of(auto& open, const RequestPart& part) {
+  return open.waiter->places[part.queue.place];
+}
+
+// After two useless turns, every second try goes by the request's own clock.
+bool trusts_queue(const Waiter& waiter) {
+  return waiter.misses < 3 || waiter.misses % 2 == 0;
 }
 
 void refuse_as_full(Decision& decision) {
@@ -60,32 +65,39 @@ void refuse_as_full(Decision& decision) {
 
 // A spread limit's tokens are collected only while no other limit refuses. So a turn there has not
 // failed if the request lacks another turn, and it must wait for that one.
-void pass_over_uncollected(const Waiter& waiter, Decision& decision, LocalLimits& limits) {
-  const auto has_turn = [&](std::size_t i) {
-    return waiter.places[waiter.parts[i].place].has_turn;
+void pass_over_uncollected(const OpenRequest& open, Decision& decision, LocalLimits& limits) {
+  if (decision.each.empty()) {
+    return;
+  }
+  const auto wait_of = [&](const RequestPart& part) -> Duration& {
+    return open.of_part(decision, part).retry_after;
   };
-  std::optional<std::size_t> longest;
-  for (std::size_t i = 0; i < decision.each.size(); ++i) {
-    if (lacks(decision, i) && !has_turn(i) &&
-        (!longest || decision.each[i].retry_after > decision.each[*longest].retry_after)) {
-      longest = i;
+  const RequestPart* longest = nullptr;
+  for (const RequestPart& part : open.parts) {
+    if (lacks(open, part, decision) && !place_of(open, part).has_turn &&
+        (longest == nullptr || wait_of(part) > wait_of(*longest))) {
+      longest = &part;
     }
   }
-  for (std::size_t i = 0; longest && i < decision.each.size(); ++i) {
-    const ServedLimit* const served = limits.find(waiter.parts[i].limit);
-    if (served != nullptr && !served->has_owner && has_turn(i)) {
-      decision.each[i].retry_after = {};
+  if (longest == nullptr) {
+    return;
+  }
+  for (const RequestPart& part : open.parts) {
+    const ServedLimit* const served = limits.find(part.request.limit);
+    if (served != nullptr && !served->has_owner && place_of(open, part).has_turn) {
+      wait_of(part) = {};
     }
   }
-  if (longest && !lacks(decision, decision.refused_by)) {
-    decision.refused_by = static_cast<std::uint32_t>(*longest);
-    decision.retry_after = decision.each[*longest].retry_after;
+  if (!lacks(open, open.parts[decision.refused_by], decision)) {
+    decision.refused_by = open.index_of(*longest);
+    decision.retry_after = wait_of(*longest);
   }
 }
 
-std::uint64_t group_of(std::span<const AcquireRequest> requests) {
+std::uint64_t group_of(const OpenRequest& open) {
   std::uint64_t group = 0;
-  for (const AcquireRequest& one : requests) {
+  for (const RequestPart& part : open.parts) {
+    const AcquireRequest& one = part.request;
     const std::uint64_t limit = base::hash_key(one.limit, 0).low;
     group += base::hash_key(one.key, base::hash_key(one.priority, limit).low).low;
   }
@@ -96,8 +108,6 @@ std::uint64_t group_of(std::span<const AcquireRequest> requests) {
 
 Waiters::Waiters(const NodeContext& node, Parts parts)
     : node_(node), parts_(std::move(parts)), queues_(node) {}
-
-Waiters::~Waiters() = default;
 
 bool Waiters::has_queues() {
   return has_queues_ = has_queues_ || parts_.has_queues();
@@ -124,171 +134,121 @@ QueueArrival Waiters::next_arrival(Instant now) {
 
 // ---- tries ----
 
-[[gnu::noinline]] bool Waiters::acquire(ServedLimit& served, const AcquireRequest& request,
-                                        Ticket ticket, Instant now, Decision& out) {
-  AcquireRequest first = request;
-  first.wait = longest_wait(&served, request);
-  if (first.wait == Duration::zero()) {
-    return parts_.take(served, first, ticket, now, out);
-  }
-  const QueueArrival arrival = next_arrival(now);
-  if (needs_reservation(served.config.spec, request) && has_queues()) {
-    Waiter& waiter = add({&first, 1}, arrival, ticket, now);
-    waiter.is_held = true;
-    auto decision = try_all(waiter, now);
-    const bool is_final = decision && conclude(waiter, *decision, now);
-    out = is_final ? *std::move(decision) : Decision();
-    return is_final;
-  }
-  const Queueing queueing{.arrival = has_queues() ? arrival : QueueArrival()};
-  first.queueing = &queueing;
-  const bool decided = parts_.take(served, first, ticket, now, out);
-  if (decided && out.admitted()) {
-    return true;
-  }
-  Waiter& waiter = add({&first, 1}, arrival, ticket, now);
-  if (decided && conclude(waiter, out, now)) {
-    return true;
-  }
-  out = {};
-  return false;
-}
-
-std::optional<Decision> Waiters::acquire_all(Requests requests, Ticket ticket, Instant now) {
-  const auto waits = [](const AcquireRequest& one) { return one.wait != Duration::zero(); };
-  if (std::ranges::none_of(requests, waits) || requests.size() > kRequestLimitsMax) {
-    return parts_.multi_acquires.acquire(requests, ticket, now);
-  }
-  std::vector<AcquireRequest> capped(requests.begin(), requests.end());
-  for (AcquireRequest& one : capped) {
-    one.wait = longest_wait(parts_.limits.find(one.limit), one);
-  }
-  if (std::ranges::none_of(capped, waits)) {
-    return parts_.multi_acquires.acquire(capped, ticket, now);
-  }
-  Waiter& waiter = add(capped, next_arrival(now), ticket, now);
-  waiter.is_several = true;
-  for (Waiter::Part& part : waiter.parts) {
-    part.queueing.group = group_of(requests);
-  }
-  auto decision = try_all(waiter, now);
-  return decision && conclude(waiter, *decision, now) ? decision : std::nullopt;
-}
-
-Waiter& Waiters::add(Requests requests, QueueArrival arrival, Ticket ticket, Instant now) {
-  auto waiter = std::make_unique<Waiter>(
-      Waiter{.ticket = ticket, .arrival = arrival, .begun = now.slow, .tried_at = now.slow});
-  for (const AcquireRequest& one : requests) {
-    waiter->parts.push_back({.request = one,
-                             .limit = std::string(one.limit),
-                             .key = std::string(one.key),
-                             .priority = std::string(one.priority),
-                             .id = std::string(one.id),
-                             .slot_name = std::string(one.slot_name),
-                             .call = std::string(one.call),
-                             .until = now.slow + one.wait});
-  }
-  by_arrival_[arrival] = waiter.get();
-  return *(waiters_[ticket] = std::move(waiter));
-}
-
-std::optional<Decision> Waiters::try_all(Waiter& waiter, Instant now) {
-  std::vector<AcquireRequest> requests;
-  const Duration fresh_for = kTakesStayFresh + 4 * parts_.limits.peers().farthest();
-  for (Waiter::Part& part : waiter.parts) {
-    part.queueing.arrival = has_queues() ? waiter.arrival : QueueArrival();
-    part.queueing.is_retry = waiter.tries > 1;
-    part.queueing.tries = static_cast<std::uint16_t>(part.queueing.tries + (waiter.tries > 1));
-    part.queueing.has_turn = !waiter.places.empty() && waiter.places[part.place].has_turn;
-    part.queueing.fresh_for =
-        node_.config.rules.bug == Bug::kStaleTakeAnswered ? Duration::max() : fresh_for;
-    requests.push_back(part.request_at(now.slow));
-  }
-  if (waiter.is_several || waiter.is_held) {
-    return parts_.multi_acquires.acquire(requests, waiter.ticket, now);
-  }
-  ServedLimit* const served = parts_.limits.find(requests.front().limit);
-  if (const auto refusal = parts_.limits.refusal(served, requests.front())) {
-    return Decision{.verdict = *refusal};
-  }
-  Decision decision;
-  return parts_.take(*served, requests.front(), waiter.ticket, now, decision)
-             ? std::optional(std::move(decision))
-             : std::nullopt;
-}
-
-void Waiters::try_again(Waiter& waiter, Instant now) {
-  due_.erase(waiter.ticket);
-  waiter.is_trying = true;
-  waiter.tried_at = now.slow;
-  count_up(waiter.tries);
-  const Ticket ticket = waiter.ticket;
-  if (auto decision = try_all(waiter, now); decision && conclude(waiter, *decision, now)) {
-    node_.outbox.answer(Answer{.ticket = ticket, .decision = *std::move(decision)});
-  }
-}
-
-void Waiters::finish(std::vector<Answer>& answers, Instant now) {
-  if (waiters_.empty()) {
-    return;
-  }
-  std::vector<Answer> final;
-  for (Answer& answer : answers) {
-    const auto waiter = waiters_.find(answer.ticket);
-    if (waiter == waiters_.end() || conclude(*waiter->second, answer.decision, now)) {
-      final.push_back(std::move(answer));
+Flow Waiters::enter(OpenRequest& open, Instant now) {
+  bool may_wait = false;
+  for (RequestPart& part : open.parts) {
+    if (part.wait != Duration::zero()) {
+      part.request.wait = longest_wait(parts_.limits.find(part.request.limit), part.request);
+      may_wait = may_wait || part.request.wait > Duration::zero();
     }
   }
-  answers = std::move(final);
+  if (!may_wait) {
+    return Flow::kGoOn;
+  }
+  const bool is_several = open.form == OpenRequest::Form::kSeveral;
+  const AcquireRequest& first = open.parts.front().request;
+  open.waiter = {.arrival = next_arrival(now),
+                 .begun = now.slow,
+                 .reserves_single_limit =
+                     !is_several && has_queues() &&
+                     needs_reservation(parts_.limits.find(first.limit)->config.spec, first)};
+  const std::uint64_t group = is_several ? group_of(open) : 0;
+  for (RequestPart& part : open.parts) {
+    part.queue = {.until = now.slow + part.request.wait, .queueing = {.group = group}};
+    part.request.queueing = &part.queue.queueing;
+  }
+  prepare_try(open, now);
+  return Flow::kGoOn;
+}
+
+void Waiters::track(OpenRequest& open) {
+  if (open.waiter) {
+    by_arrival_[open.waiter->arrival] = &open;
+  }
+}
+
+void Waiters::prepare_try(OpenRequest& open, Instant now) {
+  Waiter& waiter = *open.waiter;
+  waiter.tried_at = now.slow;
+  const Duration fresh_for = kTakesStayFresh + 4 * parts_.limits.peers().farthest();
+  for (RequestPart& part : open.parts) {
+    Queueing& queueing = part.queue.queueing;
+    queueing.arrival = has_queues() ? waiter.arrival : QueueArrival();
+    queueing.is_retry = waiter.tries > 1;
+    queueing.tries = static_cast<std::uint16_t>(queueing.tries + (waiter.tries > 1));
+    queueing.has_turn = !waiter.places.empty() && place_of(open, part).has_turn;
+    queueing.fresh_for =
+        node_.config.rules.bug == Bug::kStaleTakeAnswered ? Duration::max() : fresh_for;
+    part.request.wait = std::max(Duration::zero(), part.queue.until - now.slow);
+  }
+}
+
+OpenRequest* Waiters::prepare_retry(OpenRequest& open, Instant now) {
+  due_.erase(open.ticket);
+  count_up(open.waiter->tries);
+  prepare_try(open, now);
+  return &open;
 }
 
 // ---- after a try ----
 
-bool Waiters::conclude(Waiter& waiter, Decision& decision, Instant now) {
-  waiter.is_trying = false;
-  const bool is_far_off = waiter.tries == 1 && !waiter.is_several &&
-                          (decision.verdict == Verdict::kNever ||
-                           (decision.reason != Reason::kNoSlot &&
-                            decision.retry_after / 2 > waiter.parts.front().until - waiter.begun));
+Flow Waiters::leave(OpenRequest& open, Decision& decision, Instant now) {
+  if (!open.waiter) {
+    return Flow::kGoOn;
+  }
+  if (open.is_abandoned) {
+    locate(open, now);
+    remove(open, now);
+    return Flow::kGoOn;
+  }
+  Waiter& waiter = *open.waiter;
+  const bool is_far_off =
+      waiter.tries == 1 && open.form == OpenRequest::Form::kOne &&
+      (decision.verdict == Verdict::kNever ||
+       (decision.reason != Reason::kNoSlot &&
+        decision.retry_after / 2 > open.parts.front().queue.until - waiter.begun));
   if (!decision.admitted() && !is_far_off) {
-    locate(waiter, now);
-    if (!waiter.is_sent_away && goes_on(waiter, decision, now)) {
+    locate(open, now);
+    if (!open.is_sent_away && goes_on(open, decision, now)) {
       waiter.refusal = std::move(decision);
-      plan(waiter);
-      return false;
+      plan(open);
+      return Flow::kLater;
     }
   }
   // Its owner may have counted a refusal that no wait could help towards a ban, so it stands.
-  if (waiter.is_sent_away && decision.why() == Reason::kEmpty &&
-      decision.retry_after > waiter.parts.at(decision.refused_by).until - now.slow) {
+  if (open.is_sent_away && decision.why() == Reason::kEmpty &&
+      decision.retry_after > open.parts.at(decision.refused_by).queue.until - now.slow) {
     decision.reason = Reason::kEmpty;
   }
-  end(waiter, decision, now);
-  return true;
+  end(open, decision, now);
+  return Flow::kGoOn;
 }
 
 // Names the buckets of its limits. They change with a restore, and with the limits' settings.
-void Waiters::locate(Waiter& waiter, Instant now) {
+void Waiters::locate(OpenRequest& open, Instant now) {
+  Waiter& waiter = *open.waiter;
   std::vector<WaiterPlace> places;
-  for (Waiter::Part& part : waiter.parts) {
-    const ServedLimit* const served = parts_.limits.find(part.limit);
-    WaiterPlace place{.told = {.id = {.key = {}, .arrival = waiter.arrival}, .limit = part.limit},
+  for (RequestPart& part : open.parts) {
+    const ServedLimit* const served = parts_.limits.find(part.request.limit);
+    WaiterPlace place{.told = {.id = {.key = {}, .arrival = waiter.arrival},
+                               .limit = std::string(part.request.limit)},
                       .shard = {},
-                      .until = part.until};
+                      .until = part.queue.until};
     if (served != nullptr) {
       const bucket::LimitSpec& spec = served->config.spec;
       QueuePlace& told = place.told;
-      told.id.key = served->keys.hash(spec.has_tenants() ? "" : part.key);
-      told.tenant = spec.has_tenants() ? served->keys.hash(part.key).high : 0;
-      told.key_text = spec.match.empty() ? "" : part.key.substr(0, bucket::kKeyMax);
-      told.priority = part.priority;
-      told.group = part.queueing.group;
+      told.id.key = served->keys.hash(spec.has_tenants() ? "" : part.request.key);
+      told.tenant = spec.has_tenants() ? served->keys.hash(part.request.key).high : 0;
+      told.key_text = spec.match.empty() ? "" : part.request.key.substr(0, bucket::kKeyMax);
+      told.priority = part.request.priority;
+      told.group = part.queue.queueing.group;
       place.shard = served->keys.home(told.id.key, node_.config.shards);
-      place.may_exist = served->has_owner && part.until > waiter.tried_at && has_queues();
+      place.may_exist = served->has_owner && part.queue.until > waiter.tried_at && has_queues();
     }
     const auto is_same = [&](const WaiterPlace& one) { return one.ledger() == place.ledger(); };
-    part.place = static_cast<std::size_t>(std::ranges::find_if(places, is_same) - places.begin());
-    if (part.place == places.size()) {
+    part.queue.place =
+        static_cast<std::size_t>(std::ranges::find_if(places, is_same) - places.begin());
+    if (part.queue.place == places.size()) {
       if (const auto old = std::ranges::find_if(waiter.places, is_same);
           old != waiter.places.end()) {
         old->may_exist = old->may_exist || place.may_exist;
@@ -300,7 +260,7 @@ void Waiters::locate(Waiter& waiter, Instant now) {
       }
       places.push_back(std::move(place));
     }
-    Tokens& cost = places[part.place].told.cost;
+    Tokens& cost = places[part.queue.place].told.cost;
     cost = std::min(cost + std::max(Tokens{}, part.request.cost), Tokens::micro(Tokens::kMaxMicro));
   }
   for (WaiterPlace& former : waiter.places) {
@@ -309,18 +269,19 @@ void Waiters::locate(Waiter& waiter, Instant now) {
   waiter.places = std::move(places);
 }
 
-bool Waiters::goes_on(Waiter& waiter, Decision& decision, Instant now) {
+bool Waiters::goes_on(OpenRequest& open, Decision& decision, Instant now) {
+  Waiter& waiter = *open.waiter;
   if (decision.verdict == Verdict::kTooManyWaiting) {
     refuse_as_full(decision);
     return false;
   }
-  for (std::size_t i = 0; i < waiter.parts.size(); ++i) {
+  for (RequestPart& part : open.parts) {
     // Unless its tries are numbered, the owner takes a call that comes again for a late copy.
-    if (part_of(decision, i).called_off && !(has_queues() && waiter.parts[i].id.empty())) {
-      waiter.parts[i].call.clear();
+    if (open.of_part(decision, part).called_off && !(has_queues() && part.request.id.empty())) {
+      part.request.call = {};
     }
   }
-  const bool has_time = waiter.parts[decision.refused_by].until > now.slow;
+  const bool has_time = open.parts[decision.refused_by].queue.until > now.slow;
   if (decision.verdict == Verdict::kNoRights && waiter.counted && has_time) {
     waiter.tries_at = now.slow + kTryPauseMost;
     return true;
@@ -328,13 +289,14 @@ bool Waiters::goes_on(Waiter& waiter, Decision& decision, Instant now) {
   if (decision.verdict != Verdict::kRefused) {
     return false;
   }
-  for (std::size_t i = 0; i < waiter.parts.size(); ++i) {
-    const Decision& own = part_of(decision, i);
-    const Duration left = waiter.parts[i].until - now.slow;
+  for (const RequestPart& part : open.parts) {
+    const Decision& own = open.of_part(decision, part);
+    const Duration left = part.queue.until - now.slow;
     // Nobody knows when a slot will be free.
     const Duration needs = own.reason == Reason::kNoSlot ? Duration(1) : own.retry_after;
-    if (lacks(decision, i) && (own.verdict != Verdict::kRefused || left <= Duration::zero() ||
-                               needs > left || own.reason == Reason::kQueueFull)) {
+    if (lacks(open, part, decision) &&
+        (own.verdict != Verdict::kRefused || left <= Duration::zero() || needs > left ||
+         own.reason == Reason::kQueueFull)) {
       return false;
     }
   }
@@ -342,19 +304,19 @@ bool Waiters::goes_on(Waiter& waiter, Decision& decision, Instant now) {
     decision = {.verdict = Verdict::kDraining};
     return false;
   }
-  if (!lacks(decision, decision.refused_by)) {
+  if (!lacks(open, open.parts[decision.refused_by], decision)) {
     waiter.tries_at = now.slow + kTryPauseMost;  // it was taken for a late copy
-    return std::ranges::any_of(waiter.parts, [&](const Waiter::Part& part) {
-      return part.until + kTryPauseMost > now.slow;
+    return std::ranges::any_of(open.parts, [&](const RequestPart& part) {
+      return part.queue.until + kTryPauseMost > now.slow;
     });
   }
-  pass_over_uncollected(waiter, decision, parts_.limits);
-  if (!count_in(waiter, waiter.places[waiter.parts[decision.refused_by].place])) {
+  pass_over_uncollected(open, decision, parts_.limits);
+  if (!count_in(waiter, place_of(open, open.parts[decision.refused_by]))) {
     COVERED("a request finds its queue full");
     refuse_as_full(decision);
     return false;
   }
-  wait_for(waiter, decision.refused_by, decision, now);
+  wait_for(open, decision, now);
   return true;
 }
 
@@ -371,19 +333,19 @@ bool Waiters::count_in(Waiter& waiter, const WaiterPlace& place) {
   return true;
 }
 
-void Waiters::wait_for(Waiter& waiter, std::size_t lacking, const Decision& refusal, Instant now) {
-  waiter.awaited = waiter.parts[lacking].place;
-  WaiterPlace& awaited = waiter.places[waiter.awaited];
+void Waiters::wait_for(OpenRequest& open, const Decision& refusal, Instant now) {
+  Waiter& waiter = *open.waiter;
+  const RequestPart& lacking = open.parts[refusal.refused_by];
+  WaiterPlace& awaited = place_of(open, lacking);
   const ServedLimit* const served = parts_.limits.find(awaited.told.limit);
   const bool is_spread = served != nullptr && !served->has_owner;
   // A turn that a higher class has taken back was not in vain.
   const bool missed =
-      awaited.has_turn &&
-      !(is_spread && served->shared->holds_back(waiter.parts[lacking].request_at(now.slow), now));
-  for (std::size_t i = 0; i < waiter.parts.size(); ++i) {
-    const Decision& own = part_of(refusal, i);
-    WaiterPlace& place = waiter.places[waiter.parts[i].place];
-    if (!lacks(refusal, i)) {
+      awaited.has_turn && !(is_spread && served->shared->holds_back(lacking.request, now));
+  for (const RequestPart& part : open.parts) {
+    const Decision& own = open.of_part(refusal, part);
+    WaiterPlace& place = place_of(open, part);
+    if (!lacks(open, part, refusal)) {
       continue;
     }
     place.has_turn = false;
@@ -402,7 +364,7 @@ void Waiters::wait_for(Waiter& waiter, std::size_t lacking, const Decision& refu
   count_up(waiter.misses);
   const Duration pause = std::clamp(
       std::min(doubled(kTryPause, waiter.misses), refusal.retry_after), kTryPause, kTryPauseMost);
-  if (served != nullptr && is_queued(*served) && (waiter.misses < 3 || waiter.misses % 2 == 0)) {
+  if (served != nullptr && is_queued(*served) && trusts_queue(waiter)) {
     tell(waiter, awaited, PlaceState::kWaiting, now);
     waiter.tries_at = awaited.until;
     return;
@@ -450,135 +412,123 @@ void Waiters::tell(const Waiter& waiter, WaiterPlace& place, PlaceState state, I
   place.may_exist = state != PlaceState::kGone;
 }
 
-void Waiters::plan(const Waiter& waiter) {
+void Waiters::plan(const OpenRequest& open) {
+  const Waiter& waiter = *open.waiter;
   TimePoint due = waiter.tries_at;
   for (const WaiterPlace& place : waiter.places) {
     due = std::min(due, place.yields_at);
   }
-  due_.set(waiter.ticket, due);
+  due_.set(open.ticket, due);
 }
 
 // ---- the end ----
 
-void Waiters::remove(Waiter& waiter, Instant now) {
+void Waiters::remove(OpenRequest& open, Instant now) {
+  Waiter& waiter = *open.waiter;
   for (WaiterPlace& place : waiter.places) {
     tell(waiter, place, PlaceState::kGone, now);
   }
   if (waiter.counted) {
     parts_.limits.waiting().remove(*waiter.counted, waiter.begun);
   }
-  const Ticket ticket = waiter.ticket;
-  due_.erase(ticket);
+  due_.erase(open.ticket);
   by_arrival_.erase(waiter.arrival);
-  waiters_.erase(ticket);
+  open.waiter.reset();
 }
 
-void Waiters::end(Waiter& waiter, Decision& decision, Instant now) {
-  if (waiter.is_held) {
+void Waiters::end(OpenRequest& open, Decision& decision, Instant now) {
+  const Waiter& waiter = *open.waiter;
+  if (waiter.reserves_single_limit) {
     decision.each.clear();
   }
   decision.waited = waiter.counted ? now.slow - waiter.begun : Duration::zero();
   // Nobody has counted the refusal of a try that might have been followed by another.
-  const Waiter::Part& part = waiter.parts[decision.refused_by];
-  if (decision.verdict == Verdict::kRefused && part.until > waiter.tried_at &&
-      !waiter.is_sent_away) {
-    parts_.limits.count_refusal(part.request_at(now.slow), now);
+  const RequestPart& part = open.parts[decision.refused_by];
+  if (decision.verdict == Verdict::kRefused && part.queue.until > waiter.tried_at &&
+      !open.is_sent_away) {
+    parts_.limits.count_refusal(part.request, now);
   }
-  remove(waiter, now);
+  remove(open, now);
 }
 
-void Waiters::answer(Waiter& waiter, Decision decision, Instant now) {
-  const Ticket ticket = waiter.ticket;
-  end(waiter, decision, now);
-  node_.outbox.answer(Answer{.ticket = ticket, .decision = std::move(decision)});
+void Waiters::answer(OpenRequest& open, Decision decision, Instant now) {
+  end(open, decision, now);
+  node_.outbox.answer(Answer{.ticket = open.ticket, .decision = std::move(decision)});
 }
 
-void Waiters::abandon(Ticket ticket, Instant now) {
-  if (const auto found = waiters_.find(ticket); found != waiters_.end()) {
-    locate(*found->second, now);
-    remove(*found->second, now);
+void Waiters::end_wait(OpenRequest& open, Instant now) {
+  if (open.waiter) {
+    answer(open, open.waiter->refusal, now);
   }
-}
-
-bool Waiters::end_wait(Ticket ticket, Instant now) {
-  const auto found = waiters_.find(ticket);
-  if (found == waiters_.end()) {
-    return false;
-  }
-  Waiter& waiter = *found->second;
-  waiter.is_sent_away = true;
-  if (waiter.is_trying) {
-    return false;
-  }
-  answer(waiter, waiter.refusal, now);
-  return true;
 }
 
 // ---- messages and turns ----
 
-void Waiters::on(NodeId from, const QueueNews& news, Instant now) {
+bool Waiters::on(NodeId from, const QueueNews& news, Instant now) {
   if (news.process != node_.config.boot.low) {
-    return;
+    return false;
   }
   queues_.on(from, news, now.slow);
-  for (const QueueNews::One& told : news.words) {
-    const PlaceId& id = told.id;
-    const auto found = by_arrival_.find(id.arrival);
-    if (found == by_arrival_.end()) {
-      queues_.set(news.shard, {.id = id}, now.slow);  // a late copy of a try has made the place
-      continue;
-    }
-    Waiter& waiter = *found->second;
-    if (waiter.is_trying) {
-      continue;
-    }
-    const auto place = std::ranges::find_if(
-        waiter.places, [&](const WaiterPlace& one) { return one.told.id == id; });
-    if (place == waiter.places.end()) {
-      queues_.set(news.shard, {.id = id}, now.slow);
-    } else if (told.word == QueueNews::Word::kFull) {
-      refuse_as_full(waiter.refusal);
-      answer(waiter, waiter.refusal, now);
-    } else if (told.word == QueueNews::Word::kHopeless) {
-      // Its last try gets the refusal that counts, and the time to come back.
-      for (Waiter::Part& part : waiter.parts) {
-        part.until = std::min(part.until, now.slow);
-      }
-      try_again(waiter, now);
-    } else if (place->has_turn) {
-      continue;
-    } else if (place->told.state == PlaceState::kWaiting) {
-      place->has_turn = true;
-      try_again(waiter, now);
-    } else {
-      place->may_exist = true;
-      tell(waiter, *place, place->told.state, now);
-    }
-  }
+  return true;
 }
 
-void Waiters::run(Instant now) {
+OpenRequest* Waiters::hear(ShardId shard, const QueueNews::One& told, Instant now) {
+  const auto found = by_arrival_.find(told.id.arrival);
+  if (found == by_arrival_.end()) {
+    queues_.set(shard, {.id = told.id}, now.slow);  // a late copy of a try has made the place
+    return nullptr;
+  }
+  OpenRequest& open = *found->second;
+  if (open.stage != Stage::kQueue) {
+    return nullptr;  // it is being tried
+  }
+  Waiter& waiter = *open.waiter;
+  const auto place = std::ranges::find_if(
+      waiter.places, [&](const WaiterPlace& one) { return one.told.id == told.id; });
+  if (place == waiter.places.end()) {
+    queues_.set(shard, {.id = told.id}, now.slow);
+  } else if (told.word == QueueNews::Word::kFull) {
+    refuse_as_full(waiter.refusal);
+    end_wait(open, now);
+  } else if (told.word == QueueNews::Word::kHopeless) {
+    // Its last try gets the refusal that counts, and the time to come back.
+    for (RequestPart& part : open.parts) {
+      part.queue.until = std::min(part.queue.until, now.slow);
+    }
+    return prepare_retry(open, now);
+  } else if (!place->has_turn && place->told.state == PlaceState::kWaiting) {
+    place->has_turn = true;
+    return prepare_retry(open, now);
+  } else if (!place->has_turn) {
+    place->may_exist = true;
+    tell(waiter, *place, place->told.state, now);
+  }
+  return nullptr;
+}
+
+OpenRequest* Waiters::next_due(Instant now) {
   const bool drained = std::exchange(draining_, parts_.limits.draining());
   if (draining_ && !drained) {
-    for (const auto& [arrival, waiter] : std::map(by_arrival_)) {
-      if (!waiter->is_trying) {
-        answer(*waiter, {.verdict = Verdict::kDraining}, now);
+    for (const auto& [arrival, open] : std::map(by_arrival_)) {
+      if (open->stage == Stage::kQueue) {
+        answer(*open, {.verdict = Verdict::kDraining}, now);
       }
     }
   }
   while (const auto ticket = due_.pop(now.slow)) {
-    Waiter& waiter = *waiters_.at(*ticket);
+    OpenRequest& open = *parts_.requests.find(*ticket);
+    Waiter& waiter = *open.waiter;
     if (now.slow >= waiter.tries_at) {
-      try_again(waiter, now);
-      continue;
+      return prepare_retry(open, now);
     }
     for (WaiterPlace& place : waiter.places) {
       if (now.slow >= place.yields_at) {
         keep_or_yield(waiter, place, Duration::max(), now);
       }
     }
-    plan(waiter);
+    plan(open);
   }
+  return nullptr;
 }
 
 }  // namespace brigade::node

@@ -17,12 +17,4 @@ constexpr void add_to_total(Tokens& total, Tokens cost) {
   total = capped_total(total + cost);
 }
 
-// Counts a decision in a ServedLimit or in CostTotals.
-void count_capped(auto& totals, const auto&... decided) {
-  totals.count(decided...);
-  totals.admitted = capped_total(totals.admitted);
-  totals.refused = capped_total(totals.refused);
-  totals.shadowed = capped_total(totals.shadowed);
-}
-
 }  // namespace brigade::node

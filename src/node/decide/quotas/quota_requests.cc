@@ -1,5 +1,6 @@
 #include "node/decide/quotas/quota_requests.h"
 
+#include "node/decide/open_request.h"
 #include "node/decide/pending_decision.h"
 
 namespace brigade::node {
@@ -136,22 +137,21 @@ SettleVerdict verdict_of_report(const PendingDecision& pending, const Decision& 
   }
 }
 
-EarlierTries earlier_tries(LocalLimits& limits, std::span<const AcquireRequest> requests,
-                           std::span<const Decision> decisions) {
+EarlierTries earlier_tries(LocalLimits& limits, const OpenRequest& open) {
   EarlierTries tries;
   bool is_one_unbilled = false;
-  for (std::size_t i = 0; i < requests.size(); ++i) {
-    const ServedLimit* const served = limits.find(requests[i].limit);
+  for (const RequestPart& part : open.parts) {
+    const ServedLimit* const served = limits.find(part.request.limit);
     if (served == nullptr || !served->config.spec.has_windows() || served->config.spec.shadow) {
       continue;
     }
-    const Decision& told = decisions[i];
+    const Decision& told = part.take.decision;
     is_one_unbilled = is_one_unbilled || !told.repeated || served->config.spec.has_slots();
     // A part's own refund may come after the proxy has ended its slot. Only an owner's answer has
     // its source, and the number of its slots.
     if (told.repeated || told.called_off || told.source == Source::kLocal ||
         (told.reason == Reason::kNoSlot && told.slots == 0)) {
-      tries.may_be_billed.push_back(i);
+      tries.may_be_billed.push_back(&part.request);
     }
   }
   tries.are_billed = !is_one_unbilled && !tries.may_be_billed.empty();

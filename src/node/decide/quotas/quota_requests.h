@@ -3,9 +3,7 @@
 // is included outside it.
 #pragma once
 
-#include <cstddef>
 #include <optional>
-#include <span>
 #include <vector>
 
 #include "base/prng.h"
@@ -14,6 +12,7 @@
 
 namespace brigade::node {
 
+struct OpenRequest;
 struct PendingDecision;
 
 // ---- names ----
@@ -81,11 +80,9 @@ inline void note_uncharged(const ServedLimit* served, SettleReply& reply) {
 // What the quotas of a proxy's check say of its earlier tries.
 struct EarlierTries {
   bool are_billed = false;  // so one passed the other limits too, and this try needs no slot
-  std::vector<std::size_t> may_be_billed = {};  // they say so, have admitted, or are silent
+  std::vector<const AcquireRequest*> may_be_billed =
+      {};  // they say so, have admitted, or are silent
 };
-// `decisions` has one for each request.
-[[nodiscard]] EarlierTries earlier_tries(LocalLimits& limits,
-                                         std::span<const AcquireRequest> requests,
-                                         std::span<const Decision> decisions);
+[[nodiscard]] EarlierTries earlier_tries(LocalLimits& limits, const OpenRequest& open);
 
 }  // namespace brigade::node
