@@ -96,6 +96,7 @@ struct OpenRequest {
   Stage stage = Stage::kCeiling;  // it has entered this one and all before it
   bool is_abandoned = false;      // its client has gone
   bool is_sent_away = false;      // it must not wait on, because a ceiling refuses others
+  bool refusal_is_final = false;  // no wait would have helped
   std::vector<RequestPart> parts;
   std::string texts;             // the parts' views point here once the request is kept
   std::optional<Waiter> waiter;  // while it may wait

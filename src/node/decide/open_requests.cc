@@ -55,7 +55,7 @@ OpenRequest& OpenRequests::draft(std::span<const AcquireRequest> parts, Ticket t
   open.ticket = ticket;
   open.form = OpenRequest::Form::kOne;
   open.stage = {};
-  open.is_abandoned = open.is_sent_away = false;
+  open.is_abandoned = open.is_sent_away = open.refusal_is_final = false;
   open.parts.clear();
   open.parts.reserve(parts.size());
   for (const AcquireRequest& part : parts) {

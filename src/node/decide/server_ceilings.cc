@@ -230,9 +230,8 @@ void ServerCeilings::conclude(const OpenRequest& open, const RequestPart& part, 
     return;
   }
   rule.withdraw(paced);
-  // Waiters states the reason of a refusal that stands.
-  if (open.is_sent_away && !open.is_abandoned && decision.why() == Reason::kEmpty &&
-      decision.reason == Reason::kNone) {
+  if (open.is_sent_away && !open.is_abandoned && !open.refusal_is_final &&
+      decision.why() == Reason::kEmpty) {
     ++served->ceiling->refused;
     decision = open.refusal_by(part, busy(served->config.spec, kWaiterRetry));
   }

@@ -216,10 +216,8 @@ Flow Waiters::leave(OpenRequest& open, Decision& decision, Instant now) {
     }
   }
   // Its owner may have counted a refusal that no wait could help towards a ban, so it stands.
-  if (open.is_sent_away && decision.why() == Reason::kEmpty &&
-      decision.retry_after > open.parts.at(decision.refused_by).queue.until - now.slow) {
-    decision.reason = Reason::kEmpty;
-  }
+  open.refusal_is_final =
+      decision.retry_after > open.parts.at(decision.refused_by).queue.until - now.slow;
   end(open, decision, now);
   return Flow::kGoOn;
 }
