@@ -32,6 +32,7 @@ struct QueueUpdate {
     limit @10 :Text;
     keyText @11 :Data;
     priority @12 :Text;
+    paced @13 :Int64;
   }
 }
 

@@ -53,7 +53,7 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
       waiters_(context_, {.limits = limits_,
                           .requests = requests_,
                           .clock = agreed_clock_,
-                          .has_queues = [this] { return admin_.has_version(kQueuesVersion); }}),
+                          .has_version = std::bind_front(&AdminOperations::has_version, &admin_)}),
       reporter_(context_, limits_, quotas_),
       priced_(context_, {.limits = limits_,
                          .reporter = reporter_,
@@ -585,14 +585,13 @@ void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
 }
 
 TimePoint Node::next_deadline(Instant now) const {
-  return std::min({replica_host_.next_deadline(lifecycle_.phase(), now),
-                   key_borrower_.next_deadline(), sessions_.next_deadline(),
-                   quotas_.next_deadline(), limits_.next_deadline(), decisions_.next_deadline(),
-                   reservations_.next_deadline(), slots_.next_deadline(),
-                   multi_acquires_.next_deadline(now), admin_.next_deadline(now),
-                   priced_.next_deadline(), reporter_.next_deadline(), advances_.next_deadline(),
-                   deputies_.next_deadline(), lifecycle_.next_deadline(), waiters_.next_deadline(),
-                   agreed_clock_.next_round(), links_.next_deadline()});
+  return std::min(
+      {replica_host_.next_deadline(lifecycle_.phase(), now), key_borrower_.next_deadline(),
+       sessions_.next_deadline(), quotas_.next_deadline(), limits_.next_deadline(),
+       decisions_.next_deadline(), reservations_.next_deadline(), slots_.next_deadline(),
+       multi_acquires_.next_deadline(now), admin_.next_deadline(now), reporter_.next_deadline(),
+       advances_.next_deadline(), deputies_.next_deadline(), lifecycle_.next_deadline(),
+       waiters_.next_deadline(), agreed_clock_.next_round(), links_.next_deadline()});
 }
 
 // ---- state ----

@@ -22,6 +22,7 @@ void fields(auto io, Is<node::QueuePlace> auto& place) {
   CHOICE(State, place.state, node::QueuePlace::State::kElsewhere, "state");
   FIELD(IsAccepted, place.is_accepted);
   FIELD(Cost, place.cost, held);
+  FIELD(Paced, place.paced, held);
   FIELD(Tenant, place.tenant);
   FIELD(Group, place.group);
   FIELD(Wait, place.wait, span);

@@ -30,7 +30,6 @@ class LimitReporter {
     double factor = 1;  // of a rate: its present part of the declared one
     adapt::Brake brake = {};
     Pacer pacer = {};
-    std::uint32_t paced = 0;  // requests that wait for the pacer
 
     AdaptReport report = {};  // the next one
     TimePoint reported_at{};

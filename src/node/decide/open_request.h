@@ -20,11 +20,11 @@ enum class CeilingPass : std::uint8_t {
   kShadowed,  // the ceiling had no room, but the limit is in shadow mode
 };
 
-// How a part of an adaptive rate was priced.
+// How a part of an adaptive rate was priced in its last try.
 struct Quote {
   double factor = 1;
-  bool is_paced = false;                            // the pacer has counted it
-  std::optional<base::TimePoint> waits_until = {};  // while it waits for the pacer
+  bool is_capped = false;  // the bucket cannot hold its whole price
+  bool is_paced = false;   // this node's pacer has counted it
 };
 
 // One part in one try of MultiAcquires.

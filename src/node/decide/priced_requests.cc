@@ -71,100 +71,68 @@ Price PricedRequests::price(const AcquireRequest& request) const {
 }
 
 Flow PricedRequests::enter(OpenRequest& open, Decision& out, Instant now) {
-  if (parts_.reporter.empty()) {
-    return Flow::kGoOn;
-  }
   Duration longest{0};
   for (RequestPart& part : open.parts) {
     AcquireRequest& request = part.request;
+    if (part.quote) {
+      part.quote.reset();
+      request.cost = part.cost;
+    }
     LimitReporter::Local* const local = parts_.reporter.find(request.limit);
-    const ServedLimit* const served = parts_.limits.find(request.limit);
-    if (local == nullptr || !served->config.spec.adapts_rate() ||
+    const ServedLimit* const served =
+        local != nullptr ? parts_.limits.find(request.limit) : nullptr;
+    if (served == nullptr || !served->config.spec.adapts_rate() ||
         parts_.limits.refusal(served, request)) {
       continue;
     }
+    const bucket::LimitSpec& spec = served->config.spec;
     const Price asked = price(*served, request, local->factor);
-    part.quote = {.factor = local->factor};
-    if (needs_turn(served->config.spec, request, asked)) {
-      const Duration wait = local->pacer.wait_for(allowed_early(*served, part.cost), now.slow);
-      part.quote->is_paced = wait == Duration::zero() && !request.peek;
-      local->pacer.take(part.quote->is_paced ? part.cost : Tokens{});
-      if (wait > out.retry_after) {
-        longest = wait;
-        Decision own = not_its_turn(served->config.spec, wait, node_.config.rules.drift);
-        own.refused_by = open.index_of(part);
-        out = open.refusal_by(part, own);
-      }
-    }
+    part.quote = {.factor = local->factor, .is_capped = needs_turn(spec, request, asked)};
     request.cost = asked.tokens;
-  }
-  return longest == Duration::zero() ? Flow::kGoOn : hold(open, longest, out, now);
-}
-
-Flow PricedRequests::hold(OpenRequest& open, Duration wait, Decision& refusal, Instant now) {
-  RequestPart& part = open.parts.front();
-  if (open.form == OpenRequest::Form::kSeveral || part.request.peek) {
-    return Flow::kDecided;
-  }
-  const auto& queue = parts_.limits.find(part.request.limit)->config.spec.queue;
-  LimitReporter::Local& local = *parts_.reporter.find(part.request.limit);
-  const Duration patience = std::min(part.wait, queue.max_wait);
-  if (wait > patience || local.paced >= std::max(1U, queue.max_waiting)) {
-    refusal.reason = wait > patience ? Reason::kNone : Reason::kQueueFull;
-    return Flow::kDecided;
-  }
-  COVERED("a request whose price is capped waits for its turn");
-  local.pacer.take(part.cost);
-  ++local.paced;
-  part.quote->waits_until = now.slow + patience;
-  turns_.set(open.ticket, now.slow + wait);
-  return Flow::kLater;
-}
-
-OpenRequest* PricedRequests::next_due(const OpenRequests& requests, Instant now) {
-  const auto ticket = turns_.pop(parts_.limits.draining() ? base::kNever - Duration(1) : now.slow);
-  if (!ticket) {
-    return nullptr;
-  }
-  OpenRequest* const open = requests.find(*ticket);
-  RequestPart& part = open->parts.front();
-  AcquireRequest& request = part.request;
-  LimitReporter::Local* const local = parts_.reporter.find(request.limit);
-  if (local != nullptr) {
-    local->paced -= std::min(local->paced, 1U);
-  }
-  request.cost = part.cost;
-  request.wait = part.wait = std::max(Duration::zero(), *part.quote->waits_until - now.slow);
-  part.quote = {.factor = local != nullptr ? local->factor : 1, .is_paced = true};
-  const ServedLimit* const served = parts_.limits.find(request.limit);
-  if (parts_.limits.refusal(served, request)) {
-    request.wait = part.wait = {};
-    part.quote.reset();
-  } else {
-    request.cost = price(*served, request, part.quote->factor).tokens;
-  }
-  return open;
-}
-
-void PricedRequests::leave(OpenRequest& open, Decision& decision, Instant now) {
-  bool is_priced = false;
-  for (RequestPart& part : open.parts) {
-    if (part.quote && part.quote->waits_until) {
-      turns_.erase(open.ticket);
-      if (LimitReporter::Local* const local = parts_.reporter.find(part.request.limit)) {
-        local->paced -= std::min(local->paced, 1U);
-        local->pacer.give_back(part.cost);
-      }
-    } else if (part.quote && !open.is_abandoned) {
-      is_priced = true;
-      Decision& own = open.of_part(decision, part);
-      conclude(part, own,
-               decision.each.empty() ? open.index_of(part) == decision.refused_by
-                                     : own.retry_after > Duration::zero(),
-               now);
-      decision.wants_report = decision.wants_report || own.wants_report;
+    if (const Duration wait = pace(part, *served, local->pacer, now); wait > longest) {
+      longest = wait;
+      out = open.refusal_by(part, not_its_turn(spec, wait, node_.config.rules.drift));
     }
-    part.quote.reset();
+  }
+  return longest == Duration::zero() ? Flow::kGoOn : Flow::kDecided;
+}
+
+Duration PricedRequests::pace(RequestPart& part, const ServedLimit& served, Pacer& pacer,
+                              Instant now) {
+  if (!part.quote->is_capped) {
+    return {};
+  }
+  const Duration wait = pacer.wait_for(allowed_early(served, part.cost), now.slow);
+  part.quote->is_paced = wait == Duration::zero() && !part.request.peek;
+  pacer.take(part.quote->is_paced ? part.cost : Tokens{});
+  if (part.queue.queueing.turn_is_paced) {
+    COVERED("a request whose price is capped waits for its turn");
+    return {};
+  }
+  // The queue has the whole rate, and the pacer only this node's portion.
+  const Duration in_queue = served.config.spec.rate.time_for(
+      price_of(part.cost, part.quote->factor, Tokens::micro(Tokens::kMaxMicro)).tokens);
+  return in_queue < part.request.wait ? std::min(wait, in_queue) : wait;
+}
+
+void PricedRequests::leave(const OpenRequest& open, Decision& decision) {
+  bool is_priced = false;
+  for (const RequestPart& part : open.parts) {
+    if (!part.quote) {
+      continue;
+    }
+    is_priced = true;
+    Decision& own = open.of_part(decision, part);
+    show_in_costs(own, part.quote->factor);
+    if (own.reservation.sequence != 0) {
+      parts_.reservations.set_cost(own.reservation, part.request.limit, part.cost);
+    }
+    LimitReporter::Local* const local = parts_.reporter.find(part.request.limit);
+    if (local != nullptr && own.admitted() && !part.request.peek) {
+      own.wants_report = decision.wants_report = true;
+    } else if (local != nullptr && part.quote->is_paced) {
+      local->pacer.give_back(part.cost);
+    }
   }
   if (!is_priced || decision.each.empty()) {
     return;
@@ -180,29 +148,22 @@ void PricedRequests::leave(OpenRequest& open, Decision& decision, Instant now) {
   }
 }
 
-// `refusing`: if the request is refused, then by this limit.
-void PricedRequests::conclude(const RequestPart& part, Decision& decision, bool refusing,
-                              Instant now) {
-  const std::string_view limit = part.request.limit;
-  const Quote& quote = *part.quote;
-  const bool admitted = decision.admitted();
-  show_in_costs(decision, quote.factor);
-  if (decision.reservation.sequence != 0) {
-    parts_.reservations.set_cost(decision.reservation, limit, part.cost);
-  }
-  LimitReporter::Local* const local = parts_.reporter.find(limit);
-  if (local == nullptr || part.request.peek) {
-    return;
-  }
-  decision.wants_report = admitted;
-  if (quote.is_paced && !admitted) {
-    local->pacer.give_back(part.cost);
-  }
-  const bool lacked = decision.refused() || decision.verdict == Verdict::kTooManyWaiting;
-  if (admitted || (refusing && lacked)) {
-    parts_.reporter.count(*local, admitted, part.cost, now);
-    if (auto& costs = parts_.limits.find(limit)->costs) {
-      costs->count(decision, part.cost, now);
+void PricedRequests::count(const OpenRequest& open, const Decision& answer, Instant now) {
+  for (const RequestPart& part : open.parts) {
+    LimitReporter::Local* const local =
+        part.quote && !part.request.peek ? parts_.reporter.find(part.request.limit) : nullptr;
+    if (local == nullptr) {
+      continue;
+    }
+    const Decision& own = open.of_part(answer, part);
+    const bool is_cause = answer.each.empty() ? open.index_of(part) == answer.refused_by
+                                              : own.retry_after > Duration::zero();
+    const bool lacked = own.refused() || own.verdict == Verdict::kTooManyWaiting;
+    if (own.admitted() || (is_cause && lacked)) {
+      parts_.reporter.count(*local, own.admitted(), part.cost, now);
+      if (auto& costs = parts_.limits.find(part.request.limit)->costs) {
+        costs->count(own, part.cost, now);
+      }
     }
   }
 }

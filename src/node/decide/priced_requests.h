@@ -6,10 +6,9 @@
 #include <span>
 #include <string_view>
 
-#include "base/schedule.h"
 #include "node/decide/limit_reporter.h"
-#include "node/decide/open_requests.h"
 #include "node/decide/reservation_client.h"
+#include "node/decide/stage.h"
 
 namespace brigade::node {
 
@@ -28,23 +27,20 @@ class PricedRequests {
 
   // Any of the limits may adapt, or none.
   Flow enter(OpenRequest& open, Decision& out, Instant now);
-  void leave(OpenRequest& open, Decision& decision, Instant now);
+  void leave(const OpenRequest& open, Decision& decision);
+  // Counts the answer for the controllers and the metrics.
+  void count(const OpenRequest& open, const Decision& answer, Instant now);
   // What this request would take now.
   [[nodiscard]] Price price(const AcquireRequest& request) const;
-
-  // A request whose turn at the pacer has come, or null.
-  OpenRequest* next_due(const OpenRequests& requests, Instant now);
-  [[nodiscard]] TimePoint next_deadline() const { return turns_.next(); }
 
  private:
   [[nodiscard]] Price price(const ServedLimit& served, const AcquireRequest& request,
                             double factor) const;
-  Flow hold(OpenRequest& open, Duration wait, Decision& refusal, Instant now);
-  void conclude(const RequestPart& part, Decision& decision, bool refusing, Instant now);
+  // Returns zero if the part may go on now, and otherwise its wait.
+  static Duration pace(RequestPart& part, const ServedLimit& served, Pacer& pacer, Instant now);
 
   NodeContext node_;
   Parts parts_;
-  base::Schedule<Ticket> turns_;
 };
 
 }  // namespace brigade::node

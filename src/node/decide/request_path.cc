@@ -3,9 +3,12 @@
 //
 //   stage     on the way in                           on the way out
 //   kCeiling  refuses if this node's server is busy   counts the request as running, or not
-//   kPrice    raises the cost of an adaptive rate     converts the decision back to costs
 //   kQueue    dates a request that may wait           keeps it if refused, until its turn
+//   kPrice    raises the cost of an adaptive rate     converts the decision back to costs
 //   kTake     takes all tokens or none                reserves what it had to borrow
+//
+// The stages after kQueue are one try, which a waiting request repeats at its turn. Only the last
+// decision is counted.
 //
 // A stage knows no other, and keeps its state in the OpenRequest. To add one, name it in `Stage`,
 // give it a case in enter() and leave(), and say in is_plain() which requests need it.
@@ -38,10 +41,10 @@ Flow RequestPath::enter(OpenRequest& open, Decision& out, Instant now) {
   switch (open.stage) {
     case Stage::kCeiling:
       return stages_.ceilings.enter(open, out, now);
-    case Stage::kPrice:
-      return stages_.prices.enter(open, out, now);
     case Stage::kQueue:
       return stages_.waiters.enter(open, now);
+    case Stage::kPrice:
+      return stages_.prices.enter(open, out, now);
     case Stage::kTake:
       break;
   }
@@ -53,11 +56,11 @@ Flow RequestPath::leave(OpenRequest& open, Decision& decision, Instant now) {
     case Stage::kTake:
       stages_.takes.leave(open, decision, now);
       break;
+    case Stage::kPrice:
+      stages_.prices.leave(open, decision);
+      break;
     case Stage::kQueue:
       return stages_.waiters.leave(open, decision, now);
-    case Stage::kPrice:
-      stages_.prices.leave(open, decision, now);
-      break;
     case Stage::kCeiling:
       stages_.ceilings.leave(open, decision, now);
       break;
@@ -154,7 +157,7 @@ bool RequestPath::start(OpenRequest& draft, Decision& out, Instant now) {
     stages_.waiters.track(draft);
     return false;
   }
-  history_.note(draft, out, now);
+  count(draft, out, now);
   if (out.reason == Reason::kServerBusy) {
     for (const Ticket ticket : stages_.ceilings.take_displaced()) {
       send_away(*requests_.find(ticket), now);
@@ -192,10 +195,6 @@ void RequestPath::on(NodeId from, const QueueNews& news, Instant now) {
 }
 
 void RequestPath::run(Instant now) {
-  while (OpenRequest* const open = stages_.prices.next_due(requests_, now)) {
-    resume(*open, now);
-    stages_.waiters.track(*open);
-  }
   while (OpenRequest* const open = stages_.waiters.next_due(now)) {
     resume(*open, now);
   }
@@ -232,7 +231,7 @@ void RequestPath::finish(std::vector<Answer>& answers, Instant now) {
       if (!conclude(*open, kFirstStage, answer.decision, now)) {
         continue;
       }
-      history_.note(*open, answer.decision, now);
+      count(*open, answer.decision, now);
       requests_.close(*open);
     }
     if (&*last != &answer) {
@@ -241,6 +240,11 @@ void RequestPath::finish(std::vector<Answer>& answers, Instant now) {
     ++last;
   }
   answers.erase(last, answers.end());
+}
+
+void RequestPath::count(const OpenRequest& open, const Decision& answer, Instant now) {
+  stages_.prices.count(open, answer, now);
+  history_.note(open, answer, now);
 }
 
 void RequestPath::abandon(Ticket ticket, Instant now) {

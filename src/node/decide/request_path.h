@@ -59,6 +59,7 @@ class RequestPath {
   // Goes on with a request that its stage had kept.
   void resume(OpenRequest& open, Instant now);
   void send_away(OpenRequest& open, Instant now);
+  void count(const OpenRequest& open, const Decision& answer, Instant now);
 
   NodeContext node_;
   LocalLimits& limits_;

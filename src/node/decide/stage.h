@@ -9,7 +9,7 @@ struct OpenRequest;
 struct RequestPart;
 
 // In the order in which a request enters them.
-enum class Stage : std::uint8_t { kCeiling, kPrice, kQueue, kTake };
+enum class Stage : std::uint8_t { kCeiling, kQueue, kPrice, kTake };
 
 enum class Flow : std::uint8_t {
   kGoOn,     // to the next stage

@@ -29,6 +29,10 @@ void count_up(std::uint8_t& count) {
   count = static_cast<std::uint8_t>(std::min(count + 1, 255));
 }
 
+void add_cost(Tokens& sum, Tokens cost) {
+  sum = std::min(sum + std::max(Tokens{}, cost), Tokens::micro(Tokens::kMaxMicro));
+}
+
 Duration longest_wait(const ServedLimit* served, const AcquireRequest& request) {
   return served == nullptr || served->config.spec.shadow || request.peek || request.charge
              ? Duration::zero()
@@ -109,8 +113,11 @@ std::uint64_t group_of(const OpenRequest& open) {
 Waiters::Waiters(const NodeContext& node, Parts parts)
     : node_(node), parts_(std::move(parts)), queues_(node) {}
 
-bool Waiters::has_queues() {
-  return has_queues_ = has_queues_ || parts_.has_queues();
+bool Waiters::has_version(ClusterVersion version) {
+  if (version_ < version && parts_.has_version(version)) {
+    version_ = version;
+  }
+  return version_ >= version;
 }
 
 // A node that cannot borrow has nothing to gain from the turns of other nodes.
@@ -177,6 +184,7 @@ void Waiters::prepare_try(OpenRequest& open, Instant now) {
     queueing.is_retry = waiter.tries > 1;
     queueing.tries = static_cast<std::uint16_t>(queueing.tries + (waiter.tries > 1));
     queueing.has_turn = !waiter.places.empty() && place_of(open, part).has_turn;
+    queueing.turn_is_paced = queueing.has_turn && place_of(open, part).told.paced > Tokens{};
     queueing.fresh_for =
         node_.config.rules.bug == Bug::kStaleTakeAnswered ? Duration::max() : fresh_for;
     part.request.wait = std::max(Duration::zero(), part.queue.until - now.slow);
@@ -252,14 +260,18 @@ void Waiters::locate(OpenRequest& open, Instant now) {
         old->may_exist = old->may_exist || place.may_exist;
         old->until = place.until;
         old->told.key_text = place.told.key_text;
-        old->told.cost = {};
+        old->told.cost = old->told.paced = {};
         place = std::move(*old);
         waiter.places.erase(old);
       }
       places.push_back(std::move(place));
     }
-    Tokens& cost = places[part.queue.place].told.cost;
-    cost = std::min(cost + std::max(Tokens{}, part.request.cost), Tokens::micro(Tokens::kMaxMicro));
+    QueuePlace& told = places[part.queue.place].told;
+    add_cost(told.cost, part.request.cost);
+    if (part.quote && part.quote->is_capped && served != nullptr && is_queued(*served) &&
+        has_version(kPacedTurnsVersion)) {
+      add_cost(told.paced, part.cost);
+    }
   }
   for (WaiterPlace& former : waiter.places) {
     tell(waiter, former, PlaceState::kGone, now);
@@ -348,8 +360,9 @@ void Waiters::wait_for(OpenRequest& open, const Decision& refusal, Instant now) 
     }
     place.has_turn = false;
     place.told.state = PlaceState::kGone;  // the refused try may have changed it
+    const Tokens cost = part.quote ? part.cost : place.told.cost;  // as `own.rate` counts it
     place.keeps_for = own.reason == Reason::kNoSlot ? own.retry_after
-                      : own.rate > Rate{}           ? own.rate.time_for(place.told.cost)
+                      : own.rate > Rate{}           ? own.rate.time_for(cost)
                                                     : Duration::zero();
   }
   for (WaiterPlace& place : waiter.places) {

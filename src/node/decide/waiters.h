@@ -29,7 +29,7 @@ class Waiters {
     LocalLimits& limits;
     const OpenRequests& requests;
     const AgreedClock& clock;
-    std::function<bool()> has_queues;  // the cluster has kQueuesVersion
+    std::function<bool(ClusterVersion)> has_version;  // of the cluster
   };
 
   Waiters(const NodeContext& node, Parts parts);
@@ -57,7 +57,8 @@ class Waiters {
 
  private:
   [[nodiscard]] QueueArrival next_arrival(Instant now);
-  [[nodiscard]] bool has_queues();
+  [[nodiscard]] bool has_version(ClusterVersion version);
+  [[nodiscard]] bool has_queues() { return has_version(kQueuesVersion); }
   // Whether the limit's turns come from its shard's leader.
   [[nodiscard]] bool is_queued(const ServedLimit& served);
   void prepare_try(OpenRequest& open, Instant now);
@@ -80,7 +81,7 @@ class Waiters {
   std::map<QueueArrival, OpenRequest*> by_arrival_;
   base::Schedule<Ticket> due_;
   std::int64_t last_arrival_ = 0;
-  bool has_queues_ = false;
+  ClusterVersion version_ = 0;  // the cluster has at least this one
   bool draining_ = false;
 };
 

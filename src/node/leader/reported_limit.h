@@ -28,6 +28,7 @@ class ReportedLimit {
   [[nodiscard]] const adapt::Settings& settings() const { return settings_; }
   // The limit in slots or in tokens per second.
   [[nodiscard]] adapt::Status status(base::TimePoint now) const;
+  [[nodiscard]] double present() const { return present_; }
   // Whether it was cut down to its floor. Starting there does not count.
   [[nodiscard]] bool at_floor() const;
   [[nodiscard]] const ServiceWatchers& watchers() const { return watchers_; }

@@ -1,5 +1,7 @@
 #include "node/leader/reported_limits.h"
 
+#include <algorithm>
+
 #include "base/coverage.h"
 
 namespace brigade::node {
@@ -62,6 +64,14 @@ ReportedLimit& ReportedLimits::limit_of(const bucket::LimitSpec& spec, base::Tim
 
 void ReportedLimits::forget_deleted() {
   std::erase_if(limits_, [&](const auto& one) { return spec_of(one.first) == nullptr; });
+}
+
+// Until a new leader has the first report, the declared rate makes no request hopeless.
+double ReportedLimits::present_rate(const bucket::LimitSpec& spec) const {
+  constexpr double kSlowest = 1e-6;
+  const auto found = limits_.find(spec.name);
+  return std::max(found != limits_.end() ? found->second.present() : spec.rate.as_double(),
+                  kSlowest);
 }
 
 std::vector<AdaptStatus> ReportedLimits::rates(base::TimePoint now) const {

@@ -22,6 +22,8 @@ class ReportedLimits {
   // Answers the sender, and tells the other busy nodes of every limit that has moved.
   void on(NodeId from, const AdaptReports& reports, base::TimePoint now, std::vector<Send>& sends);
 
+  // In tokens per second, above 0. Requires: the limit's rate adapts.
+  [[nodiscard]] double present_rate(const bucket::LimitSpec& spec) const;
   // Of the limits whose rate adapts.
   [[nodiscard]] std::vector<AdaptStatus> rates(base::TimePoint now) const;
   [[nodiscard]] std::vector<WatchStatus> watches(base::TimePoint now) const;

@@ -231,6 +231,7 @@ class ShardLeader {
   BanGate bans_;
   RepeatedRequests repeated_;
   SlotServer slots_;
+  ReportedLimits reported_{context_.store, context_.core.term().value()};
   QueueServer queues_;
   OwnerDecisions decisions_{context_,
                             {.owned = owned_,
@@ -243,7 +244,6 @@ class ShardLeader {
   ReadRounds rounds_;
   Proposals proposals_;
   AcceptedCommands accepted_;
-  ReportedLimits reported_{context_.store, context_.core.term().value()};
   LeaderMemory memory_{context_, owned_, slots_.owner()};
   ChangeQueue changes_{context_, owned_, advances_, rotation_};
   WaitingRequests waiting_;

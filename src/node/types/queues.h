@@ -25,11 +25,12 @@ struct QueueArrival {
 
 // What one try of a waiting request adds for each of its limits.
 struct Queueing {
-  QueueArrival arrival;     // none: the cluster has no queues yet
-  std::uint64_t group = 0;  // the same for requests that name the same buckets; 0: it names one
-  std::uint16_t tries = 0;  // before this one; it wraps around
-  bool is_retry = false;    // an earlier try has counted as demand
-  bool has_turn = false;    // it may wait here for a spread limit's refill
+  QueueArrival arrival;        // none: the cluster has no queues yet
+  std::uint64_t group = 0;     // the same for requests that name the same buckets; 0: it names one
+  std::uint16_t tries = 0;     // before this one; it wraps around
+  bool is_retry = false;       // an earlier try has counted as demand
+  bool has_turn = false;       // it may wait here for a spread limit's refill
+  bool turn_is_paced = false;  // by the queue, so this node's pacer lets it pass
   // Of several limits: a take that is older than this when the last one admits is repeated.
   base::Duration fresh_for = base::Duration::max();
 };
@@ -73,6 +74,7 @@ struct QueuePlace {
   std::uint64_t group = 0;
   base::Duration wait{0};    // what is left of it
   bool is_accepted = false;  // a leader has let it in, so it is not judged as a newcomer again
+  Tokens paced = {};         // the client's cost, if `cost` is a capped price (protocol 10.1)
 };
 
 // Sent whenever places have changed, and every 200 ms while the node has any.

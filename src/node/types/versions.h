@@ -118,6 +118,9 @@ constexpr ClusterVersion kVeiledIdsVersion = 12;
 // A cluster that is founded at this one gives all limits of a key one owner.
 constexpr ClusterVersion kOneOwnerVersion = 12;
 
+// From this one on a queue spaces out the turns of an adaptive rate.
+constexpr ClusterVersion kPacedTurnsVersion = 13;
+
 // From this one on a limit with `adapt.per` needs no rate.
 constexpr ClusterVersion kOnlyCeilingsVersion = 13;
 

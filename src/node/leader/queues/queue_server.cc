@@ -23,6 +23,8 @@ constexpr Duration kTurnRepeated = base::milliseconds(200);
 // A queue is looked at this often, in case its tokens came in a way that woke nobody.
 constexpr Duration kQueueLooked = base::seconds(1);
 constexpr Duration kSupplyUnknown = base::milliseconds(5);
+// An adaptive rate changes this often.
+constexpr Duration kPaceLooked = base::milliseconds(100);
 constexpr Duration kTurnsApart = std::chrono::microseconds(200);
 // The places of a handed queue arrive within this time, or five times that between regions.
 constexpr Duration kGathering = base::milliseconds(100);
@@ -56,6 +58,7 @@ QueueServer::QueueServer(const LeaderContext& context, const Parts& parts, const
     : context_(context),
       buckets_(parts.buckets),
       slots_(parts.slots),
+      reported_(parts.reported),
       supply_(context, parts.buckets, parts.bans, parts.sessions),
       numbered_(context.core.term().value() << 32U) {
   slots_.on_change([this](const KeyHash& key) { wake(key); });
@@ -134,6 +137,28 @@ bool QueueServer::is_full(const Queue& queue, const bucket::LimitSpec& policy) {
   return policy.has_slots() && queue.line.waiting() >= std::max(1U, policy.queue.max_waiting);
 }
 
+std::optional<Duration> QueueServer::refill_for(const Queue& queue, const Entry& entry,
+                                                Tokens ahead, const bucket::LimitSpec& policy,
+                                                Instant now) {
+  return supply_.wait_for({.ledger = queue.ledger,
+                           .key_text = queue.key_text,
+                           .policy = policy,
+                           .priority = entry.priority,
+                           .cost = entry.cost,
+                           .ahead = ahead},
+                          now);
+}
+
+Duration QueueServer::pace_behind(const Queue& queue, const Entry& entry,
+                                  const TurnQueue::Sum& ahead,
+                                  const bucket::LimitSpec& policy) const {
+  if (ahead.paced_micro == 0 || !policy.adapts_rate()) {
+    return {};
+  }
+  const double cost = static_cast<double>(ahead.paced_micro + entry.paced.micro()) / Tokens::kMicro;
+  return std::max(queue.pace.wait_for(cost, reported_.present_rate(policy)), kTurnsApart);
+}
+
 HeldBack QueueServer::shortage(const Queue& queue, const Entry& entry,
                                const bucket::LimitSpec& policy, Instant now) {
   const TurnQueue::Sum ahead = queue.line.ahead_of(entry, policy.has_tenants());
@@ -148,17 +173,10 @@ HeldBack QueueServer::shortage(const Queue& queue, const Entry& entry,
     });
     lack.wait =
         policy.rate.time_for(lack.ahead > Tokens{} ? lack.ahead - first + entry.cost : Tokens{});
+    lack.wait = std::max(lack.wait, pace_behind(queue, entry, ahead, policy));
     return lack;
   }
-  const auto wait_behind = [&](Tokens cost) {
-    return supply_.wait_for({.ledger = queue.ledger,
-                             .key_text = queue.key_text,
-                             .policy = policy,
-                             .priority = entry.priority,
-                             .cost = entry.cost,
-                             .ahead = cost},
-                            now);
-  };
+  const auto wait_behind = [&](Tokens cost) { return refill_for(queue, entry, cost, policy, now); };
   auto wait = wait_behind(lack.ahead);
   // A turn that has taken its cost keeps it aside too, but only until its answer.
   if (const Tokens taken = wait > Duration::zero() ? queue.line.taken() : Tokens{};
@@ -169,7 +187,7 @@ HeldBack QueueServer::shortage(const Queue& queue, const Entry& entry,
   if (wait == Duration::max()) {
     return {};  // the bucket's own refusal says that
   }
-  lack.wait = wait.value_or(Duration::zero());
+  lack.wait = std::max(wait.value_or(Duration::zero()), pace_behind(queue, entry, ahead, policy));
   const SlotPool* const pool =
       lack.wait == Duration::zero() ? pool_of(queue, policy_of(queue), now) : nullptr;
   if (pool != nullptr && !pool->admits(entry.reserved, entry.tenant, ahead.count)) {
@@ -323,8 +341,13 @@ void QueueServer::take_place(const QueuePlace& place, Duration farthest, Instant
                     .tenant = place.tenant,
                     .group = place.group,
                     .cost = place.cost,
+                    .paced = place.paced,
                     .until = now.slow + place.wait};
-  const bool is_new = queue.line.find(entry.arrival) == nullptr;
+  const Entry* const known = queue.line.find(entry.arrival);
+  const bool is_new = known == nullptr;
+  if (!is_new && known->state == TurnState::kHasTurn) {
+    queue.pace.give_back(known->paced.as_double());
+  }
   if (is_new && place.is_accepted && waits && queue.missing > 0) {
     completed_ = --queue.missing == 0 || completed_;
   } else if (is_new && !place.is_accepted && policy != nullptr) {
@@ -484,6 +507,14 @@ TimePoint QueueServer::give_turns(Queue& queue, const ConfigRecord* policy, Inst
   while (const Entry* const next =
              line.turns().size() < kTurnsMax ? line.next(standing) : nullptr) {
     const TurnQueue::Sum promised = line.turns_ahead_of(*next, tenants);
+    const double paced =
+        policy != nullptr && policy->spec.adapts_rate() ? next->paced.as_double() : 0;
+    const Duration pause =
+        paced > 0 ? queue.pace.save_for(paced, reported_.present_rate(policy->spec), now.slow)
+                  : Duration::zero();
+    if (pause > Duration::zero()) {
+      return now.slow + std::min(pause, kPaceLooked);
+    }
     std::optional<Duration> wait = Duration::zero();
     if (has_spread_queue(policy)) {
       const Tokens most = spread_turns_cost(policy->spec, queue.farthest);
@@ -493,18 +524,13 @@ TimePoint QueueServer::give_turns(Queue& queue, const ConfigRecord* policy, Inst
         break;
       }
     } else if (policy != nullptr) {
-      wait = supply_.wait_for({.ledger = queue.ledger,
-                               .key_text = queue.key_text,
-                               .policy = policy->spec,
-                               .priority = next->priority,
-                               .cost = next->cost,
-                               .ahead = promised.cost()},
-                              now);
+      wait = refill_for(queue, *next, promised.cost(), policy->spec, now);
     }
     if (!wait) {
       return now.slow + kSupplyUnknown;
     }
     if (*wait == Duration::zero() || *wait == Duration::max()) {  // then it hears its refusal
+      queue.pace.take(paced);
       tell(queue, next->arrival, Word::kTurn);
       line.give_turn(next->arrival, now.slow);
       continue;

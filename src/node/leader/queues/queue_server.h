@@ -16,7 +16,9 @@
 
 #include "base/schedule.h"
 #include "node/leader/queues/token_supply.h"
+#include "node/leader/queues/turn_pace.h"
 #include "node/leader/queues/turn_queue.h"
+#include "node/leader/reported_limits.h"
 
 namespace brigade::node {
 
@@ -31,6 +33,7 @@ class QueueServer {
     SlotOwner& slots;
     const BanGate& bans;
     const SessionServer& sessions;
+    const ReportedLimits& reported;
   };
   QueueServer(const LeaderContext& context, const Parts& parts, const Handover* handover,
               Instant now);
@@ -87,6 +90,7 @@ class QueueServer {
     LedgerId ledger;
     std::string key_text;
     TurnQueue line = {};
+    TurnPace pace = {};
     // After a Handover: so many places are still to come, until then.
     std::uint32_t missing = 0;
     TimePoint gathers_until = {};
@@ -114,6 +118,14 @@ class QueueServer {
   // What the request lacks if those ahead of it are served first.
   [[nodiscard]] HeldBack shortage(const Queue& queue, const Entry& entry,
                                   const bucket::LimitSpec& policy, Instant now);
+  // As TokenSupply::wait_for(), if others take `ahead` first.
+  [[nodiscard]] std::optional<Duration> refill_for(const Queue& queue, const Entry& entry,
+                                                   Tokens ahead, const bucket::LimitSpec& policy,
+                                                   Instant now);
+  // The wait behind requests whose turns are paced. Zero: there are none.
+  [[nodiscard]] Duration pace_behind(const Queue& queue, const Entry& entry,
+                                     const TurnQueue::Sum& ahead,
+                                     const bucket::LimitSpec& policy) const;
   [[nodiscard]] bool is_hopeless(const Queue& queue, const Entry& entry,
                                  const bucket::LimitSpec& policy, Instant now);
   void end_gathering(Queue& queue, Instant now);
@@ -134,6 +146,7 @@ class QueueServer {
   const LeaderContext& context_;
   OwnedBuckets& buckets_;
   SlotOwner& slots_;
+  const ReportedLimits& reported_;
   TokenSupply supply_;
   std::unordered_map<KeyHash, Queue, base::KeyHashed> queues_;
   base::Schedule<KeyHash, base::KeyHashed> due_;

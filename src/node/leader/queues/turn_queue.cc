@@ -23,14 +23,26 @@ Tokens TurnQueue::Sum::cost() const {
 TurnQueue::Sum& TurnQueue::Sum::operator+=(const Sum& other) {
   count += other.count;
   micro += other.micro;
+  paced_micro += other.paced_micro;
+  return *this;
+}
+
+TurnQueue::Sum& TurnQueue::Sum::operator-=(const Sum& other) {
+  count -= other.count;
+  micro -= other.micro;
+  paced_micro -= other.paced_micro;
   return *this;
 }
 
 void TurnQueue::Line::change(const Entry& entry, bool adds) {
-  micro_ += adds ? entry.cost.micro() : -entry.cost.micro();
+  const Sum one{.count = 1,
+                .micro = entry.cost.micro(),
+                .paced_micro = entry.state == State::kHasTurn ? 0 : entry.paced.micro()};
   if (adds) {
-    costs_.emplace(entry.arrival, entry.cost);
+    all_ += one;
+    costs_.emplace(entry.arrival, one);
   } else {
+    all_ -= one;
     costs_.erase(entry.arrival);
   }
 }
@@ -47,9 +59,8 @@ TurnQueue::Sum TurnQueue::Line::before(QueueArrival arrival) const {
     if (back->first < arrival) {
       return not_later;
     }
-    earlier += {.count = 1, .micro = cost.micro()};
-    --not_later.count;
-    not_later.micro -= back++->second.micro();
+    earlier += cost;
+    not_later -= back++->second;
   }
   return earlier;
 }

@@ -32,6 +32,7 @@ class TurnQueue {
     std::uint64_t tenant = 0;
     std::uint64_t group = 0;
     Tokens cost = {};
+    Tokens paced = {};               // as in QueuePlace
     base::TimePoint until = {};      // the end of its wait
     base::TimePoint turn_from = {};  // when it got its turn
     bool has_taken = false;          // at its turn, while its other limits decide
@@ -39,9 +40,11 @@ class TurnQueue {
   struct Sum {
     std::size_t count = 0;
     base::Wide micro = 0;
+    base::Wide paced_micro = 0;  // of those without a turn
 
     [[nodiscard]] Tokens cost() const;
     Sum& operator+=(const Sum& other);
+    Sum& operator-=(const Sum& other);
   };
   // How many slots the first request's tenant has. Nothing: it gets no slot now.
   using Standing = std::function<std::optional<std::uint32_t>(const Entry&)>;
@@ -84,13 +87,13 @@ class TurnQueue {
    public:
     void change(const Entry& entry, bool adds);
     [[nodiscard]] Sum before(QueueArrival arrival) const;
-    [[nodiscard]] Sum all() const { return {.count = costs_.size(), .micro = micro_}; }
+    [[nodiscard]] Sum all() const { return all_; }
     [[nodiscard]] bool empty() const { return costs_.empty(); }
     [[nodiscard]] QueueArrival first() const { return costs_.begin()->first; }
 
    private:
-    std::map<QueueArrival, Tokens> costs_;
-    base::Wide micro_ = 0;
+    std::map<QueueArrival, Sum> costs_;
+    Sum all_;
   };
   struct Class {
     Line all;
