@@ -195,7 +195,7 @@ class LocalLimits {
   Actions changes_;  // answers of a changed configuration
   bool draining_ = false;
   bool seen_slots_ = false;
-  WaitingCounts waiting_;
+  WaitingCounts waiting_{node_.config.memory_max};
   RefusedKeys refused_keys_;
   ThrottleTraffic throttled_{refused_keys_, node_.started};
 };

@@ -102,6 +102,7 @@ struct OpenRequest {
   std::optional<Waiter> waiter;  // while it may wait
   Taking taking;
 
+  [[nodiscard]] std::size_t text_bytes() const;
   [[nodiscard]] std::uint32_t index_of(const RequestPart& part) const {
     return static_cast<std::uint32_t>(&part - parts.data());
   }

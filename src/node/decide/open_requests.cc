@@ -15,18 +15,12 @@ constexpr std::size_t kSpareParts = 4;
 constexpr std::size_t kSpareTextBytes = 512;
 constexpr std::size_t kSpareRecords = 512;
 
-std::array<std::string_view*, 6> texts_of(AcquireRequest& one) {
-  return {&one.limit, &one.key, &one.priority, &one.id, &one.slot_name, &one.call};
+auto texts_of(auto& one) {
+  return std::array{&one.limit, &one.key, &one.priority, &one.id, &one.slot_name, &one.call};
 }
 
 void copy_texts(OpenRequest& open) {
-  std::size_t bytes = 0;
-  for (RequestPart& part : open.parts) {
-    for (const std::string_view* text : texts_of(part.request)) {
-      bytes += text->size();
-    }
-  }
-  open.texts.resize(bytes);
+  open.texts.resize(open.text_bytes());
   char* next = open.texts.data();
   for (RequestPart& part : open.parts) {
     for (std::string_view* text : texts_of(part.request)) {
@@ -43,6 +37,16 @@ bool holds_tokens(const OpenRequest& open) {
 
 }  // namespace
 
+std::size_t OpenRequest::text_bytes() const {
+  std::size_t bytes = 0;
+  for (const RequestPart& part : parts) {
+    for (const std::string_view* text : texts_of(part.request)) {
+      bytes += text->size();
+    }
+  }
+  return bytes;
+}
+
 OpenRequests::OpenRequests() : draft_(std::make_unique<OpenRequest>()) {
   draft_->parts.reserve(1);
 }
@@ -57,6 +61,9 @@ OpenRequest& OpenRequests::draft(std::span<const AcquireRequest> parts, Ticket t
   open.stage = {};
   open.is_abandoned = open.is_sent_away = open.refusal_is_final = false;
   open.parts.clear();
+  if (open.parts.capacity() > std::max(parts.size(), kSpareParts)) {
+    open.parts.shrink_to_fit();
+  }
   open.parts.reserve(parts.size());
   for (const AcquireRequest& part : parts) {
     open.parts.emplace_back(part);

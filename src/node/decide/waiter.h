@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "node/decide/waiting_counts.h"
 #include "node/types/messages.h"
 
 namespace brigade::node {
@@ -38,8 +39,8 @@ struct Waiter {
   // A quota's owner remembers a call only if it is reserved (protocol 15.8).
   bool reserves_single_limit = false;
   std::vector<WaiterPlace> places = {};  // empty until its first refusal
-  std::optional<LedgerId> counted = {};  // in WaitingCounts
-  Decision refusal = {};                 // the last one
+  std::optional<WaitingCounts::Stay> counted = {};
+  Decision refusal = {};  // the last one
   base::TimePoint tried_at = {};
   base::TimePoint tries_at = base::kNever;
   std::uint8_t tries = 1;   // stops counting at its largest value

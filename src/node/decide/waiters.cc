@@ -98,6 +98,16 @@ void pass_over_uncollected(const OpenRequest& open, Decision& decision, LocalLim
   }
 }
 
+std::size_t bytes_of(const OpenRequest& open) {
+  constexpr std::size_t kPlaceBytes = 1500;  // in the indexes of this node and of a leader
+  std::size_t bytes =
+      sizeof(OpenRequest) + open.text_bytes() + (open.parts.size() * sizeof(RequestPart));
+  for (const WaiterPlace& place : open.waiter->places) {
+    bytes += kPlaceBytes + 3 * place.told.key_text.size();
+  }
+  return bytes;
+}
+
 std::uint64_t group_of(const OpenRequest& open) {
   std::uint64_t group = 0;
   for (const RequestPart& part : open.parts) {
@@ -321,7 +331,7 @@ bool Waiters::goes_on(OpenRequest& open, Decision& decision, Instant now) {
     });
   }
   pass_over_uncollected(open, decision, parts_.limits);
-  if (!count_in(waiter, place_of(open, open.parts[decision.refused_by]))) {
+  if (!count_in(open, place_of(open, open.parts[decision.refused_by]))) {
     COVERED("a request finds its queue full");
     refuse_as_full(decision);
     return false;
@@ -330,16 +340,19 @@ bool Waiters::goes_on(OpenRequest& open, Decision& decision, Instant now) {
   return true;
 }
 
-bool Waiters::count_in(Waiter& waiter, const WaiterPlace& place) {
+bool Waiters::count_in(OpenRequest& open, const WaiterPlace& place) {
+  Waiter& waiter = *open.waiter;
   WaitingCounts& counts = parts_.limits.waiting();
   const ServedLimit* const served = parts_.limits.find(place.told.limit);
+  WaitingCounts::Stay stay{
+      .ledger = place.ledger(), .since = waiter.begun, .bytes = bytes_of(open)};
   if (waiter.counted) {
-    counts.remove(*waiter.counted, waiter.begun);
+    counts.remove(*waiter.counted);
   } else if (served != nullptr &&
-             !counts.has_room(served->config.spec, place.told.id.key, node_.config.rules.bug)) {
+             !counts.has_room(served->config.spec, stay, node_.config.rules.bug)) {
     return false;
   }
-  counts.add(waiter.counted.emplace(place.ledger()), waiter.begun);
+  counts.add(waiter.counted.emplace(std::move(stay)));
   return true;
 }
 
@@ -440,7 +453,7 @@ void Waiters::remove(OpenRequest& open, Instant now) {
     tell(waiter, place, PlaceState::kGone, now);
   }
   if (waiter.counted) {
-    parts_.limits.waiting().remove(*waiter.counted, waiter.begun);
+    parts_.limits.waiting().remove(*waiter.counted);
   }
   due_.erase(open.ticket);
   by_arrival_.erase(waiter.arrival);

@@ -65,7 +65,7 @@ class Waiters {
   OpenRequest* prepare_retry(OpenRequest& open, Instant now);
   // False: the refusal is final, and may have got another reason.
   bool goes_on(OpenRequest& open, Decision& decision, Instant now);
-  bool count_in(Waiter& waiter, const WaiterPlace& place);
+  bool count_in(OpenRequest& open, const WaiterPlace& place);
   void wait_for(OpenRequest& open, const Decision& refusal, Instant now);
   void keep_or_yield(Waiter& waiter, WaiterPlace& place, Duration wait, Instant now);
   void tell(const Waiter& waiter, WaiterPlace& place, QueuePlace::State state, Instant now);

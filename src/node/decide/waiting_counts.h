@@ -1,11 +1,13 @@
 // How many requests wait at this node, for each limit and key, and whether another one may
 // (protocol 15.4).
 //
-// Threads: single-threaded (owner: LocalLimits). Limits: kMost requests.
+// Threads: single-threaded (owner: LocalLimits). Limits: kMost requests, and a quarter of
+// `--memory-max`.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
@@ -21,35 +23,53 @@ class WaitingCounts {
   static constexpr std::size_t kMost = 262'144;
   static constexpr std::size_t kMostOfKeys = 65'536;  // of one limit with keys
 
-  // A limit, and a key within it, gets no more places than it leaves free. So none can take all.
-  [[nodiscard]] bool has_room(const bucket::LimitSpec& spec, const KeyHash& key,
-                              Bug bug = {}) const {
+  // One request in one queue.
+  struct Stay {
+    LedgerId ledger;
+    base::TimePoint since = {};
+    std::size_t bytes = 0;
+  };
+
+  // 0: no limit.
+  explicit WaitingCounts(std::size_t memory_max = 0)
+      : bytes_max_(memory_max == 0 ? SIZE_MAX : memory_max / 4) {}
+
+  // A limit, and a key within it, gets no more places or bytes than it leaves free. So none can
+  // take all.
+  [[nodiscard]] bool has_room(const bucket::LimitSpec& spec, const Stay& stay, Bug bug = {}) const {
     const auto limit = limits_.find(spec.name);
     if (limit == limits_.end() || bug == Bug::kQueueOverfilled) {
-      return all_ < kMost;
+      return all_.count < kMost && all_.bytes + stay.bytes <= bytes_max_;
     }
-    const std::size_t waiting = limit->second.since.size();
-    const auto own = limit->second.by_key.find(key);
-    const std::size_t of_key = own == limit->second.by_key.end() ? 0 : own->second;
-    return waiting + all_ < kMost &&
-           (spec.per_key && bug != Bug::kKeysShareRoom ? of_key + waiting < kMostOfKeys
-                                                       : waiting < spec.queue.max_waiting);
+    const Use& of_limit = limit->second.use;
+    const auto own = limit->second.by_key.find(stay.ledger.key);
+    const Use of_key = own == limit->second.by_key.end() || !spec.per_key ? Use() : own->second;
+    return of_limit.count + all_.count < kMost &&
+           of_key.bytes + of_limit.bytes + all_.bytes + stay.bytes <= bytes_max_ &&
+           (spec.per_key && bug != Bug::kKeysShareRoom ? of_key.count + of_limit.count < kMostOfKeys
+                                                       : of_limit.count < spec.queue.max_waiting);
   }
-  void add(const LedgerId& ledger, base::TimePoint since) {
-    Limit& limit = limits_[ledger.limit];
-    limit.since.insert(since);
-    ++limit.by_key[ledger.key];
-    ++all_;
+  void add(const Stay& stay) {
+    Limit& limit = limits_[stay.ledger.limit];
+    limit.since.insert(stay.since);
+    for (Use* const use : {&all_, &limit.use, &limit.by_key[stay.ledger.key]}) {
+      ++use->count;
+      use->bytes += stay.bytes;
+    }
   }
   // Requires: it was added.
-  void remove(const LedgerId& ledger, base::TimePoint since) {
-    Limit& limit = limits_.at(ledger.limit);
-    limit.since.erase(limit.since.find(since));
-    --all_;
+  void remove(const Stay& stay) {
+    Limit& limit = limits_.at(stay.ledger.limit);
+    limit.since.erase(limit.since.find(stay.since));
+    Use& of_key = limit.by_key.at(stay.ledger.key);
+    for (Use* const use : {&all_, &limit.use, &of_key}) {
+      --use->count;
+      use->bytes -= stay.bytes;
+    }
     if (limit.since.empty()) {
-      limits_.erase(ledger.limit);
-    } else if (--limit.by_key.at(ledger.key) == 0) {
-      limit.by_key.erase(ledger.key);
+      limits_.erase(stay.ledger.limit);
+    } else if (of_key.count == 0) {
+      limit.by_key.erase(stay.ledger.key);
     }
   }
   [[nodiscard]] WaitReport report(std::string_view name, base::TimePoint now) const {
@@ -62,13 +82,19 @@ class WaitingCounts {
   }
 
  private:
+  struct Use {
+    std::size_t count = 0;
+    std::size_t bytes = 0;
+  };
   struct Limit {
+    Use use;
     std::multiset<base::TimePoint> since;
-    std::map<KeyHash, std::size_t> by_key;
+    std::map<KeyHash, Use> by_key;
   };
 
   std::map<std::string, Limit, std::less<>> limits_;
-  std::size_t all_ = 0;
+  Use all_;
+  std::size_t bytes_max_;
 };
 
 }  // namespace brigade::node

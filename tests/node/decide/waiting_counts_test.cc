@@ -14,10 +14,11 @@ std::size_t flood(WaitingCounts& counts, const std::string& limit, std::uint64_t
   bucket::LimitSpec spec;
   spec.name = limit;
   spec.per_key = true;
-  const LedgerId ledger{.limit = limit, .key = {.high = 1, .low = key}};
+  const WaitingCounts::Stay stay{.ledger = {.limit = limit, .key = {.high = 1, .low = key}},
+                                 .bytes = 1000};
   std::size_t added = 0;
-  for (; added <= WaitingCounts::kMost && counts.has_room(spec, ledger.key); ++added) {
-    counts.add(ledger, {});
+  for (; added <= WaitingCounts::kMost && counts.has_room(spec, stay); ++added) {
+    counts.add(stay);
   }
   return added;
 }
@@ -27,8 +28,19 @@ TEST_CASE("a key that floods its queue leaves as much room for the others as it 
   CHECK(flood(counts, "calls", 1) == WaitingCounts::kMostOfKeys / 2);
   CHECK(flood(counts, "calls", 2) == WaitingCounts::kMostOfKeys / 4);
   CHECK(flood(counts, "tokens", 1) == WaitingCounts::kMostOfKeys / 2);
-  counts.remove({.limit = "calls", .key = {.high = 1, .low = 2}}, {});
+  counts.remove({.ledger = {.limit = "calls", .key = {.high = 1, .low = 2}}, .bytes = 1000});
   CHECK(flood(counts, "calls", 2) == 1);
+}
+
+TEST_CASE("waiting requests get a quarter of the memory, and no key or limit gets all of that") {
+  WaitingCounts counts(3'600'000);
+  CHECK(flood(counts, "calls", 1) == 300);
+  CHECK(flood(counts, "calls", 2) == 100);
+  std::size_t all = 400;
+  for (int limit = 0; limit < 50; ++limit) {
+    all += flood(counts, std::to_string(limit), 1);
+  }
+  CHECK(all == 900);
 }
 
 }  // namespace brigade::node::waiting_counts_test
