@@ -1516,6 +1516,11 @@ components:
           minimum: 0
           maximum: 3600000
           default: 0
+        waited_ms:
+          description: How long the call has already waited at a node that sent it away or died. It keeps its place. This time counts towards `queue.max_wait`.
+          type: integer
+          minimum: 0
+          default: 0
         priority: {type: string, maxLength: 128, description: One of the limit's priority classes.}
         reserve: {type: boolean, default: false, description: The cost is an estimate and will be settled.}
         id: {type: string, maxLength: 128, description: An idempotency key. Only strict limits accept it.}

@@ -19,21 +19,23 @@ using base::Error;
 using node::Decision;
 using node::Verdict;
 
+constexpr std::int64_t kFarMs = std::int64_t{1} << 53U;  // what every JSON library writes exactly
+
+std::optional<Duration> read_measured(JsonFields& fields, const char* key, std::int64_t least) {
+  constexpr std::int64_t kMost = kMeasuredMax / base::milliseconds(1);
+  std::int64_t ms = least - 1;
+  fields.milliseconds(key, ms, least, kFarMs);
+  return ms < least ? std::nullopt
+                    : std::optional(base::milliseconds(std::clamp(ms, -kMost, kMost)));
+}
+
 node::Arrival read_arrival(JsonFields& fields) {
-  constexpr std::int64_t kFar = std::int64_t{1} << 53U;  // what every JSON library writes exactly
-  const auto measured = [&fields](const char* key, std::int64_t least) {
-    constexpr std::int64_t kMost = kMeasuredMax / base::milliseconds(1);
-    std::int64_t ms = least - 1;
-    fields.milliseconds(key, ms, least, kFar);
-    return ms < least ? std::nullopt
-                      : std::optional(base::milliseconds(std::clamp(ms, -kMost, kMost)));
-  };
   std::string route;
   fields.text("route", route, node::Arrival::kRouteMax);
   return {.route = node::route_of(route),
-          .queued = measured("queued_ms", 0),
-          .stamped = measured("stamped_ms", -kFar),
-          .busy = measured("busy_ms", 0)};
+          .queued = read_measured(fields, "queued_ms", 0),
+          .stamped = read_measured(fields, "stamped_ms", -kFarMs),
+          .busy = read_measured(fields, "busy_ms", 0)};
 }
 
 base::Result<AcquireItem> read_item(const nlohmann::json& object) {
@@ -51,6 +53,7 @@ base::Result<AcquireItem> read_item(const nlohmann::json& object) {
   fields.text("call", item.call, kCallNameMax);
   fields.flag("remote", item.remote);
   item.arrival = read_arrival(fields);
+  item.waited = read_measured(fields, "waited_ms", 0).value_or(Duration::zero());
   if (item.charge && (item.reserve || wait_ms > 0)) {
     fields.fail(std::string("charge: ") + kChargeAlone);
   }
@@ -165,7 +168,8 @@ node::AcquireRequest AcquireItem::request() const {
           .charge = charge,
           .call = call,
           .remote = remote,
-          .arrival = arrival};
+          .arrival = arrival,
+          .waited = waited};
 }
 
 base::Result<AcquireBody> read_acquire(std::string_view body) {
@@ -185,7 +189,7 @@ base::Result<AcquireBody> read_acquire(std::string_view body) {
   }
   acquire.all = true;
   for (const char* field : {"id", "key", "cost", "wait_ms", "priority", "reserve", "call", "remote",
-                            "route", "queued_ms", "stamped_ms", "busy_ms", "limit"}) {
+                            "route", "queued_ms", "stamped_ms", "busy_ms", "waited_ms", "limit"}) {
     if (object->contains(field)) {
       return Error{std::string(field) +
                    ": expected inside each acquire of `all` that it is for, not beside the list"};

@@ -30,6 +30,7 @@ struct AcquireItem {
   bool charge = false;
   bool remote = false;
   node::Arrival arrival = {};
+  base::Duration waited{0};
 
   // A view of this item; valid as long as the item is neither moved nor changed.
   [[nodiscard]] node::AcquireRequest request() const;

@@ -23,6 +23,7 @@ enum class Option : std::uint8_t {
   kPriority,
   kReason,
   kWait,
+  kWaited,
   kReserve,
   kId,
   kCharge,
@@ -33,8 +34,8 @@ enum class Option : std::uint8_t {
   kStamped,
   kBusy
 };
-constexpr std::array<std::string_view, 14> kOptions{
-    "KEY",    "COST", "PRIORITY", "REASON", "WAIT",   "RESERVE", "ID",
+constexpr std::array<std::string_view, 15> kOptions{
+    "KEY",    "COST", "PRIORITY", "REASON", "WAIT",   "WAITED",  "RESERVE", "ID",
     "CHARGE", "SLOT", "CALL",     "ROUTE",  "QUEUED", "STAMPED", "BUSY"};
 
 std::optional<Option> option_named(std::string_view word) {
@@ -98,6 +99,11 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
       return to_tokens(value, request.cost)
                  ? nullptr
                  : "COST: expected tokens from 0 to 1.1e12, with at most six decimals";
+    case Option::kWaited:
+      request.waited = to_measured(value, base::milliseconds(1)).value_or(base::Duration(-1));
+      return request.waited >= base::Duration::zero()
+                 ? nullptr
+                 : "WAITED: expected whole milliseconds from 0";
     case Option::kWait:
       break;
   }
@@ -183,9 +189,9 @@ bool to_tokens(std::string_view text, Tokens& out) {
 const char* acquire_form(bool peek) {
   return peek ? "BRIGADE.PEEK limit [KEY k] [COST n] [PRIORITY c] [REASON] [ROUTE name] [QUEUED "
                 "ms] [STAMPED ms] [BUSY ms]"
-              : "BRIGADE.ACQUIRE limit [KEY k] [COST n] [WAIT ms] [PRIORITY c] [RESERVE] [ID id] "
-                "[CHARGE] [REASON] [SLOT name] [CALL name] [ROUTE name] [QUEUED ms] [STAMPED ms] "
-                "[BUSY ms]";
+              : "BRIGADE.ACQUIRE limit [KEY k] [COST n] [WAIT ms] [WAITED ms] [PRIORITY c] "
+                "[RESERVE] [ID id] [CHARGE] [REASON] [SLOT name] [CALL name] [ROUTE name] [QUEUED "
+                "ms] [STAMPED ms] [BUSY ms]";
 }
 
 std::optional<std::string> read_options(std::span<const std::string_view> words,

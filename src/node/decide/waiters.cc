@@ -33,10 +33,13 @@ void add_cost(Tokens& sum, Tokens cost) {
   sum = std::min(sum + std::max(Tokens{}, cost), Tokens::micro(Tokens::kMaxMicro));
 }
 
-Duration longest_wait(const ServedLimit* served, const AcquireRequest& request) {
-  return served == nullptr || served->config.spec.shadow || request.peek || request.charge
-             ? Duration::zero()
-             : std::clamp(request.wait, Duration::zero(), served->config.spec.queue.max_wait);
+// `waited` counts towards `max_wait`, so a false value gains no more than waiting could.
+Duration longest_wait(const ServedLimit* served, const AcquireRequest& request, Duration waited) {
+  if (served == nullptr || served->config.spec.shadow || request.peek || request.charge) {
+    return {};
+  }
+  return std::max(Duration::zero(),
+                  std::min(request.wait, served->config.spec.queue.max_wait - waited));
 }
 
 bool lacks(const OpenRequest& open, const RequestPart& part, const Decision& refusal) {
@@ -135,27 +138,34 @@ bool Waiters::is_queued(const ServedLimit& served) {
   return has_queues() && (served.has_owner || served.shared->may_borrow());
 }
 
-QueueArrival Waiters::next_arrival(Instant now) {
+QueueArrival Waiters::next_arrival(Instant now, Duration waited) {
   std::int64_t micros = parts_.clock.micros(now);
   if (micros <= last_arrival_ && micros + kClockWobblesMicros > last_arrival_) {
     micros = last_arrival_ + 1;
   }
-  QueueArrival arrival{.micros = micros, .process = node_.config.boot.low};
+  QueueArrival arrival{.micros = micros - (waited / std::chrono::microseconds(1)),
+                       .process = node_.config.boot.low};
   while (!by_arrival_.empty() && arrival <= by_arrival_.rbegin()->first &&
          by_arrival_.contains(arrival)) {
     ++arrival.micros;
   }
-  last_arrival_ = arrival.micros;
+  last_arrival_ = std::max(micros, arrival.micros);
   return arrival;
 }
 
 // ---- tries ----
 
 Flow Waiters::enter(OpenRequest& open, Instant now) {
+  Duration waited{0};
+  for (const RequestPart& part : open.parts) {
+    waited = node_.config.rules.bug == Bug::kWaitedIgnored ? waited
+                                                           : std::max(waited, part.request.waited);
+  }
   bool may_wait = false;
   for (RequestPart& part : open.parts) {
     if (part.wait != Duration::zero()) {
-      part.request.wait = longest_wait(parts_.limits.find(part.request.limit), part.request);
+      part.request.wait =
+          longest_wait(parts_.limits.find(part.request.limit), part.request, waited);
       may_wait = may_wait || part.request.wait > Duration::zero();
     }
   }
@@ -164,14 +174,15 @@ Flow Waiters::enter(OpenRequest& open, Instant now) {
   }
   const bool is_several = open.form == OpenRequest::Form::kSeveral;
   const AcquireRequest& first = open.parts.front().request;
-  open.waiter = {.arrival = next_arrival(now),
+  open.waiter = {.arrival = next_arrival(now, waited),
                  .begun = now.slow,
                  .reserves_single_limit =
                      !is_several && has_queues() &&
                      needs_reservation(parts_.limits.find(first.limit)->config.spec, first)};
   const std::uint64_t group = is_several ? group_of(open) : 0;
   for (RequestPart& part : open.parts) {
-    part.queue = {.until = now.slow + part.request.wait, .queueing = {.group = group}};
+    part.queue = {.until = now.slow + part.request.wait,
+                  .queueing = {.group = group, .is_retry = waited > Duration::zero()}};
     part.request.queueing = &part.queue.queueing;
   }
   prepare_try(open, now);
@@ -191,7 +202,7 @@ void Waiters::prepare_try(OpenRequest& open, Instant now) {
   for (RequestPart& part : open.parts) {
     Queueing& queueing = part.queue.queueing;
     queueing.arrival = has_queues() ? waiter.arrival : QueueArrival();
-    queueing.is_retry = waiter.tries > 1;
+    queueing.is_retry = queueing.is_retry || waiter.tries > 1;
     queueing.tries = static_cast<std::uint16_t>(queueing.tries + (waiter.tries > 1));
     queueing.has_turn = !waiter.places.empty() && place_of(open, part).has_turn;
     queueing.turn_is_paced = queueing.has_turn && place_of(open, part).told.paced > Tokens{};

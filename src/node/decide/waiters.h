@@ -56,7 +56,7 @@ class Waiters {
   }
 
  private:
-  [[nodiscard]] QueueArrival next_arrival(Instant now);
+  [[nodiscard]] QueueArrival next_arrival(Instant now, Duration waited = {});
   [[nodiscard]] bool has_version(ClusterVersion version);
   [[nodiscard]] bool has_queues() { return has_version(kQueuesVersion); }
   // Whether the limit's turns come from its shard's leader.

@@ -74,6 +74,7 @@ struct AcquireRequest {
   bool repeatable = false;
   const Queueing* queueing = nullptr;  // only Waiters sets it
   Arrival arrival = {};
+  Duration waited{0};  // at a node that has sent it away or has died; it keeps its place
 };
 
 // Refuses all requests of a limit, or of one key, for a while. Views live only for the call.

@@ -263,7 +263,8 @@ std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& cal
                         .call = call.name,
                         .remote = ask.remote,
                         .repeatable = call.is_check,
-                        .arrival = servers_.arrival(call.machine, call.step)});
+                        .arrival = servers_.arrival(call.machine, call.step),
+                        .waited = base::milliseconds(call.tries > 1 ? 50 : 0)});
   }
   return requests.size() == 1 && !call.is_check ? node.acquire(requests.front(), ticket, now)
                                                 : node.acquire_all(requests, ticket, now);

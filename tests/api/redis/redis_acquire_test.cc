@@ -81,6 +81,7 @@ TEST_CASE("each wrong option is told, with what was expected, and nobody is aske
   CHECK(wrong("COST -1") ==
         "-ERR COST: expected tokens from 0 to 1.1e12, with at most six decimals\r\n");
   CHECK(wrong("COST 0.1234567").starts_with("-ERR COST: expected tokens"));
+  CHECK(wrong("WAITED -1") == "-ERR WAITED: expected whole milliseconds from 0\r\n");
   CHECK(wrong("WAIT 5s") == "-ERR WAIT: expected milliseconds from 0 to 3600000\r\n");
   CHECK(wrong("CSOT 1").starts_with("-ERR unknown option 'CSOT'; expected BRIGADE.ACQUIRE limit"));
   CHECK(wrong("COST 1 KEY") == "-ERR KEY: expected a value after it\r\n");
