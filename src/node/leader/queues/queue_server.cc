@@ -137,6 +137,15 @@ bool QueueServer::is_full(const Queue& queue, const bucket::LimitSpec& policy) {
   return policy.has_slots() && queue.line.waiting() >= std::max(1U, policy.queue.max_waiting);
 }
 
+TurnQueue::Sum QueueServer::all_before(const Queue& queue, const Entry& entry,
+                                       const bucket::LimitSpec& policy) const {
+  TurnQueue::Sum ahead = queue.line.ahead_of(entry, policy.has_tenants());
+  if (context_.rules.bug == Bug::kStalledCounted) {
+    ahead += queue.line.stalled_before(entry);
+  }
+  return ahead += queue.line.elsewhere_before(entry);
+}
+
 std::optional<Duration> QueueServer::refill_for(const Queue& queue, const Entry& entry,
                                                 Tokens ahead, const bucket::LimitSpec& policy,
                                                 Instant now) {
@@ -161,9 +170,8 @@ Duration QueueServer::pace_behind(const Queue& queue, const Entry& entry,
 
 HeldBack QueueServer::shortage(const Queue& queue, const Entry& entry,
                                const bucket::LimitSpec& policy, Instant now) {
-  const TurnQueue::Sum ahead = queue.line.ahead_of(entry, policy.has_tenants());
-  HeldBack lack{.ahead = std::min(ahead.cost() + queue.line.elsewhere_before(entry),
-                                  Tokens::micro(Tokens::kMaxMicro))};
+  const TurnQueue::Sum ahead = all_before(queue, entry, policy);
+  HeldBack lack{.ahead = ahead.cost()};
   if (bucket::has_shares(bucket::kind_of(policy))) {
     // No node knows the level. The first request's tokens may all be there.
     Tokens first;
@@ -240,15 +248,14 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
   const Entry* const known = queue.line.find(entry.arrival);
   // Earlier requests of its group may have got their turn at another limit a moment ago.
   if (known != nullptr && known->state == TurnState::kHasTurn &&
-      queue.line.elsewhere_before(entry) == Tokens{}) {
+      queue.line.elsewhere_before(entry).count == 0) {
     return true;
   }
   HeldBack lack = shortage(queue, entry, spec, now);
   if (lack.wait == Duration::zero()) {
     return true;
   }
-  const bool is_behind =
-      lack.ahead > Tokens{} || queue.line.ahead_of(entry, spec.has_tenants()).count > 0;
+  const bool is_behind = all_before(queue, entry, spec).count > 0;
   if (may_wait && (lack.reason == Reason::kNoSlot || lack.wait <= request.ban.wait) &&
       !is_full(queue, spec)) {
     sender_of(from, entry.arrival.process, now);
@@ -487,9 +494,10 @@ TimePoint QueueServer::serve(Queue& queue, Instant now) {
   }
   const ConfigRecord* const policy = policy_of(queue);
   const TimePoint turns = give_turns(queue, policy, now);
+  const TimePoint stalled = give_stalled_turns(queue, policy, now);
   const TimePoint notices = send_notices(queue, has_spread_queue(policy), now);
   return std::min(
-      {turns, notices, queue.line.turns().empty() ? base::kNever : queue.repeat_at,
+      {turns, stalled, notices, queue.line.turns().empty() ? base::kNever : queue.repeat_at,
        context_.rules.bug == Bug::kWaitersSleep ? base::kNever : now.slow + kQueueLooked});
 }
 
@@ -541,13 +549,49 @@ TimePoint QueueServer::give_turns(Queue& queue, const ConfigRecord* policy, Inst
     }
     // If the first is served at `due`, no other is served sooner.
     const Entry* const late = next->until < due ? next : line.first_to_end(TurnState::kWaiting);
-    if (late->until >= due || (late != next && tenants)) {
+    if (late->until >= due ||
+        (late != next && (tenants || line.elsewhere_before(*late).count > 0))) {
       return due;
     }
     COVERED("a waiting request has become hopeless");
     send_away(queue, late->arrival);
   }
   return base::kNever;
+}
+
+Duration QueueServer::stalled_for(const Queue& queue, const Entry& entry,
+                                  const ConfigRecord& policy, Instant now) {
+  const bucket::LimitSpec& spec = policy.spec;
+  const TurnQueue::Sum ahead = all_before(queue, entry, spec);
+  const SlotPool* const pool = pool_of(queue, &policy, now);
+  if (entry.paced > Tokens{} ||
+      (pool != nullptr && !pool->admits(entry.reserved, entry.tenant, ahead.count))) {
+    return kQueueLooked;
+  }
+  if (has_spread_queue(&policy)) {
+    const bool is_next = queue.line.ahead_of(entry, false).count == 0;
+    return is_next && ahead.cost() + entry.cost <= spec.burst ? Duration::zero() : kQueueLooked;
+  }
+  const Duration wait = refill_for(queue, entry, ahead.cost(), spec, now).value_or(kSupplyUnknown);
+  return wait == Duration::max() ? Duration::zero() : wait;  // then it hears its refusal
+}
+
+TimePoint QueueServer::give_stalled_turns(Queue& queue, const ConfigRecord* policy, Instant now) {
+  Duration soonest = Duration::zero();
+  while (soonest == Duration::zero() && queue.line.turns().size() < kTurnsMax) {
+    soonest = Duration::max();
+    for (const Entry* const first : queue.line.stalled()) {
+      const Duration wait =
+          policy != nullptr ? stalled_for(queue, *first, *policy, now) : Duration::zero();
+      soonest = std::min(soonest, wait);
+      if (wait == Duration::zero()) {
+        tell(queue, first->arrival, Word::kTurn);
+        queue.line.give_turn(first->arrival, now.slow);
+      }
+    }
+  }
+  // A wait for more than the burst never ends, however short it looks.
+  return soonest >= kQueueLooked ? base::kNever : now.slow + std::max(soonest, kSupplyUnknown);
 }
 
 // Newcomers are kept out only while a request lacks tokens, so a fast limit stays fast.

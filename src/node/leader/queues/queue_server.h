@@ -118,6 +118,8 @@ class QueueServer {
   // What the request lacks if those ahead of it are served first.
   [[nodiscard]] HeldBack shortage(const Queue& queue, const Entry& entry,
                                   const bucket::LimitSpec& policy, Instant now);
+  [[nodiscard]] TurnQueue::Sum all_before(const Queue& queue, const Entry& entry,
+                                          const bucket::LimitSpec& policy) const;
   // As TokenSupply::wait_for(), if others take `ahead` first.
   [[nodiscard]] std::optional<Duration> refill_for(const Queue& queue, const Entry& entry,
                                                    Tokens ahead, const bucket::LimitSpec& policy,
@@ -128,6 +130,9 @@ class QueueServer {
                                      const bucket::LimitSpec& policy) const;
   [[nodiscard]] bool is_hopeless(const Queue& queue, const Entry& entry,
                                  const bucket::LimitSpec& policy, Instant now);
+  // Until the bucket has enough for a stalled request and all before it.
+  [[nodiscard]] Duration stalled_for(const Queue& queue, const Entry& entry,
+                                     const ConfigRecord& policy, Instant now);
   void end_gathering(Queue& queue, Instant now);
   [[nodiscard]] static bool is_full(const Queue& queue, const bucket::LimitSpec& policy);
   void take_place(const QueuePlace& place, Duration farthest, Instant now);
@@ -138,6 +143,7 @@ class QueueServer {
   // These return when the queue must be looked at again.
   TimePoint serve(Queue& queue, Instant now);
   TimePoint give_turns(Queue& queue, const ConfigRecord* policy, Instant now);
+  TimePoint give_stalled_turns(Queue& queue, const ConfigRecord* policy, Instant now);
   TimePoint send_notices(Queue& queue, bool is_spread, Instant now);
   [[nodiscard]] const SlotPool* pool_of(const Queue& queue, const ConfigRecord* policy,
                                         Instant now);

@@ -67,17 +67,21 @@ TurnQueue::Sum TurnQueue::Line::before(QueueArrival arrival) const {
 
 // ---- changes ----
 
-void TurnQueue::index_waiting(const Entry& entry, bool adds) {
-  const Tenant tenant(entry.reserved, entry.tenant);
-  Line& line = waiting_[tenant];
-  if (!line.empty()) {
-    firsts_.erase({entry.reserved, line.first()});
+void TurnQueue::index_in_group(const Entry& entry, bool adds) {
+  const GroupId id = group_of(entry);
+  auto& [waiting, elsewhere] = groups_[id];
+  if (stalled_.erase(id) == 0 && !waiting.empty()) {
+    firsts_.erase({entry.reserved, waiting.first()});
   }
-  line.change(entry, adds);
-  if (line.empty()) {
-    waiting_.erase(tenant);
+  (entry.state == State::kWaiting ? waiting : elsewhere).change(entry, adds);
+  if (waiting.empty()) {
+    if (elsewhere.empty()) {
+      groups_.erase(id);
+    }
+  } else if (!elsewhere.empty() && elsewhere.first() < waiting.first()) {
+    stalled_.insert(id);
   } else {
-    firsts_.emplace(entry.reserved, line.first());
+    firsts_.emplace(entry.reserved, waiting.first());
   }
 }
 
@@ -85,12 +89,7 @@ void TurnQueue::index(const Entry& entry, bool adds) {
   add_or_erase(ends_.at(entry.state == State::kWaiting ? 0 : 1),
                std::pair(entry.until, entry.arrival), adds);
   if (entry.state == State::kElsewhere) {
-    Line& group = elsewhere_[entry.group];
-    group.change(entry, adds);
-    if (group.empty()) {
-      elsewhere_.erase(entry.group);
-    }
-    return;
+    return index_in_group(entry, adds);
   }
   Class& own = classes_[entry.reserved];
   own.all.change(entry, adds);
@@ -104,7 +103,7 @@ void TurnQueue::index(const Entry& entry, bool adds) {
       tenants_turns_.erase(tenants_turns_.find(entry.tenant));
     }
   } else {
-    index_waiting(entry, adds);
+    index_in_group(entry, adds);
   }
   if (own.all.empty()) {
     classes_.erase(entry.reserved);
@@ -174,20 +173,46 @@ TurnQueue::Sum TurnQueue::turns_ahead_of(const Entry& entry, bool tenants) const
 TurnQueue::Sum TurnQueue::ahead_of(const Entry& entry, bool tenants) const {
   if (tenants) {
     Sum ahead = turns_ahead_of(entry, true);
-    const auto own = waiting_.find({entry.reserved, entry.tenant});
-    return ahead += own != waiting_.end() ? own->second.before(entry.arrival) : Sum();
+    const auto end = groups_.upper_bound({entry.reserved, entry.tenant, UINT64_MAX});
+    for (auto one = groups_.lower_bound({entry.reserved, entry.tenant, 0}); one != end; ++one) {
+      if (one->first == group_of(entry) || !stalled_.contains(one->first)) {
+        ahead += one->second.waiting.before(entry.arrival);
+      }
+    }
+    return ahead;
   }
   Sum ahead;
   for (auto one = classes_.begin(); one != classes_.end() && one->first <= entry.reserved; ++one) {
     const Line& all = one->second.all;
     ahead += one->first < entry.reserved ? all.all() : all.before(entry.arrival);
   }
-  return ahead;
+  return ahead -= stalled_before(entry);
 }
 
-Tokens TurnQueue::elsewhere_before(const Entry& entry) const {
-  const auto group = elsewhere_.find(entry.group);
-  return group == elsewhere_.end() ? Tokens{} : group->second.before(entry.arrival).cost();
+TurnQueue::Sum TurnQueue::elsewhere_before(const Entry& entry) const {
+  const auto group = groups_.find(group_of(entry));
+  return group == groups_.end() ? Sum() : group->second.elsewhere.before(entry.arrival);
+}
+
+TurnQueue::Sum TurnQueue::stalled_before(const Entry& entry) const {
+  Sum sum;
+  for (const GroupId& id : stalled_) {
+    if (const bucket::Permille reserved = std::get<0>(id);
+        reserved <= entry.reserved && id != group_of(entry)) {
+      const Line& waiting = groups_.at(id).waiting;
+      sum += reserved < entry.reserved ? waiting.all() : waiting.before(entry.arrival);
+    }
+  }
+  return sum;
+}
+
+std::vector<const TurnQueue::Entry*> TurnQueue::stalled() const {
+  std::vector<const Entry*> firsts;
+  firsts.reserve(stalled_.size());
+  for (const GroupId& id : stalled_) {
+    firsts.push_back(&entries_.at(groups_.at(id).waiting.first()));
+  }
+  return firsts;
 }
 
 const TurnQueue::Entry* TurnQueue::first_to_end(State state) const {
@@ -198,8 +223,16 @@ const TurnQueue::Entry* TurnQueue::first_to_end(State state) const {
 void TurnQueue::visit_classes(
     const std::function<bool(const Entry&, const Sum&, std::size_t)>& goes_on) const {
   for (const auto& [reserved, one] : classes_) {
-    const Sum all = one.all.all();
-    if (!goes_on(entries_.at(one.all.first()), all, all.count - one.turns.all().count)) {
+    Sum all = one.all.all();
+    for (const GroupId& id : stalled_) {
+      all -= std::get<0>(id) == reserved ? groups_.at(id).waiting.all() : Sum();
+    }
+    const std::size_t without_turn = all.count - one.turns.all().count;
+    QueueArrival first = one.turns.empty() ? QueueArrival{.micros = INT64_MAX} : one.turns.first();
+    if (without_turn > 0) {
+      first = std::min(first, firsts_.lower_bound({reserved, {.micros = INT64_MIN}})->second);
+    }
+    if (all.count > 0 && !goes_on(entries_.at(first), all, without_turn)) {
       return;
     }
   }

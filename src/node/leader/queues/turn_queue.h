@@ -2,8 +2,13 @@
 // (protocol 15.1). The class with the smallest reserve comes first, then the tenant with the fewest
 // slots, then the earliest arrival.
 //
+// Requests that name the same buckets are a group, and keep their order. So while an earlier one
+// waits for another limit, those of its group that wait here are *stalled*: they hold up nobody
+// else (protocol 15.6).
+//
 // Threads: single-threaded (owner: QueueServer). Operations are O(log n) for a request near either
-// end of its class. Choosing a tenant takes one step for each that has slots.
+// end of its class. Choosing a tenant takes one step for each that has slots, and a sum one for
+// each stalled group.
 #pragma once
 
 #include <array>
@@ -14,7 +19,9 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
+#include <vector>
 
 #include "base/int128.h"
 #include "node/types/queues.h"
@@ -58,18 +65,24 @@ class TurnQueue {
   [[nodiscard]] Tokens taken() const { return taken_.cost(); }
 
   [[nodiscard]] const Entry* find(QueueArrival arrival) const;
-  // The waiting request that gets the next turn, once its tokens are there. Null: none can.
+  // The waiting request that gets the next turn, once its tokens are there. Null: none can. It is
+  // never a stalled one.
   [[nodiscard]] const Entry* next(const Standing& standing) const;
   // The requests that come before this one, with or without a turn. With `tenants`, those of other
   // tenants count only if they have a turn.
   [[nodiscard]] Sum ahead_of(const Entry& entry, bool tenants) const;
   // Those of them that have a turn.
   [[nodiscard]] Sum turns_ahead_of(const Entry& entry, bool tenants) const;
-  // The cost of the earlier requests of its group that wait for another limit.
-  [[nodiscard]] Tokens elsewhere_before(const Entry& entry) const;
+  // The earlier requests of its group that wait for another limit.
+  [[nodiscard]] Sum elsewhere_before(const Entry& entry) const;
+  // The stalled requests of other groups that would otherwise come before it.
+  [[nodiscard]] Sum stalled_before(const Entry& entry) const;
+  // The first waiting request of each stalled group.
+  [[nodiscard]] std::vector<const Entry*> stalled() const;
   // The request of this state whose wait ends first. All but kWaiting count as one state.
   [[nodiscard]] const Entry* first_to_end(State state) const;
   // The first request of each class, with or without a turn, and the whole class. Highest first.
+  // Stalled requests are left out.
   void visit_classes(const std::function<bool(const Entry& first, const Sum& all,
                                               std::size_t without_turn)>& goes_on) const;
 
@@ -99,17 +112,25 @@ class TurnQueue {
     Line all;
     Line turns;
   };
-  using Tenant = std::pair<bucket::Permille, std::uint64_t>;
+  struct Group {
+    Line waiting;
+    Line elsewhere;
+  };
+  // Class, tenant and group. Requests for one limit have group 0, and are never elsewhere.
+  using GroupId = std::tuple<bucket::Permille, std::uint64_t, std::uint64_t>;
 
+  static GroupId group_of(const Entry& entry) {
+    return {entry.reserved, entry.tenant, entry.group};
+  }
   // Enters the entry in every index, or takes it out.
   void index(const Entry& entry, bool adds);
-  void index_waiting(const Entry& entry, bool adds);
+  void index_in_group(const Entry& entry, bool adds);
 
   std::map<QueueArrival, Entry> entries_;
   std::map<bucket::Permille, Class> classes_;
-  std::map<Tenant, Line> waiting_;
-  std::set<std::pair<bucket::Permille, QueueArrival>> firsts_;  // of each line in `waiting_`
-  std::map<std::uint64_t, Line> elsewhere_;                     // by group
+  std::map<GroupId, Group> groups_;
+  std::set<GroupId> stalled_;
+  std::set<std::pair<bucket::Permille, QueueArrival>> firsts_;  // that wait, of the other groups
   std::set<QueueArrival> turns_;
   Sum taken_;
   std::multiset<std::uint64_t> tenants_turns_;
