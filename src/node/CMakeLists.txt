@@ -65,6 +65,7 @@ brigade_room(node
     decide/server_ceilings.cc
     decide/sessions.cc
     decide/slot_client.cc
+    decide/wait_plan.cc
     decide/waiters.cc
     leader/ban_gate.cc
     leader/change_queue.cc

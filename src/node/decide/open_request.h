@@ -106,6 +106,10 @@ struct OpenRequest {
   [[nodiscard]] std::uint32_t index_of(const RequestPart& part) const {
     return static_cast<std::uint32_t>(&part - parts.data());
   }
+  // Requires: it has been refused, and may wait.
+  [[nodiscard]] WaiterPlace& place_of(const RequestPart& part) {
+    return waiter->places[part.queue.place];
+  }
   // What a decision of this request says about the part.
   [[nodiscard]] auto& of_part(auto& decision, const RequestPart& part) const {
     return decision.each.empty() ? decision : decision.each[index_of(part)];

@@ -28,7 +28,7 @@ bool owners_come_last(const Taking& taking) {
 
 // A caller that one limit keeps refusing must not hold tokens of the others, so buckets that
 // refused recently go first. A request that may be tried again asks one by one, and those last that
-// it would least like to give back: the ones whose turn it has, and quotas.
+// it would least like to give back: shared ones, the ones whose turn it has, and quotas.
 void plan_order(OpenRequest& open, LocalLimits& limits, const RecentRefusals& refusals,
                 Instant now) {
   std::vector<RequestPart*>& owned = open.taking.owned;
@@ -46,7 +46,8 @@ void plan_order(OpenRequest& open, LocalLimits& limits, const RecentRefusals& re
     const ServedLimit* const served = limits.find(part->request.limit);
     const bool is_quota = served != nullptr && served->config.spec.has_windows();
     return std::tuple(is_quota, is_quota && part->request.wait == Duration::zero(),
-                      part->queue.queueing.has_turn);
+                      part->queue.queueing.has_turn && !open.waiter->awaits_own_limits,
+                      part->queue.is_shared);
   };
   std::ranges::stable_sort(owned, {}, rank);
   if (!owned.empty() && rank(owned.back()) != decltype(rank(nullptr))()) {

@@ -15,6 +15,7 @@ namespace brigade::node {
 struct WaiterPlace {
   QueuePlace told;  // kGone: it has none
   ShardId shard;
+  bool is_shared = false;  // as its parts
   bool may_exist = false;  // also a refused try makes one
   bool has_turn = false;
   base::TimePoint until;  // the end of its wait
@@ -30,11 +31,15 @@ struct WaiterPlace {
 struct PartWait {
   base::TimePoint until = {};
   std::size_t place = 0;   // among the Waiter's; parts that name one bucket share it
+  bool is_shared = false;  // by tenants, each with a limit of its own in this request
   Queueing queueing = {};  // of the present try
 };
 
 struct Waiter {
   QueueArrival arrival;
+  // Its date in shared queues: when its own limits let it through.
+  QueueArrival shared_arrival;
+  bool awaits_own_limits = false;  // until then; it has no place in a shared queue
   base::TimePoint begun;
   // A quota's owner remembers a call only if it is reserved (protocol 15.8).
   bool reserves_single_limit = false;
@@ -45,6 +50,10 @@ struct Waiter {
   base::TimePoint tries_at = base::kNever;
   std::uint8_t tries = 1;   // stops counting at its largest value
   std::uint8_t misses = 0;  // tries in a row that failed although they had their turn
+
+  [[nodiscard]] QueueArrival arrival_of(const PartWait& part) const {
+    return part.is_shared ? shared_arrival : arrival;
+  }
 };
 
 }  // namespace brigade::node

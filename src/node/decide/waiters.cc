@@ -6,6 +6,7 @@
 #include "base/coverage.h"
 #include "node/decide/open_request.h"
 #include "node/decide/quotas/quota_requests.h"
+#include "node/decide/wait_plan.h"
 
 namespace brigade::node {
 namespace {
@@ -18,6 +19,8 @@ constexpr Duration kTryPauseMost = base::milliseconds(200);
 // What a turn and its try take, besides trips to another region.
 constexpr Duration kTurnTakes = base::milliseconds(10);
 constexpr Duration kTakesStayFresh = base::milliseconds(250);
+// A request that passes its own limits within this time keeps its arrival in shared queues.
+constexpr Duration kPassesAtOnce = base::milliseconds(250);
 // Arrivals ascend unless the agreed clock goes back by more than this.
 constexpr std::int64_t kClockWobblesMicros = 100'000;
 
@@ -42,16 +45,6 @@ Duration longest_wait(const ServedLimit* served, const AcquireRequest& request, 
                   std::min(request.wait, served->config.spec.queue.max_wait - waited));
 }
 
-bool lacks(const OpenRequest& open, const RequestPart& part, const Decision& refusal) {
-  const Decision& own = open.of_part(refusal, part);
-  return refusal.each.empty() ? open.index_of(part) == refusal.refused_by
-                              : own.refused() && !own.had_enough();
-}
-
-auto& place_of(auto& open, const RequestPart& part) {
-  return open.waiter->places[part.queue.place];
-}
-
 // After two useless turns, every second try goes by the request's own clock.
 bool trusts_queue(const Waiter& waiter) {
   return waiter.misses < 3 || waiter.misses % 2 == 0;
@@ -70,37 +63,6 @@ void refuse_as_full(Decision& decision) {
   }
 }
 
-// A spread limit's tokens are collected only while no other limit refuses. So a turn there has not
-// failed if the request lacks another turn, and it must wait for that one.
-void pass_over_uncollected(const OpenRequest& open, Decision& decision, LocalLimits& limits) {
-  if (decision.each.empty()) {
-    return;
-  }
-  const auto wait_of = [&](const RequestPart& part) -> Duration& {
-    return open.of_part(decision, part).retry_after;
-  };
-  const RequestPart* longest = nullptr;
-  for (const RequestPart& part : open.parts) {
-    if (lacks(open, part, decision) && !place_of(open, part).has_turn &&
-        (longest == nullptr || wait_of(part) > wait_of(*longest))) {
-      longest = &part;
-    }
-  }
-  if (longest == nullptr) {
-    return;
-  }
-  for (const RequestPart& part : open.parts) {
-    const ServedLimit* const served = limits.find(part.request.limit);
-    if (served != nullptr && !served->has_owner && place_of(open, part).has_turn) {
-      wait_of(part) = {};
-    }
-  }
-  if (!lacks(open, open.parts[decision.refused_by], decision)) {
-    decision.refused_by = open.index_of(*longest);
-    decision.retry_after = wait_of(*longest);
-  }
-}
-
 std::size_t bytes_of(const OpenRequest& open) {
   constexpr std::size_t kPlaceBytes = 1500;  // in the indexes of this node and of a leader
   std::size_t bytes =
@@ -109,16 +71,6 @@ std::size_t bytes_of(const OpenRequest& open) {
     bytes += kPlaceBytes + 3 * place.told.key_text.size();
   }
   return bytes;
-}
-
-std::uint64_t group_of(const OpenRequest& open) {
-  std::uint64_t group = 0;
-  for (const RequestPart& part : open.parts) {
-    const AcquireRequest& one = part.request;
-    const std::uint64_t limit = base::hash_key(one.limit, 0).low;
-    group += base::hash_key(one.key, base::hash_key(one.priority, limit).low).low;
-  }
-  return group | 1U;
 }
 
 }  // namespace
@@ -174,15 +126,20 @@ Flow Waiters::enter(OpenRequest& open, Instant now) {
   }
   const bool is_several = open.form == OpenRequest::Form::kSeveral;
   const AcquireRequest& first = open.parts.front().request;
-  open.waiter = {.arrival = next_arrival(now, waited),
+  const QueueArrival arrival = next_arrival(now, waited);
+  open.waiter = {.arrival = arrival,
+                 .shared_arrival = arrival,
+                 .awaits_own_limits = is_several && has_queues() &&
+                                      node_.config.rules.bug != Bug::kBacklogAhead &&
+                                      mark_shared_parts(open, parts_.limits),
                  .begun = now.slow,
                  .reserves_single_limit =
                      !is_several && has_queues() &&
                      needs_reservation(parts_.limits.find(first.limit)->config.spec, first)};
   const std::uint64_t group = is_several ? group_of(open) : 0;
   for (RequestPart& part : open.parts) {
-    part.queue = {.until = now.slow + part.request.wait,
-                  .queueing = {.group = group, .is_retry = waited > Duration::zero()}};
+    part.queue.until = now.slow + part.request.wait;
+    part.queue.queueing = {.group = group, .is_retry = waited > Duration::zero()};
     part.request.queueing = &part.queue.queueing;
   }
   prepare_try(open, now);
@@ -201,11 +158,11 @@ void Waiters::prepare_try(OpenRequest& open, Instant now) {
   const Duration fresh_for = kTakesStayFresh + 4 * parts_.limits.peers().farthest();
   for (RequestPart& part : open.parts) {
     Queueing& queueing = part.queue.queueing;
-    queueing.arrival = has_queues() ? waiter.arrival : QueueArrival();
+    queueing.arrival = has_queues() ? waiter.arrival_of(part.queue) : QueueArrival();
     queueing.is_retry = queueing.is_retry || waiter.tries > 1;
     queueing.tries = static_cast<std::uint16_t>(queueing.tries + (waiter.tries > 1));
-    queueing.has_turn = !waiter.places.empty() && place_of(open, part).has_turn;
-    queueing.turn_is_paced = queueing.has_turn && place_of(open, part).told.paced > Tokens{};
+    queueing.has_turn = !waiter.places.empty() && open.place_of(part).has_turn;
+    queueing.turn_is_paced = queueing.has_turn && open.place_of(part).told.paced > Tokens{};
     queueing.fresh_for =
         node_.config.rules.bug == Bug::kStaleTakeAnswered ? Duration::max() : fresh_for;
     part.request.wait = std::max(Duration::zero(), part.queue.until - now.slow);
@@ -215,8 +172,27 @@ void Waiters::prepare_try(OpenRequest& open, Instant now) {
 OpenRequest* Waiters::prepare_retry(OpenRequest& open, Instant now) {
   due_.erase(open.ticket);
   count_up(open.waiter->tries);
+  if (open.waiter->awaits_own_limits &&
+      now.slow > open.waiter->begun + kPassesAtOnce + 4 * parts_.limits.peers().farthest()) {
+    date_anew(open, now);
+  }
   prepare_try(open, now);
   return &open;
+}
+
+void Waiters::date_anew(OpenRequest& open, Instant now) {
+  Waiter& waiter = *open.waiter;
+  if (waiter.shared_arrival != waiter.arrival) {
+    by_arrival_.erase(waiter.shared_arrival);
+  }
+  waiter.shared_arrival = next_arrival(now);
+  by_arrival_[waiter.shared_arrival] = &open;
+  for (WaiterPlace& place : waiter.places) {
+    if (place.is_shared) {
+      tell(waiter, place, PlaceState::kGone, now);
+      place.told.id.arrival = waiter.shared_arrival;
+    }
+  }
 }
 
 // ---- after a try ----
@@ -257,9 +233,10 @@ void Waiters::locate(OpenRequest& open, Instant now) {
   std::vector<WaiterPlace> places;
   for (RequestPart& part : open.parts) {
     const ServedLimit* const served = parts_.limits.find(part.request.limit);
-    WaiterPlace place{.told = {.id = {.key = {}, .arrival = waiter.arrival},
+    WaiterPlace place{.told = {.id = {.key = {}, .arrival = waiter.arrival_of(part.queue)},
                                .limit = std::string(part.request.limit)},
                       .shard = {},
+                      .is_shared = part.queue.is_shared,
                       .until = part.queue.until};
     if (served != nullptr) {
       const bucket::LimitSpec& spec = served->config.spec;
@@ -341,13 +318,13 @@ bool Waiters::goes_on(OpenRequest& open, Decision& decision, Instant now) {
       return part.queue.until + kTryPauseMost > now.slow;
     });
   }
-  pass_over_uncollected(open, decision, parts_.limits);
-  if (!count_in(open, place_of(open, open.parts[decision.refused_by]))) {
+  const RequestPart& awaited = choose_awaited(open, decision, parts_.limits);
+  if (!count_in(open, open.place_of(awaited))) {
     COVERED("a request finds its queue full");
     refuse_as_full(decision);
     return false;
   }
-  wait_for(open, decision, now);
+  wait_for(open, awaited, decision, now);
   return true;
 }
 
@@ -367,10 +344,10 @@ bool Waiters::count_in(OpenRequest& open, const WaiterPlace& place) {
   return true;
 }
 
-void Waiters::wait_for(OpenRequest& open, const Decision& refusal, Instant now) {
+void Waiters::wait_for(OpenRequest& open, const RequestPart& lacking, const Decision& refusal,
+                       Instant now) {
   Waiter& waiter = *open.waiter;
-  const RequestPart& lacking = open.parts[refusal.refused_by];
-  WaiterPlace& awaited = place_of(open, lacking);
+  WaiterPlace& awaited = open.place_of(lacking);
   const ServedLimit* const served = parts_.limits.find(awaited.told.limit);
   const bool is_spread = served != nullptr && !served->has_owner;
   // A turn that a higher class has taken back was not in vain.
@@ -378,7 +355,7 @@ void Waiters::wait_for(OpenRequest& open, const Decision& refusal, Instant now) 
       awaited.has_turn && !(is_spread && served->shared->holds_back(lacking.request, now));
   for (const RequestPart& part : open.parts) {
     const Decision& own = open.of_part(refusal, part);
-    WaiterPlace& place = place_of(open, part);
+    WaiterPlace& place = open.place_of(part);
     if (!lacks(open, part, refusal)) {
       continue;
     }
@@ -427,7 +404,9 @@ void Waiters::keep_or_yield(Waiter& waiter, WaiterPlace& place, Duration wait, I
   }
   place.yields_at = base::kNever;
   const ServedLimit* const served = parts_.limits.find(place.told.limit);
-  if (served != nullptr && is_queued(*served) && place.until > now.slow) {
+  // A group keeps its order at its own limits. With other dates in a shared queue, two of its
+  // requests could wait for each other.
+  if (served != nullptr && !place.is_shared && is_queued(*served) && place.until > now.slow) {
     if (place.told.state != PlaceState::kElsewhere) {
       tell(waiter, place, PlaceState::kElsewhere, now);
     }
@@ -468,6 +447,7 @@ void Waiters::remove(OpenRequest& open, Instant now) {
   }
   due_.erase(open.ticket);
   by_arrival_.erase(waiter.arrival);
+  by_arrival_.erase(waiter.shared_arrival);
   open.waiter.reset();
 }
 
@@ -545,7 +525,7 @@ OpenRequest* Waiters::next_due(Instant now) {
   const bool drained = std::exchange(draining_, parts_.limits.draining());
   if (draining_ && !drained) {
     for (const auto& [arrival, open] : std::map(by_arrival_)) {
-      if (open->stage == Stage::kQueue) {
+      if (open->waiter && open->stage == Stage::kQueue) {
         answer(*open, {.verdict = Verdict::kDraining}, now);
       }
     }

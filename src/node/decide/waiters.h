@@ -1,6 +1,6 @@
 // The stage of requests that may wait (protocol 15). Each is tried like any other request, and
 // takes all its tokens or none. If it is refused for now, it stays here, takes a place in the queue
-// of the limit that it lacks longest, and goes on at its turn. So it holds no tokens while it
+// of a limit that it lacks (wait_plan.h), and goes on at its turn. So it holds no tokens while it
 // waits.
 //
 // Threads: single-threaded (owner: node). Limits: those of WaitingCounts.
@@ -63,10 +63,12 @@ class Waiters {
   [[nodiscard]] bool is_queued(const ServedLimit& served);
   void prepare_try(OpenRequest& open, Instant now);
   OpenRequest* prepare_retry(OpenRequest& open, Instant now);
+  void date_anew(OpenRequest& open, Instant now);
   // False: the refusal is final, and may have got another reason.
   bool goes_on(OpenRequest& open, Decision& decision, Instant now);
   bool count_in(OpenRequest& open, const WaiterPlace& place);
-  void wait_for(OpenRequest& open, const Decision& refusal, Instant now);
+  void wait_for(OpenRequest& open, const RequestPart& lacking, const Decision& refusal,
+                Instant now);
   void keep_or_yield(Waiter& waiter, WaiterPlace& place, Duration wait, Instant now);
   void tell(const Waiter& waiter, WaiterPlace& place, QueuePlace::State state, Instant now);
   void locate(OpenRequest& open, Instant now);

@@ -269,6 +269,7 @@ namespace brigade::node {
   BUG(kTurnNotKept, kDirected, "a request for several limits never has all its turns at once") \
   BUG(kWaitedIgnored, kDirected, "a request that a node has sent away loses its place") \
   BUG(kStalledCounted, kDirected, "requests that another limit holds back count as ahead") \
+  BUG(kBacklogAhead, kDirected, "the whole backlog of a tenant stands in a shared queue") \
   BUG(kHopelessWaits, kDirected, "a request waits although those before it take all its time") \
   BUG(kWaitersSleep, kDirected, "a change of a limit wakes no queue") \
   BUG(kQueuesNotHandedOver, kDirected, "a new leader serves the places that reach it first") \

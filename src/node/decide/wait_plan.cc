@@ -1,0 +1,128 @@
+#include "node/decide/wait_plan.h"
+
+#include <algorithm>
+
+#include "node/decide/open_request.h"
+
+namespace brigade::node {
+namespace {
+
+// Whether `own` is a tenant's limit within `other`. Rates compare only in the same unit.
+bool is_within(const RequestPart& own, const RequestPart& other, LocalLimits& limits) {
+  const ServedLimit* const inner = limits.find(own.request.limit);
+  const ServedLimit* const outer = limits.find(other.request.limit);
+  if (inner == nullptr || outer == nullptr || own.request.wait == Duration::zero()) {
+    return false;
+  }
+  const bucket::LimitSpec& narrow = inner->config.spec;
+  const bucket::LimitSpec& wide = outer->config.spec;
+  if (narrow.per_key != wide.per_key) {
+    return narrow.per_key;
+  }
+  return (!narrow.per_key || own.request.key != other.request.key) && own.cost == other.cost &&
+         narrow.steady_rate() > Rate{} && narrow.steady_rate() < wide.steady_rate();
+}
+
+// Of the parts that the request lacks and that `counts`. Null: there is none.
+const RequestPart* longest_lacked(const OpenRequest& open, const Decision& refusal,
+                                  const auto& counts) {
+  const RequestPart* longest = nullptr;
+  for (const RequestPart& part : open.parts) {
+    if (lacks(open, part, refusal) && counts(part) &&
+        (longest == nullptr ||
+         open.of_part(refusal, part).retry_after > open.of_part(refusal, *longest).retry_after)) {
+      longest = &part;
+    }
+  }
+  return longest;
+}
+
+// A spread limit's tokens are collected only while no other limit refuses. So a turn there has not
+// failed if the request lacks another turn, and it must wait for that one.
+void pass_over_uncollected(OpenRequest& open, Decision& refusal, LocalLimits& limits) {
+  const RequestPart* const longest = longest_lacked(
+      open, refusal, [&](const RequestPart& part) { return !open.place_of(part).has_turn; });
+  if (longest == nullptr || refusal.each.empty()) {
+    return;
+  }
+  for (const RequestPart& part : open.parts) {
+    const ServedLimit* const served = limits.find(part.request.limit);
+    if (served != nullptr && !served->has_owner && open.place_of(part).has_turn) {
+      open.of_part(refusal, part).retry_after = {};
+    }
+  }
+  if (!lacks(open, open.parts[refusal.refused_by], refusal)) {
+    refusal.refused_by = open.index_of(*longest);
+    refusal.retry_after = open.of_part(refusal, *longest).retry_after;
+  }
+}
+
+// A look or a share would let any number of requests through at once. So a request has passed its
+// own limits only with a turn, or if their owners have admitted it. Null: it has.
+const RequestPart* own_part_to_pass(OpenRequest& open, const Decision& refusal) {
+  const RequestPart* unproven = nullptr;
+  for (const RequestPart& part : open.parts) {
+    if (part.queue.is_shared || part.request.wait == Duration::zero()) {
+      continue;
+    }
+    if (open.place_of(part).has_turn) {
+      return nullptr;
+    }
+    if (part.take.from != PartTake::From::kOwner || !open.of_part(refusal, part).called_off) {
+      unproven = &part;
+    }
+  }
+  return unproven;
+}
+
+}  // namespace
+
+bool mark_shared_parts(OpenRequest& open, LocalLimits& limits) {
+  bool any = false;
+  for (RequestPart& part : open.parts) {
+    // Parts of one limit may have one place, so they all go by the first.
+    const RequestPart& first = *std::ranges::find(
+        open.parts, part.request.limit, [](const RequestPart& one) { return one.request.limit; });
+    part.queue.is_shared = std::ranges::any_of(
+        open.parts, [&](const RequestPart& own) { return is_within(own, first, limits); });
+    any = any || part.queue.is_shared;
+  }
+  return any;
+}
+
+std::uint64_t group_of(const OpenRequest& open) {
+  std::uint64_t group = 0;
+  for (const RequestPart& part : open.parts) {
+    const AcquireRequest& one = part.request;
+    const std::uint64_t limit = base::hash_key(one.limit, part.queue.is_shared ? 1 : 0).low;
+    group += base::hash_key(one.key, base::hash_key(one.priority, limit).low).low;
+  }
+  return group | 1U;
+}
+
+bool lacks(const OpenRequest& open, const RequestPart& part, const Decision& refusal) {
+  const Decision& own = open.of_part(refusal, part);
+  return refusal.each.empty() ? open.index_of(part) == refusal.refused_by
+                              : own.refused() && !own.had_enough();
+}
+
+const RequestPart& choose_awaited(OpenRequest& open, Decision& refusal, LocalLimits& limits) {
+  pass_over_uncollected(open, refusal, limits);
+  bool& awaits_own = open.waiter->awaits_own_limits;
+  const auto is_open = [&](const RequestPart& part) {
+    return !(awaits_own && part.queue.is_shared);
+  };
+  if (awaits_own && longest_lacked(open, refusal, is_open) == nullptr) {
+    if (const RequestPart* const own = own_part_to_pass(open, refusal)) {
+      return *own;
+    }
+    awaits_own = false;
+  }
+  // The wait that is told for a slot is that of one request, however many wait for it.
+  const RequestPart* const slot = longest_lacked(open, refusal, [&](const RequestPart& part) {
+    return is_open(part) && open.of_part(refusal, part).reason == Reason::kNoSlot;
+  });
+  return slot != nullptr ? *slot : *longest_lacked(open, refusal, is_open);
+}
+
+}  // namespace brigade::node
