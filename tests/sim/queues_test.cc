@@ -108,6 +108,75 @@ TEST_CASE("W7: a full queue refuses, and one key does not fill it for another") 
   check_caught(plan, Bug::kKeysShareRoom, "told that a queue with room");
 }
 
+TEST_CASE("W9: a node that drains changes nobody's place") {
+  for (const std::int64_t cost : {1, 20}) {  // the second limit is spread
+    const Plan plan{.limits = {limit_of("calls", 10 * cost, 5 * cost)},
+                    .phases = {{.kind = Phase::kDrain, .at = 4, .lasts = 2, .target = 1}},
+                    .seconds = 8};
+    check_caught(with(plan, 30, {.parts = {{.cost = cost}}, .wait = 4}), Bug::kWaitedIgnored,
+                 "refused although");
+  }
+}
+
+// The first limit is shared, and each tenant has the second.
+Plan tenants(std::int64_t shared_rate, std::int64_t own_rate) {
+  Plan plan{.limits = {limit_of("all", shared_rate, 6), limit_of("tenant", own_rate, 6)},
+            .seconds = 12};
+  plan.limits[1].per_key = true;
+  return plan;
+}
+
+TEST_CASE("W10: a backlog that one limit holds back holds nobody up at another") {
+  Plan plan = with(tenants(1, 20), 50, {.parts = {{}, {.limit = 1}}, .wait = 59, .rest = 3});
+  plan = with(plan, 1, {.parts = {{.limit = 1}}, .wait = 1, .rest = 0.5});
+  check_caught(plan, Bug::kStalledCounted, "refused by idle");
+}
+
+TEST_CASE("W11: two tenants with backlogs do not shut out a third") {
+  Plan plan =
+      with(tenants(10, 6), 1, {.parts = {{}, {.limit = 1, .key = 2}}, .wait = 3, .rest = 1});
+  for (const std::size_t key : {0U, 1U}) {
+    plan = with(plan, 40, {.parts = {{}, {.limit = 1, .key = key}}, .wait = 50, .rest = 0.3});
+  }
+  CHECK(broken(plan) == "");
+  CHECK(broken(plan, Bug::kBacklogAhead) != "");
+}
+
+TEST_CASE("fifty workers with backlogs leave a quiet tenant its calls while each node drains") {
+  for (const bool has_slots : {false, true}) {
+    Plan plan = with(tenants(20, 15), 2,
+                     {.parts = {{}, {.limit = 1, .key = 2}}, .wait = 2, .rest = 0.5, .work = 0.1});
+    plan.limits[1].in_flight = has_slots ? 2 : 0;
+    plan.limits[1].hold = has_slots ? base::seconds(2) : plan.limits[1].hold;
+    for (const std::size_t key : {0U, 1U}) {
+      plan = with(plan, 25, {.parts = {{}, {.limit = 1, .key = key}}, .wait = 50, .work = 0.1});
+    }
+    for (const std::size_t node : {0U, 1U, 2U}) {
+      plan.phases.push_back({.kind = Phase::kDrain,
+                             .at = 2 + 3 * static_cast<double>(node),
+                             .lasts = 1,
+                             .target = node});
+    }
+    const Record record = play(plan);
+    CHECK(std::ranges::count(record.calls, node::Verdict::kRefused, &Call::verdict) == 0);
+    CHECK(static_cast<double>(record.admissions) > 0.95 * 20 * plan.seconds);
+  }
+}
+
+TEST_CASE("waiters get the present rate of an adaptive limit, alone or beside another") {
+  for (const std::size_t parts : {1U, 2U}) {
+    Plan plan{.limits = {limit_of("calls", 5, 4), limit_of("tokens", 50, 50)}, .seconds = 20};
+    make_adaptive(plan.limits[0], 10);
+    Worker worker{.parts = {{}, {.limit = 1}}, .wait = 9};
+    worker.parts.resize(parts);
+    plan = with(plan, 12, worker);
+    const Record record = play(plan);
+    CHECK(judge(plan, record).broken == "");
+    CHECK(std::ranges::count(record.calls, node::Verdict::kRefused, &Call::verdict) == 0);
+    CHECK(static_cast<double>(record.admissions) == doctest::Approx(100).epsilon(0.08));
+  }
+}
+
 TEST_CASE("a newcomer during a Handover is refused if the places that return take its time") {
   CHECK(broken(draw_plan(993)) == "");
 }

@@ -16,10 +16,11 @@ void print_trace(const Plan& plan, const Record& record) {
                                "drain", "leader crashes", "crash", "loss"};
   std::printf("%zu nodes, %u shards%s\n", plan.nodes, plan.shards, plan.rotates ? ", rotated" : "");
   for (const bucket::LimitSpec& spec : plan.limits) {
-    std::printf("%s: %s, %.0f/%s, burst %.0f, %u slots, room for %u\n", spec.name.c_str(),
-                kKinds.at(static_cast<std::size_t>(bucket::kind_of(spec))),
+    std::printf("%s: %s, %.0f/%s, burst %.0f, %u slots, room for %u, floor %.0f\n",
+                spec.name.c_str(), kKinds.at(static_cast<std::size_t>(bucket::kind_of(spec))),
                 spec.declared.amount.as_double(), spec.has_windows() ? "window" : "s",
-                spec.burst.as_double(), spec.in_flight, spec.queue.max_waiting);
+                spec.burst.as_double(), spec.in_flight, spec.queue.max_waiting,
+                spec.adapt.min_rate.amount.as_double());
   }
   for (const auto& [kind, at, lasts, target] : plan.phases) {
     std::printf("at %.0f: %s %zu for %.3f\n", at, kPhases.at(kind), target, lasts);

@@ -14,6 +14,12 @@ namespace {
 using adaptive::Dice;
 using base::Tokens;
 
+void drop_rate(bucket::LimitSpec& spec) {
+  spec.rate = {};
+  spec.declared = {};
+  spec.burst = {};
+}
+
 bucket::LimitSpec draw_limit(Dice& dice, std::string name) {
   enum Kind : std::uint8_t { kSpread, kInMemory, kSlow, kStrict, kQuota, kSlots, kRatedSlots };
   const auto kind = static_cast<Kind>(dice.index(kRatedSlots + 2) % (kRatedSlots + 1));
@@ -42,9 +48,7 @@ bucket::LimitSpec draw_limit(Dice& dice, std::string name) {
     spec.hold = adapt::to_duration(kHold);
   }
   if (kind == kSlots) {
-    spec.rate = {};
-    spec.declared = {};
-    spec.burst = {};
+    drop_rate(spec);
   }
   return spec;
 }
@@ -72,6 +76,52 @@ Worker draw_worker(Dice& dice, const Plan& plan, double several) {
   return worker;
 }
 
+// Unequal tenants, each with a rate or slots of its own, share the first limit.
+void draw_tenants(Dice& dice, Plan& plan) {
+  const double rate = dice.log_uniform(8, 40);
+  const std::int64_t cost = dice.chance(0.3) ? 20 : 1;  // the larger one makes it spread
+  bucket::LimitSpec shared =
+      limit_of("limit0", cost * std::llround(rate), cost * std::llround(rate));
+  shared.max_pause = base::seconds(cost == 1 ? 60 : 0);
+  const std::int64_t at_once = std::llround(dice.uniform(1, 5));
+  bucket::LimitSpec own = limit_of("limit1", std::llround(rate * dice.uniform(0.2, 0.9)), at_once);
+  own.per_key = true;
+  own.max_pause = base::seconds(60);
+  if (dice.chance(0.5)) {
+    own.in_flight = static_cast<std::uint32_t>(at_once);
+    own.hold = adapt::to_duration(kHold);
+    drop_rate(own);
+  }
+  plan.limits = {shared, own};
+  const std::size_t busy = 1 + dice.index(3);
+  for (std::size_t key = 0; key < kKeyCount; ++key) {
+    const double work = dice.log_uniform(0.02, kWorkMost);
+    for (std::size_t left = key < busy ? 8 + dice.index(16) : 1; left > 0; --left) {
+      plan.workers.push_back({.node = dice.index(plan.nodes),
+                              .parts = {{.cost = cost}, {.limit = 1, .key = key}},
+                              .wait = key < busy ? 50 : dice.log_uniform(0.5, 4),
+                              .rest = key < busy ? 0.3 : 1,
+                              .work = work});
+    }
+  }
+  for (const Part& alone : {Part{.cost = cost}, Part{.limit = 1}}) {
+    plan.workers.push_back(
+        {.parts = {alone}, .wait = dice.log_uniform(0.3, 4), .rest = 1, .work = 0.02});
+  }
+}
+
+void draw_mixture(Dice& dice, Plan& plan) {
+  for (std::size_t left = 1 + dice.index(3); left > 0; --left) {
+    plan.limits.push_back(draw_limit(dice, "limit" + std::to_string(plan.limits.size())));
+  }
+  const double low = dice.chance(0.4) ? 0.4 : 0;
+  const double several = dice.chance(0.6) ? dice.fraction() : 0;
+  for (std::size_t left = 3 + dice.index(22); left > 0; --left) {
+    plan.workers.push_back(draw_worker(dice, plan, several));
+    plan.workers.back().is_low = dice.chance(low);
+  }
+}
+
 Phase draw_phase(Dice& dice, const Plan& plan, double at) {
   for (;;) {
     const auto kind = static_cast<Phase::Kind>(dice.index(Phase::kLoss + 1));
@@ -81,7 +131,7 @@ Phase draw_phase(Dice& dice, const Plan& plan, double at) {
     const Phase phase{
         .kind = kind, .at = at, .lasts = dice.uniform(0.5, 2), .target = dice.index(targets)};
     const bucket::LimitSpec& spec = plan.limits[phase.target % plan.limits.size()];
-    if ((kind != Phase::kRaise || spec.steady_rate() > base::Rate{}) &&
+    if ((kind != Phase::kRaise || (spec.steady_rate() > base::Rate{} && !spec.adapts_rate())) &&
         (kind != Phase::kPause || spec.pauses()) && (kind != Phase::kBlock || spec.per_key) &&
         (kind != Phase::kDrain || plan.nodes > 1)) {
       return phase;
@@ -101,20 +151,22 @@ bucket::LimitSpec limit_of(std::string name, std::int64_t rate, std::int64_t bur
   return spec;
 }
 
+void make_adaptive(bucket::LimitSpec& spec, std::int64_t times) {
+  spec.adapt.min_rate = spec.declared;
+  spec.set_rate({.amount = spec.declared.amount.scaled(times, 1), .period = spec.declared.period});
+}
+
 Plan draw_plan(std::uint64_t seed) {
   Dice dice(seed);
   Plan plan{.seed = seed,
             .nodes = 1 + dice.index(5),
             .shards = static_cast<std::uint32_t>(1 + dice.index(3)),
             .rotates = dice.chance(0.3)};
-  for (std::size_t left = 1 + dice.index(3); left > 0; --left) {
-    plan.limits.push_back(draw_limit(dice, "limit" + std::to_string(plan.limits.size())));
-  }
-  const double low = dice.chance(0.4) ? 0.4 : 0;
-  const double several = dice.chance(0.6) ? dice.fraction() : 0;
-  for (std::size_t left = 3 + dice.index(22); left > 0; --left) {
-    plan.workers.push_back(draw_worker(dice, plan, several));
-    plan.workers.back().is_low = dice.chance(low);
+  seed % 5 == 0 ? draw_tenants(dice, plan) : draw_mixture(dice, plan);
+  if (bucket::LimitSpec& spec = plan.limits.front();
+      seed % 4 == 2 && !spec.per_key && !spec.has_slots() && !spec.has_windows() &&
+      bucket::kind_of(spec) != bucket::LimitKind::kStrict) {
+    make_adaptive(spec, std::llround(dice.log_uniform(2, 20)));
   }
   for (const double at : {4, 12, 20}) {
     plan.phases.push_back(draw_phase(dice, plan, at));

@@ -18,14 +18,16 @@ constexpr double kHourEnds = 9;  // of the quotas
 constexpr double kWorkMost = 0.3;
 constexpr double kHold = 2;
 constexpr int kRaisedBy = 5;
+constexpr std::size_t kKeyCount = 6;
 
 struct Part {
   std::size_t limit = 0;
   std::int64_t cost = 1;
-  std::size_t key = 0;  // 0 or 1
+  std::size_t key = 0;
 };
 
-// It asks, waits for the answer, works if it is admitted, rests, and asks again.
+// It asks, waits for the answer, works if it is admitted, rests, and asks again. If its node
+// drains, it goes on waiting at the next.
 struct Worker {
   std::size_t node = 0;
   std::vector<Part> parts;
@@ -62,6 +64,8 @@ struct Call {
   double answered = kNever;
   node::Verdict verdict = node::Verdict::kUncertain;
   node::Reason reason = node::Reason::kNone;
+  std::vector<double> refunded = {};  // by part, as its settlement was told
+  double moved = -kNever;             // when it last went to another node
 };
 
 struct Record {
@@ -80,6 +84,8 @@ struct Finding {
 
 // A limit with a queue and the class `low`.
 bucket::LimitSpec limit_of(std::string name, std::int64_t rate, std::int64_t burst);
+// Declares a multiple of the rate, and makes the former one the floor.
+void make_adaptive(bucket::LimitSpec& spec, std::int64_t times);
 Plan draw_plan(std::uint64_t seed);
 // The record points into the plan.
 Record play(const Plan& plan, node::Bug bug = node::Bug::kNone);

@@ -16,8 +16,9 @@ namespace {
 using node::Decision;
 
 constexpr double kForming = 5;
+constexpr double kReconnecting = 0.001;
 constexpr std::int64_t kFullHourMs = 1'772'020'800'000;
-constexpr std::array<const char*, 2> kKeys{"ann", "bob"};
+constexpr std::array<const char*, kKeyCount> kKeys{"ann", "bob", "cy", "di", "ed", "flo"};
 
 class Play {
  public:
@@ -41,6 +42,9 @@ class Play {
     world_.listen([this](const node::Actions& actions) {
       for (const node::Answer& answer : actions.answers) {
         answered(answer.ticket, answer.decision);
+      }
+      for (const node::SettleAnswer& answer : actions.settled) {
+        settled(answer.ticket, answer.reply);
       }
       for (const node::AdminAnswer& answer : actions.admin) {
         answered(answer.ticket, {});
@@ -102,33 +106,53 @@ class Play {
     }
   }
 
+  void settled(node::Ticket ticket, const node::SettleReply& reply) {
+    if (const auto part = settling_.extract(ticket)) {
+      record_.calls[part.mapped().first].refunded[part.mapped().second] =
+          reply.refunded.as_double();
+    }
+  }
+
   void ask(const Worker& worker, std::size_t machine) {
+    record_.calls.push_back({.worker = &worker, .node = machine, .asked = now()});
+    send_call(record_.calls.size() - 1);
+  }
+
+  void send_call(std::size_t number) {
+    const Call& call = record_.calls[number];
+    const Worker& worker = *call.worker;
+    const double waited = now() - call.asked;
     std::vector<node::AcquireRequest> requests;
     requests.reserve(worker.parts.size());
     for (const Part& part : worker.parts) {
       requests.push_back({.limit = limits_[part.limit].name,
                           .key = key_of(part),
                           .cost = Tokens::whole(part.cost),
-                          .wait = adapt::to_duration(worker.wait),
+                          .wait = adapt::to_duration(worker.wait - waited),
                           .priority = worker.is_low ? "low" : "",
                           .reserve = worker.refunds,
-                          .id = {}});
+                          .id = {},
+                          .waited = adapt::to_duration(waited)});
     }
-    record_.calls.push_back({.worker = &worker, .node = machine, .asked = now()});
     send(
-        machine,
+        call.node,
         [&](node::Node& node, node::Ticket ticket, Instant time) {
           return requests.size() == 1 ? node.acquire(requests.front(), ticket, time)
                                       : node.acquire_all(requests, ticket, time);
         },
-        [this, call = record_.calls.size() - 1](const Decision& decision) {
-          go_on(record_.calls[call], decision);
-        });
+        [this, number](const Decision& decision) { go_on(number, decision); });
   }
 
-  void go_on(Call& call, const Decision& decision) {
+  void go_on(std::size_t number, const Decision& decision) {
+    Call& call = record_.calls[number];
+    if (decision.verdict == node::Verdict::kDraining) {
+      call.node = (call.node + 1) % plan_.nodes;
+      call.moved = now();
+      return at(now() + kReconnecting, [this, number] { send_call(number); });
+    }
     const Worker& worker = *call.worker;
     call.answered = now();
+    call.refunded.resize(worker.parts.size());
     call.verdict = decision.verdict;
     call.reason = decision.why();
     const bool is_decided = decision.admitted() || decision.refused();
@@ -141,9 +165,13 @@ class Play {
           .id = (decision.each.empty() ? decision : decision.each[i]).reservation,
           .actual = Tokens::whole(worker.refunds ? 0 : worker.parts[i].cost)};
       if (end.id.sequence != 0) {
-        at(now() + worker.work, [this, end, machine = call.node] {
+        at(now() + worker.work, [this, end, number, i, machine = call.node] {
           world_.at_node(machine, [&](node::Node& node, Instant time) {
-            node.settle_reservation(end, world_.new_ticket(), time);
+            const node::Ticket ticket = world_.new_ticket();
+            settling_[ticket] = {number, i};
+            if (const auto reply = node.settle_reservation(end, ticket, time)) {
+              settled(ticket, *reply);
+            }
           });
         });
       }
@@ -215,7 +243,8 @@ class Play {
   const wire::StoreCodec codec_{};
   World world_;
   TimePoint start_;
-  std::map<node::Ticket, std::pair<std::size_t, Then>> open_;  // and their machines
+  std::map<node::Ticket, std::pair<std::size_t, Then>> open_;             // and their machines
+  std::map<node::Ticket, std::pair<std::size_t, std::size_t>> settling_;  // call and part
   Record record_;
 };
 
