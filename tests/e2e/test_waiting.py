@@ -218,3 +218,68 @@ def test_thousands_of_waiters_of_one_key_leave_the_other_keys_alone(shared_nodes
         assert all(limit.acquire(number, key=f"other-{number}")["admitted"] for number in range(200))
         assert all(limit.acquire(key="patient", wait_ms=HOUR_MS)["admitted"] for _ in range(5)), "it needs a place too"
         assert limit.acquire(wait_ms=1)["retry_after_ms"] > TOKEN_MS, "the crowd has left"
+
+
+def await_waiting(node: Node, limit: Limit, count: int) -> None:
+    gauge = f'brigade_waiting_requests{{limit="{limit.name}"}} {count}\n'
+    until(lambda: gauge in node.get("/metrics"), f"{count} requests wait for {limit.name}")
+
+
+@pytest.mark.parametrize("protocol", ["http", "redis"])
+def test_a_call_that_has_waited_keeps_its_place(shared_nodes: list[Node], pool: concurrent.futures.Executor, protocol: str) -> None:
+    limit = Limit(shared_nodes, **RARE)
+
+    def again(waited_ms: int) -> Answer:
+        if protocol == "http":
+            return limit.acquire(1, wait_ms=HOUR_MS, waited_ms=waited_ms)
+        words = ["BRIGADE.ACQUIRE", limit.name, "WAIT", str(HOUR_MS), "WAITED", str(waited_ms)]
+        return {"admitted": Redis(shared_nodes[1].redis).ask(*words, lines=1)[1] == b":1\r\n"}
+
+    limit.use_up()
+    later = pool.submit(limit.acquire, cost=2, wait_ms=HOUR_MS)
+    limit.await_owed(2)
+    limit.give_back()
+    assert not again(HOUR_MS)["admitted"], "nobody can have waited for max_wait"
+    assert again(HOUR_MS // 2)["admitted"]
+    limit.give_back(2)
+    assert admitted(later)
+
+
+@pytest.mark.parametrize("own", [{"rate": "1/10s", "burst": 2}, {"in_flight": 2, "hold": "10m"}], ids=["rate", "slots"])
+def test_a_backlog_stays_out_of_a_shared_queue(shared_nodes: list[Node], pool: concurrent.futures.Executor, own: dict[str, Any]) -> None:
+    node, tenant, shared = shared_nodes[0], Limit(shared_nodes, per="key", **own), Limit(shared_nodes, **RARE)
+
+    def job(key: str) -> Waiter:
+        parts = [{"limit": tenant.name, "key": key}, shared.bucket]
+        return pool.submit(answer, node, {"all": [{**part, "wait_ms": HOUR_MS} for part in parts]})
+
+    shared.use_up()
+    jobs = []
+    for count in range(1, 7):
+        jobs.append(job("acme"))
+        await_waiting(node, *((shared, count) if count <= 2 else (tenant, count - 2)))
+        shared.await_owed(min(count, 2))
+    small = job("small")
+    shared.await_owed(3)
+    shared.give_back(3)
+    assert admitted(small)
+    tenant.change(**({"rate": "100/s"} if "rate" in own else {"in_flight": 6}))
+    shared.give_back(4)
+    assert all(map(admitted, jobs))
+
+
+def test_a_request_for_several_limits_waits_for_an_adaptive_rate(shared_nodes: list[Node], pool: concurrent.futures.Executor) -> None:
+    limits = [Limit(shared_nodes, rate="100/s", burst=2, adapt={"min": "5/s"}), Limit(shared_nodes, rate="50/s", burst=50)]
+    body = {"all": [{**limit.bucket, "wait_ms": HOUR_MS} for limit in limits]}
+    assert all(map(admitted, [pool.submit(answer, shared_nodes[number % 3], body) for number in range(12)]))
+
+
+def test_waiters_with_long_keys_stay_within_the_memory() -> None:
+    with cluster(1, "--memory-max", "16MiB") as nodes, concurrent.futures.ThreadPoolExecutor(25) as threads:
+        limit, key = Limit(nodes, **KINDS["keyed"]), "k" * 60_000
+        while limit.acquire(key=key)["admitted"]:
+            pass
+        waiters = [threads.submit(limit.acquire, key=key, wait_ms=HOUR_MS) for _ in range(25)]
+        assert next(concurrent.futures.as_completed(waiters, PATIENCE)).result()["reason"] == "queue_full"
+        limit.change(rate="1000/s")
+        assert any(map(admitted, waiters))
