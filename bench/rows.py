@@ -25,6 +25,7 @@ import replay_rows
 import simulate_rows
 import simulated_rows
 import size_rows
+import tenant_rows
 import tls_rows
 import usage_rows
 import waiting_rows
@@ -81,6 +82,7 @@ ROWS = {row.name: row for row in (
     Row(45, "partner", partner_rows.row_45, "twenty workers share a partner's quota, while nodes restart and crash"),
     Row(46, "waiters", waiting_rows.row_46, "CPU with 10,000 waiters beside 100, and a fast limit with `queue`"),
     Row(47, "modest-rate", modest_rows.row_47, "CPU and latency at 2,000 requests/s, beside Redis"),
+    Row(49, "tenants", tenant_rows.row_49, "50 tenants share a rate through a rolling restart, two with backlogs"),
 )}
 
 
