@@ -185,6 +185,10 @@ TEST_CASE("a turn that has taken its cost does not make a newcomer hopeless") {
   CHECK(broken(draw_plan(1088)) == "");
 }
 
+TEST_CASE("a try that overtakes its own refund is not hopeless") {
+  CHECK(broken(draw_plan(88)) == "");
+}
+
 // The admissions of workers that `counts` with this spread limit, for each one with an owner's.
 double beside_owner(Plan plan, bool (*counts)(const Worker&)) {
   const auto admissions = [&] {

@@ -18,6 +18,7 @@ constexpr Duration kTryPause = base::milliseconds(2);
 constexpr Duration kTryPauseMost = base::milliseconds(200);
 // What a turn and its try take, besides trips to another region.
 constexpr Duration kTurnTakes = base::milliseconds(10);
+constexpr Duration kRefundTakes = base::milliseconds(20);
 constexpr Duration kTakesStayFresh = base::milliseconds(250);
 // A request that passes its own limits within this time keeps its arrival in shared queues.
 constexpr Duration kPassesAtOnce = base::milliseconds(250);
@@ -48,6 +49,14 @@ Duration longest_wait(const ServedLimit* served, const AcquireRequest& request, 
 // After two useless turns, every second try goes by the request's own clock.
 bool trusts_queue(const Waiter& waiter) {
   return waiter.misses < 3 || waiter.misses % 2 == 0;
+}
+
+// A try can overtake what the one before has given back, and then looks hopeless. But a further
+// refusal would count towards a ban.
+bool may_lack_refund(const OpenRequest& open, const RequestPart& part, LocalLimits& limits) {
+  const ServedLimit* const served = limits.find(part.request.limit);
+  return open.of_part(open.waiter->refusal, part).called_off && served != nullptr &&
+         served->has_owner && !served->config.spec.ban.enabled();
 }
 
 void refuse_as_full(Decision& decision) {
@@ -305,7 +314,9 @@ bool Waiters::goes_on(OpenRequest& open, Decision& decision, Instant now) {
     if (lacks(open, part, decision) &&
         (own.verdict != Verdict::kRefused || left <= Duration::zero() || needs > left ||
          own.reason == Reason::kQueueFull)) {
-      return false;
+      waiter.tries_at = now.slow + std::min(left, kRefundTakes + parts_.limits.peers().farthest());
+      return left > Duration::zero() && own.why() == Reason::kEmpty &&
+             may_lack_refund(open, part, parts_.limits);
     }
   }
   if (parts_.limits.draining()) {
