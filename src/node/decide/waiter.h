@@ -1,13 +1,12 @@
-// One request that may wait, between its tries. Only waiters.cc uses it.
+// What Waiters keeps in the record of a request that may wait.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <vector>
 
+#include "node/decide/waiting_counts.h"
 #include "node/types/messages.h"
 
 namespace brigade::node {
@@ -16,6 +15,7 @@ namespace brigade::node {
 struct WaiterPlace {
   QueuePlace told;  // kGone: it has none
   ShardId shard;
+  bool is_shared = false;  // as its parts
   bool may_exist = false;  // also a refused try makes one
   bool has_turn = false;
   base::TimePoint until;  // the end of its wait
@@ -28,52 +28,32 @@ struct WaiterPlace {
   [[nodiscard]] LedgerId ledger() const { return {.limit = told.limit, .key = told.id.key}; }
 };
 
+struct PartWait {
+  base::TimePoint until = {};
+  std::size_t place = 0;   // among the Waiter's; parts that name one bucket share it
+  bool is_shared = false;  // by tenants, each with a limit of its own in this request
+  Queueing queueing = {};  // of the present try
+};
+
 struct Waiter {
-  // One limit of the request.
-  struct Part {
-    AcquireRequest request;  // without its texts
-    std::string limit;
-    std::string key;
-    std::string priority;
-    std::string id;
-    std::string slot_name;
-    std::string call;
-    base::TimePoint until;
-    std::size_t place = 0;
-    Queueing queueing = {};
-
-    // As it is tried now. The views point into this.
-    [[nodiscard]] AcquireRequest request_at(base::TimePoint now) const {
-      AcquireRequest one = request;
-      one.limit = limit;
-      one.key = key;
-      one.priority = priority;
-      one.id = id;
-      one.slot_name = slot_name;
-      one.call = call;
-      one.wait = std::max(Duration::zero(), until - now);
-      one.queueing = &queueing;
-      return one;
-    }
-  };
-
-  Ticket ticket = 0;
   QueueArrival arrival;
+  // Its date in shared queues: when its own limits let it through.
+  QueueArrival shared_arrival;
+  bool awaits_own_limits = false;  // until then; it has no place in a shared queue
   base::TimePoint begun;
-  bool is_several = false;
-  // Its only limit is a reservation until it is answered, as each of several is.
-  bool is_held = false;
-  std::vector<Part> parts = {};
+  // A quota's owner remembers a call only if it is reserved (protocol 15.8).
+  bool reserves_single_limit = false;
   std::vector<WaiterPlace> places = {};  // empty until its first refusal
-  std::size_t awaited = 0;               // the place whose turn it waits for
-  std::optional<LedgerId> counted = {};  // in WaitingCounts
-  Decision refusal = {};                 // the last one
+  std::optional<WaitingCounts::Stay> counted = {};
+  Decision refusal = {};  // the last one
   base::TimePoint tried_at = {};
   base::TimePoint tries_at = base::kNever;
-  bool is_trying = true;
-  bool is_sent_away = false;
   std::uint8_t tries = 1;   // stops counting at its largest value
   std::uint8_t misses = 0;  // tries in a row that failed although they had their turn
+
+  [[nodiscard]] QueueArrival arrival_of(const PartWait& part) const {
+    return part.is_shared ? shared_arrival : arrival;
+  }
 };
 
 }  // namespace brigade::node

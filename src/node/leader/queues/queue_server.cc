@@ -23,6 +23,8 @@ constexpr Duration kTurnRepeated = base::milliseconds(200);
 // A queue is looked at this often, in case its tokens came in a way that woke nobody.
 constexpr Duration kQueueLooked = base::seconds(1);
 constexpr Duration kSupplyUnknown = base::milliseconds(5);
+// An adaptive rate changes this often.
+constexpr Duration kPaceLooked = base::milliseconds(100);
 constexpr Duration kTurnsApart = std::chrono::microseconds(200);
 // The places of a handed queue arrive within this time, or five times that between regions.
 constexpr Duration kGathering = base::milliseconds(100);
@@ -56,6 +58,7 @@ QueueServer::QueueServer(const LeaderContext& context, const Parts& parts, const
     : context_(context),
       buckets_(parts.buckets),
       slots_(parts.slots),
+      reported_(parts.reported),
       supply_(context, parts.buckets, parts.bans, parts.sessions),
       numbered_(context.core.term().value() << 32U) {
   slots_.on_change([this](const KeyHash& key) { wake(key); });
@@ -134,11 +137,41 @@ bool QueueServer::is_full(const Queue& queue, const bucket::LimitSpec& policy) {
   return policy.has_slots() && queue.line.waiting() >= std::max(1U, policy.queue.max_waiting);
 }
 
+TurnQueue::Sum QueueServer::all_before(const Queue& queue, const Entry& entry,
+                                       const bucket::LimitSpec& policy) const {
+  TurnQueue::Sum ahead = queue.line.ahead_of(entry, policy.has_tenants());
+  if (context_.rules.bug == Bug::kStalledCounted) {
+    ahead += queue.line.stalled_before(entry);
+  }
+  return ahead += queue.line.elsewhere_before(entry);
+}
+
+std::optional<Duration> QueueServer::refill_for(const Queue& queue, const Entry& entry,
+                                                Tokens ahead, const bucket::LimitSpec& policy,
+                                                Instant now) {
+  return supply_.wait_for({.ledger = queue.ledger,
+                           .key_text = queue.key_text,
+                           .policy = policy,
+                           .priority = entry.priority,
+                           .cost = entry.cost,
+                           .ahead = ahead},
+                          now);
+}
+
+Duration QueueServer::pace_behind(const Queue& queue, const Entry& entry,
+                                  const TurnQueue::Sum& ahead,
+                                  const bucket::LimitSpec& policy) const {
+  if (ahead.paced_micro == 0 || !policy.adapts_rate()) {
+    return {};
+  }
+  const double cost = static_cast<double>(ahead.paced_micro + entry.paced.micro()) / Tokens::kMicro;
+  return std::max(queue.pace.wait_for(cost, reported_.present_rate(policy)), kTurnsApart);
+}
+
 HeldBack QueueServer::shortage(const Queue& queue, const Entry& entry,
                                const bucket::LimitSpec& policy, Instant now) {
-  const TurnQueue::Sum ahead = queue.line.ahead_of(entry, policy.has_tenants());
-  HeldBack lack{.ahead = std::min(ahead.cost() + queue.line.elsewhere_before(entry),
-                                  Tokens::micro(Tokens::kMaxMicro))};
+  const TurnQueue::Sum ahead = all_before(queue, entry, policy);
+  HeldBack lack{.ahead = ahead.cost()};
   if (bucket::has_shares(bucket::kind_of(policy))) {
     // No node knows the level. The first request's tokens may all be there.
     Tokens first;
@@ -148,17 +181,10 @@ HeldBack QueueServer::shortage(const Queue& queue, const Entry& entry,
     });
     lack.wait =
         policy.rate.time_for(lack.ahead > Tokens{} ? lack.ahead - first + entry.cost : Tokens{});
+    lack.wait = std::max(lack.wait, pace_behind(queue, entry, ahead, policy));
     return lack;
   }
-  const auto wait_behind = [&](Tokens cost) {
-    return supply_.wait_for({.ledger = queue.ledger,
-                             .key_text = queue.key_text,
-                             .policy = policy,
-                             .priority = entry.priority,
-                             .cost = entry.cost,
-                             .ahead = cost},
-                            now);
-  };
+  const auto wait_behind = [&](Tokens cost) { return refill_for(queue, entry, cost, policy, now); };
   auto wait = wait_behind(lack.ahead);
   // A turn that has taken its cost keeps it aside too, but only until its answer.
   if (const Tokens taken = wait > Duration::zero() ? queue.line.taken() : Tokens{};
@@ -169,7 +195,7 @@ HeldBack QueueServer::shortage(const Queue& queue, const Entry& entry,
   if (wait == Duration::max()) {
     return {};  // the bucket's own refusal says that
   }
-  lack.wait = wait.value_or(Duration::zero());
+  lack.wait = std::max(wait.value_or(Duration::zero()), pace_behind(queue, entry, ahead, policy));
   const SlotPool* const pool =
       lack.wait == Duration::zero() ? pool_of(queue, policy_of(queue), now) : nullptr;
   if (pool != nullptr && !pool->admits(entry.reserved, entry.tenant, ahead.count)) {
@@ -222,15 +248,14 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
   const Entry* const known = queue.line.find(entry.arrival);
   // Earlier requests of its group may have got their turn at another limit a moment ago.
   if (known != nullptr && known->state == TurnState::kHasTurn &&
-      queue.line.elsewhere_before(entry) == Tokens{}) {
+      queue.line.elsewhere_before(entry).count == 0) {
     return true;
   }
   HeldBack lack = shortage(queue, entry, spec, now);
   if (lack.wait == Duration::zero()) {
     return true;
   }
-  const bool is_behind =
-      lack.ahead > Tokens{} || queue.line.ahead_of(entry, spec.has_tenants()).count > 0;
+  const bool is_behind = all_before(queue, entry, spec).count > 0;
   if (may_wait && (lack.reason == Reason::kNoSlot || lack.wait <= request.ban.wait) &&
       !is_full(queue, spec)) {
     sender_of(from, entry.arrival.process, now);
@@ -323,8 +348,13 @@ void QueueServer::take_place(const QueuePlace& place, Duration farthest, Instant
                     .tenant = place.tenant,
                     .group = place.group,
                     .cost = place.cost,
+                    .paced = place.paced,
                     .until = now.slow + place.wait};
-  const bool is_new = queue.line.find(entry.arrival) == nullptr;
+  const Entry* const known = queue.line.find(entry.arrival);
+  const bool is_new = known == nullptr;
+  if (!is_new && known->state == TurnState::kHasTurn) {
+    queue.pace.give_back(known->paced.as_double());
+  }
   if (is_new && place.is_accepted && waits && queue.missing > 0) {
     completed_ = --queue.missing == 0 || completed_;
   } else if (is_new && !place.is_accepted && policy != nullptr) {
@@ -464,9 +494,10 @@ TimePoint QueueServer::serve(Queue& queue, Instant now) {
   }
   const ConfigRecord* const policy = policy_of(queue);
   const TimePoint turns = give_turns(queue, policy, now);
+  const TimePoint stalled = give_stalled_turns(queue, policy, now);
   const TimePoint notices = send_notices(queue, has_spread_queue(policy), now);
   return std::min(
-      {turns, notices, queue.line.turns().empty() ? base::kNever : queue.repeat_at,
+      {turns, stalled, notices, queue.line.turns().empty() ? base::kNever : queue.repeat_at,
        context_.rules.bug == Bug::kWaitersSleep ? base::kNever : now.slow + kQueueLooked});
 }
 
@@ -484,6 +515,14 @@ TimePoint QueueServer::give_turns(Queue& queue, const ConfigRecord* policy, Inst
   while (const Entry* const next =
              line.turns().size() < kTurnsMax ? line.next(standing) : nullptr) {
     const TurnQueue::Sum promised = line.turns_ahead_of(*next, tenants);
+    const double paced =
+        policy != nullptr && policy->spec.adapts_rate() ? next->paced.as_double() : 0;
+    const Duration pause =
+        paced > 0 ? queue.pace.save_for(paced, reported_.present_rate(policy->spec), now.slow)
+                  : Duration::zero();
+    if (pause > Duration::zero()) {
+      return now.slow + std::min(pause, kPaceLooked);
+    }
     std::optional<Duration> wait = Duration::zero();
     if (has_spread_queue(policy)) {
       const Tokens most = spread_turns_cost(policy->spec, queue.farthest);
@@ -493,18 +532,13 @@ TimePoint QueueServer::give_turns(Queue& queue, const ConfigRecord* policy, Inst
         break;
       }
     } else if (policy != nullptr) {
-      wait = supply_.wait_for({.ledger = queue.ledger,
-                               .key_text = queue.key_text,
-                               .policy = policy->spec,
-                               .priority = next->priority,
-                               .cost = next->cost,
-                               .ahead = promised.cost()},
-                              now);
+      wait = refill_for(queue, *next, promised.cost(), policy->spec, now);
     }
     if (!wait) {
       return now.slow + kSupplyUnknown;
     }
     if (*wait == Duration::zero() || *wait == Duration::max()) {  // then it hears its refusal
+      queue.pace.take(paced);
       tell(queue, next->arrival, Word::kTurn);
       line.give_turn(next->arrival, now.slow);
       continue;
@@ -515,13 +549,49 @@ TimePoint QueueServer::give_turns(Queue& queue, const ConfigRecord* policy, Inst
     }
     // If the first is served at `due`, no other is served sooner.
     const Entry* const late = next->until < due ? next : line.first_to_end(TurnState::kWaiting);
-    if (late->until >= due || (late != next && tenants)) {
+    if (late->until >= due ||
+        (late != next && (tenants || line.elsewhere_before(*late).count > 0))) {
       return due;
     }
     COVERED("a waiting request has become hopeless");
     send_away(queue, late->arrival);
   }
   return base::kNever;
+}
+
+Duration QueueServer::stalled_for(const Queue& queue, const Entry& entry,
+                                  const ConfigRecord& policy, Instant now) {
+  const bucket::LimitSpec& spec = policy.spec;
+  const TurnQueue::Sum ahead = all_before(queue, entry, spec);
+  const SlotPool* const pool = pool_of(queue, &policy, now);
+  if (entry.paced > Tokens{} ||
+      (pool != nullptr && !pool->admits(entry.reserved, entry.tenant, ahead.count))) {
+    return kQueueLooked;
+  }
+  if (has_spread_queue(&policy)) {
+    const bool is_next = queue.line.ahead_of(entry, false).count == 0;
+    return is_next && ahead.cost() + entry.cost <= spec.burst ? Duration::zero() : kQueueLooked;
+  }
+  const Duration wait = refill_for(queue, entry, ahead.cost(), spec, now).value_or(kSupplyUnknown);
+  return wait == Duration::max() ? Duration::zero() : wait;  // then it hears its refusal
+}
+
+TimePoint QueueServer::give_stalled_turns(Queue& queue, const ConfigRecord* policy, Instant now) {
+  Duration soonest = Duration::zero();
+  while (soonest == Duration::zero() && queue.line.turns().size() < kTurnsMax) {
+    soonest = Duration::max();
+    for (const Entry* const first : queue.line.stalled()) {
+      const Duration wait =
+          policy != nullptr ? stalled_for(queue, *first, *policy, now) : Duration::zero();
+      soonest = std::min(soonest, wait);
+      if (wait == Duration::zero()) {
+        tell(queue, first->arrival, Word::kTurn);
+        queue.line.give_turn(first->arrival, now.slow);
+      }
+    }
+  }
+  // A wait for more than the burst never ends, however short it looks.
+  return soonest >= kQueueLooked ? base::kNever : now.slow + std::max(soonest, kSupplyUnknown);
 }
 
 // Newcomers are kept out only while a request lacks tokens, so a fast limit stays fast.
