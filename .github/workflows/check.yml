@@ -10,7 +10,7 @@ jobs:
   choose:
     runs-on: ubuntu-24.04
     outputs:
-      pieces: ${{ steps.all.outputs.pieces || '["ci"]' }}
+      pieces: ${{ steps.all.outputs.pieces || '["change"]' }}
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
       - id: all
@@ -46,15 +46,15 @@ jobs:
           key: ${{ matrix.piece }}-${{ github.sha }}
           restore-keys: |
             ${{ matrix.piece }}-
-            ci-
+            change-
       - uses: mamba-org/setup-micromamba@v2
         if: contains(fromJSON('["clients", "proxies", "scripts"]'), matrix.piece)
         with: {init-shell: none, generate-run-shell: false}
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run
-        if: matrix.piece == 'ci'
+        if: matrix.piece == 'change'
       - run: scripts/test --strict ${{ matrix.piece }}
-        if: matrix.piece != 'ci'
+        if: matrix.piece != 'change'
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         if: failure()
         with:
