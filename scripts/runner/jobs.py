@@ -6,7 +6,7 @@ import re
 import signal
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from manifest import ROOT, Stage
@@ -14,9 +14,12 @@ from manifest import ROOT, Stage
 LOGS = Path("build/test-logs")
 # End-to-end tests wait most of the time.
 AT_ONCE = min(12, 3 * len(os.sched_getaffinity(0)))
+# The default piece runs no browser, compiler or simulator beside them.
+DEFAULT_AT_ONCE = min(12, 4 * len(os.sched_getaffinity(0)))
 # Only for hangs, so that the other stages still get their turn.
 TEST_SECONDS, OTHER_SECONDS = 20 * 60, 90 * 60
 CLEANUP_SECONDS = 60
+QUIET_SECONDS = 30
 
 
 def with_descendants(pid: int) -> list[int]:
@@ -40,6 +43,10 @@ class Job:
             self.process = subprocess.Popen(["bash", "-eo", "pipefail", "-c", stage.run], cwd=ROOT, stdin=subprocess.DEVNULL,
                                             stdout=log, stderr=log)
 
+    def progress(self) -> str:
+        """Its name, and how far ninja has come."""
+        return " ".join([self.stage.name, *re.findall(r"^\[\d+/\d+\]", self.log.read_text(errors="replace"), re.MULTILINE)[-1:]])
+
     def stop(self) -> None:
         """Asks its processes to end. The second call kills them."""
         for pid in with_descendants(self.process.pid):
@@ -61,15 +68,17 @@ class Job:
 class Jobs:
     """After a signal, it stops every stage that runs, and then ends the program."""
 
-    def __init__(self) -> None:
+    def __init__(self, tell: Callable[[str], None]) -> None:
+        self._tell = tell
         self._signals: list[int] = []
         for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
             signal.signal(number, lambda caught, _: self._signals.append(caught))
 
     def run(self, stages: list[Stage], at_once: int = AT_ONCE) -> Iterator[Job]:
-        """Starts the stages in order, and yields each job when it has ended."""
+        """Starts the stages in order, and yields each job when it has ended. Says what runs while none ends."""
         waiting = list(stages)
         running: list[Job] = []
+        quiet_since = time.monotonic()
         try:
             while waiting or running:
                 time.sleep(0.05)
@@ -77,7 +86,11 @@ class Jobs:
                     raise SystemExit(128 + self._signals[0])
                 for job in [job for job in running if job.has_ended()]:
                     running.remove(job)
+                    quiet_since = time.monotonic()
                     yield job
+                if running and time.monotonic() - quiet_since > QUIET_SECONDS:
+                    quiet_since = time.monotonic()
+                    self._tell(f"...   {', '.join(job.progress() for job in running)}")
                 if waiting and len(running) < at_once:
                     running.append(Job(waiting.pop(0)))
         finally:

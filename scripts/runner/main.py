@@ -6,18 +6,21 @@ import sys
 import textwrap
 import time
 
-from jobs import AT_ONCE, Jobs
+from jobs import AT_ONCE, DEFAULT_AT_ONCE, Jobs
 from manifest import ROOT, Manifest, Stage, builds_of, needs_of
 from results import Passes, Result, result_of
 
 QUICK = ["static", "unit", "binaries", "short_simulation"]
+LEFT_OUT = """This was a user's check: the program end to end, and the quick unit tests of its cores. It left out:
+  scripts/test ci      the other unit tests, the simulator, linters, Go, Node, Java, Envoy, nginx and a browser
+  scripts/test --full  also sanitizers, frameworks, load and packages; takes hours (--list names its pieces)"""
 
 
 class Run:
     def __init__(self, manifest: Manifest, strict: bool, passes: Passes | None) -> None:
         self.total = Result(0, 0, [])
         self._manifest, self._strict, self._passes = manifest, strict, passes
-        self._jobs = Jobs()
+        self._jobs = Jobs(self._tell)
         self._begun = time.monotonic()
 
     def piece(self, name: str, stages: list[Stage]) -> None:
@@ -25,17 +28,16 @@ class Run:
         self._tell(f"piece {name}")
         stages = [stage for stage in stages if not self._passed_before(stage)]
         needs = needs_of(stages)
-        if needs and not self._prepare(Stage("setup", f"scripts/setup {' '.join(needs)}")):
+        if needs and self._test([Stage("setup", f"scripts/setup {' '.join(needs)}")]):
             return
-        self._test([stage for stage in stages if not stage.alone and not stage.build])
-        if all(self._prepare(build) for build in builds_of(stages)):
-            self._test([stage for stage in stages if not stage.alone and stage.build])
-            self._test([stage for stage in stages if stage.alone], at_once=1)
-
-    def _prepare(self, stage: Stage) -> bool:
-        before = self.total.failed
-        self._test([stage])
-        return self.total.failed == before
+        beside = [stage for stage in stages if not stage.alone and not stage.build]
+        for build in builds_of(stages):
+            if build in self._test([build, *beside]):
+                return
+            beside = []
+        built = [stage for stage in stages if not stage.alone and stage.build]
+        self._test(beside + built, DEFAULT_AT_ONCE if name == "default" else AT_ONCE)
+        self._test([stage for stage in stages if stage.alone], at_once=1)
 
     def _passed_before(self, stage: Stage) -> bool:
         result = self._passes.get(stage) if self._passes else None
@@ -44,7 +46,9 @@ class Run:
             self._count(stage, result)
         return result is not None
 
-    def _test(self, stages: list[Stage], at_once: int = AT_ONCE) -> None:
+    def _test(self, stages: list[Stage], at_once: int = AT_ONCE) -> list[Stage]:
+        """Returns the stages that failed."""
+        failed = []
         for job in self._jobs.run(stages, at_once):
             output = job.log.read_text(errors="replace")
             result = result_of(1 if job.stopped else job.process.returncode, output)
@@ -55,7 +59,11 @@ class Run:
                 self._tell(f"ok    {took}")
                 if self._passes and not self._unlisted(job.stage, result):
                     self._passes.add(job.stage, result)
+            before = self.total.failed
             self._count(job.stage, result)
+            if self.total.failed > before:
+                failed.append(job.stage)
+        return failed
 
     def _unlisted(self, stage: Stage, result: Result) -> list[str]:
         return [skip for skip in result.skips if not self._manifest.allows(f"{stage.name}: {skip}")]
@@ -106,6 +114,8 @@ def main() -> int:
         run.piece(piece, stages)
     if passes and not run.total.failed:
         passes.forget()
+    if names == {"default"}:
+        print(LEFT_OUT)
     print(f"{run.total.passed} passed, {run.total.failed} failed, {len(run.total.skips)} skipped")
     return int(run.total.failed > 0)
 

@@ -98,8 +98,26 @@ def test_a_wrong_name_runs_nothing(copy, words):
 def test_the_default_goes_on_after_a_failure(copy):
     said, code = copy.run(fails="note static")
     assert (said[-1], code) == ("4 passed, 1 failed, 0 skipped", 1)
-    assert copy.calls() == ["setup build lint", "note static", "cmake --preset release", "cmake --build --preset release -t one",
-                            "note built", "note last"]
+    calls = copy.calls()
+    assert 0 < calls.index("note static") < calls.index("note built")
+    calls.remove("note static")
+    assert calls == ["setup build lint", "cmake --preset release", "cmake --build --preset release -t one", "note built", "note last"]
+
+
+def test_only_the_default_says_what_it_left_out(copy):
+    assert any("scripts/test ci " in line for line in copy.run()[0])
+    assert not any("left out" in line for line in copy.run("default", "other")[0])
+
+
+def test_the_default_needs_no_other_language_or_tool():
+    assert subprocess.check_output([ROOT / "scripts/test", "--needs"], text=True).split() == ["build", "e2e", "network"]
+
+
+def test_a_stage_that_needs_no_build_runs_beside_it(copy):
+    os.mkfifo(copy.folder / "pipe")
+    (copy.folder / "bin/cmake").write_text('#!/bin/sh\n[ "$1" != --build ] || timeout 60 cat pipe\n')
+    copy.write('default = [{name = "one", run = "true", build = "release one"}, {name = "two", run = "timeout 60 tee pipe"}]')
+    assert copy.run()[0][-1] == "4 passed, 0 failed, 0 skipped"
 
 
 def test_a_stage_installs_only_what_it_needs(copy):
