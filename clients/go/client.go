@@ -94,8 +94,6 @@ type Request struct {
 	Reserve  bool // the unused part can be given back with Settle
 	ID       string
 	Charge   bool // the tokens were used already, and are taken below zero, too
-
-	Undecided Undecided // in place of Options.Undecided; Refuse also overrules a local rate
 }
 
 // Client may be used by many goroutines at once.
@@ -192,7 +190,7 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, cos
 		parts: []taking{{limit, keyWord(request.Key), cost, keyWord(request.ID), request.Priority, request.Reserve, request.Charge}}}
 	asked.once = request.ID == "" // a strict limit charges an id once, however often it comes
 	asked.holds = request.Reserve || asked.once && !request.Charge && c.limits.of(limit).mayHaveSlots()
-	if err := asked.choose(request.Undecided); err != nil {
+	if err := asked.choose(ctx); err != nil {
 		return Decision{}, err
 	}
 	return c.decide(ctx, asked, acquired, !request.Reserve && !request.Charge)

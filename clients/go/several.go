@@ -16,8 +16,6 @@ type Part struct {
 	Priority string
 	Reserve  bool
 	ID       string
-
-	Undecided Undecided // as in Request, for the whole call; Refuse in any part wins
 }
 
 // Decisions is the answer of several limits together.
@@ -50,7 +48,7 @@ func (c *Client) acquireAll(ctx context.Context, parts []Part, waitMs int, arriv
 	}
 	part := parts[0]
 	one, err := c.AcquireFloat(ctx, part.Limit, part.cost(),
-		Request{Key: part.Key, WaitMs: waitMs, Priority: part.Priority, Reserve: part.Reserve, ID: part.ID, Undecided: part.Undecided})
+		Request{Key: part.Key, WaitMs: waitMs, Priority: part.Priority, Reserve: part.Reserve, ID: part.ID})
 	decisions := Decisions{Decided: one.Decided, Admitted: one.Admitted, RetryAfterMs: one.RetryAfterMs, Reason: one.Reason}
 	if one.Decided || one.Admitted {
 		decisions.Results = []Decision{one}
@@ -117,10 +115,8 @@ func (c *Client) commandFor(parts []Part, waitMs int) *command {
 func (c *Client) decideAll(ctx context.Context, parts []Part, waitMs int, arrival *Arrival) (Decisions, error) {
 	asked := c.commandFor(parts, waitMs)
 	asked.arrival = arrival
-	for _, part := range parts {
-		if err := asked.choose(part.Undecided); err != nil {
-			return Decisions{}, err
-		}
+	if err := asked.choose(ctx); err != nil {
+		return Decisions{}, err
 	}
 	node, answer, own, err := c.askOwner(ctx, asked)
 	if err != nil {

@@ -1,6 +1,9 @@
 package brigade
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // What a client answers, and reports later, when no node decides.
 
@@ -8,13 +11,16 @@ func (u Undecided) admits() bool {
 	return u == 0 || u == Admit
 }
 
-// choose takes the Undecided of a call, or of one of its parts. Refuse wins.
-func (c *command) choose(own Undecided) error {
-	if !own.admits() && own != Refuse {
+type undecidedKey struct{}
+
+// WithUndecided returns a context whose acquires follow the choice, in place of Options.Undecided. Refuse also overrules a local rate.
+func WithUndecided(ctx context.Context, choice Undecided) context.Context {
+	return context.WithValue(ctx, undecidedKey{}, choice)
+}
+
+func (c *command) choose(ctx context.Context) error {
+	if c.undecided, _ = ctx.Value(undecidedKey{}).(Undecided); !c.undecided.admits() && c.undecided != Refuse {
 		return &RequestError{"ERR", "expected Admit or Refuse as Undecided"}
-	}
-	if own != 0 && c.undecided != Refuse {
-		c.undecided = own
 	}
 	return nil
 }

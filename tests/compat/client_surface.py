@@ -76,6 +76,8 @@ def go_surface(module: Path) -> Iterator[str]:
         for block in re.findall(r"^const \((.*?)^\)", source, re.DOTALL | re.MULTILINE):
             yield from (f"{name}: const {one}" for one in re.findall(r"^\t([A-Z]\w*)", block, re.MULTILINE))
         for owner, body in re.findall(r"^type ([A-Z]\w*) struct \{(.*?)^\}", source, re.DOTALL | re.MULTILINE):
+            if not re.search(r"(?m)^\t[a-z_]", body):  # a literal without keys names them all
+                yield f"{name}: {owner} consists of " + " ".join(body.split())
             for fields, kind in re.findall(r"^\t([A-Z]\w*(?:, \w+)*) +(\S+)", body, re.MULTILINE):
                 yield from (f"{name}: {owner}.{one} {kind}" for one in fields.split(", "))
 
@@ -89,6 +91,7 @@ def java_surface(sources: Path) -> Iterator[str]:
         for declaration in re.findall(r"(?m)^ *public ([^{;=]*)", source):
             if record := re.match(r"record (\w+)(.*)", declaration, re.DOTALL):
                 yield from (f"{name}: {record[1]} has {one}" for one in re.findall(r" (\w+)[,)]", record[2]))
+                yield f"{name}: {record[1]} consists of " + " ".join(record[2].split())  # a record pattern names them all
             else:
                 yield f"{name}: " + re.sub(r"(?<!throws) \w+(?=[,)])", "", " ".join(declaration.split()))  # without parameters' names
         yield from (f"{name}: {constant}" for constant in re.findall(r"(?m)^    ([A-Z_]+)[,;]?$", source))

@@ -52,6 +52,10 @@ type Options struct {
 	// Serverless: the process may be frozen once it has answered, so the middleware returns only after its settlements.
 	// It is always on in AWS Lambda.
 	Serverless bool
+}
+
+// Routing says how a middleware stands to the router.
+type Routing struct {
 	// Route names the kind of a request for a ceiling, such as "GET /users/{id}". nil or empty: the pattern of a ServeMux right
 	// before or behind the middleware, or else a guess from the path.
 	Route func(*http.Request) string
@@ -65,21 +69,26 @@ func RateLimit(client *brigade.Client, limit string, key func(*http.Request) str
 	return New(client, Options{Limits: []Limit{{Name: limit, Key: key}}})
 }
 
-// RouteLimit is RateLimit with Options.ForRoute, to wrap the handler of one route.
+// RouteLimit is RateLimit with Routing.ForRoute, to wrap the handler of one route.
 func RouteLimit(client *brigade.Client, limit string, key func(*http.Request) string) func(http.Handler) http.Handler {
-	return New(client, Options{Limits: []Limit{{Name: limit, Key: key}}, ForRoute: true})
+	return NewRouted(client, Options{Limits: []Limit{{Name: limit, Key: key}}}, Routing{ForRoute: true})
 }
 
 // New asks all limits together before each request. It panics if there are none.
 func New(client *brigade.Client, options Options) func(http.Handler) http.Handler {
+	return NewRouted(client, options, Routing{})
+}
+
+// NewRouted is New for a middleware that names routes, or stands beside one.
+func NewRouted(client *brigade.Client, options Options, routing Routing) func(http.Handler) http.Handler {
 	if len(options.Limits) == 0 {
 		panic("brigadehttp: expected at least one limit")
 	}
 	options.Serverless = options.Serverless || os.Getenv("AWS_LAMBDA_FUNCTION_NAME") != ""
-	if options.ForRoute {
+	if routing.ForRoute {
 		hasRouteLimits.Store(true)
 	}
-	gate := &gate{client: client, Options: options, preflights: newPreflights()}
+	gate := &gate{client: client, Options: options, Routing: routing, preflights: newPreflights()}
 	return func(next http.Handler) http.Handler {
 		var own http.HandlerFunc
 		own = func(w http.ResponseWriter, r *http.Request) {
@@ -95,6 +104,7 @@ func New(client *brigade.Client, options Options) func(http.Handler) http.Handle
 
 type gate struct {
 	Options
+	Routing
 	client     *brigade.Client
 	said       atomic.Int64
 	quotas     quotas

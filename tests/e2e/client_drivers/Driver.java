@@ -76,7 +76,7 @@ final class Driver {
 
         Request request() {
             return new Request(text("limit"), text("key"), number("cost", 1), whole("wait_ms", 0), text("priority"), flag("reserve"),
-                    text("id"), flag("charge")).undecided(undecided());
+                    text("id"), flag("charge"));
         }
 
         Options.Undecided undecided() {
@@ -110,13 +110,13 @@ final class Driver {
         return switch (told.text("do")) {
             case "open" -> open(told);
             case "acquire" -> {
-                Decision decision = client.acquire(told.request());
+                Decision decision = client.withUndecided(told.undecided()).acquire(told.request());
                 reserved = told.flag("reserve") || !decision.decided() ? List.of(decision) : reserved;
                 yield decision;
             }
             case "acquire_all" -> {
-                Decisions decisions = client.acquireAll(told.fields().getAsJsonArray("parts").asList().stream()
-                        .map(part -> new Told(part.getAsJsonObject()).request().waitMs(told.whole("wait_ms", 0)).undecided(told.undecided()))
+                Decisions decisions = client.withUndecided(told.undecided()).acquireAll(told.fields().getAsJsonArray("parts").asList().stream()
+                        .map(part -> new Told(part.getAsJsonObject()).request().waitMs(told.whole("wait_ms", 0)))
                         .toList());
                 reserved = decisions.results();
                 yield decisions;
@@ -175,9 +175,10 @@ final class Driver {
         if (told.has("local_rates")) {
             told.fields().getAsJsonObject("local_rates").asMap().forEach((limit, rate) -> rates.put(limit, rate.getAsString()));
         }
-        options = options.localRates(rates).tls(told.has("tls_ca") ? trusting(told.text("tls_ca")) : null);
+        options = options.tls(told.has("tls_ca") ? trusting(told.text("tls_ca")) : null);
         try {
             client = new Client(String.join(",", told.texts("nodes")), options);
+            rates.forEach(client::setLocalRate);
         } catch (IllegalArgumentException e) {
             if (rates.isEmpty()) {
                 throw e;
@@ -237,7 +238,7 @@ final class Driver {
     /** A long call blocks, and a short one uses futures. */
     private Object call(Told told) throws InterruptedException {
         if (told.has("seconds")) {
-            return client.call(told.request(), running -> {
+            return client.withUndecided(told.undecided()).call(told.request(), running -> {
                 Thread.sleep((long) (1000 * told.number("seconds", 0)));
                 return used(running, told);
             });

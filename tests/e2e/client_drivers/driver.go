@@ -128,8 +128,8 @@ func open(c call) (any, error) {
 }
 
 func do(c call) (any, error) {
-	request := brigade.Request{Key: c.Key, Cost: c.Cost, WaitMs: c.WaitMs, Reserve: c.Reserve, ID: c.ID, Charge: c.Charge,
-		Undecided: choices[c.Undecided]}
+	request := brigade.Request{Key: c.Key, Cost: c.Cost, WaitMs: c.WaitMs, Reserve: c.Reserve, ID: c.ID, Charge: c.Charge}
+	background := brigade.WithUndecided(background, choices[c.Undecided])
 	switch c.Do {
 	case "open":
 		return open(c)
@@ -155,9 +155,6 @@ func do(c call) (any, error) {
 		client.Close()
 		return struct{}{}, nil
 	case "acquire_all":
-		for i := range c.Parts {
-			c.Parts[i].Undecided = request.Undecided
-		}
 		decisions, err := client.AcquireAll(background, c.Parts, c.WaitMs)
 		reserved = decisions.Results
 		return decisions, err

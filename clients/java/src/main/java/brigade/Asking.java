@@ -121,7 +121,7 @@ final class Asking<T> {
         List<Request> parts = command.effect().parts();
         Attempt attempt = parts.isEmpty() ? null // any limit may have got slots since the last call
                 : new Attempt(parts, now(), node.takesNames(), command.effect().once() && !parts.get(0).charge() && !node.isOld(),
-                        node.takesArrivals() ? command.effect().arrival() : null).served(cluster.own().surelyServes(parts));
+                        node.takesArrivals() ? command.effect().arrival() : null).served(cluster.own().surelyServes(command.effect()));
         long left = ends - now();
         long waiting = waitLeft();
         Turn turn = new Turn(node, attempt, waiting, (left - waiting) / (hasNext() ? 2 : 1));
@@ -228,7 +228,7 @@ final class Asking<T> {
             cluster.noteArrival(turn.node());
         }
         Connection.Late late = attempt == null ? null
-                : new Connection.Late(effect.holds(), cluster.own().serves(effect.parts()), waits(), attempt::isServed,
+                : new Connection.Late(effect.holds(), cluster.own().serves(effect), waits(), attempt::isServed,
                         told -> cluster.hear(turn.node(), attempt, told));
         cluster.fetchRoute(connection, turn.node(), command.target().limit(), turn.patience());
         Connection.Sent sent = connection.send(words, late);
@@ -401,7 +401,7 @@ final class Asking<T> {
         if (lacksRoom && undecided == null && !isCharge && !wasClosed) {
             return OwnAnswers.queueFull(parts);
         }
-        Decisions own = cluster.own().answer(parts, wasClosed);
+        Decisions own = cluster.own().answer(command.effect(), wasClosed);
         if (!wasClosed && !result.isDone()) {
             cluster.warnOfUndecided(own.results().get(0));
         }
@@ -410,7 +410,7 @@ final class Asking<T> {
             return own;
         }
         if (undecided == null) {
-            undecided = cluster.unsent(parts, waits() ? now() : begun).served(cluster.own().surelyServes(parts));
+            undecided = cluster.unsent(parts, waits() ? now() : begun).served(cluster.own().surelyServes(command.effect()));
         }
         return cluster.serve(undecided, own.results());
     }

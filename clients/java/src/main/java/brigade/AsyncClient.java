@@ -23,15 +23,27 @@ public final class AsyncClient implements AutoCloseable {
     /** Takes the nodes' {@code --redis} addresses, with commas: HOST:PORT, or a redis:// or rediss:// URL. It connects at the first request. */
     public AsyncClient(String nodes, Options options) {
         cluster = new Cluster(nodes, options);
-        commands = new Commands(options, cluster.limits());
+        commands = new Commands(options, cluster.limits(), null);
         executor = Background.THREADS;
     }
 
     /** The same client, whose futures another executor completes. */
     AsyncClient(AsyncClient other, Executor executor) {
-        cluster = other.cluster;
-        commands = other.commands;
+        this(other.cluster, other.commands, executor);
+    }
+
+    private AsyncClient(Cluster cluster, Commands commands, Executor executor) {
+        this.cluster = cluster;
+        this.commands = commands;
         this.executor = executor;
+    }
+
+    public AsyncClient withUndecided(Options.Undecided choice) {
+        return new AsyncClient(cluster, new Commands(cluster.options(), cluster.limits(), choice), executor);
+    }
+
+    public void setLocalRate(String limit, String rate) {
+        cluster.own().setRate(limit, rate);
     }
 
     public CompletableFuture<Decision> acquire(Request request) {
@@ -145,12 +157,12 @@ public final class AsyncClient implements AutoCloseable {
     }
 
     public Decision undecided() {
-        return cluster.own().plain(List.of(), false);
+        return cluster.own().plain(commands.undecided(), false);
     }
 
     public Decisions undecidedAll(List<Request> requests) {
         List<Request> parts = List.copyOf(requests);
-        Decision one = cluster.own().plain(parts, false);
+        Decision one = cluster.own().plain(commands.undecided(), false);
         if (!one.admitted() || parts.isEmpty()) {
             return Decisions.of(null, one);
         }

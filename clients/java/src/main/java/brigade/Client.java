@@ -22,13 +22,27 @@ public final class Client implements AutoCloseable {
 
     /** Takes the nodes' {@code --redis} addresses, with commas: HOST:PORT, or a redis:// or rediss:// URL. It connects at the first request. */
     public Client(String nodes, Options options) {
-        async = new AsyncClient(nodes, options);
+        this(new AsyncClient(nodes, options));
+    }
+
+    private Client(AsyncClient async) {
+        this.async = async;
         direct = new AsyncClient(async, Runnable::run);
     }
 
     /** The same client, with futures. */
     public AsyncClient async() {
         return async;
+    }
+
+    /** The same client, whose acquires follow the choice in place of {@link Options#undecided}. REFUSE also overrules a local rate. */
+    public Client withUndecided(Options.Undecided choice) {
+        return new Client(async.withUndecided(choice));
+    }
+
+    /** Holds each key of the limit to a rate, such as 100/m or 5/10s, whenever no node decides. Call it before the first request. */
+    public void setLocalRate(String limit, String rate) {
+        async.setLocalRate(limit, rate);
     }
 
     public Decision acquire(Request request) {

@@ -31,10 +31,11 @@ record Command<T>(List<String> words, long timeout, Target target, Effect effect
      * @param waiting for tokens, beyond the timeout
      * @param parts of an acquire; otherwise empty
      * @param arrival of a middleware's acquire; otherwise null
+     * @param undecided of an acquire that has its own; otherwise null
      */
-    record Effect(boolean once, boolean holds, long waiting, List<Request> parts, Arrival arrival) {
-        static final Effect NONE = new Effect(false, false, 0, List.of(), null);
-        static final Effect ONCE = new Effect(true, false, 0, List.of(), null);
+    record Effect(boolean once, boolean holds, long waiting, List<Request> parts, Arrival arrival, Options.Undecided undecided) {
+        static final Effect NONE = new Effect(false, false, 0, List.of(), null, null);
+        static final Effect ONCE = new Effect(true, false, 0, List.of(), null, null);
     }
 
     boolean isDecision() {

@@ -18,11 +18,17 @@ final class Commands {
     private final Options options;
     private final Limits limits;
     private final long timeout;
+    private final Options.Undecided undecided; // in place of the option, or null
 
-    Commands(Options options, Limits limits) {
+    Commands(Options options, Limits limits, Options.Undecided undecided) {
+        this.undecided = undecided;
         this.options = options;
         this.limits = limits;
         this.timeout = Background.ofMillis(options.timeoutMs());
+    }
+
+    Options.Undecided undecided() {
+        return undecided;
     }
 
     Command<Decision> acquire(Request request) {
@@ -161,7 +167,7 @@ final class Commands {
             waitMs = Math.max(waitMs, part.waitMs());
         }
         boolean holds = reserves || once && !parts.get(0).charge() && mayHaveSlots;
-        return new Effect(once, holds, Background.ofMillis(waitMs), parts, arrival);
+        return new Effect(once, holds, Background.ofMillis(waitMs), parts, arrival, undecided);
     }
 
     private BiFunction<Node, Object, Decision> reader(Request request, boolean showsSlot) {

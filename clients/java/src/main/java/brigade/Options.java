@@ -1,6 +1,5 @@
 package brigade;
 
-import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import javax.net.ssl.SSLContext;
@@ -17,10 +16,9 @@ import javax.net.ssl.SSLContext;
  * @param overloadStatuses the HTTP statuses that tell an adaptive limit of overload
  * @param fallback more addresses, with commas, which are asked in this order once all other nodes have failed; or null
  * @param servesUndecided whether the program has chosen ADMIT itself; otherwise an undecided call is billed only once it is seen to be served
- * @param localRates for a limit's name, a rate such as 100/m or 5/10s, to which this client holds each key whenever no node decides
  */
 public record Options(long timeoutMs, Undecided undecided, String token, SSLContext tls, boolean routeKeys, boolean reasons,
-        Set<Integer> overloadStatuses, String fallback, boolean servesUndecided, Map<String, String> localRates) {
+        Set<Integer> overloadStatuses, String fallback, boolean servesUndecided) {
     public static final Options DEFAULT = new Options(80, Undecided.ADMIT, null, null, true, false, Set.of(502, 503, 504, 529), null, false);
 
     /** The answer when no node decides. */
@@ -35,12 +33,6 @@ public record Options(long timeoutMs, Undecided undecided, String token, SSLCont
         overloadStatuses = Set.copyOf(overloadStatuses);
         fallback = fallback == null || fallback.isEmpty() ? null : fallback;
         servesUndecided &= undecided == Undecided.ADMIT;
-        localRates = Map.copyOf(localRates);
-    }
-
-    public Options(long timeoutMs, Undecided undecided, String token, SSLContext tls, boolean routeKeys, boolean reasons,
-            Set<Integer> overloadStatuses, String fallback, boolean servesUndecided) {
-        this(timeoutMs, undecided, token, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided, Map.of());
     }
 
     public Options(long timeoutMs, Undecided undecided, String token, SSLContext tls, boolean routeKeys, boolean reasons,
@@ -49,39 +41,35 @@ public record Options(long timeoutMs, Undecided undecided, String token, SSLCont
     }
 
     public Options timeoutMs(long value) {
-        return new Options(value, undecided, token, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided, localRates);
+        return new Options(value, undecided, token, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided);
     }
 
     public Options undecided(Undecided value) {
-        return new Options(timeoutMs, value, token, tls, routeKeys, reasons, overloadStatuses, fallback, true, localRates);
+        return new Options(timeoutMs, value, token, tls, routeKeys, reasons, overloadStatuses, fallback, true);
     }
 
     public Options token(String value) {
-        return new Options(timeoutMs, undecided, value, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided, localRates);
+        return new Options(timeoutMs, undecided, value, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided);
     }
 
     public Options tls(SSLContext value) {
-        return new Options(timeoutMs, undecided, token, value, routeKeys, reasons, overloadStatuses, fallback, servesUndecided, localRates);
+        return new Options(timeoutMs, undecided, token, value, routeKeys, reasons, overloadStatuses, fallback, servesUndecided);
     }
 
     public Options routeKeys(boolean value) {
-        return new Options(timeoutMs, undecided, token, tls, value, reasons, overloadStatuses, fallback, servesUndecided, localRates);
+        return new Options(timeoutMs, undecided, token, tls, value, reasons, overloadStatuses, fallback, servesUndecided);
     }
 
     public Options reasons(boolean value) {
-        return new Options(timeoutMs, undecided, token, tls, routeKeys, value, overloadStatuses, fallback, servesUndecided, localRates);
+        return new Options(timeoutMs, undecided, token, tls, routeKeys, value, overloadStatuses, fallback, servesUndecided);
     }
 
     public Options overloadStatuses(Set<Integer> value) {
-        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, value, fallback, servesUndecided, localRates);
+        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, value, fallback, servesUndecided);
     }
 
     public Options fallback(String value) {
-        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, overloadStatuses, value, servesUndecided, localRates);
-    }
-
-    public Options localRates(Map<String, String> value) {
-        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided, value);
+        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, overloadStatuses, value, servesUndecided);
     }
 
     /** The outcome of a request that this service has answered. Its own 429 is about one visitor, and no sign of overload. */

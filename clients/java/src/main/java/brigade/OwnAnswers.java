@@ -1,22 +1,26 @@
 package brigade;
 
+import brigade.Command.Effect;
 import brigade.Options.Undecided;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 
 /** What a client answers when no node decides. Each answer has at least one result. A command that is no acquire has no parts. */
 final class OwnAnswers {
     private final Options options;
-    private final Map<String, LocalRate> rates = new HashMap<>();
+    private final Map<String, LocalRate> rates = new ConcurrentHashMap<>();
     private final AtomicLong count = new AtomicLong();
 
     OwnAnswers(Options options) {
         this.options = options;
-        options.localRates().forEach((limit, rate) -> rates.put(limit, new LocalRate(limit, rate)));
+    }
+
+    synchronized void setRate(String limit, String rate) {
+        rates.put(limit, new LocalRate(limit, rate));
     }
 
     long count() {
@@ -27,22 +31,18 @@ final class OwnAnswers {
         return !parts.isEmpty() && parts.get(0).charge();
     }
 
-    private static boolean chooses(List<Request> parts, Undecided choice) {
-        return parts.stream().anyMatch(part -> part.undecided() == choice);
-    }
-
-    private boolean admits(List<Request> parts) {
-        return !chooses(parts, Undecided.REFUSE) && (options.undecided() == Undecided.ADMIT || chooses(parts, Undecided.ADMIT));
+    private boolean admits(Undecided choice) {
+        return (choice != null ? choice : options.undecided()) == Undecided.ADMIT;
     }
 
     /** Whether the call of an acquire is let in, unless a local rate refuses it. */
-    boolean serves(List<Request> parts) {
-        return !parts.isEmpty() && (isCharge(parts) || admits(parts)
-                || parts.stream().allMatch(part -> part.undecided() != Undecided.REFUSE && rates.containsKey(part.limit())));
+    boolean serves(Effect asked) {
+        return !asked.parts().isEmpty() && (isCharge(asked.parts()) || admits(asked.undecided())
+                || asked.undecided() == null && asked.parts().stream().allMatch(part -> rates.containsKey(part.limit())));
     }
 
-    boolean surelyServes(List<Request> parts) {
-        return isCharge(parts) || (options.servesUndecided() || chooses(parts, Undecided.ADMIT)) && admits(parts);
+    boolean surelyServes(Effect asked) {
+        return isCharge(asked.parts()) || (asked.undecided() != null ? admits(asked.undecided()) : options.servesUndecided());
     }
 
     /** The refusal of a command for which the client has no room. */
@@ -52,14 +52,14 @@ final class OwnAnswers {
     }
 
     /** Counts a call, and answers it without a local rate. */
-    Decision plain(List<Request> parts, boolean wasClosed) {
+    Decision plain(Undecided choice, boolean wasClosed) {
         count.incrementAndGet();
-        return new Decision(false, admits(parts) && !wasClosed, 0, -1, -1, "none", null, null, null, false, 0);
+        return new Decision(false, admits(choice) && !wasClosed, 0, -1, -1, "none", null, null, null, false, 0);
     }
 
-    Decisions answer(List<Request> parts, boolean wasClosed) {
-        Decision plain = plain(parts, wasClosed);
-        return serves(parts) && !isCharge(parts) && !wasClosed ? take(parts, plain) : Decisions.own(null, List.of(plain));
+    Decisions answer(Effect asked, boolean wasClosed) {
+        Decision plain = plain(asked.undecided(), wasClosed);
+        return serves(asked) && !isCharge(asked.parts()) && !wasClosed ? take(asked.parts(), plain) : Decisions.own(null, List.of(plain));
     }
 
     /** Takes the tokens of all parts that have a rate, or of none. A refusal has only the result with the longest wait. */

@@ -13,19 +13,14 @@ import java.util.Objects;
  * @param reserve whether the unused part can be given back by a settlement
  * @param id a strict limit charges an id once, however often it comes
  * @param charge the tokens were used already, and are taken below zero too
- * @param undecided in place of the client's, or null; REFUSE also overrules a local rate, and the other requests of an acquireAll
  */
 public record Request(String limit, String key, double cost, long waitMs, String priority, boolean reserve, String id,
-        boolean charge, Options.Undecided undecided) {
+        boolean charge) {
     public Request {
         Objects.requireNonNull(limit, "limit");
         key = key == null ? "" : key;
         priority = priority == null ? "" : priority;
         id = id == null ? "" : id;
-    }
-
-    public Request(String limit, String key, double cost, long waitMs, String priority, boolean reserve, String id, boolean charge) {
-        this(limit, key, cost, waitMs, priority, reserve, id, charge, null);
     }
 
     /** One token, without waiting. */
@@ -34,34 +29,30 @@ public record Request(String limit, String key, double cost, long waitMs, String
     }
 
     public Request key(String value) {
-        return new Request(limit, value, cost, waitMs, priority, reserve, id, charge, undecided);
+        return new Request(limit, value, cost, waitMs, priority, reserve, id, charge);
     }
 
     public Request cost(double value) {
-        return new Request(limit, key, value, waitMs, priority, reserve, id, charge, undecided);
+        return new Request(limit, key, value, waitMs, priority, reserve, id, charge);
     }
 
     public Request waitMs(long value) {
-        return new Request(limit, key, cost, value, priority, reserve, id, charge, undecided);
+        return new Request(limit, key, cost, value, priority, reserve, id, charge);
     }
 
     public Request priority(String value) {
-        return new Request(limit, key, cost, waitMs, value, reserve, id, charge, undecided);
+        return new Request(limit, key, cost, waitMs, value, reserve, id, charge);
     }
 
     public Request reserve(boolean value) {
-        return new Request(limit, key, cost, waitMs, priority, value, id, charge, undecided);
+        return new Request(limit, key, cost, waitMs, priority, value, id, charge);
     }
 
     public Request id(String value) {
-        return new Request(limit, key, cost, waitMs, priority, reserve, value, charge, undecided);
+        return new Request(limit, key, cost, waitMs, priority, reserve, value, charge);
     }
 
     public Request charge(boolean value) {
-        return new Request(limit, key, cost, waitMs, priority, reserve, id, value, undecided);
-    }
-
-    public Request undecided(Options.Undecided value) {
-        return new Request(limit, key, cost, waitMs, priority, reserve, id, charge, value);
+        return new Request(limit, key, cost, waitMs, priority, reserve, id, value);
     }
 }

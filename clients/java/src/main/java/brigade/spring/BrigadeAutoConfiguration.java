@@ -39,7 +39,9 @@ public class BrigadeAutoConfiguration {
         if (properties.sslBundle() != null) {
             options = options.tls(bundles.getObject().getBundle(properties.sslBundle()).createSslContext());
         }
-        return new Client(String.join(",", properties.nodes()), options);
+        Client client = new Client(String.join(",", properties.nodes()), options);
+        properties.localRates().forEach(client::setLocalRate);
+        return client;
     }
 
     /** Unlike ConditionalOnProperty, this also sees a YAML list. */
