@@ -22,6 +22,12 @@ def test_on_call_has_every_alert_that_pages() -> None:
     assert set(re.findall(r"\bBrigade[A-Z]\w+", PAGES["on-call"])) == {name for name, severity in rules if severity == "page"}
 
 
+def test_on_call_has_every_reason_of_a_refusal() -> None:
+    table = (ROOT / "docs/reference/http.md").read_text().partition("does waiting help?")[2].partition("\n\n")[0]
+    reasons = re.findall(r"^\| `\w+`", table, re.MULTILINE)
+    assert reasons and [reason for reason in reasons if reason not in PAGES["on-call"]] == []
+
+
 def test_the_commands_and_programs_do_what_the_pages_say() -> None:
     with terminal(EXACT) as shell:
         for name, text in PAGES.items():
