@@ -1,6 +1,7 @@
 """The figures that the README repeats: a table of servers, and the items of a list."""
 from balancer_rows import ALL_SLOW, BATCH_BALANCER, ONE_SLOW, OVERLOAD, SLOW_PARTNER
-from figures import Figures
+from figures import Figures, baseline
+from modest_rows import ANY, OWNER
 from tables import SINGLE, keyed, servers
 
 
@@ -10,16 +11,25 @@ def shedding(figures: Figures) -> str:
 
 def many_keys(figures: Figures) -> str:
     rate, quota = ([f"{line.ratio:.1f}" for line in keyed(figures, limit, SINGLE)] for limit in ("100/m", "10,000 a day"))
-    return (f"With `100/m` for each of a million customers, three replicated nodes together use {rate[0]} times the CPU of one Redis with an\n"
-            f"  equivalent Lua script when clients send each key to its owner, as Brigade's do. With any other client it is {rate[1]} times.\n"
-            f"  For a daily quota, which also stores each key's use, the figures are {quota[0]} and {quota[1]}.")
+    return (f"**At full load,** with `100/m` for each of a million keys, three nodes together use {rate[0]} times the CPU of one unreplicated Redis\n"
+            f"  with a Lua script. That is with Brigade's clients; with others it is {rate[1]} times. A daily quota takes {quota[0]} and {quota[1]} times.")
+
+
+def modest_rate(figures: Figures) -> str:
+    owner, anywhere = (figures.line("modest-rate", f"100/m, {where}: CPU").ratio for where in (OWNER, ANY))
+    rate, paid = (("modest-rate", f"{case}, {OWNER}: p50") for case in ("100/m", "a paid request*"))
+    return (f"**At 2,000 requests a second, Redis is cheaper:** the nodes use {owner:.1f} times its CPU, or {anywhere:.1f} with other clients.\n"
+            f"  The median decision takes {figures.ours(*rate)} (Redis: {figures.theirs(*rate)}), "
+            f"and an exactly billed one {figures.ours(*paid)} (durable Redis: {figures.theirs(*paid)}).")
 
 
 def utilisation(figures: Figures) -> str:
-    calm, crashes = (min(figures.line("utilisation", f"{case}: util*").ours for case in figures.cases("utilisation", f"(.*{faults}):"))
+    calm, crashes = ([figures.line("utilisation", f"{case}: util*") for case in figures.cases("utilisation", f"(.*{faults}):")]
                      for faults in ("no faults", "crashes"))
-    return (f"On two recorded production traces, five unevenly loaded nodes admit at least {calm:.1f} % of what one ideal central bucket would, "
-            f"and {crashes:.1f} % when\n  nodes crash. [Burstier traffic gets less](docs/performance.md#utilisation).")
+    return (f"**On two production traces,** five unevenly loaded nodes admit at least {min(line.ours for line in calm):.1f} % "
+            f"of what one ideal central bucket would,\n  and {min(line.ours for line in crashes):.1f} % when nodes crash. "
+            f"Five fixed buckets admit at most {max(map(baseline, calm + crashes)):.1f} %. "
+            "[Burstier traffic gets less](docs/performance.md#utilisation).")
 
 
-ITEMS = [many_keys, utilisation]
+ITEMS = [many_keys, modest_rate, utilisation]
