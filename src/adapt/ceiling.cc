@@ -45,6 +45,7 @@ constexpr double kLiftedAfter = 2;
 constexpr double kNeedless = 3;  // times the demand
 // So many seconds of the rate may pass at once, and at least two requests.
 constexpr double kBurst = 0.5;
+constexpr double kFloorKept = 1;  // seconds of the floor that lower classes leave to the highest
 
 void smooth(double& value, double sample, double seconds, double span) {
   value += (sample - value) * seconds / (span + seconds);
@@ -88,9 +89,10 @@ base::Duration Ceiling::wait_for(const Visit& visit, base::TimePoint now) {
   advance(now);
   const double passed = to_seconds(now - std::exchange(paced_at_, now));
   ahead_ = std::max(0.0, ahead_ - rate_ * passed);
-  floor_ahead_ = std::max(-kBurst * floor_, floor_ahead_ - floor_ * passed);
+  floor_ahead_ = std::max(-(kBurst + kFloorKept) * floor_, floor_ahead_ - floor_ * passed);
   // The rate is never below the floor, but what a queue admits may be.
-  const bool has_room = queues_->has_room(visit, second_of(now)) || floor_ahead_ <= 0;
+  const double kept = visit.part < 1 ? kFloorKept * floor_ : 0;
+  const bool has_room = queues_->has_room(visit, second_of(now)) || floor_ahead_ <= -kept;
   if (rate_ > 0 && queues_->informed() && !find_trouble()) {
     rate_ = ahead_ = 0;  // this request may be a middleware's first
   }

@@ -394,6 +394,24 @@ TEST_CASE("clients that stop reporting are not throttled, and resources then cou
   CHECK_FALSE(trial.refuses_nothing(5));
 }
 
+TEST_CASE("a flood of a lower class leaves the floor to the highest") {
+  Ceiling ceiling{base::TimePoint()};
+  const auto passes = [&](double part, int tenth) {
+    const Visit visit{.part = part, .route = 1, .queued = 5 + tenth};
+    const bool has_room =
+        ceiling.wait_for(visit, base::TimePoint(to_duration(tenth / 10.0))) == base::Duration(0);
+    has_room ? ceiling.enter(1) : void(ceiling.refuse(visit));
+    return has_room;
+  };
+  int lower = 0;
+  for (int tenth = 1; tenth < 600; ++tenth) {
+    lower += passes(0.5, tenth) ? 1 : 0;
+    CHECK((tenth % 47 != 0 || passes(1, tenth)));
+  }
+  CHECK(lower > 45);
+  CHECK(lower < 60);
+}
+
 TEST_CASE("a latency that the limit accepts is no trouble") {
   Trial trial({.deadline = 10});
   trial.ceiling.configure(1, base::seconds(3));
