@@ -48,9 +48,11 @@ void RouteQueues::report(std::uint32_t route, const VisitEnd& end, double now) {
     return shared_.drop(began);
   }
   const bool cut_short = end.kind == VisitEnd::Kind::kCutShort;
-  queue_of(route).answer(began, latency, cut_short);
-  route != 0 && latency >= InnerQueue::kQuick ? shared_.answer(began, latency, cut_short)
-                                              : shared_.drop(began);
+  InnerQueue& own = queue_of(route);
+  own.answer(began, latency, cut_short);
+  const bool may_have_queued =
+      route != 0 && latency >= InnerQueue::kQuick && !own.has_free_workers();
+  may_have_queued ? shared_.answer(began, latency, cut_short) : shared_.drop(began);
 }
 
 void RouteQueues::advance(InnerQueue::Setting setting, double now) {
