@@ -19,6 +19,7 @@ class Bypass {
     worked_ += (std::min(latency, 2 * work_) - worked_) / 4;
   }
 
+  [[nodiscard]] double work() const { return work_; }
   [[nodiscard]] bool seen_since(double time) const { return ended_at_ > time; }
   [[nodiscard]] bool has_worked() const { return 4 * worked_ > work_; }
 

@@ -20,10 +20,9 @@ constexpr double kUnknownWork = 0.25;
 
 // A queue that grows slowly looks like a database that gets slower. So it is left alone unless its
 // wait will be this long within so many seconds.
-constexpr double kLongWait = 2.5;
+constexpr double kLongWait = 2;
 constexpr double kForeseen = 5;
-constexpr double kForeseenInProcess = 2;  // each process is one more chance of a false alarm
-constexpr double kSlowRise = 0.35;        // seconds per second
+constexpr double kLongestDelay = 3;
 
 constexpr double kProbedPart = 0.6;
 constexpr double kProbedEvery = 5;
@@ -80,9 +79,6 @@ bool InnerQueue::has_room(double part, double now) const {
 }
 
 void InnerQueue::enter(double now) {
-  if (bound_ && bound_->is_trial && open_.count() <= bound_->at_most) {
-    bound_->at_least = 3 * bound_->at_most;
-  }
   open_.add(now);
   backlog_.enter();
 }
@@ -116,6 +112,12 @@ bool InnerQueue::is_blind() const {
   return answers_.are_all_cut_short() && latency() < 1.15 * patience_;
 }
 
+// A shared processor or database looks like a delay too, so this only puts a bound off.
+bool InnerQueue::seems_delayed(double now) const {
+  return latency() < work() + kLongestDelay && !backlog_.is_flooded() &&
+         now - proven_at_ > kRemembered && spacing_.shows_delay(newest_, usual_latency());
+}
+
 // ---- answers ----
 
 void InnerQueue::answer(double began, double latency, bool cut_short) {
@@ -123,8 +125,8 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
   if (cut_short && latency < 1.2 * std::max(usual_latency(), newest_.latency / 2)) {
     return backlog_.drop();  // an error, or an impatient visitor
   }
-  if (open_.count_between(kLongAgo, began - std::max(3 * latency, kQuick)) >=
-      std::max(2.0, ahead / 5)) {
+  if (open_.count_between(kLongAgo, began - std::max(3 * std::max(latency, bypass_.work()),
+                                                     kQuick)) >= std::max(2.0, ahead / 5)) {
     bypass_.add(began, latency);
   }
   if (!cut_short || bound_) {
@@ -146,6 +148,9 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
   }
   backlog_.answer(latency, cut_short, open_.count_between(kLongAgo, began) / ahead);
   first_.add(began, latency);
+  if (!cut_short) {
+    spacing_.add(began, latency);
+  }
   has_news_ = true;
 }
 
@@ -186,7 +191,7 @@ void InnerQueue::look_for_queue(double seconds, double now) {
   const double in_flight =
       std::max<double>(open_.count(), is_flooded ? 2 * (newest_.ahead + 1) : 0);
   if (const auto older = first_.rise(newest_, setting_.began);
-      older && open_.count() > newest_.ahead) {
+      older && open_.count() > newest_.ahead && !seems_delayed(now)) {
     work_ = 0;
     signs_.lower_usual_latency(kUnknownWork);
     bound_ = {.began = now,
@@ -203,21 +208,16 @@ void InnerQueue::look_for_queue(double seconds, double now) {
   } else if (const auto few = signs_.weigh(answers_, newest_, in_flight, work(), seconds)) {
     const double pace = newest_.ahead / latency();
     const double rise = (latency() - few->latency) / std::max(newest_.began - few->began, 0.01);
-    const double foreseen = setting_.is_process ? kForeseenInProcess : kForeseen;
     const bool is_urgent = is_flooded || now - proven_at_ < kRemembered ||
-                           latency() + foreseen * rise > work() + kLongWait;
-    const bool is_long = is_urgent && open_.count() > pace * allowed_latency(1);
+                           latency() + kForeseen * rise > work() + kLongWait;
+    const bool is_long =
+        is_urgent && open_.count() > pace * allowed_latency(1) && !seems_delayed(now);
     if (open_.count() > newest_.ahead && (is_long || answers_.are_many_cut_short())) {
       work_ = few->latency / (setting_.has_lower ? 2 : 1);
       bound_ = {.began = now,
                 .pace = pace,
                 .before = newest_,
                 .first_growth = std::min(open_.count() / newest_.ahead, 2.2)};
-      if (!is_flooded && rise < kSlowRise && open_.count() < (1 + kSlowRise) * newest_.ahead &&
-          now - proven_at_ > kRemembered && newest_.cut_short == 0) {
-        bound_->is_trial = true;
-        bound_->at_most = bound_->at_least = kProbedPart * open_.count();
-      }
     }
   } else if (!times_out() && !signs_.any() && !backlog_.grows() &&
              (!setting_.others_queue || usual_latency() == 0)) {
@@ -279,7 +279,6 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
   const Typical before = bound.before;
   bound.round_began = now;
   bound.at_most = bound.at_least = 0;
-  bound.is_trial = false;
   const bool differs =
       before.count > 0 && std::abs(std::log(round.ahead / before.ahead)) > kRoundsDiffer;
   bound.before = differs || before.count == 0 ? round : before;

@@ -14,6 +14,7 @@
 #include "adapt/first_answers.h"
 #include "adapt/open_requests.h"
 #include "adapt/queue_signs.h"
+#include "adapt/spacing.h"
 
 namespace brigade::adapt {
 
@@ -81,12 +82,12 @@ class InnerQueue {
     // Probes, for this round. 0: none.
     double at_most = 0;
     double at_least = 0;
-    bool is_trial = false;  // once it is down to `at_most`, all pass until the round ends
   };
 
   [[nodiscard]] double work() const;
   // Requests end at their timeout, so the server may have many more than are in flight.
   [[nodiscard]] bool is_blind() const;
+  [[nodiscard]] bool seems_delayed(double now) const;
   [[nodiscard]] Typical judged(Typical answers) const;
   void look_for_queue(double seconds, double now);
   void follow_queue(Bound& bound, double seconds, double now);
@@ -103,6 +104,7 @@ class InnerQueue {
   Backlog backlog_;
   FirstAnswers first_;
   Bypass bypass_;
+  Spacing spacing_;
   Setting setting_;
   std::optional<Bound> bound_;
   double work_ = 0;      // the latency without a queue, if that is above the usual one

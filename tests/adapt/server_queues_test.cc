@@ -167,6 +167,25 @@ TEST_CASE("a visitor whose requests take longer and longer refuses no other on i
   }
 }
 
+TEST_CASE("a dependency that keeps getting slower refuses nothing") {
+  for (const double rise : {0.15, 0.25}) {
+    for (const bool is_even : {false, true}) {
+      CAPTURE(rise);
+      CAPTURE(is_even);
+      Site site(false);
+      site.run(15, {{.rate = 60, .work = 0.03}});
+      int refused = 0;
+      for (int ms = 0; ms < 11'000; ++ms) {
+        const double work = 0.03 + rise * ms / 1000;
+        const Flow slow{
+            .rate = 60, .work = work, .spread = is_even ? 0.03 / work : 1, .needs_worker = false};
+        refused += site.run(0.001, {slow})[0] == 0 ? 1 : 0;
+      }
+      CHECK(refused == 0);
+    }
+  }
+}
+
 TEST_CASE("processes with a pool each shed the lowest class") {
   for (const std::size_t processes : {2U, 4U, 8U}) {
     CAPTURE(processes);
