@@ -2411,6 +2411,7 @@ components:
           allowed_latency_ms: {type: number, format: double, nullable: true}
           server: {$ref: "#/components/schemas/ServerLoad"}
           refused_total: {type: integer, format: int64, description: "Requests that got `server_busy` since the node started, or would have in shadow mode."}
+          idle: {type: boolean, description: "The node gets no requests for this limit, and its ceiling has refused none."}
           problem: {type: string, nullable: true, description: What keeps the node from sampling the service in `adapt.watch`.}
     Bucket:
       description: One node's share, which is 0 unless the limit is spread. The totals count tokens since the node started.

@@ -79,7 +79,7 @@ std::string pressed_clause(const node::LoadReport& load) {
   add_use("network", load.server.network, 0.8);
   add_use("stalls", load.server.stalls, 0.05);
   add_if(load.queue_ms >= 5, "work waits for " + rounded_text(load.queue_ms) + " ms");
-  add_if(load.strained, "a ceiling finds its server in trouble");
+  add_if(load.strained && (load.offered_per_s > 0 || text.empty()), "its server cannot keep up");
   return text;
 }
 

@@ -103,6 +103,10 @@ std::string ceiling_rate_text(const json& ceiling) {
 }
 
 std::string ceiling_why_text(const json& ceiling) {
+  if (flag_at(ceiling, "idle") && at(ceiling, "cause").is_string() &&
+      !at(ceiling, "problem").is_string()) {
+    return "gets no requests";
+  }
   std::string text = text_at(ceiling, "why");
   if (at(ceiling, "since_s").is_number()) {
     text += " (for " + span_text(number_at(ceiling, "since_s")) + ")";
@@ -118,13 +122,14 @@ void add_ceiling_rows(Table& table, const json& limit) {
   const std::string name = text_at(limit, "name");
   std::vector<json> noted;
   std::ranges::copy_if(list_at(limit, "ceilings"), std::back_inserter(noted), [](const json& one) {
-    return at(one, "cause").is_string() || at(one, "problem").is_string();
+    return (at(one, "cause").is_string() && !flag_at(one, "idle")) ||
+           at(one, "problem").is_string();
   });
   std::ranges::stable_partition(noted,
                                 [](const json& one) { return at(one, "rate_per_s").is_number(); });
   if (noted.empty()) {
     table.row({name, "adapts at each node",
-               list_at(limit, "ceilings").empty() ? "-" : "no node has a ceiling"});
+               list_at(limit, "ceilings").empty() ? "-" : "no node sheds load"});
   }
   for (std::size_t i = 0; i < std::min(noted.size(), kNamed); ++i) {
     table.row({name, "ceiling of " + text_at(noted[i], "node") + ": " + ceiling_rate_text(noted[i]),

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "cli/show_tables.h"
+
 namespace brigade::cli::adaptation_table_test {
 
 // The row of the limit `a` with these fields.
@@ -45,6 +47,15 @@ TEST_CASE("of many nodes in trouble, those with a ceiling are named first") {
   CHECK(text.find("WHY\na      ceiling of n7: 45/s  CPU (for 3s); no db\n"
                   "a      ceiling of n1: none  no db\n") != std::string::npos);
   CHECK(text.ends_with("a      and 2 more           see `brigade buckets a`\n"));
+  CHECK(buckets_text(limit).find("see `brigade buckets") == std::string::npos);
+  CHECK(buckets_text(limit).find("\nn6 ") != std::string::npos);
+}
+
+TEST_CASE("a full machine is no trouble at a node that gets no requests") {
+  const json limit = json::parse(R"({"name": "a", "ceilings": [
+      {"node": "n1", "rate_per_s": 1, "cause": "cpu", "why": "CPU at 100%", "idle": true}]})");
+  CHECK(adaptation_table({limit}).text().ends_with("no node sheds load\n"));
+  CHECK(ceilings_text(limit).ends_with("gets no requests\n"));
 }
 
 }  // namespace brigade::cli::adaptation_table_test

@@ -268,7 +268,7 @@ def test_remote_requests_pass_the_ceiling(full: Node) -> None:
 
 def test_the_views_show_each_ceiling_and_its_cause() -> None:
     with servers(2) as [(n1, _), (n2, second)], traffic(n2, {"limit": "api"}, {"limit": "keyed", "key": "acme"}):
-        assert re.search(r"^api +adapts at each node +no node has a ceiling$", n1.cli("limits"), re.MULTILINE)
+        assert re.search(r"^api +adapts at each node +no node sheds load$", n1.cli("limits"), re.MULTILINE)
         # A CPU that fills under traffic gets a ceiling even if this machine makes the other node busy.
         second.trouble = "cpu"
         for limit, key in (("api", {}), ("keyed", {"key": "acme"})):
@@ -287,7 +287,7 @@ def test_the_views_show_each_ceiling_and_its_cause() -> None:
         assert re.search(r'^brigade_ceiling_rate\{limit="api"\} [1-9]', metrics, re.MULTILINE)
         assert re.search(r'^brigade_ceiling_refused_total\{limit="api"\} [1-9]', metrics, re.MULTILINE)
         assert "brigade_ceiling_rate{" not in n1.get("/metrics")
-        until(lambda: re.search(r"^n2 .* yes: .*a ceiling finds its server in trouble$", n1.cli("members"), re.MULTILINE), "n2 is busy")
+        until(lambda: re.search(r"^n2 .* yes: .*its server cannot keep up$", n1.cli("members"), re.MULTILINE), "n2 is busy")
 
 
 @pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")

@@ -94,7 +94,8 @@ ordered_json watch_json(const node::LimitView& limit) {
           {"stalls", watch.load.stalls}};
 }
 
-ordered_json ceiling_json(const std::string& node, const node::CeilingReport& report) {
+ordered_json ceiling_json(const std::string& node, const node::CeilingReport& report,
+                          base::Rate offered) {
   const adapt::CeilingStatus& status = report.status;
   const auto only_if = [](bool known, const auto& value) {
     return known ? ordered_json(value) : ordered_json();
@@ -111,6 +112,7 @@ ordered_json ceiling_json(const std::string& node, const node::CeilingReport& re
           {"allowed_latency_ms", latency_json(status.allowed_latency)},
           {"server", server_json(status.load)},
           {"refused_total", report.refused},
+          {"idle", offered == base::Rate{} && report.refused == 0},
           {"problem", only_if(!report.problem.empty(), report.problem)}};
 }
 
@@ -137,7 +139,8 @@ void add_adaptation(ordered_json& out, const node::LimitView& limit) {
     ordered_json& ceilings = out["ceilings"] = ordered_json::array();
     for (const node::BucketView& bucket : limit.buckets) {
       if (bucket.report.ceiling) {
-        ceilings.push_back(ceiling_json(bucket.node, *bucket.report.ceiling));
+        ceilings.push_back(
+            ceiling_json(bucket.node, *bucket.report.ceiling, bucket.report.offered));
       }
     }
   }

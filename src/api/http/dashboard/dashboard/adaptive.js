@@ -3,14 +3,14 @@
 import {element, separated} from './dom.js';
 import {count, joined, number, span} from './format.js';
 
-/** The nodes that have a ceiling now. @param {Ceiling[]} [ceilings] */
+/** The nodes that have a ceiling now, and get requests. @param {Ceiling[]} [ceilings] */
 export function throttled(ceilings = []) {
-  return ceilings.filter((ceiling) => ceiling.rate_per_s !== null);
+  return ceilings.filter((ceiling) => ceiling.rate_per_s !== null && !ceiling.idle);
 }
 
 /** @param {Ceiling | undefined} ceiling */
 export function ceilingCell(ceiling) {
-  return typeof ceiling?.rate_per_s === 'number' ? element('span', 'alarm', number(ceiling.rate_per_s)) : element('span', 'faint', 'none');
+  return typeof ceiling?.rate_per_s === 'number' ? element('span', ceiling.idle ? 'faint' : 'alarm', number(ceiling.rate_per_s)) : element('span', 'faint', 'none');
 }
 
 /** "41/44 slots (4..400), 132 ms, unloaded 101". @param {Limit} limit */

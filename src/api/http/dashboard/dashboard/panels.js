@@ -80,12 +80,12 @@ export function nodesPanel(limit) {
 /** @param {Limit} limit */
 export function ceilingsPanel({name, ceilings}) {
   if (!ceilings?.length) return '';
-  const rows = heaviest(ceilings, ({rate_per_s: rate, cause, problem}) => rate !== null ? 2 : cause || problem ? 1 : 0).map((ceiling) => {
-    const {node, server, latency_ms: latency, since_s: since, cause, why, problem} = ceiling;
+  const rows = heaviest(ceilings, ({rate_per_s: rate, cause, problem, idle}) => idle && !problem ? 0 : rate !== null ? 2 : cause || problem ? 1 : 0).map((ceiling) => {
+    const {node, server, latency_ms: latency, since_s: since, cause, why, problem, idle} = ceiling;
+    const told = idle && cause ? 'gets no requests' : why + (since === null ? '' : ` (for ${span(since)})`);
     return [node, ceilingCell(ceiling), ...[server.cpu, server.memory, server.network, server.stalls].map((part) => (100 * part).toFixed(0)),
             latency ? number(latency) : '',
-            element('span', problem ? 'alarm' : cause ? '' : 'faint',
-                joined([(cause || !problem) && why + (since === null ? '' : ` (for ${span(since)})`), problem], '; '))];
+            element('span', problem ? 'alarm' : cause && !idle ? '' : 'faint', joined([(cause || !problem) && told, problem], '; '))];
   });
   const made = panel('Ceilings', table(
       [['node', 'wraps'], ['ceiling', '', 'tokens/s'], ['CPU', 'wide', '%'], ['memory', 'wide', '%'], ['network', 'wide', '%'],
