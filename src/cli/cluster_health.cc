@@ -41,6 +41,18 @@ bool has_left_for_good(const json& member) {
   return text_at(member, "state") == "left" && number_at(member, "votes") == 0;
 }
 
+std::vector<json> remaining_members(const json& status) {
+  const auto& shards = list_at(status, "shards");
+  const bool knows_votes = shards.empty() || std::ranges::any_of(shards, [](const json& one) {
+                             return !list_at(one, "voters").empty();
+                           });
+  std::vector<json> members = list_at(at(status, "cluster"), "members");
+  std::erase_if(members, [&](const json& one) {
+    return has_left_for_good(one) && (knows_votes || is_guest(one));
+  });
+  return members;
+}
+
 std::vector<std::string> absent_voters(const json& status) {
   std::set<std::string> voters;
   for (const json& shard : list_at(status, "shards")) {

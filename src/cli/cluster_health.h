@@ -10,6 +10,9 @@ namespace brigade::cli {
 
 // After `brigade leave` or `brigade remove`. A node that was only stopped keeps its votes.
 bool has_left_for_good(const json& member);
+// The members without those. If no replica has answered, as at a guest whose cluster is down, any
+// stopped node may have votes.
+std::vector<json> remaining_members(const json& status);
 // The voters of which the node has not heard since its start, so that they are no members.
 std::vector<std::string> absent_voters(const json& status);
 // What to say of the limits of a status that has `limits_incomplete`.

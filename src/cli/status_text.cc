@@ -271,7 +271,6 @@ std::string brief_limits(const json& status) {
 
 // Of many members, those that need attention are kept.
 std::string brief_members(std::vector<json> members) {
-  std::erase_if(members, has_left_for_good);
   const std::size_t total = members.size();
   const std::string older = older_programs(members);
   const auto busy = std::ranges::count_if(members, [](const json& one) {
@@ -315,7 +314,7 @@ std::string status_text(const json& status) {
   return node_line(status) + verdict_text(status) + region_warnings(list_at(status, "shards")) +
          '\n' + as_far_as_known(status, brief_limits(status)) +
          throttle_text(at(status, "throttle"), kNodesShown) + '\n' +
-         brief_members(list_at(at(status, "cluster"), "members")) +
+         brief_members(remaining_members(status)) +
          "\n`brigade status --all` adds each node's buckets, fairness and the shards\n";
 }
 

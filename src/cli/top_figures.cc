@@ -122,10 +122,7 @@ int rank_of(const json& member) {
 json members_of(const json& now, const json& history) {
   const JsonIndex seen = indexed(list_at(history, "members"), "id");
   json members = json::array();
-  for (const json& member : list_at(at(now, "cluster"), "members")) {
-    if (has_left_for_good(member)) {
-      continue;
-    }
+  for (const json& member : remaining_members(now)) {
     json one = member;
     const json& known = found_in(seen, text_at(member, "id"));
     const bool same = text_at(known, "state") == text_at(member, "state");

@@ -168,10 +168,7 @@ MemberRoles roles_of(const json& status) {
   const bool knows_votes = std::ranges::none_of(
       list_at(status, "shards"), [](const json& one) { return list_at(one, "voters").empty(); });
   MemberRoles roles;
-  for (const json& member : list_at(at(status, "cluster"), "members")) {
-    if (has_left_for_good(member)) {
-      continue;
-    }
+  for (const json& member : remaining_members(status)) {
     const bool lives = text_at(member, "state") == "alive";
     if (is_guest(member) || (!lives && knows_votes && at(member, "votes") == 0)) {
       roles.dispensable.push_back(member);

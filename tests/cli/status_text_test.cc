@@ -190,6 +190,21 @@ TEST_CASE("a hundred guests are counted, and only those in trouble are named") {
       "degraded: 3 nodes are up, and every shard has a leader\n  n80 has no --users"));
 }
 
+TEST_CASE("a guest that reaches no replica names the missing nodes") {
+  json status = well(5);
+  for (json& shard : status["shards"]) {
+    shard = {{"id", shard["id"]}};
+  }
+  for (const std::size_t number : {1U, 2U, 3U, 4U}) {
+    member(status, number).update({{"state", number == 3 ? "dead" : "left"}, {"votes", 0}});
+  }
+  member(status, 4)["guest"] = member(status, 5)["guest"] = true;
+  const std::string text = status_text(status);
+  CHECK(has(text, "failing: 0 of 3 nodes are up"));
+  CHECK(has(text, "\n  n1 is stopped\n  n2 is stopped\n  n3 is dead\n"));
+  CHECK(!has(text, "n4"));
+}
+
 TEST_CASE("a wait for clocks is not called an election") {
   json status = well(3);
   status["shards"][0]["leader"] = nullptr;

@@ -43,8 +43,9 @@ function limitLink(name) {
 function nodesMark({cluster, shards}, history) {
   // Votes are counted only in the shards of which some replica has answered.
   const knowsVotes = shards.every(({voters}) => voters.length);
+  const knowsNone = shards.every(({voters}) => !voters.length);
   const members = byUrgency(cluster.members)
-      .filter(({guest, state, votes}) => !guest && (state === 'alive' || votes > 0 || (!knowsVotes && state !== 'left')));
+      .filter(({guest, state, votes}) => !guest && (state === 'alive' || votes > 0 || knowsNone || (!knowsVotes && state !== 'left')));
   // A voter of which the node has not heard since its start is no member.
   const absent = [...new Set(shards.flatMap(({voters}) => voters))]
       .filter((voter) => !members.some(({name}) => voter === name || voter.startsWith(`${name} (`)));
