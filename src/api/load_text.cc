@@ -36,7 +36,7 @@ std::string trouble_clause(const adapt::CeilingStatus& status) {
                   ? ", where " + latency_text(status.usual_latency) + " is usual"
                   : "");
     case Reason::kOverload:
-      return "requests end with overload";
+      return "requests time out or fail under load";
     case Reason::kSilence:
       return "admitted requests do not end";
     default:
@@ -49,10 +49,11 @@ std::string trouble_clause(const adapt::CeilingStatus& status) {
 std::string ceiling_clause(const adapt::CeilingStatus& status) {
   const std::string trouble = trouble_clause(status);
   if (!status.rate && trouble.empty() && status.latency > status.allowed_latency) {
-    return "answers take " + latency_text(status.latency) + ", but show no queue";
+    return "answers take " + latency_text(status.latency) + ", but no requests are queuing";
   }
   if (!status.rate) {
-    return trouble.empty() ? "no sign of trouble" : trouble + ", but no other server has room";
+    return trouble.empty() ? "no sign of trouble"
+                           : trouble + "; sheds no load, as all servers are busy";
   }
   const std::string bound =
       status.most_in_flight > 0

@@ -328,7 +328,7 @@ void add_leaving(CLI::App& app, int& exit_code) {
       return;
     }
     const char* const what =
-        *undo ? "takes part again"
+        *undo ? "back in service"
               : "drained: admits nothing until `brigade drain --undo` or a restart";
     exit_code =
         run(*drain_flags, post("/v1/drain", json{{"undo", *undo}}, what), base::seconds(10));

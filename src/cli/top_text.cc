@@ -72,7 +72,7 @@ void add_first(std::vector<std::string>& parts, const std::vector<std::string>& 
   }
 }
 
-// Those that are not well, or else how many are alive.
+// Those that are not well.
 std::vector<std::string> member_states(const json& figures) {
   const double now_ms = number_at(figures, "as_of_ms");
   const auto& members = list_at(figures, "members");
@@ -92,10 +92,6 @@ std::vector<std::string> member_states(const json& figures) {
   for (const std::string& voter : texts_at(figures, "absent_voters")) {
     parts.push_back(voter + " is gone");
   }
-  if (parts.empty()) {
-    const auto lasting = std::ssize(members) - std::ranges::count_if(members, is_guest);
-    parts.push_back(amount_of(lasting, "node", "nodes") + " alive");
-  }
   return parts;
 }
 
@@ -114,29 +110,42 @@ std::vector<std::string> member_troubles(const json& figures, bool notes) {
   return parts;
 }
 
-std::string health_text(const json& figures) {
+std::vector<std::string> cluster_parts(const json& figures) {
   std::vector<std::string> parts;
   add_first(parts, member_states(figures));
-  if (const auto guests = std::ranges::count_if(list_at(figures, "members"), is_guest);
-      guests > 0) {
+  const bool all_are_well = parts.empty();
+  const auto& members = list_at(figures, "members");
+  const auto guests = std::ranges::count_if(members, is_guest);
+  if (all_are_well) {
+    parts.push_back(amount_of(std::ssize(members) - guests, "node", "nodes") + " alive");
+  }
+  if (guests > 0) {
     parts.push_back(amount_of(guests, "guest", "guests"));
   }
+  const std::size_t without_findings = parts.size();
   if (figures.contains("clock_wait")) {
     parts.push_back(text_at(figures, "clock_wait"));
   }
   const auto leaderless = static_cast<long long>(number_at(figures, "leaderless_shards"));
-  parts.push_back(leaderless == 0
-                      ? "every shard led"
-                      : amount_of(leaderless, "shard has", "shards have") + " no leader");
+  if (leaderless > 0) {
+    parts.push_back(amount_of(leaderless, "shard has", "shards have") + " no leader");
+  }
   const auto broken = static_cast<long long>(number_at(figures, "broken_copies"));
   if (broken > 0) {
     parts.push_back(amount_of(broken, "copy of a shard is broken", "copies of shards are broken"));
   }
   add_first(parts, member_troubles(figures, false));
-  const bool incomplete = flag_at(figures, "limits_incomplete");
-  if (incomplete) {
+  if (flag_at(figures, "limits_incomplete")) {
     parts.push_back(lacks_limits_text(text_at(figures, "node")));
   }
+  if (all_are_well && parts.size() == without_findings) {
+    parts.emplace_back("healthy");
+  }
+  return parts;
+}
+
+std::string health_text(const json& figures) {
+  std::vector<std::string> parts = cluster_parts(figures);
   const auto& limits = list_at(figures, "limits");
   const auto refusing = std::count_if(limits.begin(), limits.end(), [](const json& limit) {
     return number_at(limit, "refused_per_s") > 0;
@@ -147,8 +156,10 @@ std::string health_text(const json& figures) {
   if (undecided > 0) {
     parts.push_back(amount_of(undecided, "limit gives", "limits give") + " no decision");
   }
-  if (refusing > 0 || (!throttle_refuses && undecided == 0 && !incomplete)) {
+  if (refusing > 0) {
     parts.push_back(amount_of(refusing, "limit refuses", "limits refuse"));
+  } else if (!throttle_refuses && undecided == 0 && !flag_at(figures, "limits_incomplete")) {
+    parts.emplace_back("nothing refused");
   }
   if (throttle_refuses) {
     parts.emplace_back("CL.THROTTLE refuses");

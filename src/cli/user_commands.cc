@@ -99,8 +99,9 @@ int make_user(const NewUser& wanted) {
   }
   return tell({.exit_code = kOk,
                .out = token + '\n',
-               .err = wanted.file + " has it: copy the file to every node, which reads it within " +
-                      "5 s. The token is shown this once.\n"});
+               .err = "Added the user " + user.name + " to " + wanted.file +
+                      ". Copy the file to every node, which reads it within 5 s. The token is "
+                      "shown only this once.\n"});
 }
 
 // Hashes of tokens are only counted.

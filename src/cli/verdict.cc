@@ -38,11 +38,11 @@ std::string remedy_for(const std::string& trouble) {
       {"slow_loop", "Look for CPU throttling, swapping or a hot key."},
       {"slow_network", "Look for packet loss or a firewall rule between the nodes."},
       {"undecided",
-       "Clients serve those without a limit by default. Mend the other findings, or read its log."},
+       "By default, clients let those requests through. Fix the other problems, or read its log."},
       {"unknown_limits",
        "Middlewares let those requests pass. Compare their names with `brigade limit list`."},
       {"wrong_tokens",
-       "Strangers cause that too. If it is your middlewares, they let those requests pass."},
+       "Check your applications' tokens: with a wrong one, a middleware lets requests through."},
       {"other_users", "Copy the same users file to every node."},
       {"no_users", "Restart it with the users file of the other nodes."},
       {"wrong_clock", "Repair NTP on that machine before half of the clocks are wrong."}};

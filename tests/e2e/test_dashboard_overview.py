@@ -50,9 +50,11 @@ def test_the_overview_and_quotas_that_a_recovery_withholds(page: Page) -> None:
         spend(node, "exports", "bob", 15)
         spend(node, "whole", "", 58)
         page.open(f"http://{node.http}/")
-        page.shows("2 nodes are up", "No quota is withheld",
+        page.shows("2 nodes are up",
                    "bob exports · 3 from credit, 2 overage 150 15 10 used up",
                    f"{MARKUP} calls 85 850 1,000", "all requests whole 29 58 200", "acme calls 5 ")
+        until(lambda: "are not checked" not in page.text(), "the quotas are checked")
+        assert "lost quota" not in page.text()
         bars = each(page, ".track div", "style.width")
         assert bars == ["100%", "85%", "29%", "5%"] + ["0.1%"] * 4
         assert not page.run("document.images.length")
@@ -67,10 +69,9 @@ def test_the_overview_and_quotas_that_a_recovery_withholds(page: Page) -> None:
         lost.end(signal.SIGKILL)
         page.shows("1 of 2 nodes is up n2 down", "Requests get no answer", "Quotas are not checked")
         until(lambda: node.run("recover", "--all", "--withhold", "10", "--yes")[0] == 0, "recovery")
-        page.shows("Quotas are withheld", "up to 10 % of their quota in ", "Requests get answers",
+        page.shows("Customers have lost quota", "up to 10 % of their quota in ", "Requests get answers",
                    within=SOONER_THAN_A_MINUTE)
         assert sorted(each(page, ".health.warn a", "text")) == ["calls", "exports", "whole"]
-        assert "No quota is withheld" not in page.text()
         page.fits()
 
 
@@ -80,7 +81,6 @@ def test_the_page_says_which_quotas_it_left_out(page: Page) -> None:
         spend(node, "q52", "acme", 3)
         page.open(f"http://{node.http}/")
         page.shows("3 quotas were not checked", "Only 10 busy quotas", "acme q52 33 3 9")
-        assert "No quota is withheld" not in page.text()
         asked = page.run("performance.getEntriesByType('resource').map(({name}) => name)")
         assert sum("/v1/usage/" in path and "top=" in path for path in asked) == 10
 

@@ -74,7 +74,7 @@ TEST_CASE("an explanation names a busy server, but hides its load from a user of
   CHECK(json["summary"] ==
         "A request of cost 1 is admitted now. But the server of n2 is busy (memory at 95%), so "
         "that node refuses what exceeds 45/s. In all, 2 nodes have a ceiling.");
-  CHECK(json["ceilings"][2]["why"] == "memory at 95%, but no other server has room");
+  CHECK(json["ceilings"][2]["why"] == "memory at 95%; sheds no load, as all servers are busy");
 
   access::User user;
   user.limits = {"api"};

@@ -84,7 +84,7 @@ function judges(trouble) {
 /** @param {Member[]} members */
 function tokensMark(members) {
   const names = members.filter(({troubles}) => !troubles.every(judges)).map(({name}) => name);
-  return names.length ? healthMark('info', 'Access tokens are rejected', 'By ', ...someOf(names), '. Strangers cause that too.') : '';
+  return names.length ? healthMark('info', 'Access tokens are rejected', 'By ', ...someOf(names), '. Check the tokens of your applications.') : '';
 }
 
 /** @param {Member[]} members */
@@ -140,7 +140,7 @@ function refusalsMark(limits) {
       ...someOf(refusing.map(({name}) => limitLink(name))));
 }
 
-/** Green only if all quotas were checked since the cluster changed. @param {Checked} checked */
+/** Empty if all quotas were checked since the cluster changed, and none has lost tokens. @param {Checked} checked */
 function quotasMark({names, withheld, unchecked, unlisted, at, fresh}) {
   const gaps = joined([
     unchecked && `${count(unchecked, 'quota was', 'quotas were')} not checked.`,
@@ -152,14 +152,13 @@ function quotasMark({names, withheld, unchecked, unlisted, at, fresh}) {
       `up to ${exact(Math.round(1000 * part) / 10)} % of their quota in `,
       ...someOf([...withheld.keys()].filter((name) => withheld.get(name) === part).map(limitLink),
           Infinity), part === parts.at(-1) ? '. ' : '; ']);
-    return healthMark(parts[0] < 1 ? 'warn' : 'bad', 'Quotas are withheld',
+    return healthMark(parts[0] < 1 ? 'warn' : 'bad', 'Customers have lost quota',
         'After a crash or a recovery, customers lack ', ...losses,
         `That lasts until the quota renews. ${gaps}`);
   }
   if (at && !names.length && !unlisted) return '';
-  if (!fresh) return healthMark('info', 'Quotas are not checked yet', 'Some may be withheld.');
-  if (gaps) return healthMark('info', 'Not all quotas are checked', gaps);
-  return healthMark('good', 'No quota is withheld', `As of ${clock(at, true)}.`);
+  if (!fresh) return healthMark('info', 'Quotas are not checked yet', 'The page looks for quota that was lost in a crash.');
+  return gaps ? healthMark('info', 'Not all quotas are checked', gaps) : '';
 }
 
 /**
