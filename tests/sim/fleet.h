@@ -54,8 +54,7 @@ struct Fleet {
     }
   }
   void pass(double seconds) {
-    const TimePoint until =
-        world.now() + base::milliseconds(static_cast<std::int64_t>(1000 * seconds));
+    const TimePoint until = world.now() + Duration(1000 * static_cast<std::int64_t>(1e6 * seconds));
     world.at(until, [] {});
     const bool held = world.run(until);
     REQUIRE_MESSAGE(held, world.broken());
@@ -79,6 +78,14 @@ struct Fleet {
         ++verdicts[decision->verdict];
       }
     });
+  }
+  // So many requests a second go to these machines in turn.
+  void serve(double seconds, int rate, const std::vector<std::size_t>& machines,
+             const std::vector<std::string>& limits) {
+    for (std::size_t call = 0; call < static_cast<std::size_t>(seconds * rate); ++call) {
+      ask(machines[call % machines.size()], limits);
+      pass(1.0 / rate);
+    }
   }
   // What the quota has counted.
   std::int64_t billed() {

@@ -128,12 +128,38 @@ TEST_CASE("a cluster that returns from a crash refuses nobody while the old shar
     for (std::size_t call = 0; call < 160; ++call) {
       fleet.ask(call % 3, limits);
       fleet.pass(0.05);
-      REQUIRE((call >= 60 || fleet.verdicts[node::Verdict::kRefused] == 0));
     }
-    // The crash has cost the tokens, so the new shares begin empty.
-    CHECK(fleet.verdicts[node::Verdict::kRefused] <= 1);
+    CHECK(fleet.verdicts[node::Verdict::kRefused] == 0);
     CHECK(fleet.verdicts[node::Verdict::kAdmitted] > 50);
   }
+}
+
+// Guests get the calls. The first machines crash, and are down for up to 4 s.
+std::int64_t refused_after_crash(std::uint64_t seed, std::size_t crashed, int rate) {
+  Fleet fleet({.machines = 6, .founders = 3, .shards = 1, .seed = seed, .guests = 3});
+  const auto limits =
+      seed % 2 == 0 ? std::vector<std::string>{"site"} : std::vector<std::string>{"site", "calls"};
+  fleet.serve(1, 200, {3, 4, 5}, limits);
+  for (std::size_t i = 0; i < crashed; ++i) {
+    fleet.world.crash(i);
+  }
+  fleet.serve(static_cast<double>(seed % 5), 200, {3, 4, 5}, limits);
+  for (std::size_t i = 0; i < crashed; ++i) {
+    fleet.world.restart(i);
+  }
+  fleet.serve(5, rate, {3, 4, 5}, limits);
+  return fleet.verdicts[node::Verdict::kRefused];
+}
+
+TEST_CASE("shares that come back empty refuse a flood, and no light load") {
+  for (const std::uint64_t seed : seeds(1, 5)) {
+    for (const std::size_t crashed : {3U, 6U}) {
+      CAPTURE(seed);
+      CAPTURE(crashed);
+      CHECK(refused_after_crash(seed, crashed, 200) == 0);
+    }
+  }
+  CHECK(refused_after_crash(2, 6, 3000) > 1000);
 }
 
 }  // namespace brigade::sim::gone_members_test

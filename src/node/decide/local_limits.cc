@@ -184,6 +184,11 @@ bool LocalLimits::on(NodeId from, const RenewReply& answer, Instant now) {
   for (std::size_t i = 0; news.limits && i < answer.limits.size(); ++i) {
     serve(answer.limits[i], now);
   }
+  for (std::size_t i = 0; news.is_back && i < buckets_.size(); ++i) {
+    if (buckets_[i].shard == answer.shard) {
+      buckets_[i].limit->note_leader_back(now);
+    }
+  }
   follow_leader(from, answer, now);
   if (auto notice = session.adopt(answer, now)) {
     node_.outbox.send(from, std::move(*notice));

@@ -22,6 +22,7 @@ class LevelEstimate {
   }
   // The limit has had plenty of tokens since borrowing last failed.
   [[nodiscard]] bool is_trusted() const { return trusted_; }
+  [[nodiscard]] base::Rate others_demand() const { return others_; }
 
   void configure(const bucket::LimitSpec& spec);
   // The running total was set to another value, without any admission.

@@ -234,6 +234,7 @@ SessionEvents SessionClient::on(const RenewReply& answer, Instant now) {
   if (answer.boot != boot_) {
     return news;
   }
+  news.is_back = answered_at_ < now.slow - rules_.tau * 2 / 3;
   answered_at_ = now.slow;
   unanswered_ = 0;
   ask_again_ = base::kNever;

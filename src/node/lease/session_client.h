@@ -25,6 +25,7 @@ namespace brigade::node {
 struct SessionEvents {
   bool answered = false;  // the leader spoke: readiness
   bool limits = false;    // its limits are news
+  bool is_back = false;   // it is the first answer, or the first after an outage
 };
 
 class SessionClient {

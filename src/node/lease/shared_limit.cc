@@ -15,6 +15,8 @@ constexpr base::Duration kLeasesEvery = base::milliseconds(5);
 constexpr base::Duration kBackBefore = base::milliseconds(25);
 // Load that has moved is told to the shard's leader at most this often.
 constexpr base::Duration kLoadEvery = base::milliseconds(10);
+// A request whose tokens take longer than this to refill is refused, even just after a crash.
+constexpr base::Duration kFirstTokensWithin = base::seconds(1);
 // A bucket that is fuller than this is spent from first: when it is full it mints nothing.
 constexpr bucket::Permille kNearlyFull = 800;
 
@@ -59,13 +61,27 @@ bool SharedLimit::covers(Tokens cost, std::size_t index, Instant now) const {
   return (share_.valid(now) || !held_.empty()) && available(index, now) >= cost;
 }
 
+// After a crash the new shares begin empty. That says nothing against a request, if the limit is in
+// light use and will have its tokens in a moment (protocol 3.3).
+bool SharedLimit::awaits_first_tokens(Tokens cost, std::size_t index, Instant now) const {
+  if (now.slow >= refills_until_ || no_borrow_ || gate_.is_closed(now.slow) ||
+      share_.granted_seen() > share_.bucket().size().scaled(1, 2)) {
+    return false;
+  }
+  const Rate demand = capped_sum(demand_.average().surge(now.slow), estimate_.others_demand());
+  return demand < config_.spec.rate.scaled(3, 4) &&
+         refill_time(cost, index, now) <= kFirstTokensWithin;
+}
+
 // The shares of crashed processes are held for up to tau. A new session that has got nothing
 // meanwhile knows nothing against the request (protocol 3.3).
-[[gnu::noinline]] Verdict SharedLimit::verdict_if_short(Instant now) const {
+[[gnu::noinline]] Verdict SharedLimit::verdict_if_short(Tokens cost, std::size_t index,
+                                                        bool may_wait, Instant now) const {
   const bool is_due_a_share = !share_.epoch() && is_half_full_ && !no_borrow_ &&
                               admitted_at_ < share_.opened_at() &&
                               now.slow < share_.opened_at() + rules_.tau + rules_.tau / 3;
-  return share_.valid(now) && !is_due_a_share ? Verdict::kRefused : Verdict::kNoRights;
+  const bool is_too_early = is_due_a_share || (!may_wait && awaits_first_tokens(cost, index, now));
+  return share_.valid(now) && !is_too_early ? Verdict::kRefused : Verdict::kNoRights;
 }
 
 void SharedLimit::fill(Decision& out, Tokens cost, std::size_t index, Instant now) const {
@@ -223,8 +239,11 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
     fill(out, request.cost, index, now);
     return Status::kDecided;
   }
+  const bool may_wait = request.wait > base::Duration::zero();
   if (request.peek) {
-    out.verdict = covers(request.cost, index, now) ? Verdict::kAdmitted : verdict_if_short(now);
+    out.verdict = covers(request.cost, index, now)
+                      ? Verdict::kAdmitted
+                      : verdict_if_short(request.cost, index, may_wait, now);
     fill(out, request.cost, index, now);
     invite(request, now, out);
     // It finds out as a request would, if that seems likely to succeed.
@@ -235,7 +254,7 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
     fill(out, request.cost, index, now);
     return Status::kDecided;
   }
-  out.verdict = verdict_if_short(now);
+  out.verdict = verdict_if_short(request.cost, index, may_wait, now);
   fill(out, request.cost, index, now);
   if (!again) {
     borrower_.collection().note_short(admitted_at_, now.slow);
@@ -450,7 +469,9 @@ void SharedLimit::serve(Instant now, Actions& out) {
 void SharedLimit::refuse(const std::vector<bucket::Waiting>& parked, Instant now, Actions& out) {
   for (const bucket::Waiting& one : parked) {
     Answer answer{.ticket = one.ticket.value(), .decision = {}};
-    answer.decision.verdict = stopped_ ? Verdict::kDraining : verdict_if_short(now);
+    answer.decision.verdict =
+        stopped_ ? Verdict::kDraining
+                 : verdict_if_short(one.cost, one.priority, one.waits_until != TimePoint{}, now);
     const bool may_wait = one.waits_until != TimePoint{} && answer.decision.refused();
     const Tokens counted =
         peeks_.erase(answer.ticket) > 0 || may_wait || answer.decision.is_undecided() ? Tokens{}

@@ -96,6 +96,8 @@ class SharedLimit {
   }
   // A renewal is answered. Nullptr: it tells no level of this limit.
   void told(const ClusterLevel* whole, const PeerTable& peers, Instant now);
+  // The shard answers for the first time, or after an outage. The limit's tokens may be lost.
+  void note_leader_back(Instant now) { refills_until_ = now.slow + rules_.tau * 5 / 3; }
   // Answers a peer's request, the same each time.
   LeaseReply lend(NodeId borrower, const LeaseRequest& request, PeerTable& peers, Instant now);
   // An operator's transfer: borrows from this lender. False while another round is under way.
@@ -192,7 +194,9 @@ class SharedLimit {
     return !share_.valid(now) || (!share_.epoch() && now.slow < first_share_by_);
   }
   // What a request is told for which this node has found no tokens.
-  [[nodiscard]] Verdict verdict_if_short(Instant now) const;
+  [[nodiscard]] Verdict verdict_if_short(Tokens cost, std::size_t index, bool may_wait,
+                                         Instant now) const;
+  [[nodiscard]] bool awaits_first_tokens(Tokens cost, std::size_t index, Instant now) const;
   // What this class can spend: above its floor in the bucket, and of leases.
   [[nodiscard]] Tokens available(std::size_t index, Instant now) const;
   [[nodiscard]] bool covers(Tokens cost, std::size_t index, Instant now) const;
@@ -264,11 +268,12 @@ class SharedLimit {
   TimePoint turned_at_ = TimePoint::min();   // slow line
   TimePoint next_look_ = base::kNever;       // at leases and load, slow line
   TimePoint first_share_by_ = base::kNever;  // slow line; from the first request that waits for it
-  TimePoint pulled_until_ = TimePoint::min();  // an operator wants the leases here, slow line
-  TimePoint asked_at_ = TimePoint::min();      // the last request, slow line
-  TimePoint admitted_at_ = TimePoint::min();   // the last admission, slow line
-  TimePoint failed_at_ = TimePoint::min();     // of borrowing for a request, slow line
-  std::size_t peer_count_ = 0;                 // when it last saw the table of peers
+  TimePoint refills_until_ = TimePoint::min();  // slow line
+  TimePoint pulled_until_ = TimePoint::min();   // an operator wants the leases here, slow line
+  TimePoint asked_at_ = TimePoint::min();       // the last request, slow line
+  TimePoint admitted_at_ = TimePoint::min();    // the last admission, slow line
+  TimePoint failed_at_ = TimePoint::min();      // of borrowing for a request, slow line
+  std::size_t peer_count_ = 0;                  // when it last saw the table of peers
   bool no_lend_ = false;
   bool no_borrow_ = false;
   bool is_half_full_ = true;  // the whole limit, by the last renewal
