@@ -67,6 +67,7 @@ struct Fleet {
       parts.push_back({.limit = name,
                        .key = name == "site" || name == "adapts" ? "" : "ann",
                        .cost = Tokens::whole(1)});
+      parts.back().remote = hosts_are_fallbacks && !world.machine(machine).guest;
     }
     world.at_node(machine, [&](node::Node& node, Instant now) {
       if (node.draining()) {
@@ -115,6 +116,7 @@ struct Fleet {
   wire::StoreCodec codec;
   World world;
   std::map<node::Verdict, std::int64_t> verdicts;
+  bool hosts_are_fallbacks = false;
 };
 
 }  // namespace brigade::sim

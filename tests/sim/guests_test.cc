@@ -121,6 +121,41 @@ TEST_CASE("a guest that leaves logs no removal") {
   CHECK(fleet.world.leading(node::ShardId(0))->store().nodes().all().empty());
 }
 
+TEST_CASE("a ceiling does not starve the requests that fall back to its node") {
+  for (const bool lends : {true, false}) {
+    CAPTURE(lends);
+    Fleet fleet(with_guests(2));
+    fleet.hosts_are_fallbacks = true;
+    bucket::LimitSpec site = Fleet::limit("site", false);
+    site.adapt.per_node = true;
+    site.lend.enabled = lends;
+    fleet.world.ask(0, node::PutLimits{.limits = {site}});
+    fleet.pass(1);
+    fleet.world.ask(
+        0, node::PutOverride{{.limit = "site",
+                              .node = "n5",
+                              .rule = {.no_lend = true, .author = "ann", .reason = "a test"}}});
+    const auto serve_on_full_hosts = [&](int seconds, const std::vector<std::size_t>& machines) {
+      for (int quarter = 0; quarter < 4 * seconds; ++quarter) {
+        for (std::size_t host = 0; host < kHosts; ++host) {
+          fleet.world.sample_server(host, {.cpu = 1});
+        }
+        fleet.serve(0.25, 40, machines, {"site"});
+      }
+    };
+    fleet.serve(2, 40, {3, 4}, {"site"});
+    serve_on_full_hosts(4, {3, 4});
+    fleet.world.drain(3, false);
+    serve_on_full_hosts(1, {0, 4});
+    if (!lends) {
+      fleet.verdicts.clear();  // without loans, a share must first follow its load
+    }
+    serve_on_full_hosts(4, {0, 4});
+    CHECK(fleet.verdicts[node::Verdict::kRefused] == 0);
+    CHECK(fleet.verdicts[node::Verdict::kAdmitted] >= 160);
+  }
+}
+
 // The guests get so many calls a second together. Half of them end at once, twice, and new ones
 // start. A guest gets calls from 300 ms after its start.
 void check_deploy(std::size_t guests, int rate, bool kills) {

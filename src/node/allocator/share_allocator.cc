@@ -375,8 +375,11 @@ SharePlan ShareAllocator::plan(const LedgerId& id, Limit& limit, const Ledger& l
     }
   }
   // What no share may hold would lie in the pool, out of reach for requests that no ceiling stops.
-  if (std::ranges::all_of(
-          fresh, [](const auto& one) { return one.second.ceiling || one.second.for_proxies; })) {
+  // So would what goes to a node that does not lend.
+  if (std::ranges::all_of(fresh, [](const auto& one) {
+        const OverrideRule* const rule = one.second.rule;
+        return one.second.ceiling || one.second.for_proxies || (rule != nullptr && rule->no_lend);
+      })) {
     for (auto& [account, reported] : fresh) {
       reported.ceiling.reset();
     }

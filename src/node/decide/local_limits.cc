@@ -44,6 +44,12 @@ void count_loan(ServedLimit& served, NodeId peer, Tokens before) {
   }
 }
 
+// The leader keeps the share below it.
+std::optional<Rate> ceiling_to_report(const LocalLimits& limits, const LedgerId& id, Instant now) {
+  const SharedLimit* const limit = limits.bucket(id);
+  return limit != nullptr && limit->is_fallback(now) ? std::nullopt : limits.ceiling_of(id.limit);
+}
+
 std::vector<Loan> largest_loans(const ServedLimit& served) {
   std::vector<Loan> loans;
   for (const auto& [peer, amount] : served.lent_to) {
@@ -449,7 +455,7 @@ void LocalLimits::run(Instant now, Actions& out) {
   for (Send& send : out.sends) {
     if (auto* load = std::get_if<LoadNotice>(&send.message)) {
       load->report.pressed = peers_.is_pressed_here();
-      load->report.ceiling = ceiling_of(load->report.ledger.limit);
+      load->report.ceiling = ceiling_to_report(*this, load->report.ledger, now);
     }
   }
 }
@@ -526,7 +532,7 @@ std::vector<DemandReport> LocalLimits::demands(ShardId shard, Instant now) {
     one.report_due = false;
     reports.push_back(one.limit->report(now));
     reports.back().pressed = peers_.is_pressed_here();
-    reports.back().ceiling = ceiling_of(one.limit->ledger().limit);
+    reports.back().ceiling = ceiling_to_report(*this, one.limit->ledger(), now);
   }
   return reports;
 }

@@ -17,6 +17,8 @@ constexpr base::Duration kBackBefore = base::milliseconds(25);
 constexpr base::Duration kLoadEvery = base::milliseconds(10);
 // A request whose tokens take longer than this to refill is refused, even just after a crash.
 constexpr base::Duration kFirstTokensWithin = base::seconds(1);
+// A node counts as a fallback for so long after a request from another server.
+constexpr base::Duration kFallbackLasts = base::seconds(5);
 // A bucket that is fuller than this is spent from first: when it is full it mints nothing.
 constexpr bucket::Permille kNearlyFull = 800;
 
@@ -231,6 +233,7 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
   }
   if (!request.peek && !never && !again) {
     wanted(request.cost, index, now);
+    fallback_until_ = request.remote ? now.slow + kFallbackLasts : fallback_until_;
   }
   share_.mint(now);
   held_.expire(now.fast);

@@ -114,6 +114,8 @@ class SharedLimit {
   [[nodiscard]] Rate offered(Instant now) const {
     return capped_sum(demand_.average().rate(now.slow), gate_.held_back(now.slow));
   }
+  // Clients of other servers ask here, and this node's ceiling does not apply to them.
+  [[nodiscard]] bool is_fallback(Instant now) const { return now.slow < fallback_until_; }
   [[nodiscard]] bucket::BucketState state(Instant now) const;
   // What the shard's leader should know; `load_moved` when it is worth telling ahead of time.
   DemandReport report(Instant now);
@@ -268,12 +270,13 @@ class SharedLimit {
   TimePoint turned_at_ = TimePoint::min();   // slow line
   TimePoint next_look_ = base::kNever;       // at leases and load, slow line
   TimePoint first_share_by_ = base::kNever;  // slow line; from the first request that waits for it
-  TimePoint refills_until_ = TimePoint::min();  // slow line
-  TimePoint pulled_until_ = TimePoint::min();   // an operator wants the leases here, slow line
-  TimePoint asked_at_ = TimePoint::min();       // the last request, slow line
-  TimePoint admitted_at_ = TimePoint::min();    // the last admission, slow line
-  TimePoint failed_at_ = TimePoint::min();      // of borrowing for a request, slow line
-  std::size_t peer_count_ = 0;                  // when it last saw the table of peers
+  TimePoint refills_until_ = TimePoint::min();   // slow line
+  TimePoint fallback_until_ = TimePoint::min();  // slow line
+  TimePoint pulled_until_ = TimePoint::min();    // an operator wants the leases here, slow line
+  TimePoint asked_at_ = TimePoint::min();        // the last request, slow line
+  TimePoint admitted_at_ = TimePoint::min();     // the last admission, slow line
+  TimePoint failed_at_ = TimePoint::min();       // of borrowing for a request, slow line
+  std::size_t peer_count_ = 0;                   // when it last saw the table of peers
   bool no_lend_ = false;
   bool no_borrow_ = false;
   bool is_half_full_ = true;  // the whole limit, by the last renewal
