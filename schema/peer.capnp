@@ -142,6 +142,7 @@ struct RenewRequest {
   configKnown @5 :UInt64;
   confirmed @6 :List(Confirmation);
   demands @7 :List(DemandReport);
+  missing @8 :List(UInt32);
 }
 
 struct Confirmation {
@@ -188,6 +189,7 @@ struct RenewReply {
   levels @19 :List(ClusterLevel);
   oneOwner @20 :Bool;  # of the seed
   assured @21 :List(AssuredShare);
+  copies @22 :List(Records.ConfigRecord);
 
   struct AssuredShare {
     limit @0 :Text;

@@ -493,6 +493,7 @@ void Node::on(NodeId from, const RenewReply& reply, Instant now) {
     return quotas_.on(from, reply, now);
   }
   reporter_.follow(reply, now);
+  limit_copies_.on(reply, now);
   if (!reply.limits.empty() || reply.all_limits) {
     ceilings_.follow(reply.limits, now);
   }

@@ -57,6 +57,7 @@ void fields(auto io, Is<node::RenewRequest> auto& message) {
   FIELD(ConfigKnown, message.config_known);
   LIST_IF_ANY(Confirmed, message.confirmed);
   LIST_IF_ANY(Demands, message.demands);
+  LIST_IF_ANY(Missing, message.missing);
 }
 
 void fields(auto io, Is<node::ClusterLevel> auto& level) {
@@ -91,6 +92,7 @@ void fields(auto io, Is<node::RenewReply> auto& message) {
   LIST_IF_ANY(NoBorrow, message.no_borrow);
   LIST_IF_ANY(Levels, message.levels);
   LIST_IF_ANY(Assured, message.assured);
+  LIST_IF_ANY(Copies, message.copies);
 }
 
 void fields(auto io, Is<node::ConfigHint> auto& message) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -60,12 +61,13 @@ struct Fleet {
     REQUIRE_MESSAGE(held, world.broken());
   }
   // One request for all of these limits, unless the machine is down or stops.
-  void ask(std::size_t machine, const std::vector<std::string>& limits) {
+  void ask(std::size_t machine, const std::vector<std::string>& limits,
+           std::string_view key = "ann") {
     std::vector<node::AcquireRequest> parts;
     parts.reserve(limits.size());
     for (const std::string& name : limits) {
       parts.push_back({.limit = name,
-                       .key = name == "site" || name == "adapts" ? "" : "ann",
+                       .key = name == "site" || name == "adapts" ? "" : key,
                        .cost = Tokens::whole(1)});
       parts.back().remote = hosts_are_fallbacks && !world.machine(machine).guest;
     }

@@ -156,6 +156,32 @@ TEST_CASE("a ceiling does not starve the requests that fall back to its node") {
   }
 }
 
+TEST_CASE("a guest that starts while a shard is lost decides what the other nodes decide") {
+  constexpr std::uint32_t kNodes = 7;
+  Fleet fleet({.machines = kNodes + 1, .founders = kNodes, .shards = kNodes, .guests = 1});
+  const auto voters = fleet.world.voters(node::ShardMap::home_of("calls", kNodes));
+  for (const std::size_t machine : {voters[0], voters[1], std::size_t{kNodes}}) {
+    fleet.world.crash(machine);
+  }
+  fleet.pass(3);
+  fleet.world.restart(kNodes);
+  const auto admitted_at = [&](std::size_t machine) {
+    fleet.verdicts.clear();
+    for (int customer = 0; customer < 20; ++customer) {
+      fleet.ask(machine, {"calls"}, std::to_string(customer));
+    }
+    fleet.pass(8);
+    CHECK(fleet.verdicts[node::Verdict::kUnknownLimit] == 0);
+    return fleet.verdicts[node::Verdict::kAdmitted];
+  };
+  fleet.pass(1);
+  CHECK(admitted_at(kNodes) == 0);
+  fleet.world.at_node(kNodes, [](node::Node& node, Instant now) { CHECK(node.ready(now)); });
+  const std::int64_t at_host = admitted_at(voters[2]);
+  CHECK(at_host > 5);
+  CHECK(admitted_at(kNodes) == at_host);
+}
+
 // The guests get so many calls a second together. Half of them end at once, twice, and new ones
 // start. A guest gets calls from 300 ms after its start.
 void check_deploy(std::size_t guests, int rate, bool kills) {

@@ -52,21 +52,45 @@ void LimitCopies::run(Instant now) {
 }
 
 void LimitCopies::serve_copies(Instant now) {
-  const auto is_missing = [&](const SessionClient& one) {
-    return sessions_.is_missing(one.shard());
-  };
-  const auto led = std::ranges::find_if(
-      node_.replicas, [](const auto& one) { return static_cast<bool>(one.second->leader()); });
-  if (led == node_.replicas.end() || std::ranges::none_of(sessions_.all(), is_missing)) {
+  std::vector<ShardId> lost;
+  for (const SessionClient& session : sessions_.all()) {
+    if (sessions_.is_missing(session.shard())) {
+      lost.push_back(session.shard());
+    }
+  }
+  if (lost.empty()) {
     return;
   }
-  for (const auto& [name, copy] : led->second->store().limits()) {
-    if (copy.spec.per_key && sessions_.is_missing(ShardMap::home_of(name, node_.config.shards))) {
-      COVERED("a node serves a limit whose home is lost from another shard's copy");
-      limits_.serve(copy, now);
-      if (copy.spec.has_ceilings() && !limits_.find(name)->ceiling) {
-        ceilings_.follow({&copy, 1}, now);
-      }
+  const auto led = std::ranges::find_if(
+      node_.replicas, [](const auto& one) { return static_cast<bool>(one.second->leader()); });
+  if (led != node_.replicas.end()) {
+    for (const auto& [name, copy] : led->second->store().limits()) {
+      serve_copy(copy, now);
+    }
+  } else if (!has_copies_ && node_.config.version >= kGuestsVersion) {
+    const SessionClient& latest =
+        *std::ranges::max_element(sessions_.all(), {}, &SessionClient::answered_at);
+    node_.outbox.send_to_leader(latest.shard(), RenewRequest{.shard = latest.shard(),
+                                                             .boot = node_.config.boot,
+                                                             .config_known = latest.config_known(),
+                                                             .missing = std::move(lost)});
+  }
+}
+
+void LimitCopies::on(const RenewReply& reply, Instant now) {
+  for (const ConfigRecord& copy : reply.copies) {
+    has_copies_ = true;
+    serve_copy(copy, now);
+  }
+}
+
+void LimitCopies::serve_copy(const ConfigRecord& copy, Instant now) {
+  const std::string& name = copy.spec.name;
+  if (copy.spec.per_key && sessions_.is_missing(ShardMap::home_of(name, node_.config.shards))) {
+    COVERED("a node serves a limit whose home is lost from another shard's copy");
+    limits_.serve(copy, now);
+    if (copy.spec.has_ceilings() && !limits_.find(name)->ceiling) {
+      ceilings_.follow({&copy, 1}, now);
     }
   }
 }

@@ -28,6 +28,8 @@ class LimitCopies {
 
   // Once a second: what a shard that this node leads lacks is proposed to it.
   void run(Instant now);
+  // Serves the copies that this node has asked for.
+  void on(const RenewReply& reply, Instant now);
 
  private:
   // What a copy was last compared with.
@@ -43,14 +45,17 @@ class LimitCopies {
   };
   // What the shard lacks of what others have decided; kCopiedMax limits at most.
   [[nodiscard]] Missing missing(ShardId shard, const TokenStore& store, ShardTime now) const;
-  // Serves the limits with keys whose home is missing from the copies of a replica here.
+  // Serves the limits with keys whose home is missing from the copies of a replica here. Without
+  // one, it asks another shard's leader for them.
   void serve_copies(Instant now);
+  void serve_copy(const ConfigRecord& copy, Instant now);
 
   NodeContext node_;
   const Sessions& sessions_;
   LocalLimits& limits_;
   ServerCeilings& ceilings_;
   TimePoint next_{};
+  bool has_copies_ = false;           // from a leader
   std::map<ShardId, Compared> same_;  // shards that lacked nothing then
 };
 

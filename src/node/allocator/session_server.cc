@@ -23,6 +23,17 @@ void tell_override(const SetOverride& one, RenewReply& reply) {
   }
 }
 
+std::vector<ConfigRecord> copies_for(const RenewRequest& renew, const TokenStore& store) {
+  std::vector<ConfigRecord> copies;
+  for (const auto& [name, config] : store.limits()) {
+    const ShardId home = ShardMap::home_of(name, store.shards());
+    if (config.spec.per_key && std::ranges::find(renew.missing, home) != renew.missing.end()) {
+      copies.push_back(config);
+    }
+  }
+  return copies;
+}
+
 }  // namespace
 
 SessionServer::SessionServer(NodeId self, const Rules& rules, const TokenStore& store,
@@ -118,6 +129,9 @@ void SessionServer::answer(const Asked& asked, base::TimePoint now, SessionWork&
   }
   if (renew.config_known < reply.config_version) {
     tell_limits(renew.config_known, reply);
+  }
+  if (!renew.missing.empty()) {
+    reply.copies = copies_for(renew, store_);
   }
   if (reply.live) {
     reply.rights = shares_.unconfirmed(renew.account);

@@ -42,6 +42,7 @@ class TokenStore {
   using AheadView = LoggedBuckets::AheadView;
 
   TokenStore(ShardId shard, std::uint32_t shards, Bug bug = Bug::kNone);
+  [[nodiscard]] std::uint32_t shards() const { return shards_; }
   [[nodiscard]] ShardId shard() const { return shard_; }
 
   // Applies the command at this log index. What changed is in take_writes() afterwards.

@@ -77,6 +77,7 @@ struct RenewRequest {
   Version config_known;
   std::vector<Confirmation> confirmed;
   std::vector<DemandReport> demands;
+  std::vector<ShardId> missing = {};  // other shards, whose limits the sender lacks (protocol 4.14)
 };
 struct RenewReply {
   ShardId shard;
@@ -97,6 +98,7 @@ struct RenewReply {
   std::vector<std::string> no_borrow = {};  // like `no_lend`
   std::vector<ClusterLevel> levels = {};
   std::vector<AssuredShare> assured = {};
+  std::vector<ConfigRecord> copies = {};  // of the limits with keys whose home is `missing`
 };
 // A limit changed: ask again now instead of at the next renewal. Answered when it is served.
 struct ConfigHint {
