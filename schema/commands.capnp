@@ -115,6 +115,7 @@ struct KeyChange {
   rule @3 :Override;
   idHigh @4 :UInt64;  # of a reset
   idLow @5 :UInt64;
+  byClient @6 :Bool;
 
   enum Act {
     declare @0;

@@ -163,6 +163,7 @@ void fields(auto io, Is<node::KeyChange> auto& change) {
   FIELD(Key, change.key);
   STRUCT(Rule, change.rule);
   BITS(Id, change.request);
+  FIELD(ByClient, change.by_client);
 }
 
 // ---- limits ----

@@ -43,7 +43,10 @@ KeyCommands::ForShard KeyCommands::set(const Override& wanted) const {
 }
 
 KeyCommands::ForShard KeyCommands::reset(const ResetBucket& wanted, const KeyHash& request) const {
-  return one({.act = KeyChange::Act::kReset, .key = wanted.key, .request = nodes_id(request)},
+  return one({.act = KeyChange::Act::kReset,
+              .key = wanted.key,
+              .request = nodes_id(request),
+              .by_client = wanted.by_client},
              wanted.limit);
 }
 

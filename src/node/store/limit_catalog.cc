@@ -43,6 +43,13 @@ std::optional<std::string> LimitCatalog::mistake_in(const Configure& command) co
       return name + " has `protect: true`";
     }
   }
+  // Nor that the limit has become a quota, whose bill a reset would change.
+  for (const KeyChange& change : command.keys) {
+    const ConfigRecord* const known = change.by_client ? declared(change.id.limit) : nullptr;
+    if (known != nullptr && !known->spec.client_reset) {
+      return change.id.limit + " lets no client reset a key";
+    }
+  }
   const auto added =
       std::count_if(command.limits.begin(), command.limits.end(),
                     [&](const bucket::LimitSpec& spec) { return !limits_.contains(spec.name); });

@@ -130,7 +130,8 @@ struct KeyChange {
   std::string key;  // as clients write it
   // Without `terms` what was said before ends. For kOverride see after_command() in key_layers.h.
   OverrideRule rule;
-  KeyHash request;  // kReset: one effect for each
+  KeyHash request;         // kReset: one effect for each
+  bool by_client = false;  // kReset: the limit must have `client_reset`
 };
 
 // Declares limits. The shard of a limit's name decides about it, the others copy that (protocol

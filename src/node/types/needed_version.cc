@@ -41,6 +41,10 @@ bool any_take(const Command& command, bool (*holds)(const StrictTake&)) {
 }
 
 bool uses_only_ceilings(const Command& command) {
+  if (const auto* change = std::get_if<Configure>(&command);
+      change != nullptr && std::ranges::any_of(change->keys, &KeyChange::by_client)) {
+    return true;
+  }
   return any_limit(command, [](const auto& spec) {
     return spec.has_only_ceilings() || bucket::simple_fields_version(spec) >= kOnlyCeilingsVersion;
   });

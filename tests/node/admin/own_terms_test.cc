@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "bucket/limit_kind.h"
+#include "node/admin/key_commands.h"
 #include "node/store/token_store.h"
 #include "tests/node/alone.h"
 
@@ -252,6 +253,29 @@ TEST_CASE("a reset that reaches the log twice is one") {
   CHECK(take(4) == 40);
   CHECK(store.apply(5, reset).applied == Applied::kDuplicate);
   CHECK(take(6) == 30);
+}
+
+TEST_CASE("a client's reset that is overtaken by the end of client_reset changes nothing") {
+  for (const bucket::Window window : {bucket::Window::kNone, bucket::Window::kMonth}) {
+    Alone alone;
+    alone.node().wall_clock(1'800'000'000'000, alone.now());
+    bucket::LimitSpec limit = strict_limit("calls", 50);
+    limit.per_key = limit.client_reset = true;
+    alone.declare({limit});
+    const ResetBucket reset{.limit = "calls", .key = "acme", .by_client = true};
+    CHECK(done(alone.admin(reset)));
+    limit.client_reset = false;
+    limit.window = window;
+    if (limit.has_windows()) {
+      limit.set_quota(limit.burst);
+    }
+    alone.declare({limit});
+    REQUIRE(alone.acquire(of_key("calls", "acme", 30)).admitted());
+    const auto [shard, late] = KeyCommands(alone.node().config().key_seed, 1).reset(reset, {7, 7});
+    alone.node().received(NodeId(7), ProposeRequest{.ticket = 1, .command = late}, alone.now());
+    alone.run(100);
+    CHECK(about(left(alone, "calls"), 20));
+  }
 }
 
 TEST_CASE("so many keys of a limit have terms of their own, and they come back from storage") {
