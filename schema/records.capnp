@@ -78,7 +78,7 @@ struct NodeRecord {
   node @0 :UInt64;
   generation @1 :UInt16;
   removed @2 :Bool;
-  removal @3 :UInt32;
+  order @3 :UInt32;
 }
 
 struct MetaRecord {

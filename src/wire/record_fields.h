@@ -165,7 +165,7 @@ void fields(auto io, Is<node::NodeRecord> auto& record) {
   FIELD(Node, record.node);
   FIELD(Generation, record.generation);
   FIELD(Removed, record.removed);
-  FIELD(Removal, record.removal);
+  FIELD(Order, record.order);
 }
 
 // ---- StateRecord ----

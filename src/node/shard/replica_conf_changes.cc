@@ -1,6 +1,7 @@
 // A replica's part in placement: which configuration it asks for while it leads, and what follows
 // when one is applied.
 #include <algorithm>
+#include <set>
 
 #include "base/coverage.h"
 #include "node/shard/replica.h"
@@ -17,6 +18,13 @@ void Replica::switch_conf(const raft::Entry& entry, Instant now) {
     if (change.kind != raft::ChangeKind::kRemove) {
       store_.note_replica(node_of(change.replica), generation_of(change.replica));
     }
+  }
+  if (store_.meta().version >= kGuestsVersion) {
+    std::set<NodeId> placed;
+    for (const auto& [id, progress] : core_.membership().progress) {
+      placed.insert(node_of(id));
+    }
+    store_.note_placed(placed);
   }
   conf_changed_ = true;
   check_.voters_changed();

@@ -1,6 +1,7 @@
 #include "node/store/node_table.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace brigade::node {
 
@@ -12,14 +13,31 @@ void NodeTable::note_replica(NodeId node, std::uint16_t generation) {
   }
 }
 
-std::uint32_t NodeTable::next_removal() {
+void NodeTable::note_placed(const std::set<NodeId>& placed) {
+  // Only a node without a replica has a number, and can be forgotten.
+  NodeRecord* gone = nullptr;
+  for (auto& [id, record] : nodes_) {
+    if (!record.removed && placed.contains(id) && std::exchange(record.order, 0) > 0) {
+      writes_.touch(record);
+    } else if (!record.removed && !placed.contains(id) && record.order == 0) {
+      gone = &record;
+    }
+  }
+  // One at a time is enough: a replica comes and goes in two changes or more.
+  if (gone != nullptr) {
+    gone->order = next_order(false);
+    writes_.touch(*gone);
+  }
+}
+
+std::uint32_t NodeTable::next_order(bool removed) {
   const NodeRecord* oldest = nullptr;
   std::uint32_t latest = 0;
   std::size_t count = 0;
   for (const auto& [id, record] : nodes_) {
-    if (record.removed) {
-      oldest = oldest == nullptr || record.removal < oldest->removal ? &record : oldest;
-      latest = std::max(latest, record.removal);
+    if (record.removed == removed && (removed || record.order > 0)) {
+      oldest = oldest == nullptr || record.order < oldest->order ? &record : oldest;
+      latest = std::max(latest, record.order);
       ++count;
     }
   }
@@ -38,7 +56,7 @@ bool NodeTable::remove(NodeId node, ClusterVersion version) {
   }
   NodeRecord& record = nodes_.try_emplace(node, NodeRecord{.node = node}).first->second;
   if (makes_room && !record.removed) {
-    record.removal = next_removal();
+    record.order = next_order(true);
   }
   record.removed = true;
   writes_.touch(record);

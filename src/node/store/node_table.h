@@ -1,13 +1,15 @@
 // What a shard remembers about a node: the newest replica id that it had here, and whether it
 // was removed from the cluster.
 //
-// Threads: single-threaded (owner: token store). Limits: the latest kMaxNodes removals. Below
-// kGuestsVersion, removals are refused beyond so many nodes.
+// Threads: single-threaded (owner: token store). Limits: the latest kMaxNodes removals, and as many
+// other nodes. Below kGuestsVersion, nothing is forgotten, and removals are refused beyond so many
+// nodes.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 
 #include "node/store/pending_writes.h"
 #include "node/types/records.h"
@@ -20,6 +22,9 @@ class NodeTable {
 
   // Marks the node's replica ids up to `generation` as used.
   void note_replica(NodeId node, std::uint16_t generation);
+  // Call with the nodes that have replicas, whenever those change. Of the others, those that have
+  // had none for longest are forgotten.
+  void note_placed(const std::set<NodeId>& placed);
   // Marks the node as removed. False: the id is empty, or the table is full.
   bool remove(NodeId node, ClusterVersion version = kNewestVersion);
 
@@ -32,8 +37,8 @@ class NodeTable {
   [[nodiscard]] PendingWrites& writes() { return writes_; }
 
  private:
-  // Makes room for another removal, and returns its number.
-  std::uint32_t next_removal();
+  // Makes room among the removed nodes, or among the others, and returns the next number there.
+  std::uint32_t next_order(bool removed);
 
   std::map<NodeId, NodeRecord> nodes_;
   PendingWrites writes_;

@@ -104,6 +104,7 @@ class TokenStore {
   void note_replica(NodeId node, std::uint16_t generation) {
     nodes_.note_replica(node, generation);
   }
+  void note_placed(const std::set<NodeId>& placed) { nodes_.note_placed(placed); }
   [[nodiscard]] std::uint16_t last_generation(NodeId node) const {
     return nodes_.last_generation(node);
   }

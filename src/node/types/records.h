@@ -126,7 +126,8 @@ struct NodeRecord {
   NodeId node;
   std::uint16_t generation = 0;
   bool removed = false;
-  std::uint32_t removal = 0;  // numbers the removals, from kGuestsVersion on
+  std::uint32_t order =
+      0;  // of its removal, or else of its last replica's end; from kGuestsVersion on
   friend bool operator==(const NodeRecord&, const NodeRecord&) = default;
 };
 

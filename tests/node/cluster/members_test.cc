@@ -38,7 +38,7 @@ TEST_CASE("a removal displaces the oldest one from a full table, and no node tha
   NodeTable table;
   table.note_replica(NodeId(1), 3);
   for (std::uint32_t i = 1; i <= kMost; ++i) {
-    table.restore({.node = NodeId(2 * kMost - i), .removed = true, .removal = i});
+    table.restore({.node = NodeId(2 * kMost - i), .removed = true, .order = i});
   }
   CHECK(!table.remove(NodeId(2), kGuestsVersion - 1));
   for (const std::uint32_t id : {2U, 3U, 3U}) {
@@ -49,6 +49,22 @@ TEST_CASE("a removal displaces the oldest one from a full table, and no node tha
   CHECK(!table.removed(NodeId(2 * kMost - 2)));
   CHECK(table.removed(NodeId(2 * kMost - 3)));
   CHECK(table.last_generation(NodeId(1)) == 3);
+}
+
+TEST_CASE("nodes that are replaced without a removal do not fill the table") {
+  constexpr auto kMost = static_cast<std::uint32_t>(NodeTable::kMaxNodes);
+  NodeTable table;
+  for (std::uint32_t i = 1; i <= kMost; ++i) {
+    table.restore({.node = NodeId(i), .generation = 3, .order = i});
+  }
+  for (std::uint32_t i = kMost + 1; i <= kMost + 5; ++i) {
+    table.note_replica(NodeId(i), 1);
+    table.note_placed({NodeId(1), NodeId(i)});
+  }
+  CHECK(table.all().size() == kMost + 2);
+  CHECK(table.last_generation(NodeId(1)) == 3);
+  CHECK(table.last_generation(NodeId(4)) == 0);
+  CHECK(table.last_generation(NodeId(5)) == 3);
 }
 
 }  // namespace brigade::node::members_test
