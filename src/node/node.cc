@@ -145,7 +145,7 @@ void Node::seen(const MemberInfo& peer, Instant now) {
   if (peer.id == config_.id) {
     return;
   }
-  members_.seen(peer);
+  members_.seen(peer, now.slow);
   regions_.heard(peer.id, now.slow);
   if (peer.live) {
     limits_.peers().joined(peer.id, peer.home);

@@ -72,6 +72,7 @@ def test_guests_decide_everything_store_nothing_and_are_not_missed() -> None:
         expected = [["left"], ["left"], ["left"], ["alive", "left"]]
         until(lambda: [states(hosts[0], guest.name) for guest in guests] == expected, "the old guests have left")
         until(lambda: "\nhealthy: " in hosts[0].cli("status"), "healthy")
+        assert "nodes that have stopped or left are missing" in hosts[0].cli("usage", "pace")
         assert voters(hosts[0]) == {"n1", "n2", "n3"}
         (old_id,) = re.findall(r"\b[0-9a-f]{12}\b", hosts[0].cli("override", "list"))
         hosts[0].cli("override", "clear", "site", "--node", old_id)

@@ -24,7 +24,12 @@ std::string error_text(double tokens) {
 }
 
 std::string names_text(std::vector<std::string> names) {
+  constexpr std::size_t kNamed = 5;
   std::sort(names.begin(), names.end());
+  if (const std::size_t count = names.size(); count > kNamed) {
+    names.resize(kNamed);
+    names.back() += " and " + std::to_string(count - kNamed) + " more";
+  }
   std::string text;
   for (const std::string& name : names) {
     text += (text.empty() ? "" : ", ") + name;
@@ -59,11 +64,11 @@ class LargestUsersCommand final : public SurveyingCommand {
   }
 
  private:
-  std::optional<AdminReply> surveyed(Instant /*now*/) override {
+  std::optional<AdminReply> surveyed(Instant now) override {
     UsageView view{.limit = request_.limit, .source = UsageView::Source::kSketch};
     view.window.begins_ms = LargestUsers::counted_since(request_.wall_ms);
     view.window.ends_ms = request_.wall_ms;
-    add_gaps(view);
+    add_gaps(view, now);
     std::vector<UsersReport> reports;
     for (auto& [id, survey] : survey_.take_replies()) {
       if (request_.matches) {
@@ -91,7 +96,7 @@ class LargestUsersCommand final : public SurveyingCommand {
   }
 
   // Notes the admissions that no sketch has.
-  void add_gaps(UsageView& view) const {
+  void add_gaps(UsageView& view, Instant now) const {
     const Members& members = context_.node.members;
     std::vector<std::string> crowded;
     std::vector<std::string> started;
@@ -120,6 +125,10 @@ class LargestUsersCommand final : public SurveyingCommand {
              std::to_string(LargestUsers::kLimitsMax) + " limits.");
     note("Counts are kept in memory, so requests from before the start of ", started,
          " are missing.");
+    if (members.last_left_at() > now.slow - span) {
+      view.exact = false;
+      view.notes.emplace_back("Requests to nodes that have stopped or left are missing.");
+    }
   }
 
   void add_estimates(const std::vector<UsersReport>& reports, const UsersReport& sum,

@@ -7,7 +7,10 @@
 
 namespace brigade::node {
 
-void Members::seen(const MemberInfo& peer) {
+void Members::seen(const MemberInfo& peer, base::TimePoint now) {
+  if (peer.state == "left" && peers_.contains(peer.id) && peers_.at(peer.id).state != "left") {
+    last_left_at_ = now;
+  }
   peers_[peer.id] = peer;
   if (const NodeDigest* const last = digest(peer.id);
       peer.state == "left" && last != nullptr && last->replicas == 0) {

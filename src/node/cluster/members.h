@@ -20,7 +20,7 @@ class Members {
   Members(const NodeConfig& config, base::TimePoint now)
       : config_(config), started_(now), of_last_process_(config.members_expected) {}
 
-  void seen(const MemberInfo& peer);
+  void seen(const MemberInfo& peer, base::TimePoint now = {});
   void forgotten(NodeId peer);
   void heard(NodeId peer, const NodeDigest& digest) { digests_[peer] = digest; }
 
@@ -31,6 +31,9 @@ class Members {
   [[nodiscard]] std::size_t expected() const {
     return std::max(present_at_.size(), of_last_process_);
   }
+
+  // When a member last left. It may be forgotten by now.
+  [[nodiscard]] base::TimePoint last_left_at() const { return last_left_at_; }
 
   [[nodiscard]] const NodeConfig& self() const { return config_; }
   // Without this node.
@@ -64,6 +67,7 @@ class Members {
   std::map<NodeId, NodeDigest> digests_;
   std::map<NodeId, base::TimePoint> present_at_;
   base::TimePoint started_;
+  base::TimePoint last_left_at_ = base::TimePoint::min();
   std::size_t of_last_process_;
   std::optional<std::size_t> removed_;  // so many nodes, at the last count
 };
