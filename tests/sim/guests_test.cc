@@ -182,6 +182,37 @@ TEST_CASE("a guest that starts while a shard is lost decides what the other node
   CHECK(admitted_at(kNodes) == at_host);
 }
 
+// The mixed world allows for the old terms until the guest is back.
+TEST_CASE("a guest that misses a change admits nothing by the old terms after its session") {
+  Fleet fleet(with_guests(1));
+  fleet.serve(1, 500, {kHosts}, {"site"});
+  fleet.world.isolate(kHosts, true);
+  fleet.pass(1.5);
+  bucket::LimitSpec site = Fleet::limit("site", false);
+  site.set_rate({.amount = Tokens::whole(10), .period = base::seconds(1)});
+  site.burst = Tokens::whole(10);
+  fleet.world.ask(0, node::PutLimits{.limits = {site}});
+  fleet.pass(1.5);
+  REQUIRE(fleet.world.guests().misses_one());
+  fleet.verdicts.clear();
+  fleet.serve(1, 500, {kHosts}, {"site"});
+  CHECK(fleet.verdicts[node::Verdict::kAdmitted] == 0);
+  fleet.world.isolate(kHosts, false);
+  fleet.serve(3, 500, {kHosts}, {"site"});
+  CHECK(fleet.verdicts[node::Verdict::kAdmitted] > 10);
+  CHECK(fleet.verdicts[node::Verdict::kAdmitted] <= 40);
+}
+
+// The mixed world allows a guest's stop the losses of a crash, for the sake of its slots.
+TEST_CASE("a guest that stops returns its tokens") {
+  Fleet fleet(with_guests(1));
+  fleet.serve(2, 500, {kHosts}, {"site"});
+  fleet.world.stop(kHosts);
+  fleet.pass(0.3);
+  CHECK(fleet.world.stopped(kHosts));
+  CHECK(fleet.world.tokens_of("site") > Tokens::whole(990));
+}
+
 // The guests get so many calls a second together. Half of them end at once, twice, and new ones
 // start. A guest gets calls from 300 ms after its start.
 void check_deploy(std::size_t guests, int rate, bool kills) {
