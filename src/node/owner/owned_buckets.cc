@@ -242,7 +242,7 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
     look = take;
     look->cost = spec->needed({});
     look->peek = true;
-    look->reserve = false;
+    look->reserve = look->charge = false;
   }
   const KeyRequest& one = look ? *look : take;
   switch (kind) {

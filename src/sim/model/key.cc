@@ -388,6 +388,9 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
   const Outlook& outlook = open.outlook;
   const double cost = open.ask.cost;
   const bool admitted = told.outcome == "admitted";
+  if (open.ask.charge && told.overdraft > cost) {
+    return "its overdraft is more than its cost";
+  }
   if (open.ask.charge) {
     charge(open, Range::of(told.overdraft && told.outcome != "exempt" ? cost - *told.overdraft : 0),
            told.overdraft.has_value(), outlook.first);
