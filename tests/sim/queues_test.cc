@@ -177,6 +177,17 @@ TEST_CASE("waiters get the present rate of an adaptive limit, alone or beside an
   }
 }
 
+TEST_CASE("an election does not refuse a waiting request by an ample limit that has no queue") {
+  Plan plan{.limits = {limit_of("calls", 500, 500), limit_of("pace", 500, 500)},
+            .phases = {{.kind = Phase::kCrashLeader, .at = 1, .lasts = 3}},
+            .seconds = 4};
+  plan.limits[0].mode = bucket::Mode::kStrict;
+  plan.limits[1].per_key = true;
+  plan.limits[1].queue.max_wait = {};
+  plan = with(plan, 9, {.parts = {{}, {.limit = 1}}, .wait = 9, .rest = 0.2});
+  CHECK(std::ranges::count(play(plan).calls, node::Verdict::kRefused, &Call::verdict) == 0);
+}
+
 TEST_CASE("a newcomer during a Handover is refused if the places that return take its time") {
   CHECK(broken(draw_plan(993)) == "");
 }

@@ -30,7 +30,8 @@ bool OwnerDecisions::awaits_refill(const DecisionRequest& request, const ConfigR
                                    Instant now) {
   const bucket::LimitSpec* const spec = policy != nullptr ? &policy->spec : request.implicit.get();
   if (spec == nullptr || bucket::kind_of(*spec) != bucket::LimitKind::kInMemory || spec->shadow ||
-      request.peek || request.charge || request.advance || request.queue) {
+      request.peek || request.charge || request.advance ||
+      (request.queue && request.ban.wait > Duration::zero())) {
     return false;
   }
   const auto trial = parts_.owned.decide(request, now, Pass::kTrial);
