@@ -489,6 +489,7 @@ void Node::adopt(const KeySeed& seed) {
 
 void Node::on(NodeId from, const RenewReply& reply, Instant now) {
   adopt(reply.seed);
+  limits_.allow_claims(admin_.has_version(kOwnPartsVersion));
   if (!limits_.on(from, reply, now)) {
     return quotas_.on(from, reply, now);
   }

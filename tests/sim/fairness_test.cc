@@ -3,6 +3,7 @@
 
 #include <array>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -77,8 +78,13 @@ TEST_CASE("proportional refuses everywhere with the same probability, max-min sp
 
 // A spread limit with a queue, and machines whose part of admissions is measured after a warm-up.
 struct Site {
-  Site(std::size_t machines, std::int64_t burst, bucket::Fairness fairness)
-      : world({.machines = machines, .founders = 3, .shards = 1, .bms_term = base::seconds(12)},
+  Site(std::size_t machines, std::int64_t burst, bucket::Fairness fairness,
+       node::ClusterVersion version = node::kNewestVersion)
+      : world({.machines = machines,
+               .founders = 3,
+               .shards = 1,
+               .bms_term = base::seconds(12),
+               .version = version},
               codec) {
     bucket::LimitSpec limit;
     limit.name = "site";
@@ -183,6 +189,31 @@ TEST_CASE("requests that wait leave another node what an override gives it, and 
     CHECK(site.served(1) >= 0.97);
     CHECK(site.served(2) <= 0.05);
     CHECK(site.used() >= 0.9);
+  }
+}
+
+TEST_CASE("renewals tell of a node's own part only when all members know of parts") {
+  for (const node::ClusterVersion version : {node::kQueuesVersion, node::kOwnPartsVersion}) {
+    Site site(3, 150, bucket::Fairness::kMaxMin, version);
+    site.world.ask(0, node::PutOverride{{.limit = "site",
+                                         .node = site.world.machine(1).node->config().name,
+                                         .rule = {.min = Tokens::whole(30)}}});
+    site.ask(1, 12);
+    site.ask(2, 12);
+    bool claims = false;
+    bool assures = false;
+    site.world.listen([&](const node::Actions& actions) {
+      for (const auto& send : actions.sends) {
+        if (const auto* const renew = std::get_if<node::RenewRequest>(&send.message)) {
+          claims = claims || (!renew->demands.empty() && renew->demands.front().claims_part);
+        } else if (const auto* const reply = std::get_if<node::RenewReply>(&send.message)) {
+          assures = assures || !reply->assured.empty();
+        }
+      }
+    });
+    site.run();
+    CHECK(claims == (version == node::kOwnPartsVersion));
+    CHECK(assures == claims);
   }
 }
 

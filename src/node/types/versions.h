@@ -124,6 +124,8 @@ constexpr ClusterVersion kUsersHashVersion = 12;
 constexpr ClusterVersion kGuestsVersion = 13;
 // From this one on a queue spaces out the turns of an adaptive rate.
 constexpr ClusterVersion kPacedTurnsVersion = 13;
+// From this one on renewals tell of a node's own part of a spread limit.
+constexpr ClusterVersion kOwnPartsVersion = 13;
 // From this one on a limit with `adapt.per` needs no rate, and limits may have `client_reset`.
 constexpr ClusterVersion kOnlyCeilingsVersion = 13;
 
