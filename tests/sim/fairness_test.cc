@@ -79,7 +79,7 @@ TEST_CASE("proportional refuses everywhere with the same probability, max-min sp
 // A spread limit with a queue, and machines whose part of admissions is measured after a warm-up.
 struct Site {
   Site(std::size_t machines, std::int64_t burst, bucket::Fairness fairness,
-       node::ClusterVersion version = node::kNewestVersion)
+       node::ClusterVersion version = node::kNewestVersion, std::int64_t rate = kSiteRate)
       : world({.machines = machines,
                .founders = 3,
                .shards = 1,
@@ -88,7 +88,7 @@ struct Site {
               codec) {
     bucket::LimitSpec limit;
     limit.name = "site";
-    limit.rate = base::Rate::per_second(kSiteRate);
+    limit.rate = base::Rate::per_second(rate);
     limit.burst = Tokens::whole(burst);
     limit.fairness = fairness;
     limit.spread = bucket::Spread::kYes;
@@ -163,8 +163,20 @@ TEST_CASE("max-min serves the page loads of a quiet node beside floods, which ge
   }
 }
 
+TEST_CASE("a flood whose requests always wait for loans leaves quiet nodes their parts") {
+  Site site(10, 800, bucket::Fairness::kMaxMin, node::kNewestVersion, 2000);
+  site.ask(0, 3000);
+  for (std::size_t machine = 1; machine < 10; ++machine) {
+    site.ask(machine, 20);
+  }
+  site.run();
+  for (std::size_t machine = 1; machine < 10; ++machine) {
+    CHECK(site.served(machine) >= 0.97);
+  }
+}
+
 TEST_CASE("requests that wait leave another node what max-min gives it") {
-  for (const auto& [burst, cost] : {std::pair(150, 1), {150, 5}, {150, 40}, {30, 2}}) {
+  for (const auto& [burst, cost] : {std::pair(150, 1), {150, 5}, {150, 40}, {30, 2}, {9, 1}}) {
     INFO("burst ", int{burst}, ", cost ", int{cost});
     Site site(3, burst, bucket::Fairness::kMaxMin);
     site.ask(0, 300.0 / cost, cost, base::seconds(3));

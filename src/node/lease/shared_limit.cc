@@ -606,6 +606,7 @@ void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& ou
   queue_.expire(stopped_ ? base::kNever : now.slow, expired_);
   refuse(expired_, now, out);
   if (!expired_.empty()) {
+    failed_at_ = now.slow;  // a flood that lives on loans never empties its queue
     if (queue_.empty()) {
       note_failure(expired_.back().cost, expired_.back().priority, now);
     }

@@ -50,9 +50,8 @@ bool SharedLimit::fits_own_part(const AcquireRequest& request, Instant now) cons
 }
 
 bool SharedLimit::claims_part(Instant now) const {
-  const bucket::LimitSpec& spec = config_.spec;
-  return spec.is_max_min() && part_.exists() && !no_lend_ &&
-         now.slow < part_used_at_ + kPartLasts && spec.burst >= spec.rate.over(2 * kLentRefill);
+  return config_.spec.is_max_min() && part_.exists() && !no_lend_ &&
+         now.slow < part_used_at_ + kPartLasts;
 }
 
 Tokens SharedLimit::own_part_kept_from(const LeaseRequest& request, const PeerTable& peers,
