@@ -41,6 +41,7 @@ struct Waiter {
   QueueArrival shared_arrival;
   bool awaits_own_limits = false;  // until then; it has no place in a shared queue
   base::TimePoint begun;
+  bool has_moved = false;  // it has waited at another node
   // A quota's owner remembers a call only if it is reserved (protocol 15.8).
   bool reserves_single_limit = false;
   std::vector<WaiterPlace> places = {};  // empty until its first refusal

@@ -142,6 +142,7 @@ Flow Waiters::enter(OpenRequest& open, Instant now) {
                                       node_.config.rules.bug != Bug::kBacklogAhead &&
                                       mark_shared_parts(open, parts_.limits),
                  .begun = now.slow,
+                 .has_moved = waited > Duration::zero() && !node_.members.peers().empty(),
                  .reserves_single_limit =
                      !is_several && has_queues() &&
                      needs_reservation(parts_.limits.find(first.limit)->config.spec, first)};
@@ -345,6 +346,8 @@ bool Waiters::count_in(OpenRequest& open, const WaiterPlace& place) {
   const ServedLimit* const served = parts_.limits.find(place.told.limit);
   WaitingCounts::Stay stay{
       .ledger = place.ledger(), .since = waiter.begun, .bytes = bytes_of(open)};
+  // In a rolling restart each other node may send its requests here, and fill up again.
+  stay.rooms += waiter.has_moved ? 2 * node_.members.peers().size() : 0;
   if (waiter.counted) {
     counts.remove(*waiter.counted);
   } else if (served != nullptr &&
@@ -428,7 +431,11 @@ void Waiters::keep_or_yield(Waiter& waiter, WaiterPlace& place, Duration wait, I
 
 void Waiters::tell(const Waiter& waiter, WaiterPlace& place, PlaceState state, Instant now) {
   place.told.state = state;
-  place.told.is_accepted = waiter.tries > 1;
+  // The room for slots is the leader's, and a newcomer may have taken this request's meanwhile.
+  const ServedLimit* const served =
+      waiter.has_moved ? parts_.limits.find(place.told.limit) : nullptr;
+  place.told.is_accepted =
+      waiter.tries > 1 || (served != nullptr && served->config.spec.has_slots());
   if (state != PlaceState::kGone) {
     queues_.set(place.shard, place.told, place.until);
   } else if (place.may_exist) {

@@ -28,6 +28,7 @@ class WaitingCounts {
     LedgerId ledger;
     base::TimePoint since = {};
     std::size_t bytes = 0;
+    std::size_t rooms = 1;  // times `max_waiting`; more if it comes from another node
   };
 
   // 0: no limit.
@@ -44,10 +45,14 @@ class WaitingCounts {
     const Use& of_limit = limit->second.use;
     const auto own = limit->second.by_key.find(stay.ledger.key);
     const Use of_key = own == limit->second.by_key.end() || !spec.per_key ? Use() : own->second;
+    const std::size_t room = stay.rooms * spec.queue.max_waiting;
+    if (stay.rooms > 1 && spec.has_slots() && of_key.count >= room) {
+      return false;  // the leader checks only newcomers
+    }
     return of_limit.count + all_.count < kMost &&
            of_key.bytes + of_limit.bytes + all_.bytes + stay.bytes <= bytes_max_ &&
            (spec.per_key && bug != Bug::kKeysShareRoom ? of_key.count + of_limit.count < kMostOfKeys
-                                                       : of_limit.count < spec.queue.max_waiting);
+                                                       : of_limit.count < room);
   }
   void add(const Stay& stay) {
     Limit& limit = limits_[stay.ledger.limit];

@@ -43,4 +43,20 @@ TEST_CASE("waiting requests get a quarter of the memory, and no key or limit get
   CHECK(all == 900);
 }
 
+TEST_CASE("requests from other nodes get more room than max_waiting, but not all") {
+  for (const bool has_keyed_slots : {false, true}) {
+    WaitingCounts counts;
+    bucket::LimitSpec spec;
+    spec.per_key = has_keyed_slots;
+    spec.in_flight = has_keyed_slots ? 1 : 0;
+    spec.queue.max_waiting = 2;
+    const WaitingCounts::Stay moved{.ledger = {}, .rooms = 3};
+    for (int added = 0; added < 6; ++added) {
+      CHECK(counts.has_room(spec, moved));
+      counts.add(moved);
+    }
+    CHECK_FALSE(counts.has_room(spec, moved));
+  }
+}
+
 }  // namespace brigade::node::waiting_counts_test
