@@ -743,6 +743,7 @@ void ShardLeader::finish_read(Instant now) {
     decide_waiting(Wait::kLog, now);
   }
   sessions_.end_round(round->ticket, now.slow, context_.work);
+  queues_.follow_renewals(now);
 }
 
 void ShardLeader::thin_strict(Instant now) {

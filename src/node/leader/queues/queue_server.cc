@@ -336,6 +336,23 @@ void QueueServer::on(NodeId from, const QueueUpdate& update, Instant now) {
   }
 }
 
+void QueueServer::follow_renewals(Instant now) {
+  std::erase_if(listeners_, [&](const auto& one) { return one.second <= now.slow; });
+  std::vector<NodeId> unaware;
+  for (const auto& send : context_.work.sends) {
+    const auto* const reply = std::get_if<RenewReply>(&send.message);
+    if (reply != nullptr && (!reply->live || !reply->limits.empty())) {
+      listeners_[send.to] = now.slow + context_.rules.tau;
+      unaware.push_back(send.to);
+    }
+  }
+  for (const NodeId node : unaware) {
+    for (const auto& [key, notice] : notices_) {
+      context_.work.sends.push_back({.to = node, .message = notice});
+    }
+  }
+}
+
 void QueueServer::take_place(const QueuePlace& place, Duration farthest, Instant now) {
   Queue& queue = queue_of({.limit = place.limit, .key = place.id.key}, place.key_text);
   queue.farthest = std::max(queue.farthest, farthest);
@@ -594,6 +611,25 @@ TimePoint QueueServer::give_stalled_turns(Queue& queue, const ConfigRecord* poli
   return soonest >= kQueueLooked ? base::kNever : now.slow + std::max(soonest, kSupplyUnknown);
 }
 
+void QueueServer::broadcast(const Queue& queue, const QueueNotice& notice) {
+  notices_.erase(queue.ledger.key);
+  if (queue.noticed) {
+    notices_.emplace(queue.ledger.key, notice);
+  }
+  std::set<NodeId> told;
+  const auto send = [&](NodeId node) {
+    if (told.insert(node).second) {
+      context_.work.sends.push_back({.to = node, .message = notice});
+    }
+  };
+  for (const auto& [account, session] : context_.store.sessions()) {
+    send(session.node);
+  }
+  for (const auto& [node, until] : listeners_) {
+    send(node);
+  }
+}
+
 // Newcomers are kept out only while a request lacks tokens, so a fast limit stays fast.
 TimePoint QueueServer::send_notices(Queue& queue, bool is_spread, Instant now) {
   QueueNotice notice{.limit = queue.ledger.limit};
@@ -620,12 +656,7 @@ TimePoint QueueServer::send_notices(Queue& queue, bool is_spread, Instant now) {
   if (std::exchange(queue.noticed, closed) != closed || (closed && now.slow >= queue.notice_at)) {
     notice.number = ++numbered_;
     queue.notice_at = now.slow + kNoticeEvery;
-    std::set<NodeId> nodes;
-    for (const auto& [account, session] : context_.store.sessions()) {
-      if (nodes.insert(session.node).second) {
-        context_.work.sends.push_back({.to = session.node, .message = notice});
-      }
-    }
+    broadcast(queue, notice);
   }
   return std::min(next, closed ? queue.notice_at : base::kNever);
 }

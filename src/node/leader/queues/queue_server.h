@@ -70,6 +70,9 @@ class QueueServer {
   // ---- messages and turns ----
 
   void on(NodeId from, const QueueUpdate& update, Instant now);
+  // Call when renewals have been answered. A node that starts, or ends its drain, can borrow before
+  // it has a session, so it must know at once for which spread limits requests wait.
+  void follow_renewals(Instant now);
   // The bucket may have got tokens or slots.
   void wake(const KeyHash& key);
   // Wakes the queues that the command may have brought some.
@@ -139,6 +142,7 @@ class QueueServer {
   void drop_silent(Instant now);
   void tell(const Queue& queue, QueueArrival arrival, QueueNews::Word word);
   void send_away(Queue& queue, QueueArrival arrival);
+  void broadcast(const Queue& queue, const QueueNotice& notice);
 
   // These return when the queue must be looked at again.
   TimePoint serve(Queue& queue, Instant now);
@@ -157,6 +161,8 @@ class QueueServer {
   std::unordered_map<KeyHash, Queue, base::KeyHashed> queues_;
   base::Schedule<KeyHash, base::KeyHashed> due_;
   std::map<std::uint64_t, Sender> senders_;  // by process
+  std::map<KeyHash, QueueNotice> notices_;   // those that stand
+  std::map<NodeId, TimePoint> listeners_;    // get notices until then, also without a session
   std::uint64_t numbered_;                   // eras and notices; the term is in the high half
   bool completed_ = false;
 };
