@@ -118,6 +118,38 @@ TEST_CASE("W9: a node that drains changes nobody's place") {
   }
 }
 
+// Each of three nodes drains for a second.
+Plan with_drains(Plan plan) {
+  for (const std::size_t node : {0U, 1U, 2U}) {
+    plan.phases.push_back({.kind = Phase::kDrain,
+                           .at = 2 + 3 * static_cast<double>(node),
+                           .lasts = 1,
+                           .target = node});
+  }
+  return plan;
+}
+
+TEST_CASE("a rolling restart takes no room from requests that wait in full queues") {
+  for (const bool has_slots : {false, true}) {
+    Plan plan{.restarts = true, .limits = {limit_of("calls", 5, 4)}, .seconds = 11};
+    plan.limits[0].queue.max_waiting = 4;
+    plan.limits[0].in_flight = has_slots ? 1 : 0;
+    plan.limits[0].hold = has_slots ? base::seconds(2) : plan.limits[0].hold;
+    CHECK(broken(with(with_drains(plan), 18, {.parts = {{}}, .wait = 9, .work = 0.2})) == "");
+  }
+}
+
+TEST_CASE("a node that comes back lets no newcomer pass the queue of a spread limit") {
+  Plan plan = with_drains(mixed_costs(limit_of("tokens", 200, 200)));
+  plan.seconds = 11;
+  for (const std::uint64_t seed : seeds(1, 6)) {
+    CAPTURE(seed);
+    plan.seed = seed;
+    plan.restarts = seed % 2 == 0;
+    CHECK(broken(plan) == "");
+  }
+}
+
 // The first limit is shared, and each tenant has the second.
 Plan tenants(std::int64_t shared_rate, std::int64_t own_rate) {
   Plan plan{.limits = {limit_of("all", shared_rate, 6), limit_of("tenant", own_rate, 6)},
@@ -151,12 +183,7 @@ TEST_CASE("fifty workers with backlogs leave a quiet tenant its calls while each
     for (const std::size_t key : {0U, 1U}) {
       plan = with(plan, 25, {.parts = {{}, {.limit = 1, .key = key}}, .wait = 50, .work = 0.1});
     }
-    for (const std::size_t node : {0U, 1U, 2U}) {
-      plan.phases.push_back({.kind = Phase::kDrain,
-                             .at = 2 + 3 * static_cast<double>(node),
-                             .lasts = 1,
-                             .target = node});
-    }
+    plan = with_drains(plan);
     const Record record = play(plan);
     CHECK(std::ranges::count(record.calls, node::Verdict::kRefused, &Call::verdict) == 0);
     CHECK(static_cast<double>(record.admissions) > 0.95 * 20 * plan.seconds);

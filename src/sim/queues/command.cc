@@ -14,7 +14,8 @@ void print_trace(const Plan& plan, const Record& record) {
   constexpr std::array kKinds{"spread", "in-memory", "slow", "strict", "slots"};
   constexpr std::array kPhases{"calm",  "raise",          "pause", "block",
                                "drain", "leader crashes", "crash", "loss"};
-  std::printf("%zu nodes, %u shards%s\n", plan.nodes, plan.shards, plan.rotates ? ", rotated" : "");
+  std::printf("%zu nodes, %u shards%s%s\n", plan.nodes, plan.shards,
+              plan.rotates ? ", rotated" : "", plan.restarts ? ", restarted" : "");
   for (const bucket::LimitSpec& spec : plan.limits) {
     std::printf("%s: %s, %.0f/%s, burst %.0f, %u slots, room for %u, floor %.0f\n",
                 spec.name.c_str(), kKinds.at(static_cast<std::size_t>(bucket::kind_of(spec))),

@@ -2,9 +2,8 @@
 //   * No request waits or is refused while all its limits have tokens that no earlier request could
 //     use or is saving up for.
 //   * A planned restart changes nobody's place, so a drain excuses nothing but a short delay.
-// It follows one central queue, which has the same
-// waiting requests and has given the same answers so far. So one close decision does not make all
-// later ones differ.
+// It follows one central queue, which has the same waiting requests and has given the same answers
+// so far. So one close decision does not make all later ones differ.
 #include <algorithm>
 #include <array>
 #include <bitset>
@@ -132,10 +131,10 @@ class Judge {
   [[nodiscard]] bool is_troubled(double from) const {
     return had(Phase::kCrashLeader, Phase::kLoss, kAftermath, from);
   }
-  // Whether a phase begins about now. Of a drain only the end counts: its node has had no notices.
+  // Whether a phase other than a drain begins about now.
   [[nodiscard]] bool is_near_phase(double time) const {
     return std::ranges::any_of(plan_.phases, [&](const Phase& one) {
-      return std::abs(one.at + (one.kind == Phase::kDrain ? one.lasts : 0) - now_) < time;
+      return one.kind != Phase::kDrain && std::abs(one.at - now_) < time;
     });
   }
   double late_for(const Call& call) {
@@ -232,6 +231,11 @@ class Judge {
                     std::ranges::any_of(one.worker->parts, is_same);
            });
   }
+  // Whether this bucket still has enough for the request, which waits for another limit.
+  bool has_enough_left(const Call& call, const Part& contested) {
+    const Part& part = *std::ranges::find(call.worker->parts, contested.limit, &Part::limit);
+    return !is_single(call) && has_room(*call.worker, part, ahead_of(call, part, now_));
+  }
   // How long the bucket takes to get so much more. Negative: it has had it for so long.
   [[nodiscard]] double time_for(const Bucket& bucket, double missing) const {
     if (bucket.rate > 0) {
@@ -311,7 +315,8 @@ class Judge {
         };
         return !has_other(watch_of(one).may_have_held, part) && precedes(one, call, bucket) &&
                one.asked + kSpreadOrder < now_ && one.answered > now_ + late &&
-               others(one, part, intrudes).count == 0 && !is_outranked(one, part);
+               others(one, part, intrudes).count == 0 && !is_outranked(one, part) &&
+               !has_enough_left(one, part);
       };
       require(is_troubled(now_) || is_near_phase(late) || others(call, part, is_passed).count == 0,
               call, "passed an earlier request");
@@ -376,6 +381,7 @@ class Judge {
     }
     if (call.reason == node::Reason::kQueueFull) {
       require(is_full, call, "told that a queue with room is full");
+      require(call.moved < call.asked + late, call, "lost its room in a drain");
     } else {
       require(now_ + wait + late > call.asked + call.worker->wait, call,
               "refused although its turn would have come");
@@ -417,9 +423,8 @@ class Judge {
                          (bucket.spec->has_slots() && before.count >= bucket.spec->in_flight) ||
                          (now_ > bucket.closed.first && now_ < bucket.closed.second);
       watch.holds[part.limit] = before.count > 0 ? lacks : wait > kSaving;
-      // A spread limit's tokens may be at other nodes.
       watch.may_have_held[part.limit] =
-          watch.may_have_held[part.limit] || bucket.is_spread ||
+          watch.may_have_held[part.limit] ||
           !has_room(worker, part, others(call, part, [&](const Call& one) { return waits(one); }));
       if (!is_shared(call, bucket) && watch.shared.any() && watch.joins_by == kNever) {
         is_kept_out = is_kept_out || (lacks && !bucket.is_spread && !is_troubled(now_));

@@ -27,7 +27,7 @@ struct Part {
 };
 
 // It asks, waits for the answer, works if it is admitted, rests, and asks again. If its node
-// drains, it goes on waiting at the next.
+// drains or stops, it goes on waiting at the next.
 struct Worker {
   std::size_t node = 0;
   std::vector<Part> parts;
@@ -51,7 +51,8 @@ struct Plan {
   std::size_t nodes = 3;
   std::size_t guests = 0;  // the last of those
   std::uint32_t shards = 1;
-  bool rotates = false;  // leaders hand over every few seconds
+  bool rotates = false;   // leaders hand over every few seconds
+  bool restarts = false;  // a node that drains also stops, and starts again
   std::vector<bucket::LimitSpec> limits = {};
   std::vector<Worker> workers = {};
   std::vector<Phase> phases = {};

@@ -2,6 +2,7 @@
 #include <array>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "adapt/round.h"
@@ -17,6 +18,7 @@ using node::Decision;
 
 constexpr double kForming = 5;
 constexpr double kReconnecting = 0.001;
+constexpr double kLingering = 0.5;  // of a process that has drained
 constexpr std::int64_t kFullHourMs = 1'772'020'800'000;
 constexpr std::array<const char*, kKeyCount> kKeys{"ann", "bob", "cy", "di", "ed", "flo"};
 
@@ -114,13 +116,28 @@ class Play {
     }
   }
 
+  // From the end of its process in a planned restart until it is ready again.
+  bool is_restarting(std::size_t machine) {
+    bool is_away = restarting_.contains(machine);
+    if (is_away) {
+      world_.at_node(machine, [&](node::Node& node, Instant time) {
+        is_away = !node.draining() && !node.not_ready_because(time).empty();
+        if (!is_away && !node.draining()) {
+          restarting_.erase(machine);
+        }
+      });
+    }
+    return is_away;
+  }
+
   void ask(const Worker& worker, std::size_t machine) {
     record_.calls.push_back({.worker = &worker, .node = machine, .asked = now()});
     send_call(record_.calls.size() - 1);
   }
 
   void send_call(std::size_t number) {
-    const Call& call = record_.calls[number];
+    Call& call = record_.calls[number];
+    call.node = (call.node + (is_restarting(call.node) ? 1 : 0)) % plan_.nodes;
     const Worker& worker = *call.worker;
     const double waited = now() - call.asked;
     std::vector<node::AcquireRequest> requests;
@@ -220,6 +237,11 @@ class Play {
         return command(node::PutOverride{block});
       }
       case Phase::kDrain:
+        if (plan_.restarts) {
+          restarting_.insert(phase.target);
+          world_.stop(phase.target, adapt::to_duration(kLingering));
+          return at(until, [this, &phase] { world_.start_again(phase.target); });
+        }
         world_.drain(phase.target, false);
         return at(until, [this, &phase] { world_.drain(phase.target, true); });
       case Phase::kCrashLeader: {
@@ -246,6 +268,7 @@ class Play {
   TimePoint start_;
   std::map<node::Ticket, std::pair<std::size_t, Then>> open_;             // and their machines
   std::map<node::Ticket, std::pair<std::size_t, std::size_t>> settling_;  // call and part
+  std::set<std::size_t> restarting_;
   Record record_;
 };
 
