@@ -129,6 +129,16 @@ Plan with_drains(Plan plan) {
   return plan;
 }
 
+TEST_CASE("W12: what a request has saved up stays there while it moves to another node") {
+  Plan plan = with_drains(mixed_costs(limit_of("tokens", 20, 20)));
+  plan.seconds = 10;
+  CHECK(some_seed([&](std::uint64_t seed) {
+    plan.seed = seed;
+    CHECK(broken(plan) == "");
+    return broken(plan, Bug::kMoversNotAwaited).starts_with("passed");
+  }));
+}
+
 TEST_CASE("a rolling restart takes no room from requests that wait in full queues") {
   for (const bool has_slots : {false, true}) {
     Plan plan{.restarts = true, .limits = {limit_of("calls", 5, 4)}, .seconds = 11};

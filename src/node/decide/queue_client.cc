@@ -33,7 +33,12 @@ void QueueClient::heard(Link& link, std::uint64_t number) {
     if (held == link.places.end() || held->second.sent_in != number) {
       continue;
     }
-    if (is_gone(held->second.place)) {
+    if (held->second.place.is_moving()) {
+      link.moving.insert(held->first);
+      held->second.era = link.era;
+    } else if (is_gone(held->second.place)) {
+      link.moving.erase(held->first);
+      link.changed.erase(held->first);
       link.places.erase(held);
     } else {
       held->second.place.is_accepted = true;
@@ -65,6 +70,7 @@ void QueueClient::on(NodeId from, const QueueNews& news, base::TimePoint now) {
   if (news.elsewhere) {
     node_.outbox.leaders().redirected(news.shard, from, news.leader);
     send_again(link, base::kNever);
+    link.changed.merge(std::exchange(link.moving, {}));
     link.due = std::min(link.due, now + kLeaderSought);
     return;
   }
@@ -113,6 +119,7 @@ void QueueClient::run(base::Duration farthest, base::TimePoint now) {
       link.is_lost = link.is_lost || (link.heard_at < overdue && !link.unheard.empty() &&
                                       link.unheard.begin()->second.at < overdue);
       send_again(link, overdue);
+      link.changed.merge(std::exchange(link.moving, {}));
       std::erase_if(link.changed, [&](const PlaceId& id) {
         const Held& held = link.places.at(id);
         return is_gone(held.place) && held.until + kGoneKept < now && link.places.erase(id) > 0;

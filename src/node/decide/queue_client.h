@@ -39,6 +39,7 @@ class QueueClient {
   struct Link {
     std::map<PlaceId, Held> places;
     std::set<PlaceId> changed;
+    std::set<PlaceId> moving;  // gone and heard, but a next leader must hear of them too
     std::map<std::uint64_t, Sent> unheard;  // by number
     std::uint64_t era = 0;
     bool is_lost = false;  // no leader answers, so only empty updates are sent

@@ -19,6 +19,8 @@ constexpr Duration kTryPauseMost = base::milliseconds(200);
 // What a turn and its try take, besides trips to another region.
 constexpr Duration kTurnTakes = base::milliseconds(10);
 constexpr Duration kRefundTakes = base::milliseconds(20);
+// From the answer of a draining node until the request has a place again.
+constexpr Duration kMoveTakes = base::milliseconds(50);
 constexpr Duration kTakesStayFresh = base::milliseconds(250);
 // A request that passes its own limits within this time keeps its arrival in shared queues.
 constexpr Duration kPassesAtOnce = base::milliseconds(250);
@@ -470,7 +472,7 @@ void Waiters::remove(OpenRequest& open, Instant now) {
 }
 
 void Waiters::end(OpenRequest& open, Decision& decision, Instant now) {
-  const Waiter& waiter = *open.waiter;
+  Waiter& waiter = *open.waiter;
   if (waiter.reserves_single_limit) {
     decision.each.clear();
   }
@@ -480,6 +482,16 @@ void Waiters::end(OpenRequest& open, Decision& decision, Instant now) {
   if (decision.verdict == Verdict::kRefused && part.queue.until > waiter.tried_at &&
       !open.is_sent_away) {
     parts_.limits.count_refusal(part.request, now);
+  }
+  if (decision.verdict == Verdict::kDraining && has_version(kMovingPlacesVersion) &&
+      node_.config.rules.bug != Bug::kMoversNotAwaited) {
+    for (WaiterPlace& place : waiter.places) {
+      if (std::exchange(place.told.state, PlaceState::kGone) == PlaceState::kWaiting) {
+        queues_.set(place.shard, place.told,
+                    now.slow + kMoveTakes + parts_.limits.peers().farthest());
+        place.may_exist = false;
+      }
+    }
   }
   remove(open, now);
 }

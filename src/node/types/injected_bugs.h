@@ -276,6 +276,7 @@ namespace brigade::node {
   BUG(kWaitedIgnored, kDirected, "a request that a node has sent away loses its place") \
   BUG(kStalledCounted, kDirected, "requests that another limit holds back count as ahead") \
   BUG(kBacklogAhead, kDirected, "the whole backlog of a tenant stands in a shared queue") \
+  BUG(kMoversNotAwaited, kDirected, "others take the tokens of a request that changes its node") \
   BUG(kHopelessWaits, kDirected, "a request waits although those before it take all its time") \
   BUG(kWaitersSleep, kDirected, "a change of a limit wakes no queue") \
   BUG(kQueuesNotHandedOver, kDirected, "a new leader serves the places that reach it first") \

@@ -75,6 +75,11 @@ struct QueuePlace {
   base::Duration wait{0};    // what is left of it
   bool is_accepted = false;  // a leader has let it in, so it is not judged as a newcomer again
   Tokens paced = {};         // the client's cost, if `cost` is a capped price (protocol 10.1)
+
+  // Its node drains, and its client may ask another node within `wait` (protocol 15.3).
+  [[nodiscard]] bool is_moving() const {
+    return state == State::kGone && wait > base::Duration::zero();
+  }
 };
 
 // Sent whenever places have changed, and every 200 ms while the node has any.

@@ -122,6 +122,8 @@ constexpr ClusterVersion kUsersHashVersion = 12;
 
 // From this one on guests may join, and a removal displaces the oldest one from a full table.
 constexpr ClusterVersion kGuestsVersion = 13;
+// From this one on a queue awaits the requests that a draining node sends away.
+constexpr ClusterVersion kMovingPlacesVersion = 13;
 // From this one on a queue spaces out the turns of an adaptive rate.
 constexpr ClusterVersion kPacedTurnsVersion = 13;
 // From this one on renewals tell of a node's own part of a spread limit.

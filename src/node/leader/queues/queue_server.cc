@@ -252,10 +252,14 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
     return true;
   }
   HeldBack lack = shortage(queue, entry, spec, now);
+  const Duration for_movers = queue.movers.hold_up({entry.reserved, entry.arrival}, now.slow);
+  lack.wait = std::max(lack.wait, for_movers);
+  lack.reason =
+      spec.has_only_slots() && for_movers > Duration::zero() ? Reason::kNoSlot : lack.reason;
   if (lack.wait == Duration::zero()) {
     return true;
   }
-  const bool is_behind = all_before(queue, entry, spec).count > 0;
+  const bool is_behind = all_before(queue, entry, spec).count > 0 || for_movers > Duration::zero();
   if (may_wait && (lack.reason == Reason::kNoSlot || lack.wait <= request.ban.wait) &&
       !is_full(queue, spec)) {
     sender_of(from, entry.arrival.process, now);
@@ -329,6 +333,8 @@ void QueueServer::on(NodeId from, const QueueUpdate& update, Instant now) {
     }
     if (place.state != QueuePlace::State::kGone) {
       take_place(place, farthest, now);
+    } else if (place.is_moving()) {
+      await_mover(place, now);
     } else if (has(place.id.key)) {
       queues_.at(place.id.key).line.erase(place.id.arrival);
     }
@@ -387,6 +393,15 @@ void QueueServer::take_place(const QueuePlace& place, Duration farthest, Instant
     }
   }
   queue.line.put(entry);
+}
+
+void QueueServer::await_mover(const QueuePlace& place, Instant now) {
+  Queue& queue = queue_of({.limit = place.limit, .key = place.id.key}, place.key_text);
+  queue.line.erase(place.id.arrival);
+  if (const ConfigRecord* const policy = policy_of(queue)) {
+    queue.movers.add({policy->spec.reserved(place.priority), place.id.arrival},
+                     std::min(place.wait, kQueueSilence), now.slow);
+  }
 }
 
 bool QueueServer::is_hopeless(const Queue& queue, const Entry& entry,
@@ -481,7 +496,7 @@ bool QueueServer::run(Instant now) {
   while (const auto key = due_.pop(now.slow)) {
     Queue& queue = queues_.at(*key);
     const TimePoint next = serve(queue, now);
-    if (queue.line.entries().empty() && queue.missing == 0) {
+    if (queue.line.entries().empty() && queue.missing == 0 && !queue.movers.any(now.slow)) {
       due_.erase(*key);
       queues_.erase(*key);
     } else {
@@ -514,7 +529,8 @@ TimePoint QueueServer::serve(Queue& queue, Instant now) {
   const TimePoint stalled = give_stalled_turns(queue, policy, now);
   const TimePoint notices = send_notices(queue, has_spread_queue(policy), now);
   return std::min(
-      {turns, stalled, notices, queue.line.turns().empty() ? base::kNever : queue.repeat_at,
+      {turns, stalled, notices, queue.movers.any(now.slow) ? queue.movers.until() : base::kNever,
+       queue.line.turns().empty() ? base::kNever : queue.repeat_at,
        context_.rules.bug == Bug::kWaitersSleep ? base::kNever : now.slow + kQueueLooked});
 }
 
@@ -531,6 +547,9 @@ TimePoint QueueServer::give_turns(Queue& queue, const ConfigRecord* policy, Inst
   };
   while (const Entry* const next =
              line.turns().size() < kTurnsMax ? line.next(standing) : nullptr) {
+    if (queue.movers.hold_up({next->reserved, next->arrival}, now.slow) > Duration::zero()) {
+      break;
+    }
     const TurnQueue::Sum promised = line.turns_ahead_of(*next, tenants);
     const double paced =
         policy != nullptr && policy->spec.adapts_rate() ? next->paced.as_double() : 0;
@@ -581,7 +600,7 @@ Duration QueueServer::stalled_for(const Queue& queue, const Entry& entry,
   const bucket::LimitSpec& spec = policy.spec;
   const TurnQueue::Sum ahead = all_before(queue, entry, spec);
   const SlotPool* const pool = pool_of(queue, &policy, now);
-  if (entry.paced > Tokens{} ||
+  if (entry.paced > Tokens{} || queue.movers.any(now.slow) ||
       (pool != nullptr && !pool->admits(entry.reserved, entry.tenant, ahead.count))) {
     return kQueueLooked;
   }
@@ -653,6 +672,9 @@ TimePoint QueueServer::send_notices(Queue& queue, bool is_spread, Instant now) {
   });
   const auto closed =
       notice.lasts > Duration::zero() ? std::optional(notice.reserved) : std::nullopt;
+  if (queue.noticed && queue.movers.any(now.slow) && (!closed || closed > queue.noticed)) {
+    return next;
+  }
   if (std::exchange(queue.noticed, closed) != closed || (closed && now.slow >= queue.notice_at)) {
     notice.number = ++numbered_;
     queue.notice_at = now.slow + kNoticeEvery;

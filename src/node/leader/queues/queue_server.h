@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/schedule.h"
+#include "node/leader/queues/movers.h"
 #include "node/leader/queues/token_supply.h"
 #include "node/leader/queues/turn_pace.h"
 #include "node/leader/queues/turn_queue.h"
@@ -94,6 +95,7 @@ class QueueServer {
     std::string key_text;
     TurnQueue line = {};
     TurnPace pace = {};
+    Movers movers = {};
     // After a Handover: so many places are still to come, until then.
     std::uint32_t missing = 0;
     TimePoint gathers_until = {};
@@ -139,6 +141,7 @@ class QueueServer {
   void end_gathering(Queue& queue, Instant now);
   [[nodiscard]] static bool is_full(const Queue& queue, const bucket::LimitSpec& policy);
   void take_place(const QueuePlace& place, Duration farthest, Instant now);
+  void await_mover(const QueuePlace& place, Instant now);
   void drop_silent(Instant now);
   void tell(const Queue& queue, QueueArrival arrival, QueueNews::Word word);
   void send_away(Queue& queue, QueueArrival arrival);
