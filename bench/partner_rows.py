@@ -56,7 +56,7 @@ def start_workers(bench: Bench, nodes: list[Node], partner: Partner, files: dict
     subprocess.run([program("brigade"), "limit", "apply", folder / "partner.yaml", "--node", f"{HOST}:{nodes[0].http}"],
                    capture_output=True, check=True)
     python = ["env", f"PYTHONPATH={folder}:{ROOT / 'clients/python'}", f"PARTNER_URL={partner.url}",
-              "BRIGADE_NODES=" + ",".join(f"{HOST}:{node.redis}" for node in nodes), sys.executable]
+              "LIMITER_NODES=" + ",".join(f"{HOST}:{node.redis}" for node in nodes), sys.executable]
     return [bench.start(Server(str(folder), f"{size}-{number}", [*python, "-c", WORKER, f"{size}-{number}", str(size)]))
             for size in MAX_TOKENS for number in range(EQUAL_WORKERS)]
 

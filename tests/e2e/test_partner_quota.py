@@ -27,7 +27,7 @@ def partner(shared_nodes: list[Node], tmp_path: pathlib.Path, monkeypatch: pytes
         (tmp_path / name).write_text(text)
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(ROOT / "clients/python")
-    monkeypatch.setenv("BRIGADE_NODES", ",".join(f"{HOST}:{node.ports['redis']}" for node in shared_nodes))
+    monkeypatch.setenv("LIMITER_NODES", ",".join(f"{HOST}:{node.ports['redis']}" for node in shared_nodes))
     with serving() as server:
         monkeypatch.setenv("PARTNER_URL", server.url)
         yield server
@@ -111,7 +111,7 @@ def test_refunds_that_do_not_fit_are_counted(shared_nodes: list[Node], kind: str
 
 
 def test_without_nodes_nobody_calls_the_partner(partner: Partner, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("BRIGADE_NODES", ",".join(f"{HOST}:{port}" for port in free_ports(3)))
+    monkeypatch.setenv("LIMITER_NODES", ",".join(f"{HOST}:{port}" for port in free_ports(3)))
     with program() as complete, pytest.raises(RuntimeError, match="no node decided"):
         complete("anybody?", 100, wait_ms=200)
     assert not partner.served and not partner.refused
