@@ -388,13 +388,10 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
   const Outlook& outlook = open.outlook;
   const double cost = open.ask.cost;
   const bool admitted = told.outcome == "admitted";
-  if (open.ask.charge && told.overdraft > cost) {
-    return "its overdraft is more than its cost";
-  }
   if (open.ask.charge) {
-    charge(open, Range::of(told.overdraft && told.outcome != "exempt" ? cost - *told.overdraft : 0),
-           told.overdraft.has_value(), outlook.first);
-    return {};
+    const double taken = told.overdraft && told.outcome != "exempt" ? cost - *told.overdraft : 0;
+    charge(open, Range::of(std::max(0.0, taken)), told.overdraft.has_value(), outlook.first);
+    return taken < 0 ? "its overdraft is more than its cost" : "";
   }
   if (open.ask.repeats) {
     return admitted || open.ask.costlier || outlook.may_be(Outlook::kChange)
