@@ -1,6 +1,7 @@
 // The commands that take, settle and renew tokens and slots, pause limits and reset keys
 // (docs/reference/redis.md).
 #include <algorithm>
+#include <array>
 #include <span>
 #include <string>
 #include <utility>
@@ -23,6 +24,7 @@ using node::Tokens;
 
 constexpr std::size_t kShownName = 128;  // no limit has a longer one
 
+constexpr const char* kLimitNotKnown = "UNAVAILABLE this node does not know the limit yet";
 constexpr const char* kThrottleForm =
     "CL.THROTTLE key max_burst>=0 count>0 period_seconds>0 [quantity>=0], whole numbers";
 constexpr const char* kThrottleBanForm =
@@ -157,6 +159,19 @@ bool read_ban_option(std::span<const std::string_view> words, node::ThrottleRequ
   return to_ban_time(words[2], request.ban.within) && to_ban_time(words[3], request.ban.lasts);
 }
 
+// Clients refuse calls by these numbers, so a time that nobody knows is 0 (protocol 16.4).
+std::array<std::int64_t, 5> queue_outlook(const node::Decision& peeked,
+                                          const bucket::LimitSpec& spec) {
+  const bool is_timed = peeked.refused() && peeked.why() != node::Reason::kNoSlot;
+  const bool is_paced = is_timed && peeked.why() == node::Reason::kEmpty && !spec.has_windows() &&
+                        peeked.rate > base::Rate{};
+  const bool is_bounded = peeked.refused() && (!spec.per_key || spec.has_slots()) &&
+                          spec.queue.max_waiting != bucket::QueueSpec().max_waiting;
+  return {peeked.admitted() ? 1 : 0, is_timed ? peeked.retry_after / base::milliseconds(1) : 0,
+          is_paced ? peeked.rate.time_for(Tokens::whole(1)).count() - 1 : 0,  // it rounds up
+          spec.queue.max_wait / base::milliseconds(1), is_bounded ? spec.queue.max_waiting : 0};
+}
+
 }  // namespace
 
 void RedisSession::throttle() {
@@ -210,7 +225,8 @@ void RedisSession::acquire(bool peek) {
   }
   request.limit = args_[1];
   bool with_reason = false;
-  if (const auto wrong = read_options(std::span(args_).subspan(2), request, with_reason)) {
+  const bool of_queue = peek && args_.size() > 2 && same(args_[2], "QUEUE");
+  if (auto wrong = read_options(std::span(args_).subspan(of_queue ? 3 : 2), request, with_reason)) {
     add_error("ERR " + *wrong);
     return;
   }
@@ -219,7 +235,10 @@ void RedisSession::acquire(bool peek) {
   }
   const std::uint64_t token = next_token_++;
   if (const auto decision = service_.acquire(Protocol::kRedis, request, *this, token)) {
-    reply_acquire(*decision, caller_.number(), with_reason, !request.call.empty());
+    of_queue ? reply_queue(*decision, std::string(request.limit))
+             : reply_acquire(*decision, caller_.number(), with_reason, !request.call.empty());
+  } else if (of_queue) {
+    await({.token = token, .shape = Shape::kQueue, .limits = {std::string(request.limit)}});
   } else {
     await({.token = token,
            .shape = Shape::kAcquire,
@@ -255,6 +274,13 @@ void RedisSession::acquire_all() {
   } else {
     await(std::move(command));
   }
+}
+
+void RedisSession::reply_queue(const node::Decision& peeked, const std::string& limit) {
+  const bucket::LimitSpec* const spec = service_.declared_limit(limit);
+  const char* const error = refusal_text(peeked.verdict);
+  error == nullptr&& spec != nullptr ? add_numbers(queue_outlook(peeked, *spec))
+                                     : add_error(error != nullptr ? error : kLimitNotKnown);
 }
 
 void RedisSession::pause_limit() {

@@ -347,6 +347,8 @@ void RedisSession::decided(std::uint64_t token, const node::Decision& decision) 
       reply_throttle(decision, command.refill);
     } else if (command.shape == Shape::kAcquireAll) {
       reply_acquire_all(decision, command);
+    } else if (command.shape == Shape::kQueue) {
+      reply_queue(decision, command.limits.front());
     } else if (command.shape == Shape::kPause) {
       reply_pause(decision);
     } else if (command.shape == Shape::kReset) {

@@ -87,6 +87,7 @@ class RedisSession final : public DecisionReceiver {
     kThrottle,
     kAcquire,
     kAcquireAll,
+    kQueue,
     kPause,
     kReset,
     kSettle,
@@ -106,7 +107,7 @@ class RedisSession final : public DecisionReceiver {
     std::uint64_t user = 0;                // whose kAcquire's reservation is
     bool with_reason = false;              // of kAcquire
     std::uint32_t named = 0;               // a bit for each limit that has CALL
-    std::vector<std::string> limits = {};  // of kAcquireAll
+    std::vector<std::string> limits = {};  // of kAcquireAll and kQueue
     bool resp3 = false;
     bool answered = false;
     std::string answer = {};
@@ -164,6 +165,7 @@ class RedisSession final : public DecisionReceiver {
   void reply_acquire_all(const node::Decision& decision, const Awaited& command);
   void add_decision(const node::Decision& decision, std::uint64_t user,
                     std::optional<node::Reason> reason, bool named);
+  void reply_queue(const node::Decision& peeked, const std::string& limit);
   void reply_reset(node::Verdict verdict);
   void reply_pause(const node::Decision& decision);
   void reply_settle(const node::SettleReply& settled);
