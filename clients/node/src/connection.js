@@ -98,6 +98,20 @@ class Connection {
     return pong;
   }
 
+  // Like ping(), but it keeps no program from ending.
+  probe(ms) {
+    const pong = this.ping(ms);
+    if (!this.closed) this.pending.at(-1).isProbe = true;
+    this.#restIfProbing();
+    return pong;
+  }
+
+  #restIfProbing() {
+    if (!this.pending.every(({isProbe}) => isProbe)) return;
+    this.socket.unref();
+    this.#timer?.unref();
+  }
+
   // Milliseconds in which answers could be read. Valid while one is awaited.
   get clock() {
     return this.#clock + Math.min(performance.now() - this.#tickedAt, STEP_MS);
@@ -111,7 +125,7 @@ class Connection {
   ask(bytes, ms, late, stop) {
     return new Promise((resolve) => {
       if (this.closed) return resolve(new Silence(false, false));
-      if (this.pending.length === 0) this.socket.ref();
+      if (this.pending.length === 0 || this.pending[0].isProbe) this.socket.ref();
       const request = {resolve, answered: false, until: this.#deadline(ms), late, bytes};
       this.pending.push(request);
       if (stop) stop.interrupt = () => this.#cancel(request);
@@ -199,6 +213,7 @@ class Connection {
     this.#stepMs = waits ? Math.max(STEP_MS, Math.min((next - this.#clock) / 8, WATCHING_MS)) : STEP_MS;
     const wait = Math.min(next - this.#clock, this.#stepMs);
     this.#timer = this.pending.length > 0 ? setTimeout(() => this.#tick(), Math.ceil(wait)) : undefined;
+    this.#restIfProbing();
   }
 
   // Nobody waits for the answers that are still to come. Ending the sending side makes the node withdraw what it has not

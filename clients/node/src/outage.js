@@ -43,7 +43,7 @@ class Outage {
     if (now < Math.max(this.#since + PROBING_MS, this.#probeDue)) return;
     const {nodes, connecting} = this.#client;
     this.#probeDue = Infinity;
-    const pongs = await Promise.all(nodes.map((node) => node.connection(connecting, PROBING_MS, false).ping(PROBING_MS)));
+    const pongs = await Promise.all(nodes.map((node) => node.connection(connecting, PROBING_MS, false).probe(PROBING_MS)));
     if (this.#isSilent(now) && pongs.some((pong) => pong?.isTimeout)) this.#skipsUntil = performance.now() + SKIPPING_MS;
     this.#probeDue = now + PROBING_MS;
   }

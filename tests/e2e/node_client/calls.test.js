@@ -1,7 +1,8 @@
 'use strict';
 const assert = require('node:assert/strict');
-const {getEventListeners} = require('node:events');
+const {getEventListeners, once} = require('node:events');
 const {closeSync, openSync} = require('node:fs');
+const net = require('node:net');
 const {test} = require('node:test');
 const {setTimeout: sleep} = require('node:timers/promises');
 const {Client} = require('../../../clients/node');
@@ -33,6 +34,20 @@ test('without open files, calls share a connection or are refused', {timeout: 60
       assert.deepEqual([admitted, reason, client.counts.failovers], [false, 'queue_full', 0], client.nodes[0].trouble);
     }
   }
+});
+
+test('the probe of an outage keeps no program alive', async (t) => {
+  const silent = net.createServer((socket) => socket.unref().resume().on('error', () => {})).listen(0, '127.0.0.1').unref();
+  await once(silent, 'listening');
+  const client = new Client(`127.0.0.1:${silent.address().port}`);
+  t.after(() => client.close());
+  const holding = () => process.getActiveResourcesInfo().filter((kind) => kind === 'TCPSocketWrap').length;
+  const before = holding();
+  while (client.counts.undecided <= client.counts.failovers) await client.peek('slots', {key: t.name}); // until a call is skipped
+  await sleep(50);
+  await client.peek('slots', {key: t.name});
+  await sleep(50);
+  assert.ok(holding() <= before);
 });
 
 test('a timeout is known by the classes of its error', async (t) => {
