@@ -23,11 +23,18 @@ type command struct {
 	attempts      []*attempt    // that may have arrived, but were not decided
 	goesOn        func() bool   // of a call that waits: whether it may ask again
 	lingersUntil  time.Time     // and until when an attempt that it gave up may be in its way
+	onSent        func()        // is also called if that has failed
 	waitMax       time.Duration // for one of its requests
 	queuedAt      time.Time     // when its first request was sent; zero: none was
 	wasClosed     bool          // Close has ended its wait
 	lacksRoom     bool          // its last round met a shortage, or its turn never came
 	timedOut      bool          // at one node or more
+}
+
+func (c *command) noteSent() {
+	if c.onSent != nil {
+		c.onSent()
+	}
 }
 
 func (c *command) isClosing() bool {
@@ -46,6 +53,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		if silent, _ := told.(silence); silent.isShort && asked.wait == 0 { // now it shares a connection, if one is open
 			told = c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
 		}
+		asked.noteSent()
 		silent, _ := told.(silence)
 		if silent.isShort {
 			asked.lacksRoom = true
@@ -204,7 +212,7 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 		connection := n.connection(patience, asked.wait > 0)
 		isNew, isIdle := connection.age()
 		// After a rejected token, the node would decide the request as an anonymous one.
-		if isIdle || isNew && (asked.once || tried != nil) && (hasNext || !n.failed().IsZero() || n.token != "") {
+		if isIdle || isNew && (asked.once || tried != nil) && (hasNext || asked.wait > 0 || !n.failed().IsZero() || n.token != "") {
 			begun, pinging := time.Now(), patience
 			if isIdle {
 				pinging = (left - waiting) / 2
@@ -240,7 +248,9 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 		if asked.once {
 			answering = time.Until(*ends)
 		}
-		answer = connection.await(ctx, connection.send(sending, late), answering)
+		sent := connection.send(sending, late)
+		asked.noteSent()
+		answer = connection.await(ctx, sent, answering)
 	}
 	if answer == (unsent{}) {
 		return silence{}

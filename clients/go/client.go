@@ -123,7 +123,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 		options.TimeoutMs = 80
 	}
 	c := &Client{options: options, local: localRates{byLimit: map[string]*localRate{}}}
-	c.lines.byName, c.lanes = map[string]*line{}, make(chan struct{}, lanesMax)
+	c.lines.byName, c.lines.unscreened, c.lanes = map[string]*line{}, map[*line]bool{}, make(chan struct{}, lanesMax)
 	c.courier.client, c.courier.backlog = c, newBacklog(&c.limits)
 	preferred, err := parseEndpoints(nodes, "address", options)
 	if err != nil {

@@ -2,12 +2,14 @@ package brigade
 
 import (
 	"container/list"
+	"fmt"
 	"sync"
 	"time"
 )
 
 const (
 	seatsMax = 64 // calls that wait at the nodes, each on its own connection
+	spareMax = 16 // more, for polling calls whose tokens others have taken
 	widthMin = 4  // seats of a line whose bucket has nothing to spare
 	widthMax = 32 // once so many seats are taken, the rest are for lines that have none
 
@@ -19,44 +21,81 @@ const (
 type lines struct {
 	mutex               sync.Mutex
 	byName              map[string]*line
-	seats               int       // that are taken
-	polling             list.List // of *waiter: the first of each line that has no seat
-	failedAt, decidedAt time.Time // of the latest rounds
+	seats               int            // that are taken
+	polling             list.List      // of *waiter: the first of each line that has no seat
+	unscreened          map[*line]bool // not empty while the screening runs
+	failedAt, decidedAt time.Time      // of the latest rounds
 }
 
-// line has the calls for the same limits, keys and priorities.
-type line struct {
-	name         string
-	held         list.List // of *waiter
-	seats, width int
-}
-
-type waiter struct {
-	line              *line
-	inLine, inPolling *list.Element
-	polls, seated     chan struct{} // closed when it does, or is
-}
-
-func (w *waiter) hasSeat() bool {
-	select {
-	case <-w.seated:
-		return true
-	default:
-		return false
+// join needs a call of leave. It also returns whether the caller must start the screening.
+func (l *lines) join(asked *command, now time.Time) (w *waiter, screens bool) {
+	name := ""
+	for _, part := range asked.parts {
+		name += fmt.Sprintf("%q%q%q", part.limit, part.key, part.priority)
 	}
-}
-
-// join needs a call of leave.
-func (l *lines) join(name string) *waiter {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.byName[name] == nil {
-		l.byName[name] = &line{name: name, width: widthMin}
+		l.byName[name] = &line{name: name, width: widthMin, costs: make([]float64, len(asked.parts))}
 	}
-	w := &waiter{line: l.byName[name], polls: make(chan struct{}), seated: make(chan struct{})}
-	w.inLine = w.line.held.PushBack(w)
+	w = &waiter{line: l.byName[name], parts: asked.parts, begun: now, changed: make(chan struct{}, 1)}
+	w.cutoff.Store(int64(asked.wait))
+	w.inLine, w.inUnscreened = w.line.held.PushBack(w), w.line.unscreened.PushBack(w)
+	if l.advance(w.line); !w.isSeated.Load() {
+		screens = len(l.unscreened) == 0
+		l.unscreened[w.line] = true
+	}
+	return w, screens
+}
+
+// toScreen returns the lines that have new calls. If there are none, the screening ends.
+func (l *lines) toScreen() (found []*line) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	for one := range l.unscreened {
+		if one.unscreened.Len() == 0 {
+			delete(l.unscreened, one)
+		} else {
+			found = append(found, one)
+		}
+	}
+	return found
+}
+
+func (l *lines) firstUnscreened(one *line) *waiter {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if first := one.unscreened.Front(); first != nil {
+		return first.Value.(*waiter)
+	}
+	return nil
+}
+
+func (l *lines) screen(one *line, told outlook) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	one.screen(told)
+}
+
+func (l *lines) noteSent(w *waiter) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	w.line.noteSent(w)
 	l.advance(w.line)
-	return w
+}
+
+func (l *lines) mayReturn(w *waiter, passes bool) bool {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	return w.line.mayReturn(w, passes)
+}
+
+func (l *lines) wantSpareSeat(w *waiter) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if !w.isSeated.Load() && l.seats < seatsMax+spareMax {
+		l.seat(w)
+	}
 }
 
 // leave takes the line's new width, or 0 after no decision.
@@ -66,10 +105,10 @@ func (l *lines) leave(w *waiter, width int) {
 	if l.unlist(w); width > 0 {
 		w.line.width = width
 	}
-	if w.hasSeat() {
+	if w.isSeated.Load() {
 		l.seats--
-		w.line.seats--
-		if oldest := l.polling.Front(); oldest != nil {
+		w.line.unseat(w)
+		if oldest := l.polling.Front(); oldest != nil && l.seats < seatsMax {
 			l.seat(oldest.Value.(*waiter))
 		}
 	}
@@ -79,7 +118,7 @@ func (l *lines) leave(w *waiter, width int) {
 }
 
 func (l *lines) advance(one *line) {
-	for one.held.Len() > 0 {
+	for one.held.Len() > 0 && (one.unsent == 0 || one.width >= widthMax) { // or it could take the last token before them
 		first := one.held.Front().Value.(*waiter)
 		if one.seats == 0 && l.seats < seatsMax || one.seats < one.width && l.seats < widthMax {
 			l.seat(first)
@@ -87,7 +126,8 @@ func (l *lines) advance(one *line) {
 		}
 		if one.seats == 0 && first.inPolling == nil {
 			first.inPolling = l.polling.PushBack(first)
-			close(first.polls)
+			first.polls.Store(true)
+			first.wake()
 		}
 		return
 	}
@@ -97,11 +137,15 @@ func (l *lines) seat(w *waiter) {
 	l.unlist(w)
 	l.seats++
 	w.line.seats++
-	close(w.seated)
+	w.line.unsent++
+	w.isUnsent = true
+	w.line.order = append(w.line.order, w)
+	w.isSeated.Store(true)
+	w.wake()
 }
 
 func (l *lines) unlist(w *waiter) {
-	if w.line.held.Remove(w.inLine); w.inPolling != nil {
+	if w.line.unlist(w); w.inPolling != nil {
 		l.polling.Remove(w.inPolling)
 	}
 }
@@ -117,8 +161,8 @@ func (l *lines) noteRound(isDecided bool, now time.Time) {
 }
 
 // nodesFail is whether the nodes are why a call has not had its turn.
-func (l *lines) nodesFail(now time.Time) bool {
+func (l *lines) nodesFail(begun, now time.Time) bool {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	return now.Sub(l.failedAt) < failureLasts && l.decidedAt.Before(l.failedAt) && now.Sub(l.decidedAt) > decisionLasts
+	return now.Sub(l.failedAt) < failureLasts && l.decidedAt.Before(l.failedAt) && now.Sub(l.decidedAt) > shorter(decisionLasts, now.Sub(begun))
 }

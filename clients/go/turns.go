@@ -2,9 +2,7 @@ package brigade
 
 import (
 	"context"
-	"fmt"
 	"math"
-	"strconv"
 	"time"
 )
 
@@ -14,6 +12,7 @@ const (
 	lanesMax    = 16                     // calls that poll at one time
 	pollingWait = 100 * time.Millisecond // for which such a call may wait at a node
 	peeking     = time.Second            // the shortest timeout of its peeks
+	ordering    = 50 * time.Millisecond  // for which an admitted call waits for the answers of earlier ones
 	napMin      = 10 * time.Millisecond
 	napMax      = 5 * time.Second // while nothing tells when a slot will be free
 	noSlot      = "no_slot"
@@ -23,6 +22,7 @@ const (
 type turn struct {
 	client *Client
 	asked  *command
+	waiter *waiter
 	ends   time.Time // its wait
 	node   *node
 	answer []any
@@ -31,58 +31,86 @@ type turn struct {
 
 // askInTurn needs no signal from Close: that ends the seated calls, and each passes its seat on.
 func (c *Client) askInTurn(ctx context.Context, asked *command) (*node, []any, error) {
-	t, closings, name := &turn{client: c, asked: asked, ends: time.Now().Add(asked.wait)}, c.closings.Load(), ""
+	closings := c.closings.Load()
 	asked.goesOn = func() bool { return c.closings.Load() == closings }
-	for _, part := range asked.parts {
-		name += fmt.Sprintf("%q%q%q", part.limit, part.key, part.priority)
+	w, screens := c.lines.join(asked, time.Now())
+	asked.onSent = func() { c.lines.noteSent(w) }
+	if screens {
+		go c.screen()
 	}
-	w := c.lines.join(name)
+	t := &turn{client: c, asked: asked, waiter: w, ends: w.begun.Add(asked.wait)}
 	defer func() { c.lines.leave(w, t.width()) }()
-	if w.hasSeat() || t.awaitSeat(ctx, w) {
-		t.node, t.answer, t.err = c.askWhileWaiting(ctx, asked, t.ends, math.MaxInt64)
+	if w.isSeated.Load() || t.awaitSeat(ctx) {
+		t.node, t.answer, t.err = c.askWhileWaiting(ctx, asked, t.ends, w.waitLeft())
+	}
+	if t.answer != nil && t.answer[0] == 1 {
+		for passes := false; !c.lines.mayReturn(w, passes); {
+			select {
+			case <-w.changed:
+			case <-time.After(ordering):
+				passes = true
+			}
+		}
+	} else if t.answer != nil { // the node has not counted the held calls
+		raiseRetry(t.answer, int((time.Duration(w.due.Load()) - time.Since(w.begun)).Milliseconds()))
 	}
 	return t.node, t.answer, t.err
 }
 
 // awaitSeat returns false if the call has ended without one.
-func (t *turn) awaitSeat(ctx context.Context, w *waiter) bool {
+func (t *turn) awaitSeat(ctx context.Context) bool {
 	held, cancel := context.WithDeadline(ctx, t.ends.Add(t.asked.timeout))
 	defer cancel()
-	var since time.Time
-	var lanes chan struct{}
-	var nap <-chan time.Time
-	for polls := w.polls; !w.hasSeat(); {
-		if held.Err() != nil || t.asked.isClosing() {
-			t.err, t.asked.lacksRoom = ctx.Err(), !t.client.lines.nodesFail(time.Now())
+	var since, napEnds time.Time
+	w, promised := t.waiter, t.ends
+	alarm := time.NewTimer(w.waitLeft())
+	defer alarm.Stop()
+	for !w.isSeated.Load() {
+		if held.Err() != nil || t.asked.isClosing() || w.isSurplus.Load() {
+			t.err, t.asked.lacksRoom = ctx.Err(), w.isSurplus.Load() || !t.client.lines.nodesFail(w.begun, time.Now())
 			return false
 		}
+		lanes, sleep := t.client.lanes, w.waitLeft()
+		if w.polls.Load() {
+			sleep = shorter(sleep, time.Until(napEnds))
+		}
+		if sleep > 0 {
+			lanes = nil
+			alarm.Reset(sleep)
+		}
 		select {
-		case <-w.seated:
+		case <-w.changed:
 		case <-held.Done():
-		case <-polls:
-			polls, lanes, since = nil, t.client.lanes, time.Now()
-		case <-nap:
-			lanes = t.client.lanes
+		case <-alarm.C:
 		case lanes <- struct{}{}:
 			refusal, hasEnded := t.poll(ctx, held)
 			if <-lanes; hasEnded {
 				return false
 			}
-			if lanes = nil; refusal.Decided || time.Now().Before(t.ends) {
-				nap = time.After(shorter(napAfter(refusal, time.Since(since)), time.Until(t.ends)))
+			now := time.Now()
+			if since.IsZero() {
+				since = now
+			}
+			if napEnds = now.Add(napAfter(refusal, now.Sub(since))); tellsTime(refusal) && now.Before(promised) {
+				promised = now.Add(shorter(promised.Sub(now), time.Duration(refusal.RetryAfterMs)*time.Millisecond))
+			} else if tellsTime(refusal) {
+				t.client.lines.wantSpareSeat(w)
 			}
 		}
 	}
 	return true
 }
 
-// poll peeks first, because refusals count towards a ban. The refusal is not Decided if no node has answered.
+// poll peeks first, until its last try, because refusals count towards a ban. The refusal is not Decided if no node has answered.
 func (t *turn) poll(ctx, held context.Context) (refusal Decision, hasEnded bool) {
-	peeked, err := t.peek(held)
+	peeked, err := Decision{Admitted: true}, error(nil)
+	if t.waiter.waitLeft() > 0 {
+		peeked, err = t.peek(held)
+	}
 	if _, isWrong := err.(*RequestError); !isWrong && !peeked.Admitted && !(peeked.Decided && t.isHopeless(peeked)) {
 		return peeked, false
 	}
-	n, answer, err := t.client.askWhileWaiting(ctx, t.asked, t.ends, pollingWait)
+	n, answer, err := t.client.askWhileWaiting(ctx, t.asked, t.ends, shorter(pollingWait, t.waiter.waitLeft()))
 	if answer != nil && answer[0] == 0 && !t.asked.isCharge() {
 		if refusal = refusalOf(answer); refusal.Reason == "" && peeked.Admitted { // the next peek tells the real one
 			refusal.Reason = noSlot
@@ -98,9 +126,7 @@ func (t *turn) poll(ctx, held context.Context) (refusal Decision, hasEnded bool)
 // peek returns the decision of the first part that is not admitted, or of the last.
 func (t *turn) peek(ctx context.Context) (peeked Decision, err error) {
 	for _, part := range t.asked.parts {
-		words := append([]string{"BRIGADE.PEEK", part.limit}, Request{Key: part.key, Priority: part.priority}.options()...)
-		n, answer, err := t.client.round(ctx, &command{words: append(words, "COST", part.cost, "REASON"),
-			timeout: longer(t.asked.timeout, peeking), limit: part.limit, key: part.key})
+		n, answer, err := t.client.round(ctx, part.peek("REASON", longer(t.asked.timeout, peeking)))
 		if answer == nil {
 			return Decision{}, err
 		}
@@ -111,8 +137,17 @@ func (t *turn) peek(ctx context.Context) (peeked Decision, err error) {
 	return peeked, nil
 }
 
+func (p taking) peek(form string, timeout time.Duration) *command {
+	words := append([]string{"BRIGADE.PEEK", p.limit, form, "COST", p.cost}, Request{Key: p.key, Priority: p.priority}.options()...)
+	return &command{words: words, timeout: timeout, limit: p.limit, key: p.key}
+}
+
+func tellsTime(refusal Decision) bool {
+	return refusal.Decided && refusal.Reason != noSlot && refusal.RetryAfterMs >= 0
+}
+
 func (t *turn) isHopeless(refusal Decision) bool {
-	left := time.Until(t.ends)
+	left := t.waiter.waitLeft()
 	return left <= 0 || refusal.RetryAfterMs == -2 || refusal.Reason != noSlot && int64(refusal.RetryAfterMs) > left.Milliseconds()
 }
 
@@ -125,7 +160,7 @@ func (t *turn) width() int {
 	}
 	width := float64(widthMax)
 	for i, one := range resultsOf(t.answer) {
-		if cost, _ := strconv.ParseFloat(t.asked.parts[i].cost, 64); cost > 0 {
+		if cost := t.waiter.cost(i); cost > 0 {
 			width = math.Min(width, float64(acquired(one.([]any)).Remaining)/cost)
 		}
 	}
@@ -134,7 +169,7 @@ func (t *turn) width() int {
 
 // napAfter grows with the time for which a call has polled, so that many calls do not keep the nodes busy.
 func napAfter(refusal Decision, age time.Duration) time.Duration {
-	if !refusal.Decided || refusal.Reason == noSlot || refusal.RetryAfterMs < 0 {
+	if !tellsTime(refusal) {
 		return shorter(longer(age/4, backOff), napMax)
 	}
 	return shorter(longer(time.Duration(refusal.RetryAfterMs)*time.Millisecond, napMin), longer(time.Second, age))
@@ -146,6 +181,16 @@ func resultsOf(answer []any) []any {
 		return each
 	}
 	return []any{answer}
+}
+
+func raiseRetry(refusal []any, ms int) {
+	at := 2
+	if _, several := refusal[4].([]any); several {
+		at = 1
+	}
+	if told := refusal[at].(int); told >= 0 && told < ms {
+		refusal[at] = ms
+	}
 }
 
 func refusalOf(answer []any) (refusal Decision) {

@@ -22,8 +22,8 @@ QUEUE_FULL = {"decided": True, "admitted": False, "reason": "queue_full", "retry
 
 
 @contextlib.contextmanager
-def slots_taken(node: Node, keys: list[str]) -> Iterator[None]:
-    taken = [decided(node, {"limit": "wait-one", "key": key})[2]["reservation"] for key in keys]
+def slots_taken(node: Node, keys: list[str], limit: str = "wait-one") -> Iterator[None]:
+    taken = [decided(node, {"limit": limit, "key": key})[2]["reservation"] for key in keys]
     yield
     for reservation in taken:
         until(lambda reservation=reservation: ask(node, {"reservation": reservation}, "/v1/settle")[0] != 503, "the slot is freed")
@@ -102,11 +102,11 @@ def test_calls_without_a_connection_can_be_cancelled_or_closed(client: Driver, r
 
 def test_a_wait_that_ends_in_the_client_is_refused(client: Driver, relays: Relays, nodes: list[Node]) -> None:
     key = next(KEYS)
-    client.do("open", nodes=relays.addresses, timeout_ms=2000, undecided="admit")
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS, undecided="admit")
     with slots_taken(nodes[0], [key]):
         client.do("begin_batch", limit="wait-one", keys=[key] * WIDTH, wait_ms=LONG_MS)
         until(lambda: len(waits_asked(relays)) >= WIDTH, "the first calls wait at a node")
-        assert client.do("acquire", limit="wait-one", key=key, wait_ms=1).items() >= QUEUE_FULL.items()
+        assert client.do("acquire", limit="wait-one", key=key, wait_ms=1)["reason"] == "no_slot"
     assert have_their_turn(*client.do("end_batch")["decisions"])
 
 

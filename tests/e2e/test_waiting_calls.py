@@ -27,6 +27,10 @@ LIMITS = f"""limits:
   - {{name: wait-turn, per: key, rate: 1/s, burst: 1, {QUEUE}}}
   - {{name: wait-one, per: key, in_flight: 1, hold: 10m, {QUEUE}}}
   - {{name: wait-few, per: key, in_flight: 1, hold: 10m, queue: {{max_wait: 10m, max_waiting: 1}}}}
+  - {{name: wait-ten, per: key, in_flight: 1, hold: 10m, queue: {{max_wait: 10m, max_waiting: 10}}}}
+  - {{name: wait-brief, per: key, in_flight: 1, hold: 10m, queue: {{max_wait: 1s}}}}
+  - {{name: wait-minute, per: key, rate: 1/m, burst: 1, {QUEUE}}}
+  - {{name: wait-quick, per: key, rate: 1000/s, burst: 200, {QUEUE}}}
 """
 PATIENT_MS = int(1000 * PATIENCE)
 WIDTH = 4  # calls for one bucket that a client lets wait at the nodes

@@ -51,7 +51,7 @@ class Client {
   #undecided;
   #toldOfCost = false;
   #shortage = new RareWarning();
-  #waits = new Waits((request, attempts) => this.#askOwner(request, attempts));
+  #waits = new Waits(this, (request, attempts) => this.#askOwner(request, attempts));
   #lacksAllUntil = 0; // a node does not know BRIGADE.ACQUIREALL
   #reports = new Reports((address, words) => this.#report(address, words));
 
@@ -358,6 +358,7 @@ class Client {
       if (waits && node.unwaitedUntil <= now) attempt.waitedMs = Math.floor(now - (request.queuedAt ?? now));
       const {left} = budget;
       const told = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
+      request.onSent?.(); // also if that has failed
       const answer = waits ? withFullQueueRefused(told, request) : told;
       if (waits) attempt.sent = Math.max(now, performance.now() - DECIDING_MS);
       const mayBeCharged = mayHaveArrived(answer);
@@ -426,7 +427,7 @@ class Client {
     let spent = 0;
     const {isIdle} = connection;
     // After a rejected token, the node would decide the request as an anonymous one.
-    if (isIdle || (connection.isNew && (once || attempt) && (hasNext || node.failedUntil > 0 || this.connecting.token || node.password))) {
+    if (isIdle || (connection.isNew && (once || attempt) && (hasNext || waitMs > 0 || node.failedUntil > 0 || this.connecting.token || node.password))) {
       const pinging = Math.max(isIdle ? (budget.left - waiting) / 2 : patience, greeting);
       const pinged = connection.ping(pinging, holds ? '' : bytes, stop);
       const {clock} = connection;
@@ -453,6 +454,7 @@ class Client {
     const late = attempt && {holds, serves: () => this.#undecided.serves(request), hear: (answer) => this.#hear(node, attempt, answer),
       isServed: () => (this.#undecided.surelyServes(request) || attempt.isClaimed) && !watch?.hasLost(begun),
       waits: waitMs > 0, isLost: watch && (() => watch.poll(begun, this.connecting))};
+    request.onSent?.();
     const answer = await connection.ask(bytes, ms, late, stop);
     budget.left -= Math.min(performance.now() - begun, ms); // more is the time of a program that was busy
     return answer;

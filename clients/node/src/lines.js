@@ -3,16 +3,13 @@
 // Calls for the same buckets and classes form a line. Its first few have seats: they wait at a node. The others are held here.
 // If a line finds no seat at all, its first call polls, and takes a lane for each poll.
 const {Fifo} = require('./fifo');
+const {keyName} = require('./keys');
+const {Line, Place, WIDTH_MIN} = require('./line');
 
 const SEATS = 64;
 const SHARED_SEATS = 32; // the others are kept for lines that have none
-const WIDTH_MIN = 4; // seats of a line whose buckets are empty; a program that was blocked finds so many turns at once
+const SPARE_SEATS = 16; // more, for polling calls whose tokens others have taken
 const LANES = 16;
-
-/**
- * @typedef {{name: string, held: Fifo<Place>, seated: number, width: number}} Line
- * @typedef {{line: Line, isSeated: boolean, hasLane: boolean, wake: () => void}} Place
- */
 
 class Lines {
   /** @type {Map<string, Line>} */
@@ -25,15 +22,17 @@ class Lines {
   #wantLanes = new Fifo();
 
   /**
-   * @param {string} name
-   * @param {() => void} wake is called when the place gets a seat or a lane
-   * @returns {Place}
+   * @param {{parts: import('./line').Part[], waitMs: number}} request
+   * @param {number} now
+   * @param {() => void} wake
    */
-  join(name, wake) {
-    const line = this.#lines.get(name) ?? {name, held: new Fifo(), seated: 0, width: WIDTH_MIN};
-    const place = {line, isSeated: false, hasLane: false, wake};
+  join(request, now, wake) {
+    const name = JSON.stringify(request.parts.map(({limit, key, priority}) => [limit, keyName(key), priority || '']));
+    const line = this.#lines.get(name) ?? new Line(name);
+    const place = new Place(line, request, now, wake);
     this.#lines.set(name, line);
     line.held.add(place);
+    line.unscreened.add(place);
     this.#advance(line);
     return place;
   }
@@ -48,7 +47,7 @@ class Lines {
     this.#unlist(place);
     this.freeLane(place);
     if (place.isSeated) {
-      line.seated--;
+      line.unseat(place);
       this.#seated--;
       if (this.#polling.first) this.#advance(this.#polling.first.line);
     }
@@ -56,8 +55,18 @@ class Lines {
   }
 
   /** @param {Place} place */
+  noteSent(place) {
+    if (place.line.unsent.delete(place)) this.#advance(place.line);
+  }
+
+  /** @param {Place} place */
+  wantSpareSeat(place) {
+    if (this.#polling.has(place) && this.#seated < SEATS + SPARE_SEATS) this.#seat(place);
+  }
+
+  /** @param {Place} place */
   wantLane(place) {
-    if (!place.isSeated) this.#wantLanes.add(place);
+    if (!place.isSeated && !place.hasLane && !this.#wantLanes.has(place)) this.#wantLanes.add(place);
     this.#giveLane();
   }
 
@@ -80,12 +89,8 @@ class Lines {
   /** @param {Line} line */
   #advance(line) {
     while (line.held.first && line.seated < line.width && this.#seated < (line.seated > 0 ? SHARED_SEATS : SEATS)) {
-      const place = line.held.first;
-      this.#unlist(place);
-      line.seated++;
-      this.#seated++;
-      place.isSeated = true;
-      place.wake();
+      if (line.unsent.size > 0 && line.width < SHARED_SEATS) break; // it could take the last token before them
+      this.#seat(line.held.first);
     }
     if (line.seated > 0) return;
     const {first} = line.held;
@@ -98,8 +103,20 @@ class Lines {
   }
 
   /** @param {Place} place */
+  #seat(place) {
+    this.#unlist(place);
+    place.line.seated++;
+    place.line.order.push(place);
+    place.line.unsent.add(place);
+    this.#seated++;
+    place.isSeated = true;
+    place.wake();
+  }
+
+  /** @param {Place} place */
   #unlist(place) {
-    for (const queue of [place.line.held, this.#polling, this.#wantLanes]) queue.delete(place);
+    place.line.unlist(place);
+    for (const queue of [this.#polling, this.#wantLanes]) queue.delete(place);
   }
 }
 

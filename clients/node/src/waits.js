@@ -1,10 +1,13 @@
 'use strict';
 // Takes a call with `waitMs` through its line, and then through its rounds at the nodes.
 const {costWord} = require('./costs');
-const {keyName} = require('./keys');
 const {Lines} = require('./lines');
+const {Screening} = require('./screening');
+const {Stop} = require('./stops');
 const {NO_ROOM, backOff} = require('./waiting');
 
+const ORDER_STEPS = 10; // in which an admitted call awaits earlier ones; a step counts as one however busy the program is
+const ORDER_STEP_MS = 5;
 const PEEKING_MS = 1000;
 const POLLED_WAIT_MS = 100; // for which a call without a seat waits at a node
 const FAILING_MS = 5000; // for which a round without a decision stands for the calls that were never sent
@@ -12,11 +15,10 @@ const WORKING_MS = 1000; // for which a decision does
 
 /**
  * @typedef {import('./backlog').Attempt} Attempt
- * @typedef {import('./backlog').Part & {priority?: string}} Part
- * @typedef {import('./stops').Stop} Stop
+ * @typedef {import('./line').Part} Part
  * @typedef {{parts: Part[], waitMs: number, timeoutMs: number, stop: Stop}} Request
  * @typedef {{answer?: any[]} | undefined} Found a node's answer, NO_ROOM, or nothing
- * @typedef {{request: Request, attempts: Attempt[], place: import('./lines').Place, ends: number, expires: number}} Wait
+ * @typedef {{request: Request, attempts: Attempt[], place: import('./line').Place, ends: number, expires: number}} Wait
  */
 
 class Waits {
@@ -24,12 +26,19 @@ class Waits {
   /** @type {Set<Stop>} */
   #stops = new Set();
   #askNodes;
+  #screening;
+  #screeningStop = new Stop();
   #decidedAt = -Infinity;
   #failedAt = -Infinity;
 
-  /** @param {(request: object, attempts?: Attempt[]) => Promise<Found>} askNodes asks each node once at most */
-  constructor(askNodes) {
+  /**
+   * @param {{timeoutMs: number}} client
+   * @param {(request: object, attempts?: Attempt[]) => Promise<Found>} askNodes asks each node once at most
+   */
+  constructor(client, askNodes) {
     this.#askNodes = askNodes;
+    this.#screening = new Screening(async (part) =>
+      this.#round({...peekOf(part, 'QUEUE'), timeoutMs: client.timeoutMs, stop: this.#screeningStop}));
   }
 
   /**
@@ -38,12 +47,18 @@ class Waits {
    */
   async decide(request, attempts) {
     const {parts, stop} = request;
-    const name = JSON.stringify(parts.map(({limit, key, priority}) => [limit, keyName(key), priority || '']));
-    const place = this.#lines.join(name, () => stop.wake?.());
+    const place = this.#lines.join(request, performance.now(), () => stop.wake?.());
+    if (!place.isSeated) this.#screening.add(place.line);
     this.#stops.add(stop);
     let found;
     try {
-      found = await this.#wait({request, attempts, place, ends: performance.now() + Number(request.waitMs), expires: Infinity});
+      found = await this.#wait({request, attempts, place, ends: place.cutoff, expires: Infinity});
+      const answer = found?.answer ?? [];
+      const at = Array.isArray(answer[4]) ? 1 : 2;
+      if (answer[at] >= 0) answer[at] = Math.max(answer[at], Math.ceil(place.due - performance.now())); // the node has not counted the held calls
+      for (let steps = 0; answer[0] === 1 && !stop.isStopped && !place.line.mayReturn(place, steps >= ORDER_STEPS); steps++) {
+        await stop.sleep(ORDER_STEP_MS);
+      }
       return found;
     } finally {
       this.#stops.delete(stop);
@@ -52,7 +67,8 @@ class Waits {
   }
 
   close() {
-    for (const stop of this.#stops) stop.stop();
+    for (const stop of [...this.#stops, this.#screeningStop]) stop.stop();
+    this.#screeningStop = new Stop();
   }
 
   /**
@@ -62,26 +78,32 @@ class Waits {
   async #wait(wait) {
     const {request: {stop}, place, ends} = wait;
     let pollsSince;
+    let promised = Infinity;
     while (await this.#mayAsk(wait)) {
       if (place.isSeated) {
         this.#lines.freeLane(place);
         return this.#askInRounds(wait, Infinity);
       }
       pollsSince ??= performance.now();
-      let answer = await this.#peek(wait.request);
-      if (answer && isFinal(answer, ends)) {
+      let answer = performance.now() < place.cutoff ? await this.#peek(wait.request) : [1];
+      if (answer && isFinal(answer, place.cutoff)) {
         const found = await this.#askInRounds(wait, POLLED_WAIT_MS);
         answer = found?.answer;
-        if (!answer || isFinal(answer, ends)) return found;
+        if (!answer || isFinal(answer, place.cutoff)) return found;
       }
       const now = performance.now();
       if (!answer && now >= ends) break;
       this.#lines.freeLane(place);
-      if (!place.isSeated) await stop.sleep(Math.min(pauseOf(answer, now - pollsSince), ends - now));
+      if (answer && retryOf(answer) >= 0) {
+        if (now >= promised) this.#lines.wantSpareSeat(place);
+        promised = Math.min(promised, now + retryOf(answer));
+      }
+      if (!place.isSeated) await stop.sleep(Math.min(pauseOf(answer, now - pollsSince), place.cutoff - now));
       this.#lines.wantLane(place);
     }
     const now = performance.now();
-    return this.#failedAt > Math.max(this.#decidedAt, now - FAILING_MS) && this.#decidedAt < now - WORKING_MS ? undefined : NO_ROOM;
+    const nodesFail = this.#failedAt > Math.max(this.#decidedAt, now - FAILING_MS) && this.#decidedAt < Math.max(place.begun, now - WORKING_MS);
+    return nodesFail && !place.isSurplus ? undefined : NO_ROOM;
   }
 
   /**
@@ -92,9 +114,10 @@ class Waits {
     const {request: {stop, timeoutMs}, place, ends} = wait;
     while (!stop.isStopped && !place.isSeated && !place.hasLane) {
       const now = performance.now();
-      if (now >= wait.expires) return false;
+      if (now >= wait.expires || place.isSurplus) return false;
       if (now >= ends) wait.expires = Math.min(wait.expires, now + timeoutMs);
-      await stop.sleep((now < ends ? ends : wait.expires) - now);
+      if (now >= place.cutoff) this.#lines.wantLane(place); // for its last try
+      if (!place.hasLane) await stop.sleep(([place.cutoff, ends].find((time) => now < time) ?? wait.expires) - now);
     }
     return !stop.isStopped;
   }
@@ -105,11 +128,9 @@ class Waits {
    */
   async #peek({parts, timeoutMs, stop}) {
     const admitted = {answer: [1]};
-    for (const {limit, key, cost, priority} of parts) {
-      const words = ['BRIGADE.PEEK', limit, 'COST', costWord(cost), 'REASON',
-        ...(key.length > 0 ? ['KEY', key] : []), ...(priority ? ['PRIORITY', priority] : [])];
+    for (const part of parts) {
       // The acquire will meet the same error, unless it is an old node's for REASON.
-      const found = await this.#round({words, timeoutMs: Math.max(timeoutMs, PEEKING_MS), limit, key, stop}).catch(() => admitted);
+      const found = await this.#round({...peekOf(part, 'REASON'), timeoutMs: Math.max(timeoutMs, PEEKING_MS), stop}).catch(() => admitted);
       if (found?.answer?.[0] !== 1) return found?.answer;
     }
     return admitted.answer;
@@ -118,10 +139,11 @@ class Waits {
   /**
    * Asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
    * @param {Wait} wait
-   * @param {number} waitMaxMs
+   * @param {number} mostMs
    */
-  async #askInRounds({request, attempts, ends}, waitMaxMs) {
-    const asked = Object.assign(request, {waits: true, waitMaxMs, lingersUntil: 0, queuedAt: undefined});
+  async #askInRounds({request, attempts, place, ends}, mostMs) {
+    const waitMaxMs = Math.max(0, Math.min(mostMs, Math.ceil(place.cutoff - performance.now())));
+    const asked = Object.assign(request, {waits: true, waitMaxMs, lingersUntil: 0, queuedAt: undefined, onSent: () => this.#lines.noteSent(place)});
     for (let rounds = 0; !request.stop.isStopped; rounds++) {
       asked.waitMs = Math.max(0, Math.ceil(ends - performance.now()));
       const found = await this.#round(asked, attempts);
@@ -143,6 +165,15 @@ class Waits {
     else if (!found && !request.stop.isStopped) this.#failedAt = performance.now();
     return found;
   }
+}
+
+/**
+ * @param {Part} part
+ * @param {string} form
+ */
+function peekOf({limit, key, cost, priority}, form) {
+  const options = [...(key.length > 0 ? ['KEY', key] : []), ...(priority ? ['PRIORITY', priority] : [])];
+  return {words: ['BRIGADE.PEEK', limit, form, 'COST', costWord(cost), ...options], limit, key};
 }
 
 /**

@@ -367,6 +367,14 @@ class BaseClient:
         except RequestError:
             return [1]
 
+    def _peek_queue(self, part, silences):
+        """The answer, a RequestError, or None."""
+        words = ["BRIGADE.PEEK", part.limit, "QUEUE", *_options(part.key, part.cost, part.priority)]
+        try:
+            return (yield from self._ask_owner(Request(words, self._timeout, part.limit, part.key), [], silences))[1]
+        except RequestError as error:
+            return error
+
     def _renew(self, decision):
         if decision.reservation is None:
             return 0
@@ -577,7 +585,8 @@ class BaseClient:
             if not isinstance(answer, Silence):
                 self._outage.note_reply()
             if waiter:
-                attempt.sent = max(begun, time.monotonic() - DECIDING)
+                waiter.note_sent()
+                waiter.latest, attempt.sent = attempt, max(begun, time.monotonic() - DECIDING)
                 answer = with_full_queue_refused(answer, request.words[0], request.parts)
             if attempt and isinstance(answer, Failure) and answer.code == "UNCERTAIN":
                 attempt.answer = answer
@@ -647,7 +656,7 @@ class BaseClient:
         words, is_watched = request.words, request.wait > 0 and len(self._nodes) > 1
         route = request.limit if self._routes and not node.is_fallback and self._routes.begin_query(request.limit, node, now) else None
         # After a rejected token, the node would decide the request as an anonymous one.
-        charge, checks_new = None, has_next or node.failed_until > 0 or bool(node.token)
+        charge, checks_new = None, has_next or node.failed_until > 0 or bool(node.token or request.wait)
         if attempt:
             words = words + ["SLOT", attempt.name] * attempt.names_slot + ["CALL", attempt.name] * attempt.is_named
             words += attempt.arrival.words() if attempt.arrival else ()
@@ -659,7 +668,7 @@ class BaseClient:
             charge = Charge(checks_new, None, False, False)
         return Ask(node, words, max(patience, greeting), left if request.once else waiting + patience, request.wait > 0, route, batch,
                    charge, pinging=max((left - waiting) / 2, greeting), wait=waiting if request.waiter else None,
-                   longest_wait=request.waiter.longest_wait if request.waiter else math.inf,
+                   longest_wait=request.waiter.longest_wait if request.waiter else math.inf, on_sent=request.waiter and request.waiter.note_sent,
                    is_lost=functools.partial(node.watch.poll, now, self._spawn) if is_watched else None)
 
     def _share_has_crashed(self, limit, node, other, seconds):

@@ -4,56 +4,76 @@ Replies keep their order, so a call that waits at a node needs a connection of i
 a *line*, and only its first few are seated. If no seat is left for a line, its first call polls, in one of a few *lanes*.
 """
 
-import collections
 import math
 import os
 import threading
 from collections.abc import Callable, Hashable
 
+from ._line import WIDTH, Line, Outlook, Place, Places
 from ._requests import Event
 
 SEATS = 64
 SHARED_SEATS = 32  # once so many are taken, a line gets only one
-WIDTH = 4  # seats of a line whose limit has no tokens to spare
+SPARE_SEATS = 16  # more, for polling calls whose tokens others have taken
 LANES = 16
 FAILING = 5.0  # seconds for which a round without a decision shows that the nodes fail
 WORKING = 1.0  # seconds for which a decision shows that they do not
-
-
-class _Line:
-    def __init__(self, name: Hashable) -> None:
-        self.name = name
-        self.held: collections.OrderedDict[Place, None] = collections.OrderedDict()
-        self.seated, self.width = 0, WIDTH
-
-
-class Place:
-    """`event` is set when the call gets a seat or a lane, must poll, or is ended."""
-
-    def __init__(self, line: _Line, event: Event) -> None:
-        self.line, self.event = line, event
-        self.is_seated = self.polls = self.has_lane = False
 
 
 class Lines:
     def __init__(self, new_event: Callable[[], Event]) -> None:
         self.process = os.getpid()
         self.closings: int = 0
-        self._new_event = new_event
+        self.new_event = new_event
         self._lock = threading.RLock()  # the collector may end a call in any thread
-        self._lines: dict[Hashable, _Line] = {}
-        self._polling: collections.OrderedDict[Place, None] = collections.OrderedDict()
-        self._before_lanes: collections.OrderedDict[Place, None] = collections.OrderedDict()
+        self._lines: dict[Hashable, Line] = {}
+        self._polling, self._before_lanes = Places(), Places()
+        self._unscreened: dict[Line, None] = {}
+        self.is_screening = False
         self._seats = self._lanes = 0  # that are taken
         self._decided_at = self._failed_at = -math.inf
 
-    def join(self, name: Hashable) -> Place:
+    def join(self, place: Place) -> bool:
+        """Returns whether the caller must start the screening."""
+        name = tuple((str(part.limit), part.key, str(part.priority or "")) for part in place.parts)
         with self._lock:
-            line = self._lines[name] = self._lines.get(name) or _Line(name)
-            place = Place(line, self._new_event())
-            line.held[place] = None
+            line = place.line = self._lines[name] = self._lines.get(name) or Line(name, len(name))
+            line.held[place] = line.unscreened[place] = None
             self._advance(line)
-            return place
+            if place.is_seated:
+                return False
+            self._unscreened[line] = None
+            was_screening, self.is_screening = self.is_screening, True
+            return not was_screening
+
+    def unscreened(self) -> list[Line]:
+        """If there are none, the screening ends."""
+        with self._lock:
+            self._unscreened = {line: None for line in self._unscreened if line.unscreened}
+            self.is_screening = bool(self._unscreened)
+            return list(self._unscreened)
+
+    def first_unscreened(self, line: Line) -> Place | None:
+        with self._lock:
+            return next(iter(line.unscreened), None)
+
+    def screen(self, line: Line, outlook: Outlook) -> None:
+        with self._lock:
+            line.screen(outlook)
+
+    def note_sent(self, place: Place) -> None:
+        with self._lock:
+            place.line.unsent.discard(place)
+            self._advance(place.line)
+
+    def may_return(self, place: Place, *, passes: bool) -> bool:
+        with self._lock:
+            return place.line.may_return(place, passes=passes)
+
+    def want_spare_seat(self, place: Place) -> None:
+        with self._lock:
+            if place in self._polling and self._seats < SEATS + SPARE_SEATS:
+                self._seat(place)
 
     def leave(self, place: Place, spare: float | None) -> None:
         """`spare`: how many more such calls the limits would admit now, if a node has said so."""
@@ -63,11 +83,11 @@ class Lines:
                 line.width = int(max(WIDTH, min(spare, SHARED_SEATS)))
             if place.is_seated:
                 self._seats -= 1
-                line.seated -= 1
-                if self._polling:
+                line.unseat(place)
+                if self._polling and self._seats < SEATS:
                     self._seat(next(iter(self._polling)))
             else:
-                del line.held[place]
+                line.unlist(place)
                 self._polling.pop(place, None)
             self._advance(line)
             if not (line.seated or line.held):
@@ -99,22 +119,26 @@ class Lines:
         else:
             self._failed_at = now
 
-    def nodes_fail(self, now: float) -> bool:
-        """Whether an outage holds up the lines, and not a backlog."""
-        return self._failed_at > now - FAILING and self._decided_at < min(self._failed_at, now - WORKING)
+    def nodes_fail(self, begun: float, now: float) -> bool:
+        """Whether an outage holds up a call of that time, and not a backlog."""
+        return self._failed_at > now - FAILING and self._decided_at < min(self._failed_at, max(begun, now - WORKING))
 
-    def _advance(self, line: _Line) -> None:
+    def _advance(self, line: Line) -> None:
         while line.held and line.seated < line.width and self._seats < (SHARED_SEATS if line.seated else SEATS):
+            if line.unsent and line.width < SHARED_SEATS:  # it could take the last token before them
+                break
             self._seat(next(iter(line.held)))
         if line.held and not line.seated and not (first := next(iter(line.held))).polls:
             first.polls, self._polling[first] = True, None
             first.event.set()
 
     def _seat(self, place: Place) -> None:
-        del place.line.held[place]
+        place.line.unlist(place)
         self._polling.pop(place, None)
         self._seats += 1
         place.line.seated += 1
+        place.line.order.append(place)
+        place.line.unsent.add(place)
         place.is_seated = True
         place.event.set()
 

@@ -77,6 +77,7 @@ class Ask(typing.NamedTuple):
     wait: float | None = None  # seconds for which the node may keep it
     is_lost: Callable[[], bool] | None = None  # whether its node has stopped answering; call it at least every WATCHING
     longest_wait: float = math.inf  # bounds `wait`
+    on_sent: Callable[[], None] | None = None
 
     def command(self, spent: float) -> list[object]:
         """The words, for sending after so many seconds of the try."""

@@ -6,12 +6,14 @@ from collections.abc import Callable, Generator
 from typing import Any
 
 from ._backlog import Attempt
-from ._costs import cost_number
+from ._line import Place
 from ._lines import Lines
 from ._requests import Silence, Sleep
+from ._screening import screen
 from ._waiting import LINGERING, back_offs
 
 POLLED_WAIT = 0.1  # seconds for which a call without a seat may wait at a node
+ORDER_STEPS, ORDER_STEP = 10, 0.005  # in which an admitted call awaits earlier ones; a step counts as one however busy the program is
 PEEKING = 1.0  # seconds for a poll, at least
 GUESS_MIN, GUESS_MAX = 0.05, 5.0  # seconds between polls if nobody knows when the turn comes
 TOLD_MIN, TOLD_MAX = 0.01, 1.0  # the same if a node has told it; the latter grows, and is for refunds and raised limits
@@ -24,12 +26,15 @@ class Closed(Exception):
 
 
 class WaitingCall:
+    latest: Attempt
+
     def __init__(self, client: Any, request: Any, attempts: list[Attempt], silences: list[Silence]) -> None:
         """`attempts` gets the requests that may have arrived, and `silences` those of the last round."""
         self._client, self._request, self._attempts, self._silences = client, request, attempts, silences
         self._lines: Lines = client._lines()
         self._closings: int = self._lines.closings
-        self._ends: float = time.monotonic() + request.wait
+        self._place = Place(request.parts, time.monotonic(), request.wait, self._lines.new_event())
+        self._ends = self._place.cutoff
         self._expires: float = self._ends + request.timeout
         self.longest_wait = math.inf  # that a node is asked for
         self.first_sent: float | None = None
@@ -39,38 +44,62 @@ class WaitingCall:
     def goes_on(self) -> bool:
         return self._lines.closings == self._closings
 
+    def note_sent(self) -> None:
+        """Also if that has failed."""
+        self._lines.note_sent(self._place)
+
     def run(self) -> Generator[Any, Any, Answered]:
-        self._place = place = self._lines.join(tuple((str(part.limit), part.key, str(part.priority or "")) for part in self._request.parts))
-        answered = None
+        place, answered = self._place, None
+        if self._lines.join(place):
+            self._client._spawn(screen(self._client, self._lines))
         try:
-            yield from self._sleep(self._expires, lambda: place.polls)
-            if place.polls:
-                answered = yield from self._poll()
+            yield from self._sleep(lambda: 0 if place.polls else place.cutoff)
+            answered = yield from self._poll()
             if not answered and place.is_seated:
                 answered = yield from self._ask_in_rounds(math.inf)
-            self.is_crowded_out = not (answered or self._lines.nodes_fail(time.monotonic()))
-            return answered or (None, None)
+            node, answer = answered or (None, None)
+            if node and answer[0] == 1:
+                yield from self._keep_order(node, answer)
+            elif node and answer[at := 1 if isinstance(answer[4], list) else 2] >= 0:  # the node has not counted the held calls
+                answer[at] = max(answer[at], math.ceil(1000 * (place.due - time.monotonic())))
+            self.is_crowded_out = not answered and (place.is_surplus or not self._lines.nodes_fail(place.begun, time.monotonic()))
+            return node, answer
         finally:
             self._lines.leave(place, self._spare(answered[1]) if answered and answered[0] else None)
 
-    def _sleep(self, ends: float, is_woken: Callable[[], bool] = lambda: False) -> Generator[Any, Any, None]:
-        """A seat always wakes it."""
-        while self.goes_on() and not (self._place.is_seated or is_woken()) and (left := ends - time.monotonic()) > 0:
+    def _is_held(self) -> bool:
+        return not (self._place.is_seated or self._place.is_surplus)
+
+    def _sleep(self, ends: Callable[[], float]) -> Generator[Any, Any, None]:
+        while self.goes_on() and self._is_held() and (left := ends() - time.monotonic()) > 0:
             yield Sleep(left, self._place.event)
             self._place.event.clear()
         if not self.goes_on():
             raise Closed
 
+    def _keep_order(self, node: Any, answer: list[Any]) -> Generator[Any, Any, None]:
+        steps = 0
+        try:
+            self._place.event.clear()
+            while not self._lines.may_return(self._place, passes=steps >= ORDER_STEPS):
+                yield Sleep(ORDER_STEP, self._place.event)
+                self._place.event.clear()
+                steps += 1
+        except GeneratorExit:  # cancelled, so the admission is given back
+            self._attempts.append(self.latest)
+            self._client._hear(node, self.latest, answer)
+            raise
+
     def _poll(self) -> Generator[Any, Any, Answered | None]:
-        """Returns None once the call has a seat, or has expired. It peeks first, because refusals count towards a ban."""
-        place, begun = self._place, time.monotonic()
-        while not place.is_seated:
+        """Returns None once the call has a seat, or has expired. Until its last try it peeks first, because refusals count towards a ban."""
+        place, begun, promised = self._place, time.monotonic(), math.inf
+        while self._is_held():
             self._lines.want_lane(place)
             try:
-                yield from self._sleep(self._expires, lambda: place.has_lane)
-                if place.is_seated or not place.has_lane:
+                yield from self._sleep(lambda: 0 if place.has_lane else self._expires)
+                if not (self._is_held() and place.has_lane):
                     break
-                answer = yield from self._peek()
+                answer = (yield from self._peek()) if time.monotonic() < place.cutoff else [1]
                 if answer and self._is_final(answer):
                     node, answer = yield from self._ask_in_rounds(POLLED_WAIT)
                     if not node or self._is_final(answer):
@@ -81,11 +110,17 @@ class WaitingCall:
             if not answer and now >= self._ends:
                 break
             told, age = _told_wait(answer) if answer else None, now - begun
-            pause = min(max(GUESS_MIN, age / 4), GUESS_MAX) if told is None else min(max(TOLD_MIN, told), max(TOLD_MAX, age))
-            yield from self._sleep(min(now + pause, self._ends))
+            if told is not None:
+                if now >= promised:
+                    self._lines.want_spare_seat(place)
+                promised = min(promised, now + told)
+            yield from self._nap(now + (min(max(GUESS_MIN, age / 4), GUESS_MAX) if told is None else min(max(TOLD_MIN, told), max(TOLD_MAX, age))))
         if not self.goes_on():
             raise Closed
         return None
+
+    def _nap(self, ends: float) -> Generator[Any, Any, None]:
+        return self._sleep(lambda: min(ends, self._place.cutoff))
 
     def _peek(self) -> Generator[Any, Any, Any]:
         """The first refusal, an admission, or None."""
@@ -96,11 +131,11 @@ class WaitingCall:
         return answer
 
     def _is_final(self, answer: list[Any]) -> bool:
-        return answer[0] == 1 or time.monotonic() + (_told_wait(answer) or 0) >= self._ends
+        return answer[0] == 1 or time.monotonic() + (_told_wait(answer) or 0) >= self._place.cutoff
 
     def _ask_in_rounds(self, longest_wait: float) -> Generator[Any, Any, Answered]:
         """Asks the nodes round after round, each time for the wait that is left."""
-        self.longest_wait, self.first_sent = longest_wait, None
+        self.longest_wait, self.first_sent = min(longest_wait, self._place.cutoff - time.monotonic()), None
         sleeps = back_offs(self._ends)
         while self.goes_on():
             node, answer = yield from self._round(self._request._replace(waiter=self, wait=max(0.0, self._ends - time.monotonic())))
@@ -128,8 +163,7 @@ class WaitingCall:
         if answer[0] != 1:
             return 0
         each = answer[4] if isinstance(answer[4], list) else [answer]
-        costs = (cost_number(part.cost) for part in self._request.parts)
-        return min((one[1] / cost for one, cost in zip(each, costs, strict=False) if cost), default=math.inf)
+        return min((one[1] / cost for one, cost in zip(each, self._place.costs, strict=False) if cost), default=math.inf)
 
 
 def _told_wait(refusal: list[Any]) -> float | None:

@@ -124,6 +124,8 @@ class AsyncClient(BaseClient):
             self._fetch_route(connection, ask)
         pool.in_flight += 1
         reply = connection.ask(request, seconds, ask if ask.charge and ask.charge.late else None)
+        if ask.on_sent:
+            ask.on_sent()
         try:
             return await reply
         except asyncio.CancelledError:

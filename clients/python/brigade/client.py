@@ -110,6 +110,8 @@ class Client(BaseClient):
                     request = request.removesuffix(encode(ask.command(0))) + encode(ask.command(clock.spent))
                 sent = True
                 connection.send(encode(REMOTE) + request if marks else request, 1 + marks + (ask.route is not None), clock, ask.answering)
+                if ask.on_sent:
+                    ask.on_sent()
                 if marks:
                     connection.receive(clock, ask.answering)
                 if ask.route is not None:

@@ -71,7 +71,7 @@ class Relays:
         self.hung_up = 0  # connections that were closed for either reason
         self._frozen: dict[str, Fault] = {}  # by address
         self.rejects_call = self.rejects_slot = self.rejects_several = self.rejects_pause = False  # as a node of an earlier release does
-        self.rejects_route = self.rejects_reset = self.rejects_waited = False  # likewise
+        self.rejects_route = self.rejects_reset = self.rejects_waited = self.rejects_queue = False  # likewise
         self.is_queued = False  # each acquire says that it has waited for a minute at its server
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
         self._servers = [socket.create_server((HOST, 0)) for _ in targets]
@@ -153,6 +153,9 @@ class Relays:
                     continue
                 if self.rejects_waited and b"\r\nWAITED\r\n" in command:
                     client.sendall(b"-ERR unknown option 'WAITED'; expected BRIGADE.ACQUIRE limit\r\n")
+                    continue
+                if self.rejects_queue and b"\r\nQUEUE\r\n" in command:
+                    client.sendall(b"-ERR unknown option 'QUEUE'; expected BRIGADE.PEEK limit\r\n")
                     continue
                 node.sendall(_queued(command) if self.is_queued and b"BRIGADE.ACQUIRE" in command else command)
                 answer = next(_values(answers), b"")

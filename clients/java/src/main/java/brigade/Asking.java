@@ -183,7 +183,7 @@ final class Asking<T> {
         boolean isIdle = connection.isIdle();
         boolean takes = command.effect().once() || turn.attempt() != null;
         // After a rejected token, the node would decide the request as an anonymous one.
-        if (!isIdle && !(takes && connection.isNew() && (hasNext() || node.failedUntil() != 0 || node.endpoint().token() != null))) {
+        if (!isIdle && !(takes && connection.isNew() && (hasNext() || waits || node.failedUntil() != 0 || node.endpoint().token() != null))) {
             return sendOn(connection, turn);
         }
         long greeting = Math.min(turn.waiting() / 4, Watch.WATCHING); // many calls that wait may open their connections at once
@@ -232,6 +232,9 @@ final class Asking<T> {
                         told -> cluster.hear(turn.node(), attempt, told));
         cluster.fetchRoute(connection, turn.node(), command.target().limit(), turn.patience());
         Connection.Sent sent = connection.send(words, late);
+        if (waits()) {
+            waiter.onSent();
+        }
         if (waits() && cluster.size() > 1) {
             turn.node().watch().follow(sent, now());
         }
@@ -258,6 +261,7 @@ final class Asking<T> {
     private void judge(Turn turn, Object told) {
         Node node = turn.node();
         if (waits()) {
+            waiter.onSent();
             turn.attempt().setSent(Math.max(turn.attempt().sent(), now() - DECIDING));
         }
         if (turn.attempt() != null && mayHaveArrived(told)) {
@@ -366,7 +370,7 @@ final class Asking<T> {
 
     private void finish(Node node, Object answer) {
         if (waits()) {
-            waiter.onAnswer(answer, () -> complete(node, answer));
+            waiter.onAnswer(answer, told -> complete(node, told));
         } else {
             complete(node, answer);
         }
@@ -417,7 +421,7 @@ final class Asking<T> {
 
     Void fail(Throwable error) {
         if (waits()) {
-            waiter.onAnswer(null, () -> { });
+            waiter.onAnswer(null, told -> { });
         }
         giveUp();
         executor.execute(() -> result.completeExceptionally(error));

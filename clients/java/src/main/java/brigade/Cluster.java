@@ -27,6 +27,7 @@ final class Cluster {
     private final Set<CompletableFuture<?>> underWay = ConcurrentHashMap.newKeySet();
     private final OwnAnswers own;
     private final Lines lines = new Lines();
+    private final Screening screening = new Screening(this);
     private final Outage outage = new Outage(nodes);
     private final AtomicLong failovers = new AtomicLong();
     private final AtomicLong unsettled = new AtomicLong();
@@ -72,6 +73,10 @@ final class Cluster {
 
     Lines lines() {
         return lines;
+    }
+
+    Screening screening() {
+        return screening;
     }
 
     Outage outage() {

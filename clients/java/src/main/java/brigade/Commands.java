@@ -48,10 +48,10 @@ final class Commands {
     }
 
     /** The peek of a call that waits. Its result is the answer, or null. */
-    static Command<Object> poll(Request request, long timeout) {
+    static Command<Object> poll(Request request, String form, long timeout) {
         List<String> words = new ArrayList<>(List.of("BRIGADE.PEEK"));
         addAsking(words, request);
-        words.add("REASON");
+        words.add(2, form);
         return new Command<>(words, timeout, Target.NONE, Effect.NONE, (node, answer) -> answer, null);
     }
 

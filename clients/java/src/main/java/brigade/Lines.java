@@ -15,17 +15,11 @@ final class Lines {
     static final int WIDTH_MAX = 32;
 
     private static final int SEATS_MAX = 64; // calls that wait at the nodes, each on its own connection
+    private static final int SPARE_SEATS = 16; // more, for polling calls whose tokens others have taken
     private static final int LANES_MAX = 16; // calls that poll at one time
     // For so long, a round without a decision speaks for the calls that were never sent, unless a decision is recent.
     private static final long FAILURE_LASTS = 5 * Background.SECOND;
     private static final long DECISION_LASTS = Background.SECOND;
-
-    /** The calls for the same limits, keys and priorities. */
-    private static final class Line {
-        private final Set<Waiter> held = new LinkedHashSet<>();
-        private int seats;
-        private int width = WIDTH_MIN;
-    }
 
     private final Map<List<String>, Line> byName = new HashMap<>();
     private final Set<Waiter> seated = new HashSet<>();
@@ -35,55 +29,64 @@ final class Lines {
     private long failedAt = -FAILURE_LASTS;
     private long decidedAt = -DECISION_LASTS;
 
-    void join(Waiter waiter) {
-        Line line = byName.computeIfAbsent(waiter.line(), name -> new Line());
-        line.held.add(waiter);
+    Line join(Waiter waiter) {
+        Line line = byName.computeIfAbsent(waiter.lineName(), name -> new Line(waiter.parts()));
+        line.hold(waiter);
         advance(line);
+        return line;
     }
 
     /** Takes the line's new width, or 0 after no decision. */
     void leave(Waiter waiter, int width) {
         Line line = unlist(waiter);
-        line.width = width > 0 ? width : line.width;
+        if (width > 0) {
+            line.setWidth(width);
+        }
         if (seated.remove(waiter)) {
-            line.seats--;
-            if (!polling.isEmpty()) {
+            line.unseat(waiter);
+            if (!polling.isEmpty() && seated.size() < SEATS_MAX) {
                 seat(polling.iterator().next());
             }
         }
         advance(line);
-        if (line.seats == 0 && line.held.isEmpty()) {
-            byName.remove(waiter.line());
+        if (!line.hasSeat() && line.first() == null) {
+            byName.remove(waiter.lineName());
         }
     }
 
-    private void advance(Line line) {
-        while (!line.held.isEmpty() && (line.seats == 0 ? seated.size() < SEATS_MAX : line.seats < line.width && seated.size() < WIDTH_MAX)) {
-            seat(line.held.iterator().next());
+    void advance(Line line) {
+        while (line.wantsSeat() && seated.size() < (line.hasSeat() ? WIDTH_MAX : SEATS_MAX)) {
+            seat(line.first());
         }
-        if (line.seats == 0 && !line.held.isEmpty() && polling.add(line.held.iterator().next())) {
-            awaitLane(line.held.iterator().next());
+        if (!line.hasSeat() && line.first() != null && polling.add(line.first())) {
+            awaitLane(line.first());
+        }
+    }
+
+    void wantSpareSeat(Waiter waiter) {
+        if (polling.contains(waiter) && seated.size() < SEATS_MAX + SPARE_SEATS) {
+            seat(waiter);
         }
     }
 
     private void seat(Waiter waiter) {
-        unlist(waiter).seats++;
+        unlist(waiter).seat(waiter);
         seated.add(waiter);
         waiter.onSeat();
     }
 
     private Line unlist(Waiter waiter) {
-        Line line = byName.get(waiter.line());
-        line.held.remove(waiter);
+        Line line = byName.get(waiter.lineName());
+        line.unlist(waiter);
         polling.remove(waiter);
         beforeLanes.remove(waiter);
         freeLane(waiter);
         return line;
     }
 
-    /** Does nothing once the call has a seat, or has left. */
+    /** Does nothing once the call has a seat or a lane. */
     void awaitLane(Waiter waiter) {
-        if (polling.contains(waiter)) {
+        if (!seated.contains(waiter) && !inLanes.contains(waiter)) {
             beforeLanes.add(waiter);
             fillLane();
         }
@@ -112,7 +115,7 @@ final class Lines {
     }
 
     /** Whether the nodes are why a call has not had its turn. */
-    boolean nodesFail(long now) {
-        return now - failedAt < FAILURE_LASTS && decidedAt < failedAt && now - decidedAt > DECISION_LASTS;
+    boolean nodesFail(long begun, long now) {
+        return now - failedAt < FAILURE_LASTS && decidedAt < failedAt && decidedAt < Math.max(begun, now - DECISION_LASTS);
     }
 }

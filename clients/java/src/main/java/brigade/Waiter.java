@@ -4,8 +4,11 @@ import static brigade.Background.MILLISECOND;
 import static brigade.Background.SECOND;
 import static brigade.Background.now;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Future;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
@@ -15,6 +18,7 @@ import java.util.stream.Stream;
 final class Waiter {
     private static final long POLLING_WAIT = 100 * MILLISECOND; // for which a call without a seat may wait at a node
     private static final long PEEKING = SECOND; // the shortest timeout of its peeks
+    private static final long ORDERING = 50 * MILLISECOND; // for which an admitted call waits for the answers of earlier ones
     private static final long NAP_MIN = 10 * MILLISECOND;
     // While nothing tells when a slot will be free.
     private static final long BLIND_NAP_MIN = 50 * MILLISECOND;
@@ -34,9 +38,16 @@ final class Waiter {
     private final Lines lines;
     private final Asking<?> asking;
     private final List<Request> parts;
-    private final List<String> line;
+    private final List<String> lineName;
     private final long timeout;
+    private final long begun = now();
+    private long cutoff; // the time of its last try
+    private long due; // the turn of a hopeless call
+    private long promised = Long.MAX_VALUE; // the earliest time that a refusal has told
+    private Line line;
     private Future<?> expiry;
+    private Future<?> lastTry;
+    private Runnable admission; // that waits for earlier calls
     private long pollsSince;
     private boolean isSeated;
     private boolean isAsking;
@@ -49,12 +60,27 @@ final class Waiter {
         this.lines = cluster.lines();
         this.asking = asking;
         this.parts = command.effect().parts();
-        this.line = parts.stream().flatMap(part -> Stream.of(part.limit(), part.key(), part.priority())).toList();
+        this.lineName = parts.stream().flatMap(part -> Stream.of(part.limit(), part.key(), part.priority())).toList();
         this.timeout = command.timeout();
+        this.cutoff = begun + command.effect().waiting();
     }
 
-    List<String> line() {
-        return line;
+    List<String> lineName() {
+        return lineName;
+    }
+
+    int parts() {
+        return parts.size();
+    }
+
+    /** 0 for one that the node will reject. */
+    double cost(int part) {
+        double cost = parts.get(part).cost();
+        return cost > 0 && Double.isFinite(cost) ? cost : 0;
+    }
+
+    private long waitLeft() {
+        return Math.max(0, cutoff - now());
     }
 
     private Future<?> after(long delay, Runnable step) {
@@ -70,8 +96,37 @@ final class Waiter {
     void start() {
         after(0, () -> {
             expiry = after(asking.timeLeft(), this::endIfHeld);
-            lines.join(this);
+            lastTry = after(waitLeft(), this::awaitLane);
+            line = lines.join(this);
+            if (!isSeated) {
+                cluster.screening().add(line);
+            }
         });
+    }
+
+    /** Returns when the wait ends. */
+    long shortenWait(long most) {
+        if (most < cutoff - begun) {
+            cutoff = begun + most;
+            lastTry.cancel(false);
+            lastTry = after(waitLeft(), this::awaitLane);
+        }
+        return cutoff;
+    }
+
+    void onHopeless(long turn) {
+        due = turn;
+        shortenWait(0);
+    }
+
+    void onSurplus() {
+        after(0, () -> endIfHeld(true));
+    }
+
+    private void awaitLane() {
+        if (isHeld()) {
+            lines.awaitLane(this);
+        }
     }
 
     void cancel() {
@@ -79,13 +134,17 @@ final class Waiter {
     }
 
     private boolean isHeld() {
-        return !isAsking && !hasLeft;
+        return !isAsking && !hasLeft && !isAdmitted();
     }
 
     private void endIfHeld() {
+        endIfHeld(!lines.nodesFail(begun, now()));
+    }
+
+    private void endIfHeld(boolean isQueueFull) {
         if (isHeld()) {
             leave(0);
-            asking.endUnsent(!lines.nodesFail(now()));
+            asking.endUnsent(isQueueFull);
         }
     }
 
@@ -93,6 +152,7 @@ final class Waiter {
         if (!hasLeft) {
             hasLeft = true;
             expiry.cancel(false);
+            lastTry.cancel(false);
             lines.leave(this, width);
         }
     }
@@ -106,7 +166,7 @@ final class Waiter {
         if (isHeld()) {
             isAsking = true;
             mayPollOn = !isSeated && !OwnAnswers.isCharge(parts);
-            asking.takeTurn(isSeated ? Long.MAX_VALUE : POLLING_WAIT);
+            asking.takeTurn(isSeated ? waitLeft() : Math.min(POLLING_WAIT, waitLeft()));
         }
     }
 
@@ -115,22 +175,30 @@ final class Waiter {
         after(0, () -> peek(0));
     }
 
-    /** It peeks before it asks, because refusals count towards a ban. */
+    /** Until its last try it peeks before it asks, because refusals count towards a ban. */
     private void peek(int index) {
         if (isHeld() && !asking.goesOn()) {
             endIfHeld();
+        } else if (waitLeft() == 0) {
+            ask();
         } else if (isHeld()) {
-            Request part = parts.get(index);
-            Asking.start(cluster, cluster.ownerFirst(Commands.target(part), false), Commands.poll(part, Math.max(timeout, PEEKING)), Runnable::run)
-                    .whenComplete((answer, error) -> after(0, () -> onPeek(index, answer, error != null)));
+            peek(index, "REASON", Math.max(timeout, PEEKING), (fields, isWrong) -> onPeek(index, fields == null ? null : Told.of(fields), isWrong));
         }
     }
 
-    private void onPeek(int index, Object answer, boolean isWrong) {
-        Told told = answer instanceof List<?> fields ? Told.of(fields) : null;
-        if (told != null || !isWrong && !cluster.isShort()) {
-            lines.noteRound(told != null, now());
-        }
+    /** Passes on the answer, or null, and whether an error came in its place. */
+    void peek(int index, String form, long patience, BiConsumer<List<?>, Boolean> then) {
+        Request part = parts.get(index);
+        Asking.start(cluster, cluster.ownerFirst(Commands.target(part), false), Commands.poll(part, form, patience), Runnable::run)
+                .whenComplete((answer, error) -> after(0, () -> {
+                    if (answer != null || error == null && !cluster.isShort()) {
+                        lines.noteRound(answer != null, now());
+                    }
+                    then.accept(answer instanceof List<?> fields ? fields : null, error != null);
+                }));
+    }
+
+    private void onPeek(int index, Told told, boolean isWrong) {
         if (!isHeld()) {
             return;
         }
@@ -150,13 +218,18 @@ final class Waiter {
     }
 
     private boolean isHopeless(Told refusal) {
-        long left = asking.waitLeft();
+        long left = waitLeft();
         return left == 0 || refusal.retryAfterMs() == -2 || tellsTime(refusal) && refusal.retryAfterMs() > left / MILLISECOND;
     }
 
     /** A nap grows with the time for which the call has polled, so that many calls do not keep the nodes busy. */
     private void nap(Told refusal) {
         lines.freeLane(this);
+        if (tellsTime(refusal) && now() >= promised) {
+            lines.wantSpareSeat(this);
+        } else if (tellsTime(refusal)) {
+            promised = Math.min(promised, now() + refusal.retryAfterMs() * MILLISECOND);
+        }
         long age = now() - pollsSince;
         long nap = tellsTime(refusal) ? Math.min(Math.max(refusal.retryAfterMs() * MILLISECOND, NAP_MIN), Math.max(SECOND, age))
                 : Math.min(Math.max(age / 4, BLIND_NAP_MIN), BLIND_NAP_MAX);
@@ -165,16 +238,24 @@ final class Waiter {
         } else if (isSeated) {
             ask();
         } else {
-            after(Math.min(nap, asking.waitLeft()), () -> lines.awaitLane(this));
+            after(Math.min(nap, waitLeft()), this::awaitLane);
         }
+    }
+
+    /** Also if that has failed. */
+    void onSent() {
+        after(0, () -> {
+            line.noteSent(this);
+            lines.advance(line);
+        });
     }
 
     void onFailedRound() {
         after(0, () -> lines.noteRound(false, now()));
     }
 
-    /** Takes a node's answer, or null. Unless the call polls on, it leaves its line, and {@code end} is run. */
-    void onAnswer(Object answer, Runnable end) {
+    /** Takes a node's answer, or null. Unless the call polls on, it leaves its line, and {@code end} gets the answer. */
+    void onAnswer(Object answer, Consumer<Object> end) {
         after(0, () -> {
             Told told = answer instanceof List<?> fields ? Told.of(fields) : null;
             isAsking = false;
@@ -183,17 +264,46 @@ final class Waiter {
             }
             if (told != null && !told.admitted() && mayPollOn && !isHopeless(told)) {
                 nap(told);
+            } else if (told == null || !told.admitted()) {
+                leave(told == null ? 0 : Lines.WIDTH_MIN);
+                end.accept(told == null || told.retryAfterMs() < 0 ? answer : withHeldCalls((List<?>) answer, told));
             } else {
-                leave(told == null ? 0 : widthAfter(told));
-                end.run();
+                admission = () -> {
+                    leave(widthAfter(told));
+                    end.accept(answer);
+                };
+                if (line.mayReturn(this)) {
+                    admission.run();
+                } else {
+                    after(ORDERING, () -> line.pass(this));
+                }
             }
         });
     }
 
+    boolean isAdmitted() {
+        return admission != null;
+    }
+
+    void onFirst() {
+        after(0, () -> {
+            if (!hasLeft) {
+                admission.run();
+            }
+        });
+    }
+
+    /** The node has not counted them in the wait that it tells. */
+    private List<?> withHeldCalls(List<?> refusal, Told told) {
+        List<Object> fields = new ArrayList<>(refusal);
+        fields.set(fields.get(4) instanceof List ? 1 : 2, Math.max(told.retryAfterMs(), (due - now()) / MILLISECOND));
+        return fields;
+    }
+
     /** How many calls like this one the buckets have tokens for, within bounds. */
     private int widthAfter(Told told) {
-        double width = told.admitted() ? Lines.WIDTH_MAX : 0;
-        for (int i = 0; told.admitted() && i < parts.size(); i++) {
+        double width = Lines.WIDTH_MAX;
+        for (int i = 0; i < parts.size(); i++) {
             if (parts.get(i).cost() > 0) {
                 width = Math.min(width, (Long) ((List<?>) told.results().get(i)).get(1) / parts.get(i).cost());
             }

@@ -1,0 +1,139 @@
+package brigade
+
+import (
+	"container/list"
+	"math"
+	"strconv"
+	"sync/atomic"
+	"time"
+)
+
+// line has the calls for the same limits, keys and priorities: their order, and which of them may stay (protocol 16.4).
+// The mutex of lines guards it.
+type line struct {
+	name             string
+	held, unscreened list.List // of *waiter
+	order            []*waiter // the seated calls that nobody has passed
+	seats, width     int
+	unsent           int       // seated calls that are still connecting
+	staying          int       // held calls that have passed the screening
+	costs            []float64 // of those, by part
+}
+
+// outlook is what a node says of a bucket that lacks tokens.
+type outlook struct {
+	part       int
+	cost       float64
+	due        time.Time     // when it has that cost, at the earliest
+	pace       time.Duration // for each further token
+	maxWait    time.Duration
+	maxWaiting int // 0: any number
+}
+
+type waiter struct {
+	line                            *line
+	parts                           []taking
+	begun                           time.Time
+	inLine, inUnscreened, inPolling *list.Element
+	stays, isUnsent, isAdmitted     bool
+
+	// The call reads these without the mutex, after a signal on changed.
+	changed                    chan struct{}
+	isSeated, polls, isSurplus atomic.Bool
+	cutoff, due                atomic.Int64 // nanoseconds from begun: to its last try, and to the turn of a hopeless call
+}
+
+func (w *waiter) wake() {
+	select {
+	case w.changed <- struct{}{}:
+	default:
+	}
+}
+
+func (w *waiter) waitLeft() time.Duration {
+	return longer(0, time.Duration(w.cutoff.Load())-time.Since(w.begun))
+}
+
+// cost is 0 for one that the node will reject.
+func (w *waiter) cost(part int) float64 {
+	if cost, _ := strconv.ParseFloat(w.parts[part].cost, 64); cost > 0 && !math.IsInf(cost, 0) {
+		return cost
+	}
+	return 0
+}
+
+func (l *line) unlist(w *waiter) {
+	l.held.Remove(w.inLine)
+	l.unscreened.Remove(w.inUnscreened)
+	if w.stays {
+		l.count(w, -1)
+	}
+}
+
+func (l *line) count(w *waiter, sign int) {
+	w.stays = sign > 0
+	l.staying += sign
+	for part := range l.costs {
+		l.costs[part] += float64(sign) * w.cost(part)
+	}
+}
+
+// screen judges the new calls as the node's queue would.
+func (l *line) screen(told outlook) {
+	for l.unscreened.Len() > 0 {
+		w := l.unscreened.Remove(l.unscreened.Front()).(*waiter)
+		more := l.costs[told.part] + w.cost(told.part) - told.cost
+		due := float64(told.due.Sub(w.begun)) + more*float64(told.pace)
+		cutoff := shorter(time.Duration(w.cutoff.Load()), told.maxWait)
+		switch {
+		case due > float64(cutoff) && (told.pace > 0 || more >= 0):
+			w.due.Store(int64(math.Min(due, math.MaxInt64/2)))
+			cutoff = 0
+		case told.maxWaiting > 0 && l.seats+l.staying >= told.maxWaiting:
+			w.isSurplus.Store(true)
+		default:
+			l.count(w, 1)
+		}
+		w.cutoff.Store(int64(cutoff))
+		w.wake()
+	}
+}
+
+// mayReturn is for an admitted call. If it passes, nobody waits any longer for the earlier ones that have no answer.
+func (l *line) mayReturn(w *waiter, passes bool) bool {
+	w.isAdmitted = true
+	for at, one := range l.order {
+		if one == w {
+			if passes {
+				l.keep(func(i int, other *waiter) bool { return i >= at || other.isAdmitted })
+			}
+			return l.order[0] == w
+		}
+	}
+	return true
+}
+
+func (l *line) noteSent(w *waiter) {
+	if w.isUnsent {
+		w.isUnsent = false
+		l.unsent--
+	}
+}
+
+func (l *line) unseat(w *waiter) {
+	l.noteSent(w)
+	l.seats--
+	l.keep(func(_ int, other *waiter) bool { return other != w })
+}
+
+func (l *line) keep(stays func(int, *waiter) bool) {
+	kept := l.order[:0]
+	for i, one := range l.order {
+		if stays(i, one) {
+			kept = append(kept, one)
+		}
+	}
+	if l.order = kept; len(kept) > 0 && kept[0].isAdmitted {
+		kept[0].wake()
+	}
+}

@@ -1,0 +1,126 @@
+package brigade;
+
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+
+/** The calls for the same limits, keys and priorities: their order, and which of them may stay (protocol 16.4). It does no I/O. */
+final class Line {
+    /**
+     * What a node says of a bucket that lacks tokens.
+     *
+     * @param due when it has the cost, at the earliest
+     * @param pace the time for each further token
+     * @param maxWaiting 0 for any number
+     */
+    record Outlook(int part, double cost, long due, long pace, long maxWait, long maxWaiting) {
+        static final Outlook UNKNOWN = new Outlook(0, 0, 0, 0, Long.MAX_VALUE / 4, 0);
+    }
+
+    private final Set<Waiter> held = new LinkedHashSet<>();
+    private final Set<Waiter> unscreened = new LinkedHashSet<>();
+    private final Set<Waiter> staying = new HashSet<>();
+    private final double[] costs; // of those, by part
+    private final List<Waiter> order = new ArrayList<>(); // the seated calls that nobody has passed
+    private final Set<Waiter> unsent = new HashSet<>(); // those that are still connecting
+    private int seats;
+    private int width = Lines.WIDTH_MIN;
+
+    Line(int parts) {
+        costs = new double[parts];
+    }
+
+    /** Null if none is held. */
+    Waiter first() {
+        return held.isEmpty() ? null : held.iterator().next();
+    }
+
+    Waiter firstUnscreened() {
+        return unscreened.isEmpty() ? null : unscreened.iterator().next();
+    }
+
+    boolean hasSeat() {
+        return seats > 0;
+    }
+
+    /** A call must not take the last token before an earlier one is sent. */
+    boolean wantsSeat() {
+        return !held.isEmpty() && seats < width && (unsent.isEmpty() || width >= Lines.WIDTH_MAX);
+    }
+
+    void setWidth(int value) {
+        width = value;
+    }
+
+    void hold(Waiter waiter) {
+        held.add(waiter);
+        unscreened.add(waiter);
+    }
+
+    void unlist(Waiter waiter) {
+        held.remove(waiter);
+        unscreened.remove(waiter);
+        if (staying.remove(waiter)) {
+            count(waiter, -1);
+        }
+    }
+
+    private void count(Waiter waiter, int sign) {
+        for (int part = 0; part < costs.length; part++) {
+            costs[part] += sign * waiter.cost(part);
+        }
+    }
+
+    /** Judges the new calls as the node's queue would. */
+    void screen(Outlook told) {
+        for (Waiter waiter : unscreened) {
+            double more = costs[told.part()] + waiter.cost(told.part()) - told.cost();
+            long due = (long) (told.due() + more * told.pace());
+            long cutoff = waiter.shortenWait(told.maxWait());
+            if (due > cutoff && (told.pace() > 0 || more >= 0)) {
+                waiter.onHopeless(due);
+            } else if (told.maxWaiting() > 0 && seats + staying.size() >= told.maxWaiting()) {
+                waiter.onSurplus();
+            } else {
+                staying.add(waiter);
+                count(waiter, 1);
+            }
+        }
+        unscreened.clear();
+    }
+
+    void seat(Waiter waiter) {
+        seats++;
+        order.add(waiter);
+        unsent.add(waiter);
+    }
+
+    void noteSent(Waiter waiter) {
+        unsent.remove(waiter);
+    }
+
+    void unseat(Waiter waiter) {
+        seats--;
+        unsent.remove(waiter);
+        order.remove(waiter);
+        wakeFirst();
+    }
+
+    boolean mayReturn(Waiter waiter) {
+        return order.indexOf(waiter) <= 0;
+    }
+
+    /** Nobody waits any longer for the calls before this one that have no answer. */
+    void pass(Waiter waiter) {
+        order.subList(0, Math.max(0, order.indexOf(waiter))).removeIf(one -> !one.isAdmitted());
+        wakeFirst();
+    }
+
+    private void wakeFirst() {
+        if (!order.isEmpty() && order.get(0).isAdmitted()) {
+            order.get(0).onFirst();
+        }
+    }
+}

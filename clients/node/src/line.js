@@ -1,0 +1,119 @@
+'use strict';
+// The waiting calls of one client for the same buckets: their order, and which of them may stay (protocol 16.4). Does no I/O.
+const {Fifo} = require('./fifo');
+
+const WIDTH_MIN = 4; // seats of a line whose buckets are empty; a program that was blocked finds so many turns at once
+
+/**
+ * @typedef {import('./backlog').Part & {priority?: string}} Part
+ * @typedef {{part: number, cost: number, due: number, paceMs: number, maxWaitMs: number, maxWaiting: number}} Outlook
+ *   what a node says of a bucket that lacks tokens: `cost` is there at `due` at the earliest, and each further token takes `paceMs`
+ */
+
+class Place {
+  due = 0; // the turn of a hopeless call
+  isSeated = false;
+  hasLane = false;
+  isSurplus = false;
+  isAdmitted = false;
+
+  /**
+   * @param {Line} line
+   * @param {{parts: Part[], waitMs: number}} request
+   * @param {number} begun
+   * @param {() => void} wake is called whenever the call has to look at its place again
+   */
+  constructor(line, {parts, waitMs}, begun, wake) {
+    this.line = line;
+    this.parts = parts;
+    this.costs = parts.map(({cost}) => (cost > 0 && cost < Infinity ? Number(cost) : 0));
+    this.begun = begun;
+    this.cutoff = begun + Number(waitMs); // the time of its last try
+    this.wake = wake;
+  }
+}
+
+class Line {
+  seated = 0;
+  width = WIDTH_MIN;
+  /** @type {Fifo<Place>} */
+  held = new Fifo();
+  /** @type {Fifo<Place>} */
+  unscreened = new Fifo();
+  /** @type {Place[]} the seated calls that nobody has passed */
+  order = [];
+  /** @type {Set<Place>} those that are still connecting */
+  unsent = new Set();
+  /** @type {Set<Place>} */
+  #staying = new Set();
+  /** @type {number[]} of those, by part */
+  #costs = [];
+
+  /** @param {string} name */
+  constructor(name) {
+    this.name = name;
+  }
+
+  /** @param {Place} place */
+  unlist(place) {
+    this.held.delete(place);
+    this.unscreened.delete(place);
+    if (this.#staying.delete(place)) this.#count(place, -1);
+  }
+
+  /**
+   * Judges the new calls as the node's queue would.
+   * @param {Outlook} outlook
+   */
+  screen({part, cost, due, paceMs, maxWaitMs, maxWaiting}) {
+    for (let place = this.unscreened.first; place; place = this.unscreened.first) {
+      this.unscreened.delete(place);
+      const {cutoff} = place;
+      const more = (this.#costs[part] ?? 0) + place.costs[part] - cost;
+      place.cutoff = Math.min(cutoff, place.begun + maxWaitMs);
+      if (due + more * paceMs > place.cutoff && (paceMs > 0 || more >= 0)) {
+        [place.due, place.cutoff] = [due + more * paceMs, place.begun];
+      } else if (maxWaiting > 0 && this.seated + this.#staying.size >= maxWaiting) {
+        place.isSurplus = true;
+      } else {
+        this.#staying.add(place);
+        this.#count(place, 1);
+      }
+      if (place.isSurplus || place.cutoff < cutoff) place.wake();
+    }
+  }
+
+  /**
+   * @param {Place} place of an admitted call
+   * @param {boolean} passes nobody waits any longer for the earlier ones that have no answer
+   */
+  mayReturn(place, passes) {
+    place.isAdmitted = true;
+    const at = this.order.indexOf(place);
+    if (passes) this.#keep((one, i) => i >= at || one.isAdmitted);
+    return at < 0 || this.order[0] === place;
+  }
+
+  /** @param {Place} place */
+  unseat(place) {
+    this.seated--;
+    this.unsent.delete(place);
+    this.#keep((one) => one !== place);
+  }
+
+  /** @param {(place: Place, index: number) => boolean} stays */
+  #keep(stays) {
+    this.order = this.order.filter(stays);
+    if (this.order[0]?.isAdmitted) this.order[0].wake();
+  }
+
+  /**
+   * @param {Place} place
+   * @param {number} sign
+   */
+  #count({costs}, sign) {
+    this.#costs = costs.map((cost, i) => (this.#costs[i] ?? 0) + sign * cost);
+  }
+}
+
+module.exports = {Line, Place, WIDTH_MIN};

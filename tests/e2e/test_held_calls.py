@@ -1,0 +1,134 @@
+"""In every language, the rules of a limit's queue also hold for the calls that wait in the client."""
+
+import concurrent.futures
+import contextlib
+import itertools
+import socket
+import threading
+
+import pytest
+from lib.decisions import decided
+from lib.faulty_relay import Relays
+from lib.language_drivers import Driver
+from lib.nodes import HOST, Node, Redis, ask, until
+from test_charged_once import BURST, CANCELLING, left
+from test_many_waits import LONG_MS, QUEUE_FULL, SEATS, have_their_turn, slots_taken
+from test_waiting_calls import KEYS, PATIENT_MS, WIDTH, addresses, client, nodes, relays, waits_asked
+
+__all__ = ["client", "nodes", "relays"]  # fixtures
+
+HOUR_MS = 3600_000
+
+
+def outlook(node: Node, limit: str, key: str, *options: str) -> list[int]:
+    return [int(line[1:]) for line in Redis(node.redis).ask("BRIGADE.PEEK", limit, "QUEUE", "KEY", key, *options, lines=5)[1:]]
+
+
+def test_a_peek_tells_the_terms_of_a_queue(nodes: list[Node]) -> None:
+    for node, key in zip(nodes, KEYS, strict=False):
+        assert outlook(node, "wait-ten", key) == [1, 0, 0, 600_000, 0]
+        for limit in ("wait-ten", "wait-one", "wait-rate", "wait-bill"):
+            decided(node, {"limit": limit, "key": key})
+        assert outlook(node, "wait-ten", key) == [0, 0, 0, 600_000, 10]
+        assert outlook(node, "wait-one", key) == outlook(node, "wait-rate", key, "COST", "1001") == [0, 0, 0, 600_000, 0]
+        assert outlook(node, "wait-rate", key, "COST", "1000")[1:3] == pytest.approx([86_400e3, 86_400e9], rel=0.01)
+        assert outlook(node, "wait-bill", key, "COST", "1000")[::2] == [0, 0, 0], "a quota has no pace"
+    for words in (["nosuch", "QUEUE"], ["wait-one", "QUEUE"], ["wait-one", "QUEUE", "KEY", "any", "WAIT", "1"]):
+        assert Redis(nodes[0].redis).ask("BRIGADE.PEEK", *words, lines=0)[0].startswith(b"-ERR")
+
+
+def test_time_in_the_client_counts_towards_max_wait(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    key = next(KEYS)
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    with slots_taken(nodes[0], [key], "wait-brief"):
+        client.do("begin_batch", limit="wait-brief", keys=[key] * 200, wait_ms=LONG_MS)
+        assert {one["reason"] for one in client.do("end_batch")["decisions"]} == {"no_slot"}
+    assert sum(wait > 1000 for wait in waits_asked(relays)) < 100
+
+
+def test_a_declared_max_waiting_counts_held_calls(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    part = {"limit": "wait-ten", "key": next(KEYS)}
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    with slots_taken(nodes[0], [part["key"]], "wait-ten"):
+        client.do("begin_batch", limit="wait-ten", keys=[part["key"]] * 10, wait_ms=LONG_MS)
+        until(lambda: len(waits_asked(relays)) >= WIDTH, "the first calls wait at a node")
+        until(lambda: client.do("acquire", **part, wait_ms=2000).items() >= QUEUE_FULL.items(), "the eleventh call is refused")
+    assert have_their_turn(*client.do("end_batch")["decisions"])
+
+
+@pytest.mark.parametrize("wait_ms", [550_000, HOUR_MS], ids=["its own wait", "max_wait"])
+def test_a_hopeless_call_does_not_wait_for_the_front(client: Driver, relays: Relays, nodes: list[Node], wait_ms: int) -> None:
+    part = {"limit": "wait-minute", "key": next(KEYS)}
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    assert have_their_turn(client.do("acquire", **part))
+    client.do("begin_batch", limit="wait-minute", keys=[part["key"]] * 30, wait_ms=wait_ms)
+    until(lambda: waits_asked(relays).count(0) >= 10, "the hopeless calls have had their last try")
+    nodes[0].cli("override", "set", "wait-minute", "--key", part["key"], "--exempt", "--reason", "ends the waits")
+    decisions = client.do("end_batch")["decisions"]
+    refusals = [one for one in decisions if not one["admitted"]]
+    assert len(refusals) <= 21 and all(one["reason"] == "empty" and one["retry_after_ms"] > 450_000 for one in refusals)
+
+
+def test_an_old_node_serves_all_held_calls(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    key, relays.rejects_queue = next(KEYS), True
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    with slots_taken(nodes[0], [key], "wait-ten"):
+        client.do("begin_batch", limit="wait-ten", keys=[key] * 20, wait_ms=LONG_MS)
+        until(lambda: any(b"\nQUEUE\r" in command for command in relays.commands.copy()), "the client asks for the terms")
+    assert have_their_turn(*client.do("end_batch")["decisions"])
+
+
+def test_a_batch_beyond_the_default_max_waiting_returns_in_order(client: Driver, nodes: list[Node]) -> None:
+    client.do("open", nodes=addresses(nodes), timeout_ms=PATIENT_MS)
+    client.do("begin_batch", limit="wait-quick", keys=[next(KEYS)] * 2000, wait_ms=LONG_MS)
+    batch = client.do("end_batch")
+    assert have_their_turn(*batch["decisions"])
+    if client.name in ("asyncio", "node"):  # threads do not run in the order in which they are woken
+        assert sum(first > second for first, second in itertools.pairwise(batch["order"])) < 20, "only a late answer is passed"
+
+
+def test_an_admitted_call_passes_one_whose_answer_is_late(client: Driver, relays: Relays) -> None:
+    key, fault = next(KEYS), relays.arm("late")
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    client.do("begin_batch", limit="wait-rate", keys=[key], wait_ms=LONG_MS)
+    until(fault.struck.is_set, "the first call is sent")
+    assert have_their_turn(client.do("acquire", limit="wait-rate", key=key, wait_ms=LONG_MS))
+    assert fault.release() and have_their_turn(*client.do("end_batch")["decisions"])
+
+
+@pytest.mark.parametrize("client", CANCELLING, indirect=True)
+def test_a_call_that_is_cancelled_behind_a_late_answer_is_not_billed(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    key, fault = next(KEYS), relays.arm("late")
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    client.do("begin_batch", limit="wait-bill", keys=[key], wait_ms=LONG_MS)
+    until(fault.struck.is_set, "the first call is sent")
+    is_cancelled = client.do("cancel", after_ms=40, limit="wait-bill", key=key, wait_ms=LONG_MS)["cancelled"]
+    assert fault.release() and have_their_turn(*client.do("end_batch")["decisions"])
+    client.do("close")
+    until(lambda: left(nodes[0], "wait-bill", key) == BURST - 2 + is_cancelled, "only the calls that returned are billed")
+
+
+def test_another_process_cannot_starve_a_key_without_a_seat(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    def compete() -> None:
+        while not ended.is_set():
+            ask(nodes[0], part)
+
+    keys, part, ended = [next(KEYS) for _ in range(SEATS)], {"limit": "wait-turn", "key": next(KEYS), "wait_ms": PATIENT_MS}, threading.Event()
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    with slots_taken(nodes[0], keys), concurrent.futures.ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack:
+        stack.callback(ended.set)
+        client.do("begin_batch", limit="wait-one", keys=keys, wait_ms=LONG_MS)
+        until(lambda: len(waits_asked(relays)) >= SEATS, "all seats are taken")
+        for _ in range(2):
+            pool.submit(compete)
+        until(lambda: outlook(nodes[0], "wait-turn", str(part["key"]))[1] > 1100, "the others wait")
+        assert have_their_turn(client.do("acquire", **part))
+    assert have_their_turn(*client.do("end_batch")["decisions"])
+
+
+def test_short_waits_behind_long_ones_are_undecided_at_a_silent_node(client: Driver) -> None:
+    with socket.create_server((HOST, 0)) as silent:
+        client.do("open", nodes=[f"{HOST}:{silent.getsockname()[1]}"])
+        client.do("begin_batch", limit="wait-rate", keys=["any"] * 2 * WIDTH, wait_ms=3000)
+        decisions = [client.do("acquire", limit="wait-rate", key="any", wait_ms=200), *client.do("end_batch")["decisions"]]
+    assert {(one["decided"], one["admitted"]) for one in decisions} == {(False, True)}
