@@ -1,4 +1,9 @@
 cmake_minimum_required(VERSION 3.25)
+# Clang makes the first build sooner. CXX chooses another compiler, and what is released is built by the system's.
+find_program(CLANG_PROGRAM clang++-19)
+if(CLANG_PROGRAM AND NOT CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX} AND NOT BRIGADE_STATIC AND NOT CMAKE_TOOLCHAIN_FILE)
+  set(CMAKE_CXX_COMPILER ${CLANG_PROGRAM} CACHE FILEPATH "C++ compiler")
+endif()
 # C is here because Debian's CapnProto package probes libatomic with a C compiler.
 project(brigade VERSION 0.3.0 LANGUAGES C CXX)
 

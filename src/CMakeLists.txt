@@ -9,3 +9,13 @@ if(BRIGADE_SANITIZE)
     target_compile_options(brigade_${room} PRIVATE -O0)
   endforeach()
 endif()
+if(CMAKE_BUILD_TYPE STREQUAL Release AND NOT BRIGADE_STATIC)
+  # No request passes these, except for their HOT sources.
+  foreach(room program cli app legacy)
+    target_compile_options(brigade_${room} PRIVATE -O0)
+  endforeach()
+  # Of several copies of a template the linker takes the first, so optimised objects go first.
+  foreach(part node_hot wire_hot api_hot app_hot net_hot raft_hot storage_hot node api envoy)
+    target_sources(brigade PRIVATE $<TARGET_OBJECTS:brigade_${part}>)
+  endforeach()
+endif()

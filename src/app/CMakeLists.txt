@@ -57,7 +57,3 @@ brigade_room(app
        brigade_access brigade_secure brigade_net brigade_asio CLI11::CLI11 nlohmann_json::nlohmann_json
        spdlog::spdlog_header_only fmt::fmt-header-only)
 target_compile_definitions(brigade_app PRIVATE BRIGADE_VERSION="${PROJECT_VERSION}")
-# The demo's build compiles the rest of this room quickly: a node needs no more CPU time for bench/run 1 and 2 than with -O1.
-if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT BRIGADE_STATIC)
-  target_compile_options(brigade_app PRIVATE -Og)
-endif()

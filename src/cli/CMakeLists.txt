@@ -87,7 +87,3 @@ brigade_room(cli
   DEPS brigade_api brigade_envoy brigade_forecast brigade_recording brigade_host brigade_access brigade_secure brigade_net brigade_wire brigade_asio
        brigade_http_parser CLI11::CLI11 nlohmann_json::nlohmann_json)
 target_compile_definitions(brigade_cli PRIVATE BRIGADE_VERSION="${PROJECT_VERSION}")
-# The demo's build compiles this room quickly.
-if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT BRIGADE_STATIC)
-  target_compile_options(brigade_cli PRIVATE -Og)
-endif()

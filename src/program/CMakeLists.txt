@@ -1,10 +1,6 @@
 # The entry point: the only room that knows both the node process and the client commands.
 brigade_room(program SOURCES program.cc DEPS brigade_app brigade_cli)
 target_compile_definitions(brigade_program PRIVATE $<$<BOOL:${BRIGADE_STATIC}>:BRIGADE_STATIC>)
-# It runs once and compiles slowly.
-if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT BRIGADE_STATIC)
-  target_compile_options(brigade_program PRIVATE -Og)
-endif()
 
 add_executable(brigade main.cc)
 target_compile_definitions(brigade PRIVATE BRIGADE_VERSION="${PROJECT_VERSION}" BRIGADE_PROCESSOR="${CMAKE_SYSTEM_PROCESSOR}")
