@@ -118,16 +118,17 @@ class Play {
 
   // From the end of its process in a planned restart until it is ready again.
   bool is_restarting(std::size_t machine) {
-    bool is_away = restarting_.contains(machine);
-    if (is_away) {
-      world_.at_node(machine, [&](node::Node& node, Instant time) {
-        is_away = !node.draining() && !node.not_ready_because(time).empty();
-        if (!is_away && !node.draining()) {
-          restarting_.erase(machine);
-        }
-      });
+    if (!restarting_.contains(machine)) {
+      return false;
     }
-    return is_away;
+    bool is_away = true;
+    world_.at_node(machine, [&](node::Node& node, Instant time) {
+      is_away = !node.draining() && !node.not_ready_because(time).empty();
+      if (!is_away && !node.draining()) {
+        restarting_.erase(machine);
+      }
+    });
+    return is_away || world_.stopped(machine);
   }
 
   void ask(const Worker& worker, std::size_t machine) {

@@ -398,9 +398,12 @@ void QueueServer::take_place(const QueuePlace& place, Duration farthest, Instant
 void QueueServer::await_mover(const QueuePlace& place, Instant now) {
   Queue& queue = queue_of({.limit = place.limit, .key = place.id.key}, place.key_text);
   queue.line.erase(place.id.arrival);
+  // While the queue gathers, the request's next try is held.
+  const Duration held =
+      queue.missing > 0 ? queue.gathers_until + kSupplyUnknown - now.slow : Duration::zero();
   if (const ConfigRecord* const policy = policy_of(queue)) {
     queue.movers.add({policy->spec.reserved(place.priority), place.id.arrival},
-                     std::min(place.wait, kQueueSilence), now.slow);
+                     std::min(std::max(place.wait, held), kQueueSilence), now.slow);
   }
 }
 
@@ -511,6 +514,9 @@ TimePoint QueueServer::serve(Queue& queue, Instant now) {
     return queue.gathers_until;
   }
   end_gathering(queue, now);
+  if (std::exchange(queue.gathers_until, {}) != TimePoint{} && !queue.line.entries().empty()) {
+    return now.slow;  // the tries that were held get their places first
+  }
   for (const TurnState state : {TurnState::kWaiting, TurnState::kHasTurn}) {
     const TimePoint over = now.slow - (state == TurnState::kWaiting ? Duration(0) : kQueueSilence);
     for (const Entry* one = nullptr;
