@@ -58,9 +58,9 @@ class WaitingCall:
             if not answered and place.is_seated:
                 answered = yield from self._ask_in_rounds(math.inf)
             node, answer = answered or (None, None)
-            if node and answer[0] == 1:
+            if answer and answer[0] == 1:
                 yield from self._keep_order(node, answer)
-            elif node and answer[at := 1 if isinstance(answer[4], list) else 2] >= 0:  # the node has not counted the held calls
+            elif answer and answer[at := 1 if isinstance(answer[4], list) else 2] >= 0:  # the node has not counted the held calls
                 answer[at] = max(answer[at], math.ceil(1000 * (place.due - time.monotonic())))
             self.is_crowded_out = not answered and (place.is_surplus or not self._lines.nodes_fail(place.begun, time.monotonic()))
             return node, answer
