@@ -182,6 +182,24 @@ TEST_CASE("a guest that starts while a shard is lost decides what the other node
   CHECK(admitted_at(kNodes) == at_host);
 }
 
+TEST_CASE("the successor of a killed guest that had nearly all tokens refuses nobody") {
+  Fleet fleet(with_guests(1));
+  fleet.world.ask(0,
+                  node::PutOverride{
+                      {.limit = "site",
+                       .node = "n4",
+                       .rule = {.pin = Tokens::whole(990), .author = "ann", .reason = "a test"}}});
+  fleet.serve(2, 100, {kHosts}, {"site"});
+  fleet.world.crash(kHosts);
+  fleet.pass(0.1);
+  fleet.world.restart(kHosts);
+  fleet.pass(0.5);
+  fleet.verdicts.clear();
+  fleet.serve(6, 20, {kHosts}, {"site"});
+  CHECK(fleet.verdicts[node::Verdict::kRefused] == 0);
+  CHECK(fleet.verdicts[node::Verdict::kAdmitted] > 60);
+}
+
 // The mixed world allows for the old terms until the guest is back.
 TEST_CASE("a guest that misses a change admits nothing by the old terms after its session") {
   Fleet fleet(with_guests(1));
@@ -210,7 +228,15 @@ TEST_CASE("a guest that stops returns its tokens") {
   fleet.world.stop(kHosts);
   fleet.pass(0.3);
   CHECK(fleet.world.stopped(kHosts));
-  CHECK(fleet.world.tokens_of("site") > Tokens::whole(990));
+  double left = 0;
+  for (std::size_t host = 0; host < kHosts; ++host) {
+    fleet.world.at_node(host, [&](node::Node& node, Instant now) {
+      for (const node::BucketReport& share : node.buckets(now)) {
+        left += share.ledger.limit == "site" ? share.level.as_double() : 0;
+      }
+    });
+  }
+  CHECK(left > 990);
 }
 
 // The guests get so many calls a second together. Half of them end at once, twice, and new ones

@@ -66,8 +66,14 @@ bool SharedLimit::covers(Tokens cost, std::size_t index, Instant now) const {
 // After a crash the new shares begin empty. That says nothing against a request, if the limit is in
 // light use and will have its tokens in a moment (protocol 3.3).
 bool SharedLimit::awaits_first_tokens(Tokens cost, std::size_t index, Instant now) const {
-  if (now.slow >= refills_until_ || no_borrow_ || gate_.is_closed(now.slow) ||
-      share_.granted_seen() > share_.bucket().size().scaled(1, 2)) {
+  if (now.slow >= refills_until_ || no_borrow_ || gate_.is_closed(now.slow)) {
+    return false;
+  }
+  // While the old shares are held, it may get a crumb that is full.
+  const Tokens equal_part =
+      config_.spec.burst.scaled(1, static_cast<std::int64_t>(peer_count_) + 1);
+  const Tokens due = std::max(share_.bucket().size(), borrows() ? equal_part : Tokens{});
+  if (share_.granted_seen() > due.scaled(1, 2)) {
     return false;
   }
   const Rate demand = capped_sum(demand_.average().surge(now.slow), estimate_.others_demand());
