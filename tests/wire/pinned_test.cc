@@ -34,7 +34,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     2059715324497455624U,   // ReturnSession
     14105109729952029675U,  // ReclaimSession
     4946776405984661898U,   // ChangeShares
-    13714935924319775787U,  // Configure
+    14787723256836177194U,  // Configure
     11231036827314885635U,  // StrictBatch
     16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
@@ -75,8 +75,8 @@ constexpr std::array<std::uint64_t, 21> kRecords{
 constexpr std::array<std::uint64_t, 49> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
-    15748084636673905928U,  // RenewRequest
-    16480229370966579720U,  // RenewReply
+    14639821776631407099U,  // RenewRequest
+    12524060820243156202U,  // RenewReply
     17107092078656223574U,  // ConfigHint
     8852528140388048291U,   // LeaderHint
     11191927458964968470U,  // RightsNotice
@@ -85,7 +85,7 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     13846697379202387686U,  // LeaseReply
     12914650431391424602U,  // DecisionRequests
     13089773404896086728U,  // DecisionReplies
-    14121456880858147016U,  // ProposeRequest
+    13520603568072055891U,  // ProposeRequest
     14166360989790961692U,  // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
@@ -119,7 +119,7 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     7808084106996721716U,   // DeputyReplies
     5673374765705559883U,   // ClockQuery
     6358421636630454744U,   // ClockReply
-    17379213332262305860U,  // QueueUpdate
+    14522524767380706898U,  // QueueUpdate
     13205908116819383038U,  // QueueNews
     8966935907759736058U,   // QueueNotice
 };
