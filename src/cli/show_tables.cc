@@ -182,7 +182,7 @@ std::string buckets_text(const json& limit) {
           ? "kept by shard leaders; what each node was asked for:\n\n"
           : "pool: rate " + rate(pool, limit_unit(limit)) + ", size " + number(pool, "size") +
                 ", level " + number(pool, "level") + "\n\n";
-  json brief = limit;
+  json brief = limit.is_object() ? limit : json::object();
   brief.erase("ceilings");  // all of them follow
   return limits_text({brief}) + "\n" + held + (table.empty() ? "no buckets\n" : table.text()) +
          ceilings_text(limit) + loans_text(limit);
