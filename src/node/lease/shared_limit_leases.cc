@@ -21,6 +21,24 @@ void SharedLimit::on(NodeId from, const LeaseReply& reply, PeerTable& peers, Ins
   wake();
   share_.totals().borrowed += borrower_.on(from, reply, held_, peers, now);
   heard_ = true;
+  if (reply.amount > Tokens{} || held_.empty() || !gate_.is_closed(now.slow) ||
+      !bucket::reserves(config_.spec)) {
+    return;
+  }
+  // A peer that has enough and lends nothing waits to shrink (L19). A request that kept its leases
+  // would hold up itself and the queue until they expire.
+  const TokenBorrower::Needs needed = needs(NodeId(), now);
+  const Tokens held = held_.available(0);
+  const Tokens kept =
+      std::max(config_.spec.lend.reserve, (reply.own.most + held).scaled(needed.reserve, 1000));
+  TimePoint last_end = TimePoint::min();
+  for (const bucket::HeldLeases::Lease& lease : held_.leases()) {
+    last_end = lease.giver == from ? std::max(last_end, lease.until) : last_end;
+  }
+  if (needed.first > Tokens{} && reply.own.level >= kept + needed.first) {
+    held_.give_up(last_end);
+    share_.totals().borrowed -= held - held_.available(0);
+  }
 }
 
 void SharedLimit::on(NodeId from, const LeaseReturn& back, Instant now) {
