@@ -31,6 +31,12 @@ double seconds_now() {
   return std::chrono::duration<double>(std::chrono::steady_clock::now().time_since_epoch()).count();
 }
 
+// A new ticket, for a request that may stay open while others are asked.
+node::Ticket unawaited() {
+  static node::Ticket next = node::Ticket{1} << 40U;
+  return next++;
+}
+
 // Keys that fill up in 10 s are spent in memory, slower ones from an allowance.
 constexpr std::int64_t kKeyRate = 100'000'000;
 constexpr std::int64_t kSlowRate = 1000;
@@ -94,7 +100,7 @@ class Visitors {
         (void)node.acquire({.limit = limit,
                             .key = addresses_[kept_ % kMany],
                             .cost = base::Tokens::whole(500'000'000)},
-                           1, now);
+                           unawaited(), now);
       }
     }
   }
@@ -280,11 +286,12 @@ void warm_up(bench::SoloNode& solo, host::Clock& clock,
   for (int turns = 0, more = 500; more > 0; ++turns) {
     more -= clock.now() < until ? 0 : 1;
     const std::string visitor = std::to_string(turns % 500 + (more < 500 ? 500 : 0));
-    (void)solo.node().acquire({.limit = requests.back().limit, .key = visitor}, 1, clock.now());
+    (void)solo.node().acquire({.limit = requests.back().limit, .key = visitor}, unawaited(),
+                              clock.now());
     for (const node::AcquireRequest& request : requests) {
-      (void)solo.node().acquire(request, 1, clock.now());
+      (void)solo.node().acquire(request, unawaited(), clock.now());
     }
-    (void)solo.node().throttle(throttled, 1, clock.now());
+    (void)solo.node().throttle(throttled, unawaited(), clock.now());
     solo.turn();
   }
 }
@@ -346,11 +353,12 @@ int run(int argc, char** argv) {
   const auto turn = [&] {
     for (node::AcquireRequest half : {keyed, other}) {
       half.cost = base::Tokens::whole(500'000'000);
-      (void)node.acquire(half, 1, clock.now());
+      (void)node.acquire(half, unawaited(), clock.now());
     }
-    (void)node.throttle(half_throttled, 1, clock.now());
+    (void)node.throttle(half_throttled, unawaited(), clock.now());
     solo.turn();
-    (void)node.acquire(slow, 1, clock.now());  // a key that was just logged is listed again
+    (void)node.acquire(slow, unawaited(),
+                       clock.now());  // a key that was just logged is listed again
   };
   keep_only(only, contenders);
   Figures figures;
