@@ -292,6 +292,7 @@ def test_the_views_show_each_ceiling_and_its_cause() -> None:
 
 @pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
 def test_the_page_shows_a_ceiling(full: Node) -> None:
+    await_refusal(full)
     with browser() as page:
         page.open(f"http://{full.http}/#limit=api")
         page.shows("1 server is busy", "adapts at each node, 1 ceiling", "Ceilings", "memory at 95% (for ")
