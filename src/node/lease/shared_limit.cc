@@ -627,6 +627,7 @@ void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& ou
     if (gate_.is_closed(now.slow) && needed.first > Tokens{} && !collection.active() &&
         now.slow >= collection.resumes_at() + kBorrowTimeout + needed.shortage.quiet) {
       collection.begin_patiently(now.slow);
+      needed.plenty = true;  // for one round, which no back-off delays
     }
     borrower_.consider(needed, held_, peers, now, out.sends);
   } else {
