@@ -487,6 +487,12 @@ void QueueServer::applied(const Command& command) {
     for (const BanRecord& ban : bans->begun) {
       wake(ban.id.key);
     }
+  } else if (std::holds_alternative<OpenSession>(command)) {
+    // Its node has dropped the notices that overtook their limits.
+    for (const auto& [key, notice] : notices_) {
+      queues_.at(key).notice_at = {};
+      wake(key);
+    }
   } else if (std::holds_alternative<Configure>(command)) {
     for (const auto& [key, queue] : queues_) {
       due_.set(key, TimePoint{});
@@ -501,6 +507,7 @@ bool QueueServer::run(Instant now) {
     const TimePoint next = serve(queue, now);
     if (queue.line.entries().empty() && queue.missing == 0 && !queue.movers.any(now.slow)) {
       due_.erase(*key);
+      notices_.erase(*key);
       queues_.erase(*key);
     } else {
       due_.set(*key, std::max(next, now.slow + kTurnsApart));
