@@ -206,26 +206,28 @@ TEST_CASE("requests that wait leave another node what an override gives it, and 
 
 TEST_CASE("renewals tell of a node's own part only when all members know of parts") {
   for (const node::ClusterVersion version : {node::kQueuesVersion, node::kOwnPartsVersion}) {
-    Site site(3, 150, bucket::Fairness::kMaxMin, version);
+    const bool has_parts = version == node::kOwnPartsVersion;
+    Site equal(3, 150, bucket::Fairness::kMaxMin, version);
+    bool claims = false;
+    equal.world.listen([&](const node::Actions& actions) {
+      for (const auto& send : actions.sends) {
+        const auto* const load = std::get_if<node::LoadNotice>(&send.message);
+        claims = claims || (load != nullptr && load->report.claims_part);
+      }
+    });
+    equal.ask(1, 100);
+    equal.ask(2, 100);
+    equal.run();
+    CHECK(claims == has_parts);
+
+    Site site(3, 150, bucket::Fairness::kProportional, version);
     site.world.ask(0, node::PutOverride{{.limit = "site",
                                          .node = site.world.machine(1).node->config().name,
                                          .rule = {.min = Tokens::whole(30)}}});
+    site.ask(0, 60, 5, base::seconds(3));
     site.ask(1, 12);
-    site.ask(2, 12);
-    bool claims = false;
-    bool assures = false;
-    site.world.listen([&](const node::Actions& actions) {
-      for (const auto& send : actions.sends) {
-        if (const auto* const renew = std::get_if<node::RenewRequest>(&send.message)) {
-          claims = claims || (!renew->demands.empty() && renew->demands.front().claims_part);
-        } else if (const auto* const reply = std::get_if<node::RenewReply>(&send.message)) {
-          assures = assures || !reply->assured.empty();
-        }
-      }
-    });
     site.run();
-    CHECK(claims == (version == node::kOwnPartsVersion));
-    CHECK(assures == claims);
+    CHECK((site.served(1) > 0.5) == has_parts);
   }
 }
 

@@ -52,9 +52,15 @@ TEST_CASE("W1: no newcomer passes a request that waits") {
 }
 
 TEST_CASE("W2: a request is refused at once if those before it take all its time") {
-  const Plan plan =
+  Plan plan =
       with({.limits = {limit_of("calls", 100, 100)}}, 20, {.parts = {{.cost = 20}}, .wait = 1.5});
-  check_caught(plan, Bug::kHopelessWaits, "waits without hope");
+  CHECK(some_seed(
+      [&](std::uint64_t seed) {
+        plan.seed = seed;
+        CHECK(broken(plan) == "");
+        return broken(plan, Bug::kHopelessWaits).starts_with("waits without hope");
+      },
+      30));
 }
 
 TEST_CASE("W3: a raised rate wakes the queue") {
