@@ -87,7 +87,7 @@ TEST_CASE("a malformed acquire is told what is wrong") {
   CHECK(error(R"({"limit":"a","csot":1})") ==
         "acquire: unknown key 'csot'; expected one of limit, key, cost, wait_ms, priority, "
         "reserve, id, charge, call, remote, route, queued_ms, stamped_ms, busy_ms, waited_ms");
-  CHECK(error(R"({"limit":"a","waited_ms":-1})").starts_with("waited_ms"));
+  CHECK(error(R"({"limit":"a","waited_ms":-1})").starts_with("acquire: waited_ms"));
   CHECK(error(R"({"limit":"a","cost":"1.5k","wait_ms":"2 s","reserve":"Yes"})").empty());
   CHECK(
       error(R"({"limit":"a","cost":"1,500"})").starts_with("acquire: cost: '1,500' is ambiguous"));
