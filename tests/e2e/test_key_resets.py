@@ -52,6 +52,8 @@ def test_a_user_resets_only_its_own_keys_of_limits_that_allow_it(tmp_path: pathl
     with cluster(1, "--users", str(users), "--limits", str(limits)) as (node,):
         link = Redis(node.redis)
         assert say(link, "AUTH", token) == "+OK"
+        until(lambda: not any(say(link, "BRIGADE.RESET", name, "KEY", "eu:x").startswith(("-ERR no such", "-UNAV")) for name in ("login", "api")),
+              "the node has applied its limits file")
         for limit, key, reply, status in (("login", "eu:ann", ":1", 200), ("login", "us:bob", "-NOPERM", 403), ("login", "", "KEY", 403),
                                           ("api", "eu:ann", "client_reset", 403), ("cl.throttle", "eu:ann", "no such limit", 403),
                                           ("login", "eu:" + "x" * 1024, "1024 bytes", 400)):
