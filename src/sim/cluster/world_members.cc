@@ -16,16 +16,21 @@ constexpr Duration kInsistEvery = base::seconds(2);
 constexpr int kInsistTries = 30;
 constexpr std::size_t kVoters = 3;
 
+raft::ConfState first_voters(const WorldConfig& config, std::uint32_t shard) {
+  const std::size_t founders = std::min(config.founders, config.machines);
+  raft::ConfState conf;
+  for (std::size_t v = 0; v < std::min(kVoters, founders); ++v) {
+    conf.voters.insert(node::replica_id(NodeId((shard + v) % founders + 1), 0));
+  }
+  return conf;
+}
+
 }  // namespace
 
 // What a founder has of each shard that it votes in before the first entry.
 void World::found(Machine& machine) {
-  const std::size_t founders = std::min(config_.founders, config_.machines);
   for (std::uint32_t shard = 0; shard < config_.shards; ++shard) {
-    raft::ConfState conf;
-    for (std::size_t v = 0; v < std::min(kVoters, founders); ++v) {
-      conf.voters.insert(node::replica_id(NodeId((shard + v) % founders + 1), 0));
-    }
+    const raft::ConfState conf = first_voters(config_, shard);
     if (conf.voters.contains(node::replica_id(machine.id, 0))) {
       Disk::Group& group = machine.disk.groups[ShardId(shard)];
       group.hard = {.term = raft::Term(1), .vote = {}, .commit = raft::Index(1)};
