@@ -76,6 +76,7 @@ export interface Ceiling {
   latency_ms: number | null;
   server: Server;
   problem: string | null;
+  idle: boolean;
 }
 
 export type Waiting = {requests: number, longest_ms: number};
