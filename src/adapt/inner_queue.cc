@@ -22,7 +22,9 @@ constexpr double kUnknownWork = 0.25;
 // wait will be this long within so many seconds.
 constexpr double kLongWait = 2;
 constexpr double kForeseen = 5;
-constexpr double kLongestDelay = 3;
+constexpr double kForeseenInProcess = 2;  // each process is one more chance of a false alarm
+constexpr double kLongestDelay = 4;
+constexpr double kRiseInFlood = 0.33;  // seconds per second
 
 constexpr double kProbedPart = 0.6;
 constexpr double kProbedEvery = 5;
@@ -108,14 +110,24 @@ bool InnerQueue::is_certain() const {
   return bound_ && (proven_at_ >= bound_->began || patience_ > 0 || latency() > kUnbearable);
 }
 
+bool InnerQueue::is_bypassed() const {
+  // One answer can be quick by chance. That must not open a full server for long.
+  return bypass_.seen_since(newest_.began - 1) &&
+         (!is_certain() || bypass_.is_steady(reported_at_));
+}
+
 bool InnerQueue::is_blind() const {
   return answers_.are_all_cut_short() && latency() < 1.15 * patience_;
 }
 
 // A shared processor or database looks like a delay too, so this only puts a bound off.
 bool InnerQueue::seems_delayed(double now) const {
-  return latency() < work() + kLongestDelay && !backlog_.is_flooded() &&
-         now - proven_at_ > kRemembered && spacing_.shows_delay(newest_, usual_latency());
+  if (latency() > work() + kLongestDelay || now - proven_at_ < kRemembered ||
+      answers_.are_many_cut_short()) {
+    return false;
+  }
+  const std::optional<double> rise = spacing_.rise_of_delay(newest_, usual_latency());
+  return rise && (*rise < kRiseInFlood || !backlog_.is_flooded());
 }
 
 // ---- answers ----
@@ -172,11 +184,13 @@ void InnerQueue::advance(const Setting& setting, double now) {
     open_.forget_before(newest_.began - std::max(2 * newest_.mean_latency, 1.0));
     bound_ ? follow_queue(*bound_, seconds, now) : look_for_queue(seconds, now);
   }
-  const auto pace = backlog_.advance(std::max(work(), setting.acceptable), now);
-  if (pace && !bound_ && !setting.is_process) {
+  const double pace = backlog_.advance(std::max(work(), setting.acceptable), now).value_or(0);
+  // Otherwise most requests in flight are not of those whose answers count.
+  const bool explains_wait = 3 * pace * newest_.mean_latency > newest_.ahead;
+  if (explains_wait && !bound_ && !setting.is_process && !seems_delayed(now)) {
     work_ = std::min(work(), latency() / 4);  // a new node has taken the queue as usual
     signs_.lower_usual_latency(work_);
-    bound_ = {.began = now, .pace = *pace, .before = newest_, .is_unordered = true};
+    bound_ = {.began = now, .pace = pace, .before = newest_, .is_unordered = true};
   }
   open_.forget_before(now - std::max(kRemembered, 4 * latency()));
   if (bound_ && now - reported_at_ > kLately + 2 * std::min(latency(), allowed_latency(1))) {
@@ -208,8 +222,9 @@ void InnerQueue::look_for_queue(double seconds, double now) {
   } else if (const auto few = signs_.weigh(answers_, newest_, in_flight, work(), seconds)) {
     const double pace = newest_.ahead / latency();
     const double rise = (latency() - few->latency) / std::max(newest_.began - few->began, 0.01);
+    const double foreseen = setting_.is_process ? kForeseenInProcess : kForeseen;
     const bool is_urgent = is_flooded || now - proven_at_ < kRemembered ||
-                           latency() + kForeseen * rise > work() + kLongWait;
+                           latency() + foreseen * rise > work() + kLongWait;
     const bool is_long =
         is_urgent && open_.count() > pace * allowed_latency(1) && !seems_delayed(now);
     if (open_.count() > newest_.ahead && (is_long || answers_.are_many_cut_short())) {

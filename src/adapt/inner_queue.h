@@ -52,11 +52,13 @@ class InnerQueue {
   // If so, they go on to while it gets shorter, also if their usual latency was measured in it.
   void follow(const InnerQueue& shared);
   // An answer has lately overtaken many much older requests.
-  [[nodiscard]] bool is_bypassed() const { return bypass_.seen_since(newest_.began - 1); }
+  [[nodiscard]] bool is_bypassed() const;
   // Those answers took the usual time.
   [[nodiscard]] bool has_free_workers() const { return is_bypassed() && bypass_.has_worked(); }
   // There is more than signs for its bound: a proof, or requests that are lost.
   [[nodiscard]] bool is_certain() const;
+  // All its requests fail, and it has found no queue to blame.
+  [[nodiscard]] bool only_fails() const { return !bound_ && answers_.are_all_cut_short(); }
   [[nodiscard]] bool times_out() const { return newest_.cut_short > 0.5; }
   [[nodiscard]] std::uint32_t in_flight() const { return open_.count(); }
   // 0: there is no bound.

@@ -59,7 +59,9 @@ bool QueueSigns::has_outgrown_timeouts(const Answers& answers, const Typical& ne
   // A partner that fails goes from the usual latency straight to the timeout.
   const bool was_slow = served.latency > std::max(0.4 * newest.quickest_cut, 1.5 * usual_latency_);
   const bool has_grown = newest.ahead > 2 * usual_ahead_ + 2;
-  return answers.are_all_cut_short() && was_slow && has_grown && (has_more_ahead || has_lasted);
+  const bool was_in_order = served.overtook < 0.2;
+  return answers.are_all_cut_short() && was_slow && has_grown && was_in_order &&
+         (has_more_ahead || has_lasted);
 }
 
 void QueueSigns::learn(const Typical& newest) {

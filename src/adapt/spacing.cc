@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <span>
 
 namespace brigade::adapt {
@@ -10,6 +11,7 @@ namespace {
 constexpr double kSpan = 3;
 constexpr std::size_t kLeastCount = 10;
 constexpr std::size_t kCountPerStep = 24;
+constexpr double kOutlier = 5;  // times the median change
 // The slope is -1 in a queue. A delay's must be so many standard errors above that.
 constexpr double kDelaySlope = -0.4;
 constexpr double kErrors = 3;
@@ -18,27 +20,34 @@ constexpr double kUnevenPart = 0.13;
 
 }  // namespace
 
-bool Spacing::shows_delay(const Typical& newest, double usual) const {
-  // Only an unbroken row of slow requests can have stood in one queue.
+std::optional<double> Spacing::rise_of_delay(const Typical& newest, double usual) const {
   const double slow = std::max(2 * usual, newest.latency / 3);
-  double since = newest.began - kSpan;
-  for (const Sample& one : answers_) {
-    since = one.latency < slow ? std::max(since, one.began) : since;
+  const auto is_slow = [&](const Sample& one) {
+    return one.began > newest.began - kSpan && one.latency > slow;
+  };
+  std::array<Sample, kKept> room;
+  std::span chosen(room.begin(), std::ranges::copy_if(answers_, room.begin(), is_slow).out);
+  std::ranges::sort(chosen, {}, &Sample::began);
+  // Only requests that overlap well can have stood in one queue.
+  std::size_t first = 0;
+  for (std::size_t i = 1; i < chosen.size() && chosen[i].began < newest.began; ++i) {
+    first = chosen[i].began > chosen[i - 1].began + chosen[i - 1].latency / 2 ? i : first;
   }
-  std::array<Sample, kKept> chosen;
-  std::size_t count = 0;
-  for (const Sample& one : answers_) {
-    if (one.began > since) {
-      chosen[count++] = one;
-    }
-  }
+  chosen = chosen.subspan(first);
+  const std::size_t count = chosen.size();
   if (count < kLeastCount) {
-    return false;
+    return std::nullopt;
   }
-  std::ranges::sort(std::span(chosen).first(count), {}, &Sample::began);
-  // Least squares: the change of the latency over the gap. Dense traffic needs wider gaps.
+  // Dense traffic needs wider gaps.
   const std::size_t step = 1 + count / kCountPerStep;
-  const auto pairs = static_cast<double>(count - step);
+  std::array<double, kKept> sizes{};
+  for (std::size_t i = step; i < count; ++i) {
+    sizes[i] = std::abs(chosen[i].latency - chosen[i - step].latency);
+  }
+  std::ranges::sort(sizes, std::greater());
+  const double outlier = kOutlier * sizes[(count - step) / 2];  // such as an export among pages
+  // Least squares: the change of the latency over the gap.
+  double pairs = 0;
   double gaps = 0;
   double changes = 0;
   double gap_squares = 0;
@@ -47,6 +56,10 @@ bool Spacing::shows_delay(const Typical& newest, double usual) const {
   for (std::size_t i = step; i < count; ++i) {
     const double gap = chosen[i].began - chosen[i - step].began;
     const double change = chosen[i].latency - chosen[i - step].latency;
+    if (std::abs(change) > outlier) {
+      continue;
+    }
+    ++pairs;
     gaps += gap;
     changes += change;
     gap_squares += gap * gap;
@@ -60,8 +73,9 @@ bool Spacing::shows_delay(const Typical& newest, double usual) const {
   const double error = std::sqrt(noise / (pairs - 2));
   // Neighbours in a queue share most of their time, so they differ little.
   const double deviation = std::sqrt(noise * spread / pairs / 2);
-  return (slope > kDelaySlope && slope - kErrors * error > -1) ||
-         (count >= kLeastForUneven && deviation > kUnevenPart * newest.latency);
+  const bool is_delay = (slope > kDelaySlope && slope - kErrors * error > -1) ||
+                        (count >= kLeastForUneven && deviation > kUnevenPart * newest.latency);
+  return is_delay ? std::optional(changes / std::max(gaps, 1e-9)) : std::nullopt;
 }
 
 }  // namespace brigade::adapt

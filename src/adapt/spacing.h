@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstddef>
+#include <optional>
 
 #include "adapt/answers.h"
 
@@ -14,8 +15,9 @@ namespace brigade::adapt {
 class Spacing {
  public:
   void add(double began, double latency) { answers_[added_++ % kKept] = {began, latency}; }
+  // If the slow answers seem to have met a delay: by how many seconds it rises in a second.
   // `usual`: the latency without a queue.
-  [[nodiscard]] bool shows_delay(const Typical& newest, double usual) const;
+  [[nodiscard]] std::optional<double> rise_of_delay(const Typical& newest, double usual) const;
 
  private:
   static constexpr std::size_t kKept = 128;
