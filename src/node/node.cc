@@ -488,13 +488,15 @@ void Node::adopt(const KeySeed& seed) {
 }
 
 void Node::on(NodeId from, const RenewReply& reply, Instant now) {
+  if (!reply.account && reply.sent != 0) {  // it answers a request for copies, and no renewal
+    return limit_copies_.on(reply, now);
+  }
   adopt(reply.seed);
   limits_.allow_claims(admin_.has_version(kOwnPartsVersion));
   if (!limits_.on(from, reply, now)) {
     return quotas_.on(from, reply, now);
   }
   reporter_.follow(reply, now);
-  limit_copies_.on(reply, now);
   if (!reply.limits.empty() || reply.all_limits) {
     ceilings_.follow(reply.limits, now);
   }

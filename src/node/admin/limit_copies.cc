@@ -67,19 +67,23 @@ void LimitCopies::serve_copies(Instant now) {
     for (const auto& [name, copy] : led->second->store().limits()) {
       serve_copy(copy, now);
     }
-  } else if (!has_copies_ && node_.config.version >= kGuestsVersion) {
+  } else if (!has_copies_ && node_.config.guest) {
     const SessionClient& latest =
         *std::ranges::max_element(sessions_.all(), {}, &SessionClient::answered_at);
     node_.outbox.send_to_leader(latest.shard(), RenewRequest{.shard = latest.shard(),
                                                              .boot = node_.config.boot,
+                                                             .sent = 1,  // marks the reply
                                                              .config_known = latest.config_known(),
                                                              .missing = std::move(lost)});
   }
 }
 
 void LimitCopies::on(const RenewReply& reply, Instant now) {
+  if (reply.boot != node_.config.boot) {
+    return;
+  }
+  has_copies_ = true;
   for (const ConfigRecord& copy : reply.copies) {
-    has_copies_ = true;
     serve_copy(copy, now);
   }
 }
