@@ -73,7 +73,7 @@ bool SharedLimit::awaits_first_tokens(Tokens cost, std::size_t index, Instant no
   const Tokens equal_part =
       config_.spec.burst.scaled(1, static_cast<std::int64_t>(peer_count_) + 1);
   const Tokens due = std::max(share_.bucket().size(), borrows() ? equal_part : Tokens{});
-  if (share_.granted_seen() > due.scaled(1, 2)) {
+  if (share_.granted_seen() > due.scaled(1, 2) || cost > std::max(due, Tokens::whole(1))) {
     return false;
   }
   const Rate demand = capped_sum(demand_.average().surge(now.slow), estimate_.others_demand());
