@@ -252,7 +252,10 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
     return true;
   }
   HeldBack lack = shortage(queue, entry, spec, now);
-  const Duration for_movers = queue.movers.hold_up({entry.reserved, entry.arrival}, now.slow);
+  // A mover may have waited only for its tenant's cap. That is no reason to refuse another.
+  const Duration for_movers = spec.has_tenants() && !may_wait
+                                  ? Duration::zero()
+                                  : queue.movers.hold_up({entry.reserved, entry.arrival}, now.slow);
   lack.wait = std::max(lack.wait, for_movers);
   lack.reason =
       spec.has_only_slots() && for_movers > Duration::zero() ? Reason::kNoSlot : lack.reason;
