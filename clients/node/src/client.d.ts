@@ -1,6 +1,6 @@
 import {ConnectionOptions} from 'node:tls';
 
-export interface Options {
+export interface Options<Rate extends string = never> {
   timeoutMs?: number;
   undecided?: 'admit' | 'refuse';
   token?: string;
@@ -10,16 +10,19 @@ export interface Options {
   overloadStatuses?: number[];
   fallback?: string | string[];
   /** By limit, a rate such as '100/m' that holds for each key in this process when no node decides. */
-  localRates?: Record<string, string>;
+  localRates?: Record<string, Rate>;
 }
 
-export interface Decision {
+/** Only a client with `localRates` decides by itself. Its type is `Client<string>`, and it returns `Decision<'client'>`. */
+export type SourceOf<Rate> = Rate extends string ? 'client' : never;
+
+export interface Decision<Source = never> {
   decided: boolean;
   admitted: boolean;
   remaining: number;
   retryAfterMs: number;
   resetAfterMs: number;
-  source: 'local' | 'borrowed' | 'home' | 'strict' | 'shadow' | 'client' | 'none';
+  source: 'local' | 'borrowed' | 'home' | 'strict' | 'shadow' | 'none' | Source;
   reservation: string | null;
   node: string | null;
   /** The limit had counted its id before. */
@@ -33,13 +36,13 @@ export interface Decision {
   reason?: 'empty' | 'blocked' | 'banned' | 'too_costly' | 'no_slot' | 'too_many_keys' | 'queue_full' | 'unavailable' | 'server_busy' | 'paused';
 }
 
-export interface Decisions {
+export interface Decisions<Source = never> {
   decided: boolean;
   admitted: boolean;
   retryAfterMs: number;
   refusedBy: string | null;
   reason: NonNullable<Decision['reason']> | null;
-  results: Decision[];
+  results: Decision<Source>[];
   headers: Record<string, string>;
 }
 
@@ -66,8 +69,8 @@ export interface Asking {
 
 export type Outcome = 'ok' | 'overload' | 'ignore' | 'left';
 
-export interface Call {
-  readonly decision: Decision;
+export interface Call<Source = never> {
+  readonly decision: Decision<Source>;
   status?: number;
   outcome?: Outcome;
   cost?: number;
@@ -85,6 +88,7 @@ export interface Visitors {
 export function addressKey(address: string | null | undefined, settings?: Visitors): string;
 
 export class RefusedError extends Error {
+  /** With `localRates`, read it as a `Decision<'client'>`. */
   decision: Decision;
 }
 
@@ -92,26 +96,29 @@ export class RequestError extends Error {
   code: string;
 }
 
-export class Client {
-  constructor(nodes: string | string[], options?: Options);
+export class Client<Rate extends string = never> {
+  constructor(nodes: string | string[], options?: Options<Rate>);
   readonly timeoutMs: number;
   readonly overloadStatuses: number[];
   readonly counts: {undecided: number; failovers: number; unsettled: number};
-  acquire(limit: string, options?: Asked & Asking & {waitMs?: number; reserve?: boolean; id?: string; charge?: boolean}): Promise<Decision>;
-  acquireAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[], options?: Asking & {waitMs?: number}): Promise<Decisions>;
-  peek(limit: string, options?: Asked): Promise<Decision>;
+  acquire(limit: string, options?: Asked & Asking & {waitMs?: number; reserve?: boolean; id?: string; charge?: boolean}):
+    Promise<Decision<SourceOf<Rate>>>;
+  acquireAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[], options?: Asking & {waitMs?: number}):
+    Promise<Decisions<SourceOf<Rate>>>;
+  peek(limit: string, options?: Asked): Promise<Decision<SourceOf<Rate>>>;
   throttle(key: Key, maxBurst: number, count: number, period: number, quantity?: number,
-    options?: {ban?: {after: number; withinMs: number; forMs: number}; blockMs?: number}): Promise<Decision>;
-  settle(decision: Decision, cost?: number, options?: {outcome?: Outcome}): Promise<Settlement>;
-  renew(decision: Decision): Promise<number>;
+    options?: {ban?: {after: number; withinMs: number; forMs: number}; blockMs?: number}): Promise<Decision<SourceOf<Rate>>>;
+  settle(decision: Decision<'client'>, cost?: number, options?: {outcome?: Outcome}): Promise<Settlement>;
+  renew(decision: Decision<'client'>): Promise<number>;
   pause(limit: string, forMs: number, options?: {key?: Key}): Promise<number>;
   reset(limit: string, key: Key): Promise<boolean>;
-  call<T>(limit: string, work: (call: Call) => T | Promise<T>): Promise<T>;
-  call<T>(limit: string, options: Asked & Asking & {waitMs?: number; reserve?: boolean}, work: (call: Call) => T | Promise<T>): Promise<T>;
-  begin(limit: string, decision: Decision, begun?: number):
+  call<T>(limit: string, work: (call: Call<SourceOf<Rate>>) => T | Promise<T>): Promise<T>;
+  call<T>(limit: string, options: Asked & Asking & {waitMs?: number; reserve?: boolean},
+    work: (call: Call<SourceOf<Rate>>) => T | Promise<T>): Promise<T>;
+  begin(limit: string, decision: Decision<'client'>, begun?: number):
     (((outcome: Outcome, cost?: number) => Promise<void>) & {firstByte?: (outcome: Outcome) => void}) | undefined;
-  undecided(): Decision;
-  undecidedAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[]): Decisions;
+  undecided(): Decision<SourceOf<Rate>>;
+  undecidedAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[]): Decisions<SourceOf<Rate>>;
   flush(): Promise<void>;
   close(): Promise<void>;
 }

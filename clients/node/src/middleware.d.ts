@@ -1,4 +1,4 @@
-import type {Client, Decisions, Key} from './client.js';
+import type {Client, Decisions, Key, SourceOf} from './client.js';
 
 type OfRequest<T> = (request: any) => T | Promise<T>;
 
@@ -16,8 +16,8 @@ export interface Limit {
 
 export type Skip = string | OfRequest<boolean>;
 
-export interface Options {
-  client: Client;
+export interface Options<Rate extends string = never> {
+  client: Client<Rate>;
   limit?: string;
   key?: Limit['key'];
   limits?: Limit[];
@@ -26,7 +26,7 @@ export interface Options {
   /** Whether responses get RateLimit and RateLimit-Policy. */
   headers?: boolean;
   /** The body of a refusal: text, or what JSON can hold. */
-  refusal?: (request: any, decisions: Decisions) => unknown;
+  refusal?: (request: any, decisions: Decisions<SourceOf<Rate>>) => unknown;
   /** Names the request's kind for a ceiling, in place of the router's pattern. */
   route?: OfRequest<string | undefined>;
   /** How long a handler whose visitor has left keeps its slots without answering. */

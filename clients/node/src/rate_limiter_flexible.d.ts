@@ -3,7 +3,7 @@ import type {Client} from './client.js';
 // What it returns is the library's own RateLimiterCompatibleAbstract.
 export function brigadeLimiter(library: any,
   options: {
-    client: Client;
+    client: Client<string>;
     points: number;
     duration: number;
     keyPrefix?: string;

@@ -3,7 +3,7 @@ import express, {Request} from 'express';
 import {rateLimit as libraryLimit} from 'express-rate-limit';
 import fastify, {FastifyRequest} from 'fastify';
 import * as flexible from 'rate-limiter-flexible';
-import {Client, RefusedError, addressKey} from 'brigade-client';
+import {Client, Decision, Options, RefusedError, addressKey} from 'brigade-client';
 import {rateLimit, routeLimit} from 'brigade-client/express';
 import {BrigadeStore} from 'brigade-client/express-rate-limit';
 import {rateLimit as hook, routeLimit as routeHook} from 'brigade-client/fastify';
@@ -20,6 +20,24 @@ const limit = hook({client, limits: [{name: 'web', key: (request: FastifyRequest
 fastify().addHook('onRequest', limit).get('/', {preHandler: routeHook({client, limit: 'web'})}, async () => 'hello');
 
 brigadeLimiter(flexible, {client, points: 5, duration: 60});
+
+// Without local rates, these are all the sources.
+const SOURCES = {local: 0, borrowed: 1, home: 2, strict: 3, shadow: 4, none: 5};
+
+export async function sources(options: Options, error: unknown): Promise<number[]> {
+  const plain = new Client('127.0.0.1:7421', options);
+  const decision: Decision = await new Client('127.0.0.1:7421', {timeoutMs: 50}).acquire('web');
+  rateLimit({client: plain, limit: 'web', refusal: (_, {results}) => SOURCES[results[0].source]});
+  libraryLimit({store: new BrigadeStore(plain)});
+  return [
+    SOURCES[decision.source],
+    await plain.call('web', (call) => SOURCES[call.decision.source]),
+    error instanceof RefusedError ? SOURCES[error.decision.source] : 0,
+    {...SOURCES, client: 6}[(await client.acquire('web')).source],
+    // @ts-expect-error: a local rate is one more source
+    SOURCES[(await client.acquire('web')).source],
+  ];
+}
 
 export async function work(signal: AbortSignal): Promise<number> {
   const decision = await client.acquire('llm', {key: 'alice', cost: 0.5, reserve: true});
