@@ -15,9 +15,9 @@ type line struct {
 	held, unscreened list.List // of *waiter
 	order            []*waiter // the seated calls that nobody has passed
 	seats, width     int
-	unsent           int       // seated calls that are still connecting
-	staying          int       // held calls that have passed the screening
-	costs            []float64 // of those, by part
+	unsent           int     // seated calls that are still connecting
+	staying          int     // held calls that have passed the screening
+	cost             float64 // that those have counted
 }
 
 // outlook is what a node says of a bucket that lacks tokens.
@@ -36,6 +36,7 @@ type waiter struct {
 	begun                           time.Time
 	inLine, inUnscreened, inPolling *list.Element
 	stays, isUnsent, isAdmitted     bool
+	counted                         float64 // the cost that later calls surely wait for
 
 	// The call reads these without the mutex, after a signal on changed.
 	changed                    chan struct{}
@@ -73,20 +74,29 @@ func (l *line) unlist(w *waiter) {
 func (l *line) count(w *waiter, sign int) {
 	w.stays = sign > 0
 	l.staying += sign
-	for part := range l.costs {
-		l.costs[part] += float64(sign) * w.cost(part)
-	}
+	l.cost += float64(sign) * w.counted
 }
 
-// screen judges the new calls as the node's queue would.
+// screen judges the new calls as the node's queue would, up to one that needs its own peek.
 func (l *line) screen(told outlook) {
 	for l.unscreened.Len() > 0 {
-		w := l.unscreened.Remove(l.unscreened.Front()).(*waiter)
-		more := l.costs[told.part] + w.cost(told.part) - told.cost
-		due := float64(told.due.Sub(w.begun)) + more*float64(told.pace)
-		cutoff := shorter(time.Duration(w.cutoff.Load()), told.maxWait)
+		w := l.unscreened.Front().Value.(*waiter)
+		cost := w.cost(told.part)
+		// Only a pace shows that a cost fits the burst. A refusal without one says nothing of smaller costs.
+		if told.pace > 0 && cost > told.cost || told.pace == 0 && cost < told.cost {
+			return
+		}
+		l.unscreened.Remove(w.inUnscreened)
+		due := float64(told.due.Sub(w.begun)) + (l.cost+cost-told.cost)*float64(told.pace)
+		cutoff := time.Duration(w.cutoff.Load())
+		if len(w.parts) == 1 { // otherwise another limit may set the pace
+			cutoff = shorter(cutoff, told.maxWait)
+			if told.pace > 0 {
+				w.counted = cost
+			}
+		}
 		switch {
-		case due > float64(cutoff) && (told.pace > 0 || more >= 0):
+		case due > float64(cutoff):
 			w.due.Store(int64(math.Min(due, math.MaxInt64/2)))
 			cutoff = 0
 		case told.maxWaiting > 0 && l.seats+l.staying >= told.maxWaiting:

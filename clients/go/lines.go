@@ -36,7 +36,7 @@ func (l *lines) join(asked *command, now time.Time) (w *waiter, screens bool) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.byName[name] == nil {
-		l.byName[name] = &line{name: name, width: widthMin, costs: make([]float64, len(asked.parts))}
+		l.byName[name] = &line{name: name, width: widthMin}
 	}
 	w = &waiter{line: l.byName[name], parts: asked.parts, begun: now, changed: make(chan struct{}, 1)}
 	w.cutoff.Store(int64(asked.wait))

@@ -1,19 +1,28 @@
 """In every language, the rules of a limit's queue also hold for the calls that wait in the client."""
 
+import asyncio
 import concurrent.futures
 import contextlib
 import itertools
 import socket
+import sys
 import threading
+import time
+from collections.abc import Iterator
+from unittest import mock
 
 import pytest
 from lib.decisions import decided
 from lib.faulty_relay import Relays
-from lib.language_drivers import Driver
-from lib.nodes import HOST, Node, Redis, ask, until
+from lib.language_drivers import ROOT, Driver
+from lib.nodes import HOST, PATIENCE, Node, Redis, ask, until
 from test_charged_once import BURST, CANCELLING, left
 from test_many_waits import LONG_MS, QUEUE_FULL, SEATS, have_their_turn, slots_taken
 from test_waiting_calls import KEYS, PATIENT_MS, WIDTH, addresses, client, nodes, relays, waits_asked
+
+sys.path.insert(0, str(ROOT / "clients/python"))
+
+import brigade
 
 __all__ = ["client", "nodes", "relays"]  # fixtures
 
@@ -22,6 +31,23 @@ HOUR_MS = 3600_000
 
 def outlook(node: Node, limit: str, key: str, *options: str) -> list[int]:
     return [int(line[1:]) for line in Redis(node.redis).ask("BRIGADE.PEEK", limit, "QUEUE", "KEY", key, *options, lines=5)[1:]]
+
+
+def exempt(node: Node, limit: str, key: str) -> None:
+    node.cli("override", "set", limit, "--key", key, "--exempt", "--reason", "ends the waits")
+
+
+def screenings(relays: Relays) -> int:
+    return sum(b"\nQUEUE\r" in command for command in relays.commands.copy())
+
+
+@contextlib.contextmanager
+def screened(relays: Relays) -> Iterator[None]:
+    """Leaves the client some time to act on the answer."""
+    before = screenings(relays)
+    yield
+    until(lambda: screenings(relays) > before, "the client screens the new calls")
+    time.sleep(0.2)
 
 
 def test_a_peek_tells_the_terms_of_a_queue(nodes: list[Node]) -> None:
@@ -63,10 +89,92 @@ def test_a_hopeless_call_does_not_wait_for_the_front(client: Driver, relays: Rel
     assert have_their_turn(client.do("acquire", **part))
     client.do("begin_batch", limit="wait-minute", keys=[part["key"]] * 30, wait_ms=wait_ms)
     until(lambda: waits_asked(relays).count(0) >= 10, "the hopeless calls have had their last try")
-    nodes[0].cli("override", "set", "wait-minute", "--key", part["key"], "--exempt", "--reason", "ends the waits")
+    exempt(nodes[0], **part)
     decisions = client.do("end_batch")["decisions"]
     refusals = [one for one in decisions if not one["admitted"]]
     assert len(refusals) <= 21 and all(one["reason"] == "empty" and one["retry_after_ms"] > 450_000 for one in refusals)
+
+
+def test_a_limit_that_is_short_for_a_while_does_not_cut_the_wait_for_several(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    key = next(KEYS)
+    parts = [{"limit": "wait-never", "key": key}, {"limit": "wait-rate", "key": key}]
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    decided(nodes[0], {**parts[0], "cost": 10})
+    faults = []
+    for _ in range(WIDTH):
+        faults.append(relays.arm("late"))
+        client.do("begin_all", parts=parts, wait_ms=600_000)
+        until(faults[-1].struck.is_set, "the call keeps its seat")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with screened(relays):
+            held = pool.submit(client.do, "acquire_all", parts=parts, wait_ms=600_000)
+        exempt(nodes[0], "wait-never", key)
+        assert all(fault.release() for fault in faults) and have_their_turn(held.result())
+
+
+@pytest.mark.parametrize("costs", [[50], [1, 5]], ids=["alone", "behind another"])
+def test_a_cost_above_the_burst_does_not_count_against_later_calls(client: Driver, relays: Relays, nodes: list[Node], costs: list[int]) -> None:
+    key, batch = next(KEYS), {"limit": "wait-minute", "wait_ms": 600_000}
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    decided(nodes[0], {"limit": "wait-minute", "key": key})
+    client.do("begin_batch", **batch, keys=[key] * WIDTH)
+    until(lambda: len(waits_asked(relays)) >= WIDTH, "the first calls wait at a node")
+    for held in (costs, [1]):
+        with screened(relays):
+            client.do("begin_batch", **batch, keys=[key] * len(held), costs=held)
+    exempt(nodes[0], "wait-minute", key)
+    assert have_their_turn(*client.do("end_batch")["decisions"])
+
+
+def test_asyncio_closes_while_workers_keep_calling(relays: Relays, nodes: list[Node]) -> None:
+    async def work() -> None:
+        while True:
+            await shared.acquire("wait-rate", key, wait_ms=LONG_MS)
+
+    async def run() -> None:
+        workers = [asyncio.create_task(work()) for _ in range(200)]
+        await asyncio.to_thread(until, lambda: screenings(relays), "calls are held")
+        await asyncio.wait_for(shared.close(), PATIENCE)
+        assert not any(worker.done() for worker in workers)
+
+    key, shared = next(KEYS), brigade.AsyncClient(relays.addresses, timeout_ms=PATIENT_MS)
+    exempt(nodes[0], "wait-rate", key)
+    asyncio.run(run())
+
+
+def test_asyncio_screens_again_after_all_tasks_were_cancelled(relays: Relays, nodes: list[Node]) -> None:
+    async def run() -> None:
+        async with brigade.AsyncClient(relays.addresses, timeout_ms=PATIENT_MS) as shared:
+            for cancels_at_once in (True, False):
+                calls = [asyncio.create_task(shared.acquire("wait-one", key, wait_ms=LONG_MS)) for _ in range(2 * WIDTH)]
+                await (asyncio.sleep(0) if cancels_at_once else asyncio.to_thread(until, lambda: screenings(relays), "the client screens"))
+                for task in asyncio.all_tasks() - {asyncio.current_task()}:
+                    task.cancel()
+                await asyncio.wait(calls)
+
+    with slots_taken(nodes[0], [key := next(KEYS)]):
+        asyncio.run(run())
+
+
+def test_python_screens_again_after_it_had_no_thread_left(relays: Relays, nodes: list[Node]) -> None:
+    def start(thread: threading.Thread) -> None:
+        if threading.current_thread() is threading.main_thread():
+            raise RuntimeError("can't start new thread")
+        real_start(thread)
+
+    key, real_start = next(KEYS), threading.Thread.start
+    decided(nodes[0], {"limit": "wait-one", "key": key})
+    with brigade.Client(relays.addresses, timeout_ms=PATIENT_MS) as shared, concurrent.futures.ThreadPoolExecutor(WIDTH + 1) as pool:
+        try:
+            for _ in range(WIDTH):
+                pool.submit(shared.acquire, "wait-one", key, wait_ms=LONG_MS)
+            until(lambda: len(waits_asked(relays)) >= WIDTH, "the first calls wait at a node")
+            with mock.patch.object(threading.Thread, "start", start):
+                assert not any(shared.acquire("wait-one", key, wait_ms=50).admitted for _ in range(3))
+            with screened(relays):
+                pool.submit(shared.acquire, "wait-one", key, wait_ms=LONG_MS)
+        finally:
+            exempt(nodes[0], "wait-one", key)
 
 
 def test_an_old_node_serves_all_held_calls(client: Driver, relays: Relays, nodes: list[Node]) -> None:
@@ -74,7 +182,7 @@ def test_an_old_node_serves_all_held_calls(client: Driver, relays: Relays, nodes
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
     with slots_taken(nodes[0], [key], "wait-ten"):
         client.do("begin_batch", limit="wait-ten", keys=[key] * 20, wait_ms=LONG_MS)
-        until(lambda: any(b"\nQUEUE\r" in command for command in relays.commands.copy()), "the client asks for the terms")
+        until(lambda: screenings(relays), "the client asks for the terms")
     assert have_their_turn(*client.do("end_batch")["decisions"])
 
 

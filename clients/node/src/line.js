@@ -44,10 +44,9 @@ class Line {
   order = [];
   /** @type {Set<Place>} those that are still connecting */
   unsent = new Set();
-  /** @type {Set<Place>} */
-  #staying = new Set();
-  /** @type {number[]} of those, by part */
-  #costs = [];
+  /** @type {Map<Place, number>} with the cost that later calls surely wait for */
+  #staying = new Map();
+  #cost = 0; // of those
 
   /** @param {string} name */
   constructor(name) {
@@ -58,26 +57,32 @@ class Line {
   unlist(place) {
     this.held.delete(place);
     this.unscreened.delete(place);
-    if (this.#staying.delete(place)) this.#count(place, -1);
+    this.#cost -= this.#staying.get(place) ?? 0;
+    this.#staying.delete(place);
   }
 
   /**
-   * Judges the new calls as the node's queue would.
+   * Judges the new calls as the node's queue would, up to one that needs its own peek.
    * @param {Outlook} outlook
    */
   screen({part, cost, due, paceMs, maxWaitMs, maxWaiting}) {
     for (let place = this.unscreened.first; place; place = this.unscreened.first) {
+      const own = place.costs[part];
+      // Only a pace shows that a cost fits the burst. A refusal without one says nothing of smaller costs.
+      if (paceMs > 0 ? own > cost : own < cost) return;
       this.unscreened.delete(place);
       const {cutoff} = place;
-      const more = (this.#costs[part] ?? 0) + place.costs[part] - cost;
-      place.cutoff = Math.min(cutoff, place.begun + maxWaitMs);
-      if (due + more * paceMs > place.cutoff && (paceMs > 0 || more >= 0)) {
+      const more = this.#cost + own - cost;
+      const hasOneLimit = place.parts.length === 1; // otherwise another limit may set the pace
+      if (hasOneLimit) place.cutoff = Math.min(cutoff, place.begun + maxWaitMs);
+      if (due + more * paceMs > place.cutoff) {
         [place.due, place.cutoff] = [due + more * paceMs, place.begun];
       } else if (maxWaiting > 0 && this.seated + this.#staying.size >= maxWaiting) {
         place.isSurplus = true;
       } else {
-        this.#staying.add(place);
-        this.#count(place, 1);
+        const counted = hasOneLimit && paceMs > 0 ? own : 0;
+        this.#staying.set(place, counted);
+        this.#cost += counted;
       }
       if (place.isSurplus || place.cutoff < cutoff) place.wake();
     }
@@ -105,14 +110,6 @@ class Line {
   #keep(stays) {
     this.order = this.order.filter(stays);
     if (this.order[0]?.isAdmitted) this.order[0].wake();
-  }
-
-  /**
-   * @param {Place} place
-   * @param {number} sign
-   */
-  #count({costs}, sign) {
-    this.#costs = costs.map((cost, i) => (this.#costs[i] ?? 0) + sign * cost);
   }
 }
 

@@ -28,7 +28,7 @@ class Place:
 
     def __init__(self, parts: Sequence[Part], begun: float, wait: float, event: Event) -> None:
         self.parts, self.begun, self.event = parts, begun, event
-        self.costs = [cost if (cost := cost_number(part.cost)) < math.inf else 0.0 for part in parts]
+        self.costs = [cost if 0 < (cost := cost_number(part.cost)) < math.inf else 0.0 for part in parts]
         self.cutoff = begun + wait  # the time of its last try
         self.due = 0.0  # the turn of a hopeless call
         self.is_seated = self.polls = self.has_lane = self.is_surplus = self.is_admitted = False
@@ -38,35 +38,39 @@ Places = collections.OrderedDict[Place, None]
 
 
 class Line:
-    def __init__(self, name: Hashable, parts: int) -> None:
+    def __init__(self, name: Hashable) -> None:
         self.name = name
         self.seated, self.width = 0, WIDTH
         self.held, self.unscreened = Places(), Places()
         self.order: list[Place] = []  # the seated calls that nobody has passed
         self.unsent: set[Place] = set()  # those that are still connecting
-        self._staying: set[Place] = set()
-        self._costs = [0.0] * parts  # of those
+        self._staying: dict[Place, float] = {}  # with the cost that later calls surely wait for
+        self._cost = 0.0  # of those
 
     def unlist(self, place: Place) -> None:
         del self.held[place]
         self.unscreened.pop(place, None)
-        if place in self._staying:
-            self._staying.remove(place)
-            self._count(place, -1)
+        self._cost -= self._staying.pop(place, 0)
 
     def screen(self, outlook: Outlook) -> None:
-        """Judges the new calls as the node's queue would."""
+        """Judges the new calls as the node's queue would, up to one that needs its own peek."""
         while self.unscreened:
-            place, _ = self.unscreened.popitem(last=False)
-            more = self._costs[outlook.part] + place.costs[outlook.part] - outlook.cost
-            due, cutoff = outlook.due + more * outlook.pace, min(place.cutoff, place.begun + outlook.max_wait)
-            if due > cutoff and (outlook.pace or more >= 0):
+            place = next(iter(self.unscreened))
+            cost = place.costs[outlook.part]
+            # Only a pace shows that a cost fits the burst. A refusal without one says nothing of smaller costs.
+            if cost > outlook.cost if outlook.pace else cost < outlook.cost:
+                return
+            del self.unscreened[place]
+            has_one_limit = len(place.parts) == 1  # otherwise another limit may set the pace
+            due = outlook.due + (self._cost + cost - outlook.cost) * outlook.pace
+            cutoff = min(place.cutoff, place.begun + outlook.max_wait) if has_one_limit else place.cutoff
+            if due > cutoff:
                 place.due, cutoff = due, place.begun
             elif 0 < outlook.max_waiting <= self.seated + len(self._staying):
                 place.is_surplus = True
             else:
-                self._staying.add(place)
-                self._count(place, 1)
+                self._staying[place] = cost if has_one_limit and outlook.pace else 0
+                self._cost += self._staying[place]
             if place.is_surplus or cutoff < place.cutoff:
                 place.cutoff = cutoff
                 place.event.set()
@@ -90,6 +94,3 @@ class Line:
     def _wake_first(self) -> None:
         if self.order and self.order[0].is_admitted:
             self.order[0].event.set()
-
-    def _count(self, place: Place, sign: int) -> None:
-        self._costs = [total + sign * cost for total, cost in zip(self._costs, place.costs, strict=True)]

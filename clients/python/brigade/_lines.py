@@ -34,15 +34,20 @@ class Lines:
         self._decided_at = self._failed_at = -math.inf
 
     def join(self, place: Place) -> bool:
-        """Returns whether the caller must start the screening."""
+        """Returns whether the call is held."""
         name = tuple((str(part.limit), part.key, str(part.priority or "")) for part in place.parts)
         with self._lock:
-            line = place.line = self._lines[name] = self._lines.get(name) or Line(name, len(name))
+            line = place.line = self._lines[name] = self._lines.get(name) or Line(name)
             line.held[place] = line.unscreened[place] = None
             self._advance(line)
             if place.is_seated:
                 return False
             self._unscreened[line] = None
+            return True
+
+    def claim_screening(self) -> bool:
+        """Returns whether the caller must start a thread for it."""
+        with self._lock:
             was_screening, self.is_screening = self.is_screening, True
             return not was_screening
 

@@ -20,7 +20,7 @@ def screen(client: Any, lines: Lines) -> Generator[Any, Any, None]:
             for line in unscreened:
                 if (place := lines.first_unscreened(line)) and (outlook := (yield from _outlook(client, lines, place))):
                     lines.screen(line, outlook)
-    except BaseException:  # such as the cancellation of all tasks
+    except BaseException:
         lines.is_screening = False
         raise
 

@@ -9,7 +9,6 @@ from ._backlog import Attempt
 from ._line import Place
 from ._lines import Lines
 from ._requests import Silence, Sleep
-from ._screening import screen
 from ._waiting import LINGERING, back_offs
 
 POLLED_WAIT = 0.1  # seconds for which a call without a seat may wait at a node
@@ -51,7 +50,7 @@ class WaitingCall:
     def run(self) -> Generator[Any, Any, Answered]:
         place, answered = self._place, None
         if self._lines.join(place):
-            self._client._spawn(screen(self._client, self._lines))
+            self._client._screen(self._lines)
         try:
             yield from self._sleep(lambda: 0 if place.polls else place.cutoff)
             answered = yield from self._poll()

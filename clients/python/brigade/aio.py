@@ -12,6 +12,7 @@ from ._lines import Lines
 from ._reports import COLLECTING
 from ._requests import CLAIMING, LISTENING, OPENING, REMOTE, TRUSTED, WATCHING, Silence, Sleep
 from ._resp import Failure, decode, encode
+from ._screening import screen
 
 # To one node. Requests share them when there are more: a thousand at once must not open a thousand.
 CONNECTIONS_MAX = 16
@@ -35,6 +36,7 @@ class AsyncClient(BaseClient):
     async def _close_pool(self):
         pool = self._pool()
         pool.lines.close()
+        pool.end_screening()
         for target in self._reports.targets():
             self._start(self._report(target))
         await pool.close()
@@ -72,6 +74,11 @@ class AsyncClient(BaseClient):
         return task
 
     _spawn = _start
+
+    def _screen(self, lines):
+        pool = self._pool()
+        if pool.screening is None or pool.screening.done():
+            pool.screening = asyncio.create_task(self._run(screen(self, lines)))
 
     def _lines(self):
         return self._pool().lines
@@ -153,6 +160,14 @@ class _Pool:
         self.in_flight = 0  # requests
         self.closer = None
         self.lines = Lines(asyncio.Event)
+        self.screening = None  # a task that lasts as long as calls keep coming
+
+    def end_screening(self):
+        """close() awaits this task, but not one that later calls start."""
+        task, self.screening = self.screening, None
+        if task and task.cancel():
+            self.tasks.add(task)
+            task.add_done_callback(self.tasks.discard)
 
     def connection(self, ask):
         if ask.batch is not None:

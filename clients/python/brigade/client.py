@@ -13,6 +13,7 @@ from ._renewals import Watcher
 from ._reports import COLLECTING
 from ._requests import CLAIMING, LISTENING, REMOTE, Silence, Sleep
 from ._resp import Failure, encode
+from ._screening import screen
 
 IDLE_MAX = 64  # connections to a node that are kept while nobody needs them
 
@@ -56,6 +57,12 @@ class Client(BaseClient):
     def _spawn(self, steps):
         with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
             threading.Thread(target=self._run, args=[steps], daemon=True).start()
+            return True
+        return False
+
+    def _screen(self, lines):
+        if lines.claim_screening() and not self._spawn(screen(self, lines)):
+            lines.is_screening = False
 
     def _report_later(self, target):
         timer = threading.Timer(COLLECTING, self._run, [self._report(target)])

@@ -115,9 +115,7 @@ final class Driver {
                 yield decision;
             }
             case "acquire_all" -> {
-                Decisions decisions = client.withUndecided(told.undecided()).acquireAll(told.fields().getAsJsonArray("parts").asList().stream()
-                        .map(part -> new Told(part.getAsJsonObject()).request().waitMs(told.whole("wait_ms", 0)))
-                        .toList());
+                Decisions decisions = client.withUndecided(told.undecided()).acquireAll(parts(told));
                 reserved = decisions.results();
                 yield decisions;
             }
@@ -156,6 +154,10 @@ final class Driver {
             }
             case "end_waiting" -> Map.of("decisions", waiting.stream().map(CompletableFuture::join).toList());
             case "begin_batch" -> beginBatch(told);
+            case "begin_all" -> {
+                client.async().acquireAll(parts(told));
+                yield Map.of();
+            }
             case "end_batch" -> Map.of("decisions", waiting.stream().map(CompletableFuture::join).toList(), "order", order);
             case "reset" -> Map.of("reset", client.reset(told.text("limit"), told.text("key")));
             case "each" -> each(told);
@@ -188,11 +190,17 @@ final class Driver {
         return Map.of();
     }
 
+    private static List<Request> parts(Told told) {
+        return told.fields().getAsJsonArray("parts").asList().stream()
+                .map(part -> new Told(part.getAsJsonObject()).request().waitMs(told.whole("wait_ms", 0))).toList();
+    }
+
     private Object beginBatch(Told told) {
         AsyncClient asked = client.async();
         List<String> keys = told.texts("keys");
         order.clear();
-        waiting = IntStream.range(0, keys.size()).mapToObj(i -> asked.acquire(told.request().key(keys.get(i))).thenCompose(decision -> {
+        waiting = IntStream.range(0, keys.size()).mapToObj(i -> asked.acquire(told.request().key(keys.get(i))
+                .cost(told.has("costs") ? Double.parseDouble(told.texts("costs").get(i)) : 1)).thenCompose(decision -> {
             if (decision.admitted()) {
                 order.add(i);
             }

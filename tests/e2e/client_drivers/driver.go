@@ -46,6 +46,7 @@ type call struct {
 	Workers   int      `json:"workers"`
 	Limits    []string `json:"limits"`
 	Requests  int      `json:"requests"`
+	Costs     []int
 	Keys      []string `json:"keys"`
 	Peek      bool     `json:"peek"`
 	RouteKeys *bool    `json:"route_keys"`
@@ -189,6 +190,9 @@ func do(c call) (any, error) {
 	case "begin_batch":
 		endBatch = beginBatch(client, c)
 		return struct{}{}, nil
+	case "begin_all":
+		go client.AcquireAll(background, c.Parts, c.WaitMs)
+		return struct{}{}, nil
 	case "end_batch":
 		return endBatch(), nil
 	case "call":
@@ -236,8 +240,12 @@ func beginBatch(asked *brigade.Client, c call) func() any {
 		begun := make(chan struct{})
 		go func(i int) {
 			defer jobs.Done()
+			request := brigade.Request{Key: c.Keys[i], WaitMs: c.WaitMs}
+			if c.Costs != nil {
+				request.Cost = c.Costs[i]
+			}
 			close(begun)
-			if decisions[i], _ = asked.Acquire(background, c.Limit, brigade.Request{Key: c.Keys[i], WaitMs: c.WaitMs}); decisions[i].Admitted {
+			if decisions[i], _ = asked.Acquire(background, c.Limit, request); decisions[i].Admitted {
 				order[admitted.Add(1)-1] = i
 				_, _ = asked.Settle(background, decisions[i], 1)
 			}

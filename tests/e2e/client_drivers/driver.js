@@ -63,14 +63,18 @@ const calls = {
   },
   end_waiting: async () => ({decisions: (await Promise.all(waiting)).map(snake)}),
 
-  begin_batch({limit, keys, wait_ms: waitMs}) {
+  begin_batch({limit, keys, costs, wait_ms: waitMs}) {
     order = [];
     waiting = keys.map(async (key, i) => {
-      const decision = await client.acquire(limit, {key, waitMs});
+      const decision = await client.acquire(limit, {key, cost: costs?.[i], waitMs});
       if (decision.admitted) order.push(i);
       await client.settle(decision);
       return decision;
     });
+    return {};
+  },
+  begin_all({parts, wait_ms: waitMs}) {
+    client.acquireAll(parts, {waitMs});
     return {};
   },
   end_batch: async () => ({...await calls.end_waiting(), order}),

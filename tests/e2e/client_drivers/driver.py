@@ -116,15 +116,15 @@ class Calls:
     def end_waiting(self):
         return {"decisions": [vars(one.result()) for one in self.waiting]}
 
-    def begin_batch(self, limit, keys, wait_ms):
+    def begin_batch(self, limit, keys, wait_ms, costs=None):
         def blocking(index, key):
-            decision = self.client.acquire(limit, key, wait_ms=wait_ms)
+            decision = self.client.acquire(limit, key, cost=costs[index] if costs else 1, wait_ms=wait_ms)
             self.order += [index] * decision.admitted
             self.client.settle(decision)
             return decision
 
         async def awaited(index, key):
-            decision = await self.client.acquire(limit, key, wait_ms=wait_ms)
+            decision = await self.client.acquire(limit, key, cost=costs[index] if costs else 1, wait_ms=wait_ms)
             self.order += [index] * decision.admitted
             await self.client.settle(decision)
             return decision
@@ -133,6 +133,10 @@ class Calls:
         self.waiting = [asyncio.run_coroutine_threadsafe(awaited(*job), self.loop) if self.loop else pool.submit(blocking, *job)
                         for job in enumerate(keys)]
         pool.shutdown(wait=False)
+        return {}
+
+    def begin_all(self, parts, wait_ms):
+        threading.Thread(target=self.ask, args=["acquire_all", parts], kwargs={"wait_ms": wait_ms}, daemon=True).start()
         return {}
 
     def end_batch(self):

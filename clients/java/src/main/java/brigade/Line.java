@@ -1,9 +1,11 @@
 package brigade;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 
 /** The calls for the same limits, keys and priorities: their order, and which of them may stay (protocol 16.4). It does no I/O. */
@@ -21,16 +23,12 @@ final class Line {
 
     private final Set<Waiter> held = new LinkedHashSet<>();
     private final Set<Waiter> unscreened = new LinkedHashSet<>();
-    private final Set<Waiter> staying = new HashSet<>();
-    private final double[] costs; // of those, by part
+    private final Map<Waiter, Double> staying = new HashMap<>(); // with the cost that later calls surely wait for
+    private double stayingCost;
     private final List<Waiter> order = new ArrayList<>(); // the seated calls that nobody has passed
     private final Set<Waiter> unsent = new HashSet<>(); // those that are still connecting
     private int seats;
     private int width = Lines.WIDTH_MIN;
-
-    Line(int parts) {
-        costs = new double[parts];
-    }
 
     /** Null if none is held. */
     Waiter first() {
@@ -62,33 +60,31 @@ final class Line {
     void unlist(Waiter waiter) {
         held.remove(waiter);
         unscreened.remove(waiter);
-        if (staying.remove(waiter)) {
-            count(waiter, -1);
-        }
+        stayingCost -= staying.getOrDefault(waiter, 0.0);
+        staying.remove(waiter);
     }
 
-    private void count(Waiter waiter, int sign) {
-        for (int part = 0; part < costs.length; part++) {
-            costs[part] += sign * waiter.cost(part);
-        }
-    }
-
-    /** Judges the new calls as the node's queue would. */
+    /** Judges the new calls as the node's queue would, up to one that needs its own peek. */
     void screen(Outlook told) {
-        for (Waiter waiter : unscreened) {
-            double more = costs[told.part()] + waiter.cost(told.part()) - told.cost();
-            long due = (long) (told.due() + more * told.pace());
-            long cutoff = waiter.shortenWait(told.maxWait());
-            if (due > cutoff && (told.pace() > 0 || more >= 0)) {
+        for (Waiter waiter = firstUnscreened(); waiter != null; waiter = firstUnscreened()) {
+            double cost = waiter.cost(told.part());
+            // Only a pace shows that a cost fits the burst. A refusal without one says nothing of smaller costs.
+            if (told.pace() > 0 ? cost > told.cost() : cost < told.cost()) {
+                return;
+            }
+            unscreened.remove(waiter);
+            boolean hasOneLimit = waiter.parts() == 1; // otherwise another limit may set the pace
+            long due = (long) (told.due() + (stayingCost + cost - told.cost()) * told.pace());
+            long cutoff = waiter.shortenWait(hasOneLimit ? told.maxWait() : Long.MAX_VALUE);
+            if (due > cutoff) {
                 waiter.onHopeless(due);
             } else if (told.maxWaiting() > 0 && seats + staying.size() >= told.maxWaiting()) {
                 waiter.onSurplus();
             } else {
-                staying.add(waiter);
-                count(waiter, 1);
+                staying.put(waiter, hasOneLimit && told.pace() > 0 ? cost : 0);
+                stayingCost += staying.get(waiter);
             }
         }
-        unscreened.clear();
     }
 
     void seat(Waiter waiter) {

@@ -30,7 +30,7 @@ final class Lines {
     private long decidedAt = -DECISION_LASTS;
 
     Line join(Waiter waiter) {
-        Line line = byName.computeIfAbsent(waiter.lineName(), name -> new Line(waiter.parts()));
+        Line line = byName.computeIfAbsent(waiter.lineName(), name -> new Line());
         line.hold(waiter);
         advance(line);
         return line;
