@@ -112,14 +112,14 @@ def test_a_limit_that_is_short_for_a_while_does_not_cut_the_wait_for_several(cli
         assert all(fault.release() for fault in faults) and have_their_turn(held.result())
 
 
-@pytest.mark.parametrize("costs", [[50], [1, 5]], ids=["alone", "behind another"])
+@pytest.mark.parametrize("costs", [[50], [1, 4]], ids=["alone", "behind another"])
 def test_a_cost_above_the_burst_does_not_count_against_later_calls(client: Driver, relays: Relays, nodes: list[Node], costs: list[int]) -> None:
     key, batch = next(KEYS), {"limit": "wait-minute", "wait_ms": 600_000}
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
     decided(nodes[0], {"limit": "wait-minute", "key": key})
     client.do("begin_batch", **batch, keys=[key] * WIDTH)
     until(lambda: len(waits_asked(relays)) >= WIDTH, "the first calls wait at a node")
-    for held in (costs, [1]):
+    for held in (costs, [1, 1, 1]):
         with screened(relays):
             client.do("begin_batch", **batch, keys=[key] * len(held), costs=held)
     exempt(nodes[0], "wait-minute", key)
