@@ -130,6 +130,13 @@ std::optional<SettleReply> Node::settle_reservation(const SettleRequest& request
     return admin_.has_version(kCallsVersion) ? decisions_.report(request, ticket, now)
                                              : SettleReply{.verdict = SettleVerdict::kBadRequest};
   }
+  // A node that has just started cannot tell yet that there is no such slot.
+  if (request.id.is_slot() && !limits_.has_seen_slots() &&
+      !std::ranges::all_of(sessions_.all(), [&](const SessionClient& one) {
+        return sessions_.knows_limits_of(one.shard());
+      })) {
+    return SettleReply{.verdict = SettleVerdict::kNoWay};
+  }
   if (request.id.sequence == 0 || request.id.is_slot()) {
     return slots_.settle(request, ticket, now);
   }

@@ -41,3 +41,16 @@ def test_only_open_slots_stay_taken() -> None:
             return refusal["retry_after_ms"]
 
         until(lambda: wait_ms() > 60_000, "a long wait")
+
+
+def test_a_node_that_has_just_started_does_not_deny_a_slot() -> None:
+    with cluster(2, "--shards", "2", limits=LIMITS) as (first, last):
+        slot = {"reservation": acquire(last, "open")["reservation"]}
+        first.end()
+        last.end()
+        last.start()
+        until(lambda: last.get("/healthz")[0] == 200, "the node listens")
+        assert ask(last, slot, "/v1/settle")[0] == 503  # so its client tries again
+        first.start()
+        until(lambda: ask(last, slot, "/v1/settle")[0] != 503, "the owner answers")
+        until(lambda: peek(last, "jobs", "open")[0], "the slot is free")
