@@ -302,7 +302,13 @@ bool Waiters::goes_on(OpenRequest& open, Decision& decision, Instant now) {
     }
   }
   const bool has_time = open.parts[decision.refused_by].queue.until > now.slow;
-  if (decision.verdict == Verdict::kNoRights && waiter.counted && has_time) {
+  // With a session, a spread limit gives no decision only while its first tokens come.
+  const auto has_session = [&] {
+    SharedLimit* const spread =
+        parts_.limits.share_of(open.parts[decision.refused_by].request.limit);
+    return spread != nullptr && spread->share().valid(now);
+  };
+  if (decision.verdict == Verdict::kNoRights && has_time && (waiter.counted || has_session())) {
     waiter.tries_at = now.slow + kTryPauseMost;
     return true;
   }
