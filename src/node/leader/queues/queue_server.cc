@@ -51,6 +51,14 @@ void tell_end_of_block(DecisionReply& reply, Duration left) {
   }
 }
 
+// A mover may have waited only for its tenant's cap. That is no reason to refuse another request.
+Duration wait_for_movers(const Movers& movers, const TurnQueue::Entry& entry,
+                         const bucket::LimitSpec& spec, bool may_wait, Instant now) {
+  return spec.has_tenants() && !may_wait
+             ? Duration::zero()
+             : movers.hold_up({entry.reserved, entry.arrival}, now.slow);
+}
+
 }  // namespace
 
 QueueServer::QueueServer(const LeaderContext& context, const Parts& parts, const Handover* handover,
@@ -252,10 +260,7 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
     return true;
   }
   HeldBack lack = shortage(queue, entry, spec, now);
-  // A mover may have waited only for its tenant's cap. That is no reason to refuse another.
-  const Duration for_movers = spec.has_tenants() && !may_wait
-                                  ? Duration::zero()
-                                  : queue.movers.hold_up({entry.reserved, entry.arrival}, now.slow);
+  const Duration for_movers = wait_for_movers(queue.movers, entry, spec, may_wait, now);
   lack.wait = std::max(lack.wait, for_movers);
   lack.reason =
       spec.has_only_slots() && for_movers > Duration::zero() ? Reason::kNoSlot : lack.reason;
