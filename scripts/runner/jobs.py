@@ -14,8 +14,6 @@ from manifest import ROOT, Stage
 LOGS = Path("build/test-logs")
 # End-to-end tests wait most of the time.
 AT_ONCE = min(12, 3 * len(os.sched_getaffinity(0)))
-# The default piece runs no browser, compiler or simulator beside them.
-DEFAULT_AT_ONCE = min(12, 4 * len(os.sched_getaffinity(0)))
 # Only for hangs, so that the other stages still get their turn.
 TEST_SECONDS, OTHER_SECONDS = 20 * 60, 90 * 60
 CLEANUP_SECONDS = 60
@@ -74,7 +72,7 @@ class Jobs:
         for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
             signal.signal(number, lambda caught, _: self._signals.append(caught))
 
-    def run(self, stages: list[Stage], at_once: int = AT_ONCE) -> Iterator[Job]:
+    def run(self, stages: list[Stage]) -> Iterator[Job]:
         """Starts the stages in order, and yields each job when it has ended. Says what runs while none ends."""
         waiting = list(stages)
         running: list[Job] = []
@@ -91,7 +89,7 @@ class Jobs:
                 if running and time.monotonic() - quiet_since > QUIET_SECONDS:
                     quiet_since = time.monotonic()
                     self._tell(f"...   {', '.join(job.progress() for job in running)}")
-                if waiting and len(running) < at_once:
+                if waiting and len(running) < AT_ONCE:
                     running.append(Job(waiting.pop(0)))
         finally:
             for job in running:

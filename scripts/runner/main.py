@@ -6,7 +6,7 @@ import sys
 import textwrap
 import time
 
-from jobs import AT_ONCE, DEFAULT_AT_ONCE, Jobs
+from jobs import Jobs
 from manifest import ROOT, Manifest, Stage, builds_of, needs_of
 from results import Passes, Result, result_of
 
@@ -36,7 +36,7 @@ class Run:
                 return
             beside = []
         built = [stage for stage in stages if not stage.alone and stage.build]
-        self._test(beside + built, DEFAULT_AT_ONCE if name == "default" else AT_ONCE)
+        self._test(beside + built)
         self._test([stage for stage in stages if stage.alone], at_once=1)
 
     def _passed_before(self, stage: Stage) -> bool:
@@ -46,10 +46,10 @@ class Run:
             self._count(stage, result)
         return result is not None
 
-    def _test(self, stages: list[Stage], at_once: int = AT_ONCE) -> list[Stage]:
+    def _test(self, stages: list[Stage]) -> list[Stage]:
         """Returns the stages that failed."""
         failed = []
-        for job in self._jobs.run(stages, at_once):
+        for job in self._jobs.run(stages):
             output = job.log.read_text(errors="replace")
             result = result_of(1 if job.stopped else job.process.returncode, output)
             took = f"{job.stage.name} ({'stopped after ' if job.stopped else ''}{job.seconds:.0f}s, {job.cpu_seconds:.0f}s of CPU)"
