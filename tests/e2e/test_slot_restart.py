@@ -21,6 +21,14 @@ def restart(nodes: list[Node], how: signal.Signals) -> None:
         node.await_ready()
 
 
+def listens(node: Node) -> bool:
+    try:
+        node.get("/healthz")
+    except OSError:
+        return False
+    return True
+
+
 def test_only_open_slots_stay_taken() -> None:
     with cluster(2, "--shards", "2", limits=LIMITS) as nodes:
         # The second node stops without a quorum, so no shard is handed over.
@@ -49,7 +57,7 @@ def test_a_node_that_has_just_started_does_not_deny_a_slot() -> None:
         first.end()
         last.end()
         last.start()
-        until(lambda: last.get("/healthz")[0] == 200, "the node listens")
+        until(lambda: listens(last), "the node listens")
         assert ask(last, slot, "/v1/settle")[0] == 503  # so its client tries again
         first.start()
         until(lambda: ask(last, slot, "/v1/settle")[0] != 503, "the owner answers")
