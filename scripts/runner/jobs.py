@@ -72,7 +72,7 @@ class Jobs:
         for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
             signal.signal(number, lambda caught, _: self._signals.append(caught))
 
-    def run(self, stages: list[Stage]) -> Iterator[Job]:
+    def run(self, stages: list[Stage], at_once: int = AT_ONCE) -> Iterator[Job]:
         """Starts the stages in order, and yields each job when it has ended. Says what runs while none ends."""
         waiting = list(stages)
         running: list[Job] = []
@@ -89,7 +89,7 @@ class Jobs:
                 if running and time.monotonic() - quiet_since > QUIET_SECONDS:
                     quiet_since = time.monotonic()
                     self._tell(f"...   {', '.join(job.progress() for job in running)}")
-                if waiting and len(running) < AT_ONCE:
+                if waiting and len(running) < at_once:
                     running.append(Job(waiting.pop(0)))
         finally:
             for job in running:

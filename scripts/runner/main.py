@@ -6,7 +6,7 @@ import sys
 import textwrap
 import time
 
-from jobs import Jobs
+from jobs import AT_ONCE, Jobs
 from manifest import ROOT, Manifest, Stage, builds_of, needs_of
 from results import Passes, Result, result_of
 
@@ -46,10 +46,10 @@ class Run:
             self._count(stage, result)
         return result is not None
 
-    def _test(self, stages: list[Stage]) -> list[Stage]:
+    def _test(self, stages: list[Stage], at_once: int = AT_ONCE) -> list[Stage]:
         """Returns the stages that failed."""
         failed = []
-        for job in self._jobs.run(stages):
+        for job in self._jobs.run(stages, at_once):
             output = job.log.read_text(errors="replace")
             result = result_of(1 if job.stopped else job.process.returncode, output)
             took = f"{job.stage.name} ({'stopped after ' if job.stopped else ''}{job.seconds:.0f}s, {job.cpu_seconds:.0f}s of CPU)"
