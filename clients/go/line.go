@@ -35,6 +35,9 @@ type waiter struct {
 	parts                           []taking
 	begun                           time.Time
 	inLine, inUnscreened, inPolling *list.Element
+	inNewcomers, inOverdue          *list.Element
+	isNewcomer                      bool // it has begun its line
+	hasSpareSeat                    bool
 	stays, isUnsent, isAdmitted     bool
 	counted                         float64 // the cost that later calls surely wait for
 

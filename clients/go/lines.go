@@ -21,8 +21,9 @@ const (
 type lines struct {
 	mutex               sync.Mutex
 	byName              map[string]*line
-	seats               int            // that are taken
+	seats, spareSeats   int            // that are taken
 	polling             list.List      // of *waiter: the first of each line that has no seat
+	newcomers, overdue  list.List      // among those; the latter want a spare seat
 	unscreened          map[*line]bool // not empty while the screening runs
 	failedAt, decidedAt time.Time      // of the latest rounds
 }
@@ -35,10 +36,11 @@ func (l *lines) join(asked *command, now time.Time) (w *waiter, screens bool) {
 	}
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if l.byName[name] == nil {
+	isNew := l.byName[name] == nil
+	if isNew {
 		l.byName[name] = &line{name: name, width: widthMin}
 	}
-	w = &waiter{line: l.byName[name], parts: asked.parts, begun: now, changed: make(chan struct{}, 1)}
+	w = &waiter{line: l.byName[name], parts: asked.parts, begun: now, isNewcomer: isNew, changed: make(chan struct{}, 1)}
 	w.cutoff.Store(int64(asked.wait))
 	w.inLine, w.inUnscreened = w.line.held.PushBack(w), w.line.unscreened.PushBack(w)
 	if l.advance(w.line); !w.isSeated.Load() {
@@ -93,8 +95,9 @@ func (l *lines) mayReturn(w *waiter, passes bool) bool {
 func (l *lines) wantSpareSeat(w *waiter) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if !w.isSeated.Load() && l.seats < seatsMax+spareMax {
-		l.seat(w)
+	if w.polls.Load() && !w.isSeated.Load() && w.inOverdue == nil {
+		w.inOverdue = l.overdue.PushBack(w)
+		l.fillSpareSeat()
 	}
 }
 
@@ -106,11 +109,8 @@ func (l *lines) leave(w *waiter, width int) {
 		w.line.width = width
 	}
 	if w.isSeated.Load() {
-		l.seats--
 		w.line.unseat(w)
-		if oldest := l.polling.Front(); oldest != nil && l.seats < seatsMax {
-			l.seat(oldest.Value.(*waiter))
-		}
+		l.passSeat(w)
 	}
 	if l.advance(w.line); w.line.seats == 0 && w.line.held.Len() == 0 {
 		delete(l.byName, w.line.name)
@@ -126,6 +126,9 @@ func (l *lines) advance(one *line) {
 		}
 		if one.seats == 0 && first.inPolling == nil {
 			first.inPolling = l.polling.PushBack(first)
+			if first.isNewcomer {
+				first.inNewcomers = l.newcomers.PushBack(first)
+			}
 			first.polls.Store(true)
 			first.wake()
 		}
@@ -133,9 +136,34 @@ func (l *lines) advance(one *line) {
 	}
 }
 
+// passSeat lets newcomers pass the backlogs, but at most at every other turn of a seat.
+func (l *lines) passSeat(leaving *waiter) {
+	if leaving.hasSpareSeat {
+		l.spareSeats--
+		l.fillSpareSeat()
+		return
+	}
+	l.seats--
+	if l.newcomers.Len() > 0 && !leaving.isNewcomer {
+		l.seat(l.newcomers.Front().Value.(*waiter))
+	} else if l.polling.Len() > 0 {
+		l.seat(l.polling.Front().Value.(*waiter))
+	}
+}
+
+func (l *lines) fillSpareSeat() {
+	if l.overdue.Len() > 0 && l.spareSeats < spareMax {
+		w := l.overdue.Front().Value.(*waiter)
+		w.hasSpareSeat = true
+		l.spareSeats++
+		l.seat(w)
+	}
+}
+
 func (l *lines) seat(w *waiter) {
-	l.unlist(w)
-	l.seats++
+	if l.unlist(w); !w.hasSpareSeat {
+		l.seats++
+	}
 	w.line.seats++
 	w.line.unsent++
 	w.isUnsent = true
@@ -147,6 +175,12 @@ func (l *lines) seat(w *waiter) {
 func (l *lines) unlist(w *waiter) {
 	if w.line.unlist(w); w.inPolling != nil {
 		l.polling.Remove(w.inPolling)
+	}
+	if w.inNewcomers != nil {
+		l.newcomers.Remove(w.inNewcomers)
+	}
+	if w.inOverdue != nil {
+		l.overdue.Remove(w.inOverdue)
 	}
 }
 

@@ -16,6 +16,7 @@ class Place {
   hasLane = false;
   isSurplus = false;
   isAdmitted = false;
+  isNewcomer = false; // it has begun its line
 
   /**
    * @param {Line} line

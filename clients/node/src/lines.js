@@ -14,9 +14,15 @@ const LANES = 16;
 class Lines {
   /** @type {Map<string, Line>} */
   #lines = new Map();
-  #seated = 0;
+  #seated = 0; // without the spare seats
+  /** @type {Set<Place>} */
+  #inSpareSeats = new Set();
   /** @type {Fifo<Place>} */
   #polling = new Fifo();
+  /** @type {Fifo<Place>} among the polling calls */
+  #newcomers = new Fifo();
+  /** @type {Fifo<Place>} the polling calls that want a spare seat */
+  #overdue = new Fifo();
   #freeLanes = LANES;
   /** @type {Fifo<Place>} */
   #wantLanes = new Fifo();
@@ -30,6 +36,7 @@ class Lines {
     const name = JSON.stringify(request.parts.map(({limit, key, priority}) => [limit, keyName(key), priority || '']));
     const line = this.#lines.get(name) ?? new Line(name);
     const place = new Place(line, request, now, wake);
+    place.isNewcomer = !this.#lines.has(name);
     this.#lines.set(name, line);
     line.held.add(place);
     line.unscreened.add(place);
@@ -48,8 +55,7 @@ class Lines {
     this.freeLane(place);
     if (place.isSeated) {
       line.unseat(place);
-      this.#seated--;
-      if (this.#polling.first) this.#advance(this.#polling.first.line);
+      this.#passSeat(place);
     }
     this.#advance(line);
   }
@@ -61,7 +67,8 @@ class Lines {
 
   /** @param {Place} place */
   wantSpareSeat(place) {
-    if (this.#polling.has(place) && this.#seated < SEATS + SPARE_SEATS) this.#seat(place);
+    if (this.#polling.has(place) && !this.#overdue.has(place)) this.#overdue.add(place);
+    this.#giveSpareSeat();
   }
 
   /** @param {Place} place */
@@ -75,6 +82,27 @@ class Lines {
     if (place.hasLane) this.#freeLanes++;
     place.hasLane = false;
     this.#giveLane();
+  }
+
+  /**
+   * Newcomers pass the backlogs, but at most at every other turn of a seat.
+   * @param {Place} leaving
+   */
+  #passSeat(leaving) {
+    if (this.#inSpareSeats.delete(leaving)) {
+      this.#giveSpareSeat();
+      return;
+    }
+    this.#seated--;
+    const next = (!leaving.isNewcomer && this.#newcomers.first) || this.#polling.first;
+    if (next) this.#seat(next);
+  }
+
+  #giveSpareSeat() {
+    const place = this.#overdue.first;
+    if (!place || this.#inSpareSeats.size === SPARE_SEATS) return;
+    this.#inSpareSeats.add(place);
+    this.#seat(place);
   }
 
   #giveLane() {
@@ -98,6 +126,7 @@ class Lines {
       this.#lines.delete(line.name);
     } else if (!this.#polling.has(first)) {
       this.#polling.add(first);
+      if (first.isNewcomer) this.#newcomers.add(first);
       this.wantLane(first);
     }
   }
@@ -108,7 +137,7 @@ class Lines {
     place.line.seated++;
     place.line.order.push(place);
     place.line.unsent.add(place);
-    this.#seated++;
+    if (!this.#inSpareSeats.has(place)) this.#seated++;
     place.isSeated = true;
     place.wake();
   }
@@ -116,7 +145,7 @@ class Lines {
   /** @param {Place} place */
   #unlist(place) {
     place.line.unlist(place);
-    for (const queue of [this.#polling, this.#wantLanes]) queue.delete(place);
+    for (const queue of [this.#polling, this.#newcomers, this.#overdue, this.#wantLanes]) queue.delete(place);
   }
 }
 

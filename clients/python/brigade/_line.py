@@ -32,6 +32,7 @@ class Place:
         self.cutoff = begun + wait  # the time of its last try
         self.due = 0.0  # the turn of a hopeless call
         self.is_seated = self.polls = self.has_lane = self.is_surplus = self.is_admitted = False
+        self.is_newcomer = False  # it has begun its line
 
 
 Places = collections.OrderedDict[Place, None]

@@ -28,15 +28,18 @@ class Lines:
         self._lock = threading.RLock()  # the collector may end a call in any thread
         self._lines: dict[Hashable, Line] = {}
         self._polling, self._before_lanes = Places(), Places()
+        self._newcomers, self._overdue = Places(), Places()  # among the polling calls; the latter want a spare seat
+        self._in_spare_seats: set[Place] = set()
         self._unscreened: dict[Line, None] = {}
         self.is_screening = False
-        self._seats = self._lanes = 0  # that are taken
+        self._seats = self._lanes = 0  # that are taken, without the spare seats
         self._decided_at = self._failed_at = -math.inf
 
     def join(self, place: Place) -> bool:
         """Returns whether the call is held."""
         name = tuple((str(part.limit), part.key, str(part.priority or "")) for part in place.parts)
         with self._lock:
+            place.is_newcomer = name not in self._lines
             line = place.line = self._lines[name] = self._lines.get(name) or Line(name)
             line.held[place] = line.unscreened[place] = None
             self._advance(line)
@@ -77,8 +80,9 @@ class Lines:
 
     def want_spare_seat(self, place: Place) -> None:
         with self._lock:
-            if place in self._polling and self._seats < SEATS + SPARE_SEATS:
-                self._seat(place)
+            if place in self._polling:
+                self._overdue[place] = None
+                self._fill_spare_seat()
 
     def leave(self, place: Place, spare: float | None) -> None:
         """`spare`: how many more such calls the limits would admit now, if a node has said so."""
@@ -87,13 +91,10 @@ class Lines:
             if spare is not None:
                 line.width = int(max(WIDTH, min(spare, SHARED_SEATS)))
             if place.is_seated:
-                self._seats -= 1
                 line.unseat(place)
-                if self._polling and self._seats < SEATS:
-                    self._seat(next(iter(self._polling)))
+                self._pass_seat(place)
             else:
-                line.unlist(place)
-                self._polling.pop(place, None)
+                self._unlist(place)
             self._advance(line)
             if not (line.seated or line.held):
                 del self._lines[line.name]
@@ -135,12 +136,33 @@ class Lines:
             self._seat(next(iter(line.held)))
         if line.held and not line.seated and not (first := next(iter(line.held))).polls:
             first.polls, self._polling[first] = True, None
+            if first.is_newcomer:
+                self._newcomers[first] = None
             first.event.set()
 
-    def _seat(self, place: Place) -> None:
+    def _pass_seat(self, leaving: Place) -> None:
+        """Newcomers pass the backlogs, but at most at every other turn of a seat."""
+        if leaving in self._in_spare_seats:
+            self._in_spare_seats.remove(leaving)
+            self._fill_spare_seat()
+            return
+        self._seats -= 1
+        if self._polling:
+            self._seat(next(iter(self._newcomers if self._newcomers and not leaving.is_newcomer else self._polling)))
+
+    def _fill_spare_seat(self) -> None:
+        if self._overdue and len(self._in_spare_seats) < SPARE_SEATS:
+            self._in_spare_seats.add(place := next(iter(self._overdue)))
+            self._seat(place)
+
+    def _unlist(self, place: Place) -> None:
         place.line.unlist(place)
-        self._polling.pop(place, None)
-        self._seats += 1
+        for places in (self._polling, self._newcomers, self._overdue):
+            places.pop(place, None)
+
+    def _seat(self, place: Place) -> None:
+        self._unlist(place)
+        self._seats += place not in self._in_spare_seats
         place.line.seated += 1
         place.line.order.append(place)
         place.line.unsent.add(place)

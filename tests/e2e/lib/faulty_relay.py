@@ -15,6 +15,7 @@ INSTEAD = {"unavailable": b"-UNAVAILABLE no leader\r\n", "rejected": b"-ERR no s
            "behind": b"-ERR no such limit\r\n",
            "busy": b"*7\r\n:0\r\n:100\r\n$8\r\nshop-one\r\n$11\r\nserver_busy\r\n*0\r\n$-1\r\n$-1\r\n",
            "full queue": b"-UNAVAILABLE too many requests wait for this limit: this is not charged, ask another node (limit wait-slots)\r\n"}
+PROMISE = b"*8\r\n:0\r\n:0\r\n:1\r\n$4\r\nnone\r\n$-1\r\n$-1\r\n$-1\r\n$5\r\nempty\r\n"
 
 
 class Fault:
@@ -72,6 +73,7 @@ class Relays:
         self._frozen: dict[str, Fault] = {}  # by address
         self.rejects_call = self.rejects_slot = self.rejects_several = self.rejects_pause = False  # as a node of an earlier release does
         self.rejects_route = self.rejects_reset = self.rejects_waited = self.rejects_queue = False  # likewise
+        self.promises_slots = False  # a peek that finds no slot is told that its tokens are there in 1 ms
         self.is_queued = False  # each acquire says that it has waited for a minute at its server
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
         self._servers = [socket.create_server((HOST, 0)) for _ in targets]
@@ -174,6 +176,8 @@ class Relays:
                     _end(server)
                 if kind in ("lost", "late crash", "late loss"):
                     break
+                if self.promises_slots and b"BRIGADE.PEEK" in command and b"no_slot" in answer:
+                    answer = PROMISE
                 if self.leader and b"\r\nROUTE\r\n" in command:
                     answer = b"\r\n".join([*answer.split(b"\r\n")[:7], b"$%d" % len(self.leader), self.leader, b""])
                 client.sendall(b"-UNCERTAIN may have been charged\r\n" if kind == "uncertain" else answer)

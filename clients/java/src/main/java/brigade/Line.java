@@ -21,6 +21,7 @@ final class Line {
         static final Outlook UNKNOWN = new Outlook(0, 0, 0, 0, Long.MAX_VALUE / 4, 0);
     }
 
+    private final Waiter newcomer; // the call that has begun it
     private final Set<Waiter> held = new LinkedHashSet<>();
     private final Set<Waiter> unscreened = new LinkedHashSet<>();
     private final Map<Waiter, Double> staying = new HashMap<>(); // with the cost that later calls surely wait for
@@ -29,6 +30,14 @@ final class Line {
     private final Set<Waiter> unsent = new HashSet<>(); // those that are still connecting
     private int seats;
     private int width = Lines.WIDTH_MIN;
+
+    Line(Waiter newcomer) {
+        this.newcomer = newcomer;
+    }
+
+    boolean beganWith(Waiter waiter) {
+        return waiter == newcomer;
+    }
 
     /** Null if none is held. */
     Waiter first() {

@@ -23,14 +23,17 @@ final class Lines {
 
     private final Map<List<String>, Line> byName = new HashMap<>();
     private final Set<Waiter> seated = new HashSet<>();
+    private final Set<Waiter> inSpareSeats = new HashSet<>(); // among those
     private final Set<Waiter> polling = new LinkedHashSet<>(); // the first of each line that has no seat
+    private final Set<Waiter> newcomers = new LinkedHashSet<>(); // the polling calls that have begun their lines
+    private final Set<Waiter> overdue = new LinkedHashSet<>(); // the polling calls that want a spare seat
     private final Set<Waiter> inLanes = new HashSet<>();
     private final Set<Waiter> beforeLanes = new LinkedHashSet<>();
     private long failedAt = -FAILURE_LASTS;
     private long decidedAt = -DECISION_LASTS;
 
     Line join(Waiter waiter) {
-        Line line = byName.computeIfAbsent(waiter.lineName(), name -> new Line());
+        Line line = byName.computeIfAbsent(waiter.lineName(), name -> new Line(waiter));
         line.hold(waiter);
         advance(line);
         return line;
@@ -44,8 +47,10 @@ final class Lines {
         }
         if (seated.remove(waiter)) {
             line.unseat(waiter);
-            if (!polling.isEmpty() && seated.size() < SEATS_MAX) {
-                seat(polling.iterator().next());
+            if (inSpareSeats.remove(waiter)) {
+                fillSpareSeat();
+            } else if (!polling.isEmpty()) { // newcomers pass the backlogs, but at most at every other turn of a seat
+                seat((newcomers.isEmpty() || line.beganWith(waiter) ? polling : newcomers).iterator().next());
             }
         }
         advance(line);
@@ -55,17 +60,29 @@ final class Lines {
     }
 
     void advance(Line line) {
-        while (line.wantsSeat() && seated.size() < (line.hasSeat() ? WIDTH_MAX : SEATS_MAX)) {
+        while (line.wantsSeat() && seated.size() - inSpareSeats.size() < (line.hasSeat() ? WIDTH_MAX : SEATS_MAX)) {
             seat(line.first());
         }
         if (!line.hasSeat() && line.first() != null && polling.add(line.first())) {
+            if (line.beganWith(line.first())) {
+                newcomers.add(line.first());
+            }
             awaitLane(line.first());
         }
     }
 
     void wantSpareSeat(Waiter waiter) {
-        if (polling.contains(waiter) && seated.size() < SEATS_MAX + SPARE_SEATS) {
-            seat(waiter);
+        if (polling.contains(waiter)) {
+            overdue.add(waiter);
+            fillSpareSeat();
+        }
+    }
+
+    private void fillSpareSeat() {
+        if (!overdue.isEmpty() && inSpareSeats.size() < SPARE_SEATS) {
+            Waiter first = overdue.iterator().next();
+            inSpareSeats.add(first);
+            seat(first);
         }
     }
 
@@ -79,6 +96,8 @@ final class Lines {
         Line line = byName.get(waiter.lineName());
         line.unlist(waiter);
         polling.remove(waiter);
+        newcomers.remove(waiter);
+        overdue.remove(waiter);
         beforeLanes.remove(waiter);
         freeLane(waiter);
         return line;
