@@ -28,6 +28,7 @@ type command struct {
 	queuedAt      time.Time     // when its first request was sent; zero: none was
 	wasClosed     bool          // Close has ended its wait
 	lacksRoom     bool          // its last round met a shortage, or its turn never came
+	obstacle      *obstacle     // why its turn never came, if that is known
 	timedOut      bool          // at one node or more
 }
 

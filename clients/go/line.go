@@ -18,7 +18,12 @@ type line struct {
 	unsent           int     // seated calls that are still connecting
 	staying          int     // held calls that have passed the screening
 	cost             float64 // that those have counted
+
+	obstacle atomic.Pointer[obstacle] // needs no mutex
 }
+
+// obstacle is from a line's latest refusal.
+type obstacle struct{ limit, reason string }
 
 // outlook is what a node says of a bucket that lacks tokens.
 type outlook struct {
@@ -64,6 +69,19 @@ func (w *waiter) cost(part int) float64 {
 		return cost
 	}
 	return 0
+}
+
+// noteAnswer takes an answer for several limits, or else for this one, or nil.
+func (l *line) noteAnswer(answer []any, limit string) {
+	if answer == nil || answer[0] != 0 {
+		return
+	}
+	if named, several := answer[2].(string); several {
+		limit = named
+	}
+	if reason := refusalOf(answer).Reason; reason != "" && reason != "too_costly" { // that says nothing of other calls
+		l.obstacle.Store(&obstacle{limit, reason})
+	}
 }
 
 func (l *line) unlist(w *waiter) {

@@ -45,9 +45,15 @@ func queueFull(asked *command) Decisions {
 	one := Decision{Decided: true, RetryAfterMs: queueRetryMs, ResetAfterMs: -1, Source: "none", Reason: "queue_full"}
 	all := Decisions{Decided: true, RetryAfterMs: queueRetryMs, Reason: one.Reason, Results: []Decision{one}}
 	if asked.parts != nil {
-		all.RefusedBy = asked.parts[0].limit
+		all.RefusedBy, all.Results = asked.parts[0].limit, nil
 	}
-	for one.Reason = ""; len(all.Results) < len(asked.parts); {
+	if asked.obstacle != nil {
+		all.RefusedBy, all.Reason = asked.obstacle.limit, asked.obstacle.reason
+	}
+	for _, part := range asked.parts {
+		if one.Reason = ""; part.limit == all.RefusedBy {
+			one.Reason = all.Reason
+		}
 		all.Results = append(all.Results, one)
 	}
 	return all

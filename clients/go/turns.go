@@ -52,6 +52,7 @@ func (c *Client) askInTurn(ctx context.Context, asked *command) (*node, []any, e
 			}
 		}
 	} else if t.answer != nil { // the node has not counted the held calls
+		w.line.noteAnswer(t.answer, asked.parts[0].limit)
 		raiseRetry(t.answer, int((time.Duration(w.due.Load()) - time.Since(w.begun)).Milliseconds()))
 	}
 	return t.node, t.answer, t.err
@@ -68,6 +69,9 @@ func (t *turn) awaitSeat(ctx context.Context) bool {
 	for !w.isSeated.Load() {
 		if held.Err() != nil || t.asked.isClosing() || w.isSurplus.Load() {
 			t.err, t.asked.lacksRoom = ctx.Err(), w.isSurplus.Load() || !t.client.lines.nodesFail(w.begun, time.Now())
+			if !w.isSurplus.Load() {
+				t.asked.obstacle = w.line.obstacle.Load()
+			}
 			return false
 		}
 		lanes, sleep := t.client.lanes, w.waitLeft()
@@ -112,6 +116,7 @@ func (t *turn) poll(ctx, held context.Context) (refusal Decision, hasEnded bool)
 	}
 	n, answer, err := t.client.askWhileWaiting(ctx, t.asked, t.ends, shorter(pollingWait, t.waiter.waitLeft()))
 	if answer != nil && answer[0] == 0 && !t.asked.isCharge() {
+		t.waiter.line.noteAnswer(answer, t.asked.parts[0].limit)
 		if refusal = refusalOf(answer); refusal.Reason == "" && peeked.Admitted { // the next peek tells the real one
 			refusal.Reason = noSlot
 		}
@@ -130,6 +135,7 @@ func (t *turn) peek(ctx context.Context) (peeked Decision, err error) {
 		if answer == nil {
 			return Decision{}, err
 		}
+		t.waiter.line.noteAnswer(answer, part.limit)
 		if peeked = acquired(answer).from(n, ""); !peeked.Admitted {
 			break
 		}

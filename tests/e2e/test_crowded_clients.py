@@ -1,9 +1,11 @@
-"""In every language, a client whose connections are all taken passes them on fairly."""
+"""In every language, a client whose connections are all taken passes them on fairly, and says what has held up a call."""
 
 import contextlib
 import re
 from collections.abc import Iterator
 
+import pytest
+from lib.decisions import decided
 from lib.faulty_relay import Relays
 from lib.language_drivers import Driver
 from lib.nodes import Node, until
@@ -13,7 +15,7 @@ from test_waiting_calls import KEYS, PATIENT_MS, client, nodes, relays
 
 __all__ = ["client", "nodes", "relays"]  # fixtures
 
-SPARE_SEATS = 16
+SPARE_SEATS = LANES = 16
 
 
 def seated(relays: Relays) -> list[str]:
@@ -81,3 +83,29 @@ def test_spare_seats_are_given_in_order(client: Driver, relays: Relays, nodes: l
         for key in keys:
             until(lambda key=key: key in seated(relays), f"{key} gets the seat")
             exempt(nodes[0], "wait-one", key)
+
+
+@pytest.mark.parametrize("has_seat", [True, False], ids=["after a refusal", "after a poll"])
+def test_a_call_that_expires_unsent_names_the_limit_in_its_way(client: Driver, relays: Relays, nodes: list[Node], has_seat: bool) -> None:
+    key = next(KEYS)
+    parts = [{"limit": "wait-rate", "key": key}, {"limit": "wait-one", "key": key}]
+    client.do("open", nodes=relays.addresses[:1], timeout_ms=3000)
+    decided(nodes[0], parts[1])
+    if has_seat:
+        client.do("begin_all", parts=parts, wait_ms=LONG_MS)
+        until(lambda: seated(relays), "the call has a seat")
+    with seats_taken(client, relays, nodes[0], SEATS - has_seat), contextlib.ExitStack() as stack:
+        stack.callback(exempt, nodes[0], "wait-one", key)
+        if has_seat:
+            until(lambda: client.do("acquire_all", parts=parts, wait_ms=1)["reason"] == "no_slot", "a node refuses a call")
+            client.do("acquire_all", parts=[{**parts[0], "cost": 5000}, parts[1]], wait_ms=1)
+        else:
+            client.do("begin_all", parts=parts, wait_ms=LONG_MS)
+            until(lambda: polls(relays, key) > 1, "a poll is refused")
+        for _ in range(LANES):
+            stack.callback((fault := relays.arm("late")).release)
+            begin(client, next(KEYS))
+            until(fault.struck.is_set, "the call keeps its lane")
+        refusal = client.do("acquire_all", parts=parts, wait_ms=1)
+    assert refusal.items() >= {"decided": True, "admitted": False, "refused_by": "wait-one", "reason": "no_slot"}.items()
+    assert [(one["source"], one.get("reason") or None) for one in refusal["results"]] == [("none", None), ("none", "no_slot")]

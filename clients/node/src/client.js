@@ -27,8 +27,8 @@ const {RareWarning} = require('./warnings');
 
 const CHARGING_MS = 2000; // for a cost that was used already
 const UNANSWERED_MS = 30_000; // after which a handler whose visitor has left is taken to answer no more
-const QUEUE_FULL = {decided: true, admitted: false, remaining: 0, retryAfterMs: QUEUE_RETRY_MS, resetAfterMs: -1, source: 'none',
-  reservation: null, node: null, repeated: false, reason: 'queue_full'};
+const UNSENT = {decided: true, admitted: false, remaining: 0, retryAfterMs: QUEUE_RETRY_MS, resetAfterMs: -1, source: 'none',
+  reservation: null, node: null, repeated: false};
 
 // The caller's mistake, which every node would answer alike: no such limit, a key that is missing, a wrong token.
 // `code` is the first word of the node's answer.
@@ -314,7 +314,9 @@ class Client {
       const found = await (waitMs > 0 ? this.#waits.decide(request, attempts) : this.#askOwner(request, attempts));
       if (found?.node) return found;
       if (found === NO_ROOM && !request.stop?.isStopped && !parts?.[0].charge) {
-        return {decision: {...QUEUE_FULL}, results: parts?.map(() => ({...QUEUE_FULL})) ?? [], refusedBy: parts?.[0].limit};
+        const {limit = parts?.[0].limit, reason = 'queue_full'} = request.obstacle ?? {};
+        const results = parts?.map((part) => ({...UNSENT, ...(part.limit === limit && {reason})})) ?? [];
+        return {decision: {...UNSENT, reason}, results, refusedBy: limit};
       }
       return this.#undecided.decide(request, attempts, waitMs > 0 ? performance.now() : begun);
     } finally {

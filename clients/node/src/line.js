@@ -37,6 +37,8 @@ class Place {
 class Line {
   seated = 0;
   width = WIDTH_MIN;
+  /** @type {{limit: string, reason: string} | undefined} of its latest refusal */
+  obstacle;
   /** @type {Fifo<Place>} */
   held = new Fifo();
   /** @type {Fifo<Place>} */
@@ -52,6 +54,16 @@ class Line {
   /** @param {string} name */
   constructor(name) {
     this.name = name;
+  }
+
+  /**
+   * @param {any[] | undefined} answer for several limits, or else for `asked`
+   * @param {string} asked
+   */
+  noteAnswer(answer, asked) {
+    if (answer?.[0] !== 0) return;
+    const [limit, reason] = Array.isArray(answer[4]) ? answer.slice(2) : [asked, answer[7]];
+    if (reason && reason !== 'too_costly') this.obstacle = {limit, reason}; // that says nothing of other calls
   }
 
   /** @param {Place} place */

@@ -16,7 +16,7 @@ const WORKING_MS = 1000; // for which a decision does
 /**
  * @typedef {import('./backlog').Attempt} Attempt
  * @typedef {import('./line').Part} Part
- * @typedef {{parts: Part[], waitMs: number, timeoutMs: number, stop: Stop}} Request
+ * @typedef {{parts: Part[], waitMs: number, timeoutMs: number, stop: Stop, obstacle?: object}} Request
  * @typedef {{answer?: any[]} | undefined} Found a node's answer, NO_ROOM, or nothing
  * @typedef {{request: Request, attempts: Attempt[], place: import('./line').Place, ends: number, expires: number}} Wait
  */
@@ -85,7 +85,7 @@ class Waits {
         return this.#askInRounds(wait, Infinity);
       }
       pollsSince ??= performance.now();
-      let answer = performance.now() < place.cutoff ? await this.#peek(wait.request) : [1];
+      let answer = performance.now() < place.cutoff ? await this.#peek(wait) : [1];
       if (answer && isFinal(answer, place.cutoff)) {
         const found = await this.#askInRounds(wait, POLLED_WAIT_MS);
         answer = found?.answer;
@@ -103,6 +103,7 @@ class Waits {
     }
     const now = performance.now();
     const nodesFail = this.#failedAt > Math.max(this.#decidedAt, now - FAILING_MS) && this.#decidedAt < Math.max(place.begun, now - WORKING_MS);
+    if (!place.isSurplus) wait.request.obstacle = place.line.obstacle;
     return nodesFail && !place.isSurplus ? undefined : NO_ROOM;
   }
 
@@ -124,13 +125,14 @@ class Waits {
 
   /**
    * The first refusal, or else an admission. Unlike a refused acquire, a peek does not count towards a ban.
-   * @param {Request} request
+   * @param {Wait} wait
    */
-  async #peek({parts, timeoutMs, stop}) {
+  async #peek({request: {parts, timeoutMs, stop}, place}) {
     const admitted = {answer: [1]};
     for (const part of parts) {
       // The acquire will meet the same error, unless it is an old node's for REASON.
       const found = await this.#round({...peekOf(part, 'REASON'), timeoutMs: Math.max(timeoutMs, PEEKING_MS), stop}).catch(() => admitted);
+      place.line.noteAnswer(found?.answer, part.limit);
       if (found?.answer?.[0] !== 1) return found?.answer;
     }
     return admitted.answer;
@@ -147,6 +149,7 @@ class Waits {
     for (let rounds = 0; !request.stop.isStopped; rounds++) {
       asked.waitMs = Math.max(0, Math.ceil(ends - performance.now()));
       const found = await this.#round(asked, attempts);
+      place.line.noteAnswer(found?.answer, request.parts[0].limit);
       const now = performance.now();
       // Its own earlier request may be why it is refused.
       if (found?.answer ? found.answer[0] !== 0 || now >= asked.lingersUntil || asked.lingersUntil >= ends : now >= ends) return found;

@@ -435,7 +435,8 @@ class BaseClient:
             self._outage.note_silence(begun, self._spawn)
         is_short = any(one.is_shortage for one in silences) and not any(one.sent for one in silences)
         if not (attempts or is_charge) and (is_short or waiter and waiter.is_crowded_out):
-            return None, full_queue(request.words[0], request.parts, request.parts[0].limit if request.parts else None)
+            obstacle = waiter and not is_short and waiter.obstacle() or [request.parts[0].limit if request.parts else None]
+            return None, full_queue(request.words[0], request.parts, *obstacle)
         return None, self._without_nodes(request, attempts, time.monotonic() if waiter else begun)
 
     def _ask_owner(self, request, attempts, silences):

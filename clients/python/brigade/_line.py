@@ -42,6 +42,7 @@ class Line:
     def __init__(self, name: Hashable) -> None:
         self.name = name
         self.seated, self.width = 0, WIDTH
+        self.obstacle: tuple[object, str] | None = None  # the limit and the reason of its latest refusal
         self.held, self.unscreened = Places(), Places()
         self.order: list[Place] = []  # the seated calls that nobody has passed
         self.unsent: set[Place] = set()  # those that are still connecting

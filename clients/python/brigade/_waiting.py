@@ -32,12 +32,12 @@ def with_full_queue_refused(answer: object, command: object, parts: Sequence[Par
     return full_queue(command, parts, limit)
 
 
-def full_queue(command: object, parts: Sequence[Part], limit: object) -> object:
+def full_queue(command: object, parts: Sequence[Part], limit: object, reason: str = "queue_full") -> object:
     """The refusal with which a node would answer."""
     if command != "BRIGADE.ACQUIREALL":
-        return [0, 0, QUEUE_RETRY_MS, "none", None, None, None, "queue_full"]
-    each = [[0, 0, QUEUE_RETRY_MS, "none", None, None, None, "queue_full" if part.limit == limit else None] for part in parts]
-    return [0, QUEUE_RETRY_MS, limit, "queue_full", each, None, None]
+        return [0, 0, QUEUE_RETRY_MS, "none", None, None, None, reason]
+    each = [[0, 0, QUEUE_RETRY_MS, "none", None, None, None, reason if part.limit == limit else None] for part in parts]
+    return [0, QUEUE_RETRY_MS, limit, reason, each, None, None]
 
 
 class Watch:

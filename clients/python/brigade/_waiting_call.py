@@ -43,6 +43,10 @@ class WaitingCall:
     def goes_on(self) -> bool:
         return self._lines.closings == self._closings
 
+    def obstacle(self) -> tuple[object, str] | None:
+        """The limit that has crowded it out, and why."""
+        return None if self._place.is_surplus else self._place.line.obstacle
+
     def note_sent(self) -> None:
         """Also if that has failed."""
         self._lines.note_sent(self._place)
@@ -156,6 +160,10 @@ class WaitingCall:
         node, answer = yield from self._client._ask_owner(request, self._attempts, self._silences)
         if node or (self.goes_on() and not any(silence.is_shortage for silence in self._silences)):
             self._lines.note_round(time.monotonic(), decided=bool(node))
+        if node and answer[0] == 0:
+            limit, reasons = (answer[2], answer[3:4]) if isinstance(answer[4], list) else (request.limit, answer[7:8])
+            if any(reasons) and reasons != ["too_costly"]:  # that says nothing of other calls
+                self._place.line.obstacle = limit, reasons[0]
         return node, answer
 
     def _spare(self, answer: list[Any]) -> float:

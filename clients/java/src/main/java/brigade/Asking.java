@@ -49,6 +49,7 @@ final class Asking<T> {
     private int at;
     private boolean timedOut; // at one node or more
     private boolean lacksRoom; // this round has met a shortage, or its turn never came
+    private Line.Obstacle obstacle; // why its turn never came, or null
     private volatile Connection.Sent awaited;
 
     private Asking(Cluster cluster, List<Node> nodes, Command<T> command, Executor executor) {
@@ -83,7 +84,8 @@ final class Asking<T> {
     }
 
     /** Ends a call that waits outside its turn. */
-    void endUnsent(boolean isQueueFull) {
+    void endUnsent(boolean isQueueFull, Line.Obstacle known) {
+        obstacle = known;
         lacksRoom = isQueueFull;
         undecided = null;
         complete(null, null);
@@ -403,7 +405,7 @@ final class Asking<T> {
             cluster.outage().noteTimeout(begun);
         }
         if (lacksRoom && undecided == null && !isCharge && !wasClosed) {
-            return OwnAnswers.queueFull(parts);
+            return OwnAnswers.queueFull(parts, obstacle);
         }
         Decisions own = cluster.own().answer(command.effect(), wasClosed);
         if (!wasClosed && !result.isDone()) {

@@ -21,6 +21,9 @@ final class Line {
         static final Outlook UNKNOWN = new Outlook(0, 0, 0, 0, Long.MAX_VALUE / 4, 0);
     }
 
+    /** From the latest refusal. */
+    record Obstacle(String limit, String reason) {}
+
     private final Waiter newcomer; // the call that has begun it
     private final Set<Waiter> held = new LinkedHashSet<>();
     private final Set<Waiter> unscreened = new LinkedHashSet<>();
@@ -28,6 +31,7 @@ final class Line {
     private double stayingCost;
     private final List<Waiter> order = new ArrayList<>(); // the seated calls that nobody has passed
     private final Set<Waiter> unsent = new HashSet<>(); // those that are still connecting
+    private Obstacle obstacle;
     private int seats;
     private int width = Lines.WIDTH_MIN;
 
@@ -59,6 +63,17 @@ final class Line {
 
     void setWidth(int value) {
         width = value;
+    }
+
+    /** Null if none is known. */
+    Obstacle obstacle() {
+        return obstacle;
+    }
+
+    void noteRefusal(String limit, Object reason) {
+        if (reason instanceof String word && !"too_costly".equals(word)) { // that says nothing of other calls
+            obstacle = new Obstacle(limit, word);
+        }
     }
 
     void hold(Waiter waiter) {

@@ -45,10 +45,13 @@ final class OwnAnswers {
         return isCharge(asked.parts()) || (asked.undecided() != null ? admits(asked.undecided()) : options.servesUndecided());
     }
 
-    /** The refusal of a command for which the client has no room. */
-    static Decisions queueFull(List<Request> parts) {
-        return Decisions.own(parts.isEmpty() ? null : parts.get(0).limit(), IntStream.range(0, Math.max(1, parts.size())).mapToObj(i ->
-                new Decision(true, false, 0, Commands.QUEUE_RETRY_MS, -1, "none", null, i == 0 ? "queue_full" : null, null, false, 0)).toList());
+    /** The refusal of a command for which the client has no room. {@code known} may be null. */
+    static Decisions queueFull(List<Request> parts, Line.Obstacle known) {
+        Line.Obstacle why = known != null ? known : new Line.Obstacle(parts.isEmpty() ? null : parts.get(0).limit(), "queue_full");
+        List<Decision> results = IntStream.range(0, Math.max(1, parts.size()))
+                .mapToObj(i -> parts.isEmpty() || parts.get(i).limit().equals(why.limit()) ? why.reason() : null)
+                .map(reason -> new Decision(true, false, 0, Commands.QUEUE_RETRY_MS, -1, "none", null, reason, null, false, 0)).toList();
+        return new Decisions(true, false, Commands.QUEUE_RETRY_MS, why.limit(), why.reason(), results, Map.of());
     }
 
     /** Counts a call, and answers it without a local rate. */

@@ -120,7 +120,7 @@ final class Waiter {
     }
 
     void onSurplus() {
-        after(0, () -> endIfHeld(true));
+        after(0, () -> endIfHeld(true, null));
     }
 
     private void awaitLane() {
@@ -138,13 +138,13 @@ final class Waiter {
     }
 
     private void endIfHeld() {
-        endIfHeld(!lines.nodesFail(begun, now()));
+        endIfHeld(!lines.nodesFail(begun, now()), line.obstacle());
     }
 
-    private void endIfHeld(boolean isQueueFull) {
+    private void endIfHeld(boolean isQueueFull, Line.Obstacle obstacle) {
         if (isHeld()) {
             leave(0);
-            asking.endUnsent(isQueueFull);
+            asking.endUnsent(isQueueFull, obstacle);
         }
     }
 
@@ -203,6 +203,9 @@ final class Waiter {
             return;
         }
         peekAdmitted = told != null && told.admitted();
+        if (told != null && !peekAdmitted) {
+            line.noteRefusal(parts.get(index).limit(), told.reason());
+        }
         if (peekAdmitted && index + 1 < parts.size()) {
             peek(index + 1);
         } else if (peekAdmitted || isWrong || told != null && isHopeless(told)) {
@@ -261,6 +264,9 @@ final class Waiter {
             isAsking = false;
             if (told != null) {
                 lines.noteRound(true, now());
+            }
+            if (told != null && !told.admitted()) {
+                line.noteRefusal(((List<?>) answer).get(2) instanceof String named ? named : parts.get(0).limit(), told.reason());
             }
             if (told != null && !told.admitted() && mayPollOn && !isHopeless(told)) {
                 nap(told);
