@@ -22,7 +22,8 @@ final class Line {
     }
 
     /** From the latest refusal. */
-    record Obstacle(String limit, String reason) {}
+    record Obstacle(String limit, String reason) {
+    }
 
     private final Waiter newcomer; // the call that has begun it
     private final Set<Waiter> held = new LinkedHashSet<>();
