@@ -80,6 +80,7 @@ def test_spare_seats_are_given_in_order(client: Driver, relays: Relays, nodes: l
         for key in keys:
             begin(client, key)
             until(lambda key=key: key in seated(relays) or polls(relays, key) > 4, "the call wants a spare seat")
+        relays.promises_slots = False  # so no later poll can claim the seat
         for key in keys:
             until(lambda key=key: key in seated(relays), f"{key} gets the seat")
             exempt(nodes[0], "wait-one", key)
