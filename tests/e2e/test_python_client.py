@@ -120,6 +120,14 @@ def test_a_route_answers_and_settles_as_a_middleware(site: str, outer: str, rela
             await_left(nodes[0], user, work=100 - cost, slot=1)
 
 
+def test_an_invalid_request_is_free_only_for_a_limit_with_used(relays: Relays, nodes: list[Node]) -> None:
+    with serving(SITES[0], relays, OUTER="1") as visit:
+        user = next(KEYS)
+        assert visit("/numbered?number=x", x_user=user).status == 422
+        await_left(nodes[0], user, work=100, slot=1)
+    await_left(nodes[0], user, bill=99, once=0)
+
+
 def test_the_api_of_the_recipes_is_limited_also_in_an_outage(relays: Relays, nodes: list[Node], tmp_path: Path) -> None:
     nodes[0].cli("limit", "apply", "-", stdin=FILES["recipes.yaml"])
     until(lambda: peek(nodes[0], "user", "first", cost=10)[0], "the node serves the recipes")

@@ -42,6 +42,10 @@ def fastapi_site():
             raise HTTPException(404)
         return {"plain": "ok", "stream": StreamingResponse(iter("ok"))}[how]
 
+    @router.get("/numbered", dependencies=[Depends(RouteLimit(client, "once", Depends(user)))])
+    async def numbered(number: int):
+        return number
+
     app.include_router(router)
     return app
 
