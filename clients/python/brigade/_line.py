@@ -32,6 +32,7 @@ class Place:
         self.cutoff = begun + wait  # the time of its last try
         self.due = 0.0  # the turn of a hopeless call
         self.is_seated = self.polls = self.has_lane = self.is_surplus = self.is_admitted = False
+        self.is_newcomer = False  # it has begun its line
 
 
 Places = collections.OrderedDict[Place, None]
@@ -41,6 +42,7 @@ class Line:
     def __init__(self, name: Hashable) -> None:
         self.name = name
         self.seated, self.width = 0, WIDTH
+        self.obstacle: tuple[object, str] | None = None  # the limit and the reason of its latest refusal
         self.held, self.unscreened = Places(), Places()
         self.order: list[Place] = []  # the seated calls that nobody has passed
         self.unsent: set[Place] = set()  # those that are still connecting
