@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <utility>
 
 #include "base/coverage.h"
@@ -381,7 +382,14 @@ bool ShardLeader::refuses_slot_for_memory(NodeId from, const DecisionRequest& re
 }
 
 void ShardLeader::decide_waiting(Wait reason, Instant now, const KeyHash* key) {
-  for (auto& [who, held] : waiting_.take(reason, now.slow, key)) {
+  HeldRequests taken = waiting_.take(reason, now.slow, key);
+  // Oldest first, or one node's newer requests could use up every chunk that the log grants.
+  std::multimap<TimePoint, HeldRequests::value_type*> by_age;
+  for (auto& one : taken) {
+    by_age.emplace(one.second.since, &one);
+  }
+  for (const auto& [since, one] : by_age) {
+    auto& [who, held] = *one;
     decide_or_hold(who.first, std::move(held), now);
   }
 }
