@@ -48,6 +48,8 @@ struct Conditions {
   bool began_below_version_9 = false;
   bool has_regions = false;  // up to 200 ms apart
 
+  // What a bucket refills while a settlement travels to another region, and is logged there.
+  [[nodiscard]] double lag(const Terms& terms) const { return has_regions ? 0.4 * terms.rate : 0; }
   [[nodiscard]] bool troubled() const { return now < calm_from; }
   [[nodiscard]] double calm_until() const { return troubled() ? troubled_since : now; }
   [[nodiscard]] bool may_lack_holders() const { return now < holders_lost_until; }

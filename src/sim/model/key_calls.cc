@@ -43,7 +43,7 @@ void Key::follow_reservations(Balance& balance) {
   for (auto& [id, one] : reservations_) {
     one.due = one.due && terms.has_bucket() && branches_.is_certain() && balance.era() == one.first;
     one.billed = bills_alike(one.billed, balance.settings().limit) ? one.billed : nullptr;
-    const double lack = one.due ? terms.burst - balance.left().most : 0;
+    const double lack = one.due ? terms.burst - balance.left().most - conditions_->lag(terms) : 0;
     one.room =
         one.actual ? one.room : std::min(one.room, lack - (reserved + one.untold - one.cost));
   }
