@@ -113,7 +113,7 @@ bool InnerQueue::is_certain() const {
 bool InnerQueue::is_bypassed() const {
   // One answer can be quick by chance. That must not open a full server for long.
   return bypass_.seen_since(newest_.began - 1) &&
-         (!is_certain() || bypass_.is_steady(reported_at_));
+         (!is_certain() || times_out() || bypass_.is_steady(reported_at_));
 }
 
 bool InnerQueue::is_blind() const {
