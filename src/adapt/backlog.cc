@@ -1,6 +1,7 @@
 #include "adapt/backlog.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace brigade::adapt {
@@ -17,6 +18,7 @@ constexpr double kWaitInFlood = 0.5;
 constexpr double kWaitWithLosses = 1.2;
 constexpr double kWaitOtherwise = 3;
 constexpr double kFlood = 1.6;
+constexpr double kChance = 2.5;  // times the root of the demand
 
 }  // namespace
 
@@ -34,7 +36,8 @@ void Backlog::answer(double latency, bool cut_short, double overtook) {
 }
 
 bool Backlog::is_flooded() const {
-  return demand_ > kFlood * usual_demand_ + 0.5;
+  const double by_chance = usual_demand_ + kChance * std::sqrt(usual_demand_);
+  return demand_ > std::max(kFlood * usual_demand_, by_chance) + 0.5;
 }
 
 void Backlog::follow_demand(double now) {

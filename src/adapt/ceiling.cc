@@ -160,7 +160,7 @@ void Ceiling::advance(base::TimePoint now) {
     latest_.reset();
     load_ = {};
   }
-  queues_->advance(second_of(now));
+  queues_->advance(second_of(now), full_for_ > kFullFor / 2 && load_.cpu > load_.network);
   follow_load(seconds);
   follow_memory(seconds);
   follow_use(seconds);

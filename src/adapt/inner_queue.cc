@@ -12,6 +12,7 @@ constexpr double kInnerWait = 0.6;
 constexpr double kWaitOfWork = 0.75;
 constexpr double kWaitOfWorkAtLeast = 0.15;
 constexpr double kOfPatience = 0.6;
+constexpr double kSomeCutShort = 0.1;
 constexpr double kManyCutShort = 0.2;
 constexpr double kManySlow = 0.25;
 constexpr double kJump = 2;
@@ -24,7 +25,7 @@ constexpr double kLongWait = 2;
 constexpr double kForeseen = 5;
 constexpr double kForeseenInProcess = 2;  // each process is one more chance of a false alarm
 constexpr double kLongestDelay = 4;
-constexpr double kRiseInFlood = 0.33;  // seconds per second
+constexpr double kGrowthInFlood = 1.33;
 
 constexpr double kProbedPart = 0.6;
 constexpr double kProbedEvery = 5;
@@ -83,6 +84,12 @@ bool InnerQueue::has_room(double part, double now) const {
 void InnerQueue::enter(double now) {
   open_.add(now);
   backlog_.enter();
+  spacing_.enter(now, latency());
+}
+
+void InnerQueue::discount(double began) {
+  backlog_.drop();
+  spacing_.drop(began);
 }
 
 bool InnerQueue::throttles(double now) const {
@@ -120,14 +127,22 @@ bool InnerQueue::is_blind() const {
   return answers_.are_all_cut_short() && latency() < 1.15 * patience_;
 }
 
-// A shared processor or database looks like a delay too, so this only puts a bound off.
-bool InnerQueue::seems_delayed(double now) const {
-  if (latency() > work() + kLongestDelay || now - proven_at_ < kRemembered ||
-      answers_.are_many_cut_short()) {
-    return false;
+// A dependency that keeps getting slower shows all signs of a queue, so something else must speak
+// for one.
+bool InnerQueue::is_confirmed(bool is_older, double now) const {
+  if (now - proven_at_ < kRemembered || answers_.are_many_cut_short()) {
+    return true;
   }
-  const std::optional<double> rise = spacing_.rise_of_delay(newest_, usual_latency());
-  return rise && (*rise < kRiseInFlood || !backlog_.is_flooded());
+  const Spacing::Finding found = spacing_.find(newest_, usual_latency());
+  const bool is_flooded = backlog_.is_flooded() && !found.is_gentle;
+  if (found.is_delay) {
+    // An overloaded processor or database looks like one too. In the shared queue, a changing mix
+    // of routes could pass for that.
+    return (is_flooded && !setting_.is_shared && open_.count() > kGrowthInFlood * newest_.ahead) ||
+           (setting_.is_cpu_full && latency() > work() + kLongestDelay);
+  }
+  return found.is_queue || is_flooded || setting_.is_cpu_full || is_older ||
+         newest_.cut_short > kSomeCutShort;
 }
 
 // ---- answers ----
@@ -135,7 +150,7 @@ bool InnerQueue::seems_delayed(double now) const {
 void InnerQueue::answer(double began, double latency, bool cut_short) {
   const double ahead = open_.end(began);
   if (cut_short && latency < 1.2 * std::max(usual_latency(), newest_.latency / 2)) {
-    return backlog_.drop();  // an error, or an impatient visitor
+    return discount(began);  // an error, or an impatient visitor
   }
   if (open_.count_between(kLongAgo, began - std::max(3 * std::max(latency, bypass_.work()),
                                                      kQuick)) >= std::max(2.0, ahead / 5)) {
@@ -147,7 +162,7 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
   }
   if (slow_part_ > kManySlow && latency < std::min(kQuick, slow_latency_ / 8)) {
     answers_.forget_last_served();  // so that failures beside it are not taken for all
-    return backlog_.drop();         // it has bypassed the queue of the slow ones, if they have one
+    return discount(began);         // it has bypassed the queue of the slow ones, if they have one
   }
   answers_.add({.began = began,
                 .ahead = ahead,
@@ -161,7 +176,7 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
   backlog_.answer(latency, cut_short, open_.count_between(kLongAgo, began) / ahead);
   first_.add(began, latency);
   if (!cut_short) {
-    spacing_.add(began, latency);
+    spacing_.answer(began, latency);
   }
   has_news_ = true;
 }
@@ -187,7 +202,7 @@ void InnerQueue::advance(const Setting& setting, double now) {
   const double pace = backlog_.advance(std::max(work(), setting.acceptable), now).value_or(0);
   // Otherwise most requests in flight are not of those whose answers count.
   const bool explains_wait = 3 * pace * newest_.mean_latency > newest_.ahead;
-  if (explains_wait && !bound_ && !setting.is_process && !seems_delayed(now)) {
+  if (explains_wait && !bound_ && !setting.is_process && is_confirmed(false, now)) {
     work_ = std::min(work(), latency() / 4);  // a new node has taken the queue as usual
     signs_.lower_usual_latency(work_);
     bound_ = {.began = now, .pace = pace, .before = newest_, .is_unordered = true};
@@ -205,7 +220,7 @@ void InnerQueue::look_for_queue(double seconds, double now) {
   const double in_flight =
       std::max<double>(open_.count(), is_flooded ? 2 * (newest_.ahead + 1) : 0);
   if (const auto older = first_.rise(newest_, setting_.began);
-      older && open_.count() > newest_.ahead && !seems_delayed(now)) {
+      older && open_.count() > newest_.ahead && is_confirmed(true, now)) {
     work_ = 0;
     signs_.lower_usual_latency(kUnknownWork);
     bound_ = {.began = now,
@@ -226,7 +241,7 @@ void InnerQueue::look_for_queue(double seconds, double now) {
     const bool is_urgent = is_flooded || now - proven_at_ < kRemembered ||
                            latency() + foreseen * rise > work() + kLongWait;
     const bool is_long =
-        is_urgent && open_.count() > pace * allowed_latency(1) && !seems_delayed(now);
+        is_urgent && open_.count() > pace * allowed_latency(1) && is_confirmed(false, now);
     if (open_.count() > newest_.ahead && (is_long || answers_.are_many_cut_short())) {
       work_ = few->latency / (setting_.has_lower ? 2 : 1);
       bound_ = {.began = now,

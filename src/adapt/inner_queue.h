@@ -28,8 +28,9 @@ class InnerQueue {
     double began = 0;           // the first admission of the ceiling
     bool others_queue = false;  // so the present latency may not be the usual one
     bool has_lower = false;     // a lower class has asked lately, on any route
-    bool is_shared = false;     // so it does not hear of quick answers
-    bool is_process = false;    // so it hears of few
+    bool is_cpu_full = false;
+    bool is_shared = false;   // so it does not hear of quick answers
+    bool is_process = false;  // so it hears of few
   };
 
   // `part`: how much of the allowed wait the request's class may use.
@@ -39,7 +40,7 @@ class InnerQueue {
   // The request has ended, and says nothing about the server.
   void drop(double began) {
     open_.end(began);
-    backlog_.drop();
+    discount(began);
   }
   void answer(double began, double latency, bool cut_short);
   // Judges the answers since the last call.
@@ -89,8 +90,10 @@ class InnerQueue {
   [[nodiscard]] double work() const;
   // Requests end at their timeout, so the server may have many more than are in flight.
   [[nodiscard]] bool is_blind() const;
-  [[nodiscard]] bool seems_delayed(double now) const;
+  // `is_older`: the trouble began before the ceiling, so no flood can have been seen.
+  [[nodiscard]] bool is_confirmed(bool is_older, double now) const;
   [[nodiscard]] Typical judged(Typical answers) const;
+  void discount(double began);
   void look_for_queue(double seconds, double now);
   void follow_queue(Bound& bound, double seconds, double now);
   void judge_round(Bound& bound, const Typical& round, double now);

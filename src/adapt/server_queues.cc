@@ -74,10 +74,11 @@ void ServerQueues::report(const VisitEnd& end, double now) {
   }
 }
 
-void ServerQueues::advance(double now) {
+void ServerQueues::advance(double now, bool is_cpu_full) {
   InnerQueue::Setting setting{.acceptable = acceptable_,
                               .began = began_.value_or(now),
-                              .has_lower = now - lower_at_ < kLowerRemembered};
+                              .has_lower = now - lower_at_ < kLowerRemembered,
+                              .is_cpu_full = is_cpu_full};
   whole_.advance(setting, now);
   setting.is_process = true;
   for (auto& [number, process] : processes_) {

@@ -26,7 +26,7 @@ class ServerQueues {
   void refuse(const Visit& visit, double now);
   void enter(std::uint32_t route, double now);
   void report(const VisitEnd& end, double now);
-  void advance(double now);
+  void advance(double now, bool is_cpu_full = false);
 
   // A queue has refused a request lately.
   [[nodiscard]] bool throttles(double now) const;

@@ -2,80 +2,181 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstdint>
 #include <functional>
-#include <span>
 
 namespace brigade::adapt {
 namespace {
 
-constexpr double kSpan = 3;
-constexpr std::size_t kLeastCount = 10;
-constexpr std::size_t kCountPerStep = 24;
+constexpr double kLeastWidth = 0.04;  // of a group
+constexpr double kGroupsInLatency = 24;
+constexpr double kInexact = 0.003;  // of a report's age
+constexpr std::size_t kWidestScale = 8;
+constexpr std::size_t kLeastPoints = 6;
 constexpr double kOutlier = 5;  // times the median change
-// The slope is -1 in a queue. A delay's must be so many standard errors above that.
-constexpr double kDelaySlope = -0.4;
-constexpr double kErrors = 3;
-constexpr std::size_t kLeastForUneven = 16;
+
+constexpr double kErrors = 3;  // a finding needs so many standard errors
+constexpr double kQueuedInQueue = 0.6;
+constexpr double kQueuedInDelay = 0.4;
+constexpr double kLargestError = 0.6;
+constexpr double kManyPairs = 15;
+constexpr double kGentleRise = 0.33;  // seconds per second
+// Neighbours in a queue share most of their time, so they differ little.
 constexpr double kUnevenPart = 0.13;
+
+struct Fit {
+  double pairs = 0;
+  // The part of the time between two answers that the requests between them explain. It is 1 in a
+  // queue, and 0 behind a delay.
+  double queued = 0;
+  double error = 0;      // of `queued`
+  double deviation = 0;  // of one request's latency
+  double rise = 0;
+};
+
+// Least squares over neighbours: their latencies differ by a * the gap + b * the places between.
+Fit fit_of(std::span<const Spacing::Point> points) {
+  const auto weight = [&](std::size_t i) {
+    return 1 / (1 / points[i].answers + 1 / points[i - 1].answers);
+  };
+  const auto size = [&](std::size_t i) {
+    return std::abs(points[i].latency - points[i - 1].latency) * std::sqrt(weight(i));
+  };
+  std::array<double, Spacing::kKept> sizes{};
+  for (std::size_t i = 1; i < points.size(); ++i) {
+    sizes[i] = size(i);
+  }
+  std::ranges::sort(sizes, std::greater());
+  const double outlier = kOutlier * sizes[(points.size() - 1) / 2];  // as an export among pages
+
+  enum : std::uint8_t { kGap, kPlaces, kChange };
+  std::array<double, 3> sums{};
+  std::array<std::array<double, 3>, 3> products{};
+  Fit fit;
+  for (std::size_t i = 1; i < points.size(); ++i) {
+    if (size(i) > outlier) {
+      continue;
+    }
+    const std::array step{points[i - 1].began - points[i].began,
+                          points[i - 1].place - points[i].place,
+                          points[i - 1].latency - points[i].latency};
+    ++fit.pairs;
+    for (std::size_t one = 0; one < step.size(); ++one) {
+      sums[one] += step[one];
+      for (std::size_t other = 0; other < step.size(); ++other) {
+        products[one][other] += weight(i) * step[one] * step[other];
+      }
+    }
+  }
+  const auto beyond_gap = [&](std::size_t one, std::size_t other) {
+    return products[one][other] -
+           products[kGap][one] * products[kGap][other] / std::max(products[kGap][kGap], 1e-12);
+  };
+  const double spread = std::max(beyond_gap(kPlaces, kPlaces), 1e-9);
+  const double per_place = beyond_gap(kPlaces, kChange) / spread;
+  const double unexplained = beyond_gap(kChange, kChange) - per_place * per_place * spread;
+  const double seconds = std::max(sums[kGap], 1e-6);
+  fit.deviation = std::sqrt(std::max(unexplained, 1e-12) / std::max(fit.pairs - 2, 1.0));
+  fit.rise = sums[kChange] / seconds;
+  const double pace = sums[kPlaces] / (seconds * std::max(1 + fit.rise, 1.0));
+  fit.queued = per_place * pace;
+  fit.error = fit.deviation / std::sqrt(spread) * pace;
+  return fit;
+}
 
 }  // namespace
 
-std::optional<double> Spacing::rise_of_delay(const Typical& newest, double usual) const {
-  const double slow = std::max(2 * usual, newest.latency / 3);
-  const auto is_slow = [&](const Sample& one) {
-    return one.began > newest.began - kSpan && one.latency > slow;
-  };
-  std::array<Sample, kKept> room;
-  std::span chosen(room.begin(), std::ranges::copy_if(answers_, room.begin(), is_slow).out);
-  std::ranges::sort(chosen, {}, &Sample::began);
-  // Only requests that overlap well can have stood in one queue.
-  std::size_t first = 0;
-  for (std::size_t i = 1; i < chosen.size() && chosen[i].began < newest.began; ++i) {
-    first = chosen[i].began > chosen[i - 1].began + chosen[i - 1].latency / 2 ? i : first;
+void Spacing::enter(double now, double latency) {
+  const double width = std::max(kLeastWidth, latency / kGroupsInLatency);
+  if (added_ == 0 || now - groups_[(added_ - 1) % kKept].first > width) {
+    groups_[added_++ % kKept] = {.first = now};
   }
-  chosen = chosen.subspan(first);
-  const std::size_t count = chosen.size();
-  if (count < kLeastCount) {
-    return std::nullopt;
+  Group& newest = groups_[(added_ - 1) % kKept];
+  ++newest.admitted;
+  newest.began += now;
+}
+
+Spacing::Group* Spacing::group_of(double began) {
+  for (std::size_t back = 1; back <= std::min(added_, kKept); ++back) {
+    if (Group& group = groups_[(added_ - back) % kKept]; group.first <= began + kInexact) {
+      return &group;
+    }
   }
-  // Dense traffic needs wider gaps.
-  const std::size_t step = 1 + count / kCountPerStep;
-  std::array<double, kKept> sizes{};
-  for (std::size_t i = step; i < count; ++i) {
-    sizes[i] = std::abs(chosen[i].latency - chosen[i - step].latency);
+  return nullptr;
+}
+
+void Spacing::drop(double began) {
+  if (Group* const group = group_of(began); group != nullptr && group->admitted > 0) {
+    group->began -= group->began / group->admitted;
+    --group->admitted;
   }
-  std::ranges::sort(sizes, std::greater());
-  const double outlier = kOutlier * sizes[(count - step) / 2];  // such as an export among pages
-  // Least squares: the change of the latency over the gap.
-  double pairs = 0;
-  double gaps = 0;
-  double changes = 0;
-  double gap_squares = 0;
-  double change_squares = 0;
-  double products = 0;
-  for (std::size_t i = step; i < count; ++i) {
-    const double gap = chosen[i].began - chosen[i - step].began;
-    const double change = chosen[i].latency - chosen[i - step].latency;
-    if (std::abs(change) > outlier) {
+}
+
+void Spacing::answer(double began, double latency) {
+  if (Group* const group = group_of(began)) {
+    ++group->answered;
+    group->latency += latency;
+  }
+}
+
+std::span<const Spacing::Point> Spacing::slow_points(const Typical& newest, double usual,
+                                                     std::size_t scale,
+                                                     std::span<Point> room) const {
+  // A new node may have taken the queue as usual.
+  const double slow = std::clamp(2 * usual, newest.latency / 3, 0.6 * newest.latency);
+  std::size_t count = 0;
+  std::size_t merged = 0;
+  double place = 0;
+  double slow_since = newest.began;
+  Group sum;
+  for (std::size_t back = 1; back <= std::min(added_, kKept); ++back) {
+    const Group& group = groups_[(added_ - back) % kKept];
+    if (group.first > newest.began + newest.latency / 2) {
       continue;
     }
-    ++pairs;
-    gaps += gap;
-    changes += change;
-    gap_squares += gap * gap;
-    change_squares += change * change;
-    products += gap * change;
+    // Only requests that overlap well can have stood in one queue.
+    if (group.first < slow_since - newest.latency / 2) {
+      break;
+    }
+    slow_since =
+        group.latency > slow * group.answered ? std::min(slow_since, group.first) : slow_since;
+    sum = {.admitted = sum.admitted + group.admitted,
+           .answered = sum.answered + group.answered,
+           .began = sum.began + group.began,
+           .latency = sum.latency + group.latency};
+    if (++merged % scale == 0) {
+      if (sum.admitted > 0 && sum.latency > slow * sum.answered) {
+        room[count++] = {.began = sum.began / sum.admitted,
+                         .place = place - sum.admitted / 2,
+                         .latency = sum.latency / sum.answered,
+                         .answers = sum.answered};
+      }
+      place -= sum.admitted;
+      sum = {};
+    }
   }
-  const double spread = std::max(gap_squares - gaps * gaps / pairs, 1e-9);
-  const double slope = (products - gaps * changes / pairs) / spread;
-  const double noise =
-      std::max((change_squares - changes * changes / pairs) / spread - slope * slope, 0.0);
-  const double error = std::sqrt(noise / (pairs - 2));
-  // Neighbours in a queue share most of their time, so they differ little.
-  const double deviation = std::sqrt(noise * spread / pairs / 2);
-  const bool is_delay = (slope > kDelaySlope && slope - kErrors * error > -1) ||
-                        (count >= kLeastForUneven && deviation > kUnevenPart * newest.latency);
-  return is_delay ? std::optional(changes / std::max(gaps, 1e-9)) : std::nullopt;
+  return room.first(count);
+}
+
+Spacing::Finding Spacing::find(const Typical& newest, double usual) const {
+  Finding finding;
+  std::array<Point, kKept> room;
+  // Wider points have less noise, but there are fewer of them.
+  for (std::size_t scale = 1; scale <= kWidestScale; scale *= 2) {
+    const std::span points = slow_points(newest, usual, scale, room);
+    if (points.size() < kLeastPoints) {
+      break;
+    }
+    const Fit fit = fit_of(points);
+    const double doubt =
+        kErrors * fit.error * (1 + 4 / fit.pairs);  // few pairs may agree by chance
+    const bool is_uneven =
+        scale == 1 && fit.pairs >= kManyPairs && fit.deviation > kUnevenPart * newest.latency;
+    finding.is_queue |= fit.error < kLargestError && fit.queued > std::max(kQueuedInQueue, doubt);
+    finding.is_delay |= is_uneven || fit.queued < std::min(kQueuedInDelay, 1 - doubt);
+    finding.is_gentle |= scale == 1 && fit.pairs >= kManyPairs && fit.rise < kGentleRise;
+  }
+  return finding;
 }
 
 }  // namespace brigade::adapt

@@ -1,12 +1,13 @@
-// Tells a queue from a delay by the chance gaps between requests (protocol 10.4). In a queue, a
-// request that comes a second later waits a second less. Behind a delay it takes just as long.
+// Tells a queue from a delay by the chance gaps between requests (protocol 10.4). In a queue, each
+// request adds to the wait of those behind it, and each gap shortens that wait. A delay only
+// follows the clock.
 //
 // Times are in seconds. Allocates nothing.
 #pragma once
 
 #include <array>
 #include <cstddef>
-#include <optional>
+#include <span>
 
 #include "adapt/answers.h"
 
@@ -14,19 +15,47 @@ namespace brigade::adapt {
 
 class Spacing {
  public:
-  void add(double began, double latency) { answers_[added_++ % kKept] = {began, latency}; }
-  // If the slow answers seem to have met a delay: by how many seconds it rises in a second.
-  // `usual`: the latency without a queue.
-  [[nodiscard]] std::optional<double> rise_of_delay(const Typical& newest, double usual) const;
+  static constexpr std::size_t kKept = 96;
+
+  // None is true while there is too little to tell.
+  struct Finding {
+    bool is_queue = false;
+    bool is_delay = false;
+    bool is_gentle = false;  // the rise of the latency
+  };
+  // The means of some requests that were admitted one after the other.
+  struct Point {
+    double began = 0;
+    double place = 0;  // in the order of admission
+    double latency = 0;
+    double answers = 0;
+  };
+
+  // `latency`: that of the newest answers.
+  void enter(double now, double latency);
+  // The request stood in no queue.
+  void drop(double began);
+  void answer(double began, double latency);
+  // Judges the slow answers. `usual`: the latency without a queue.
+  [[nodiscard]] Finding find(const Typical& newest, double usual) const;
 
  private:
-  static constexpr std::size_t kKept = 128;
-  struct Sample {
-    double began = 0;
+  // Requests that were admitted at about the same time.
+  struct Group {
+    double first = 0;
+    double admitted = 0;
+    double answered = 0;
+    double began = 0;  // sums
     double latency = 0;
   };
 
-  std::array<Sample, kKept> answers_{};
+  // Null: it is no longer kept.
+  [[nodiscard]] Group* group_of(double began);
+  // One point for each `scale` groups whose answers were slow, the newest first.
+  [[nodiscard]] std::span<const Point> slow_points(const Typical& newest, double usual,
+                                                   std::size_t scale, std::span<Point> room) const;
+
+  std::array<Group, kKept> groups_{};
   std::size_t added_ = 0;
 };
 

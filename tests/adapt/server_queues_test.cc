@@ -167,22 +167,40 @@ TEST_CASE("a visitor whose requests take longer and longer refuses no other on i
   }
 }
 
-TEST_CASE("a dependency that keeps getting slower refuses nothing") {
-  for (const double rise : {0.15, 0.25}) {
-    for (const bool is_even : {false, true}) {
-      CAPTURE(rise);
-      CAPTURE(is_even);
-      Site site(false);
-      site.run(15, {{.rate = 60, .work = 0.03}});
-      int refused = 0;
-      for (int ms = 0; ms < 11'000; ++ms) {
-        const double work = 0.03 + rise * ms / 1000;
-        const Flow slow{
-            .rate = 60, .work = work, .spread = is_even ? 0.03 / work : 1, .needs_worker = false};
-        refused += site.run(0.001, {slow})[0] == 0 ? 1 : 0;
+TEST_CASE("a dependency that keeps getting slower refuses nothing, however slow it gets") {
+  for (const double rate : {10, 60}) {
+    for (const double rise : {0.15, 0.25, 0.5}) {
+      for (const double spread : {0.0, 0.3, 1.0}) {
+        CAPTURE(rate);
+        CAPTURE(rise);
+        CAPTURE(spread);
+        Site site(false);
+        site.run(15, {{.rate = rate, .work = 0.03}});
+        int refused = 0;
+        for (int ms = 0; ms < 30'000; ++ms) {
+          const double work = 0.03 + rise * ms / 1000;
+          const Flow slow{.rate = rate,
+                          .work = work,
+                          .spread = std::max(spread, 0.03 / work),
+                          .needs_worker = false};
+          refused += site.run(0.001, {slow})[0] == 0 ? 1 : 0;
+        }
+        CHECK(refused == 0);
       }
-      CHECK(refused == 0);
     }
+  }
+}
+
+TEST_CASE("a pool that gets slower under its usual demand sheds the lowest class") {
+  for (const double work : {0.2, 0.4}) {
+    CAPTURE(work);
+    const auto flows = [](double takes) {
+      return std::vector<Flow>{{.rate = 12, .work = takes},
+                               {.rate = 38, .part = 0.5, .work = takes}};
+    };
+    Site site(false);
+    site.run(15, flows(0.1));
+    CHECK(site.run(60, flows(work))[0] > 0.9);
   }
 }
 

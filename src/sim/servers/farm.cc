@@ -46,7 +46,7 @@ Phase draw_scare(adaptive::Dice& dice, const Farm& farm) {
       route.sigma = 0;
       if (farm.names_routes) {  // and another partner takes ever longer
         phase.side_routes.push_back(
-            {.name = "creep", .traffic = 1, .seconds = 0.03, .rise = route.seconds / 12});
+            {.name = "creep", .traffic = 1, .seconds = 0.03, .rise = route.seconds / 10});
       }
       break;
     case Scare::kHangUps:
