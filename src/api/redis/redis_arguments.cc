@@ -24,6 +24,8 @@ enum class Option : std::uint8_t {
   kReason,
   kWait,
   kWaited,
+  kAge,
+  kStay,
   kReserve,
   kId,
   kCharge,
@@ -34,9 +36,9 @@ enum class Option : std::uint8_t {
   kStamped,
   kBusy
 };
-constexpr std::array<std::string_view, 15> kOptions{
-    "KEY",    "COST", "PRIORITY", "REASON", "WAIT",   "WAITED",  "RESERVE", "ID",
-    "CHARGE", "SLOT", "CALL",     "ROUTE",  "QUEUED", "STAMPED", "BUSY"};
+constexpr std::array<std::string_view, 17> kOptions{
+    "KEY", "COST",   "PRIORITY", "REASON", "WAIT",  "WAITED", "AGE",     "STAY", "RESERVE",
+    "ID",  "CHARGE", "SLOT",     "CALL",   "ROUTE", "QUEUED", "STAMPED", "BUSY"};
 
 std::optional<Option> option_named(std::string_view word) {
   for (std::size_t i = 0; i < kOptions.size(); ++i) {
@@ -52,8 +54,14 @@ bool read_waited(std::string_view value, std::optional<base::Duration>& out) {
   return out >= base::Duration::zero();
 }
 
+bool read_time(std::string_view value, base::Duration& out) {
+  out = to_measured(value, base::milliseconds(1)).value_or(base::Duration(-1));
+  return out >= base::Duration::zero();
+}
+
 // What is wrong with an option's value; nullptr when nothing is.
-const char* read_value(Option option, std::string_view value, node::AcquireRequest& request) {
+const char* read_value(Option option, std::string_view value, node::AcquireRequest& request,
+                       SessionOptions& own) {
   switch (option) {
     case Option::kKey:
       request.key = value;
@@ -94,16 +102,19 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
       request.charge = true;
       return nullptr;
     case Option::kReason:
+      own.with_reason = true;
       return nullptr;
     case Option::kCost:
       return to_tokens(value, request.cost)
                  ? nullptr
                  : "COST: expected tokens from 0 to 1.1e12, with at most six decimals";
     case Option::kWaited:
-      request.waited = to_measured(value, base::milliseconds(1)).value_or(base::Duration(-1));
-      return request.waited >= base::Duration::zero()
-                 ? nullptr
-                 : "WAITED: expected whole milliseconds from 0";
+      return read_time(value, request.waited) ? nullptr
+                                              : "WAITED: expected whole milliseconds from 0";
+    case Option::kAge:
+      return read_time(value, own.age) ? nullptr : "AGE: expected whole milliseconds from 0";
+    case Option::kStay:
+      return read_time(value, own.stay) ? nullptr : "STAY: expected whole milliseconds from 0";
     case Option::kWait:
       break;
   }
@@ -189,13 +200,14 @@ bool to_tokens(std::string_view text, Tokens& out) {
 const char* acquire_form(bool peek) {
   return peek ? "BRIGADE.PEEK limit [KEY k] [COST n] [PRIORITY c] [REASON] [ROUTE name] [QUEUED "
                 "ms] [STAMPED ms] [BUSY ms]"
-              : "BRIGADE.ACQUIRE limit [KEY k] [COST n] [WAIT ms] [WAITED ms] [PRIORITY c] "
+              : "BRIGADE.ACQUIRE limit [KEY k] [COST n] [WAIT ms] [WAITED ms] [AGE ms] [STAY ms] "
+                "[PRIORITY c] "
                 "[RESERVE] [ID id] [CHARGE] [REASON] [SLOT name] [CALL name] [ROUTE name] [QUEUED "
                 "ms] [STAMPED ms] [BUSY ms]";
 }
 
 std::optional<std::string> read_options(std::span<const std::string_view> words,
-                                        node::AcquireRequest& request, bool& with_reason) {
+                                        node::AcquireRequest& request, SessionOptions& own) {
   constexpr std::size_t kShown = 64;
   unsigned seen = 0;
   for (std::size_t i = 0; i < words.size(); ++i) {
@@ -215,14 +227,13 @@ std::optional<std::string> read_options(std::span<const std::string_view> words,
              acquire_form(request.peek);
     }
     std::string_view value;
-    with_reason = with_reason || *option == Option::kReason;
     if (has_value(*option)) {
       if (++i == words.size()) {
         return name + ": expected a value after it";
       }
       value = words[i];
     }
-    if (const char* wrong = read_value(*option, value, request)) {
+    if (const char* wrong = read_value(*option, value, request, own)) {
       return wrong;
     }
   }
@@ -233,7 +244,8 @@ std::optional<std::string> read_options(std::span<const std::string_view> words,
 }
 
 std::optional<std::string> read_several(std::span<const std::string_view> words,
-                                        std::vector<node::AcquireRequest>& requests) {
+                                        std::vector<node::AcquireRequest>& requests,
+                                        SessionOptions& own) {
   std::vector<std::span<const std::string_view>> options;
   for (bool more = true; more;) {
     if (words.empty() || requests.size() == kLimitsAtOnce) {
@@ -250,8 +262,7 @@ std::optional<std::string> read_several(std::span<const std::string_view> words,
   for (std::size_t i = 0; i < requests.size(); ++i) {
     all.assign(options[i].begin(), options[i].end());
     all.insert(all.end(), words.begin(), words.end());
-    bool with_reason = false;
-    if (auto wrong = read_options(all, requests[i], with_reason)) {
+    if (auto wrong = read_options(all, requests[i], own)) {
       return wrong;
     }
     if (requests[i].charge) {
@@ -321,8 +332,8 @@ std::optional<std::string> read_use_report(std::span<const std::string_view> wor
     }
   }
   node::AcquireRequest call;
-  bool with_reason = false;
-  if (auto wrong = read_options(of_call, call, with_reason)) {
+  SessionOptions unused;
+  if (auto wrong = read_options(of_call, call, unused)) {
     return wrong;
   }
   request.limit = words[0];

@@ -30,18 +30,24 @@ inline constexpr base::Duration kMeasuredMax = base::seconds(std::int64_t{366} *
 // What is wrong with a charge that is to wait or to be settled.
 inline constexpr const char* kChargeAlone =
     "expected without a wait or a reservation: the cost is known, and taken at once";
+// The options that the session carries out itself.
+struct SessionOptions {
+  bool with_reason = false;
+  base::Duration age{0};   // of the call, with the time for which its client has held it
+  base::Duration stay{0};  // after which it is withdrawn; 0: never
+};
 // How BRIGADE.ACQUIRE, or BRIGADE.PEEK, is written.
 [[nodiscard]] const char* acquire_form(bool peek);
 // Reads what stands behind the limit's name; answers the first thing that is wrong. Requires:
 // request.peek says which command it is. The views of the request are those of the words.
-// `with_reason` is set if the option REASON is among them.
 [[nodiscard]] std::optional<std::string> read_options(std::span<const std::string_view> words,
                                                       node::AcquireRequest& request,
-                                                      bool& with_reason);
+                                                      SessionOptions& own);
 
 // Reads what follows BRIGADE.ACQUIREALL; answers the first thing that is wrong.
 [[nodiscard]] std::optional<std::string> read_several(std::span<const std::string_view> words,
-                                                      std::vector<node::AcquireRequest>& requests);
+                                                      std::vector<node::AcquireRequest>& requests,
+                                                      SessionOptions& own);
 
 // Reads what follows BRIGADE.SETTLE; answers the first thing that is wrong.
 [[nodiscard]] std::optional<std::string> read_settlement(std::span<const std::string_view> words,

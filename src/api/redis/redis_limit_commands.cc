@@ -2,6 +2,7 @@
 // (docs/reference/redis.md).
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -159,6 +160,26 @@ bool read_ban_option(std::span<const std::string_view> words, node::ThrottleRequ
   return to_ban_time(words[2], request.ban.within) && to_ban_time(words[3], request.ban.lasts);
 }
 
+// Returns the error, if there is one.
+std::optional<std::string> read_throttle(std::span<const std::string_view> args,
+                                         node::ThrottleRequest& request) {
+  if (args.size() > 6 && (same(args[6], "BAN") || same(args[6], "BLOCK"))) {
+    if (!read_ban_option(args.subspan(6), request)) {
+      return kThrottleBanForm;
+    }
+  } else if (args.size() != 5 && args.size() != 6) {
+    return std::string("ERR wrong number of arguments: expected ") + kThrottleForm;
+  }
+  request.key = args[1];
+  const bool fine = to_integer(args[2], request.max_burst) && to_integer(args[3], request.count) &&
+                    to_integer(args[4], request.period_s) &&
+                    (args.size() == 5 || to_integer(args[5], request.quantity));
+  if (!fine || !request.is_valid()) {
+    return std::string("ERR expected ") + kThrottleForm;
+  }
+  return std::nullopt;
+}
+
 // Clients refuse calls by these numbers, so a time that nobody knows is 0 (protocol 16.4).
 std::array<std::int64_t, 5> queue_outlook(const node::Decision& peeked,
                                           const bucket::LimitSpec& spec) {
@@ -172,25 +193,22 @@ std::array<std::int64_t, 5> queue_outlook(const node::Decision& peeked,
           spec.queue.max_wait / base::milliseconds(1), is_bounded ? spec.queue.max_waiting : 0};
 }
 
+// Unlike `waited`, an age does not move the request forward in its queue.
+void deduct_age(node::AcquireRequest& request, base::Duration age, const DecisionService& service) {
+  if (age == base::Duration::zero()) [[likely]] {
+    return;
+  }
+  if (const bucket::LimitSpec* const spec = service.declared_limit(std::string(request.limit))) {
+    request.wait = std::clamp(spec->queue.max_wait - age, base::Duration::zero(), request.wait);
+  }
+}
+
 }  // namespace
 
 void RedisSession::throttle() {
   node::ThrottleRequest request;
-  if (args_.size() > 6 && (same(args_[6], "BAN") || same(args_[6], "BLOCK"))) {
-    if (!read_ban_option(std::span(args_).subspan(6), request)) {
-      add_error(kThrottleBanForm);
-      return;
-    }
-  } else if (args_.size() != 5 && args_.size() != 6) {
-    add_error(std::string("ERR wrong number of arguments: expected ") + kThrottleForm);
-    return;
-  }
-  request.key = args_[1];
-  const bool fine = to_integer(args_[2], request.max_burst) &&
-                    to_integer(args_[3], request.count) && to_integer(args_[4], request.period_s) &&
-                    (args_.size() == 5 || to_integer(args_[5], request.quantity));
-  if (!fine || !request.is_valid()) {
-    add_error(std::string("ERR expected ") + kThrottleForm);
+  if (const auto wrong = read_throttle(args_, request)) {
+    add_error(*wrong);
     return;
   }
   if (caller_.restricted() && !may_use(access::kThrottleLimit, request.key)) {
@@ -224,33 +242,36 @@ void RedisSession::acquire(bool peek) {
     return;
   }
   request.limit = args_[1];
-  bool with_reason = false;
+  SessionOptions own;
   const bool of_queue = peek && args_.size() > 2 && same(args_[2], "QUEUE");
-  if (auto wrong = read_options(std::span(args_).subspan(of_queue ? 3 : 2), request, with_reason)) {
+  if (auto wrong = read_options(std::span(args_).subspan(of_queue ? 3 : 2), request, own)) {
     add_error("ERR " + *wrong);
     return;
   }
   if (caller_.restricted() && !claim(request, own_id_)) {
     return;
   }
+  deduct_age(request, own.age, service_);
   const std::uint64_t token = next_token_++;
   if (const auto decision = service_.acquire(Protocol::kRedis, request, *this, token)) {
     of_queue ? reply_queue(*decision, std::string(request.limit))
-             : reply_acquire(*decision, caller_.number(), with_reason, !request.call.empty());
+             : reply_acquire(*decision, caller_.number(), own.with_reason, !request.call.empty());
   } else if (of_queue) {
     await({.token = token, .shape = Shape::kQueue, .limits = {std::string(request.limit)}});
   } else {
     await({.token = token,
            .shape = Shape::kAcquire,
            .user = caller_.number(),
-           .with_reason = with_reason,
-           .named = request.call.empty() ? 0U : 1U});
+           .with_reason = own.with_reason,
+           .named = request.call.empty() ? 0U : 1U},
+          own.stay);
   }
 }
 
 void RedisSession::acquire_all() {
   std::vector<node::AcquireRequest> requests;
-  if (const auto wrong = read_several(std::span(args_).subspan(1), requests)) {
+  SessionOptions own;
+  if (const auto wrong = read_several(std::span(args_).subspan(1), requests, own)) {
     add_error("ERR " + *wrong);
     return;
   }
@@ -260,6 +281,7 @@ void RedisSession::acquire_all() {
     if (caller_.restricted() && !claim(requests[i], ids[i])) {
       return;
     }
+    deduct_age(requests[i], own.age, service_);
     requests[i].remote = remote_;
     command.limits.emplace_back(requests[i].limit);
     command.named |= requests[i].call.empty() ? 0U : 1U << i;
@@ -272,7 +294,7 @@ void RedisSession::acquire_all() {
   if (decision) {
     reply_acquire_all(*decision, command);
   } else {
-    await(std::move(command));
+    await(std::move(command), own.stay);
   }
 }
 

@@ -34,6 +34,7 @@ class RedisServer::Connection final : public ClientConnection,
         session_(server.service_, server.info_, server.next_id_++),
         part_(server.budget_) {
     session_.on_answer([this] { flush_soon(); });
+    session_.on_stay([this](std::uint64_t token, base::Duration stay) { time_stay(token, stay); });
   }
 
   void read() {
@@ -243,6 +244,16 @@ class RedisServer::Connection final : public ClientConnection,
   }
 
  private:
+  void time_stay(std::uint64_t token, base::Duration stay) {
+    stay_.expires_after(stay);
+    stay_.async_wait([weak = weak_from_this(), token](std::error_code stopped) {
+      if (const auto self = weak.lock(); self && !stopped && !self->alive_.expired()) {
+        self->session_.end_stay(token);
+        self->server_.flush();
+      }
+    });
+  }
+
   // What the node's operator should know of.
   void report() {
     const char* why = nullptr;
@@ -315,6 +326,7 @@ class RedisServer::Connection final : public ClientConnection,
   std::weak_ptr<int> alive_;
   ClientSocket socket_;
   RedisSession session_;
+  asio::steady_timer stay_{server_.io_};
   MemoryBudget::Part part_;
   std::array<char, kReadBytes> buffer_{};
   std::string sending_;

@@ -57,6 +57,15 @@ inline std::int64_t read_length(const char*& at, const char* end, std::int64_t m
   return value;
 }
 
+bool begins_settlement(std::string_view input, std::string_view more) {
+  constexpr std::string_view kLength = "\r\n$14\r\n";  // after "*" and one digit
+  constexpr std::size_t kNameAt = 2 + kLength.size();
+  constexpr std::size_t kHead = kNameAt + kSettleCommand.size();
+  const std::string head = std::string(input.substr(0, kHead)).append(more.substr(0, kHead));
+  return head.size() >= kHead && head[0] == '*' && head.compare(2, kLength.size(), kLength) == 0 &&
+         same(head.substr(kNameAt, kSettleCommand.size()), kSettleCommand);
+}
+
 }  // namespace
 
 void RedisSession::end() {
@@ -103,12 +112,7 @@ void RedisSession::add_null() {
 }
 
 bool RedisSession::is_at_settlement(std::string_view more) const {
-  constexpr std::string_view kLength = "\r\n$14\r\n";  // after "*" and one digit
-  constexpr std::size_t kNameAt = 2 + kLength.size();
-  constexpr std::size_t kHead = kNameAt + kSettleCommand.size();
-  const std::string head = input_.substr(at_, kHead).append(more.substr(0, kHead));
-  return head.size() >= kHead && head[0] == '*' && head.compare(2, kLength.size(), kLength) == 0 &&
-         same(head.substr(kNameAt, kSettleCommand.size()), kSettleCommand);
+  return begins_settlement(std::string_view(input_).substr(at_), more);
 }
 
 void RedisSession::feed(std::string_view bytes, bool only_settles) {
@@ -297,7 +301,10 @@ void RedisSession::execute() {
 
 // ---- awaited decisions ----
 
-void RedisSession::await(Awaited command) {
+void RedisSession::await(Awaited command, base::Duration stay) {
+  if (stay > base::Duration::zero() && staying_) {
+    staying_(command.token, stay);
+  }
   command.resp3 = resp3_;
   awaited_.push_back(std::move(command));
   out_ = &awaited_.back().behind;
@@ -357,6 +364,16 @@ void RedisSession::decided(std::uint64_t token, const node::Decision& decision) 
       reply_acquire(decision, command.user, command.with_reason, command.named != 0);
     }
   });
+}
+
+void RedisSession::end_stay(std::uint64_t token) {
+  if (!ended_ && awaited_.size() == 1 && awaited_.front().token == token) {
+    service_.abandon(*this);
+    answer(token, [this](const Awaited& /*command*/) {
+      add("*5\r\n:0\r\n:0\r\n:-1\r\n$4\r\nnone\r\n");
+      add_null();
+    });
+  }
 }
 
 void RedisSession::settled(std::uint64_t token, const node::SettleReply& reply) {

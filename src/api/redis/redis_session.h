@@ -44,6 +44,11 @@ class RedisSession final : public DecisionReceiver {
 
   // Is called when an awaited decision has come.
   void on_answer(std::function<void()> answered) { answered_ = std::move(answered); }
+  // Is called for an acquire with STAY, and has end_stay() called after that time.
+  using Staying = std::function<void(std::uint64_t token, base::Duration stay)>;
+  void on_stay(Staying staying) { staying_ = std::move(staying); }
+  // Withdraws the acquire as a hang-up would, if it is the only command that is awaited.
+  void end_stay(std::uint64_t token);
   // Takes bytes from the client and runs what is complete, unless too many decisions are awaited.
   // With `only_settles` it pauses at any other command.
   void feed(std::string_view bytes, bool only_settles = false);
@@ -117,7 +122,7 @@ class RedisSession final : public DecisionReceiver {
 
   void run(bool only_settles = false);
   void run_batch(bool only_settles);
-  void await(Awaited command);
+  void await(Awaited command, base::Duration stay = {});
   // Writes the answer in its place. Nothing happens if nobody awaits it.
   template <class Reply>
   void answer(std::uint64_t token, const Reply& reply);
@@ -202,6 +207,7 @@ class RedisSession final : public DecisionReceiver {
   std::string output_;
   std::string* out_ = &output_;  // where the next answer goes: output_, or behind an awaited one
   std::function<void()> answered_ = [] {};
+  Staying staying_;
   bool closing_ = false;
   bool paused_ = false;
   bool expects_settlements_ = false;
