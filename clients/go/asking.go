@@ -25,7 +25,9 @@ type command struct {
 	lingersUntil  time.Time     // and until when an attempt that it gave up may be in its way
 	onSent        func()        // is also called if that has failed
 	waitMax       time.Duration // for one of its requests
-	queuedAt      time.Time     // when its first request was sent; zero: none was
+	queuedAt      time.Time     // its arrival, for the nodes' queues; zero: that of its next request
+	heldAt        time.Time     // its beginning, if it has several limits and was held
+	stay          time.Duration // of a visit
 	wasClosed     bool          // Close has ended its wait
 	lacksRoom     bool          // its last round met a shortage, or its turn never came
 	obstacle      *obstacle     // why its turn never came, if that is known
@@ -99,7 +101,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 				if answer.moves() && isOnlyAddress(node, nodes) {
 					nodes = append(nodes[:i+1:i+1], nodes[i:]...) // asks it again
 				}
-			case !asked.queuedAt.IsZero() && strings.HasPrefix(string(answer), "ERR unknown option 'WAITED'"):
+			case asked.goesOn != nil && strings.HasPrefix(string(answer), "ERR unknown option 'WAITED'"):
 				node.unwaitedUntil.Store(time.Now().Add(oldNode).UnixNano())
 				i--
 				continue

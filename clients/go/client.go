@@ -109,7 +109,6 @@ type Client struct {
 	warning, shortage               rareWarning
 	outage                          outage
 	lines                           lines
-	lanes                           chan struct{} // has an element for each call that polls just now
 	courier                         courier
 	undecided, failovers, unsettled atomic.Int64
 	closings                        atomic.Int64 // Close ends the calls that wait
@@ -123,7 +122,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 		options.TimeoutMs = 80
 	}
 	c := &Client{options: options, local: localRates{byLimit: map[string]*localRate{}}}
-	c.lines.byName, c.lines.unscreened, c.lanes = map[string]*line{}, map[*line]bool{}, make(chan struct{}, lanesMax)
+	c.lines.byName, c.lines.unscreened = map[string]*line{}, map[*line]bool{}
 	c.courier.client, c.courier.backlog = c, newBacklog(&c.limits)
 	preferred, err := parseEndpoints(nodes, "address", options)
 	if err != nil {

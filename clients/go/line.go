@@ -36,20 +36,21 @@ type outlook struct {
 }
 
 type waiter struct {
-	line                            *line
-	parts                           []taking
-	begun                           time.Time
-	inLine, inUnscreened, inPolling *list.Element
-	inNewcomers, inOverdue          *list.Element
-	isNewcomer                      bool // it has begun its line
-	hasSpareSeat                    bool
-	stays, isUnsent, isAdmitted     bool
-	counted                         float64 // the cost that later calls surely wait for
+	line                        *line
+	parts                       []taking
+	begun                       time.Time
+	inLine, inUnscreened        *list.Element
+	inQueues                    [kinds]*list.Element
+	isNewcomer                  bool // it has begun its line
+	hasSpareSeat                bool
+	stays, isUnsent, isAdmitted bool
+	counted                     float64 // the cost that later calls surely wait for
 
 	// The call reads these without the mutex, after a signal on changed.
 	changed                    chan struct{}
 	isSeated, polls, isSurplus atomic.Bool
-	cutoff, due                atomic.Int64 // nanoseconds from begun: to its last try, and to the turn of a hopeless call
+	has                        [kinds]atomic.Bool // a lane, or a visit
+	cutoff, due                atomic.Int64       // nanoseconds from begun: to its last try, and to the turn of a hopeless call
 }
 
 func (w *waiter) wake() {

@@ -9,8 +9,8 @@ import (
 // How a call with WaitMs gets its turn: by a seat, or else by polling, so that the backlogs of other keys do not hold it up.
 
 const (
-	lanesMax    = 16                     // calls that poll at one time
-	pollingWait = 100 * time.Millisecond // for which such a call may wait at a node
+	pollingWait = 100 * time.Millisecond // for which a call that polls may wait at a node
+	visiting    = time.Second            // after which the node ends a visit, without counting a refusal
 	peeking     = time.Second            // the shortest timeout of its peeks
 	ordering    = 50 * time.Millisecond  // for which an admitted call waits for the answers of earlier ones
 	napMin      = 10 * time.Millisecond
@@ -20,13 +20,14 @@ const (
 
 // turn is one call's, until it has ended.
 type turn struct {
-	client *Client
-	asked  *command
-	waiter *waiter
-	ends   time.Time // its wait
-	node   *node
-	answer []any
-	err    error
+	client               *Client
+	asked                *command
+	waiter               *waiter
+	ends                 time.Time // its wait
+	pollsSince, promised time.Time // the latter is the earliest time that a refusal has told
+	node                 *node
+	answer               []any
+	err                  error
 }
 
 // askInTurn needs no signal from Close: that ends the seated calls, and each passes its seat on.
@@ -62,46 +63,86 @@ func (c *Client) askInTurn(ctx context.Context, asked *command) (*node, []any, e
 func (t *turn) awaitSeat(ctx context.Context) bool {
 	held, cancel := context.WithDeadline(ctx, t.ends.Add(t.asked.timeout))
 	defer cancel()
-	var since, napEnds time.Time
-	w, promised := t.waiter, t.ends
+	var napEnds time.Time
+	w, lines := t.waiter, &t.client.lines
+	defer lines.release(lane, w)
+	defer lines.release(visit, w)
+	if len(w.parts) > 1 {
+		t.asked.heldAt = w.begun
+	}
 	alarm := time.NewTimer(w.waitLeft())
 	defer alarm.Stop()
 	for !w.isSeated.Load() {
 		if held.Err() != nil || t.asked.isClosing() || w.isSurplus.Load() {
-			t.err, t.asked.lacksRoom = ctx.Err(), w.isSurplus.Load() || !t.client.lines.nodesFail(w.begun, time.Now())
+			t.err, t.asked.lacksRoom = ctx.Err(), w.isSurplus.Load() || !lines.nodesFail(w.begun, time.Now())
 			if !w.isSurplus.Load() {
 				t.asked.obstacle = w.line.obstacle.Load()
 			}
 			return false
 		}
-		lanes, sleep := t.client.lanes, w.waitLeft()
+		sleep := w.waitLeft()
 		if w.polls.Load() {
 			sleep = shorter(sleep, time.Until(napEnds))
 		}
-		if sleep > 0 {
-			lanes = nil
+		switch {
+		case w.has[visit].Load():
+			if napEnds = time.Now(); t.visit(ctx) {
+				return false
+			}
+			continue
+		case w.has[lane].Load():
+			refusal, hasEnded := t.poll(ctx, held)
+			if lines.release(lane, w); hasEnded {
+				return false
+			}
+			napEnds = t.plan(refusal, time.Now())
+			continue
+		case sleep > 0:
 			alarm.Reset(sleep)
+		default:
+			lines.want(lane, w)
 		}
 		select {
 		case <-w.changed:
 		case <-held.Done():
 		case <-alarm.C:
-		case lanes <- struct{}{}:
-			refusal, hasEnded := t.poll(ctx, held)
-			if <-lanes; hasEnded {
-				return false
-			}
-			now := time.Now()
-			if since.IsZero() {
-				since = now
-			}
-			if napEnds = now.Add(napAfter(refusal, now.Sub(since))); tellsTime(refusal) && now.Before(promised) {
-				promised = now.Add(shorter(promised.Sub(now), time.Duration(refusal.RetryAfterMs)*time.Millisecond))
-			} else if tellsTime(refusal) {
-				t.client.lines.wantSpareSeat(w)
-			}
 		}
 	}
+	return true
+}
+
+// plan asks for what a call needs after a poll, and returns the time of the next one.
+func (t *turn) plan(refusal Decision, now time.Time) time.Time {
+	w := t.waiter
+	if t.pollsSince.IsZero() {
+		t.pollsSince = now
+	}
+	if refusal.Decided && (!tellsTime(refusal) || t.promised.IsZero() && len(w.parts) > 1) { // only a node knows each limit's max_wait
+		t.client.lines.want(visit, w)
+	}
+	if tellsTime(refusal) {
+		if t.asked.queuedAt = (time.Time{}); w.isNewcomer { // or a backlog would pass other tenants
+			t.asked.queuedAt = w.begun
+		}
+		if due := now.Add(time.Duration(refusal.RetryAfterMs) * time.Millisecond); t.promised.IsZero() || due.Before(t.promised) {
+			t.promised = due
+		} else if !now.Before(t.promised) {
+			t.client.lines.wantSpareSeat(w)
+		}
+	}
+	return now.Add(napAfter(refusal, now.Sub(t.pollsSince)))
+}
+
+// visit returns whether the call has ended.
+func (t *turn) visit(ctx context.Context) bool {
+	t.client.lines.release(lane, t.waiter)
+	defer t.client.lines.release(visit, t.waiter)
+	t.asked.stay = visiting
+	n, answer, err := t.client.askWhileWaiting(ctx, t.asked, t.ends, t.waiter.waitLeft())
+	if t.asked.stay = 0; answer != nil && answer[0] == 0 && answer[2] == -1 {
+		return false
+	}
+	t.node, t.answer, t.err = n, answer, err
 	return true
 }
 

@@ -24,7 +24,7 @@ const (
 
 // askWhileWaiting asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
 func (c *Client) askWhileWaiting(ctx context.Context, asked *command, ends time.Time, waitMax time.Duration) (*node, []any, error) {
-	asked.waitMax, asked.queuedAt = waitMax, time.Time{}
+	asked.waitMax = waitMax
 	for most := backOff; asked.goesOn(); most = shorter(2*most, backOffMax) {
 		asked.wait = longer(0, time.Until(ends))
 		n, answer, err := c.round(ctx, asked)
@@ -56,11 +56,22 @@ func (c *Client) round(ctx context.Context, asked *command) (*node, []any, error
 	return n, answer, err
 }
 
-// waitWords lets a call that asks again keep its place in the queue.
+// waitWords lets a call that asks again keep its place in the queue. They begin with WAITED, so that an old node rejects all by that name.
 func (c *command) waitWords(n *node, wait time.Duration) (words []string) {
-	waited := time.Since(c.queuedAt).Milliseconds()
-	if !c.queuedAt.IsZero() && waited > 0 && time.Now().UnixNano() >= n.unwaitedUntil.Load() {
-		words = []string{"WAITED", strconv.FormatInt(waited, 10)}
+	waited := int64(0)
+	if !c.queuedAt.IsZero() {
+		waited = time.Since(c.queuedAt).Milliseconds()
+	}
+	if !c.heldAt.IsZero() {
+		words = append(words, "AGE", strconv.FormatInt(time.Since(c.heldAt).Milliseconds(), 10))
+	}
+	if c.stay > 0 {
+		words = append(words, "STAY", strconv.FormatInt(c.stay.Milliseconds(), 10))
+	}
+	if time.Now().UnixNano() < n.unwaitedUntil.Load() {
+		words = nil
+	} else if waited > 0 || words != nil {
+		words = append([]string{"WAITED", strconv.FormatInt(waited, 10)}, words...)
 	}
 	return append(words, "WAIT", strconv.FormatInt(shorter(wait, c.waitMax).Milliseconds(), 10))
 }

@@ -97,7 +97,7 @@ def test_calls_without_a_connection_can_be_cancelled_or_closed(client: Driver, r
             assert client.do("cancel", after_ms=200, limit="wait-one", key=key, cost=777, wait_ms=LONG_MS)["cancelled"]
         client.do("close")
         assert {(one["decided"], one["admitted"]) for one in client.do("end_batch")["decisions"]} == {(False, False)}
-    assert not any(b"ACQUIRE" in command and b"COST\r\n$3\r\n777" in command for command in relays.commands)
+    assert all(last.encode() in words and b"STAY" in words for words in map(bytes.split, relays.commands) if {b"BRIGADE.ACQUIRE", b"777"} <= {*words[::2]})
 
 
 def test_a_wait_that_ends_in_the_client_is_refused(client: Driver, relays: Relays, nodes: list[Node]) -> None:

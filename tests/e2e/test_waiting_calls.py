@@ -29,6 +29,7 @@ LIMITS = f"""limits:
   - {{name: wait-few, per: key, in_flight: 1, hold: 10m, queue: {{max_wait: 10m, max_waiting: 1}}}}
   - {{name: wait-ten, per: key, in_flight: 1, hold: 10m, queue: {{max_wait: 10m, max_waiting: 10}}}}
   - {{name: wait-brief, per: key, in_flight: 1, hold: 10m, queue: {{max_wait: 1s}}}}
+  - {{name: wait-ban, per: key, in_flight: 1, hold: 10m, ban: {{after: 1, within: 1h, for: 1h}}, {QUEUE}}}
   - {{name: wait-minute, per: key, rate: 1/m, burst: 1, {QUEUE}}}
   - {{name: wait-never, per: key, mode: strict, rate: 1/m, burst: 10}}
   - {{name: wait-quick, per: key, rate: 1000/s, burst: 200, {QUEUE}}}

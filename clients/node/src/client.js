@@ -21,7 +21,7 @@ const {Failure, SHORTAGE, Silence, encode} = require('./resp');
 const {Routes} = require('./routes');
 const {Stop} = require('./stops');
 const {Undecided, checkChoice} = require('./undecided');
-const {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, NO_ROOM, QUEUE_RETRY_MS, WATCHING_MS, withFullQueueRefused} = require('./waiting');
+const {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, NO_ROOM, QUEUE_RETRY_MS, WATCHING_MS, waitedWords, withFullQueueRefused} = require('./waiting');
 const {Waits} = require('./waits');
 const {RareWarning} = require('./warnings');
 
@@ -357,7 +357,7 @@ class Client {
       const attempt = parts && new Attempt(parts, now, node.unnamedUntil <= now, request.once && !parts[0].charge && node.oldUntil <= now);
       if (attempt && node.unroutedUntil <= now) attempt.arrival = request.arrival;
       if (attempt?.arrival && !node.isFallback && this.nodes[1]?.isFallback) node.isOwn = true;
-      if (waits && node.unwaitedUntil <= now) attempt.waitedMs = Math.floor(now - (request.queuedAt ?? now));
+      if (waits && node.unwaitedUntil <= now) attempt.waited = waitedWords(request, now);
       const {left} = budget;
       const told = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
       request.onSent?.(); // also if that has failed
@@ -420,7 +420,7 @@ class Client {
     if (attempt?.namesSlot) words.push('SLOT', attempt.name);
     if (attempt?.isNamed) words.push('CALL', attempt.name);
     if (attempt?.arrival) words.push(...attempt.arrival.words);
-    if (attempt?.waitedMs > 0) words.push('WAITED', attempt.waitedMs);
+    if (attempt?.waited) words.push(...attempt.waited);
     const command = (ms) => encode(waitMs || request.waits ? [...words, 'WAIT', Math.floor(Math.min(Math.max(0, ms), waitMaxMs))] : words);
     let bytes = request.hasAges ? command : command(waiting); // may throw: then no connection waits for an answer
     const choose = () => node.connection(this.connecting, patience, waitMs > 0, batch);

@@ -325,7 +325,7 @@ class Node {
       this.unroutedUntil = until;
       return true;
     }
-    if (attempt.waitedMs > 0 && answer.text?.startsWith("ERR unknown option 'WAITED'")) {
+    if (attempt.waited && answer.text?.startsWith("ERR unknown option 'WAITED'")) {
       this.unwaitedUntil = until;
       return true;
     }

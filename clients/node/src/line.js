@@ -13,7 +13,6 @@ const WIDTH_MIN = 4; // seats of a line whose buckets are empty; a program that 
 class Place {
   due = 0; // the turn of a hopeless call
   isSeated = false;
-  hasLane = false;
   isSurplus = false;
   isAdmitted = false;
   isNewcomer = false; // it has begun its line

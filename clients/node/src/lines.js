@@ -1,7 +1,8 @@
 'use strict';
 // Says which of a client's waiting calls may use a connection. Does no I/O.
 // Calls for the same buckets and classes form a line. Its first few have seats: they wait at a node. The others are held here.
-// If a line finds no seat at all, its first call polls, and takes a lane for each poll.
+// If a line finds no seat at all, its first call polls, and takes a lane for each poll. A poll does not find a slot that others
+// wait for, so such a call also takes turns at visiting the node's queue.
 const {Fifo} = require('./fifo');
 const {keyName} = require('./keys');
 const {Line, Place, WIDTH_MIN} = require('./line');
@@ -10,6 +11,68 @@ const SEATS = 64;
 const SHARED_SEATS = 32; // the others are kept for lines that have none
 const SPARE_SEATS = 16; // more, for polling calls whose tokens others have taken
 const LANES = 16;
+const VISITS = 16;
+const NEWCOMERS = 64; // the latest ones, which may pass other calls
+
+/**
+ * Calls that want a connection. The latest newcomer passes the others, but at most at every other turn.
+ * @extends {Fifo<Place>}
+ */
+class Queue extends Fifo {
+  #newcomers;
+  /** @type {Place | undefined} */
+  #passing;
+
+  /** @param {Place[]} newcomers the latest first */
+  constructor(newcomers) {
+    super();
+    this.#newcomers = newcomers;
+  }
+
+  pop() {
+    this.#passing = this.#passing ? undefined : this.#newcomers.find((one) => this.has(one));
+    const place = /** @type {Place} */ (this.#passing ?? this.first);
+    this.delete(place);
+    return place;
+  }
+}
+
+// Connections that held calls use for a short while.
+class Pool {
+  /** @type {Set<Place>} */
+  users = new Set();
+  #size;
+  #queue;
+
+  /**
+   * @param {number} size
+   * @param {Queue} queue
+   */
+  constructor(size, queue) {
+    this.#size = size;
+    this.#queue = queue;
+  }
+
+  /** @param {Place} place */
+  want(place) {
+    if (!place.isSeated && !this.users.has(place) && !this.#queue.has(place)) this.#queue.add(place);
+    this.#fill();
+  }
+
+  /** @param {Place} place also if it has not got one */
+  leave(place) {
+    this.#queue.delete(place);
+    this.users.delete(place);
+    this.#fill();
+  }
+
+  #fill() {
+    if (!this.#queue.first || this.users.size === this.#size) return;
+    const place = this.#queue.pop();
+    this.users.add(place);
+    place.wake();
+  }
+}
 
 class Lines {
   /** @type {Map<string, Line>} */
@@ -17,15 +80,12 @@ class Lines {
   #seated = 0; // without the spare seats
   /** @type {Set<Place>} */
   #inSpareSeats = new Set();
-  /** @type {Fifo<Place>} */
-  #polling = new Fifo();
-  /** @type {Fifo<Place>} among the polling calls */
-  #newcomers = new Fifo();
-  /** @type {Fifo<Place>} the polling calls that want a spare seat */
-  #overdue = new Fifo();
-  #freeLanes = LANES;
-  /** @type {Fifo<Place>} */
-  #wantLanes = new Fifo();
+  /** @type {Place[]} among the polling calls */
+  #newcomers = [];
+  #polling = new Queue(this.#newcomers);
+  #overdue = new Queue(this.#newcomers); // the polling calls that want a spare seat
+  lanes = new Pool(LANES, new Queue(this.#newcomers));
+  visits = new Pool(VISITS, new Queue(this.#newcomers));
 
   /**
    * @param {{parts: import('./line').Part[], waitMs: number}} request
@@ -52,7 +112,7 @@ class Lines {
     const {line} = place;
     line.width = spare > WIDTH_MIN ? spare : WIDTH_MIN;
     this.#unlist(place);
-    this.freeLane(place);
+    this.leavePools(place);
     if (place.isSeated) {
       line.unseat(place);
       this.#passSeat(place);
@@ -72,46 +132,26 @@ class Lines {
   }
 
   /** @param {Place} place */
-  wantLane(place) {
-    if (!place.isSeated && !place.hasLane && !this.#wantLanes.has(place)) this.#wantLanes.add(place);
-    this.#giveLane();
+  leavePools(place) {
+    this.lanes.leave(place);
+    this.visits.leave(place);
   }
 
-  /** @param {Place} place */
-  freeLane(place) {
-    if (place.hasLane) this.#freeLanes++;
-    place.hasLane = false;
-    this.#giveLane();
-  }
-
-  /**
-   * Newcomers pass the backlogs, but at most at every other turn of a seat.
-   * @param {Place} leaving
-   */
+  /** @param {Place} leaving */
   #passSeat(leaving) {
     if (this.#inSpareSeats.delete(leaving)) {
       this.#giveSpareSeat();
       return;
     }
     this.#seated--;
-    const next = (!leaving.isNewcomer && this.#newcomers.first) || this.#polling.first;
-    if (next) this.#seat(next);
+    if (this.#polling.first) this.#seat(this.#polling.pop());
   }
 
   #giveSpareSeat() {
-    const place = this.#overdue.first;
-    if (!place || this.#inSpareSeats.size === SPARE_SEATS) return;
+    if (!this.#overdue.first || this.#inSpareSeats.size === SPARE_SEATS) return;
+    const place = this.#overdue.pop();
     this.#inSpareSeats.add(place);
     this.#seat(place);
-  }
-
-  #giveLane() {
-    const place = this.#wantLanes.first;
-    if (!place || this.#freeLanes === 0) return;
-    this.#wantLanes.delete(place);
-    this.#freeLanes--;
-    place.hasLane = true;
-    place.wake();
   }
 
   /** @param {Line} line */
@@ -126,8 +166,8 @@ class Lines {
       this.#lines.delete(line.name);
     } else if (!this.#polling.has(first)) {
       this.#polling.add(first);
-      if (first.isNewcomer) this.#newcomers.add(first);
-      this.wantLane(first);
+      if (first.isNewcomer && this.#newcomers.unshift(first) > NEWCOMERS) this.#newcomers.pop();
+      this.lanes.want(first);
     }
   }
 
@@ -145,7 +185,8 @@ class Lines {
   /** @param {Place} place */
   #unlist(place) {
     place.line.unlist(place);
-    for (const queue of [this.#polling, this.#newcomers, this.#overdue, this.#wantLanes]) queue.delete(place);
+    for (const queue of [this.#polling, this.#overdue]) queue.delete(place);
+    if (this.#newcomers.includes(place)) this.#newcomers.splice(this.#newcomers.indexOf(place), 1);
   }
 }
 

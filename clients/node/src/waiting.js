@@ -32,6 +32,17 @@ function withFullQueueRefused(answer, {words, parts}) {
   return words[0] === 'BRIGADE.ACQUIRE' ? each[0] : [0, QUEUE_RETRY_MS, limit, 'queue_full', each, null, null];
 }
 
+/**
+ * The options begin with WAITED, so that an old node rejects all by that name.
+ * @param {{queuedAt?: number, heldAt?: number, stayMs?: number}} request
+ * @param {number} now
+ */
+function waitedWords({queuedAt, heldAt, stayMs}, now) {
+  const ms = Math.floor(now - (queuedAt ?? now));
+  const words = [...(heldAt ? ['AGE', Math.floor(now - heldAt)] : []), ...(stayMs ? ['STAY', stayMs] : [])];
+  return ms > 0 || words.length > 0 ? ['WAITED', ms, ...words] : undefined;
+}
+
 // Finds out whether a node still answers. All calls that wait there share its PINGs.
 class Watch {
   #node;
@@ -75,4 +86,4 @@ class Watch {
   }
 }
 
-module.exports = {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, NO_ROOM, QUEUE_RETRY_MS, WATCHING_MS, Watch, backOff, withFullQueueRefused};
+module.exports = {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, NO_ROOM, QUEUE_RETRY_MS, WATCHING_MS, Watch, backOff, waitedWords, withFullQueueRefused};

@@ -10,13 +10,14 @@ const ORDER_STEPS = 10; // in which an admitted call awaits earlier ones; a step
 const ORDER_STEP_MS = 5;
 const PEEKING_MS = 1000;
 const POLLED_WAIT_MS = 100; // for which a call without a seat waits at a node
+const VISIT_MS = 1000; // after which the node ends a visit, without counting a refusal
 const FAILING_MS = 5000; // for which a round without a decision stands for the calls that were never sent
 const WORKING_MS = 1000; // for which a decision does
 
 /**
  * @typedef {import('./backlog').Attempt} Attempt
  * @typedef {import('./line').Part} Part
- * @typedef {{parts: Part[], waitMs: number, timeoutMs: number, stop: Stop, obstacle?: object}} Request
+ * @typedef {{parts: Part[], waitMs: number, timeoutMs: number, stop: Stop, obstacle?: object, queuedAt?: number, heldAt?: number}} Request
  * @typedef {{answer?: any[]} | undefined} Found a node's answer, NO_ROOM, or nothing
  * @typedef {{request: Request, attempts: Attempt[], place: import('./line').Place, ends: number, expires: number}} Wait
  */
@@ -49,6 +50,7 @@ class Waits {
     const {parts, stop} = request;
     const place = this.#lines.join(request, performance.now(), () => stop.wake?.());
     if (!place.isSeated) this.#screening.add(place.line);
+    if (!place.isSeated && parts.length > 1) request.heldAt = place.begun;
     this.#stops.add(stop);
     let found;
     try {
@@ -76,13 +78,22 @@ class Waits {
    * @returns {Promise<Found>}
    */
   async #wait(wait) {
-    const {request: {stop}, place, ends} = wait;
+    const {request, place, ends} = wait;
+    const {lanes, visits} = this.#lines;
     let pollsSince;
     let promised = Infinity;
     while (await this.#mayAsk(wait)) {
       if (place.isSeated) {
-        this.#lines.freeLane(place);
+        this.#lines.leavePools(place);
         return this.#askInRounds(wait, Infinity);
+      }
+      if (visits.users.has(place)) {
+        lanes.leave(place);
+        const found = await this.#askInRounds(wait, Infinity, VISIT_MS);
+        if (found?.answer?.[0] !== 0 || found.answer[2] !== -1) return found;
+        visits.leave(place);
+        lanes.want(place);
+        continue;
       }
       pollsSince ??= performance.now();
       let answer = performance.now() < place.cutoff ? await this.#peek(wait) : [1];
@@ -93,32 +104,40 @@ class Waits {
       }
       const now = performance.now();
       if (!answer && now >= ends) break;
-      this.#lines.freeLane(place);
+      lanes.leave(place);
+      // Only a node knows each limit's max_wait.
+      if (answer && (retryOf(answer) < 0 || (promised === Infinity && place.parts.length > 1))) visits.want(place);
       if (answer && retryOf(answer) >= 0) {
+        request.queuedAt = place.isNewcomer ? place.begun : undefined; // or a backlog would pass other tenants
         if (now >= promised) this.#lines.wantSpareSeat(place);
         promised = Math.min(promised, now + retryOf(answer));
       }
-      if (!place.isSeated) await stop.sleep(Math.min(pauseOf(answer, now - pollsSince), place.cutoff - now));
-      this.#lines.wantLane(place);
+      if (!this.#hasConnection(place)) await request.stop.sleep(Math.min(pauseOf(answer, now - pollsSince), place.cutoff - now));
+      lanes.want(place);
     }
     const now = performance.now();
     const nodesFail = this.#failedAt > Math.max(this.#decidedAt, now - FAILING_MS) && this.#decidedAt < Math.max(place.begun, now - WORKING_MS);
-    if (!place.isSurplus) wait.request.obstacle = place.line.obstacle;
+    if (!place.isSurplus) request.obstacle = place.line.obstacle;
     return nodesFail && !place.isSurplus ? undefined : NO_ROOM;
   }
 
+  /** @param {import('./line').Place} place */
+  #hasConnection(place) {
+    return place.isSeated || this.#lines.lanes.users.has(place) || this.#lines.visits.users.has(place);
+  }
+
   /**
-   * Waits for a seat or a lane. The timeout begins when the call sees that its wait is over, since the program may have been blocked.
+   * Waits for a connection. The timeout begins when the call sees that its wait is over, since the program may have been blocked.
    * @param {Wait} wait
    */
   async #mayAsk(wait) {
     const {request: {stop, timeoutMs}, place, ends} = wait;
-    while (!stop.isStopped && !place.isSeated && !place.hasLane) {
+    while (!stop.isStopped && !this.#hasConnection(place)) {
       const now = performance.now();
       if (now >= wait.expires || place.isSurplus) return false;
       if (now >= ends) wait.expires = Math.min(wait.expires, now + timeoutMs);
-      if (now >= place.cutoff) this.#lines.wantLane(place); // for its last try
-      if (!place.hasLane) await stop.sleep(([place.cutoff, ends].find((time) => now < time) ?? wait.expires) - now);
+      if (now >= place.cutoff) this.#lines.lanes.want(place); // for its last try
+      if (!this.#hasConnection(place)) await stop.sleep(([place.cutoff, ends].find((time) => now < time) ?? wait.expires) - now);
     }
     return !stop.isStopped;
   }
@@ -142,10 +161,11 @@ class Waits {
    * Asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
    * @param {Wait} wait
    * @param {number} mostMs
+   * @param {number} [stayMs] of a visit
    */
-  async #askInRounds({request, attempts, place, ends}, mostMs) {
+  async #askInRounds({request, attempts, place, ends}, mostMs, stayMs) {
     const waitMaxMs = Math.max(0, Math.min(mostMs, Math.ceil(place.cutoff - performance.now())));
-    const asked = Object.assign(request, {waits: true, waitMaxMs, lingersUntil: 0, queuedAt: undefined, onSent: () => this.#lines.noteSent(place)});
+    const asked = Object.assign(request, {waits: true, waitMaxMs, stayMs, lingersUntil: 0, onSent: () => this.#lines.noteSent(place)});
     for (let rounds = 0; !request.stop.isStopped; rounds++) {
       asked.waitMs = Math.max(0, Math.ceil(ends - performance.now()));
       const found = await this.#round(asked, attempts);

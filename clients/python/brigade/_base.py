@@ -126,7 +126,7 @@ class Node:
         if attempt.arrival and answer.startswith("ERR unknown option 'ROUTE'"):
             self.unrouted_until = time.monotonic() + OLD_NODE
             return True
-        if attempt.waited_ms and answer.startswith("ERR unknown option 'WAITED'"):
+        if attempt.waited and answer.startswith("ERR unknown option 'WAITED'"):
             self.unwaited_until = time.monotonic() + OLD_NODE
             return True
         if attempt.names_slot and answer.startswith("ERR unknown option 'SLOT'"):
@@ -578,8 +578,8 @@ class BaseClient:
                 if (arrival := ARRIVAL.get()) and node.unrouted_until <= begun and any(part.limit in arrival.limits for part in request.parts):
                     attempt.arrival = arrival
                     node.is_own = not node.is_fallback and len(self._nodes) > 1 and self._nodes[1].is_fallback
-                if waiter and waiter.first_sent and node.unwaited_until <= begun:
-                    attempt.waited_ms = int(1000 * (begun - waiter.first_sent))
+                if waiter and node.unwaited_until <= begun:
+                    attempt.waited = waiter.options(begun)
                 attempts.append(attempt)
             ask = self._try(node, request, left, i + 1 < len(nodes), batch, attempt)
             answer = yield ask
@@ -611,7 +611,7 @@ class BaseClient:
                 self._shortage_warning.say(f"this process cannot open a connection, so calls may be refused: {answer.cause}")
                 continue
             if waiter and (not silent or answer.sent):
-                waiter.first_sent = waiter.first_sent or begun
+                waiter.queued_at = waiter.queued_at or begun
             if silent and (request.hurried or waiter and not waiter.goes_on()):
                 break
             # More is the time of a program that was busy.
@@ -661,7 +661,7 @@ class BaseClient:
         if attempt:
             words = words + ["SLOT", attempt.name] * attempt.names_slot + ["CALL", attempt.name] * attempt.is_named
             words += attempt.arrival.words() if attempt.arrival else ()
-            words += ["WAITED", attempt.waited_ms] if attempt.waited_ms else ()
+            words += attempt.waited
             charge = Charge(checks_new, functools.partial(self._hear, node, attempt), request.holds,
                             self._serves(request),
                             lambda: (self._surely_serves(request) or attempt.is_claimed) and not (is_watched and node.watch.has_lost(now)))

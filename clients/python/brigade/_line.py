@@ -31,7 +31,7 @@ class Place:
         self.costs = [cost if 0 < (cost := cost_number(part.cost)) < math.inf else 0.0 for part in parts]
         self.cutoff = begun + wait  # the time of its last try
         self.due = 0.0  # the turn of a hopeless call
-        self.is_seated = self.polls = self.has_lane = self.is_surplus = self.is_admitted = False
+        self.is_seated = self.polls = self.is_surplus = self.is_admitted = False
         self.is_newcomer = False  # it has begun its line
 
 

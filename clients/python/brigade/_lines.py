@@ -1,9 +1,11 @@
 """Which of a client's waiting calls may use a connection. Does no I/O.
 
 Replies keep their order, so a call that waits at a node needs a connection of its own: a *seat*. The calls for the same buckets form
-a *line*, and only its first few are seated. If no seat is left for a line, its first call polls, in one of a few *lanes*.
+a *line*, and only its first few are seated. If no seat is left for a line, its first call polls, in one of a few *lanes*. A poll does
+not find a slot that others wait for, so such a call also takes turns at *visiting* the node's queue.
 """
 
+import collections
 import math
 import os
 import threading
@@ -15,9 +17,49 @@ from ._requests import Event
 SEATS = 64
 SHARED_SEATS = 32  # once so many are taken, a line gets only one
 SPARE_SEATS = 16  # more, for polling calls whose tokens others have taken
-LANES = 16
+LANES = VISITS = 16
+NEWCOMERS = 64  # the latest ones, which may pass other calls
 FAILING = 5.0  # seconds for which a round without a decision shows that the nodes fail
 WORKING = 1.0  # seconds for which a decision shows that they do not
+
+
+class Queue:
+    """Calls that want a connection. The latest newcomer passes the others, but at most at every other turn."""
+
+    def __init__(self, newcomers: collections.deque[Place]) -> None:
+        self.places, self._newcomers = Places(), newcomers
+        self._passing: Place | None = None
+
+    def pop(self) -> Place:
+        self._passing = None if self._passing else next((one for one in reversed(self._newcomers) if one in self.places), None)
+        del self.places[place := self._passing or next(iter(self.places))]
+        return place
+
+
+class Pool:
+    """Connections that held calls use for a short while."""
+
+    def __init__(self, size: int, queue: Queue, lock: threading.RLock) -> None:
+        self._size, self._queue, self._lock = size, queue, lock
+        self.users: set[Place] = set()
+
+    def want(self, place: Place) -> None:
+        with self._lock:
+            if place not in self.users:
+                self._queue.places[place] = None
+                self._fill()
+
+    def leave(self, place: Place) -> None:
+        """Also if it has not got one."""
+        with self._lock:
+            self._queue.places.pop(place, None)
+            self.users.discard(place)
+            self._fill()
+
+    def _fill(self) -> None:
+        if self._queue.places and len(self.users) < self._size:
+            self.users.add(place := self._queue.pop())
+            place.event.set()
 
 
 class Lines:
@@ -27,12 +69,13 @@ class Lines:
         self.new_event = new_event
         self._lock = threading.RLock()  # the collector may end a call in any thread
         self._lines: dict[Hashable, Line] = {}
-        self._polling, self._before_lanes = Places(), Places()
-        self._newcomers, self._overdue = Places(), Places()  # among the polling calls; the latter want a spare seat
+        self._newcomers = collections.deque[Place](maxlen=NEWCOMERS)  # among the polling calls
+        self._polling, self._overdue = Queue(self._newcomers), Queue(self._newcomers)  # for a seat, and for a spare one
+        self.lanes, self.visits = (Pool(size, Queue(self._newcomers), self._lock) for size in (LANES, VISITS))
         self._in_spare_seats: set[Place] = set()
         self._unscreened: dict[Line, None] = {}
         self.is_screening = False
-        self._seats = self._lanes = 0  # that are taken, without the spare seats
+        self._seats = 0  # that are taken, without the spare seats
         self._decided_at = self._failed_at = -math.inf
 
     def join(self, place: Place) -> bool:
@@ -80,8 +123,8 @@ class Lines:
 
     def want_spare_seat(self, place: Place) -> None:
         with self._lock:
-            if place in self._polling:
-                self._overdue[place] = None
+            if place in self._polling.places:
+                self._overdue.places[place] = None
                 self._fill_spare_seat()
 
     def leave(self, place: Place, spare: float | None) -> None:
@@ -98,19 +141,6 @@ class Lines:
             self._advance(line)
             if not (line.seated or line.held):
                 del self._lines[line.name]
-
-    def want_lane(self, place: Place) -> None:
-        with self._lock:
-            self._before_lanes[place] = None
-            self._fill_lane()
-
-    def leave_lane(self, place: Place) -> None:
-        """Also if it has not got one."""
-        with self._lock:
-            self._before_lanes.pop(place, None)
-            self._lanes -= place.has_lane
-            place.has_lane = False
-            self._fill_lane()
 
     def close(self) -> None:
         with self._lock:
@@ -135,30 +165,31 @@ class Lines:
                 break
             self._seat(next(iter(line.held)))
         if line.held and not line.seated and not (first := next(iter(line.held))).polls:
-            first.polls, self._polling[first] = True, None
+            first.polls, self._polling.places[first] = True, None
             if first.is_newcomer:
-                self._newcomers[first] = None
+                self._newcomers.append(first)
             first.event.set()
 
     def _pass_seat(self, leaving: Place) -> None:
-        """Newcomers pass the backlogs, but at most at every other turn of a seat."""
         if leaving in self._in_spare_seats:
             self._in_spare_seats.remove(leaving)
             self._fill_spare_seat()
             return
         self._seats -= 1
-        if self._polling:
-            self._seat(next(iter(self._newcomers if self._newcomers and not leaving.is_newcomer else self._polling)))
+        if self._polling.places:
+            self._seat(self._polling.pop())
 
     def _fill_spare_seat(self) -> None:
-        if self._overdue and len(self._in_spare_seats) < SPARE_SEATS:
-            self._in_spare_seats.add(place := next(iter(self._overdue)))
+        if self._overdue.places and len(self._in_spare_seats) < SPARE_SEATS:
+            self._in_spare_seats.add(place := self._overdue.pop())
             self._seat(place)
 
     def _unlist(self, place: Place) -> None:
         place.line.unlist(place)
-        for places in (self._polling, self._newcomers, self._overdue):
-            places.pop(place, None)
+        for queue in (self._polling, self._overdue):
+            queue.places.pop(place, None)
+        if place.polls and place in self._newcomers:
+            self._newcomers.remove(place)
 
     def _seat(self, place: Place) -> None:
         self._unlist(place)
@@ -168,10 +199,3 @@ class Lines:
         place.line.unsent.add(place)
         place.is_seated = True
         place.event.set()
-
-    def _fill_lane(self) -> None:
-        if self._before_lanes and self._lanes < LANES:
-            place, _ = self._before_lanes.popitem(last=False)
-            self._lanes += 1
-            place.has_lane = True
-            place.event.set()

@@ -12,6 +12,7 @@ from ._requests import Silence, Sleep
 from ._waiting import LINGERING, back_offs
 
 POLLED_WAIT = 0.1  # seconds for which a call without a seat may wait at a node
+VISIT_MS = 1000  # after which the node ends a visit, without counting a refusal
 ORDER_STEPS, ORDER_STEP = 10, 0.005  # in which an admitted call awaits earlier ones; a step counts as one however busy the program is
 PEEKING = 1.0  # seconds for a poll, at least
 GUESS_MIN, GUESS_MAX = 0.05, 5.0  # seconds between polls if nobody knows when the turn comes
@@ -36,7 +37,8 @@ class WaitingCall:
         self._ends = self._place.cutoff
         self._expires: float = self._ends + request.timeout
         self.longest_wait = math.inf  # that a node is asked for
-        self.first_sent: float | None = None
+        self.queued_at: float | None = None  # its arrival, for the nodes' queues; None: that of its next request
+        self._was_held = self._visits = False
         self.replaced_at = -math.inf  # when it last gave up a request that may have arrived
         self.is_crowded_out = False  # its time has ended in the client, although the nodes work
 
@@ -51,9 +53,17 @@ class WaitingCall:
         """Also if that has failed."""
         self._lines.note_sent(self._place)
 
+    def options(self, now: float) -> list[object]:
+        """They begin with WAITED, so that an old node rejects all by that name."""
+        waited = int(1000 * (now - (self.queued_at or now)))
+        words: list[object] = ["AGE", int(1000 * (now - self._place.begun))] if self._was_held and len(self._request.parts) > 1 else []
+        words += ["STAY", VISIT_MS] if self._visits else []
+        return ["WAITED", waited, *words] if waited or words else []
+
     def run(self) -> Generator[Any, Any, Answered]:
         place, answered = self._place, None
         if self._lines.join(place):
+            self._was_held = True
             self._client._screen(self._lines)
         try:
             yield from self._sleep(lambda: 0 if place.polls else place.cutoff)
@@ -95,35 +105,53 @@ class WaitingCall:
 
     def _poll(self) -> Generator[Any, Any, Answered | None]:
         """Returns None once the call has a seat, or has expired. Until its last try it peeks first, because refusals count towards a ban."""
-        place, begun, promised = self._place, time.monotonic(), math.inf
-        while self._is_held():
-            self._lines.want_lane(place)
-            try:
-                yield from self._sleep(lambda: 0 if place.has_lane else self._expires)
-                if not (self._is_held() and place.has_lane):
+        place, lanes, visits, begun, promised = self._place, self._lines.lanes, self._lines.visits, time.monotonic(), math.inf
+        try:
+            while self._is_held():
+                if place in visits.users and (answered := (yield from self._visit())):
+                    return answered
+                lanes.want(place)
+                yield from self._sleep(lambda: 0 if place in lanes.users or place in visits.users else self._expires)
+                if place in visits.users:
+                    continue
+                if not (self._is_held() and place in lanes.users):
                     break
                 answer = (yield from self._peek()) if time.monotonic() < place.cutoff else [1]
                 if answer and self._is_final(answer):
                     node, answer = yield from self._ask_in_rounds(POLLED_WAIT)
                     if not node or self._is_final(answer):
                         return node, answer
-            finally:
-                self._lines.leave_lane(place)
-            now = time.monotonic()
-            if not answer and now >= self._ends:
-                break
-            told, age = _told_wait(answer) if answer else None, now - begun
-            if told is not None:
-                if now >= promised:
-                    self._lines.want_spare_seat(place)
-                promised = min(promised, now + told)
-            yield from self._nap(now + (min(max(GUESS_MIN, age / 4), GUESS_MAX) if told is None else min(max(TOLD_MIN, told), max(TOLD_MAX, age))))
+                lanes.leave(place)
+                now = time.monotonic()
+                if not answer and now >= self._ends:
+                    break
+                told, age = _told_wait(answer) if answer else None, now - begun
+                if answer and (told is None or promised == math.inf and len(place.parts) > 1):  # only a node knows each limit's max_wait
+                    visits.want(place)
+                if told is not None:
+                    self.queued_at = place.begun if place.is_newcomer else None  # or a backlog would pass other tenants
+                    if now >= promised:
+                        self._lines.want_spare_seat(place)
+                    promised = min(promised, now + told)
+                yield from self._nap(now + _pause(told, age))
+        finally:
+            lanes.leave(place)
+            visits.leave(place)
         if not self.goes_on():
             raise Closed
         return None
 
+    def _visit(self) -> Generator[Any, Any, Answered | None]:
+        """Returns None if the node has ended the visit without a decision."""
+        self._lines.lanes.leave(self._place)
+        self._visits = True
+        node, answer = yield from self._ask_in_rounds(math.inf)
+        self._visits = False
+        self._lines.visits.leave(self._place)
+        return None if node and answer[:3] == [0, 0, -1] else (node, answer)
+
     def _nap(self, ends: float) -> Generator[Any, Any, None]:
-        return self._sleep(lambda: min(ends, self._place.cutoff))
+        return self._sleep(lambda: 0 if self._place in self._lines.visits.users else min(ends, self._place.cutoff))
 
     def _peek(self) -> Generator[Any, Any, Any]:
         """The first refusal, an admission, or None."""
@@ -138,7 +166,7 @@ class WaitingCall:
 
     def _ask_in_rounds(self, longest_wait: float) -> Generator[Any, Any, Answered]:
         """Asks the nodes round after round, each time for the wait that is left."""
-        self.longest_wait, self.first_sent = min(longest_wait, self._place.cutoff - time.monotonic()), None
+        self.longest_wait = min(longest_wait, self._place.cutoff - time.monotonic())
         sleeps = back_offs(self._ends)
         while self.goes_on():
             node, answer = yield from self._round(self._request._replace(waiter=self, wait=max(0.0, self._ends - time.monotonic())))
@@ -171,6 +199,11 @@ class WaitingCall:
             return 0
         each = answer[4] if isinstance(answer[4], list) else [answer]
         return min((one[1] / cost for one, cost in zip(each, self._place.costs, strict=False) if cost), default=math.inf)
+
+
+def _pause(told: float | None, age: float) -> float:
+    """Until the next poll. It grows with the call's age, so that thousands of long waits cost little."""
+    return min(max(GUESS_MIN, age / 4), GUESS_MAX) if told is None else min(max(TOLD_MIN, told), max(TOLD_MAX, age))
 
 
 def _told_wait(refusal: list[Any]) -> float | None:

@@ -41,7 +41,7 @@ final class Asking<T> {
     private long waitMax; // for one of its requests
     private long backOff = BACK_OFF;
     private long lingersUntil;
-    private long queuedAt; // when the first request of a call that waits was sent, or 0
+    private long queuedAt; // its arrival, for the nodes' queues; 0: that of its next request
     private Attempt undecided; // the latest that may have arrived
     private Rejections rejections = new Rejections(); // of this round
     private Command<T> command;
@@ -78,9 +78,12 @@ final class Asking<T> {
     void takeTurn(long most) {
         waitMax = most;
         ends = Math.max(ends, now() + command.timeout());
-        queuedAt = 0;
         undecided = null;
         beginRound();
+    }
+
+    void setQueuedAt(long time) {
+        queuedAt = time;
     }
 
     /** Ends a call that waits outside its turn. */
@@ -212,8 +215,8 @@ final class Asking<T> {
         List<String> words = new ArrayList<>(command.words());
         long waiting = waitLeft();
         long sentAt = now();
-        if (queuedAt != 0 && sentAt - queuedAt >= Background.MILLISECOND && turn.node().takesWaited()) { // it keeps its place
-            Collections.addAll(words, "WAITED", Long.toString((sentAt - queuedAt) / Background.MILLISECOND));
+        if (waits() && turn.node().takesWaited()) { // it keeps its place
+            words.addAll(waiter.options(queuedAt == 0 ? 0 : sentAt - queuedAt));
         }
         if (waits()) {
             Collections.addAll(words, "WAIT", Long.toString(Math.min(waiting, waitMax) / Background.MILLISECOND));

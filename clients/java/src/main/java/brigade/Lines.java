@@ -1,11 +1,14 @@
 package brigade;
 
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 
 /** Lets a bounded number of calls wait at the nodes, and holds the others in order. Only the timer's thread uses it. */
 final class Lines {
@@ -16,7 +19,8 @@ final class Lines {
 
     private static final int SEATS_MAX = 64; // calls that wait at the nodes, each on its own connection
     private static final int SPARE_SEATS = 16; // more, for polling calls whose tokens others have taken
-    private static final int LANES_MAX = 16; // calls that poll at one time
+    private static final int POOL_SIZE = 16;
+    private static final int NEWCOMERS_MAX = 64; // the latest ones, which may pass other calls
     // For so long, a round without a decision speaks for the calls that were never sent, unless a decision is recent.
     private static final long FAILURE_LASTS = 5 * Background.SECOND;
     private static final long DECISION_LASTS = Background.SECOND;
@@ -24,13 +28,73 @@ final class Lines {
     private final Map<List<String>, Line> byName = new HashMap<>();
     private final Set<Waiter> seated = new HashSet<>();
     private final Set<Waiter> inSpareSeats = new HashSet<>(); // among those
-    private final Set<Waiter> polling = new LinkedHashSet<>(); // the first of each line that has no seat
-    private final Set<Waiter> newcomers = new LinkedHashSet<>(); // the polling calls that have begun their lines
-    private final Set<Waiter> overdue = new LinkedHashSet<>(); // the polling calls that want a spare seat
-    private final Set<Waiter> inLanes = new HashSet<>();
-    private final Set<Waiter> beforeLanes = new LinkedHashSet<>();
+    private final Queue polling = new Queue(); // the first of each line that has no seat
+    private final Deque<Waiter> newcomers = new ArrayDeque<>(); // the polling calls that have begun their lines, the latest first
+    private final Queue overdue = new Queue(); // the polling calls that want a spare seat
+    private final Pool lanes = new Pool(Waiter::onLane);
+    private final Pool visits = new Pool(Waiter::onVisit);
     private long failedAt = -FAILURE_LASTS;
     private long decidedAt = -DECISION_LASTS;
+
+    /** Calls that want a connection. The latest newcomer passes the others, but at most at every other turn. */
+    private final class Queue {
+        private final Set<Waiter> waiters = new LinkedHashSet<>();
+        private Waiter passing;
+
+        Waiter pop() {
+            passing = passing != null ? null : newcomers.stream().filter(waiters::contains).findFirst().orElse(null);
+            Waiter next = passing != null ? passing : waiters.iterator().next();
+            waiters.remove(next);
+            return next;
+        }
+    }
+
+    /** Connections that held calls use for a short while. */
+    final class Pool {
+        private final Queue queue = new Queue();
+        private final Set<Waiter> users = new HashSet<>();
+        private final Consumer<Waiter> onTurn;
+
+        private Pool(Consumer<Waiter> onTurn) {
+            this.onTurn = onTurn;
+        }
+
+        boolean has(Waiter waiter) {
+            return users.contains(waiter);
+        }
+
+        void want(Waiter waiter) {
+            if (!seated.contains(waiter) && !has(waiter)) {
+                queue.waiters.add(waiter);
+                fill();
+            }
+        }
+
+        /** Also if it has not got one. */
+        void leave(Waiter waiter) {
+            queue.waiters.remove(waiter);
+            users.remove(waiter);
+            fill();
+        }
+
+        private void fill() {
+            if (users.size() < POOL_SIZE && !queue.waiters.isEmpty()) {
+                Waiter next = queue.pop();
+                users.add(next);
+                onTurn.accept(next);
+            }
+        }
+    }
+
+    /** For one poll, or a last try. */
+    Pool lanes() {
+        return lanes;
+    }
+
+    /** For a short wait in the node's queue, since a poll does not find a slot that others wait for. */
+    Pool visits() {
+        return visits;
+    }
 
     Line join(Waiter waiter) {
         Line line = byName.computeIfAbsent(waiter.lineName(), name -> new Line(waiter));
@@ -49,8 +113,8 @@ final class Lines {
             line.unseat(waiter);
             if (inSpareSeats.remove(waiter)) {
                 fillSpareSeat();
-            } else if (!polling.isEmpty()) { // newcomers pass the backlogs, but at most at every other turn of a seat
-                seat((newcomers.isEmpty() || line.beganWith(waiter) ? polling : newcomers).iterator().next());
+            } else if (!polling.waiters.isEmpty()) {
+                seat(polling.pop());
             }
         }
         advance(line);
@@ -63,24 +127,27 @@ final class Lines {
         while (line.wantsSeat() && seated.size() - inSpareSeats.size() < (line.hasSeat() ? WIDTH_MAX : SEATS_MAX)) {
             seat(line.first());
         }
-        if (!line.hasSeat() && line.first() != null && polling.add(line.first())) {
+        if (!line.hasSeat() && line.first() != null && polling.waiters.add(line.first())) {
             if (line.beganWith(line.first())) {
-                newcomers.add(line.first());
+                newcomers.addFirst(line.first());
             }
-            awaitLane(line.first());
+            if (newcomers.size() > NEWCOMERS_MAX) {
+                newcomers.removeLast();
+            }
+            lanes.want(line.first());
         }
     }
 
     void wantSpareSeat(Waiter waiter) {
-        if (polling.contains(waiter)) {
-            overdue.add(waiter);
+        if (polling.waiters.contains(waiter)) {
+            overdue.waiters.add(waiter);
             fillSpareSeat();
         }
     }
 
     private void fillSpareSeat() {
-        if (!overdue.isEmpty() && inSpareSeats.size() < SPARE_SEATS) {
-            Waiter first = overdue.iterator().next();
+        if (!overdue.waiters.isEmpty() && inSpareSeats.size() < SPARE_SEATS) {
+            Waiter first = overdue.pop();
             inSpareSeats.add(first);
             seat(first);
         }
@@ -95,34 +162,12 @@ final class Lines {
     private Line unlist(Waiter waiter) {
         Line line = byName.get(waiter.lineName());
         line.unlist(waiter);
-        polling.remove(waiter);
+        polling.waiters.remove(waiter);
         newcomers.remove(waiter);
-        overdue.remove(waiter);
-        beforeLanes.remove(waiter);
-        freeLane(waiter);
+        overdue.waiters.remove(waiter);
+        lanes.leave(waiter);
+        visits.leave(waiter);
         return line;
-    }
-
-    /** Does nothing once the call has a seat or a lane. */
-    void awaitLane(Waiter waiter) {
-        if (!seated.contains(waiter) && !inLanes.contains(waiter)) {
-            beforeLanes.add(waiter);
-            fillLane();
-        }
-    }
-
-    void freeLane(Waiter waiter) {
-        inLanes.remove(waiter);
-        fillLane();
-    }
-
-    private void fillLane() {
-        if (inLanes.size() < LANES_MAX && !beforeLanes.isEmpty()) {
-            Waiter first = beforeLanes.iterator().next();
-            beforeLanes.remove(first);
-            inLanes.add(first);
-            first.onLane();
-        }
     }
 
     void noteRound(boolean isDecided, long now) {

@@ -5,6 +5,7 @@ import static brigade.Background.SECOND;
 import static brigade.Background.now;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Future;
 import java.util.function.BiConsumer;
@@ -17,6 +18,7 @@ import java.util.stream.Stream;
  */
 final class Waiter {
     private static final long POLLING_WAIT = 100 * MILLISECOND; // for which a call without a seat may wait at a node
+    private static final long VISITING = SECOND; // after which the node ends a visit, without counting a refusal
     private static final long PEEKING = SECOND; // the shortest timeout of its peeks
     private static final long ORDERING = 50 * MILLISECOND; // for which an admitted call waits for the answers of earlier ones
     private static final long NAP_MIN = 10 * MILLISECOND;
@@ -47,10 +49,13 @@ final class Waiter {
     private Line line;
     private Future<?> expiry;
     private Future<?> lastTry;
+    private Future<?> napping;
     private Runnable admission; // that waits for earlier calls
     private long pollsSince;
     private boolean isSeated;
+    private boolean wasHeld;
     private boolean isAsking;
+    private boolean isVisiting;
     private boolean hasLeft;
     private boolean mayPollOn; // after a refusal of the request that is under way
     private boolean peekAdmitted;
@@ -98,7 +103,8 @@ final class Waiter {
             expiry = after(asking.timeLeft(), this::endIfHeld);
             lastTry = after(waitLeft(), this::awaitLane);
             line = lines.join(this);
-            if (!isSeated) {
+            wasHeld = !isSeated;
+            if (wasHeld) {
                 cluster.screening().add(line);
             }
         });
@@ -125,7 +131,7 @@ final class Waiter {
 
     private void awaitLane() {
         if (isHeld()) {
-            lines.awaitLane(this);
+            lines.lanes().want(this);
         }
     }
 
@@ -165,9 +171,33 @@ final class Waiter {
     private void ask() {
         if (isHeld()) {
             isAsking = true;
-            mayPollOn = !isSeated && !OwnAnswers.isCharge(parts);
-            asking.takeTurn(isSeated ? waitLeft() : Math.min(POLLING_WAIT, waitLeft()));
+            isVisiting = lines.visits().has(this);
+            mayPollOn = !isSeated && !isVisiting && !OwnAnswers.isCharge(parts);
+            asking.takeTurn(isSeated || isVisiting ? waitLeft() : Math.min(POLLING_WAIT, waitLeft()));
         }
+    }
+
+    /** They begin with WAITED, so that an old node rejects all by that name. */
+    List<String> options(long waited) {
+        List<String> words = new ArrayList<>(List.of("WAITED", Long.toString(waited / MILLISECOND)));
+        if (wasHeld && parts.size() > 1) {
+            Collections.addAll(words, "AGE", Long.toString((now() - begun) / MILLISECOND));
+        }
+        if (isVisiting) {
+            Collections.addAll(words, "STAY", Long.toString(VISITING / MILLISECOND));
+        }
+        return waited >= MILLISECOND || words.size() > 2 ? words : List.of();
+    }
+
+    /** A poll that is under way ends first. */
+    void onVisit() {
+        after(0, () -> {
+            if (lines.visits().has(this) && !lines.lanes().has(this)) {
+                napping.cancel(false);
+                lines.lanes().leave(this);
+                ask();
+            }
+        });
     }
 
     void onLane() {
@@ -227,7 +257,13 @@ final class Waiter {
 
     /** A nap grows with the time for which the call has polled, so that many calls do not keep the nodes busy. */
     private void nap(Told refusal) {
-        lines.freeLane(this);
+        lines.lanes().leave(this);
+        if (refusal != null && (!tellsTime(refusal) || promised == Long.MAX_VALUE && parts.size() > 1)) { // only a node knows each limit's max_wait
+            lines.visits().want(this);
+        }
+        if (tellsTime(refusal)) {
+            asking.setQueuedAt(line.beganWith(this) ? begun : 0); // or a backlog would pass other tenants
+        }
         if (tellsTime(refusal) && now() >= promised) {
             lines.wantSpareSeat(this);
         } else if (tellsTime(refusal)) {
@@ -236,12 +272,13 @@ final class Waiter {
         long age = now() - pollsSince;
         long nap = tellsTime(refusal) ? Math.min(Math.max(refusal.retryAfterMs() * MILLISECOND, NAP_MIN), Math.max(SECOND, age))
                 : Math.min(Math.max(age / 4, BLIND_NAP_MIN), BLIND_NAP_MAX);
+        napping = after(Math.min(nap, waitLeft()), this::awaitLane);
         if (!asking.goesOn() || refusal == null && asking.waitLeft() == 0) {
             endIfHeld();
         } else if (isSeated) {
             ask();
-        } else {
-            after(Math.min(nap, waitLeft()), this::awaitLane);
+        } else if (lines.visits().has(this)) {
+            onVisit();
         }
     }
 
@@ -268,7 +305,9 @@ final class Waiter {
             if (told != null && !told.admitted()) {
                 line.noteRefusal(((List<?>) answer).get(2) instanceof String named ? named : parts.get(0).limit(), told.reason());
             }
-            if (told != null && !told.admitted() && mayPollOn && !isHopeless(told)) {
+            if (told != null && !told.admitted() && told.retryAfterMs() == -1) { // its visit is over
+                pollAgain();
+            } else if (told != null && !told.admitted() && mayPollOn && !isHopeless(told)) {
                 nap(told);
             } else if (told == null || !told.admitted()) {
                 leave(told == null ? 0 : Lines.WIDTH_MIN);
@@ -285,6 +324,18 @@ final class Waiter {
                 }
             }
         });
+    }
+
+    private void pollAgain() {
+        lines.visits().leave(this);
+        lines.lanes().leave(this);
+        if (!asking.goesOn()) {
+            endIfHeld();
+        } else if (isSeated) {
+            ask();
+        } else {
+            awaitLane();
+        }
     }
 
     boolean isAdmitted() {
