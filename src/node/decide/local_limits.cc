@@ -119,7 +119,12 @@ std::optional<Verdict> LocalLimits::refusal(const ServedLimit* served,
 bool LocalLimits::acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket,
                           Instant now, Decision& out) {
   SharedLimit& limit = *served.shared;
-  if (limit.acquire(request, now, out) == SharedLimit::Status::kShort &&
+  // No leader and no peer is left to give it tokens (protocol O4).
+  const auto is_alone = [&] {
+    return out.verdict == Verdict::kNoRights && request.wait == Duration::zero() &&
+           is_leaderless(home_of(request.limit)) && peers_.candidates(now.slow).empty();
+  };
+  if (limit.acquire(request, now, out) == SharedLimit::Status::kShort && !is_alone() &&
       limit.park(request, ticket, peers_, now, out)) {
     parked_[ticket] = {.ledger = limit.ledger(),
                        .cost = request.cost,
