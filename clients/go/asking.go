@@ -31,7 +31,6 @@ type command struct {
 	wasClosed     bool          // Close has ended its wait
 	lacksRoom     bool          // its last round met a shortage, or its turn never came
 	obstacle      *obstacle     // why its turn never came, if that is known
-	timedOut      bool          // at one node or more
 }
 
 func (c *command) noteSent() {
@@ -51,7 +50,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 	asked.lacksRoom = false
 	for i := 0; i < len(nodes) && time.Now().Before(ends) && ctx.Err() == nil; i++ {
 		node := nodes[i]
-		tried := c.attemptAt(node, asked)
+		tried, replies := c.attemptAt(node, asked), node.outage.replies.Load()
 		told := c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
 		if silent, _ := told.(silence); silent.isShort && asked.wait == 0 { // now it shares a connection, if one is open
 			told = c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
@@ -119,7 +118,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			if asked.isClosing() { // nor is this
 				return nil, nil, nil
 			}
-			asked.timedOut = asked.timedOut || !silent.closed
+			if !silent.closed {
+				node.outage.noteTimeout(replies)
+			}
 			isFar := node.isFallback && i > 0                                 // the nodes before it may have left too little time
 			hasWaited := asked.goesOn != nil && silent.sent && !silent.closed // its watch judges the node
 			if !isFar && !hasWaited {

@@ -107,7 +107,6 @@ type Client struct {
 	reports                         reports
 	ending                          ending
 	warning, shortage               rareWarning
-	outage                          outage
 	lines                           lines
 	courier                         courier
 	undecided, failovers, unsettled atomic.Int64
@@ -129,7 +128,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 		return nil, err
 	}
 	for _, at := range preferred {
-		c.nodes = append(c.nodes, newNode(at, &c.outage))
+		c.nodes = append(c.nodes, newNode(at))
 	}
 	dice := rand.New(rand.NewSource(time.Now().UnixNano()))
 	dice.Shuffle(len(c.nodes), func(i, j int) { c.nodes[i], c.nodes[j] = c.nodes[j], c.nodes[i] })
@@ -142,7 +141,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 			return nil, err
 		}
 		for _, at := range others {
-			c.nodes = append(c.nodes, newNode(at, &c.outage).remote)
+			c.nodes = append(c.nodes, newNode(at).remote)
 		}
 	}
 	return c, nil

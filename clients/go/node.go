@@ -23,7 +23,7 @@ type node struct {
 	trouble     string    // why it last gave no decision
 	connections []*connection
 	watch       watch
-	outage      *outage
+	outage      outage
 	isOwn       atomic.Bool // it is the only node before the fallback, and a middleware asks its ceiling
 
 	// In Unix nanoseconds: its release does not know the option SLOT, CALL, ROUTE or WAITED.
@@ -32,10 +32,10 @@ type node struct {
 	shortUntil                                           atomic.Int64 // in Unix nanoseconds: see sparing
 }
 
-func newNode(at endpoint, shared *outage) *node {
-	remote := &node{endpoint: at, isFallback: true, outage: shared}
+func newNode(at endpoint) *node {
+	remote := &node{endpoint: at, isFallback: true}
 	remote.remote = remote
-	return &node{endpoint: at, remote: remote, outage: shared}
+	return &node{endpoint: at, remote: remote}
 }
 
 func (n *node) failed() time.Time {

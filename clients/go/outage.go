@@ -12,10 +12,10 @@ const (
 	skipping = 2 * time.Second // after a probe that found silence
 )
 
-// outage spares calls their timeout while all nodes are silent. Probes in the background find out when that is over.
+// outage spares calls their timeout at a node that stays silent. Probes in the background find out when that is over.
 type outage struct {
-	replies  atomic.Int64 // of all nodes
-	isSilent atomic.Bool  // any reply ends that
+	replies  atomic.Int64
+	isSilent atomic.Bool // any reply ends that
 
 	mutex              sync.Mutex
 	probeAt, skipUntil time.Time
@@ -27,48 +27,45 @@ func (o *outage) hear() {
 	o.isSilent.Store(false)
 }
 
-// askUnlessSilent is for a decision that does not wait. Whoever has a long timeout wants the nodes asked.
-func (c *Client) askUnlessSilent(ctx context.Context, asked *command) (*node, []any, error) {
-	o, isHurried := &c.outage, asked.timeout < probing
-	if isHurried && o.isSilent.Load() && o.skips(c.nodes) {
-		return nil, nil, ctx.Err()
+// noteTimeout takes the number of replies before the request.
+func (o *outage) noteTimeout(replies int64) {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	if o.replies.Load() == replies && !o.isSilent.Swap(true) {
+		o.probeAt, o.skipUntil = time.Now().Add(probing), time.Time{}
 	}
-	replies := o.replies.Load()
-	n, answer, err := c.ask(ctx, c.inOrder(c.owner(asked), true), asked)
-	if isHurried && asked.timedOut && o.replies.Load() == replies {
-		o.mutex.Lock()
-		defer o.mutex.Unlock()
-		if !o.isSilent.Swap(true) {
-			o.probeAt, o.skipUntil = time.Now().Add(probing), time.Time{}
+}
+
+// askUnlessSilent is for a decision that does not wait. Whoever has a long timeout wants all nodes asked.
+func (c *Client) askUnlessSilent(ctx context.Context, asked *command) (*node, []any, error) {
+	all := c.inOrder(c.owner(asked), true)
+	nodes := all[:0]
+	for _, n := range all {
+		if asked.timeout >= probing || !n.outage.isSilent.Load() || !n.outage.skips(n) {
+			nodes = append(nodes, n)
 		}
 	}
-	return n, answer, err
+	return c.ask(ctx, nodes, asked)
 }
 
 // skips begins a probe if one is due.
-func (o *outage) skips(nodes []*node) bool {
+func (o *outage) skips(n *node) bool {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	now := time.Now()
 	if !o.isProbing && !now.Before(o.probeAt) {
 		o.isProbing, o.probeAt = true, now.Add(probing)
-		go o.probe(nodes)
+		go o.probe(n)
 	}
 	return now.Before(o.skipUntil)
 }
 
-func (o *outage) probe(nodes []*node) {
-	replies, pongs, timedOut := o.replies.Load(), make(chan any), false
-	for _, n := range nodes {
-		go func(n *node) { pongs <- n.connection(probing, false).ping(context.Background(), probing) }(n)
-	}
-	for range nodes {
-		silent, is := (<-pongs).(silence)
-		timedOut = timedOut || is && !silent.closed && !silent.isShort
-	}
+func (o *outage) probe(n *node) {
+	replies := o.replies.Load()
+	silent, is := n.connection(probing, false).ping(context.Background(), probing).(silence)
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
-	if o.isProbing = false; timedOut && o.replies.Load() == replies {
+	if o.isProbing = false; is && !silent.closed && !silent.isShort && o.replies.Load() == replies {
 		o.skipUntil = time.Now().Add(skipping)
 	}
 }

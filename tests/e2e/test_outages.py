@@ -1,12 +1,15 @@
 """In every language, an outage costs a call no time, a local rate can limit it, and the bill is exact afterwards."""
 
+import contextlib
 import signal
+import socket
+import time
 
 import pytest
 from lib.client_cases import CASES
 from lib.faulty_relay import Relays
 from lib.language_drivers import Driver
-from lib.nodes import HOST, Node, free_ports, until
+from lib.nodes import HOST, Node, Redis, cluster, free_ports, until
 from test_charged_once import BURST, left
 from test_waiting_calls import KEYS, PATIENT_MS, addresses, client, nodes, relays, serving
 
@@ -61,6 +64,42 @@ def test_a_call_is_billed_by_its_own_undecided(client: Driver, relays: Relays, n
         relays.arm(fault)
         assert client.do("acquire", **part, cost=cost, undecided=undecided)["admitted"] == (undecided == "admit")
     until(lambda: left(nodes[0], **part) == BURST - 10, "only the admitted call is billed")
+
+
+def test_a_node_decides_while_the_others_are_skipped(client: Driver, nodes: list[Node]) -> None:
+    def goes_on_without_them() -> bool:
+        """For longer than a failed node is asked last."""
+        before, ends = client.do("counts")["failovers"], time.monotonic() + 2.5
+        while time.monotonic() < ends and client.do("peek", limit="wait-rate", key="first")["decided"]:
+            time.sleep(0.02)
+        return time.monotonic() >= ends and client.do("counts")["failovers"] == before
+
+    with socket.create_server((HOST, 0)) as one, socket.create_server((HOST, 0)) as other:
+        client.do("open", nodes=[f"{HOST}:{silent.getsockname()[1]}" for silent in (one, other)], fallback=addresses(nodes)[0], timeout_ms=900)
+        until(goes_on_without_them, "the remaining node decides every call at once")
+
+
+def test_an_outage_is_cheap_while_one_node_still_answers(client: Driver) -> None:
+    """A silent node would take a quarter of the timeout at least, and the other one would hold a request for a loan's 50 ms."""
+    def is_answered_at_once() -> bool:
+        redis.ask("PING", lines=0)
+        begun = time.monotonic()
+        return redis.ask("BRIGADE.ACQUIRE", "site", lines=0)[0].startswith(b"-UNAVAILABLE") and time.monotonic() - begun < 0.04
+
+    parts = [{"limit": "site"}, {"limit": "user", "key": "ann"}]
+    limits = "limits: [{name: site, rate: 1000/s}, {name: user, per: key, rate: 1000/s}]"
+    with cluster(3, "--shards", "1", limits=limits) as nodes, contextlib.ExitStack() as stack:
+        client.do("open", nodes=addresses(nodes), timeout_ms=900)
+        until(lambda: client.do("acquire_all", parts=parts)["decided"], "the nodes decide")
+        for node in nodes[1:]:
+            stack.callback(node.process.send_signal, signal.SIGCONT)
+            node.process.send_signal(signal.SIGSTOP)
+        for part in parts:
+            until(lambda part=part: not (answer := client.do("acquire", **part))["decided"] and answer["ms"] < 200, "the silent nodes are skipped")
+        redis = Redis(nodes[0].redis)
+        until(is_answered_at_once, "the node hopes for no tokens")
+        nodes[1].process.send_signal(signal.SIGCONT)
+        until(lambda: client.do("acquire_all", parts=parts)["decided"], "two nodes decide")
 
 
 def test_silent_nodes_are_skipped_and_found_again_and_the_bill_is_exact(client: Driver) -> None:

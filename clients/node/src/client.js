@@ -12,7 +12,7 @@ const {endpoints} = require('./endpoints');
 const {keyWord} = require('./keys');
 const {Limits} = require('./limits');
 const {LocalRates} = require('./local_rates');
-const {Outage, PROBING_MS} = require('./outage');
+const {PROBING_MS} = require('./outage');
 const {SHIPPED, asDecisions} = require('./own_acquire');
 const {Rejections} = require('./rejections');
 const {Renewal} = require('./renewals');
@@ -46,7 +46,6 @@ class Client {
   #limits = new Limits();
   #courier = new Courier(this, this.#limits);
   #charges = new Set(); // under way: a caller who does not await one may close at once
-  #outage = new Outage(this);
   #localRates;
   #undecided;
   #toldOfCost = false;
@@ -329,12 +328,12 @@ class Client {
   async #askOwner(request, attempts) {
     const now = performance.now();
     const isHurried = !request.waits && request.timeoutMs < PROBING_MS;
-    if (isHurried && this.#outage.skips(now)) return nextTurn(); // a loop of calls must not starve the probe
     const owner = this.#routes?.owner(request.limit, request.key, now);
+    const nodes = this.#inOrder(now, owner, !request.waits).filter((node) => !(isHurried && node.outage.skips(now, this.connecting)));
+    if (nodes.length === 0) return nextTurn(); // a loop of calls must not starve the probes
     const failures = request.failures = [];
-    const found = await this.#ask(this.#inOrder(now, owner, !request.waits), request, owner, attempts);
+    const found = await this.#ask(nodes, request, owner, attempts);
     if (found) this.#routes?.decided(request.limit);
-    else if (isHurried && failures.some(({isTimeout}) => isTimeout)) this.#outage.noteTimeout(now);
     if (found || !failures.includes(SHORTAGE) || failures.some(mayHaveArrived)) return found;
     this.#shortage.say(`${SHORTAGE.cause}, so calls may be refused with queue_full: raise its limit of open files`);
     return NO_ROOM;
@@ -369,6 +368,7 @@ class Client {
       if (waits && answer.sent !== false && answer.code !== 'ERR') request.queuedAt ??= now;
       if (stop?.isStopped && answer instanceof Silence) break; // that is not the node's fault
       if (answer instanceof Silence || answer instanceof Failure) request.failures?.push(answer);
+      if (answer.isTimeout) node.outage.noteTimeout(now);
       if (answer === SHORTAGE) {
         if (!waits && nodes[i - 1] !== node) nodes.splice(i + 1, 0, node); // it now shares a connection, if there is one
         continue;

@@ -2,6 +2,7 @@
 const net = require('node:net');
 const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
 const tls = require('node:tls');
+const {Outage} = require('./outage');
 const {Failure, SHORTAGE, Silence, decode, encode} = require('./resp');
 const {isShortage} = require('./shortage');
 const {LEFT_ALONE_MS, WATCHING_MS, Watch} = require('./waiting');
@@ -299,6 +300,7 @@ class Node {
     this.shortUntil = 0; // this process could open no socket
     this.openingMs = 0; // that its latest connection took
     this.watch = new Watch(this);
+    this.outage = new Outage(this);
     this.connections = [];
   }
 

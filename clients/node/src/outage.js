@@ -1,50 +1,45 @@
 'use strict';
-// Spares calls their timeout while all nodes are silent. PINGs in the background find out for how long that lasts.
+// Spares calls their timeout at a node that stays silent. PINGs in the background find out for how long that lasts.
 
-const PROBING_MS = 1000; // of silence before the first probe, between probes, and for a probe's answers
+const PROBING_MS = 1000; // of silence before the first probe, between probes, and for a probe's answer
 const SKIPPING_MS = 2000; // after a probe without an answer
 
 class Outage {
-  #client;
-  #since = -Infinity; // it has ended if a node was heard afterwards
+  #node;
+  #since = -Infinity; // it has ended if the node was heard afterwards
   #skipsUntil = 0;
   #probeDue = 0;
 
-  /** @param {{nodes: import('./connection').Node[], connecting: object}} client */
-  constructor(client) {
-    this.#client = client;
+  /** @param {import('./connection').Node} node */
+  constructor(node) {
+    this.#node = node;
   }
 
   /**
-   * Whether a call should ask no node.
+   * Whether a call should not ask the node. Begins a probe if one is due.
    * @param {number} now
+   * @param {object} connecting
    */
-  skips(now) {
-    if (now >= this.#skipsUntil || !this.#isSilent(this.#since)) return false;
-    this.#probe(now);
-    return true;
+  skips(now, connecting) {
+    if (this.#node.heardAt >= this.#since) return false;
+    if (now >= Math.max(this.#since + PROBING_MS, this.#probeDue)) this.#probe(now, connecting);
+    return now < this.#skipsUntil;
   }
 
-  /** @param {number} begun of a call that no node has decided in its time */
+  /** @param {number} begun of a request that the node has not answered in its time */
   noteTimeout(begun) {
-    if (!this.#isSilent(begun)) return;
-    const now = performance.now();
-    if (!this.#isSilent(this.#since)) [this.#since, this.#skipsUntil] = [now, 0];
-    this.#probe(now);
+    const {heardAt} = this.#node;
+    if (heardAt < begun && heardAt >= this.#since) [this.#since, this.#skipsUntil] = [performance.now(), 0];
   }
 
-  /** @param {number} since */
-  #isSilent(since) {
-    return this.#client.nodes.every(({heardAt}) => heardAt < since);
-  }
-
-  /** @param {number} now */
-  async #probe(now) {
-    if (now < Math.max(this.#since + PROBING_MS, this.#probeDue)) return;
-    const {nodes, connecting} = this.#client;
+  /**
+   * @param {number} now
+   * @param {object} connecting
+   */
+  async #probe(now, connecting) {
     this.#probeDue = Infinity;
-    const pongs = await Promise.all(nodes.map((node) => node.connection(connecting, PROBING_MS, false).probe(PROBING_MS)));
-    if (this.#isSilent(now) && pongs.some((pong) => pong?.isTimeout)) this.#skipsUntil = performance.now() + SKIPPING_MS;
+    const pong = await this.#node.connection(connecting, PROBING_MS, false).probe(PROBING_MS);
+    if (this.#node.heardAt < now && pong?.isTimeout) this.#skipsUntil = performance.now() + SKIPPING_MS;
     this.#probeDue = now + PROBING_MS;
   }
 }

@@ -109,7 +109,7 @@ class Node:
         self.unwaited_until = 0.0  # nor WAITED
         self.short_until = 0.0  # this process lacks files, so calls that wait leave the last connection to settlements
         self.opening_took = 0.0  # AsyncClient: seconds, for its latest connection
-        self.watch = Watch(self)
+        self.watch, self.outage = Watch(self), Outage(self)
         self.connections = []  # Client: those that wait for a request
 
     def note_failure(self, is_gone: bool) -> None:
@@ -188,7 +188,6 @@ class BaseClient:
         self._routes = Routes(preferred) if route_keys and len(preferred) > 1 else None
         self._limits = Limits()
         self._local_rates = LocalRates(local_rates or {})
-        self._outage = Outage(self._nodes)
         self._reports = Reports()
         self._timeout = timeout_ms / 1000
         self._admit_undecided = undecided != "refuse"
@@ -416,13 +415,8 @@ class BaseClient:
         begun, attempts, silences = time.monotonic(), [], []
         is_charge = bool(request.parts) and request.parts[0].charge
         waiter = WaitingCall(self, request, attempts, silences) if request.wait > 0 else None
-        is_impatient = not waiter and request.timeout < PATIENT
-        if is_impatient and self._outage.skips(begun):
-            self._outage.note_silence(begun, self._spawn)
-            yield None  # a loop of such calls must not starve the probe
-            return None, self._without_nodes(request, attempts, begun)
         try:
-            node, answer = yield from (waiter.run() if waiter else self._ask_owner(request, attempts, silences))
+            node, answer = yield from (waiter.run() if waiter else self._ask_owner(request, attempts, silences, request.timeout < PATIENT))
         except BaseException as error:
             self._give_up(attempts, is_charge and not isinstance(error, RequestError))
             if isinstance(error, Closed):
@@ -431,19 +425,20 @@ class BaseClient:
         if node:
             self._give_up(attempts, False)
             return node.address, answer
-        if is_impatient and any(one.is_timeout for one in silences):
-            self._outage.note_silence(begun, self._spawn)
         is_short = any(one.is_shortage for one in silences) and not any(one.sent for one in silences)
         if not (attempts or is_charge) and (is_short or waiter and waiter.is_crowded_out):
             obstacle = waiter and not is_short and waiter.obstacle() or [request.parts[0].limit if request.parts else None]
             return None, full_queue(request.words[0], request.parts, *obstacle)
         return None, self._without_nodes(request, attempts, time.monotonic() if waiter else begun)
 
-    def _ask_owner(self, request, attempts, silences):
+    def _ask_owner(self, request, attempts, silences, skips_silent=False):
         """One round of the nodes."""
         now = time.monotonic()
         owner = self._routes and self._routes.owner(request.limit, request.key, now)
-        node, answer = yield from self._ask(self._in_order(now, owner, probes=not request.waiter), request, owner, attempts, silences)
+        nodes = self._in_order(now, owner, probes=not request.waiter)
+        if skips_silent and not (nodes := [node for node in nodes if not node.outage.skips(now, self._spawn)]):
+            yield None  # a loop of such calls must not starve the probes
+        node, answer = yield from self._ask(nodes, request, owner, attempts, silences)
         if node and self._routes:
             self._routes.decided(request.limit)
         return node, answer
@@ -584,7 +579,9 @@ class BaseClient:
             ask = self._try(node, request, left, i + 1 < len(nodes), batch, attempt)
             answer = yield ask
             if not isinstance(answer, Silence):
-                self._outage.note_reply()
+                node.outage.note_reply()
+            elif answer.is_timeout:
+                node.outage.note_timeout(begun)
             if waiter:
                 waiter.note_sent()
                 waiter.latest, attempt.sent = attempt, max(begun, time.monotonic() - DECIDING)

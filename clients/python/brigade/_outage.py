@@ -1,8 +1,8 @@
-"""Spares calls their timeout while all nodes are silent. No socket; threads share it without a lock."""
+"""Spares calls their timeout at a node that stays silent. No socket; threads share it without a lock."""
 
 import math
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any
 
 from ._requests import Ask, Silence, Steps
@@ -13,33 +13,31 @@ SKIPPING = 2.0  # seconds for which a probe without an answer stands for the cal
 
 
 class Outage:
-    def __init__(self, nodes: Sequence[Any]) -> None:
-        self._nodes = nodes
-        self._heard_at = self._missed_at = -math.inf  # the latter is when the last probe without an answer began
-        self._silent_since = self._probed_at = self._skips_until = -math.inf
+    def __init__(self, node: Any) -> None:
+        self._node = node
+        self._heard_at = self._silent_since = -math.inf
+        self._probe_at = self._skips_until = 0.0
 
     def note_reply(self) -> None:
         self._heard_at = time.monotonic()
 
-    def skips(self, now: float) -> bool:
-        return now < self._skips_until and self._heard_at < self._missed_at
+    def note_timeout(self, begun: float) -> None:
+        if self._silent_since <= self._heard_at < begun:
+            now = time.monotonic()
+            self._probe_at, self._skips_until, self._silent_since = now + PROBING, 0.0, now
 
-    def note_silence(self, begun: float, spawn: Callable[[Steps], object]) -> None:
-        """A call of that time has timed out or was skipped. `spawn` runs a probe in the background, if one is due."""
-        now = time.monotonic()
-        if self._heard_at >= begun:
-            return
+    def skips(self, now: float, spawn: Callable[[Steps], object]) -> bool:
+        """`spawn` runs a probe in the background, if one is due."""
         if self._silent_since <= self._heard_at:
-            self._silent_since = now
-        if now >= max(self._silent_since, self._probed_at) + PROBING:
-            self._probed_at = now
-            for node in self._nodes:
-                spawn(self._probe(node, now))
+            return False
+        if now >= self._probe_at:
+            self._probe_at = now + PROBING
+            spawn(self._probe(now))
+        return now < self._skips_until
 
-    def _probe(self, node: Any, begun: float) -> Steps:
-        answer = yield Ask(node, ["PING"], PROBING, PROBING, pinging=PROBING)
+    def _probe(self, begun: float) -> Steps:
+        answer = yield Ask(self._node, ["PING"], PROBING, PROBING, pinging=PROBING)
         if not isinstance(answer, Silence):
-            node.failed_until = 0.0  # the others may still be silent
             self.note_reply()
-        elif answer.is_timeout:
-            self._missed_at, self._skips_until = begun, time.monotonic() + SKIPPING
+        elif answer.is_timeout and self._heard_at < begun:
+            self._skips_until = time.monotonic() + SKIPPING

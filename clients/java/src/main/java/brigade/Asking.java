@@ -47,7 +47,6 @@ final class Asking<T> {
     private Command<T> command;
     private long ends;
     private int at;
-    private boolean timedOut; // at one node or more
     private boolean lacksRoom; // this round has met a shortage, or its turn never came
     private Line.Obstacle obstacle; // why its turn never came, or null
     private volatile Connection.Sent awaited;
@@ -304,7 +303,9 @@ final class Asking<T> {
             finish(null, null);
         } else {
             node.setTrouble(silence.cause());
-            timedOut |= !silence.closed();
+            if (!silence.closed()) {
+                node.outage().noteTimeout(begun);
+            }
             boolean isFar = node.isFallback() && at > 0; // the nodes before it may have left too little time
             boolean hasWaited = waits() && silence.sent() && !silence.closed(); // its watch judges the node
             if (!isFar && !hasWaited) {
@@ -404,9 +405,6 @@ final class Asking<T> {
         List<Request> parts = command.effect().parts();
         boolean isCharge = OwnAnswers.isCharge(parts);
         boolean wasClosed = isClosing();
-        if (timedOut && Outage.concerns(command)) {
-            cluster.outage().noteTimeout(begun);
-        }
         if (lacksRoom && undecided == null && !isCharge && !wasClosed) {
             return OwnAnswers.queueFull(parts, obstacle);
         }

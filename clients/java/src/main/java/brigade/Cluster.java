@@ -28,7 +28,6 @@ final class Cluster {
     private final OwnAnswers own;
     private final Lines lines = new Lines();
     private final Screening screening = new Screening(this);
-    private final Outage outage = new Outage(nodes);
     private final AtomicLong failovers = new AtomicLong();
     private final AtomicLong unsettled = new AtomicLong();
     private final AtomicLong closings = new AtomicLong();
@@ -79,10 +78,6 @@ final class Cluster {
         return screening;
     }
 
-    Outage outage() {
-        return outage;
-    }
-
     OwnAnswers own() {
         return own;
     }
@@ -123,8 +118,11 @@ final class Cluster {
     }
 
     <T> CompletableFuture<T> decide(Command<T> command, Executor executor) {
-        boolean asksNow = command.effect().waiting() <= 0 && !(Outage.concerns(command) && outage.skips());
-        return Asking.start(this, asksNow ? ownerFirst(command.target(), true) : List.of(), command, executor);
+        List<Node> order = command.effect().waiting() > 0 ? List.of() : ownerFirst(command.target(), true);
+        if (Outage.concerns(command)) {
+            order = order.stream().filter(node -> !node.outage().skips()).toList();
+        }
+        return Asking.start(this, order, command, executor);
     }
 
     List<Node> ownerFirst(Command.Target target, boolean probes) {

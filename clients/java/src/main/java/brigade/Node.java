@@ -30,6 +30,7 @@ final class Node {
     private final Node remote;
     private final List<Connection> connections = new ArrayList<>();
     private final Watch watch = new Watch(this);
+    private final Outage outage = new Outage(this);
     private CompletableFuture<List<InetSocketAddress>> lookup;
     private volatile long failedUntil; // 0: it answered last time
     private volatile boolean isOwn; // it is the only node before the fallback, and a middleware asks its ceiling
@@ -60,6 +61,10 @@ final class Node {
 
     Watch watch() {
         return watch;
+    }
+
+    Outage outage() {
+        return outage;
     }
 
     String address() {

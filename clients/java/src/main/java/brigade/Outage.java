@@ -5,31 +5,30 @@ import static brigade.Background.now;
 
 import brigade.Connection.Silence;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 
-/** Spares calls their timeout while all nodes are silent. Probes in the background find out when that is over. */
+/** Spares calls their timeout at a node that stays silent. Probes in the background find out when that is over. */
 final class Outage {
     // Of silence before a probe, between two probes, and for their answers.
     private static final long PROBING = SECOND;
     // After a probe that found silence.
     private static final long SKIPPING = 2 * SECOND;
 
-    private final List<Node> nodes;
+    private final Node node;
     private volatile long silentSince; // it counts only until the next reply
     private long probeAt;
     private long skipUntil;
 
-    Outage(List<Node> nodes) {
-        this.nodes = nodes;
+    Outage(Node node) {
+        this.node = node;
     }
 
-    /** Whoever waits, or has a long timeout, wants the nodes asked. */
+    /** Whoever waits, or has a long timeout, wants all nodes asked. */
     static boolean concerns(Command<?> command) {
         return command.isDecision() && command.effect().waiting() <= 0 && command.timeout() < PROBING;
     }
 
     private boolean isSilentSince(long time) {
-        return time != 0 && nodes.stream().allMatch(node -> node.heardAt() < time);
+        return time != 0 && node.heardAt() < time;
     }
 
     synchronized void noteTimeout(long begun) {
@@ -56,12 +55,8 @@ final class Outage {
 
     private void probe() {
         long begun = now();
-        List<CompletableFuture<Object>> pongs = nodes.stream()
-                .map(node -> node.connection(PROBING, false).send(List.of("PING"), null).within(PROBING)).toList();
-        boolean timedOut = false;
-        for (CompletableFuture<Object> pong : pongs) {
-            timedOut |= pong.join() instanceof Silence silence && !silence.closed() && silence != Connection.SHORTAGE;
-        }
+        Object pong = node.connection(PROBING, false).send(List.of("PING"), null).within(PROBING).join();
+        boolean timedOut = pong instanceof Silence silence && !silence.closed() && silence != Connection.SHORTAGE;
         synchronized (this) {
             probeAt = begun + PROBING;
             if (timedOut && isSilentSince(begun)) {
