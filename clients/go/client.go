@@ -107,9 +107,7 @@ type Client struct {
 	reports                         reports
 	ending                          ending
 	warning, shortage               rareWarning
-	outage                          outage
 	lines                           lines
-	lanes                           chan struct{} // has an element for each call that polls just now
 	courier                         courier
 	undecided, failovers, unsettled atomic.Int64
 	closings                        atomic.Int64 // Close ends the calls that wait
@@ -123,14 +121,14 @@ func NewClient(nodes string, options Options) (*Client, error) {
 		options.TimeoutMs = 80
 	}
 	c := &Client{options: options, local: localRates{byLimit: map[string]*localRate{}}}
-	c.lines.byName, c.lines.unscreened, c.lanes = map[string]*line{}, map[*line]bool{}, make(chan struct{}, lanesMax)
+	c.lines.byName, c.lines.unscreened = map[string]*line{}, map[*line]bool{}
 	c.courier.client, c.courier.backlog = c, newBacklog(&c.limits)
 	preferred, err := parseEndpoints(nodes, "address", options)
 	if err != nil {
 		return nil, err
 	}
 	for _, at := range preferred {
-		c.nodes = append(c.nodes, newNode(at, &c.outage))
+		c.nodes = append(c.nodes, newNode(at))
 	}
 	dice := rand.New(rand.NewSource(time.Now().UnixNano()))
 	dice.Shuffle(len(c.nodes), func(i, j int) { c.nodes[i], c.nodes[j] = c.nodes[j], c.nodes[i] })
@@ -143,7 +141,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 			return nil, err
 		}
 		for _, at := range others {
-			c.nodes = append(c.nodes, newNode(at, &c.outage).remote)
+			c.nodes = append(c.nodes, newNode(at).remote)
 		}
 	}
 	return c, nil

@@ -41,13 +41,12 @@ final class Asking<T> {
     private long waitMax; // for one of its requests
     private long backOff = BACK_OFF;
     private long lingersUntil;
-    private long queuedAt; // when the first request of a call that waits was sent, or 0
+    private long queuedAt; // its arrival, for the nodes' queues; 0: that of its next request
     private Attempt undecided; // the latest that may have arrived
     private Rejections rejections = new Rejections(); // of this round
     private Command<T> command;
     private long ends;
     private int at;
-    private boolean timedOut; // at one node or more
     private boolean lacksRoom; // this round has met a shortage, or its turn never came
     private Line.Obstacle obstacle; // why its turn never came, or null
     private volatile Connection.Sent awaited;
@@ -78,9 +77,12 @@ final class Asking<T> {
     void takeTurn(long most) {
         waitMax = most;
         ends = Math.max(ends, now() + command.timeout());
-        queuedAt = 0;
         undecided = null;
         beginRound();
+    }
+
+    void setQueuedAt(long time) {
+        queuedAt = time;
     }
 
     /** Ends a call that waits outside its turn. */
@@ -212,8 +214,8 @@ final class Asking<T> {
         List<String> words = new ArrayList<>(command.words());
         long waiting = waitLeft();
         long sentAt = now();
-        if (queuedAt != 0 && sentAt - queuedAt >= Background.MILLISECOND && turn.node().takesWaited()) { // it keeps its place
-            Collections.addAll(words, "WAITED", Long.toString((sentAt - queuedAt) / Background.MILLISECOND));
+        if (waits() && turn.node().takesWaited()) { // it keeps its place
+            words.addAll(waiter.options(queuedAt == 0 ? 0 : sentAt - queuedAt));
         }
         if (waits()) {
             Collections.addAll(words, "WAIT", Long.toString(Math.min(waiting, waitMax) / Background.MILLISECOND));
@@ -301,7 +303,9 @@ final class Asking<T> {
             finish(null, null);
         } else {
             node.setTrouble(silence.cause());
-            timedOut |= !silence.closed();
+            if (!silence.closed()) {
+                node.outage().noteTimeout(begun);
+            }
             boolean isFar = node.isFallback() && at > 0; // the nodes before it may have left too little time
             boolean hasWaited = waits() && silence.sent() && !silence.closed(); // its watch judges the node
             if (!isFar && !hasWaited) {
@@ -401,9 +405,6 @@ final class Asking<T> {
         List<Request> parts = command.effect().parts();
         boolean isCharge = OwnAnswers.isCharge(parts);
         boolean wasClosed = isClosing();
-        if (timedOut && Outage.concerns(command)) {
-            cluster.outage().noteTimeout(begun);
-        }
         if (lacksRoom && undecided == null && !isCharge && !wasClosed) {
             return OwnAnswers.queueFull(parts, obstacle);
         }
