@@ -132,7 +132,7 @@ final class Connection {
     private long openedAt;
     private long heardAt;
     private boolean isAlone; // its request may wait for long, and would hold up others
-    private boolean isOpen;
+    private volatile boolean isOpen;
     private boolean isClosed;
     private boolean isClosedByNode;
     private volatile String cause;
@@ -143,17 +143,21 @@ final class Connection {
 
     static Connection open(Node node, long patience) {
         Connection connection = new Connection();
+        connection.connect(node, patience);
+        return connection;
+    }
+
+    void connect(Node node, long patience) {
         long begun = now();
         long opening = Math.max(OPENING, patience);
-        Future<?> timer = Background.after(opening, () -> connection.close(false));
-        connection.opened.whenComplete((isOpen, error) -> {
+        Future<?> timer = Background.after(opening, () -> close(false));
+        opened.whenComplete((hasOpened, error) -> {
             timer.cancel(false);
-            if (isOpen) {
+            if (hasOpened) {
                 node.setOpeningTook(now() - begun);
             }
         });
-        node.lookUp().thenAcceptAsync(addresses -> connection.read(addresses, node, opening), Background.THREADS);
-        return connection;
+        node.lookUp().thenAcceptAsync(addresses -> read(addresses, node, opening), Background.THREADS);
     }
 
     private void read(List<InetSocketAddress> addresses, Node node, long patience) {
@@ -349,7 +353,7 @@ final class Connection {
         isAlone = true;
     }
 
-    synchronized boolean isOpen() {
+    boolean isOpen() {
         return isOpen;
     }
 

@@ -10,6 +10,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** One configured address, its connections, and how it has answered lately. */
 final class Node {
@@ -28,10 +30,10 @@ final class Node {
     private final Endpoint endpoint;
     private final boolean isFallback;
     private final Node remote;
-    private final List<Connection> connections = new ArrayList<>();
+    private final List<Connection> connections = new CopyOnWriteArrayList<>(); // changed under the lock of this node
     private final Watch watch = new Watch(this);
     private final Outage outage = new Outage(this);
-    private CompletableFuture<List<InetSocketAddress>> lookup;
+    private final AtomicReference<CompletableFuture<List<InetSocketAddress>>> lookup = new AtomicReference<>();
     private volatile long failedUntil; // 0: it answered last time
     private volatile boolean isOwn; // it is the only node before the fallback, and a middleware asks its ceiling
     private volatile long graceUntil; // 0: it has not failed since it last answered
@@ -76,11 +78,10 @@ final class Node {
     }
 
     /** Connections share a lookup, so that a name server that hangs holds one thread. */
-    synchronized CompletableFuture<List<InetSocketAddress>> lookUp() {
-        if (lookup == null || lookup.isDone()) {
-            lookup = CompletableFuture.supplyAsync(this::resolve, Background.THREADS);
-        }
-        return lookup;
+    CompletableFuture<List<InetSocketAddress>> lookUp() {
+        CompletableFuture<List<InetSocketAddress>> own = new CompletableFuture<>();
+        CompletableFuture<List<InetSocketAddress>> shared = lookup.updateAndGet(last -> last == null || last.isDone() ? own : last);
+        return shared == own ? own.completeAsync(this::resolve, Background.THREADS) : shared;
     }
 
     private List<InetSocketAddress> resolve() {
@@ -193,8 +194,33 @@ final class Node {
 
     /** The one with the fewest requests. {@code alone} is for a request that may wait for long. */
     Connection connection(long patience, boolean alone) {
+        Connection ready = alone || connections.size() > CONNECTIONS_MAX ? null : readyConnection();
+        return ready != null ? ready : tendConnections(patience, alone);
+    }
+
+    /** Null if another should be opened. It takes no common lock, at which all threads of a busy server would queue. */
+    private Connection readyConnection() {
+        Connection best = null;
+        int least = Integer.MAX_VALUE;
+        int usable = 0;
+        for (Connection one : connections) {
+            int load = one.isOpen() ? one.load() : -1;
+            if (load == 0) {
+                return one;
+            }
+            usable += load > 0 ? 1 : 0;
+            if (load > 0 && load < least) {
+                best = one;
+                least = load;
+            }
+        }
+        return usable == CONNECTIONS_MAX ? best : null;
+    }
+
+    private Connection tendConnections(long patience, boolean alone) {
         List<Connection> spare = new ArrayList<>(); // left by requests that waited
         Connection best = null;
+        Connection added = null;
         synchronized (this) {
             connections.removeIf(Connection::isClosed);
             int least = 0;
@@ -215,20 +241,24 @@ final class Node {
             // Settlements need the last one, to free the slots that calls wait for.
             boolean isLast = alone && usable == 1 && connections.size() > 1 && isShort();
             if (best == null || isLast || least > 0 && (alone || usable < CONNECTIONS_MAX && !isShort())) {
-                connections.add(Connection.open(this, patience));
+                added = new Connection();
+                connections.add(added);
                 if (best == null || !best.isOpen() || alone || openingTook < patience / 2) { // otherwise it is for later calls
-                    best = connections.get(connections.size() - 1);
+                    best = added;
                 }
             }
             if (alone) {
                 best.setAlone();
             }
         }
+        if (added != null) { // outside the lock, since it may have to start a thread
+            added.connect(this, patience);
+        }
         spare.forEach(one -> one.close(false));
         return best;
     }
 
-    synchronized List<Connection> connections() {
+    List<Connection> connections() {
         return List.copyOf(connections);
     }
 }

@@ -5,6 +5,9 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Collects the outcomes of requests for BRIGADE.REPORT, which a limit with {@code adapt} needs. */
 final class Reports {
@@ -27,17 +30,18 @@ final class Reports {
     }
 
     private final Cluster cluster;
-    private Map<Target, List<Report>> batches = new HashMap<>();
+    private final Queue<Map.Entry<Target, Report>> unsent = new ConcurrentLinkedQueue<>();
+    private final AtomicBoolean isDue = new AtomicBoolean();
 
     Reports(Cluster cluster) {
         this.cluster = cluster;
     }
 
-    synchronized void add(String limit, String address, Report report) {
-        if (batches.isEmpty()) {
+    void add(String limit, String address, Report report) {
+        unsent.add(Map.entry(new Target(limit, address, report.route() != null), report));
+        if (isDue.compareAndSet(false, true)) {
             Background.after(COLLECTING, this::send);
         }
-        batches.computeIfAbsent(new Target(limit, address, report.route() != null), target -> new ArrayList<>()).add(report);
     }
 
     /** Ends the admissions in an answer that nobody waits for. A reservation's settlement has its outcome, but not its first byte. */
@@ -56,10 +60,10 @@ final class Reports {
 
     /** An error means that the limit has changed, which decisions will tell. */
     void send() {
-        Map<Target, List<Report>> due;
-        synchronized (this) {
-            due = batches;
-            batches = new HashMap<>();
+        isDue.set(false);
+        Map<Target, List<Report>> due = new HashMap<>();
+        for (Map.Entry<Target, Report> one = unsent.poll(); one != null; one = unsent.poll()) {
+            due.computeIfAbsent(one.getKey(), target -> new ArrayList<>()).add(one.getValue());
         }
         due.forEach((target, batch) -> {
             for (int next = 0; next < batch.size();) {

@@ -79,7 +79,8 @@ public final class Running {
 
     /** Settles the slot or reservation, or reports the outcome. Only the first call counts. The future never fails. */
     public CompletableFuture<Void> end(Outcome outcome) {
-        return release(outcome).thenApplyAsync(nothing -> nothing, Background.THREADS);
+        CompletableFuture<Void> released = release(outcome);
+        return released.isDone() ? released : released.thenApplyAsync(nothing -> nothing, Background.THREADS);
     }
 
     void renewWith(Renewal keeper) {
