@@ -120,7 +120,7 @@ final class Cluster {
     <T> CompletableFuture<T> decide(Command<T> command, Executor executor) {
         List<Node> order = command.effect().waiting() > 0 ? List.of() : ownerFirst(command.target(), true);
         if (Outage.concerns(command)) {
-            order = order.stream().filter(node -> !node.outage().skips()).toList();
+            order.removeIf(node -> node.outage().skips());
         }
         return Asking.start(this, order, command, executor);
     }
@@ -145,7 +145,9 @@ final class Cluster {
         if (probes && ranks.get(0).node().failedUntil() != 0) {
             ranks.get(0).node().setFailed(true);
         }
-        return ranks.stream().map(Ranked::node).toList();
+        List<Node> order = new ArrayList<>();
+        ranks.forEach(one -> order.add(one.node()));
+        return order;
     }
 
     /** The node that has admitted the requests. What has not reached it goes to another, which must not take it as its own. */

@@ -56,21 +56,24 @@ final class Commands {
     }
 
     Command<Decisions> acquireAll(List<Request> parts, Arrival arrival) {
-        if (parts.isEmpty() || parts.stream().anyMatch(Request::charge)) {
-            throw new IllegalArgumentException("expected at least one request, and none with charge");
-        }
         List<String> words = new ArrayList<>(List.of("BRIGADE.ACQUIREALL"));
+        Request routed = null; // the first with a key, or else the first
+        boolean hasCharge = false;
         for (Request part : parts) {
             addTaking(words, part);
             words.add("AND");
+            routed = routed == null || routed.key().isEmpty() && !part.key().isEmpty() ? part : routed;
+            hasCharge |= part.charge();
+        }
+        if (routed == null || hasCharge) {
+            throw new IllegalArgumentException("expected at least one request, and none with charge");
         }
         words.set(words.size() - 1, "EACH"); // for the options that each attempt adds
-        Request routed = parts.stream().filter(part -> !part.key().isEmpty()).findFirst().orElse(parts.get(0));
         Command<Decisions> older = null;
         if (parts.size() == 1) {
             Command<Decision> one = acquire(routed);
             older = new Command<>(one.words(), timeout, one.target(), one.effect(),
-                    one.read().andThen(decision -> Decisions.of(routed.limit(), decision)), null);
+                    one.read().andThen(decision -> Decisions.of(one.target().limit(), decision)), null);
         }
         return new Command<>(words, timeout, target(routed), effect(parts, arrival),
                 (node, answer) -> readAll(parts, arrival, node, answer), older);

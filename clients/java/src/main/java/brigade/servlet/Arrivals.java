@@ -3,27 +3,27 @@ package brigade.servlet;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import brigade.Arrival;
+import jakarta.servlet.ServletContext;
 import jakarta.servlet.ServletRequestEvent;
 import jakarta.servlet.ServletRequestListener;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.MappingMatch;
 import java.time.Duration;
-import java.util.Arrays;
-import java.util.Collections;
+import java.util.Enumeration;
 import java.util.List;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
-import java.util.stream.DoubleStream;
 
 /** Finds a request's route and wait, for a ceiling. Register it as a listener, if there are other filters. */
 public final class Arrivals implements ServletRequestListener {
     private static final String ENTERED = Arrivals.class.getName();
+    private static final String IS_ALONE = ENTERED + ".isAlone";
     private static final String HEADER = "X-Request-Start";
     private static final Pattern STAMP = Pattern.compile("(?:t=)?(\\d{1,20}(?:\\.\\d{1,9})?)");
+    private static final double[] UNITS = {1e-3, 1, 1e3, 1e6}; // of a stamp, in a millisecond
     private static final long YEAR_MS = Duration.ofDays(365).toMillis();
     private static final int SEGMENTS_MAX = 3; // of a path, in a guessed route
     private static final int SEGMENT_MAX = 24; // bytes of one that is not taken for an id
@@ -43,24 +43,37 @@ public final class Arrivals implements ServletRequestListener {
         return new Arrival(own == null || own.isEmpty() ? request.getMethod() + " " + patternOf(request) : own, stampedMs);
     }
 
-    /** Containers do not tell the order of filters, and add one for WebSockets. Tomcat may not know a filter's class. */
     private static boolean isFirst(HttpServletRequest request) {
+        ServletContext context = request.getServletContext();
+        if (context.getAttribute(IS_ALONE) == null) { // no filter can be added once requests are served
+            context.setAttribute(IS_ALONE, isAlone(context));
+        }
+        return request.getAuthType() == null && Boolean.TRUE.equals(context.getAttribute(IS_ALONE));
+    }
+
+    /** Containers do not tell the order of filters, and add one for WebSockets. Tomcat may not know a filter's class. */
+    private static boolean isAlone(ServletContext context) {
         String own = RateLimitFilter.class.getName();
-        return request.getAuthType() == null && request.getServletContext().getFilterRegistrations().values().stream()
-                .map(filter -> Objects.toString(filter.getClassName(), own)).filter(name -> !name.contains(".websocket."))
-                .toList().equals(List.of(own));
+        return context.getFilterRegistrations().values().stream().map(filter -> Objects.toString(filter.getClassName(), own))
+                .filter(name -> !name.contains(".websocket.")).toList().equals(List.of(own));
     }
 
     /** At most one unit gives a date within a year. */
     private static OptionalLong sinceStamp(HttpServletRequest request) {
         long entered = request.getAttribute(ENTERED) instanceof Long noted ? noted : System.currentTimeMillis();
-        Matcher stamp = STAMP.matcher(String.join(",", Collections.list(request.getHeaders(HEADER))));
-        if (!stamp.matches()) {
+        Enumeration<String> headers = request.getHeaders(HEADER);
+        Matcher stamp = STAMP.matcher(headers.nextElement());
+        if (headers.hasMoreElements() || !stamp.matches()) {
             return OptionalLong.empty();
         }
         double number = Double.parseDouble(stamp.group(1));
-        return DoubleStream.of(1e-3, 1, 1e3, 1e6).map(unit -> entered - number / unit).filter(ms -> Math.abs(ms) <= YEAR_MS)
-                .mapToLong(Math::round).findFirst();
+        for (double unit : UNITS) {
+            double ms = entered - number / unit;
+            if (Math.abs(ms) <= YEAR_MS) {
+                return OptionalLong.of(Math.round(ms));
+            }
+        }
+        return OptionalLong.empty();
     }
 
     /** A servlet with more than one path may be a router. */
@@ -69,11 +82,20 @@ public final class Arrivals implements ServletRequestListener {
         if (request.getHttpServletMapping().getMappingMatch() == MappingMatch.EXACT) {
             return path;
         }
-        return Arrays.stream(path.split("/", SEGMENTS_MAX + 2)).limit(SEGMENTS_MAX + 1).map(segment -> isId(segment) ? "*" : segment)
-                .collect(Collectors.joining("/"));
+        String[] segments = path.split("/", SEGMENTS_MAX + 2);
+        StringBuilder pattern = new StringBuilder();
+        for (int i = 0; i < Math.min(segments.length, SEGMENTS_MAX + 1); i++) {
+            pattern.append(i == 0 ? "" : "/").append(isId(segments[i]) ? "*" : segments[i]);
+        }
+        return pattern.toString();
     }
 
     private static boolean isId(String segment) {
-        return segment.getBytes(UTF_8).length > SEGMENT_MAX || segment.chars().anyMatch(one -> one >= '0' && one <= '9');
+        byte[] bytes = segment.getBytes(UTF_8);
+        boolean hasDigit = false;
+        for (byte one : bytes) {
+            hasDigit |= one >= '0' && one <= '9';
+        }
+        return hasDigit || bytes.length > SEGMENT_MAX;
     }
 }

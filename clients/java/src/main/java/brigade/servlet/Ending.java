@@ -55,8 +55,10 @@ final class Ending implements AsyncListener {
             Client client, Freeing freeing, boolean serverless) {
         Ending ending = new Ending(limits, client, freeing, serverless, response, (Ending) request.getAttribute(ATTRIBUTE));
         request.setAttribute(ATTRIBUTE, ending);
-        if (limits.stream().anyMatch(one -> one.getValue().wantsFirstByte())) {
-            FirstBytes.await(ending);
+        for (Map.Entry<Request, Running> one : limits) {
+            if (one.getValue().wantsFirstByte()) {
+                FirstBytes.await(ending);
+            }
         }
         return ending;
     }

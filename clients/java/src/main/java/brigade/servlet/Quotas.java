@@ -2,6 +2,7 @@ package brigade.servlet;
 
 import brigade.Decisions;
 import brigade.Request;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -30,7 +31,12 @@ final class Quotas {
     }
 
     void note(List<Request> requests, Decisions decisions) {
-        List<String> keyless = requests.stream().filter(one -> one.key().equals(Limit.NO_KEY)).map(Request::limit).toList();
+        List<String> keyless = new ArrayList<>();
+        for (Request one : requests) {
+            if (one.key().equals(Limit.NO_KEY)) {
+                keyless.add(one.limit());
+            }
+        }
         if (hasRouteLimits || !keyless.isEmpty()) {
             POLICY.matcher(decisions.headers().getOrDefault("RateLimit-Policy", "")).results()
                     .forEach(item -> isQuota.merge(item.group(1), Double.parseDouble(item.group(2)) >= QUOTA_SECONDS, Boolean::logicalOr));

@@ -119,7 +119,11 @@ public final class RateLimitFilter implements Filter {
     public void doFilter(ServletRequest anyRequest, ServletResponse anyResponse, FilterChain chain) throws IOException, ServletException {
         if (anyRequest instanceof HttpServletRequest request && anyResponse instanceof HttpServletResponse response
                 && request.getDispatcherType() == DispatcherType.REQUEST && !skips.test(request)) {
-            boolean isWanted = limits.stream().anyMatch(limit -> client.wantsArrival(limit.name()));
+            // Every request passes here, and a stream costs a JVM that is not warm yet many times a loop.
+            boolean isWanted = false;
+            for (Limit limit : limits) {
+                isWanted |= client.wantsArrival(limit.name());
+            }
             guard(limits, Preflights.isOne(request), isWanted ? Arrivals.of(request, route, serverless) : null, request, response, chain);
         } else if (anyRequest.getDispatcherType() == DispatcherType.ASYNC && anyRequest.getAttribute(heldName) instanceof Held held) {
             held.resume(anyRequest, anyResponse, chain);
@@ -157,11 +161,13 @@ public final class RateLimitFilter implements Filter {
             return;
         }
         List<Map.Entry<Request, Running>> running = new ArrayList<>();
+        boolean isLocal = true;
         for (int i = 0; i < decisions.results().size(); i++) {
+            isLocal &= "local".equals(decisions.results().get(i).source());
             running.add(Map.entry(requests.get(i), client.begin(requests.get(i).limit(), decisions.results().get(i), arrival)));
         }
         // A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
-        if (decisions.results().stream().allMatch(one -> "local".equals(one.source()))) {
+        if (isLocal) {
             running.forEach(one -> one.getValue().backdate(Duration.ofNanos(System.nanoTime() - begun)));
         }
         Ending ending = Ending.attach(request, response, running, client, freeing, serverless);
@@ -250,11 +256,17 @@ public final class RateLimitFilter implements Filter {
 
     /** A deleted limit must not take the site down. But what a visitor may have chosen must not get that visitor in. */
     private Decisions decide(List<Request> requests, Arrival arrival) throws ServletException {
-        if (!requests.stream().allMatch(one -> Running.isCost(one.cost()))) {
-            throw new ServletException("brigade: expected a cost from 0 to 1e12");
+        int keyBytes = 0;
+        int longestPriority = 0;
+        for (Request one : requests) {
+            if (!Running.isCost(one.cost())) {
+                throw new ServletException("brigade: expected a cost from 0 to 1e12");
+            }
+            int size = one.key().getBytes(UTF_8).length;
+            keyBytes += size <= HASHED_FROM ? size : 0;
+            longestPriority = Math.max(longestPriority, one.priority().length());
         }
-        int keyBytes = requests.stream().mapToInt(one -> one.key().getBytes(UTF_8).length).filter(size -> size <= HASHED_FROM).sum();
-        if (keyBytes > KEYS_MAX || requests.stream().anyMatch(one -> one.priority().length() > PRIORITY_MAX)) {
+        if (keyBytes > KEYS_MAX || longestPriority > PRIORITY_MAX) {
             return NEVER;
         }
         try {

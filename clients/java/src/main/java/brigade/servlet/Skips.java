@@ -24,7 +24,11 @@ final class Skips {
                 throw new IllegalArgumentException("expected a method, or a path that begins with / and may end in *: " + rule);
             }
         }
-        return request -> own.stream().anyMatch(rule -> matches(rule, request));
+        Predicate<HttpServletRequest> any = request -> false;
+        for (String rule : own) {
+            any = any.or(request -> matches(rule, request));
+        }
+        return any;
     }
 
     /** Containers route by the normalised path and Spring by the path as it was sent, so both must match. */
