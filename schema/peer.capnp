@@ -190,6 +190,7 @@ struct RenewReply {
   oneOwner @20 :Bool;  # of the seed
   assured @21 :List(AssuredShare);
   copies @22 :List(Records.ConfigRecord);
+  answersCopies @23 :Bool;
 
   struct AssuredShare {
     limit @0 :Text;

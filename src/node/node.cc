@@ -495,7 +495,7 @@ void Node::adopt(const KeySeed& seed) {
 }
 
 void Node::on(NodeId from, const RenewReply& reply, Instant now) {
-  if (!reply.account && reply.sent != 0) {  // it answers a request for copies, and no renewal
+  if (reply.answers_copies) {
     return limit_copies_.on(reply, now);
   }
   adopt(reply.seed);

@@ -93,6 +93,7 @@ void fields(auto io, Is<node::RenewReply> auto& message) {
   LIST_IF_ANY(Levels, message.levels);
   LIST_IF_ANY(Assured, message.assured);
   LIST_IF_ANY(Copies, message.copies);
+  FIELD(AnswersCopies, message.answers_copies);
 }
 
 void fields(auto io, Is<node::ConfigHint> auto& message) {

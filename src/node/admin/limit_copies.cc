@@ -72,7 +72,6 @@ void LimitCopies::serve_copies(Instant now) {
         *std::ranges::max_element(sessions_.all(), {}, &SessionClient::answered_at);
     node_.outbox.send_to_leader(latest.shard(), RenewRequest{.shard = latest.shard(),
                                                              .boot = node_.config.boot,
-                                                             .sent = 1,  // marks the reply
                                                              .config_known = latest.config_known(),
                                                              .missing = std::move(lost)});
   }

@@ -132,6 +132,7 @@ void SessionServer::answer(const Asked& asked, base::TimePoint now, SessionWork&
   }
   if (!renew.missing.empty()) {
     reply.copies = copies_for(renew, store_);
+    reply.answers_copies = true;
   }
   if (reply.live) {
     reply.rights = shares_.unconfirmed(renew.account);

@@ -99,6 +99,7 @@ struct RenewReply {
   std::vector<ClusterLevel> levels = {};
   std::vector<AssuredShare> assured = {};
   std::vector<ConfigRecord> copies = {};  // of the limits with keys whose home is `missing`
+  bool answers_copies = false;  // it answers a request for those, and no renewal
 };
 // A limit changed: ask again now instead of at the next renewal. Answered when it is served.
 struct ConfigHint {
