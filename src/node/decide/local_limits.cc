@@ -268,8 +268,11 @@ void LocalLimits::on(const TokensFound& found, Instant now) {
 
 void LocalLimits::on(const QueueNotice& notice, Instant now) {
   if (SharedLimit* limit = bucket({.limit = notice.limit, .key = {}})) {
-    limit->on(notice, now);
+    return limit->on(notice, now);
   }
+  COVERED("the notice of a queue overtakes its limit");
+  std::erase_if(early_notices_, [&](const auto& one) { return !one.second.is_closed(now.slow); });
+  early_notices_[notice.limit].on(notice, now.slow);
 }
 
 LeaseReply LocalLimits::lend(NodeId from, const LeaseRequest& request, Instant now) {
@@ -392,6 +395,9 @@ void LocalLimits::add_bucket(ServedLimit& served, Instant now) {
   SharedLimit& limit = *served.shared;
   const ShardId shard = home_of(limit.ledger().limit);
   limit.stop_leasing(draining_);
+  if (const auto early = early_notices_.extract(limit.ledger().limit)) {
+    limit.set_gate(early.mapped());
+  }
   sessions_.of(shard).attach(limit.ledger(), limit.share(), now);
   by_hash_[PeerTable::hash_of(limit.ledger())] = &limit;
   served.position = buckets_.size();

@@ -87,6 +87,8 @@ class SharedLimit {
   void on(NodeId from, const LeaseReturn& back, Instant now);
   void on(const TokensFound& found, Instant now);
   void on(const QueueNotice& notice, Instant now) { gate_.on(notice, now.slow); }
+  // With the notices that came before this bucket was there.
+  void set_gate(const QueueGate& gate) { gate_ = gate; }
   void heard(NodeId peer, const bucket::BucketState& state, Instant now) {
     borrower_.heard(peer, state, base::Duration::zero(), now.slow);
   }

@@ -19,7 +19,6 @@ using node::Decision;
 constexpr double kForming = 5;
 constexpr double kReconnecting = 0.001;
 constexpr double kLingering = 0.5;  // of a process that has drained
-constexpr double kFindingNode = 0.03;
 constexpr std::int64_t kFullHourMs = 1'772'020'800'000;
 constexpr std::array<const char*, kKeyCount> kKeys{"ann", "bob", "cy", "di", "ed", "flo"};
 
@@ -117,7 +116,7 @@ class Play {
     }
   }
 
-  // From the end of its process in a planned restart until clients have found it ready.
+  // From the end of its process in a planned restart until it is ready again.
   bool is_restarting(std::size_t machine) {
     if (!restarting_.contains(machine)) {
       return false;
@@ -126,8 +125,7 @@ class Play {
     world_.at_node(machine, [&](node::Node& node, Instant time) {
       is_away = !node.draining() && !node.not_ready_because(time).empty();
       if (!is_away && !node.draining()) {
-        is_away = true;
-        at(now() + kFindingNode, [this, machine] { restarting_.erase(machine); });
+        restarting_.erase(machine);
       }
     });
     return is_away || world_.stopped(machine);

@@ -495,12 +495,6 @@ void QueueServer::applied(const Command& command) {
     for (const BanRecord& ban : bans->begun) {
       wake(ban.id.key);
     }
-  } else if (std::holds_alternative<OpenSession>(command)) {
-    // Its node has dropped the notices that overtook their limits.
-    for (const auto& [key, notice] : notices_) {
-      queues_.at(key).notice_at = {};
-      wake(key);
-    }
   } else if (std::holds_alternative<Configure>(command)) {
     for (const auto& [key, queue] : queues_) {
       due_.set(key, TimePoint{});
