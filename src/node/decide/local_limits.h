@@ -196,7 +196,7 @@ class LocalLimits {
   std::vector<std::size_t> awake_;  // positions in buckets_: those with something to do in turns
   std::map<Ticket, QueuedRequest> parked_;
   std::map<std::string, QueueGate> early_notices_;  // of limits that have no bucket here yet
-  Actions changes_;  // answers of a changed configuration
+  Actions changes_;                                 // answers of a changed configuration
   bool draining_ = false;
   bool seen_slots_ = false;
   bool tells_claims_ = false;

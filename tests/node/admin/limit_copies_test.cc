@@ -5,6 +5,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/node/alone.h"
+#include "tests/node/decide/requester.h"
 
 namespace brigade::node::limit_copies_test {
 
@@ -98,6 +99,17 @@ TEST_CASE("thousands of limits are replaced by others, though all together are t
   REQUIRE(std::holds_alternative<Done>(cluster.admin(others)));
   CHECK(cluster.having("old7", 10) == 0);
   CHECK(cluster.having("new7", 10) == kShards);
+}
+
+TEST_CASE("the reply to a request for copies is not taken for a renewal") {
+  for (const bool answers_copies : {false, true}) {
+    requester::Requester asker;
+    asker.tell(RenewReply{.boot = {1, 1},
+                          .config_version = Version(10),
+                          .limits = {{.spec = limit("new", 100), .version = Version(10)}},
+                          .answers_copies = answers_copies});
+    CHECK((asker.node().bucket({.limit = "new", .key = {}}) == nullptr) == answers_copies);
+  }
 }
 
 TEST_CASE("pruning drops a limit from all shards") {
