@@ -75,6 +75,7 @@ struct Frame {
     queueNews @49 :Queues.QueueNews;
     queueNotice @50 :Queues.QueueNotice;
     relay @51 :Relay.RelayMessage;
+    waitersMoved @52 :Queues.WaitersMoved;
   }
 }
 

@@ -33,6 +33,7 @@ struct QueueUpdate {
     keyText @11 :Data;
     priority @12 :Text;
     paced @13 :Int64;
+    wasElsewhere @14 :Bool;
   }
 }
 
@@ -60,6 +61,16 @@ struct QueueNotice {
   lasts @2 :Int64;
   reserved @3 :Int32;
   cost @4 :Int64;
+}
+
+struct WaitersMoved {
+  all @0 :List(One);
+
+  struct One {
+    group @0 :UInt64;
+    arrival @1 :Int64;
+    sharedArrival @2 :Int64;
+  }
 }
 
 struct HandedQueue {

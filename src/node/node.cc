@@ -467,6 +467,7 @@ void Node::received(NodeId from, const PeerMessage& message, Instant now) {
       },
       [&](const AnyOf<TokensFound, QueueNotice> auto& m) { limits_.on(m, now); },
       [&](const QueueNews& m) { path_.on(from, m, now); },
+      [&](const WaitersMoved& m) { waiters_.on(m, now); },
       [&](const ProposeReply& m) {
         outbox_.on(m);
         sessions_.on(from, m, now);

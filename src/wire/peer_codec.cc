@@ -58,6 +58,7 @@ void fields(auto io, Is<node::PeerMessage> auto& message) {
   CASE(QueueUpdate, message, node::QueueUpdate);
   CASE(QueueNews, message, node::QueueNews);
   CASE(QueueNotice, message, node::QueueNotice);
+  CASE(WaitersMoved, message, node::WaitersMoved);
   CASE(AdaptReports, message, node::AdaptReports);
   CASE(AdaptNotices, message, node::AdaptNotices);
   if (auto* recall = PICK(AdvanceRecall, message, node::AdvanceRecall)) {

@@ -21,6 +21,7 @@ void fields(auto io, Is<node::QueuePlace> auto& place) {
   arrival_fields(io, place.id.arrival);
   CHOICE(State, place.state, node::QueuePlace::State::kElsewhere, "state");
   FIELD(IsAccepted, place.is_accepted);
+  FIELD(WasElsewhere, place.was_elsewhere);
   FIELD(Cost, place.cost, held);
   FIELD(Paced, place.paced, held);
   FIELD(Tenant, place.tenant);
@@ -61,6 +62,16 @@ void fields(auto io, Is<node::QueueNotice> auto& message) {
   FIELD(Lasts, message.lasts, span);
   FIELD(Reserved, message.reserved);
   FIELD(Cost, message.cost, held);
+}
+
+void fields(auto io, Is<node::WaitersMoved::One> auto& one) {
+  FIELD(Group, one.group);
+  FIELD(Arrival, one.arrival);
+  FIELD(SharedArrival, one.shared_arrival);
+}
+
+void fields(auto io, Is<node::WaitersMoved> auto& message) {
+  LIST(All, message.all);
 }
 
 void fields(auto io, Is<node::HandedQueue> auto& queue) {

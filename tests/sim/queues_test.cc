@@ -206,6 +206,53 @@ TEST_CASE("fifty workers with backlogs leave a quiet tenant its calls while each
   }
 }
 
+// Each worker asks once. A tenant has three requests in the shared queue, and more behind those.
+Plan backlogs(std::uint64_t seed, std::int64_t cost) {
+  Plan plan = tenants(4 * cost, 3);
+  plan.seed = seed;
+  plan.restarts = seed % 2 == 0;
+  plan.seconds = 16;
+  plan.reconnecting = seed % 4 < 2 ? 0.001 : 0.015;
+  plan.limits[0].burst = base::Tokens::whole(4 * cost);
+  plan.limits[1].burst = base::Tokens::whole(3);
+  plan = with(plan, 12, {.parts = {{.cost = cost}}, .wait = 50, .rest = 4, .work = 99});
+  for (const std::size_t key : {0U, 1U, 2U}) {
+    plan = with(
+        plan, 13,
+        {.parts = {{.cost = cost}, {.limit = 1, .key = key}}, .wait = 50, .rest = 0.5, .work = 99});
+  }
+  return plan;
+}
+
+// The most that any request is answered sooner if each node drains or restarts once.
+double gain_by_drains(const Plan& plan, Bug bug = Bug::kNone) {
+  const Record calm = play(plan);
+  const Plan drained = with_drains(plan);
+  const Record moved = play(drained, bug);
+  CHECK((bug != Bug::kNone || judge(drained, moved).broken.empty()));
+  double most = 0;
+  for (std::size_t i = 0; i < calm.calls.size(); ++i) {
+    most =
+        std::max(most, std::min(calm.calls[i].answered, plan.seconds) - moved.calls.at(i).answered);
+  }
+  return most;
+}
+
+TEST_CASE("W13, W14: a restart moves no job of a backlog forward in a shared queue") {
+  constexpr double kOnePlace = 0.4;  // two requests that join at about the same time may swap
+  for (const std::uint64_t seed : seeds(1, 8)) {
+    CAPTURE(seed);
+    CHECK(gain_by_drains(backlogs(seed, 1)) < kOnePlace);
+    CHECK(gain_by_drains(backlogs(seed, 50)) < kOnePlace);  // the shared limit is spread
+  }
+  for (const Bug bug : {Bug::kDatesNotMoved, Bug::kBacklogFollows}) {
+    CAPTURE(bug);
+    CHECK(some_seed([&](std::uint64_t seed) {
+      return gain_by_drains(backlogs(seed, 1), bug) > 2 * kOnePlace;
+    }));
+  }
+}
+
 TEST_CASE("waiters get the present rate of an adaptive limit, alone or beside another") {
   for (const std::size_t parts : {1U, 2U}) {
     Plan plan{.limits = {limit_of("calls", 5, 4), limit_of("tokens", 50, 50)}, .seconds = 20};

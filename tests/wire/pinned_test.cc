@@ -72,11 +72,11 @@ constexpr std::array<std::uint64_t, 21> kRecords{
     1877423111089154496U,   // CounterPage
     3824944704303289556U,   // Notice
 };
-constexpr std::array<std::uint64_t, 49> kMessages{
+constexpr std::array<std::uint64_t, 50> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
     14639821776631407099U,  // RenewRequest
-    12524060820243156202U,  // RenewReply
+    14811605016473785238U,  // RenewReply
     17107092078656223574U,  // ConfigHint
     8852528140388048291U,   // LeaderHint
     11191927458964968470U,  // RightsNotice
@@ -119,9 +119,10 @@ constexpr std::array<std::uint64_t, 49> kMessages{
     7808084106996721716U,   // DeputyReplies
     5673374765705559883U,   // ClockQuery
     6358421636630454744U,   // ClockReply
-    14522524767380706898U,  // QueueUpdate
+    13175328188265879412U,  // QueueUpdate
     13205908116819383038U,  // QueueNews
     8966935907759736058U,   // QueueNotice
+    7030715291724183531U,   // WaitersMoved
 };
 constexpr std::array<std::uint64_t, 8> kRaftBodies{
     18309054168314841736U,  // VoteRequest

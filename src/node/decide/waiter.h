@@ -41,7 +41,9 @@ struct Waiter {
   QueueArrival shared_arrival;
   bool awaits_own_limits = false;  // until then; it has no place in a shared queue
   base::TimePoint begun;
-  bool has_moved = false;  // it has waited at another node
+  base::TimePoint awaits_own_from;  // earlier than that if a draining node has said so
+  bool has_moved = false;           // it has waited at another node
+  bool awaits_dates = false;        // from that node, before its first try
   // A quota's owner remembers a call only if it is reserved (protocol 15.8).
   bool reserves_single_limit = false;
   std::vector<WaiterPlace> places = {};  // empty until its first refusal

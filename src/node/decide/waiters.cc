@@ -21,6 +21,10 @@ constexpr Duration kTurnTakes = base::milliseconds(10);
 constexpr Duration kRefundTakes = base::milliseconds(20);
 // From the answer of a draining node until the request has a place again.
 constexpr Duration kMoveTakes = base::milliseconds(50);
+// A draining node's message may come so much later than its clients.
+constexpr Duration kDatesTake = base::milliseconds(20);
+// What a client says it has waited may differ by so much from what its first node saw.
+constexpr Duration kWaitedDiffers = base::milliseconds(100);
 constexpr Duration kTakesStayFresh = base::milliseconds(250);
 // A request that passes its own limits within this time keeps its arrival in shared queues.
 constexpr Duration kPassesAtOnce = base::milliseconds(250);
@@ -59,6 +63,11 @@ bool may_lack_refund(const OpenRequest& open, const RequestPart& part, LocalLimi
   const ServedLimit* const served = limits.find(part.request.limit);
   return open.of_part(open.waiter->refusal, part).called_off && served != nullptr &&
          served->has_owner && !served->config.spec.ban.enabled();
+}
+
+bool shares_a_limit(const OpenRequest& open) {
+  return std::ranges::any_of(open.parts,
+                             [](const RequestPart& part) { return part.queue.is_shared; });
 }
 
 void refuse_as_full(Decision& decision) {
@@ -106,13 +115,17 @@ QueueArrival Waiters::next_arrival(Instant now, Duration waited) {
   if (micros <= last_arrival_ && micros + kClockWobblesMicros > last_arrival_) {
     micros = last_arrival_ + 1;
   }
-  QueueArrival arrival{.micros = micros - (waited / std::chrono::microseconds(1)),
-                       .process = node_.config.boot.low};
+  const QueueArrival arrival = unused_arrival(micros - (waited / std::chrono::microseconds(1)));
+  last_arrival_ = std::max(micros, arrival.micros);
+  return arrival;
+}
+
+QueueArrival Waiters::unused_arrival(std::int64_t micros) const {
+  QueueArrival arrival{.micros = micros, .process = node_.config.boot.low};
   while (!by_arrival_.empty() && arrival <= by_arrival_.rbegin()->first &&
          by_arrival_.contains(arrival)) {
     ++arrival.micros;
   }
-  last_arrival_ = std::max(micros, arrival.micros);
   return arrival;
 }
 
@@ -144,6 +157,7 @@ Flow Waiters::enter(OpenRequest& open, Instant now) {
                                       node_.config.rules.bug != Bug::kBacklogAhead &&
                                       mark_shared_parts(open, parts_.limits),
                  .begun = now.slow,
+                 .awaits_own_from = now.slow,
                  .has_moved = waited > Duration::zero() && !node_.members.peers().empty(),
                  .reserves_single_limit =
                      !is_several && has_queues() &&
@@ -153,6 +167,13 @@ Flow Waiters::enter(OpenRequest& open, Instant now) {
     part.queue.until = now.slow + part.request.wait;
     part.queue.queueing = {.group = group, .is_retry = waited > Duration::zero()};
     part.request.queueing = &part.queue.queueing;
+  }
+  if (Waiter& waiter = *open.waiter; waiter.has_moved && waiter.awaits_own_limits &&
+                                     has_version(kMovingPlacesVersion) && !take_dates(open, now)) {
+    waiter.awaits_dates = true;
+    waiter.tries_at = now.slow + std::min(waited, kDatesTake);
+    plan(open);
+    return Flow::kLater;
   }
   prepare_try(open, now);
   return Flow::kGoOn;
@@ -166,6 +187,10 @@ void Waiters::track(OpenRequest& open) {
 
 void Waiters::prepare_try(OpenRequest& open, Instant now) {
   Waiter& waiter = *open.waiter;
+  if (waiter.awaits_own_limits &&
+      now.slow > waiter.awaits_own_from + kPassesAtOnce + 4 * parts_.limits.peers().farthest()) {
+    date_anew(open, now);
+  }
   waiter.tried_at = now.slow;
   const Duration fresh_for = kTakesStayFresh + 4 * parts_.limits.peers().farthest();
   for (RequestPart& part : open.parts) {
@@ -183,10 +208,10 @@ void Waiters::prepare_try(OpenRequest& open, Instant now) {
 
 OpenRequest* Waiters::prepare_retry(OpenRequest& open, Instant now) {
   due_.erase(open.ticket);
-  count_up(open.waiter->tries);
-  if (open.waiter->awaits_own_limits &&
-      now.slow > open.waiter->begun + kPassesAtOnce + 4 * parts_.limits.peers().farthest()) {
-    date_anew(open, now);
+  if (std::exchange(open.waiter->awaits_dates, false)) {
+    take_dates(open, now);
+  } else {
+    count_up(open.waiter->tries);
   }
   prepare_try(open, now);
   return &open;
@@ -203,6 +228,65 @@ void Waiters::date_anew(OpenRequest& open, Instant now) {
     if (place.is_shared) {
       tell(waiter, place, PlaceState::kGone, now);
       place.told.id.arrival = waiter.shared_arrival;
+    }
+  }
+}
+
+// ---- dates that move to another node ----
+
+bool Waiters::take_dates(OpenRequest& open, Instant now) {
+  Waiter& waiter = *open.waiter;
+  const std::int64_t present = parts_.clock.micros(now);
+  const std::int64_t waited = std::max<std::int64_t>(0, present - waiter.arrival.micros);
+  const Duration differs = kWaitedDiffers + parts_.limits.peers().farthest();
+  const auto former = moved_.take(group_of(open), waiter.arrival.micros,
+                                  std::min(waited, differs / std::chrono::microseconds(1)));
+  if (!former) {
+    return false;
+  }
+  COVERED("a request gets the dates that it had at a draining node");
+  by_arrival_.erase(waiter.arrival);
+  waiter.arrival = waiter.shared_arrival = unused_arrival(former->arrival);
+  by_arrival_[waiter.arrival] = &open;
+  if (former->shared_arrival > former->arrival) {
+    waiter.shared_arrival = unused_arrival(std::min(former->shared_arrival, present));
+    by_arrival_[waiter.shared_arrival] = &open;
+  }
+  waiter.awaits_own_limits = former->shared_arrival == 0;
+  waiter.awaits_own_from = now.slow - std::chrono::microseconds(waited);
+  if (waiter.awaits_own_limits) {
+    return true;
+  }
+  // Its first try may take longer than the queues await it, so it takes its places at once.
+  locate(open, now);
+  for (WaiterPlace& place : waiter.places) {
+    const ServedLimit* const served = parts_.limits.find(place.told.limit);
+    if (served != nullptr && is_queued(*served) && place.until > now.slow) {
+      tell(waiter, place, place.is_shared ? PlaceState::kWaiting : PlaceState::kElsewhere, now);
+    }
+  }
+  return true;
+}
+
+// Also of those that are being tried, or they might take the dates of their neighbours.
+void Waiters::tell_dates() {
+  std::vector<WaitersMoved> messages;
+  for (const auto& [arrival, open] : by_arrival_) {
+    const Waiter& waiter = *open->waiter;
+    if (arrival != waiter.arrival || waiter.awaits_dates || !shares_a_limit(*open)) {
+      continue;
+    }
+    if (messages.empty() || messages.back().all.size() == WaitersMoved::kMost) {
+      messages.emplace_back();
+    }
+    messages.back().all.push_back(
+        {.group = group_of(*open),
+         .arrival = arrival.micros,
+         .shared_arrival = waiter.awaits_own_limits ? 0 : waiter.shared_arrival.micros});
+  }
+  for (const auto& [peer, member] : node_.members.peers()) {
+    for (std::size_t i = 0; member.live && i < messages.size(); ++i) {
+      node_.outbox.send(peer, messages[i]);
     }
   }
 }
@@ -489,17 +573,30 @@ void Waiters::end(OpenRequest& open, Decision& decision, Instant now) {
       !open.is_sent_away) {
     parts_.limits.count_refusal(part.request, now);
   }
-  if (decision.verdict == Verdict::kDraining && has_version(kMovingPlacesVersion) &&
-      node_.config.rules.bug != Bug::kMoversNotAwaited) {
-    for (WaiterPlace& place : waiter.places) {
-      if (std::exchange(place.told.state, PlaceState::kGone) == PlaceState::kWaiting) {
-        queues_.set(place.shard, place.told,
-                    now.slow + kMoveTakes + parts_.limits.peers().farthest());
-        place.may_exist = false;
-      }
-    }
+  if (decision.verdict == Verdict::kDraining && has_version(kMovingPlacesVersion)) {
+    tell_move(open, now);
   }
   remove(open, now);
+}
+
+void Waiters::tell_move(OpenRequest& open, Instant now) {
+  const Bug bug = node_.config.rules.bug;
+  if (!std::exchange(has_told_dates_, true) && bug != Bug::kDatesNotMoved) {
+    tell_dates();
+  }
+  // Its tenant's next requests must not follow it into the shared queues while it is away.
+  const bool has_joined =
+      shares_a_limit(open) && !open.waiter->awaits_own_limits && bug != Bug::kBacklogFollows;
+  for (WaiterPlace& place : open.waiter->places) {
+    const PlaceState state = std::exchange(place.told.state, PlaceState::kGone);
+    place.told.was_elsewhere = has_joined && state == PlaceState::kElsewhere;
+    if ((state == PlaceState::kWaiting || place.told.was_elsewhere) &&
+        bug != Bug::kMoversNotAwaited) {
+      queues_.set(place.shard, place.told,
+                  now.slow + kMoveTakes + parts_.limits.peers().farthest());
+      place.may_exist = false;
+    }
+  }
 }
 
 void Waiters::answer(OpenRequest& open, Decision decision, Instant now) {
@@ -559,6 +656,8 @@ OpenRequest* Waiters::hear(ShardId shard, const QueueNews::One& told, Instant no
 
 OpenRequest* Waiters::next_due(Instant now) {
   const bool drained = std::exchange(draining_, parts_.limits.draining());
+  has_told_dates_ = has_told_dates_ && draining_;
+  moved_.expire(now.slow);
   if (draining_ && !drained) {
     for (const auto& [arrival, open] : std::map(by_arrival_)) {
       if (open->waiter && open->stage == Stage::kQueue) {

@@ -14,6 +14,7 @@
 #include "base/schedule.h"
 #include "node/cluster/agreed_clock.h"
 #include "node/decide/local_limits.h"
+#include "node/decide/moved_waiters.h"
 #include "node/decide/open_requests.h"
 #include "node/decide/queue_client.h"
 
@@ -34,6 +35,7 @@ class Waiters {
 
   Waiters(const NodeContext& node, Parts parts);
 
+  // kLater: the request's first try comes a moment later.
   Flow enter(OpenRequest& open, Instant now);
   // kLater: the request goes on waiting, and `decision` is used up.
   Flow leave(OpenRequest& open, Decision& decision, Instant now);
@@ -42,6 +44,7 @@ class Waiters {
   // Answers a request that waits here with its last refusal.
   void end_wait(OpenRequest& open, Instant now);
 
+  void on(const WaitersMoved& moved, Instant now) { moved_.add(moved, now.slow); }
   // Returns whether the news is for this process. Then pass each of its words to hear().
   bool on(NodeId from, const QueueNews& news, Instant now);
   // These return a request that must be tried again now, or null.
@@ -57,6 +60,7 @@ class Waiters {
 
  private:
   [[nodiscard]] QueueArrival next_arrival(Instant now, Duration waited = {});
+  [[nodiscard]] QueueArrival unused_arrival(std::int64_t micros) const;
   [[nodiscard]] bool has_version(ClusterVersion version);
   [[nodiscard]] bool has_queues() { return has_version(kQueuesVersion); }
   // Whether the limit's turns come from its shard's leader.
@@ -64,6 +68,9 @@ class Waiters {
   void prepare_try(OpenRequest& open, Instant now);
   OpenRequest* prepare_retry(OpenRequest& open, Instant now);
   void date_anew(OpenRequest& open, Instant now);
+  // Gives a request the dates that it had at a draining node. False: none are known.
+  bool take_dates(OpenRequest& open, Instant now);
+  void tell_dates();
   // False: the refusal is final, and may have got another reason.
   bool goes_on(OpenRequest& open, Decision& decision, Instant now);
   bool count_in(OpenRequest& open, const WaiterPlace& place);
@@ -76,15 +83,19 @@ class Waiters {
   void remove(OpenRequest& open, Instant now);
   void answer(OpenRequest& open, Decision decision, Instant now);
   void end(OpenRequest& open, Decision& decision, Instant now);
+  // Call for each request that is answered `draining`.
+  void tell_move(OpenRequest& open, Instant now);
 
   NodeContext node_;
   Parts parts_;
   QueueClient queues_;
+  MovedWaiters moved_;
   std::map<QueueArrival, OpenRequest*> by_arrival_;
   base::Schedule<Ticket> due_;
   std::int64_t last_arrival_ = 0;
   ClusterVersion version_ = 0;  // the cluster has at least this one
   bool draining_ = false;
+  bool has_told_dates_ = false;  // in this drain
 };
 
 }  // namespace brigade::node

@@ -277,6 +277,8 @@ namespace brigade::node {
   BUG(kStalledCounted, kDirected, "requests that another limit holds back count as ahead") \
   BUG(kBacklogAhead, kDirected, "the whole backlog of a tenant stands in a shared queue") \
   BUG(kMoversNotAwaited, kDirected, "others take the tokens of a request that changes its node") \
+  BUG(kDatesNotMoved, kDirected, "a tenant's request that changes its node gets another date") \
+  BUG(kBacklogFollows, kDirected, "a backlog moves up while its first requests change their node") \
   BUG(kHopelessWaits, kDirected, "a request waits although those before it take all its time") \
   BUG(kWaitersSleep, kDirected, "a change of a limit wakes no queue") \
   BUG(kQueuesNotHandedOver, kDirected, "a new leader serves the places that reach it first") \

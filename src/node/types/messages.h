@@ -21,6 +21,7 @@
 #include "node/types/adapt_status.h"
 #include "node/types/advances.h"
 #include "node/types/backup_page.h"
+#include "node/types/clock_messages.h"
 #include "node/types/commands.h"
 #include "node/types/decision.h"
 #include "node/types/history_reports.h"
@@ -99,7 +100,7 @@ struct RenewReply {
   std::vector<ClusterLevel> levels = {};
   std::vector<AssuredShare> assured = {};
   std::vector<ConfigRecord> copies = {};  // of the limits with keys whose home is `missing`
-  bool answers_copies = false;  // it answers a request for those, and no renewal
+  bool answers_copies = false;            // it answers a request for those, and no renewal
 };
 // A limit changed: ask again now instead of at the next renewal. Answered when it is served.
 struct ConfigHint {
@@ -576,25 +577,16 @@ struct SnapshotHave {
   std::uint64_t have = 0;  // bytes, from the beginning
 };
 
-// ---- the wall time (protocol 8.9) ----
-struct ClockQuery {
-  base::Duration asked{0};  // on its sender's slow line
-};
-struct ClockReply {
-  base::Duration asked{0};  // of the query
-  std::int64_t own_ms = 0;
-  std::int64_t agreed_ms = 0;           // 0: the sender has none yet
-  std::vector<ShardId> unanimous = {};  // until then: shards whose voters all show `own_ms`
-};
-
-using PeerMessage = std::variant<
-    OpenSessionRequest, OpenSessionReply, RenewRequest, RenewReply, ConfigHint, LeaderHint,
-    RightsNotice, ShrunkNotice, LeaseRequest, LeaseReply, DecisionRequests, DecisionReplies,
-    ProposeRequest, ProposeReply, TransferRequest, TransferReply, SurveyRequest, SurveyReply,
-    ReplicaGone, SnapshotPart, SnapshotHave, SettlementRequest, SettlementReply, LeaseReturn,
-    LoadNotice, TokensFound, ForwardedSettleRequest, ForwardedSettleReply, SlotSettleRequest,
-    SlotSettleReply, SlotsQuery, SlotsReport, SlotsEnded, AdaptReports, AdaptNotices, BackupRequest,
-    BackupReply, UsageRequest, UsageReply, SlotRenewRequest, SlotRenewed, AdvanceRecall,
-    DeputyRequests, DeputyReplies, ClockQuery, ClockReply, QueueUpdate, QueueNews, QueueNotice>;
+using PeerMessage =
+    std::variant<OpenSessionRequest, OpenSessionReply, RenewRequest, RenewReply, ConfigHint,
+                 LeaderHint, RightsNotice, ShrunkNotice, LeaseRequest, LeaseReply, DecisionRequests,
+                 DecisionReplies, ProposeRequest, ProposeReply, TransferRequest, TransferReply,
+                 SurveyRequest, SurveyReply, ReplicaGone, SnapshotPart, SnapshotHave,
+                 SettlementRequest, SettlementReply, LeaseReturn, LoadNotice, TokensFound,
+                 ForwardedSettleRequest, ForwardedSettleReply, SlotSettleRequest, SlotSettleReply,
+                 SlotsQuery, SlotsReport, SlotsEnded, AdaptReports, AdaptNotices, BackupRequest,
+                 BackupReply, UsageRequest, UsageReply, SlotRenewRequest, SlotRenewed,
+                 AdvanceRecall, DeputyRequests, DeputyReplies, ClockQuery, ClockReply, QueueUpdate,
+                 QueueNews, QueueNotice, WaitersMoved>;
 
 }  // namespace brigade::node

@@ -72,9 +72,10 @@ struct QueuePlace {
   Tokens cost = {};
   std::uint64_t tenant = 0;
   std::uint64_t group = 0;
-  base::Duration wait{0};    // what is left of it
-  bool is_accepted = false;  // a leader has let it in, so it is not judged as a newcomer again
-  Tokens paced = {};         // the client's cost, if `cost` is a capped price (protocol 10.1)
+  base::Duration wait{0};      // what is left of it
+  bool is_accepted = false;    // a leader has let it in, so it is not judged as a newcomer again
+  Tokens paced = {};           // the client's cost, if `cost` is a capped price (protocol 10.1)
+  bool was_elsewhere = false;  // of one that moves: it waited in a shared queue, and not here
 
   // Its node drains, and its client may ask another node within `wait` (protocol 15.3).
   [[nodiscard]] bool is_moving() const {
@@ -117,6 +118,18 @@ struct QueueNotice {
   base::Duration lasts{0};        // zero: nobody waits any more
   bucket::Permille reserved = 0;  // of the highest class that waits; higher ones may pass
   Tokens cost = {};               // of that class's requests
+};
+
+// A draining node tells all others the dates of its requests that name a shared limit.
+struct WaitersMoved {
+  static constexpr std::size_t kMost = 4096;
+  struct One {
+    std::uint64_t group = 0;
+    std::int64_t arrival = 0;         // as QueueArrival::micros
+    std::int64_t shared_arrival = 0;  // 0: it still waits for its own limits
+  };
+
+  std::vector<One> all;
 };
 
 // In a Handover: the next leader awaits these places before it decides the bucket.

@@ -122,7 +122,8 @@ constexpr ClusterVersion kUsersHashVersion = 12;
 
 // From this one on guests may join, and a removal displaces the oldest one from a full table.
 constexpr ClusterVersion kGuestsVersion = 13;
-// From this one on a queue awaits the requests that a draining node sends away.
+// From this one on a queue awaits the requests that a draining node sends away, and that node tells
+// their dates.
 constexpr ClusterVersion kMovingPlacesVersion = 13;
 // From this one on a queue spaces out the turns of an adaptive rate.
 constexpr ClusterVersion kPacedTurnsVersion = 13;

@@ -168,8 +168,7 @@ class Judge {
     }
     const Watch& watch = watch_of(call);
     const double from = std::min(watch.joins_from, now_) - kDatedEarly;
-    return {from < call.moved && call.moved <= now_ ? call.asked : std::max(call.asked, from),
-            watch.joins_by};
+    return {std::max(call.asked, from), watch.joins_by};
   }
   // Whether `one` comes before `other` for sure.
   bool precedes(const Call& one, const Call& other, const Bucket& bucket) {

@@ -57,6 +57,7 @@ struct Plan {
   std::vector<Worker> workers = {};
   std::vector<Phase> phases = {};
   double seconds = 26;
+  double reconnecting = 0.001;  // from the answer of a draining node to the next request
 };
 
 struct Call {

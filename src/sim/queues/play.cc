@@ -17,7 +17,6 @@ namespace {
 using node::Decision;
 
 constexpr double kForming = 5;
-constexpr double kReconnecting = 0.001;
 constexpr double kLingering = 0.5;  // of a process that has drained
 constexpr std::int64_t kFullHourMs = 1'772'020'800'000;
 constexpr std::array<const char*, kKeyCount> kKeys{"ann", "bob", "cy", "di", "ed", "flo"};
@@ -167,7 +166,7 @@ class Play {
     if (decision.verdict == node::Verdict::kDraining) {
       call.node = (call.node + 1) % plan_.nodes;
       call.moved = now();
-      return at(now() + kReconnecting, [this, number] { send_call(number); });
+      return at(now() + plan_.reconnecting, [this, number] { send_call(number); });
     }
     const Worker& worker = *call.worker;
     call.answered = now();

@@ -5,7 +5,9 @@
 
 #include <doctest/doctest.h>
 
+#include "node/decide/moved_waiters.h"
 #include "tests/node/alone.h"
+#include "tests/node/decide/requester.h"
 
 namespace brigade::node::waits_test {
 
@@ -186,6 +188,39 @@ TEST_CASE("a cost that fits is not too costly, however many centuries it must wa
     CHECK(refusal.why() == Reason::kEmpty);
     CHECK(refusal.retry_after > std::chrono::hours(24 * 365 * 290));
   }
+}
+
+TEST_CASE("the notice of a queue holds also if it overtakes its limit") {
+  for (const std::int64_t early_ms : {1, 500}) {
+    requester::Requester asker;
+    asker.tell(QueueNotice{.limit = "spread", .number = 1, .lasts = base::milliseconds(400)});
+    asker.run(base::milliseconds(early_ms));
+    asker.tell(RenewReply{.boot = {1, 1},
+                          .config_version = Version(10),
+                          .limits = {{.spec = limit("spread", 100), .version = Version(10)}}});
+    const SharedLimit* const share = asker.node().bucket({.limit = "spread", .key = {}});
+    REQUIRE(share != nullptr);
+    CHECK(share->holds_back(of("spread", 1), asker.now()) == (early_ms < 400));
+  }
+}
+
+TEST_CASE("a request that has moved gets the nearest dates of its group, and only once") {
+  MovedWaiters moved;
+  const TimePoint now{};
+  moved.add({.all = {{.group = 1, .arrival = 1000, .shared_arrival = 5000},
+                     {.group = 1, .arrival = 1100},
+                     {.group = 3, .arrival = 1040}}},
+            now);
+  const auto arrival_for = [&](std::uint64_t group, std::int64_t guess) {
+    return moved.take(group, guess, 100).value_or(WaitersMoved::One()).arrival;
+  };
+  CHECK(arrival_for(1, 1300) == 0);
+  CHECK(arrival_for(2, 1040) == 0);
+  CHECK(arrival_for(1, 1040) == 1000);
+  CHECK(arrival_for(1, 1040) == 1100);
+  CHECK(arrival_for(1, 1040) == 0);
+  moved.expire(now + MovedWaiters::kKept);
+  CHECK(arrival_for(3, 1040) == 0);
 }
 
 }  // namespace brigade::node::waits_test

@@ -43,6 +43,11 @@ Tokens spread_turns_cost(const bucket::LimitSpec& spec, Duration farthest) {
   return spec.rate.over(2 * (kSpreadTurn + 2 * farthest));
 }
 
+// Whether a Handover also counts the places of requests that wait for another limit.
+bool counts_all_places(const TokenStore& store) {
+  return store.meta().version >= kMovingPlacesVersion;
+}
+
 void tell_end_of_block(DecisionReply& reply, Duration left) {
   if (left > Duration::zero() && reply.verdict == Verdict::kRefused &&
       reply.retry_after == Duration::max()) {
@@ -54,9 +59,7 @@ void tell_end_of_block(DecisionReply& reply, Duration left) {
 // A mover may have waited only for its tenant's cap. That is no reason to refuse another request.
 Duration wait_for_movers(const Movers& movers, const TurnQueue::Entry& entry,
                          const bucket::LimitSpec& spec, bool may_wait, Instant now) {
-  return spec.has_tenants() && !may_wait
-             ? Duration::zero()
-             : movers.hold_up({entry.reserved, entry.arrival}, now.slow);
+  return spec.has_tenants() && !may_wait ? Duration::zero() : movers.hold_up(entry, now.slow);
 }
 
 }  // namespace
@@ -95,8 +98,12 @@ void QueueServer::hand_over(Handover& handover) const {
   }
   std::map<KeyHash, HandedQueue> in_order;
   for (const auto& [key, queue] : queues_) {
-    if (const std::size_t count = queue.line.waiting() + queue.line.turns().size() + queue.missing;
-        count > 0) {
+    const std::size_t places = counts_all_places(context_.store)
+                                   ? queue.line.entries().size()
+                                   : queue.line.waiting() + queue.line.turns().size();
+    // No place stands for the movers, so the next leader awaits them for as long as it may.
+    const std::size_t movers = queue.movers.until() > TimePoint{} ? 1 : 0;
+    if (const std::size_t count = places + movers + queue.missing; count > 0) {
       in_order[key] = {.ledger = queue.ledger, .waiting = static_cast<std::uint32_t>(count)};
     }
   }
@@ -386,7 +393,8 @@ void QueueServer::take_place(const QueuePlace& place, Duration farthest, Instant
   if (!is_new && known->state == TurnState::kHasTurn) {
     queue.pace.give_back(known->paced.as_double());
   }
-  if (is_new && place.is_accepted && waits && queue.missing > 0) {
+  if (is_new && place.is_accepted && (waits || counts_all_places(context_.store)) &&
+      queue.missing > 0) {
     completed_ = --queue.missing == 0 || completed_;
   } else if (is_new && !place.is_accepted && policy != nullptr) {
     if (waits && is_full(queue, policy->spec)) {
@@ -410,7 +418,7 @@ void QueueServer::await_mover(const QueuePlace& place, Instant now) {
   const Duration held =
       queue.missing > 0 ? queue.gathers_until + kSupplyUnknown - now.slow : Duration::zero();
   if (const ConfigRecord* const policy = policy_of(queue)) {
-    queue.movers.add({policy->spec.reserved(place.priority), place.id.arrival},
+    queue.movers.add(place, policy->spec.reserved(place.priority),
                      std::min(std::max(place.wait, held), kQueueSilence), now.slow);
   }
 }
@@ -519,6 +527,9 @@ bool QueueServer::run(Instant now) {
 }
 
 TimePoint QueueServer::serve(Queue& queue, Instant now) {
+  if (!queue.movers.any(now.slow)) {
+    queue.movers = {};
+  }
   if (queue.missing > 0 && now.slow < queue.gathers_until) {
     return queue.gathers_until;
   }
@@ -562,7 +573,7 @@ TimePoint QueueServer::give_turns(Queue& queue, const ConfigRecord* policy, Inst
   };
   while (const Entry* const next =
              line.turns().size() < kTurnsMax ? line.next(standing) : nullptr) {
-    if (queue.movers.hold_up({next->reserved, next->arrival}, now.slow) > Duration::zero()) {
+    if (queue.movers.hold_up(*next, now.slow) > Duration::zero()) {
       break;
     }
     const TurnQueue::Sum promised = line.turns_ahead_of(*next, tenants);
