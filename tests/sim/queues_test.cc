@@ -311,11 +311,22 @@ TEST_CASE("a low class collects half of the burst while a higher one uses anothe
 }
 
 TEST_CASE("a low class collects most of the burst while a higher one uses all other shares") {
-  Plan plan{.seed = 47, .nodes = 5, .limits = {limit_of("tokens", 1000, 500)}, .seconds = 10};
+  Plan plan{.nodes = 5, .limits = {limit_of("tokens", 1000, 500)}, .seconds = 10};
   plan = with(plan, 4, {.parts = {{.cost = 8}}, .wait = 1, .rest = 0.1});
   plan.workers.insert(plan.workers.begin(),
                       {.parts = {{.cost = 320}}, .wait = 20, .rest = 0.1, .is_low = true});
-  CHECK(judge(plan, play(plan)).latest < 0.25);
+  double sum = 0;
+  for (plan.seed = 41; plan.seed <= 50; ++plan.seed) {
+    const Finding finding = judge(plan, play(plan));
+    CHECK(finding.broken == "");
+    sum += finding.latest;
+  }
+  CHECK(sum / 10 < 0.4);
+}
+
+TEST_CASE("a low class collects the rest of its cost before its first leases expire") {
+  CHECK(broken(draw_plan(1619)) == "");
+  CHECK(broken(draw_plan(1643)) == "");
 }
 
 TEST_CASE("the refunds of a spread limit reach its waiters") {

@@ -622,10 +622,13 @@ void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& ou
   TokenBorrower::Needs needed;
   if (borrows() && !stopped_) {
     needed = needs(leader, now);
-    // While others queue behind a request, it looks again for tokens that were in transit.
+    // While others queue behind a request, it looks again when the rest can have been refilled, or
+    // tokens that were in transit have arrived. Otherwise its first leases expire before the last.
     TokenCollection& collection = borrower_.collection();
+    const auto refill =
+        std::min<base::Duration>(config_.spec.rate.time_for(needed.first), kBorrowTimeout);
     if (gate_.is_closed(now.slow) && needed.first > Tokens{} && !collection.active() &&
-        now.slow >= collection.resumes_at() + kBorrowTimeout + needed.shortage.quiet) {
+        now.slow >= collection.resumes_at() + refill + needed.shortage.quiet) {
       collection.begin_patiently(now.slow);
       needed.plenty = true;  // for one round, which no back-off delays
     }
