@@ -278,6 +278,44 @@ TEST_CASE("an election does not refuse a waiting request by an ample limit that 
   CHECK(std::ranges::count(play(plan).calls, node::Verdict::kRefused, &Call::verdict) == 0);
 }
 
+std::ptrdiff_t refusals_in(const Plan& plan) {
+  return std::ranges::count(play(plan).calls, node::Verdict::kRefused, &Call::verdict);
+}
+
+TEST_CASE("tries that only get a place do not use up a limit that has no queue") {
+  for (const std::int64_t cost : {1, 50}) {  // then that limit is spread
+    for (const std::int64_t queued_cost : {1, 50}) {
+      CAPTURE(cost);
+      CAPTURE(queued_cost);
+      Plan plan{.limits = {limit_of("calls", 10 * queued_cost, 2 * queued_cost),
+                           limit_of("ample", 20 * cost, 5 * cost)},
+                .seconds = 11};
+      plan.limits[1].queue.max_wait = {};
+      plan = with(plan, 60,
+                  {.parts = {{.cost = queued_cost}, {.limit = 1, .cost = cost}},
+                   .wait = 20,
+                   .rest = 0.001});
+      CHECK(refusals_in(with_drains(plan)) == 0);
+    }
+  }
+}
+
+TEST_CASE("a limit that has no queue refuses a request at once if it lacks the tokens") {
+  Plan plan{.limits = {limit_of("calls", 1, 2), limit_of("scarce", 1, 4)}, .seconds = 4};
+  plan.limits[1].queue.max_wait = {};
+  plan = with(plan, 1, {.parts = {{}}, .wait = 20});
+  plan = with(plan, 9, {.parts = {{.limit = 1}}});
+  plan = with(plan, 1, {.parts = {{}, {.limit = 1, .cost = 4}}, .wait = 20, .rest = 0.5});
+  std::size_t refused = 0;
+  for (const Call& call : play(plan).calls) {
+    if (call.worker == &plan.workers.back() && call.asked > 0.5 && call.asked < 3.5) {
+      CHECK(call.answered < call.asked + 0.05);
+      refused += call.verdict == node::Verdict::kRefused ? 1 : 0;
+    }
+  }
+  CHECK(refused > 0);
+}
+
 TEST_CASE("a newcomer during a Handover is refused if the places that return take its time") {
   CHECK(broken(draw_plan(993)) == "");
 }

@@ -218,14 +218,17 @@ const RequestPart* MultiAcquires::find_hopeless(OpenRequest& open) {
 std::optional<Decision> MultiAcquires::advance(OpenRequest& open, Instant now) {
   Taking& taking = open.taking;
   BRIGADE_CHECK(taking.phase == Taking::Phase::kShares);
-  if (RequestPart* const lacking = find_short(open, now)) {
+  const bool has_asked = taking.asked > 0 || !taking.advanced.empty();
+  const bool come_last = open.waiter && !has_asked && shares_come_last(open, limits_);
+  if (RequestPart* const lacking = come_last ? nullptr : find_short(open, now)) {
     return wait_or_refuse(open, *lacking, now);
   }
-  const bool has_asked = taking.asked > 0 || !taking.advanced.empty();
   const auto can_undo = [&](const RequestPart& part) {
     return limits_.share_of(part.request.limit)->can_undo(with_earlier(open, part));
   };
-  if (!has_asked && !taking.owned.empty() && !std::ranges::all_of(shares_in(open), can_undo)) {
+  if (come_last ||
+      (!has_asked && !taking.owned.empty() && !std::ranges::all_of(shares_in(open), can_undo) &&
+       !(open.waiter && shares_come_first(open, limits_, refusals_, now)))) {
     taking.phase = Taking::Phase::kOwnersFirst;
     // If an owner refuses, these had enough, whatever has become of their leases by then.
     for (RequestPart& part : shares_in(open)) {

@@ -110,6 +110,10 @@ struct OpenRequest {
   [[nodiscard]] WaiterPlace& place_of(const RequestPart& part) {
     return waiter->places[part.queue.place];
   }
+  // Whether the request may wait, but not for this part's limit, whose refusal is therefore final.
+  [[nodiscard]] bool cannot_await(const RequestPart& part) const {
+    return waiter && part.queue.until == waiter->begun;
+  }
   // What a decision of this request says about the part.
   [[nodiscard]] auto& of_part(auto& decision, const RequestPart& part) const {
     return decision.each.empty() ? decision : decision.each[index_of(part)];

@@ -24,19 +24,29 @@ bool owners_come_last(const Taking& taking) {
   return taking.phase == Taking::Phase::kOwners && taking.advanced.empty();
 }
 
+bool has_refused(const RequestPart& part, LocalLimits& limits, const RecentRefusals& refusals,
+                 Instant now) {
+  const ServedLimit* const served = limits.find(part.request.limit);
+  return served != nullptr && refusals.contains(served->keys.hash(part.request.key), now.slow);
+}
+
+// Whether this try may only get a place in the part's queue. Requires: the request may wait.
+bool may_queue(const OpenRequest& open, const RequestPart& part) {
+  return !open.cannot_await(part) && !part.queue.queueing.has_turn;
+}
+
 }  // namespace
 
 // A caller that one limit keeps refusing must not hold tokens of the others, so buckets that
 // refused recently go first. A request that may be tried again asks one by one, and those last that
-// it would least like to give back: shared ones, the ones whose turn it has, and quotas.
+// it would least like to give back: shared ones, those that it cannot wait for, the ones whose turn
+// it has, and quotas.
 void plan_order(OpenRequest& open, LocalLimits& limits, const RecentRefusals& refusals,
                 Instant now) {
   std::vector<RequestPart*>& owned = open.taking.owned;
   if (!refusals.empty(now.slow)) {
-    const auto others = std::ranges::stable_partition(owned, [&](const RequestPart* part) {
-      const ServedLimit* const served = limits.find(part->request.limit);
-      return served != nullptr && refusals.contains(served->keys.hash(part->request.key), now.slow);
-    });
+    const auto others = std::ranges::stable_partition(
+        owned, [&](const RequestPart* part) { return has_refused(*part, limits, refusals, now); });
     open.taking.one_by_one = owned.size() - others.size();
   }
   if (!open.waiter) {
@@ -47,12 +57,40 @@ void plan_order(OpenRequest& open, LocalLimits& limits, const RecentRefusals& re
     const bool is_quota = served != nullptr && served->config.spec.has_windows();
     return std::tuple(is_quota, is_quota && part->request.wait == Duration::zero(),
                       part->queue.queueing.has_turn && !open.waiter->awaits_own_limits,
+                      open.cannot_await(*part) && !has_refused(*part, limits, refusals, now),
                       part->queue.is_shared);
   };
   std::ranges::stable_sort(owned, {}, rank);
   if (!owned.empty() && rank(owned.back()) != decltype(rank(nullptr))()) {
     open.taking.one_by_one = owned.size();
   }
+}
+
+bool shares_come_last(const OpenRequest& open, LocalLimits& limits) {
+  const auto is_final = [&](const RequestPart& part) {
+    return part.take.from == PartTake::From::kShare && open.cannot_await(part);
+  };
+  const auto never_fits = [&](const RequestPart& part) {
+    const ServedLimit* const served = limits.find(part.request.limit);
+    return part.take.from == PartTake::From::kShare &&
+           (served == nullptr ||
+            part.request.cost > served->config.spec.largest_cost(part.request.priority));
+  };
+  return std::ranges::any_of(open.parts, is_final) &&
+         std::ranges::any_of(open.taking.owned,
+                             [&](const RequestPart* part) { return may_queue(open, *part); }) &&
+         std::ranges::none_of(open.parts, never_fits);
+}
+
+bool shares_come_first(const OpenRequest& open, LocalLimits& limits, const RecentRefusals& refusals,
+                       Instant now) {
+  const auto is_final = [&](const RequestPart* part) {
+    return open.cannot_await(*part) && !has_refused(*part, limits, refusals, now);
+  };
+  return std::ranges::any_of(open.taking.owned, is_final) &&
+         std::ranges::any_of(open.parts, [&](const RequestPart& part) {
+           return part.take.from == PartTake::From::kShare && may_queue(open, part);
+         });
 }
 
 // Its verdict is then the request's, so it costs one entry, and a refused request none. One that

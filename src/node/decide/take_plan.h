@@ -13,6 +13,12 @@ namespace brigade::node {
 // Sorts the parts with an owner, and says how many of them are asked one at a time.
 void plan_order(OpenRequest& open, LocalLimits& limits, const RecentRefusals& refusals,
                 Instant now);
+// A try that may only get a place in a queue takes last from the limits that it cannot wait for.
+// Other requests that found those short meanwhile would be refused for good. These say whether that
+// decides when the shares are taken. They require a request that may wait.
+[[nodiscard]] bool shares_come_last(const OpenRequest& open, LocalLimits& limits);
+[[nodiscard]] bool shares_come_first(const OpenRequest& open, LocalLimits& limits,
+                                     const RecentRefusals& refusals, Instant now);
 // The sole strict quota, if it can be asked after all other parts have admitted. Otherwise null.
 [[nodiscard]] RequestPart* part_to_ask_last(const OpenRequest& open, LocalLimits& limits);
 // Whether one owner could decide all parts with an owner in one step.

@@ -106,6 +106,33 @@ bool lacks(const OpenRequest& open, const RequestPart& part, const Decision& ref
                               : own.refused() && !own.had_enough();
 }
 
+// A look at a share does not tell what the limit has. And a request that has only changed its node
+// would not have asked before its turn.
+void drop_early_refusals(const OpenRequest& open, Decision& refusal) {
+  const RequestPart* const awaited = longest_lacked(
+      open, refusal, [&](const RequestPart& part) { return !open.cannot_await(part); });
+  if (awaited == nullptr || refusal.each.empty() ||
+      open.of_part(refusal, *awaited).retry_after > awaited->request.wait) {
+    return;
+  }
+  const bool has_just_moved = open.waiter->has_moved && open.waiter->tries == 1;
+  for (const RequestPart& part : open.parts) {
+    Decision& own = open.of_part(refusal, part);
+    const bool is_look = part.take.from == PartTake::From::kShare && !part.take.is_offered;
+    if (open.cannot_await(part) && (is_look || has_just_moved) &&
+        (own.why() == Reason::kEmpty || own.why() == Reason::kNoSlot)) {
+      own.retry_after = {};
+    }
+  }
+  if (!lacks(open, open.parts[refusal.refused_by], refusal)) {
+    Decision whole = open.of_part(refusal, *awaited);
+    whole.refused_by = open.index_of(*awaited);
+    whole.repeated = refusal.repeated;
+    whole.each = std::move(refusal.each);
+    refusal = std::move(whole);
+  }
+}
+
 const RequestPart& choose_awaited(OpenRequest& open, Decision& refusal, LocalLimits& limits) {
   pass_over_uncollected(open, refusal, limits);
   bool& awaits_own = open.waiter->awaits_own_limits;

@@ -15,6 +15,9 @@ bool mark_shared_parts(OpenRequest& open, LocalLimits& limits);
 [[nodiscard]] std::uint64_t group_of(const OpenRequest& open);
 
 [[nodiscard]] bool lacks(const OpenRequest& open, const RequestPart& part, const Decision& refusal);
+// If the request must wait anyway, takes out of `refusal` what it only seems to lack of the limits
+// that it cannot wait for.
+void drop_early_refusals(const OpenRequest& open, Decision& refusal);
 // Also notes when the request has passed its own limits, and may blame another part in `refusal`.
 // Requires: the request has its places, and lacks the part that `refusal` names.
 const RequestPart& choose_awaited(OpenRequest& open, Decision& refusal, LocalLimits& limits);

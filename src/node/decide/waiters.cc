@@ -399,6 +399,7 @@ bool Waiters::goes_on(OpenRequest& open, Decision& decision, Instant now) {
   if (decision.verdict != Verdict::kRefused) {
     return false;
   }
+  drop_early_refusals(open, decision);
   for (const RequestPart& part : open.parts) {
     const Decision& own = open.of_part(decision, part);
     const Duration left = part.queue.until - now.slow;
