@@ -439,6 +439,7 @@ bool Waiters::count_in(OpenRequest& open, const WaiterPlace& place) {
   const ServedLimit* const served = parts_.limits.find(place.told.limit);
   WaitingCounts::Stay stay{
       .ledger = place.ledger(), .since = waiter.begun, .bytes = bytes_of(open)};
+  stay.bytes *= node_.config.rules.bug == Bug::kWaiterOvercounted ? 10 : 1;
   // In a rolling restart each other node may send its requests here, and fill up again.
   stay.rooms += waiter.has_moved ? 2 * node_.members.peers().size() : 0;
   if (waiter.counted) {

@@ -212,6 +212,7 @@ void Clients::send(Call call) {
   call.life = stage_.life_of(*machine);
   call.sent = stage_.conditions.now;
   call.overlaps_restore = call.overlaps_restore || stage_.conditions.restoring;
+  weigh_waiters(call);
   const node::Ticket ticket = stage_.world.new_ticket();
   stage_.world.at_node(*machine, [&](node::Node& node, Instant now) {
     const std::optional<node::Decision> decision = send_to(node, call, ticket, now);
@@ -227,6 +228,39 @@ void Clients::send(Call call) {
     call.at_once = false;
     calls_.emplace(ticket, std::move(call));
   });
+}
+
+void Clients::weigh_waiters(Call& newcomer) {
+  if (!stage_.conditions.memory_cap || !newcomer.step.has("wait")) {
+    return;
+  }
+  std::vector<Call*> waiters{&newcomer};
+  for (auto& [ticket, call] : calls_) {
+    if (call.machine == newcomer.machine && call.step.has("wait")) {
+      waiters.push_back(&call);
+    }
+  }
+  for (Call* const call : waiters) {
+    model::Company company;
+    for (const Call* const other : waiters) {
+      bool has_limit = false;
+      bool has_key = false;
+      for (const Part& own : call->parts) {
+        for (const Part& its : other->parts) {
+          const bool is_same = other != call && own.bucket.limit == its.bucket.limit;
+          has_limit = has_limit || is_same;
+          has_key =
+              has_key || (is_same && !own.bucket.key.empty() && own.bucket.key == its.bucket.key);
+        }
+      }
+      const auto limits = static_cast<double>(other->parts.size());
+      company.all += limits;
+      company.of_limit += has_limit ? limits : 0;
+      company.of_key += has_key ? limits : 0;
+    }
+    call->lacked_memory =
+        call->lacked_memory || company.may_fill(static_cast<double>(stage_.config.memory_max));
+  }
 }
 
 std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& call,
@@ -508,6 +542,7 @@ model::Told Clients::told_of_part(const Call& call, std::size_t index,
             .repeated = has_asked ? std::optional(decision.repeated) : std::nullopt};
   }
   told.at_once = call.at_once;
+  told.lacked_memory = call.lacked_memory;
   told.healthy_for = servers_.healthy_for(call.machine);
   return told;
 }

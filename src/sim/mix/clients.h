@@ -61,7 +61,8 @@ class Clients {
     bool is_late = false;   // it is sent after its report was answered
     bool may_be_joint = false;
     bool overlaps_restore = false;
-    bool alone = false;  // nothing was under way for its key when it began
+    bool lacked_memory = false;  // as in model::Told
+    bool alone = false;          // nothing was under way for its key when it began
     // It has waited as told, and nothing has happened to its key since it was refused.
     bool owed = false;
     std::uint64_t disturbances = 0;
@@ -82,6 +83,8 @@ class Clients {
   void begin(Call call);
   void plan_parts(Call& call);
   void send(Call call);
+  // Notes which of the calls that may wait at its node can find no room, now that it has come.
+  void weigh_waiters(Call& newcomer);
   [[nodiscard]] std::optional<node::Decision> send_to(node::Node& node, const Call& call,
                                                       node::Ticket ticket, Instant now);
   void decided(const Call& call, node::Ticket ticket, const node::Decision& decision);

@@ -236,7 +236,6 @@ void Key::look(Open& open, double others, double slots) {
     const Terms& terms = balance.terms();
     const bool placed = has_place_ && terms.has_bucket() && terms.slots == 0 &&
                         balance.left().most < terms.burst - kRounding;
-    note(Outlook::kQueue, conditions_->memory_cap);
     note(Outlook::kLackRoom, may_lack_room(balance, *conditions_) && !placed);
     note(Outlook::kChange, awaits_counters(balance, *conditions_, changed_at_, change_spreads_));
     note(Outlook::kHideLevel | Outlook::kLackTokens, is_hot() && terms.kind == Kind::kInMemory);

@@ -11,6 +11,8 @@ namespace {
 constexpr double kCollectable = 0.5;
 // A server is back within so many seconds of its recovery (protocol 10.4).
 constexpr double kCeilingLifted = 15;
+// The most that a waiting request with short texts counts for each of its limits (protocol 15.4).
+constexpr double kWaiterBytes = 4096;
 
 // Where there may be debt, even a cost of 0 needs something left.
 double needed(const Ask& ask, const Outlook& outlook) {
@@ -30,7 +32,8 @@ std::string judge_admission(const Ask& ask, const Outlook& outlook) {
              : "at most " + to_text(outlook.left.most) + " were left";
 }
 
-std::string judge_refusal(const Ask& ask, const Outlook& outlook, const std::string& reason) {
+std::string judge_refusal(const Ask& ask, const Outlook& outlook, const Told& told) {
+  const std::string& reason = told.outcome;
   const auto unless = [](bool possible, const std::string& why) { return possible ? "" : why; };
   const bool has_bucket = outlook.may_be(Outlook::kLimited) && outlook.burst.most > 0;
   // The node that was asked words a refusal by its own copy of the limit, or repeats an earlier
@@ -63,7 +66,7 @@ std::string judge_refusal(const Ask& ask, const Outlook& outlook, const std::str
     return unless(outlook.may_be(Outlook::kLackRoom), "the key has its place, or there is room");
   }
   if (reason == "queue_full") {
-    return unless(outlook.may_be(Outlook::kQueue), "no queue can be full");
+    return unless(outlook.may_be(Outlook::kQueue) || told.lacked_memory, "no queue can be full");
   }
   const bool unsettled = outlook.may_be(Outlook::kTrouble) || outlook.may_be(Outlook::kChange);
   if (reason == "unknown_limit" || reason == "rejected") {
@@ -105,6 +108,11 @@ std::string judge_id(const Ask& ask, const Outlook& outlook, const Told& told) {
 }
 
 }  // namespace
+
+// A limit, and a key within it, gets no more than it leaves free.
+bool Company::may_fill(double memory_max) const {
+  return memory_max > 0 && (all + of_limit + of_key) * kWaiterBytes > memory_max / 4;
+}
 
 void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
   const Terms& terms = balance.terms();
@@ -244,7 +252,7 @@ std::string judge(const Ask& ask, const Outlook& outlook, const Told& told) {
     return outlook.may_be(Outlook::kExempt) || only_ceilings ? "" : "the key is not exempt";
   }
   const std::string wrong =
-      admitted ? judge_admission(ask, outlook) : judge_refusal(ask, outlook, told.outcome);
+      admitted ? judge_admission(ask, outlook) : judge_refusal(ask, outlook, told);
   const bool tells_level = admitted ||
                            (told.outcome == "empty" && !outlook.may_be(Outlook::kCache)) ||
                            told.outcome == "too_many_keys";

@@ -44,6 +44,17 @@ struct Told {
   std::optional<bool> repeated = {};     // its id was counted before
   bool at_once = false;                  // its node answered without any wait
   double healthy_for = kEndless;         // seconds: the server beside that node
+  bool lacked_memory = false;            // the requests that waited there may have left it no room
+};
+
+// The requests that may wait at one node, each counted once for every limit that it names.
+struct Company {
+  double all = 0;       // with the request itself
+  double of_limit = 0;  // the others that name one of its limits
+  double of_key = 0;    // and one of its keys there
+
+  // Whether they can leave it no room under this `--memory-max` (protocol 15.4).
+  [[nodiscard]] bool may_fill(double memory_max) const;
 };
 
 // Everything that may have held at some moment between a request and its answer.
