@@ -75,6 +75,7 @@ struct Frame {
     queueNews @49 :Queues.QueueNews;
     queueNotice @50 :Queues.QueueNotice;
     relay @51 :Relay.RelayMessage;
+    waitersMoved @52 :Queues.WaitersMoved;
   }
 }
 
@@ -190,6 +191,7 @@ struct RenewReply {
   oneOwner @20 :Bool;  # of the seed
   assured @21 :List(AssuredShare);
   copies @22 :List(Records.ConfigRecord);
+  answersCopies @23 :Bool;
 
   struct AssuredShare {
     limit @0 :Text;

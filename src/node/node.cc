@@ -467,6 +467,7 @@ void Node::received(NodeId from, const PeerMessage& message, Instant now) {
       },
       [&](const AnyOf<TokensFound, QueueNotice> auto& m) { limits_.on(m, now); },
       [&](const QueueNews& m) { path_.on(from, m, now); },
+      [&](const WaitersMoved& m) { waiters_.on(m, now); },
       [&](const ProposeReply& m) {
         outbox_.on(m);
         sessions_.on(from, m, now);
@@ -495,7 +496,7 @@ void Node::adopt(const KeySeed& seed) {
 }
 
 void Node::on(NodeId from, const RenewReply& reply, Instant now) {
-  if (!reply.account && reply.sent != 0) {  // it answers a request for copies, and no renewal
+  if (reply.answers_copies) {
     return limit_copies_.on(reply, now);
   }
   adopt(reply.seed);

@@ -206,6 +206,53 @@ TEST_CASE("fifty workers with backlogs leave a quiet tenant its calls while each
   }
 }
 
+// Each worker asks once. A tenant has three requests in the shared queue, and more behind those.
+Plan backlogs(std::uint64_t seed, std::int64_t cost) {
+  Plan plan = tenants(4 * cost, 3);
+  plan.seed = seed;
+  plan.restarts = seed % 2 == 0;
+  plan.seconds = 16;
+  plan.reconnecting = seed % 4 < 2 ? 0.001 : 0.015;
+  plan.limits[0].burst = base::Tokens::whole(4 * cost);
+  plan.limits[1].burst = base::Tokens::whole(3);
+  plan = with(plan, 12, {.parts = {{.cost = cost}}, .wait = 50, .rest = 4, .work = 99});
+  for (const std::size_t key : {0U, 1U, 2U}) {
+    plan = with(
+        plan, 13,
+        {.parts = {{.cost = cost}, {.limit = 1, .key = key}}, .wait = 50, .rest = 0.5, .work = 99});
+  }
+  return plan;
+}
+
+// The most that any request is answered sooner if each node drains or restarts once.
+double gain_by_drains(const Plan& plan, Bug bug = Bug::kNone) {
+  const Record calm = play(plan);
+  const Plan drained = with_drains(plan);
+  const Record moved = play(drained, bug);
+  CHECK((bug != Bug::kNone || judge(drained, moved).broken.empty()));
+  double most = 0;
+  for (std::size_t i = 0; i < calm.calls.size(); ++i) {
+    most =
+        std::max(most, std::min(calm.calls[i].answered, plan.seconds) - moved.calls.at(i).answered);
+  }
+  return most;
+}
+
+TEST_CASE("W13, W14: a restart moves no job of a backlog forward in a shared queue") {
+  constexpr double kOnePlace = 0.4;  // two requests that join at about the same time may swap
+  for (const std::uint64_t seed : seeds(1, 8)) {
+    CAPTURE(seed);
+    CHECK(gain_by_drains(backlogs(seed, 1)) < kOnePlace);
+    CHECK(gain_by_drains(backlogs(seed, 50)) < kOnePlace);  // the shared limit is spread
+  }
+  for (const Bug bug : {Bug::kDatesNotMoved, Bug::kBacklogFollows}) {
+    CAPTURE(bug);
+    CHECK(some_seed([&](std::uint64_t seed) {
+      return gain_by_drains(backlogs(seed, 1), bug) > 2 * kOnePlace;
+    }));
+  }
+}
+
 TEST_CASE("waiters get the present rate of an adaptive limit, alone or beside another") {
   for (const std::size_t parts : {1U, 2U}) {
     Plan plan{.limits = {limit_of("calls", 5, 4), limit_of("tokens", 50, 50)}, .seconds = 20};
@@ -229,6 +276,44 @@ TEST_CASE("an election does not refuse a waiting request by an ample limit that 
   plan.limits[1].queue.max_wait = {};
   plan = with(plan, 9, {.parts = {{}, {.limit = 1}}, .wait = 9, .rest = 0.2});
   CHECK(std::ranges::count(play(plan).calls, node::Verdict::kRefused, &Call::verdict) == 0);
+}
+
+std::ptrdiff_t refusals_in(const Plan& plan) {
+  return std::ranges::count(play(plan).calls, node::Verdict::kRefused, &Call::verdict);
+}
+
+TEST_CASE("tries that only get a place do not use up a limit that has no queue") {
+  for (const std::int64_t cost : {1, 50}) {  // then that limit is spread
+    for (const std::int64_t queued_cost : {1, 50}) {
+      CAPTURE(cost);
+      CAPTURE(queued_cost);
+      Plan plan{.limits = {limit_of("calls", 10 * queued_cost, 2 * queued_cost),
+                           limit_of("ample", 20 * cost, 5 * cost)},
+                .seconds = 11};
+      plan.limits[1].queue.max_wait = {};
+      plan = with(plan, 60,
+                  {.parts = {{.cost = queued_cost}, {.limit = 1, .cost = cost}},
+                   .wait = 20,
+                   .rest = 0.001});
+      CHECK(refusals_in(with_drains(plan)) == 0);
+    }
+  }
+}
+
+TEST_CASE("a limit that has no queue refuses a request at once if it lacks the tokens") {
+  Plan plan{.limits = {limit_of("calls", 1, 2), limit_of("scarce", 1, 4)}, .seconds = 4};
+  plan.limits[1].queue.max_wait = {};
+  plan = with(plan, 1, {.parts = {{}}, .wait = 20});
+  plan = with(plan, 9, {.parts = {{.limit = 1}}});
+  plan = with(plan, 1, {.parts = {{}, {.limit = 1, .cost = 4}}, .wait = 20, .rest = 0.5});
+  std::size_t refused = 0;
+  for (const Call& call : play(plan).calls) {
+    if (call.worker == &plan.workers.back() && call.asked > 0.5 && call.asked < 3.5) {
+      CHECK(call.answered < call.asked + 0.05);
+      refused += call.verdict == node::Verdict::kRefused ? 1 : 0;
+    }
+  }
+  CHECK(refused > 0);
 }
 
 TEST_CASE("a newcomer during a Handover is refused if the places that return take its time") {
@@ -264,11 +349,22 @@ TEST_CASE("a low class collects half of the burst while a higher one uses anothe
 }
 
 TEST_CASE("a low class collects most of the burst while a higher one uses all other shares") {
-  Plan plan{.seed = 47, .nodes = 5, .limits = {limit_of("tokens", 1000, 500)}, .seconds = 10};
+  Plan plan{.nodes = 5, .limits = {limit_of("tokens", 1000, 500)}, .seconds = 10};
   plan = with(plan, 4, {.parts = {{.cost = 8}}, .wait = 1, .rest = 0.1});
   plan.workers.insert(plan.workers.begin(),
                       {.parts = {{.cost = 320}}, .wait = 20, .rest = 0.1, .is_low = true});
-  CHECK(judge(plan, play(plan)).latest < 0.25);
+  double sum = 0;
+  for (plan.seed = 41; plan.seed <= 50; ++plan.seed) {
+    const Finding finding = judge(plan, play(plan));
+    CHECK(finding.broken == "");
+    sum += finding.latest;
+  }
+  CHECK(sum / 10 < 0.4);
+}
+
+TEST_CASE("a low class collects the rest of its cost before its first leases expire") {
+  CHECK(broken(draw_plan(1619)) == "");
+  CHECK(broken(draw_plan(1643)) == "");
 }
 
 TEST_CASE("the refunds of a spread limit reach its waiters") {

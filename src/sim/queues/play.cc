@@ -17,9 +17,7 @@ namespace {
 using node::Decision;
 
 constexpr double kForming = 5;
-constexpr double kReconnecting = 0.001;
 constexpr double kLingering = 0.5;  // of a process that has drained
-constexpr double kFindingNode = 0.03;
 constexpr std::int64_t kFullHourMs = 1'772'020'800'000;
 constexpr std::array<const char*, kKeyCount> kKeys{"ann", "bob", "cy", "di", "ed", "flo"};
 
@@ -117,7 +115,7 @@ class Play {
     }
   }
 
-  // From the end of its process in a planned restart until clients have found it ready.
+  // From the end of its process in a planned restart until it is ready again.
   bool is_restarting(std::size_t machine) {
     if (!restarting_.contains(machine)) {
       return false;
@@ -126,8 +124,7 @@ class Play {
     world_.at_node(machine, [&](node::Node& node, Instant time) {
       is_away = !node.draining() && !node.not_ready_because(time).empty();
       if (!is_away && !node.draining()) {
-        is_away = true;
-        at(now() + kFindingNode, [this, machine] { restarting_.erase(machine); });
+        restarting_.erase(machine);
       }
     });
     return is_away || world_.stopped(machine);
@@ -169,7 +166,7 @@ class Play {
     if (decision.verdict == node::Verdict::kDraining) {
       call.node = (call.node + 1) % plan_.nodes;
       call.moved = now();
-      return at(now() + kReconnecting, [this, number] { send_call(number); });
+      return at(now() + plan_.reconnecting, [this, number] { send_call(number); });
     }
     const Worker& worker = *call.worker;
     call.answered = now();
