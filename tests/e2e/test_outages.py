@@ -81,10 +81,10 @@ def test_a_node_decides_while_the_others_are_skipped(client: Driver, nodes: list
 
 def test_an_outage_is_cheap_while_one_node_still_answers(client: Driver) -> None:
     """A silent node would take a quarter of the timeout at least, and the other one would hold a request for a loan's 50 ms."""
-    def is_answered_at_once() -> bool:
+    def is_answered_at_once(command: str) -> bool:
         redis.ask("PING", lines=0)
         begun = time.monotonic()
-        return redis.ask("BRIGADE.ACQUIRE", "site", lines=0)[0].startswith(b"-UNAVAILABLE") and time.monotonic() - begun < 0.04
+        return redis.ask(*command.split(), lines=0)[0].startswith(b"-UNAVAILABLE") and time.monotonic() - begun < 0.04
 
     parts = [{"limit": "site"}, {"limit": "user", "key": "ann"}]
     limits = "limits: [{name: site, rate: 1000/s}, {name: user, per: key, rate: 1000/s}]"
@@ -97,7 +97,8 @@ def test_an_outage_is_cheap_while_one_node_still_answers(client: Driver) -> None
         for part in parts:
             until(lambda part=part: not (answer := client.do("acquire", **part))["decided"] and answer["ms"] < 200, "the silent nodes are skipped")
         redis = Redis(nodes[0].redis)
-        until(is_answered_at_once, "the node hopes for no tokens")
+        for command in ("BRIGADE.ACQUIRE site", "BRIGADE.ACQUIREALL site AND user KEY ann"):
+            until(lambda command=command: is_answered_at_once(command), "the node hopes for no tokens")
         nodes[1].process.send_signal(signal.SIGCONT)
         until(lambda: client.do("acquire_all", parts=parts)["decided"], "two nodes decide")
 

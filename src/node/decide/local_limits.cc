@@ -116,16 +116,16 @@ std::optional<Verdict> LocalLimits::refusal(const ServedLimit* served,
   return std::nullopt;
 }
 
+bool LocalLimits::is_alone(const AcquireRequest& request, const Decision& lack, Instant now) const {
+  return lack.verdict == Verdict::kNoRights && request.wait == Duration::zero() &&
+         is_leaderless(home_of(request.limit)) && peers_.candidates(now.slow).empty();
+}
+
 bool LocalLimits::acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket,
                           Instant now, Decision& out) {
   SharedLimit& limit = *served.shared;
-  // No leader and no peer is left to give it tokens (protocol O4).
-  const auto is_alone = [&] {
-    return out.verdict == Verdict::kNoRights && request.wait == Duration::zero() &&
-           is_leaderless(home_of(request.limit)) && peers_.candidates(now.slow).empty();
-  };
-  if (limit.acquire(request, now, out) == SharedLimit::Status::kShort && !is_alone() &&
-      limit.park(request, ticket, peers_, now, out)) {
+  if (limit.acquire(request, now, out) == SharedLimit::Status::kShort &&
+      !is_alone(request, out, now) && limit.park(request, ticket, peers_, now, out)) {
     parked_[ticket] = {.ledger = limit.ledger(),
                        .cost = request.cost,
                        .reserve = request.reserve && !request.peek};

@@ -303,7 +303,8 @@ std::optional<Decision> MultiAcquires::wait_or_refuse(OpenRequest& open, Request
     const TimePoint until = std::max(patience, taking.borrows_from + loan_wait);
     const bool hopeful = limit->hopeful(request, limits_.peers(), now) ||
                          (waits && limit->least_wait(request, now) <= patience - now.slow);
-    if (now.slow < until && hopeful && !limit->holds_back(request, now)) {
+    if (now.slow < until && hopeful && !limit->holds_back(request, now) &&
+        !limits_.is_alone(request, decision, now)) {
       // A wish outlasts its request, and other nodes lack what is borrowed for it.
       limit->wish(request, std::min(until, now.slow + loan_wait), round_);
       return std::nullopt;
