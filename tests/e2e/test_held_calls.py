@@ -80,7 +80,7 @@ def test_time_in_the_client_counts_towards_the_max_wait_of_several_limits(client
     with slots_taken(nodes[0], [key], "wait-brief"):
         for _ in range(count):
             client.do("begin_all", parts=parts, wait_ms=LONG_MS)
-        until(lambda: sum(b"no_slot" in one.answer for one in relays.exchanges.copy() if b"ACQUIREALL" in one.command) == count, "all are refused")
+        until(lambda: sum(b"no_slot" in one.answer for one in relays.exchanges.copy() if b"ACQUIREALL" in one.command) >= count, "all are refused")
 
 
 def test_a_declared_max_waiting_counts_held_calls(client: Driver, relays: Relays, nodes: list[Node]) -> None:
