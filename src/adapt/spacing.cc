@@ -10,7 +10,7 @@ namespace {
 
 constexpr double kLeastWidth = 0.04;  // of a group
 constexpr double kGroupsInLatency = 24;
-constexpr double kInexact = 0.003;  // of a report's age
+constexpr double kAgeError = 0.003;  // a report may tell it too high
 constexpr std::size_t kWidestScale = 8;
 constexpr std::size_t kLeastPoints = 6;
 constexpr double kOutlier = 5;  // times the median change
@@ -98,7 +98,7 @@ void Spacing::enter(double now, double latency) {
 
 Spacing::Group* Spacing::group_of(double began) {
   for (std::size_t back = 1; back <= std::min(added_, kKept); ++back) {
-    if (Group& group = groups_[(added_ - back) % kKept]; group.first <= began + kInexact) {
+    if (Group& group = groups_[(added_ - back) % kKept]; group.first <= began + kAgeError) {
       return &group;
     }
   }
