@@ -24,7 +24,8 @@ bool AgreedClock::is_jump(std::int64_t own_ms, base::Instant now) const {
 void AgreedClock::read(std::int64_t own_ms, base::Instant now) {
   const bool jumped = is_jump(own_ms, now);
   own_ = {.read_ms = own_ms, .read_at = now.slow};
-  agreed_ = alone_ ? own_ : agreed_;
+  // The node may no longer be alone, so the round that a jump begins decides that.
+  agreed_ = alone_ && !jumped ? own_ : agreed_;
   next_round_ = jumped ? now.slow : next_round_;
 }
 
