@@ -62,7 +62,10 @@ def test_an_id_is_no_repeat_of_a_programs_id_nor_of_another_part(nodes: list[Nod
 
 @pytest.mark.parametrize("limits", ["pace,strict-quota", "pace,strict-quota,second-quota", "pace,quota,strict-quota"])
 def test_another_limit_does_not_refuse_the_repeat_of_a_billed_call(nodes: list[Node], limits: str) -> None:
-    assert [check(node, f"{limits}&key={limits}&id=billed") for node in nodes] == [200] * 3
+    assert check(nodes[0], f"{limits}&key={limits}&id=billed") == 200
+    for limit in limits.split(","):  # the call is billed once its node's settlement has arrived, and this peek follows that
+        peek(nodes[0], limit, limits)
+    assert [check(node, f"{limits}&key={limits}&id=billed") for node in nodes[1:]] == [200] * 2
     assert [check(node, f"{limits}&key={limits}&id=next") for node in nodes] == [429] * 3
     until(lambda: spent(nodes[0], "strict-quota", limits) == 1, "only the admitted call is billed")
 
