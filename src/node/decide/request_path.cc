@@ -1,17 +1,23 @@
-// What happens to a request. It enters these stages in order, until one decides it. The decision
-// then leaves through the same stages in reverse, and so does a request whose client hangs up.
+// What happens to a request, which has one part for each limit that it names. It enters these
+// stages in order, until one decides it. The decision then leaves through the same stages in
+// reverse, and so does a request whose client hangs up.
 //
 //   stage     on the way in                           on the way out
-//   kCeiling  refuses if this node's server is busy   counts the request as running, or not
-//   kQueue    dates a request that may wait           keeps it if refused, until its turn
-//   kPrice    raises the cost of an adaptive rate     converts the decision back to costs
-//   kTake     takes all tokens or none                reserves what it had to borrow
+//   kCeiling  refuses if this node's server is busy   counts an admitted request as in flight
+//   kQueue    notes when it came, and its deadline    keeps it if refused, until its turn
+//   kPrice    raises the cost of an adaptive rate     restates the decision in the client's cost
+//   kTake     takes all parts' tokens, or none        reserves borrowed tokens, if asked to
 //
 // The stages after kQueue are one try, which a waiting request repeats at its turn. Only the last
-// decision is counted.
+// decision is counted. CL.THROTTLE and plain requests (is_plain) go straight to the take.
+//
+// A stage keeps a request by returning Flow::kLater. It later calls for resume(), or puts a
+// decision into the outbox, as the take does when another node answers. The node passes every such
+// late answer through finish() before it is sent.
 //
 // A stage knows no other, and keeps its state in the OpenRequest. To add one, name it in `Stage`,
-// give it a case in enter() and leave(), and say in is_plain() which requests need it.
+// give it a case in enter() and leave(), and say in is_plain() which requests need it. A stage that
+// keeps requests also needs an event that resumes them, as in run(), and a case in send_away().
 #include "node/decide/request_path.h"
 
 #include <utility>
@@ -45,7 +51,7 @@ Flow RequestPath::enter(OpenRequest& open, Decision& out, Instant now) {
       return stages_.waiters.enter(open, now);
     case Stage::kPrice:
       return stages_.prices.enter(open, out, now);
-    case Stage::kTake:
+    case Stage::kTake:  // the last stage, which never says Flow::kGoOn
       break;
   }
   return stages_.takes.enter(open, out, now);
@@ -87,6 +93,8 @@ bool RequestPath::conclude(OpenRequest& open, Stage last, Decision& decision, In
 
 // ---- a request arrives ----
 
+// These three return nothing if the answer comes later.
+//
 // A plain request gets a record only if its answer comes later. Its decision is written once, in
 // the place where the caller gets it: a copy takes as long as the bucket's arithmetic. All that
 // this calls is inlined, except what is marked noinline.
@@ -150,6 +158,8 @@ std::optional<Decision> RequestPath::acquire_all(std::span<const AcquireRequest>
   return start(requests_.draft({&request, 1}, ticket), out, now);
 }
 
+// False: a stage has kept the request. Its draft, which the next request would reuse, then becomes
+// a lasting record, and the stages that look requests up add it to their indexes.
 bool RequestPath::start(OpenRequest& draft, Decision& out, Instant now) {
   if (!advance(draft, kFirstStage, out, now) || !conclude(draft, kFirstStage, out, now)) {
     requests_.keep_draft();
@@ -159,10 +169,11 @@ bool RequestPath::start(OpenRequest& draft, Decision& out, Instant now) {
   }
   count(draft, out, now);
   if (out.reason == Reason::kServerBusy) {
+    // Requests that wait for tokens would only add to the busy server's queue.
     for (const Ticket ticket : stages_.ceilings.take_displaced()) {
       send_away(*requests_.find(ticket), now);
     }
-    if (node_.config.rules.bug == Bug::kBusyTakesTokens && !out.admitted()) {
+    if (node_.config.rules.bug == Bug::kBusyTakesTokens && !out.admitted()) {  // only in tests
       const AcquireRequest& part = draft.parts[out.refused_by].request;
       Decision unseen;
       stages_.takes.take(*limits_.find(part.limit), part, draft.ticket, now, unseen);
@@ -171,7 +182,7 @@ bool RequestPath::start(OpenRequest& draft, Decision& out, Instant now) {
   return true;
 }
 
-// Only the history will read its texts.
+// Only the history will read the key, so the record keeps no more of it than the history does.
 [[gnu::noinline]] OpenRequest& RequestPath::keep_plain(const AcquireRequest& request,
                                                        Ticket ticket) {
   OpenRequest& open = requests_.draft({&request, 1}, ticket);
@@ -201,7 +212,8 @@ void RequestPath::run(Instant now) {
   stages_.waiters.send(now);
 }
 
-// The earlier stages see the decision in finish(), like every late answer.
+// finish() takes the decision on from the stage that kept the request. So that stage's leave() sees
+// it twice, and must let it pass the second time.
 void RequestPath::resume(OpenRequest& open, Instant now) {
   const Stage keeper = open.stage;
   Decision decision;
@@ -210,7 +222,7 @@ void RequestPath::resume(OpenRequest& open, Instant now) {
   }
 }
 
-// Its next refusal is its answer.
+// Ends the wait of a request that a ceiling has displaced. The request's next refusal is final.
 void RequestPath::send_away(OpenRequest& open, Instant now) {
   if (std::exchange(open.is_sent_away, true)) {
     return;
@@ -225,7 +237,7 @@ void RequestPath::send_away(OpenRequest& open, Instant now) {
 // ---- it ends ----
 
 void RequestPath::finish(std::vector<Answer>& answers, Instant now) {
-  auto last = answers.begin();
+  auto to_send = answers.begin();
   for (Answer& answer : answers) {
     if (OpenRequest* const open = requests_.find(answer.ticket)) {
       if (!conclude(*open, kFirstStage, answer.decision, now)) {
@@ -234,12 +246,12 @@ void RequestPath::finish(std::vector<Answer>& answers, Instant now) {
       count(*open, answer.decision, now);
       requests_.close(*open);
     }
-    if (&*last != &answer) {
-      *last = std::move(answer);
+    if (&*to_send != &answer) {
+      *to_send = std::move(answer);
     }
-    ++last;
+    ++to_send;
   }
-  answers.erase(last, answers.end());
+  answers.erase(to_send, answers.end());
 }
 
 void RequestPath::count(const OpenRequest& open, const Decision& answer, Instant now) {
@@ -249,7 +261,8 @@ void RequestPath::count(const OpenRequest& open, const Decision& answer, Instant
 
 void RequestPath::abandon(Ticket ticket, Instant now) {
   OpenRequest* const open = requests_.find(ticket);
-  // Also a pause, and an admission that has not reached its client, have something to give back.
+  // Also without a record: an admission that has not reached its client must give its tokens back,
+  // and a client's call to pause a limit must end.
   stages_.takes.cancel(ticket, now);
   if (open != nullptr) {
     open->is_abandoned = true;
