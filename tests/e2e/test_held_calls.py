@@ -56,7 +56,8 @@ def test_a_peek_tells_the_terms_of_a_queue(nodes: list[Node]) -> None:
         for limit in ("wait-ten", "wait-one", "wait-rate", "wait-bill"):
             decided(node, {"limit": limit, "key": key})
         assert outlook(node, "wait-ten", key) == [0, 0, 0, 600_000, 10]
-        assert outlook(node, "wait-one", key) == outlook(node, "wait-rate", key, "COST", "1001") == [0, 0, 0, 600_000, 0]
+        assert outlook(node, "wait-one", key) == [0, 0, 0, 600_000, 1000]
+        assert outlook(node, "wait-rate", key, "COST", "1001") == [0, 0, 0, 600_000, 0]
         assert outlook(node, "wait-rate", key, "COST", "1000")[1:3] == pytest.approx([86_400e3, 86_400e9], rel=0.01)
         assert outlook(node, "wait-bill", key, "COST", "1000")[::2] == [0, 0, 0], "a quota has no pace"
     for words in (["nosuch", "QUEUE"], ["wait-one", "QUEUE"], ["wait-one", "QUEUE", "KEY", "any", "WAIT", "1"]):
@@ -197,7 +198,7 @@ def test_an_old_node_serves_all_held_calls(client: Driver, relays: Relays, nodes
     assert have_their_turn(*client.do("end_batch")["decisions"])
 
 
-def test_a_batch_beyond_the_default_max_waiting_returns_in_order(client: Driver, nodes: list[Node]) -> None:
+def test_a_large_batch_returns_in_order(client: Driver, nodes: list[Node]) -> None:
     client.do("open", nodes=addresses(nodes), timeout_ms=PATIENT_MS)
     client.do("begin_batch", limit="wait-quick", keys=[next(KEYS)] * 2000, wait_ms=LONG_MS)
     batch = client.do("end_batch")
