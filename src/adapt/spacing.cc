@@ -13,10 +13,19 @@ constexpr double kGroupsInLatency = 24;
 constexpr double kAgeError = 0.003;  // a report may tell it too high
 constexpr std::size_t kWidestScale = 8;
 constexpr std::size_t kLeastPoints = 6;
+constexpr double kAnswered = 0.9;  // of a point's requests: its first answers are the quick ones
+// A latency's variance grows with this power of it. It is 1 in a queue, and up to 2 behind a delay.
+constexpr double kNoisePower = 1.5;
 constexpr double kOutlier = 5;  // times the median change
 
 constexpr double kErrors = 3;  // a finding needs so many standard errors
+// A queue needs more of them from this latency on. The fit has then been tried many times, and a
+// wrong bound would last long.
+constexpr double kCautiousFrom = 1.6;
+constexpr double kCautionPerSecond = 0.25;
+constexpr double kMostCaution = 1.75;
 constexpr double kQueuedInQueue = 0.6;
+constexpr double kQueuedAtMost = 2;
 constexpr double kQueuedInDelay = 0.4;
 constexpr double kLargestError = 0.6;
 constexpr double kManyPairs = 15;
@@ -30,14 +39,15 @@ struct Fit {
   // queue, and 0 behind a delay.
   double queued = 0;
   double error = 0;      // of `queued`
-  double deviation = 0;  // of one request's latency
+  double deviation = 0;  // of one of the newest latencies
   double rise = 0;
 };
 
 // Least squares over neighbours: their latencies differ by a * the gap + b * the places between.
 Fit fit_of(std::span<const Spacing::Point> points) {
   const auto weight = [&](std::size_t i) {
-    return 1 / (1 / points[i].answers + 1 / points[i - 1].answers);
+    return std::pow(points[0].latency / points[i].latency, kNoisePower) /
+           (1 / points[i].answers + 1 / points[i - 1].answers);
   };
   const auto size = [&](std::size_t i) {
     return std::abs(points[i].latency - points[i - 1].latency) * std::sqrt(weight(i));
@@ -145,7 +155,8 @@ std::span<const Spacing::Point> Spacing::slow_points(const Typical& newest, doub
            .began = sum.began + group.began,
            .latency = sum.latency + group.latency};
     if (++merged % scale == 0) {
-      if (sum.admitted > 0 && sum.latency > slow * sum.answered) {
+      if (sum.admitted > 0 && sum.answered >= kAnswered * sum.admitted &&
+          sum.latency > slow * sum.answered) {
         room[count++] = {.began = sum.began / sum.admitted,
                          .place = place - sum.admitted / 2,
                          .latency = sum.latency / sum.answered,
@@ -161,6 +172,8 @@ std::span<const Spacing::Point> Spacing::slow_points(const Typical& newest, doub
 Spacing::Finding Spacing::find(const Typical& newest, double usual) const {
   Finding finding;
   std::array<Point, kKept> room;
+  const double caution =
+      std::clamp(1 + kCautionPerSecond * (newest.latency - kCautiousFrom), 1.0, kMostCaution);
   // Wider points have less noise, but there are fewer of them.
   for (std::size_t scale = 1; scale <= kWidestScale; scale *= 2) {
     const std::span points = slow_points(newest, usual, scale, room);
@@ -172,7 +185,8 @@ Spacing::Finding Spacing::find(const Typical& newest, double usual) const {
         kErrors * fit.error * (1 + 4 / fit.pairs);  // few pairs may agree by chance
     const bool is_uneven =
         scale == 1 && fit.pairs >= kManyPairs && fit.deviation > kUnevenPart * newest.latency;
-    finding.is_queue |= fit.error < kLargestError && fit.queued > std::max(kQueuedInQueue, doubt);
+    finding.is_queue |= fit.error < kLargestError && fit.queued < kQueuedAtMost &&
+                        fit.queued > std::max(kQueuedInQueue, caution * doubt);
     finding.is_delay |= is_uneven || fit.queued < std::min(kQueuedInDelay, 1 - doubt);
     finding.is_gentle |= scale == 1 && fit.pairs >= kManyPairs && fit.rise < kGentleRise;
   }

@@ -32,7 +32,7 @@ struct Flow {
 // Eight workers. `blocking`: a request is judged only when one of them takes it.
 class Site {
  public:
-  explicit Site(bool blocking) : blocking_(blocking) {}
+  explicit Site(bool blocking, std::uint64_t seed = 1) : blocking_(blocking), rng_(seed) {}
 
   // Returns the part of each flow that was answered after a wait of under 2 s.
   std::vector<double> run(double seconds, const std::vector<Flow>& flows) {
@@ -99,7 +99,7 @@ class Site {
   }
 
   bool blocking_;
-  base::Prng rng_{1};
+  base::Prng rng_;
   ServerQueues queues_;
   double sent_ = 0;
   std::vector<double> free_at_ = std::vector<double>(8);
@@ -167,6 +167,20 @@ TEST_CASE("a visitor whose requests take longer and longer refuses no other on i
   }
 }
 
+// A dependency's latency climbs for 30 s, by `rise` seconds a second.
+int refusals_in_climb(std::uint64_t seed, double rate, double rise, double spread) {
+  Site site(false, seed);
+  site.run(15, {{.rate = rate, .work = 0.03}});
+  int refused = 0;
+  for (int ms = 0; ms < 30'000; ++ms) {
+    const double work = 0.03 + rise * ms / 1000;
+    const Flow slow{
+        .rate = rate, .work = work, .spread = std::max(spread, 0.03 / work), .needs_worker = false};
+    refused += site.run(0.001, {slow})[0] == 0 ? 1 : 0;
+  }
+  return refused;
+}
+
 TEST_CASE("a dependency that keeps getting slower refuses nothing, however slow it gets") {
   for (const double rate : {10, 60}) {
     for (const double rise : {0.15, 0.25, 0.5}) {
@@ -174,20 +188,16 @@ TEST_CASE("a dependency that keeps getting slower refuses nothing, however slow 
         CAPTURE(rate);
         CAPTURE(rise);
         CAPTURE(spread);
-        Site site(false);
-        site.run(15, {{.rate = rate, .work = 0.03}});
-        int refused = 0;
-        for (int ms = 0; ms < 30'000; ++ms) {
-          const double work = 0.03 + rise * ms / 1000;
-          const Flow slow{.rate = rate,
-                          .work = work,
-                          .spread = std::max(spread, 0.03 / work),
-                          .needs_worker = false};
-          refused += site.run(0.001, {slow})[0] == 0 ? 1 : 0;
-        }
-        CHECK(refused == 0);
+        CHECK(refusals_in_climb(1, rate, rise, spread) == 0);
       }
     }
+  }
+}
+
+TEST_CASE("a climbing latency that is judged many times is not taken for a queue by chance") {
+  for (std::uint64_t seed = 2; seed < 42; ++seed) {
+    CAPTURE(seed);
+    CHECK(refusals_in_climb(seed, 60, 0.5, 0.3) == 0);
   }
 }
 
