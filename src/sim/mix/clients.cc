@@ -21,6 +21,11 @@ constexpr double kObeyedMax = 4;  // seconds
 constexpr std::int64_t kCrowdAtOnce = 100;
 // A client that waits as told gets this much of a spread limit's burst (protocol 6.6).
 constexpr double kCollectable = 0.8;
+// Seconds in which a node that is cut off gives up on its leaders, and finds out that no peer
+// lends.
+constexpr double kLeaderlessAfter = 6;
+constexpr double kPeersTriedFor = 2;
+constexpr double kHeldInARow = 0.3;
 
 double in_seconds(Duration time) {
   return std::chrono::duration<double>(time).count();
@@ -34,6 +39,12 @@ bool change_may_touch_all_keys(const Fields& limit) {
     using Kind = model::Terms::Kind;
     return !table.quota && (table.kind == Kind::kStrict ||
                             (table.kind == Kind::kSlow && table.burst < kLeastBurstWithAllowance));
+  });
+}
+
+bool is_spread(const Fields& limit) {
+  return std::ranges::any_of(model::tables_of(limit), [](const model::Terms& table) {
+    return table.kind == model::Terms::Kind::kSpread;
   });
 }
 
@@ -225,9 +236,30 @@ void Clients::send(Call call) {
         stop_waiting(ticket, !stays);
       });
     }
+    judge_delay(call);
     call.at_once = false;
     calls_.emplace(ticket, std::move(call));
   });
+}
+
+void Clients::judge_delay(const Call& call) {
+  const auto found = stage_.isolations.find({call.machine, call.life});
+  const auto borrows = [&](const Part& part) {
+    const auto limit = stage_.limits.find(part.bucket.limit);
+    return limit != stage_.limits.end() && is_spread(limit->second);
+  };
+  if (!stage_.world.machine(call.machine).cut || found == stage_.isolations.end() ||
+      call.sent < found->second.began + kLeaderlessAfter || call.step.has("wait") ||
+      !std::ranges::all_of(call.parts, borrows)) {
+    return;
+  }
+  Isolation& alone = found->second;
+  if (call.sent > std::exchange(alone.last_held, call.sent) + kHeldInARow) {
+    alone.first_held = call.sent;
+  }
+  if (call.sent > alone.first_held + kPeersTriedFor) {
+    stage_.fail("a node is cut off", "it goes on holding requests for loans that cannot come");
+  }
 }
 
 void Clients::weigh_waiters(Call& newcomer) {

@@ -83,6 +83,9 @@ class Clients {
   void begin(Call call);
   void plan_parts(Call& call);
   void send(Call call);
+  // The node has put its answer off. Without leader and peers, it must soon stop that (protocol
+  // O4).
+  void judge_delay(const Call& call);
   // Notes which of the calls that may wait at its node can find no room, now that it has come.
   void weigh_waiters(Call& newcomer);
   [[nodiscard]] std::optional<node::Decision> send_to(node::Node& node, const Call& call,

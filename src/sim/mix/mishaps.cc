@@ -80,6 +80,9 @@ bool Mishaps::perform(const Step& step) {
             ? std::optional(static_cast<std::size_t>(step.fields.number("from")) % world.machines())
             : std::nullopt;
     stage_.lose_process(lasts);
+    if (!world.machine(machine).cut) {
+      stage_.isolations[{machine, stage_.life_of(machine)}] = {.began = stage_.conditions.now};
+    }
     step.fields.has("region") ? world.cut_region(machine, time) : world.cut(machine, from, time);
   } else if (step.verb == "pause") {
     stage_.lose_process(lasts);

@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "sim/cluster/checkers/known_limits.h"
 #include "sim/cluster/world.h"
@@ -41,6 +42,14 @@ struct Outcome {
   std::set<std::size_t> commands;  // the alternatives of node::AdminRequest that were sent
   std::uint64_t judged = 0;        // answers that told a level
   std::uint64_t exact = 0;         // those for which the model allowed less than a token of doubt
+};
+
+// Of a process that is cut off from all others.
+struct Isolation {
+  double began = 0;
+  // The first and the last of the latest requests that it has held, one soon after the other.
+  double first_held = 0;
+  double last_held = 0;
 };
 
 class Stage {
@@ -94,7 +103,8 @@ class Stage {
   std::set<std::string> forgotten_keys;
   double midnight_at = -model::kEndless;  // the latest that the wall clocks jumped to
   double crowd_at = -model::kEndless;
-  double wall_at_start;  // Unix time
+  double wall_at_start;                                                   // Unix time
+  std::map<std::pair<std::size_t, std::uint64_t>, Isolation> isolations;  // by machine and life
   std::map<std::size_t, double> clock_errors;
   // The largest of those errors, which nodes may have agreed on until the cluster is calm.
   model::Range agreed_error;
