@@ -359,7 +359,7 @@ TEST_CASE("a low class collects most of the burst while a higher one uses all ot
     CHECK(finding.broken == "");
     sum += finding.latest;
   }
-  CHECK(sum / 10 < 0.4);
+  CHECK(sum / 10 < 0.4);  // less than the refill of its cost and reserve (protocol 15.5)
 }
 
 TEST_CASE("a low class collects the rest of its cost before its first leases expire") {
