@@ -30,7 +30,7 @@ class AdminService {
   // Runs the request and later calls `answer` once. `who` is the author in audit events: a user's
   // name, or a client's address.
   virtual void admin(node::AdminRequest request, const std::string& who,
-                     std::function<void(const node::AdminReply&)> answer) = 0;
+                     std::function<void(node::AdminReply&&)> answer) = 0;
   // Runs `work` on another thread, where it holds up no decision, and afterwards `then` on this
   // one. False: too much work waits already, and neither is called.
   virtual bool in_background(const std::function<void()>& work, const std::function<void()>& then) {

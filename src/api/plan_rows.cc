@@ -92,29 +92,42 @@ SingledOutKeys::SingledOutKeys(const bucket::LimitSpec& limit)
     : match_(limit.match), plans_(limit.plans) {
   for (const bucket::NamedKeyTerms& one : limit.keys) {
     if (!one.terms.has_only_start()) {
-      keys_.insert(one.key);
+      keys_.push_back(one.key);
     }
   }
+  std::ranges::sort(keys_);
 }
 
 bool SingledOutKeys::contains(const std::string& key) const {
   const bucket::Pattern* const pattern = match_.find(key);
   const bucket::KeyTerms* terms = pattern != nullptr ? &match_.terms_of(*pattern) : nullptr;
   terms = terms != nullptr && !terms->plan.empty() ? plans_.find(terms->plan) : terms;
-  return keys_.contains(key) || (terms != nullptr && (terms->blocked() || terms->exempt));
+  return std::ranges::binary_search(keys_, key) ||
+         (terms != nullptr && (terms->blocked() || terms->exempt));
 }
 
-GainedPlans gained_plans(const bucket::LimitSpec* before, const bucket::LimitSpec& after) {
-  GainedPlans gained{.limit = after.name, .is_new = before == nullptr};
-  for (const bucket::Plan& plan : after.plans.list()) {
-    if (before == nullptr || before->plans.find(plan.name) == nullptr) {
-      gained.plans.push_back(plan.name);
+std::vector<GainedPlans> plans_of(std::span<const bucket::LimitSpec> limits) {
+  std::vector<GainedPlans> all;
+  for (const bucket::LimitSpec& limit : limits) {
+    if (!limit.plans.empty()) {
+      all.push_back({.limit = limit.name, .is_new = true, .singled_out = SingledOutKeys(limit)});
+      std::ranges::transform(limit.plans.list(), std::back_inserter(all.back().plans),
+                             &bucket::Plan::name);
     }
   }
-  if (!gained.plans.empty()) {
-    gained.singled_out = SingledOutKeys(after);
+  return all;
+}
+
+void keep_gained(std::vector<GainedPlans>& all,
+                 const std::function<const bucket::LimitSpec*(const std::string&)>& find) {
+  for (GainedPlans& one : all) {
+    if (const bucket::LimitSpec* const before = find(one.limit)) {
+      one.is_new = false;
+      std::erase_if(one.plans,
+                    [&](const std::string& plan) { return before->plans.find(plan) != nullptr; });
+    }
   }
-  return gained;
+  std::erase_if(all, [](const GainedPlans& one) { return one.plans.empty(); });
 }
 
 std::vector<std::string> missing_plan_warnings(std::span<const GainedPlans> gained,

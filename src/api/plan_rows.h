@@ -1,7 +1,7 @@
 // What a customer's plan and billing day mean in each limit (docs/customers.md).
 #pragma once
 
-#include <set>
+#include <functional>
 #include <span>
 #include <string>
 #include <vector>
@@ -48,7 +48,7 @@ class SingledOutKeys {
   [[nodiscard]] bool contains(const std::string& key) const;
 
  private:
-  std::set<std::string> keys_;
+  std::vector<std::string> keys_;  // sorted
   bucket::Patterns match_;
   bucket::Plans plans_;
 };
@@ -60,8 +60,11 @@ struct GainedPlans {
   bool is_new = false;  // the limit is
   SingledOutKeys singled_out = {};
 };
-// `before` is null for a new limit.
-GainedPlans gained_plans(const bucket::LimitSpec* before, const bucket::LimitSpec& after);
+// One for each limit that has plans, as if it were new. This takes long if it has many keys.
+std::vector<GainedPlans> plans_of(std::span<const bucket::LimitSpec> limits);
+// Leaves out the plans that the limits have already. `find` returns null for a new limit.
+void keep_gained(std::vector<GainedPlans>& all,
+                 const std::function<const bucket::LimitSpec*(const std::string&)>& find);
 // Tells of the keys that have one of those plans in another limit, and would get it in this one
 // by an import of the list of plans.
 std::vector<std::string> missing_plan_warnings(std::span<const GainedPlans> gained,

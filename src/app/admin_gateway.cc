@@ -42,7 +42,7 @@ std::int64_t AdminGateway::wall_ms() const {
 }
 
 void AdminGateway::admin(node::AdminRequest request, const std::string& who,
-                         std::function<void(const node::AdminReply&)> answer) {
+                         std::function<void(node::AdminReply&&)> answer) {
   const auto replaced = api::overrides_replaced_by(request);
   if (node_ == nullptr || !replaced) {
     submit_audited(std::move(request), {}, who, std::move(answer));
@@ -67,7 +67,7 @@ void AdminGateway::submit_audited(node::AdminRequest request,
   auto unlisted = api::unlisted_changes(request);
   submit(std::move(request), [this, of_request = std::move(of_request),
                               unlisted = std::move(unlisted), kept = std::move(kept), before, who,
-                              done = std::move(done)](const node::AdminReply& reply) {
+                              done = std::move(done)](node::AdminReply&& reply) {
     const auto intended =
         kept ? api::override_events(*kept, before, std::get_if<node::Done>(&reply)) : of_request;
     if (auto events = api::audit_events(intended, reply); !events.empty()) {
@@ -76,7 +76,7 @@ void AdminGateway::submit_audited(node::AdminRequest request,
         spdlog::info("import by {}: {}", who, line);
       }
     }
-    done(reply);
+    done(std::move(reply));
   });
 }
 
@@ -157,7 +157,7 @@ void AdminGateway::deliver(std::vector<node::AdminAnswer>& answers) {
       view.clock_wait = node_->clock_wait();
       history_.saw(view, wall_ms());
     }
-    found.mapped()(answer.reply);
+    found.mapped()(std::move(answer.reply));
   }
 }
 

@@ -55,7 +55,7 @@ class AdminGateway final : public api::AdminService {
 
   // ---- api::AdminService ----
   void admin(node::AdminRequest request, const std::string& who,
-             std::function<void(const node::AdminReply&)> answer) override;
+             std::function<void(node::AdminReply&&)> answer) override;
   bool in_background(const std::function<void()>& work, const std::function<void()>& then) override;
   [[nodiscard]] std::vector<api::KeyHolder> key_holders() const override {
     return calls_.key_holders();
@@ -66,7 +66,7 @@ class AdminGateway final : public api::AdminService {
   [[nodiscard]] std::int64_t wall_ms() const;
 
  private:
-  using AdminDone = std::function<void(const node::AdminReply&)>;
+  using AdminDone = std::function<void(node::AdminReply&&)>;
 
   void submit(node::AdminRequest request, AdminDone done);
   // Submits the request and records what it changed. `before` holds the overrides that it replaces.

@@ -61,19 +61,16 @@ std::vector<std::string> plan_warnings(const NodeFlags& flags, const LimitChange
       fetch_plans(flags, present, false) != kOk) {
     return {};
   }
-  std::vector<api::GainedPlans> gained;
-  for (const bucket::LimitSpec& limit : limits) {
-    const auto before = std::ranges::find(present.limits, limit.name, &bucket::LimitSpec::name);
-    api::GainedPlans one =
-        api::gained_plans(before != present.limits.end() ? &*before : nullptr, limit);
-    if (!one.plans.empty()) {
-      gained.push_back(std::move(one));
-      for (const bucket::NamedKeyTerms& key : limit.keys) {
-        present.entries.push_back({.limit = limit.name,
-                                   .key = key.key,
-                                   .plan = key.terms.plan,
-                                   .start = *key.terms.start});
-      }
+  std::vector<api::GainedPlans> gained = api::plans_of(limits);
+  api::keep_gained(gained, [&](const std::string& name) {
+    const auto before = std::ranges::find(present.limits, name, &bucket::LimitSpec::name);
+    return before != present.limits.end() ? &*before : nullptr;
+  });
+  for (const api::GainedPlans& one : gained) {
+    const auto limit = std::ranges::find(limits, one.limit, &bucket::LimitSpec::name);
+    for (const bucket::NamedKeyTerms& key : limit->keys) {
+      present.entries.push_back(
+          {.limit = one.limit, .key = key.key, .plan = key.terms.plan, .start = *key.terms.start});
     }
   }
   return api::missing_plan_warnings(gained, present.entries);

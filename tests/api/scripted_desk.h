@@ -58,7 +58,7 @@ class ScriptedService : public DecisionService, public AdminService {
   std::optional<KeyRoute> key_route;
   std::vector<ClusterNode> cluster;  // empty: it has no slots
   bool drained = false;
-  std::vector<std::function<void(const node::AdminReply&)>> unanswered;
+  std::vector<std::function<void(node::AdminReply&&)>> unanswered;
   std::vector<Denial> denials;
   const access::AccessControl* users = nullptr;  // before sessions begin
 
@@ -108,11 +108,11 @@ class ScriptedService : public DecisionService, public AdminService {
     std::erase_if(parked, [&](const Waiting& one) { return one.receiver == &receiver; });
   }
   void admin(node::AdminRequest request, const std::string& who,
-             std::function<void(const node::AdminReply&)> answer) override {
+             std::function<void(node::AdminReply&&)> answer) override {
     admins.push_back(std::move(request));
     changed_by.push_back(who);
     if (answer_admin) {
-      answer(reply);
+      answer(node::AdminReply(reply));
     } else {
       unanswered.push_back(std::move(answer));
     }

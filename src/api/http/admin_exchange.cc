@@ -29,6 +29,7 @@ constexpr std::size_t kLargeStatus = 100;  // limits with their keys and pattern
 
 using ParsedCall = std::variant<AdminCall, HttpResponse>;
 using Render = std::function<HttpResponse(const node::AdminReply&)>;
+using SharedPlans = std::shared_ptr<const std::vector<GainedPlans>>;
 
 struct Exchange {
   AdminService& service;
@@ -72,7 +73,7 @@ void make_in_background(const Exchange& exchange, Make make, Use use) {
   }
 }
 
-void answer_with(const Exchange& exchange, const Render& render, const node::AdminReply& reply) {
+void answer_with(const Exchange& exchange, const Render& render, node::AdminReply reply) {
   const auto shown = [user = exchange.user, render](const node::AdminReply& whole) {
     return sees_all(user) ? render(whole) : render(seen_by(*user, whole));
   };
@@ -82,7 +83,9 @@ void answer_with(const Exchange& exchange, const Render& render, const node::Adm
   }
   make_in_background<HttpResponse>(
       exchange,
-      [shown, copy = std::make_shared<const node::AdminReply>(reply)] { return shown(*copy); },
+      [shown, kept = std::make_shared<const node::AdminReply>(std::move(reply))] {
+        return shown(*kept);
+      },
       exchange.answer);
 }
 
@@ -114,27 +117,13 @@ void list_own_bans(const Exchange& exchange, const node::BansQuery& query, node:
                          });
 }
 
-std::vector<GainedPlans> plans_gained_by(const node::AdminRequest& request,
-                                         const DecisionService& decisions) {
-  std::vector<GainedPlans> all;
-  const auto* put = std::get_if<node::PutLimits>(&request);
-  for (std::size_t i = 0; put != nullptr && i < put->limits.size(); ++i) {
-    const bucket::LimitSpec& limit = put->limits[i];
-    if (GainedPlans one = gained_plans(decisions.declared_limit(limit.name), limit);
-        !one.plans.empty()) {
-      all.push_back(std::move(one));
-    }
-  }
-  return all;
-}
-
 // `applied` is the answer to the declaration. It stays as it is if the plans cannot be read.
-void warn_of_missing_plans(Exchange exchange, std::vector<GainedPlans> gained,
+void warn_of_missing_plans(Exchange exchange, const SharedPlans& gained,
                            const HttpResponse& applied) {
-  const Render render = [gained = std::move(gained), applied](const node::AdminReply& reply) {
+  const Render render = [gained, applied](const node::AdminReply& reply) {
     const auto* list = std::get_if<node::PlanList>(&reply);
     auto body = nlohmann::ordered_json::parse(applied.body);
-    for (std::string& warning : list != nullptr ? missing_plan_warnings(gained, list->entries)
+    for (std::string& warning : list != nullptr ? missing_plan_warnings(*gained, list->entries)
                                                 : std::vector<std::string>()) {
       body["warnings"].push_back(std::move(warning));
     }
@@ -143,9 +132,10 @@ void warn_of_missing_plans(Exchange exchange, std::vector<GainedPlans> gained,
   exchange.answer = [answer = exchange.answer, applied](const HttpResponse& got) {
     answer(got.status == applied.status ? got : applied);
   };
-  exchange.service.admin(
-      node::ListPlans{}, exchange.who,
-      [exchange, render](const node::AdminReply& reply) { answer_with(exchange, render, reply); });
+  exchange.service.admin(node::ListPlans{}, exchange.who,
+                         [exchange, render](node::AdminReply&& reply) {
+                           answer_with(exchange, render, std::move(reply));
+                         });
 }
 
 void veil_hashes(AdminCall& call, const DecisionService& decisions) {
@@ -171,6 +161,9 @@ ParsedCall parse_call(const Routed& routed, const HttpRequest& request, std::int
     // `brigade limit apply` sends rates in quotes, and has warned already.
     admin->number_warnings =
         number_warnings(request.body, "body", declares ? Printed::kAll : Printed::kUnquoted);
+    if (const auto* const put = std::get_if<node::PutLimits>(&admin->request)) {
+      admin->plans = plans_of(put->limits);
+    }
   }
   return call;
 }
@@ -220,20 +213,22 @@ void carry_out(const Exchange& exchange, ParsedCall call) {
     list_own_bans(exchange, bans->query, {}, std::move(admin.render));
     return;
   }
-  std::vector<GainedPlans> gained = plans_gained_by(admin.request, exchange.decisions);
-  exchange.service.admin(std::move(admin.request), exchange.who,
-                         [exchange, gained = std::move(gained),
-                          render = std::move(admin.render)](const node::AdminReply& reply) {
-                           const auto* done = std::get_if<node::Done>(&reply);
-                           if (done == nullptr || done->changed.listed.empty() || gained.empty()) {
-                             return answer_with(exchange, render, reply);
-                           }
-                           Exchange first = exchange;
-                           first.answer = [exchange, gained](const HttpResponse& applied) {
-                             warn_of_missing_plans(exchange, gained, applied);
-                           };
-                           answer_with(first, render, reply);
-                         });
+  keep_gained(admin.plans,
+              [&](const std::string& limit) { return exchange.decisions.declared_limit(limit); });
+  const auto gained = std::make_shared<const std::vector<GainedPlans>>(std::move(admin.plans));
+  exchange.service.admin(
+      std::move(admin.request), exchange.who,
+      [exchange, gained, render = std::move(admin.render)](node::AdminReply&& reply) {
+        const auto* done = std::get_if<node::Done>(&reply);
+        if (done == nullptr || done->changed.listed.empty() || gained->empty()) {
+          return answer_with(exchange, render, std::move(reply));
+        }
+        Exchange first = exchange;
+        first.answer = [exchange, gained](const HttpResponse& applied) {
+          warn_of_missing_plans(exchange, gained, applied);
+        };
+        answer_with(first, render, std::move(reply));
+      });
 }
 
 // Returns false, and answers, if there is a refusal.

@@ -29,7 +29,7 @@ class BanningService : public ScriptedService {
   std::vector<node::BanRecord> bans;  // in the order of their hashes
 
   void admin(node::AdminRequest request, const std::string& who,
-             std::function<void(const node::AdminReply&)> answer) override {
+             std::function<void(node::AdminReply&&)> answer) override {
     if (const auto* list = std::get_if<node::ListBans>(&request)) {
       node::BanList page;
       for (const node::BanRecord& ban : bans) {
