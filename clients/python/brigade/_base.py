@@ -6,6 +6,7 @@ import dataclasses
 import functools
 import logging
 import math
+import operator
 import os
 import random
 import threading
@@ -36,6 +37,7 @@ CHARGING = 2.0  # seconds for a cost that was used already
 GRACE = 1.0  # seconds for which a server's own node may decide nothing before it counts as failed
 SHORT = 5.0  # seconds for which a shortage of files is remembered
 OLD_NODE = 60.0  # seconds for which a node that rejected the option CALL, SLOT, ROUTE or WAITED, or BRIGADE.ACQUIREALL, is asked without it
+_FAILED_UNTIL = operator.attrgetter("failed_until")
 
 
 class RequestError(Exception):
@@ -145,7 +147,8 @@ class Node:
             self.remote.close()
 
 
-class Request(typing.NamedTuple):
+@dataclasses.dataclass(slots=True)
+class Request:
     words: list
     timeout: float  # seconds, for all nodes that are asked
     limit: object = None  # of a decision
@@ -311,7 +314,7 @@ class BaseClient:
 
     def _acquire(self, limit, key, cost, wait_ms=0, priority=None, reserve=False, id=None, charge=False, undecided=None):
         part = Part(limit, _optional_key(key), 1 if cost is None else cost, priority, reserve, _optional_key(id), charge)
-        words = ["BRIGADE.ACQUIRE", limit, *_options(part.key, cost, priority, id)]
+        words = ["BRIGADE.ACQUIRE", limit, *_options(part.key, cost, priority, part.id)]
         words += ["RESERVE"] * reserve + ["CHARGE"] * charge + self._reason
         timeout = max(CHARGING, self._timeout) if charge else self._timeout
         once = not part.id  # a strict limit charges an id once, however often it comes
@@ -423,7 +426,8 @@ class BaseClient:
                 return None, _Undecided(dataclasses.replace(self.undecided(), admitted=False), Decisions(False, False))
             raise
         if node:
-            self._give_up(attempts, False)
+            if attempts:
+                self._give_up(attempts, False)
             return node.address, answer
         is_short = any(one.is_shortage for one in silences) and not any(one.sent for one in silences)
         if not (attempts or is_charge) and (is_short or waiter and waiter.is_crowded_out):
@@ -656,7 +660,8 @@ class BaseClient:
         # After a rejected token, the node would decide the request as an anonymous one.
         charge, checks_new = None, has_next or node.failed_until > 0 or bool(node.token or request.wait)
         if attempt:
-            words = words + ["SLOT", attempt.name] * attempt.names_slot + ["CALL", attempt.name] * attempt.is_named
+            name = attempt.name.encode()
+            words = words + ["SLOT", name] * attempt.names_slot + ["CALL", name] * attempt.is_named
             words += attempt.arrival.words() if attempt.arrival else ()
             words += attempt.waited
             charge = Charge(checks_new, functools.partial(self._hear, node, attempt), request.holds,
@@ -664,10 +669,13 @@ class BaseClient:
                             lambda: (self._surely_serves(request) or attempt.is_claimed) and not (is_watched and node.watch.has_lost(now)))
         elif request.once:
             charge = Charge(checks_new, None, False, False)
-        return Ask(node, words, max(patience, greeting), left if request.once else waiting + patience, request.wait > 0, route, batch,
-                   charge, pinging=max((left - waiting) / 2, greeting), wait=waiting if request.waiter else None,
-                   longest_wait=request.waiter.longest_wait if request.waiter else math.inf, on_sent=request.waiter and request.waiter.note_sent,
-                   is_lost=functools.partial(node.watch.poll, now, self._spawn) if is_watched else None)
+        ask = Ask(node, words, max(patience, greeting), left if request.once else waiting + patience, request.wait > 0, route, batch,
+                  charge, False, max((left - waiting) / 2, greeting))
+        if waiter := request.waiter:
+            ask.wait, ask.longest_wait, ask.on_sent = waiting, waiter.longest_wait, waiter.note_sent
+        if is_watched:
+            ask.is_lost = functools.partial(node.watch.poll, now, self._spawn)
+        return ask
 
     def _share_has_crashed(self, limit, node, other, seconds):
         """Whether the node refuses connections, and the limit is still spread: then the node has forwarded nothing."""
@@ -686,9 +694,10 @@ class BaseClient:
         if owner:
             nodes.remove(owner)
             nodes.insert(0, owner)
-        nodes.sort(key=lambda node: node.failed_until if node.failed_until > now else 0.0)
-        if probes and nodes[0].failed_until:
-            nodes[0].failed_until = now + LEFT_ALONE
+        if any(map(_FAILED_UNTIL, nodes)):
+            nodes.sort(key=lambda node: node.failed_until if node.failed_until > now else 0.0)
+            if probes and nodes[0].failed_until:
+                nodes[0].failed_until = now + LEFT_ALONE
         return nodes
 
     def _learn(self, limit, decision, shows_slot):
@@ -719,11 +728,14 @@ def _undecided_all(decision, calls):
     return Decisions(False, decision.admitted, results=tuple(dataclasses.replace(decision, call=call) for call in calls))
 
 
-def _options(key, cost, priority, id=None):
+def _options(key, cost, priority, id=b""):
     words = ["KEY", key] if key else []
-    for name, value in (("COST", cost_word(cost)), ("PRIORITY", priority), ("ID", _optional_key(id) or None)):
-        if value is not None and value != "":
-            words += (name, value)
+    if cost is not None and cost != "":
+        words += ("COST", cost_word(cost))
+    if priority is not None and priority != "":
+        words += ("PRIORITY", priority)
+    if id:
+        words += ("ID", id)
     return words
 
 
@@ -736,8 +748,12 @@ def _acquired(answer, node, cost):
     admitted, remaining, retry_after_ms, source, reservation = answer[:5]
     reason = answer[7] if len(answer) > 7 else None
     wants = answer[6] if len(answer) > 6 else None
-    return Decision(True, admitted == 1, remaining, retry_after_ms, -1, source, reservation, node, wants in ("report", "first_byte"), reason,
-                    reservation and cost, answer[8:9] == [1], wants_first_byte=wants == "first_byte")
+    decision = object.__new__(Decision)  # the constructor of a frozen dataclass takes several times as long
+    object.__setattr__(decision, "__dict__", {
+        "decided": True, "admitted": admitted == 1, "remaining": remaining, "retry_after_ms": retry_after_ms, "reset_after_ms": -1,
+        "source": source, "reservation": reservation, "node": node, "wants_report": wants in ("report", "first_byte"), "reason": reason,
+        "reserved": reservation and cost, "repeated": answer[8:9] == [1], "call": None, "wants_first_byte": wants == "first_byte"})
+    return decision
 
 
 def _throttled(answer, node, _cost):

@@ -46,8 +46,10 @@ class Clock:
 
     def wait(self, until: float, step: Callable[[float], Result]) -> Result:
         """Repeats `step` while it raises TimeoutError after the seconds that it is given."""
+        longest = STEP if until < 8 * STEP else WATCHING if until > 8 * WATCHING else until / 8
         while True:
-            begun, seconds = time.monotonic(), max(0.001, min(until - self.spent, max(STEP, until / 8), WATCHING))
+            begun, left = time.monotonic(), until - self.spent
+            seconds = longest if left > longest else max(0.001, left)
             try:
                 result = step(seconds)
             except TimeoutError:

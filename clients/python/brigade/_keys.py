@@ -7,11 +7,15 @@ from collections.abc import Awaitable
 
 KEY_MAX = 64 * 1024  # bytes of one argument that a node accepts
 KEPT_PREFIX = 256  # bytes of a longer key that stay readable, so that a user's `keys: ["eu:*"]` still matches
+PLAIN = frozenset((type(None), bool, int, str, bytes))  # spares them the slow test for an abstract class
 
 
 def key_bytes(key: object) -> bytes:
     """Bytes as they are, anything else by its text. A key that is too long for a node ends in its SHA-256."""
-    data = bytes(key) if isinstance(key, (bytes, bytearray, memoryview)) else _utf8(key_text(key))
+    if type(key) is str and key.isascii():
+        data = key.encode()
+    else:
+        data = bytes(key) if isinstance(key, (bytes, bytearray, memoryview)) else _utf8(key_text(key))
     if len(data) <= KEY_MAX:
         return data
     return data[:KEPT_PREFIX] + b"#" + hashlib.sha256(data).hexdigest().encode()
@@ -35,7 +39,7 @@ def wait_for(key: Awaitable[object]) -> object:
 def is_pending(key: object) -> bool:
     """Whether `key` still has to be awaited. A model object that is awaitable but has its own text is a key already."""
     kind = key.__class__  # not type(key): a proxy such as Flask's current_user stands for its target
-    return issubclass(kind, Awaitable) and not _defines(kind, "__str__")
+    return kind not in PLAIN and issubclass(kind, Awaitable) and not _defines(kind, "__str__")
 
 
 def _defines(kind: type, method: str) -> bool:

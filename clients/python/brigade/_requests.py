@@ -1,5 +1,6 @@
 """What the logic of _base.py and the connections of the two clients say to each other."""
 
+import dataclasses
 import math
 import time
 import typing
@@ -53,7 +54,8 @@ class Part(typing.NamedTuple):
     charge: bool = False
 
 
-class Charge(typing.NamedTuple):
+@dataclasses.dataclass(slots=True)
+class Charge:
     """A request that takes something, so a connection must not send it again."""
     checks_new: bool  # a new connection must answer a PING first, too: there is still time to ask another node, or it has a token
     late: Callable[[object], None] | None  # is given the answer that nobody waited for, or a Silence if it never came
@@ -62,7 +64,8 @@ class Charge(typing.NamedTuple):
     is_served: Callable[[], bool] = lambda: False  # the client knows that the program goes on with it
 
 
-class Ask(typing.NamedTuple):
+@dataclasses.dataclass(slots=True)
+class Ask:
     """One try: whom to ask what, and how many seconds connecting and the whole try may take."""
     node: typing.Any
     words: list[object]

@@ -1,6 +1,10 @@
 """The Redis protocol (RESP2), as far as Brigade's answers need it. No socket."""
 
 BY_USERS_OR_LIMITS = ("WRONGPASS", "NOAUTH", "NOPERM", "ERR no such limit", "ERR expected KEY", "ERR expected no ", "ERR the PRIORITY")
+# Most of what a decision writes and reads.
+_KEYWORDS = {word: b"$%d\r\n%s\r\n" % (len(word), word.encode())
+             for word in "BRIGADE.ACQUIRE BRIGADE.ACQUIREALL KEY COST PRIORITY EACH SLOT CALL ROUTE QUEUED".split()}
+_USUAL = {b"$-1": None, b":-1": -1, b":0": 0, b":1": 1}
 
 
 class Failure(str):
@@ -23,8 +27,13 @@ class Failure(str):
 
 
 def encode(words):
-    texts = [word if isinstance(word, bytes) else str(word).encode() for word in words]
-    return b"*%d\r\n" % len(texts) + b"".join(b"$%d\r\n%s\r\n" % (len(text), text) for text in texts)
+    lines = [b"*%d\r\n" % len(words)]
+    for word in words:
+        if not (line := type(word) is str and _KEYWORDS.get(word)):
+            text = word if isinstance(word, bytes) else str(word).encode()
+            line = b"$%d\r\n%s\r\n" % (len(text), text)
+        lines.append(line)
+    return b"".join(lines)
 
 
 def decode(data, at=0):
@@ -32,27 +41,29 @@ def decode(data, at=0):
     if data[at:at + 1] not in (b"*", b"$", b":", b"+", b"-"):
         return Failure("ERR this is not the Redis protocol: expected the address that the node has for --redis"), len(data)
     try:
-        return _value(data, at)
+        (answer,), at = _values(data, at, 1)
     except ValueError:
         return None
+    return answer, at
 
 
-def _value(data, at):
-    end = data.index(b"\r\n", at)
-    kind, text, at = data[at:at + 1], data[at + 1:end].decode(errors="replace"), end + 2
-    if kind == b"*":
-        items = []
-        for _ in range(int(text)):
-            item, at = _value(data, at)
-            items.append(item)
-        return items, at
-    if kind == b"$":
-        if text == "-1":
-            return None, at
-        end = at + int(text)
-        if len(data) < end + 2:
-            raise ValueError("incomplete")
-        return data[at:end].decode(errors="replace"), end + 2
-    if kind == b":":
-        return int(text), at
-    return (Failure(text) if kind == b"-" else text), at
+def _values(data, at, count):
+    values = []
+    for _ in range(count):
+        end = data.index(b"\r\n", at)
+        line, at = data[at:end], end + 2
+        if line in _USUAL:
+            value = _USUAL[line]
+        elif (kind := line[:1]) == b"$":
+            end = at + int(line[1:])
+            if len(data) < end + 2:
+                raise ValueError("incomplete")
+            value, at = data[at:end].decode("utf-8", "replace"), end + 2
+        elif kind == b":":
+            value = int(line[1:])
+        elif kind == b"*":
+            value, at = _values(data, at, int(line[1:]))
+        else:
+            value = (Failure if kind == b"-" else str)(line[1:].decode("utf-8", "replace"))
+        values.append(value)
+    return values, at

@@ -1,5 +1,6 @@
 """A call with `wait_ms`, from its place in the client's line to its last round of the nodes. No socket."""
 
+import dataclasses
 import math
 import time
 from collections.abc import Callable, Generator
@@ -169,7 +170,7 @@ class WaitingCall:
         self.longest_wait = min(longest_wait, self._place.cutoff - time.monotonic())
         sleeps = back_offs(self._ends)
         while self.goes_on():
-            node, answer = yield from self._round(self._request._replace(waiter=self, wait=max(0.0, self._ends - time.monotonic())))
+            node, answer = yield from self._round(dataclasses.replace(self._request, waiter=self, wait=max(0.0, self._ends - time.monotonic())))
             if not (node or self.goes_on()):
                 break
             gone_at, now = self.replaced_at + LINGERING, time.monotonic()

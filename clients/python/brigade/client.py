@@ -92,11 +92,16 @@ class Client(BaseClient):
                 node.close()
             self._process = os.getpid()
         clock = Clock(ask.is_lost)
-        commands = [ask.command(0)] if ask.route is None else [["CLIENT", "ROUTE", ask.route], ask.command(0)]
-        request = b"".join(map(encode, commands))
+        request = encode(ask.command(0))
+        if ask.route is not None:
+            request = encode(["CLIENT", "ROUTE", ask.route]) + request
         if len(ask.node.connections) > ask.spared() and not ask.fresh:
-            with contextlib.suppress(IndexError):  # another thread took the last one
-                answer = self._on(ask.node.connections.pop(), ask, request, clock)
+            try:
+                connection = ask.node.connections.pop()
+            except IndexError:  # another thread took the last one
+                pass
+            else:
+                answer = self._on(connection, ask, request, clock)
                 if not (isinstance(answer, Silence) and answer.closed) or answer.sent and ask.charge:
                     return answer
         try:
