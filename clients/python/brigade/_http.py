@@ -146,14 +146,14 @@ class HttpLimit:
     def _steps(self, request, *paths):
         """Yields what may have to be awaited, and is sent its result. Returns a Verdict."""
         wait = self._wait_of(request) if self._adaptive and not self._serverless else Wait()  # being frozen is no queue
-        if (yield from _is_skipped(self._skip, request, paths)):
+        if self._skip and (yield from _is_skipped(self._skip, request, paths)):
             return Verdict({})
         counting, wanted = [], []
         for limit in self.limits:
             if limit.skip and (yield from _is_skipped(_rules(limit.skip), request, paths)):
                 continue
             counting.append(limit)
-            key = yield (self.key_of(request) if self.limit is not None else limit.key and limit.key(request))
+            key = (yield self.key_of(request)) if self.limit is not None else limit.key and (yield limit.key(request))
             key = None if key is None and not limit.key else key_bytes(key or "-") or b"-"
             cost = (yield limit.cost(request)) if callable(limit.cost) else limit.cost
             priority = (yield limit.priority(request)) if callable(limit.priority) else limit.priority
@@ -164,7 +164,7 @@ class HttpLimit:
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
         arrival = None
         if self._adaptive and any(limit.name in self._adaptive for limit in counting):
-            route = (yield self._route and self._route(request)) or self._route_of(request)
+            route = (self._route and (yield self._route(request))) or self._route_of(request)
             arrival = Arrival(self._adaptive, route_word(route), wait)
         begun = time.monotonic()
         decisions = (yield from self._decide_patiently(wanted, arrival)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
@@ -314,6 +314,6 @@ def _as_decisions(one, limit=None):
 
 def _checked(cost):
     """A node would reject any other, and the visitor, who may have chosen it, would pass."""
-    if isinstance(cost, bool) or not (isinstance(cost, numbers.Number) and 0 <= float(cost) <= COST_MAX):
+    if isinstance(cost, bool) or not (isinstance(cost, (int, numbers.Number)) and 0 <= float(cost) <= COST_MAX):
         raise ValueError(f"brigade: expected a cost from 0 to 1e12: {cost!r}")
     return cost

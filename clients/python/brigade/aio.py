@@ -87,8 +87,10 @@ class AsyncClient(BaseClient):
         asyncio.get_running_loop().call_later(COLLECTING, self._start, self._report(target))
 
     async def _run(self, steps):
-        with contextlib.closing(steps):  # they must learn of a cancellation
+        try:
             return await self._follow(steps)
+        finally:
+            steps.close()  # they must learn of a cancellation
 
     async def _follow(self, steps):
         pool = self._pool()
@@ -174,6 +176,10 @@ class _Pool:
             for connection in self.connections[ask.node]:
                 if connection.batch == ask.batch and connection.is_free():
                     return connection
+        connections = self.connections[ask.node]
+        if 0 < len(connections) <= CONNECTIONS_MAX and not (ask.alone or ask.fresh):
+            if (first := connections[0]).transport and not first.pending and first.is_free():
+                return first
         connections = self.connections[ask.node] = [c for c in self.connections[ask.node] if not c.closed]
         free = [c for c in connections if c.is_free()]
         for surplus in [c for c in free if not c.pending][CONNECTIONS_MAX:]:  # left by requests that waited
@@ -381,7 +387,7 @@ class _Connection(asyncio.Protocol):
         self.close(error or ConnectionError("closed by the node"))
 
     def data_received(self, data):
-        self.heard_at = self.loop.time()
+        heard_before, self.heard_at = self.heard_at or 0.0, self.loop.time()
         self.hurry()
         self.unread += data
         at = 0
@@ -401,6 +407,9 @@ class _Connection(asyncio.Protocol):
                 self.give_back(acquire, answer)
             _end(request, self.refused or answer)
         self.unread = self.unread[at:]
+        if self.ticking and not self.pending and self.heard_at - heard_before > STEP:  # it would only wake the loop; close calls share one
+            self.ticking.cancel()
+            self.ticking = None
         if (self.refused or self.leaves) and not self.pending:
             self.close()  # the node may know the token by the next request
         self.alone = self.alone and bool(self.pending)
