@@ -347,7 +347,8 @@ class Client {
     const {limit, parts, waits, stop} = request;
     const budget = {left: (request.waitMs ?? 0) + request.timeoutMs};
     const rejections = new Rejections();
-    for (const [i, node] of nodes.entries()) {
+    for (let i = 0; i < nodes.length; i++) {
+      const node = nodes[i];
       if (budget.left <= 0 || stop?.isStopped) break;
       // A request that is forwarded or retried may wait for an election: it must not hold up those sent to their owner.
       const batch = i > 0 || limit === undefined ? undefined : node === owner ? `to owner ${limit}` : limit;
@@ -385,7 +386,7 @@ class Client {
       } else if (!(answer instanceof Failure)) {
         this.counts.failovers += rejections.overrule();
         // A node that takes a report may still be too slow to decide.
-        if (request.words[0] !== 'BRIGADE.REPORT') Object.assign(node, {failedUntil: 0, lateSince: 0, trouble: ''});
+        if (request.words[0] !== 'BRIGADE.REPORT') node.noteDecision();
         return {node, answer};
       } else if (attempt && node.learnRelease(attempt, answer)) {
         budget.left = Math.max(budget.left, Math.min(left, request.timeoutMs)); // a wait goes on meanwhile
@@ -490,8 +491,14 @@ class Client {
   // The owner comes first. Nodes that failed come last, but for one request after LEFT_ALONE_MS, which finds out how
   // they are. One that waits would tell that too late.
   #inOrder(now, owner, probes = true) {
-    const rank = (node) => (node.failedUntil > now ? node.failedUntil : node === owner ? -1 : 0);
-    const nodes = [...this.nodes].sort((a, b) => rank(a) - rank(b));
+    const nodes = owner ? [owner] : [];
+    let hasFailed = false;
+    for (const node of this.nodes) {
+      if (node !== owner) nodes.push(node);
+      hasFailed ||= node.failedUntil > now;
+    }
+    const rank = (node) => (node.failedUntil > now ? node.failedUntil : 0);
+    if (hasFailed) nodes.sort((a, b) => rank(a) - rank(b));
     if (probes && nodes[0].failedUntil) nodes[0].failedUntil = now + LEFT_ALONE_MS;
     return nodes;
   }

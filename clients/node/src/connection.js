@@ -313,6 +313,11 @@ class Node {
     return this.#remote ?? this;
   }
 
+  noteDecision() {
+    this.failedUntil = this.lateSince = 0;
+    this.trouble = '';
+  }
+
   // A server's own node keeps its place while it may only be late, because the fallback applies no ceiling.
   noteFailure(isGone) {
     const now = performance.now();
@@ -343,6 +348,11 @@ class Node {
   connection(options, connectingMs, alone, batch, fresh = false) {
     const shared = batch !== undefined && !alone && this.connections.find((one) => one.batch === batch && one.isFree);
     if (shared) return shared;
+    const [first] = this.connections;
+    if (this.connections.length <= CONNECTIONS_MAX && !alone && !fresh && first?.isOpen && first.isFree && first.pending.length === 0) {
+      first.batch = batch;
+      return first;
+    }
     this.connections = this.connections.filter(({closed}) => !closed);
     const free = this.connections.filter(({isFree}) => isFree);
     const idle = free.filter(({pending}) => pending.length === 0);

@@ -25,6 +25,7 @@ class KeyError extends TypeError {
  * @returns {string | Buffer}
  */
 function keyWord(key, prefix = '') {
+  if (typeof key === 'string' && 3 * (prefix.length + key.length) <= KEY_MAX) return prefix + key; // UTF-8 has three bytes for each at most
   const bytes = bytesOf(key);
   const word = bytes ? Buffer.concat([Buffer.from(prefix), bytes]) : prefix + textOf(key);
   if (Buffer.byteLength(word) <= KEY_MAX) return word;

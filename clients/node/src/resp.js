@@ -3,6 +3,12 @@
 
 const TIMEOUT = 'no answer in time';
 const BY_USERS_OR_LIMITS = /^(WRONGPASS|NOAUTH|NOPERM|ERR (no such limit|expected KEY|expected no |the PRIORITY))/;
+const KEYWORDS = new Map('BRIGADE.ACQUIRE BRIGADE.ACQUIREALL KEY COST PRIORITY EACH SLOT CALL ROUTE QUEUED STAMPED BUSY'.split(' ')
+  .map((word) => [word, `$${word.length}\r\n${word}\r\n`]));
+const KINDS = [...Buffer.from('*$:-+')];
+const [ARRAY, BULK, INTEGER, MINUS] = KINDS;
+const [CR, LF, ZERO] = Buffer.from('\r\n0');
+const EXACT_DIGITS = 15;
 
 // An answer that begins with `-`: UNAVAILABLE, ERR and others.
 class Failure {
@@ -32,47 +38,67 @@ class Silence {
 const SHORTAGE = new Silence(false, false, 'this process can open no more sockets');
 
 function encode(words) {
-  if (words.some(Buffer.isBuffer)) {
-    const parts = words.map((word) => (Buffer.isBuffer(word) ? word : Buffer.from(String(word))));
-    const lines = parts.flatMap((part) => [Buffer.from(`$${part.length}\r\n`), part, Buffer.from('\r\n')]);
-    return Buffer.concat([Buffer.from(`*${parts.length}\r\n`), ...lines]);
+  let text = `*${words.length}\r\n`;
+  for (let i = 0; i < words.length; i++) {
+    const word = words[i];
+    if (typeof word === 'object' && Buffer.isBuffer(word)) return encodeBytes(words);
+    const part = String(word);
+    text += KEYWORDS.get(part) ?? `$${Buffer.byteLength(part)}\r\n${part}\r\n`;
   }
-  const texts = words.map(String);
-  return `*${texts.length}\r\n` + texts.map((text) => `$${Buffer.byteLength(text)}\r\n${text}\r\n`).join('');
+  return text;
+}
+
+function encodeBytes(words) {
+  const parts = words.map((word) => (Buffer.isBuffer(word) ? word : Buffer.from(String(word))));
+  const lines = parts.flatMap((part) => [Buffer.from(`$${part.length}\r\n`), part, Buffer.from('\r\n')]);
+  return Buffer.concat([Buffer.from(`*${parts.length}\r\n`), ...lines]);
 }
 
 // The answer that begins at `at`, and where the next one does; undefined while there is more to come.
 function decode(data, at) {
-  if (!'*$:+-'.includes(String.fromCharCode(data[at]))) {
+  if (!KINDS.includes(data[at])) {
     const text = 'ERR this is not the Redis protocol: expected the address that the node has for --redis';
     return [new Failure(text), data.length];
   }
-  return value(data, at);
+  const found = [];
+  const next = readValues(data, at, 1, found);
+  return next < 0 ? undefined : [found[0], next];
 }
 
-function value(data, at) {
-  const end = data.indexOf('\r\n', at);
-  if (end < 0) return undefined;
-  const kind = String.fromCharCode(data[at]);
-  const text = data.toString('utf8', at + 1, end);
-  at = end + 2;
-  if (kind === '*') {
-    const items = [];
-    for (let i = 0; i < Number(text); i++) {
-      const item = value(data, at);
-      if (!item) return undefined;
-      items.push(item[0]);
-      at = item[1];
+// Adds `count` values to `values`. Returns where they end, or -1. It reads byte by byte: a Buffer's methods cost more for so few.
+function readValues(data, at, count, values) {
+  for (let i = 0; i < count && at >= 0; i++) {
+    let end = at + 1;
+    while (end < data.length && !(data[end - 1] === CR && data[end] === LF)) end++;
+    if (end >= data.length) return -1;
+    const kind = data[at];
+    const from = at + 1;
+    at = end + 1;
+    if (kind === INTEGER) {
+      values.push(integer(data, from, end - 1));
+    } else if (kind === BULK) {
+      const length = integer(data, from, end - 1);
+      if (length >= 0 && at + length + 2 > data.length) return -1;
+      values.push(length >= 0 ? data.toString(undefined, at, at + length) : null);
+      if (length >= 0) at += length + 2;
+    } else if (kind === ARRAY) {
+      const items = [];
+      values.push(items);
+      at = readValues(data, at, integer(data, from, end - 1), items);
+    } else {
+      const text = data.toString(undefined, from, end - 1);
+      values.push(kind === MINUS ? new Failure(text) : text);
     }
-    return [items, at];
   }
-  if (kind === '$') {
-    if (text === '-1') return [null, at];
-    const after = at + Number(text);
-    return data.length < after + 2 ? undefined : [data.toString('utf8', at, after), after + 2];
-  }
-  if (kind === ':') return [Number(text), at];
-  return [kind === '-' ? new Failure(text) : text, at];
+  return at;
+}
+
+function integer(data, from, end) {
+  if (end - from > EXACT_DIGITS) return Number(data.toString(undefined, from, end));
+  const isNegative = data[from] === MINUS;
+  let value = 0;
+  for (let at = isNegative ? from + 1 : from; at < end; at++) value = 10 * value + data[at] - ZERO;
+  return isNegative ? -value : value;
 }
 
 module.exports = {Failure, SHORTAGE, Silence, decode, encode};

@@ -6,6 +6,7 @@ const net = require('node:net');
 const {test} = require('node:test');
 const {setTimeout: sleep} = require('node:timers/promises');
 const {Client} = require('../../../clients/node');
+const {Failure, decode} = require('../../../clients/node/src/resp');
 const {newClient} = require('../adapter_tests/support');
 
 const waitMs = 600_000;
@@ -101,4 +102,11 @@ test('a call that is cancelled before it is sent takes nothing', async (t) => {
     await assert.rejects(client.acquire('slots', {...options, signal: controller}), /expected an AbortSignal/);
   }
   assert.ok((await client.acquire('slots', {key: t.name})).admitted);
+});
+
+test('an answer is read only when it is whole', () => {
+  const data = Buffer.from('*7\r\n:-12\r\n$-1\r\n*2\r\n:0\r\n$4\r\n\r\né\r\n+OK\r\n-ERR no\r\n:9007199254740991\r\n$2\r\n:1\r\n');
+  for (let end = 1; end < data.length; end++) assert.equal(decode(data.subarray(0, end), 0), undefined);
+  assert.deepEqual(decode(Buffer.from(`:1\r\n${data}:2`), 4),
+    [[-12, null, [0, '\r\né'], 'OK', new Failure('ERR no'), Number.MAX_SAFE_INTEGER, ':1'], 4 + data.length]);
 });
