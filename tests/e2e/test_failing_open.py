@@ -37,6 +37,13 @@ class Gateway:
     def forget(self):
         self._forgotten.update(self._connections)
 
+    @contextlib.contextmanager
+    def held(self):
+        """No delay is sure to outlast a call: the timeout of a client that gets little CPU runs slowly."""
+        self.flowing.clear()
+        yield
+        self.flowing.set()
+
     def _accept(self):
         while True:
             client, node = self._server.accept()[0], socket.create_connection(self._target)
@@ -131,9 +138,11 @@ def test_a_connection_goes_on_opening_for_later_calls(client, node, keys, token)
 
 
 def test_a_report_gets_through_a_connection_that_is_slow_to_open(client, node, keys):
-    client.do("open", nodes=Gateway(node.redis, delay=1.5).address, timeout_ms=TIMEOUT_MS, tls_ca=str(keys / "own.pem"), undecided="admit")
+    gateway = Gateway(node.redis, delay=1.5)
+    client.do("open", nodes=gateway.address, timeout_ms=TIMEOUT_MS, tls_ca=str(keys / "own.pem"), undecided="admit")
     until(lambda: would_admit(node, limit="bill", key=client.name), "the quota is served")
-    assert not client.do("acquire", limit="bill", key=client.name)["decided"]
+    with gateway.held():
+        assert not client.do("acquire", limit="bill", key=client.name)["decided"]
     until(lambda: not would_admit(node, limit="bill", key=client.name), "the call is billed")
 
 
@@ -152,12 +161,12 @@ def test_closing_does_not_wait_for_nodes_that_refuse_connections(client):
 def test_a_forgotten_connection_that_was_never_used_costs_no_decision(client, node, keys):
     def decided():
         """Repeats if a busy machine held the node up."""
-        gateway = Gateway(node.redis, delay=3 * TIMEOUT_MS / 1000)
+        gateway = Gateway(node.redis)
         client.do("open", nodes=gateway.address, timeout_ms=TIMEOUT_MS, tls_ca=str(keys / "own.pem"), undecided="refuse")
-        assert not client.do("acquire", **CALL)["decided"]
-        time.sleep(OPENING if client.name == "python" else gateway.delay + IDLE)  # a blocking client cannot see it open
+        with gateway.held():
+            assert not client.do("acquire", **CALL)["decided"]
+        time.sleep(OPENING if client.name == "python" else 2 * IDLE)  # a blocking client cannot see it open
         gateway.forget()
-        gateway.delay = 0
         return client.do("acquire", **CALL)["decided"]
 
     until(decided, "the call is decided")
