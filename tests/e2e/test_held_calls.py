@@ -75,13 +75,18 @@ def test_time_in_the_client_counts_towards_max_wait(client: Driver, relays: Rela
 
 def test_time_in_the_client_counts_towards_the_max_wait_of_several_limits(client: Driver, relays: Relays, nodes: list[Node]) -> None:
     """If each call got a whole max_wait at a node, they would take longer than the test's patience."""
+    def refusals() -> int:
+        return sum(b"no_slot" in one.answer for one in relays.exchanges.copy() if b"ACQUIREALL" in one.command)
+
     key, count = next(KEYS), 2 * WIDTH * int(PATIENCE)
     parts = [{"limit": "wait-rate", "key": key}, {"limit": "wait-brief", "key": key}]
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
     with slots_taken(nodes[0], [key], "wait-brief"):
         for _ in range(count):
             client.do("begin_all", parts=parts, wait_ms=LONG_MS)
-        until(lambda: sum(b"no_slot" in one.answer for one in relays.exchanges.copy() if b"ACQUIREALL" in one.command) >= count, "all are refused")
+        until(lambda: refusals() >= count, "all are refused")
+        # A call that leaves a stalled node is refused there too, and asks the next one twice (protocol 16.3).
+        assert refusals() <= count + 2 * client.do("counts")["failovers"]
 
 
 def test_a_declared_max_waiting_counts_held_calls(client: Driver, relays: Relays, nodes: list[Node]) -> None:
