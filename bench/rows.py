@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 import backup_rows
 import balancer_rows
+import caller_rows
 import client_rows
 import cluster_rows
 import envoy_rows
@@ -85,6 +86,7 @@ ROWS = {row.name: row for row in (
     Row(47, "modest-rate", modest_rows.row_47, "CPU and latency at 2,000 requests/s, beside Redis"),
     Row(48, "guests", guest_rows.row_48, "the start, CPU and memory of 50 guests beside three lasting nodes"),
     Row(49, "tenants", tenant_rows.row_49, "50 tenants share a rate through a rolling restart, two with backlogs"),
+    Row(50, "callers", caller_rows.row_50, "CPU of the Python and Node clients, beside `limits` and rate-limiter-flexible on Redis"),
 )}
 
 
