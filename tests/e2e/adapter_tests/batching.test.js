@@ -54,9 +54,11 @@ test('a limit without answers does not hold up another', async (t) => {
 });
 
 test('a call that may wait for tokens gets a connection of its own', async (t) => {
-  const {client, connections} = await scripted(t);
-  await Promise.all([0, 1000, 0].map((waitMs) => client.acquire('api', {waitMs})));
-  assert.deepEqual(connections.map(({length}) => length).sort(), [1, 2]);
+  const {client, server, connections} = await scripted(t);
+  const acquires = () => connections.map((commands) => commands.filter(([name]) => name === 'BRIGADE.ACQUIRE').length);
+  for (const waitMs of [0, 1000, 0]) client.acquire('stuck', {waitMs}); // no connection becomes free
+  while (acquires().reduce((sum, count) => sum + count, 0) < 3) await once(server, 'command');
+  assert.deepEqual(acquires().sort(), [1, 2]);
 });
 
 test('all calls of a batch time out', async (t) => {
