@@ -170,7 +170,13 @@ std::string Lifecycle::stop_would_lose() const {
 }
 
 std::size_t Lifecycle::shards_left_short() const {
-  const auto staying = std::bind_front(&Lifecycle::stays, this);
+  // A node that has just restarted has sent no digest yet, and is often suspected for a moment.
+  const auto staying = [this](NodeId node) {
+    const auto peer = node_.members.peers().find(node);
+    const NodeDigest* const digest = node_.members.digest(node);
+    return peer != node_.members.peers().end() && peer->second.live &&
+           (digest == nullptr || !digest->stopping);
+  };
   if (std::ranges::none_of(node_.members.peers(), [&](const auto& one) {
         return !one.second.guest && stays(one.first);
       })) {
