@@ -53,6 +53,15 @@ type waiter struct {
 	cutoff, due                atomic.Int64       // nanoseconds from begun: to its last try, and to the turn of a hopeless call
 }
 
+func (w *waiter) hasKey() bool {
+	for _, part := range w.parts {
+		if part.key != "" {
+			return true
+		}
+	}
+	return false
+}
+
 func (w *waiter) wake() {
 	select {
 	case w.changed <- struct{}{}:

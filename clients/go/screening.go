@@ -37,8 +37,12 @@ func (c *Client) screenLineOf(w *waiter) {
 			continue
 		default:
 			number := func(at int) time.Duration { return time.Duration(answer[at].(int)) }
+			maxWaiting := answer[4].(int)
+			if part.key == "" && w.hasKey() {
+				maxWaiting = 0 // a tenant's backlog takes no places of a shared limit
+			}
 			c.lines.screen(w.line, outlook{part: i, cost: w.cost(i), due: asked.Add(number(1) * time.Millisecond), pace: number(2),
-				maxWait: number(3) * time.Millisecond, maxWaiting: answer[4].(int)})
+				maxWait: number(3) * time.Millisecond, maxWaiting: maxWaiting})
 		}
 		return
 	}

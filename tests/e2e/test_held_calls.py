@@ -99,6 +99,19 @@ def test_a_declared_max_waiting_counts_held_calls(client: Driver, relays: Relays
     assert have_their_turn(*client.do("end_batch")["decisions"])
 
 
+def test_a_tenants_backlog_is_not_capped_by_a_shared_limit(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    shared = f"shared-{client.name}"
+    nodes[0].cli("limit", "apply", "-", stdin=f"limits: [{{name: {shared}, rate: 1/m, burst: 1, queue: {{max_wait: 10m, max_waiting: 5}}}}]")
+    for node in nodes:
+        until(lambda node=node: decided(node, {"limit": shared})[0] == 429, "the shared limit is empty")
+    parts = [{"limit": "wait-rate", "key": next(KEYS)}, {"limit": shared}]
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    with screened(relays):
+        for _ in range(3 * WIDTH):
+            client.do("begin_all", parts=parts, wait_ms=LONG_MS)
+    assert client.do("acquire_all", parts=parts, wait_ms=1000)["reason"] == "empty"
+
+
 @pytest.mark.parametrize("wait_ms", [550_000, HOUR_MS], ids=["its own wait", "max_wait"])
 def test_a_hopeless_call_does_not_wait_for_the_front(client: Driver, relays: Relays, nodes: list[Node], wait_ms: int) -> None:
     part = {"limit": "wait-minute", "key": next(KEYS)}

@@ -42,7 +42,9 @@ class Screening {
       // An error is an old node's, or one that the calls will meet themselves.
       const found = await this.#peek(one).catch(() => ({answer: [0, 0, 0, Infinity, 0]}));
       if (!found?.answer) return sleep(RESTING_MS, undefined, {ref: false});
-      const [admitted, waitMs, paceNs, maxWaitMs, maxWaiting] = found.answer;
+      const [admitted, waitMs, paceNs, maxWaitMs, places] = found.answer;
+      const isShared = one.key.length === 0 && parts.some(({key}) => key.length > 0);
+      const maxWaiting = isShared ? 0 : places; // a tenant's backlog takes no places of a shared limit
       if (!admitted) return line.screen({part, cost: costs[part], due: asked + waitMs, paceMs: paceNs / 1e6, maxWaitMs, maxWaiting});
     }
     return undefined;

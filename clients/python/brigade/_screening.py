@@ -39,6 +39,8 @@ def _outlook(client: Any, lines: Lines, place: Place) -> Generator[Any, Any, Out
         if isinstance(answer, Exception):  # an old node's, or one that the calls will meet themselves
             return Outlook(index, 0, 0, 0, math.inf, 0)
         admitted, wait_ms, pace_ns, max_wait_ms, max_waiting = answer[:5]
+        if not part.key and any(other.key for other in place.parts):
+            max_waiting = 0  # a tenant's backlog takes no places of a shared limit
         if not admitted:
             return Outlook(index, place.costs[index], asked + wait_ms / 1000, pace_ns / 1e9, max_wait_ms / 1000, max_waiting)
     return None

@@ -61,7 +61,7 @@ final class Screening {
                 line.screen(Line.Outlook.UNKNOWN);
             } else if (told != null && !admits) {
                 line.screen(new Line.Outlook(part, first.cost(part), asked + ofMillis((Long) told.get(1)), (Long) told.get(2),
-                        ofMillis((Long) told.get(3)), (Long) told.get(4)));
+                        ofMillis((Long) told.get(3)), first.isShared(part) ? 0 : (Long) told.get(4)));
             }
         });
     }

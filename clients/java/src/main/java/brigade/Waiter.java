@@ -70,6 +70,11 @@ final class Waiter {
         this.cutoff = begun + command.effect().waiting();
     }
 
+    /** A tenant's backlog takes no places of such a limit. */
+    boolean isShared(int part) {
+        return parts.get(part).key().isEmpty() && parts.stream().anyMatch(other -> !other.key().isEmpty());
+    }
+
     List<String> lineName() {
         return lineName;
     }
