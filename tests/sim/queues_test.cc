@@ -180,6 +180,53 @@ TEST_CASE("W10: a backlog that one limit holds back holds nobody up at another")
   check_caught(plan, Bug::kStalledCounted, "refused by idle");
 }
 
+TEST_CASE("tenants keep their places in a shared queue when a crash empties their own buckets") {
+  Plan plan = tenants(3, 6);
+  for (std::size_t key = 0; key < kKeyCount; ++key) {
+    plan = with(plan, 3, {.parts = {{}, {.limit = 1, .key = key}}, .wait = 30});
+  }
+  plan.phases = {{.kind = Phase::kCrashLeader, .at = 8, .lasts = 4}};
+  plan.seconds = 20;
+  plan.outlives_crashes = true;
+  for (plan.seed = 1; plan.seed <= 5; ++plan.seed) {
+    CAPTURE(plan.seed);
+    const Record record = play(plan);
+    CHECK(judge(plan, record).broken == "");
+    const auto is_passed = [&](const Call& call) {
+      return call.answered < kNever && std::ranges::any_of(
+                                           record.calls,
+                                           [&](const Call& later) {
+                                             return later.verdict == node::Verdict::kAdmitted &&
+                                                    later.asked > call.asked + 0.5 &&
+                                                    later.answered < call.answered;
+                                           });
+    };
+    CHECK(std::ranges::count_if(record.calls, is_passed) == 0);
+  }
+}
+
+TEST_CASE("the jobs of a tenant keep their order in a shared queue") {
+  Plan plan = tenants(10, 5);
+  for (std::size_t key = 0; key < 2; ++key) {
+    plan.workers.insert(plan.workers.end(), 4,
+                        {.parts = {{}, {.limit = 1, .key = key}}, .wait = 30, .rest = 0.001});
+  }
+  for (plan.seed = 1; plan.seed <= 5; ++plan.seed) {
+    CAPTURE(plan.seed);
+    const std::vector<Call> calls = play(plan).calls;
+    const auto is_passed = [&](const Call& call) {
+      return call.answered < kNever &&
+             std::ranges::any_of(
+                 calls,
+                 [&](const Call& later) {
+                   return later.worker->parts[1].key == call.worker->parts[1].key &&
+                          later.asked > call.asked + 0.02 && later.answered < call.answered - 0.05;
+                 });
+    };
+    CHECK(std::ranges::count_if(calls, is_passed) == 0);
+  }
+}
+
 TEST_CASE("W11: two tenants with backlogs do not shut out a third") {
   Plan plan =
       with(tenants(10, 6), 1, {.parts = {{}, {.limit = 1, .key = 2}}, .wait = 3, .rest = 1});

@@ -28,6 +28,8 @@ constexpr Duration kWaitedDiffers = base::milliseconds(100);
 constexpr Duration kTakesStayFresh = base::milliseconds(250);
 // A request that passes its own limits within this time keeps its arrival in shared queues.
 constexpr Duration kPassesAtOnce = base::milliseconds(250);
+// After a crash it has this much longer, at most.
+constexpr Duration kRefillsAfterCrash = base::seconds(2);
 // Arrivals ascend unless the agreed clock goes back by more than this.
 constexpr std::int64_t kClockWobblesMicros = 100'000;
 
@@ -91,6 +93,24 @@ std::size_t bytes_of(const OpenRequest& open) {
     bytes += kPlaceBytes + 3 * place.told.key_text.size();
   }
   return bytes;
+}
+
+// An earlier request of its group has a later date in the shared queues. Dates are given as time
+// passes, so that one is among the newest.
+bool would_pass_its_group(const OpenRequest& open, const auto& by_arrival) {
+  constexpr std::size_t kNewest = 256;
+  const Waiter& waiter = *open.waiter;
+  auto entry = by_arrival.rbegin();
+  for (std::size_t seen = 0;
+       seen < kNewest && entry != by_arrival.rend() && waiter.shared_arrival < entry->first;
+       ++seen, ++entry) {
+    const OpenRequest& other = *entry->second;
+    if (other.waiter->arrival < waiter.arrival &&
+        other.parts.front().queue.queueing.group == open.parts.front().queue.queueing.group) {
+      return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -188,7 +208,8 @@ void Waiters::track(OpenRequest& open) {
 void Waiters::prepare_try(OpenRequest& open, Instant now) {
   Waiter& waiter = *open.waiter;
   if (waiter.awaits_own_limits &&
-      now.slow > waiter.awaits_own_from + kPassesAtOnce + 4 * parts_.limits.peers().farthest()) {
+      (now.slow > waiter.awaits_own_from + kPassesAtOnce + 4 * parts_.limits.peers().farthest() ||
+       would_pass_its_group(open, by_arrival_))) {
     date_anew(open, now);
   }
   waiter.tried_at = now.slow;
@@ -473,6 +494,12 @@ void Waiters::wait_for(OpenRequest& open, const RequestPart& lacking, const Deci
     place.keeps_for = own.reason == Reason::kNoSlot ? own.retry_after
                       : own.rate > Rate{}           ? own.rate.time_for(cost)
                                                     : Duration::zero();
+    // No node has told its dates, so its node has crashed. That may have emptied its own buckets.
+    if (waiter.has_moved && waiter.tries == 1 && waiter.awaits_own_from >= waiter.begun &&
+        !place.is_shared && own.reason != Reason::kNoSlot && own.rate > Rate{}) {
+      waiter.awaits_own_from =
+          now.slow + std::min(own.rate.time_for(own.burst), kRefillsAfterCrash);
+    }
   }
   for (WaiterPlace& place : waiter.places) {
     place.yields_at = base::kNever;

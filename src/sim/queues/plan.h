@@ -51,8 +51,9 @@ struct Plan {
   std::size_t nodes = 3;
   std::size_t guests = 0;  // the last of those
   std::uint32_t shards = 1;
-  bool rotates = false;   // leaders hand over every few seconds
-  bool restarts = false;  // a node that drains also stops, and starts again
+  bool rotates = false;           // leaders hand over every few seconds
+  bool restarts = false;          // a node that drains also stops, and starts again
+  bool outlives_crashes = false;  // a call goes on at the next node after a crash too
   std::vector<bucket::LimitSpec> limits = {};
   std::vector<Worker> workers = {};
   std::vector<Phase> phases = {};

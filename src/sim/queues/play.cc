@@ -163,7 +163,8 @@ class Play {
 
   void go_on(std::size_t number, const Decision& decision) {
     Call& call = record_.calls[number];
-    if (decision.verdict == node::Verdict::kDraining) {
+    if (decision.verdict == node::Verdict::kDraining ||
+        (decision.verdict == node::Verdict::kUncertain && plan_.outlives_crashes)) {
       call.node = (call.node + 1) % plan_.nodes;
       call.moved = now();
       return at(now() + plan_.reconnecting, [this, number] { send_call(number); });
