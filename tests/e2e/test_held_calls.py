@@ -110,6 +110,7 @@ def test_a_tenants_backlog_is_not_capped_by_a_shared_limit(client: Driver, relay
         for _ in range(3 * WIDTH):
             client.do("begin_all", parts=parts, wait_ms=LONG_MS)
     assert client.do("acquire_all", parts=parts, wait_ms=1000)["reason"] == "empty"
+    client.do("close")
 
 
 @pytest.mark.parametrize("wait_ms", [550_000, HOUR_MS], ids=["its own wait", "max_wait"])
