@@ -414,6 +414,10 @@ TEST_CASE("a low class collects the rest of its cost before its first leases exp
   CHECK(broken(draw_plan(1643)) == "");
 }
 
+TEST_CASE("a try that a refund has let through leaves no turn behind") {
+  CHECK(broken(draw_plan(2523)) == "");
+}
+
 TEST_CASE("the refunds of a spread limit reach its waiters") {
   Plan plan{.limits = {limit_of("tokens", 200, 1000)}, .seconds = 40};
   plan = with(plan, 6, {.parts = {{.cost = 50}}, .wait = 30, .work = 0.5});

@@ -657,7 +657,8 @@ OpenRequest* Waiters::hear(ShardId shard, const QueueNews::One& told, Instant no
   }
   OpenRequest& open = *found->second;
   if (open.stage != Stage::kQueue) {
-    return nullptr;  // it is being tried
+    locate(open, now);  // its try may have made the place, which it must give up if it is admitted
+    return nullptr;
   }
   Waiter& waiter = *open.waiter;
   const auto place = std::ranges::find_if(

@@ -304,10 +304,13 @@ void QueueServer::review_closely(const DecisionRequest& request, DecisionReply& 
     reply.retry_after = std::max(lack.wait, admitted ? Duration::zero() : reply.retry_after);
     reply.remaining = std::min(reply.remaining, std::max(Tokens{}, reply.remaining - lack.ahead));
   } else if (admitted && !request.peek && has(request.ledger.key)) {
-    // A request for several limits keeps its turn until its node has answered it.
+    // A request for several limits keeps its turn until its node has answered it. It may also
+    // wait here without its node knowing, if a refund reached the log after screen() had looked.
     TurnQueue& line = queues_.at(request.ledger.key).line;
-    request.queue->group == 0 ? line.erase(request.queue->arrival)
-                              : line.note_taken(request.queue->arrival);
+    const Entry* const entry = line.find(request.queue->arrival);
+    request.queue->group == 0 || (entry != nullptr && entry->state == TurnState::kWaiting)
+        ? line.erase(request.queue->arrival)
+        : line.note_taken(request.queue->arrival);
     wake(request.ledger.key);
   }
 }
