@@ -19,10 +19,9 @@ type line struct {
 	staying          int     // held calls that have passed the screening
 	cost             float64 // that those have counted
 
-	obstacle atomic.Pointer[obstacle] // needs no mutex
+	obstacle atomic.Pointer[obstacle] // of its latest refusal; needs no mutex
 }
 
-// obstacle is from a line's latest refusal.
 type obstacle struct{ limit, reason string }
 
 // outlook is what a node says of a bucket that lacks tokens.
@@ -47,10 +46,11 @@ type waiter struct {
 	counted                     float64 // the cost that later calls surely wait for
 
 	// The call reads these without the mutex, after a signal on changed.
-	changed                    chan struct{}
-	isSeated, polls, isSurplus atomic.Bool
-	has                        [kinds]atomic.Bool // a lane, or a visit
-	cutoff, due                atomic.Int64       // nanoseconds from begun: to its last try, and to the turn of a hopeless call
+	changed         chan struct{}
+	isSeated, polls atomic.Bool
+	surplus         atomic.Pointer[obstacle] // the limit whose queue has no room for it
+	has             [kinds]atomic.Bool       // a lane, or a visit
+	cutoff, due     atomic.Int64             // nanoseconds from begun: to its last try, and to the turn of a hopeless call
 }
 
 func (w *waiter) hasKey() bool {
@@ -131,7 +131,7 @@ func (l *line) screen(told outlook) {
 			w.due.Store(int64(math.Min(due, math.MaxInt64/2)))
 			cutoff = 0
 		case told.maxWaiting > 0 && l.seats+l.staying >= told.maxWaiting:
-			w.isSurplus.Store(true)
+			w.surplus.Store(&obstacle{w.parts[told.part].limit, "queue_full"})
 		default:
 			l.count(w, 1)
 		}

@@ -73,9 +73,9 @@ func (t *turn) awaitSeat(ctx context.Context) bool {
 	alarm := time.NewTimer(w.waitLeft())
 	defer alarm.Stop()
 	for !w.isSeated.Load() {
-		if held.Err() != nil || t.asked.isClosing() || w.isSurplus.Load() {
-			t.err, t.asked.lacksRoom = ctx.Err(), w.isSurplus.Load() || !lines.nodesFail(w.begun, time.Now())
-			if !w.isSurplus.Load() {
+		if surplus := w.surplus.Load(); held.Err() != nil || t.asked.isClosing() || surplus != nil {
+			t.err, t.asked.lacksRoom = ctx.Err(), surplus != nil || !lines.nodesFail(w.begun, time.Now())
+			if t.asked.obstacle = surplus; surplus == nil {
 				t.asked.obstacle = w.line.obstacle.Load()
 			}
 			return false

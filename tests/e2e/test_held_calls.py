@@ -99,6 +99,19 @@ def test_a_declared_max_waiting_counts_held_calls(client: Driver, relays: Relays
     assert have_their_turn(*client.do("end_batch")["decisions"])
 
 
+def test_a_call_beyond_max_waiting_names_the_full_limit(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    key = next(KEYS)
+    parts = [{"limit": "wait-rate", "key": key}, {"limit": "wait-ten", "key": key}]
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    with slots_taken(nodes[0], [key], "wait-ten"):
+        for _ in range(10):
+            client.do("begin_all", parts=parts, wait_ms=LONG_MS)
+        until(lambda: len(waits_asked(relays)) >= WIDTH, "the first calls wait at a node")
+        refusal = until(lambda: (one := client.do("acquire_all", parts=parts, wait_ms=2000))["reason"] == "queue_full" and one, "the eleventh is refused")
+        client.do("close")
+    assert refusal["refused_by"] == "wait-ten" and [one["reason"] for one in refusal["results"]] == [None, "queue_full"]
+
+
 def test_a_tenants_backlog_is_not_capped_by_a_shared_limit(client: Driver, relays: Relays, nodes: list[Node]) -> None:
     shared = f"shared-{client.name}"
     nodes[0].cli("limit", "apply", "-", stdin=f"limits: [{{name: {shared}, rate: 1/m, burst: 1, queue: {{max_wait: 10m, max_waiting: 5}}}}]")

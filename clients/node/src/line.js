@@ -13,7 +13,8 @@ const WIDTH_MIN = 4; // seats of a line whose buckets are empty; a program that 
 class Place {
   due = 0; // the turn of a hopeless call
   isSeated = false;
-  isSurplus = false;
+  /** @type {Part | undefined} whose queue has no room for it */
+  surplusAt;
   isAdmitted = false;
   isNewcomer = false; // it has begun its line
 
@@ -90,13 +91,13 @@ class Line {
       if (due + more * paceMs > place.cutoff) {
         [place.due, place.cutoff] = [due + more * paceMs, place.begun];
       } else if (maxWaiting > 0 && this.seated + this.#staying.size >= maxWaiting) {
-        place.isSurplus = true;
+        place.surplusAt = place.parts[part];
       } else {
         const counted = hasOneLimit && paceMs > 0 ? own : 0;
         this.#staying.set(place, counted);
         this.#cost += counted;
       }
-      if (place.isSurplus || place.cutoff < cutoff) place.wake();
+      if (place.surplusAt || place.cutoff < cutoff) place.wake();
     }
   }
 

@@ -117,8 +117,8 @@ class Waits {
     }
     const now = performance.now();
     const nodesFail = this.#failedAt > Math.max(this.#decidedAt, now - FAILING_MS) && this.#decidedAt < Math.max(place.begun, now - WORKING_MS);
-    if (!place.isSurplus) request.obstacle = place.line.obstacle;
-    return nodesFail && !place.isSurplus ? undefined : NO_ROOM;
+    request.obstacle = place.surplusAt ? {limit: place.surplusAt.limit} : place.line.obstacle;
+    return nodesFail && !place.surplusAt ? undefined : NO_ROOM;
   }
 
   /** @param {import('./line').Place} place */
@@ -134,7 +134,7 @@ class Waits {
     const {request: {stop, timeoutMs}, place, ends} = wait;
     while (!stop.isStopped && !this.#hasConnection(place)) {
       const now = performance.now();
-      if (now >= wait.expires || place.isSurplus) return false;
+      if (now >= wait.expires || place.surplusAt) return false;
       if (now >= ends) wait.expires = Math.min(wait.expires, now + timeoutMs);
       if (now >= place.cutoff) this.#lines.lanes.want(place); // for its last try
       if (!this.#hasConnection(place)) await stop.sleep(([place.cutoff, ends].find((time) => now < time) ?? wait.expires) - now);

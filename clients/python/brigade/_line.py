@@ -31,7 +31,8 @@ class Place:
         self.costs = [cost if 0 < (cost := cost_number(part.cost)) < math.inf else 0.0 for part in parts]
         self.cutoff = begun + wait  # the time of its last try
         self.due = 0.0  # the turn of a hopeless call
-        self.is_seated = self.polls = self.is_surplus = self.is_admitted = False
+        self.is_seated = self.polls = self.is_admitted = False
+        self.surplus_at: Part | None = None  # whose queue has no room for it
         self.is_newcomer = False  # it has begun its line
 
 
@@ -69,11 +70,11 @@ class Line:
             if due > cutoff:
                 place.due, cutoff = due, place.begun
             elif 0 < outlook.max_waiting <= self.seated + len(self._staying):
-                place.is_surplus = True
+                place.surplus_at = place.parts[outlook.part]
             else:
                 self._staying[place] = cost if has_one_limit and outlook.pace else 0
                 self._cost += self._staying[place]
-            if place.is_surplus or cutoff < place.cutoff:
+            if place.surplus_at or cutoff < place.cutoff:
                 place.cutoff = cutoff
                 place.event.set()
 

@@ -48,7 +48,8 @@ class WaitingCall:
 
     def obstacle(self) -> tuple[object, str] | None:
         """The limit that has crowded it out, and why."""
-        return None if self._place.is_surplus else self._place.line.obstacle
+        full = self._place.surplus_at
+        return (full.limit, "queue_full") if full else self._place.line.obstacle
 
     def note_sent(self) -> None:
         """Also if that has failed."""
@@ -76,13 +77,13 @@ class WaitingCall:
                 yield from self._keep_order(node, answer)
             elif answer and answer[at := 1 if isinstance(answer[4], list) else 2] >= 0:  # the node has not counted the held calls
                 answer[at] = max(answer[at], math.ceil(1000 * (place.due - time.monotonic())))
-            self.is_crowded_out = not answered and (place.is_surplus or not self._lines.nodes_fail(place.begun, time.monotonic()))
+            self.is_crowded_out = not answered and (bool(place.surplus_at) or not self._lines.nodes_fail(place.begun, time.monotonic()))
             return node, answer
         finally:
             self._lines.leave(place, self._spare(answered[1]) if answered and answered[0] else None)
 
     def _is_held(self) -> bool:
-        return not (self._place.is_seated or self._place.is_surplus)
+        return not (self._place.is_seated or self._place.surplus_at)
 
     def _sleep(self, ends: Callable[[], float]) -> Generator[Any, Any, None]:
         while self.goes_on() and self._is_held() and (left := ends() - time.monotonic()) > 0:

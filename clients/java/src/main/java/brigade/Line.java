@@ -21,7 +21,7 @@ final class Line {
         static final Outlook UNKNOWN = new Outlook(0, 0, 0, 0, Long.MAX_VALUE / 4, 0);
     }
 
-    /** From the latest refusal. */
+    /** Why a call has not had its turn. */
     record Obstacle(String limit, String reason) {
     }
 
@@ -66,7 +66,7 @@ final class Line {
         width = value;
     }
 
-    /** Null if none is known. */
+    /** From the latest refusal. Null if none is known. */
     Obstacle obstacle() {
         return obstacle;
     }
@@ -104,7 +104,7 @@ final class Line {
             if (due > cutoff) {
                 waiter.onHopeless(due);
             } else if (told.maxWaiting() > 0 && seats + staying.size() >= told.maxWaiting()) {
-                waiter.onSurplus();
+                waiter.onSurplus(told.part());
             } else {
                 staying.put(waiter, hasOneLimit && told.pace() > 0 ? cost : 0);
                 stayingCost += staying.get(waiter);

@@ -130,8 +130,8 @@ final class Waiter {
         shortenWait(0);
     }
 
-    void onSurplus() {
-        after(0, () -> endIfHeld(true, null));
+    void onSurplus(int part) {
+        after(0, () -> endIfHeld(true, new Line.Obstacle(parts.get(part).limit(), "queue_full")));
     }
 
     private void awaitLane() {
