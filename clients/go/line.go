@@ -8,6 +8,8 @@ import (
 	"time"
 )
 
+const apart = 50 * time.Millisecond // by which two arrivals must differ, so that the nodes surely see their order
+
 // line has the calls for the same limits, keys and priorities: their order, and which of them may stay (protocol 16.4).
 // The mutex of lines guards it.
 type line struct {
@@ -15,9 +17,12 @@ type line struct {
 	held, unscreened list.List // of *waiter
 	order            []*waiter // the seated calls that nobody has passed
 	seats, width     int
-	unsent           int     // seated calls that are still connecting
-	staying          int     // held calls that have passed the screening
-	cost             float64 // that those have counted
+	unsent           int                 // seated calls that are still connecting
+	staying          int                 // held calls that have passed the screening
+	cost             float64             // that those have counted
+	room             int                 // how many of its first calls the limits with keys would admit
+	departures       [widthMin]time.Time // of its first calls, the latest first
+	latestArrival    time.Time           // of those that were sent
 
 	obstacle atomic.Pointer[obstacle] // of its latest refusal; needs no mutex
 }
@@ -38,6 +43,7 @@ type waiter struct {
 	line                        *line
 	parts                       []taking
 	begun                       time.Time
+	arrival                     time.Time // when it would have joined the nodes' queues, if seats were never short; set before isSeated and polls
 	inLine, inUnscreened        *list.Element
 	inQueues                    [kinds]*list.Element
 	isNewcomer                  bool // it has begun its line
@@ -92,6 +98,39 @@ func (l *line) noteAnswer(answer []any, limit string) {
 	if reason := refusalOf(answer).Reason; reason != "" && reason != "too_costly" { // that says nothing of other calls
 		l.obstacle.Store(&obstacle{limit, reason})
 	}
+}
+
+// noteDeparture takes how many more such calls each limit would admit now, or nil after no decision.
+func (l *line) noteDeparture(w *waiter, spare []float64, now time.Time) {
+	if spare != nil {
+		width, room := float64(widthMax), float64(widthMin)
+		for i, more := range spare {
+			if width = math.Min(width, more); w.parts[i].key != "" {
+				room = math.Min(room, 1+more)
+			}
+		}
+		l.width, l.room = int(math.Max(width, widthMin)), int(math.Max(room, 1))
+	}
+	if w.isSeated.Load() || w.polls.Load() {
+		copy(l.departures[1:], l.departures[:])
+		l.departures[0] = now
+	}
+}
+
+// date is for the first held call. A backlog arrives bit by bit, or it would pass other tenants (W11).
+func (l *line) date(w *waiter) {
+	if back := l.room - l.seats; back > 0 && !w.polls.Load() {
+		if w.arrival = later(w.begun, l.departures[back-1]); l.seats > 0 {
+			w.arrival = later(w.arrival, l.latestArrival.Add(apart))
+		}
+	}
+}
+
+func later(one, other time.Time) time.Time {
+	if one.After(other) {
+		return one
+	}
+	return other
 }
 
 func (l *line) unlist(w *waiter) {

@@ -3,6 +3,7 @@ package brigade
 import (
 	"container/list"
 	"fmt"
+	"sort"
 	"sync"
 	"time"
 )
@@ -23,8 +24,7 @@ const (
 type kind int
 
 const (
-	seat      kind = iota // the first call of each line that has none; it polls
-	spareSeat             // a polling call whose tokens others have taken
+	spareSeat kind = iota // a polling call whose tokens others have taken
 	lane                  // for one poll, or a last try
 	visit                 // a short wait in the node's queue, since a poll does not find a slot that others wait for
 	kinds
@@ -34,6 +34,8 @@ const (
 type lines struct {
 	mutex               sync.Mutex
 	byName              map[string]*line
+	seats               int       // that are taken, without the spare ones
+	polling             []*waiter // the first call of each line that has no seat, by arrival, in which order they get seats
 	taken               [kinds]int
 	queues              [kinds]list.List // of *waiter
 	wasPassed           [kinds]bool      // at its latest turn
@@ -52,7 +54,7 @@ func (l *lines) join(asked *command, now time.Time) (w *waiter, screens bool) {
 	defer l.mutex.Unlock()
 	isNew := l.byName[name] == nil
 	if isNew {
-		l.byName[name] = &line{name: name, width: widthMin}
+		l.byName[name] = &line{name: name, width: widthMin, room: widthMin}
 	}
 	w = &waiter{line: l.byName[name], parts: asked.parts, begun: now, isNewcomer: isNew, changed: make(chan struct{}, 1)}
 	w.cutoff.Store(int64(asked.wait))
@@ -93,9 +95,15 @@ func (l *lines) screen(one *line, told outlook) {
 	one.screen(told)
 }
 
-func (l *lines) noteSent(w *waiter) {
+func (l *lines) noteSent(w *waiter, arrival, now time.Time) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
+	if arrival.IsZero() {
+		arrival = now
+	}
+	if w.isUnsent {
+		w.line.latestArrival = arrival
+	}
 	w.line.noteSent(w)
 	l.advance(w.line)
 }
@@ -170,15 +178,13 @@ func (l *lines) pop(what kind) *waiter {
 	return w
 }
 
-// leave takes the line's new width, or 0 after no decision.
-func (l *lines) leave(w *waiter, width int) {
+func (l *lines) leave(w *waiter, spare []float64, now time.Time) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if l.unlist(w); width > 0 {
-		w.line.width = width
-	}
-	if w.isSeated.Load() {
+	l.unlist(w)
+	if w.line.noteDeparture(w, spare, now); w.isSeated.Load() {
 		w.line.unseat(w)
+		l.advance(w.line) // its next call may be the earliest of all
 		l.passSeat(w)
 	}
 	if l.advance(w.line); w.line.seats == 0 && w.line.held.Len() == 0 {
@@ -189,12 +195,16 @@ func (l *lines) leave(w *waiter, width int) {
 func (l *lines) advance(one *line) {
 	for one.held.Len() > 0 && (one.unsent == 0 || one.width >= widthMax) { // or it could take the last token before them
 		first := one.held.Front().Value.(*waiter)
-		if one.seats == 0 && l.taken[seat] < seatsMax || one.seats < one.width && l.taken[seat] < widthMax {
+		if one.seats == 0 && l.seats < seatsMax || one.seats < one.width && l.seats < widthMax {
 			l.seat(first)
 			continue
 		}
 		if one.seats == 0 && !first.polls.Load() {
-			if l.enqueue(seat, first); first.isNewcomer {
+			one.date(first)
+			at := sort.Search(len(l.polling), func(i int) bool { return l.polling[i].arrival.After(first.arrival) })
+			l.polling = append(l.polling, nil)
+			copy(l.polling[at+1:], l.polling[at:])
+			if l.polling[at] = first; first.isNewcomer {
 				if l.newcomers = append(l.newcomers, first); len(l.newcomers) > newcomersMax {
 					l.newcomers = l.newcomers[1:]
 				}
@@ -212,8 +222,8 @@ func (l *lines) passSeat(leaving *waiter) {
 		l.fillSpareSeat()
 		return
 	}
-	if l.taken[seat]--; l.queues[seat].Len() > 0 {
-		l.seat(l.pop(seat))
+	if l.seats--; len(l.polling) > 0 {
+		l.seat(l.polling[0])
 	}
 }
 
@@ -227,8 +237,9 @@ func (l *lines) fillSpareSeat() {
 }
 
 func (l *lines) seat(w *waiter) {
+	w.line.date(w)
 	if l.unlist(w); !w.hasSpareSeat {
-		l.taken[seat]++
+		l.seats++
 	}
 	w.line.seats++
 	w.line.unsent++
@@ -239,15 +250,20 @@ func (l *lines) seat(w *waiter) {
 }
 
 func (l *lines) unlist(w *waiter) {
-	w.line.unlist(w)
-	l.dequeue(seat, w)
-	l.dequeue(spareSeat, w)
-	for i, one := range l.newcomers {
-		if one == w {
-			l.newcomers = append(l.newcomers[:i], l.newcomers[i+1:]...)
-			break
+	if w.line.unlist(w); w.polls.Load() && !w.isSeated.Load() {
+		l.polling = without(l.polling, w, sort.Search(len(l.polling), func(i int) bool { return !l.polling[i].arrival.Before(w.arrival) }))
+		l.newcomers = without(l.newcomers, w, 0)
+		l.dequeue(spareSeat, w)
+	}
+}
+
+func without(all []*waiter, w *waiter, from int) []*waiter {
+	for i := from; i < len(all); i++ {
+		if all[i] == w {
+			return append(all[:i], all[i+1:]...)
 		}
 	}
+	return all
 }
 
 func (l *lines) noteRound(isDecided bool, now time.Time) {

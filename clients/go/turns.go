@@ -25,6 +25,7 @@ type turn struct {
 	waiter               *waiter
 	ends                 time.Time // its wait
 	pollsSince, promised time.Time // the latter is the earliest time that a refusal has told
+	wasHeld              bool
 	node                 *node
 	answer               []any
 	err                  error
@@ -35,14 +36,14 @@ func (c *Client) askInTurn(ctx context.Context, asked *command) (*node, []any, e
 	closings := c.closings.Load()
 	asked.goesOn = func() bool { return c.closings.Load() == closings }
 	w, screens := c.lines.join(asked, time.Now())
-	asked.onSent = func() { c.lines.noteSent(w) }
+	asked.onSent = func() { c.lines.noteSent(w, asked.queuedAt, time.Now()) }
 	if screens {
 		go c.screen()
 	}
-	t := &turn{client: c, asked: asked, waiter: w, ends: w.begun.Add(asked.wait)}
-	defer func() { c.lines.leave(w, t.width()) }()
-	if w.isSeated.Load() || t.awaitSeat(ctx) {
-		t.node, t.answer, t.err = c.askWhileWaiting(ctx, asked, t.ends, w.waitLeft())
+	t := &turn{client: c, asked: asked, waiter: w, ends: w.begun.Add(asked.wait), wasHeld: !w.isSeated.Load()}
+	defer func() { c.lines.leave(w, t.spare(), time.Now()) }()
+	if !t.wasHeld || t.awaitSeat(ctx) {
+		t.node, t.answer, t.err = t.ask(ctx, w.waitLeft())
 	}
 	if t.answer != nil && t.answer[0] == 1 {
 		for passes := false; !c.lines.mayReturn(w, passes); {
@@ -57,6 +58,13 @@ func (c *Client) askInTurn(ctx context.Context, asked *command) (*node, []any, e
 		raiseRetry(t.answer, int((time.Duration(w.due.Load()) - time.Since(w.begun)).Milliseconds()))
 	}
 	return t.node, t.answer, t.err
+}
+
+func (t *turn) ask(ctx context.Context, most time.Duration) (*node, []any, error) {
+	if w := t.waiter; t.wasHeld && (w.isSeated.Load() || w.polls.Load()) && !w.arrival.IsZero() && time.Since(w.arrival) > apart {
+		t.asked.queuedAt = w.arrival
+	}
+	return t.client.askWhileWaiting(ctx, t.asked, t.ends, most)
 }
 
 // awaitSeat returns false if the call has ended without one.
@@ -121,9 +129,6 @@ func (t *turn) plan(refusal Decision, now time.Time) time.Time {
 		t.client.lines.want(visit, w)
 	}
 	if tellsTime(refusal) {
-		if t.asked.queuedAt = (time.Time{}); w.isNewcomer { // or a backlog would pass other tenants
-			t.asked.queuedAt = w.begun
-		}
 		if due := now.Add(time.Duration(refusal.RetryAfterMs) * time.Millisecond); t.promised.IsZero() || due.Before(t.promised) {
 			t.promised = due
 		} else if !now.Before(t.promised) {
@@ -138,7 +143,7 @@ func (t *turn) visit(ctx context.Context) bool {
 	t.client.lines.release(lane, t.waiter)
 	defer t.client.lines.release(visit, t.waiter)
 	t.asked.stay = visiting
-	n, answer, err := t.client.askWhileWaiting(ctx, t.asked, t.ends, t.waiter.waitLeft())
+	n, answer, err := t.ask(ctx, t.waiter.waitLeft())
 	if t.asked.stay = 0; answer != nil && answer[0] == 0 && answer[2] == -1 {
 		return false
 	}
@@ -155,7 +160,7 @@ func (t *turn) poll(ctx, held context.Context) (refusal Decision, hasEnded bool)
 	if _, isWrong := err.(*RequestError); !isWrong && !peeked.Admitted && !(peeked.Decided && t.isHopeless(peeked)) {
 		return peeked, false
 	}
-	n, answer, err := t.client.askWhileWaiting(ctx, t.asked, t.ends, shorter(pollingWait, t.waiter.waitLeft()))
+	n, answer, err := t.ask(ctx, shorter(pollingWait, t.waiter.waitLeft()))
 	if answer != nil && answer[0] == 0 && !t.asked.isCharge() {
 		t.waiter.line.noteAnswer(answer, t.asked.parts[0].limit)
 		if refusal = refusalOf(answer); refusal.Reason == "" && peeked.Admitted { // the next peek tells the real one
@@ -198,20 +203,20 @@ func (t *turn) isHopeless(refusal Decision) bool {
 	return left <= 0 || refusal.RetryAfterMs == -2 || refusal.Reason != noSlot && int64(refusal.RetryAfterMs) > left.Milliseconds()
 }
 
-// width is how many calls like this one the bucket has tokens for, within bounds. It is 0 without a decision.
-func (t *turn) width() int {
+// spare is how many calls like this one each bucket has tokens for. It is nil without a decision.
+func (t *turn) spare() []float64 {
 	if t.answer == nil {
-		return 0
-	} else if t.answer[0] != 1 {
-		return widthMin
+		return nil
 	}
-	width := float64(widthMax)
-	for i, one := range resultsOf(t.answer) {
-		if cost := t.waiter.cost(i); cost > 0 {
-			width = math.Min(width, float64(acquired(one.([]any)).Remaining)/cost)
+	spare := make([]float64, len(t.waiter.parts))
+	if t.answer[0] == 1 {
+		for i, one := range resultsOf(t.answer) {
+			if spare[i] = math.Inf(1); t.waiter.cost(i) > 0 {
+				spare[i] = float64(acquired(one.([]any)).Remaining) / t.waiter.cost(i)
+			}
 		}
 	}
-	return int(math.Max(width, widthMin))
+	return spare
 }
 
 // napAfter grows with the time for which a call has polled, so that many calls do not keep the nodes busy.

@@ -49,7 +49,7 @@ def seats_taken(client: Driver, relays: Relays, node: Node, count: int) -> Itera
     assert have_their_turn(*client.do("end_batch")["decisions"])
 
 
-def test_quiet_keys_and_backlogs_take_turns_at_a_seat(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+def test_seats_go_by_arrival_and_a_backlog_arrives_call_by_call(client: Driver, relays: Relays, nodes: list[Node]) -> None:
     def passes_to(key: str, turn: int = 1) -> None:
         until(lambda: seated(relays).count(key) >= turn, f"{key} gets the seat")
 
@@ -73,9 +73,10 @@ def test_quiet_keys_and_backlogs_take_turns_at_a_seat(client: Driver, relays: Re
             begin(client, key)
             until(lambda key=key: polls(relays, key), "the call polls")
         exempt(nodes[0], "wait-one", first)
-        passes_to(later)
-        exempt(nodes[0], "wait-one", later)
         passes_to(second, turn=2)
+        exempt(nodes[0], "wait-one", second)
+        passes_to(quiet)
+        assert later not in seated(relays)
         for key in keys:
             exempt(nodes[0], "wait-one", key)
 

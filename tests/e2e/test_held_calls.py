@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import itertools
 import socket
+import statistics
 import sys
 import threading
 import time
@@ -109,7 +110,7 @@ def test_a_call_beyond_max_waiting_names_the_full_limit(client: Driver, relays: 
         until(lambda: len(waits_asked(relays)) >= WIDTH, "the first calls wait at a node")
         refusal = until(lambda: (one := client.do("acquire_all", parts=parts, wait_ms=2000))["reason"] == "queue_full" and one, "the eleventh is refused")
         client.do("close")
-    assert refusal["refused_by"] == "wait-ten" and [one["reason"] for one in refusal["results"]] == [None, "queue_full"]
+    assert refusal["refused_by"] == "wait-ten" and [one.get("reason") for one in refusal["results"]] == [None, "queue_full"]
 
 
 def test_a_tenants_backlog_is_not_capped_by_a_shared_limit(client: Driver, relays: Relays, nodes: list[Node]) -> None:
@@ -124,6 +125,31 @@ def test_a_tenants_backlog_is_not_capped_by_a_shared_limit(client: Driver, relay
             client.do("begin_all", parts=parts, wait_ms=LONG_MS)
     assert client.do("acquire_all", parts=parts, wait_ms=1000)["reason"] == "empty"
     client.do("close")
+
+
+def test_tenants_without_seats_keep_their_order_in_a_shared_queue(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    shared = f"ordered-{client.name}"
+    nodes[0].cli("limit", "apply", "-", stdin=f"limits: [{{name: {shared}, rate: 40/s, burst: 1, max_pause: 1m, queue: {{max_wait: 10m}}}}]")
+    until(lambda: ask(nodes[0], {"limit": shared, "for_ms": 60_000}, "/v1/pause")[0] == 200, "the shared limit is paused")
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    # The second wave is held, since half of the seats are taken. The last two get no seat at all.
+    first, *others = [[next(KEYS) for _ in range(SEATS // 2)] for _ in range(4)]
+    waves = [first, first[:SEATS // 4], *others]
+    for wave, sent in zip(waves, [SEATS // 2, 0, SEATS, 0, 0], strict=True):
+        with contextlib.nullcontext() if sent else screened(relays):
+            for key in wave:
+                client.do("begin_all", parts=[{"limit": "wait-rate", "key": key}, {"limit": shared}], wait_ms=LONG_MS)
+            until(lambda sent=sent: len(waits_asked(relays)) >= sent, "the calls with seats are sent")
+    nodes[0].cli("unban", shared)
+
+    def admitted() -> list[str]:
+        asked = (one.command.decode().split() for one in relays.exchanges.copy() if b"ACQUIREALL" in one.command and one.answer.split()[1] == b":1")
+        return [words[words.index("KEY") + 2] for words in asked]
+
+    until(lambda: len(admitted()) == sum(map(len, waves)), "all have had their turn")
+    turns = {key: iter([turn for turn, one in enumerate(admitted()) if one == key]) for key in admitted()}
+    quartiles = [statistics.quantiles(next(turns[key]) for key in wave) for wave in waves]
+    assert all(earlier[-1] < later[0] for earlier, later in itertools.pairwise(quartiles))
 
 
 @pytest.mark.parametrize("wait_ms", [550_000, HOUR_MS], ids=["its own wait", "max_wait"])

@@ -3,6 +3,7 @@
 const {Fifo} = require('./fifo');
 
 const WIDTH_MIN = 4; // seats of a line whose buckets are empty; a program that was blocked finds so many turns at once
+const APART_MS = 50; // by which two arrivals must differ, so that the nodes surely see their order
 
 /**
  * @typedef {import('./backlog').Part & {priority?: string}} Part
@@ -12,6 +13,8 @@ const WIDTH_MIN = 4; // seats of a line whose buckets are empty; a program that 
 
 class Place {
   due = 0; // the turn of a hopeless call
+  arrival = Infinity; // when it would have joined the nodes' queues, if seats were never short
+  polls = false;
   isSeated = false;
   /** @type {Part | undefined} whose queue has no room for it */
   surplusAt;
@@ -50,6 +53,10 @@ class Line {
   /** @type {Map<Place, number>} with the cost that later calls surely wait for */
   #staying = new Map();
   #cost = 0; // of those
+  #room = WIDTH_MIN; // how many of its first calls the limits with keys would admit
+  /** @type {number[]} of its first calls, the latest first */
+  #departures = [];
+  latestArrival = 0; // of those that were sent
 
   /** @param {string} name */
   constructor(name) {
@@ -64,6 +71,29 @@ class Line {
     if (answer?.[0] !== 0) return;
     const [limit, reason] = Array.isArray(answer[4]) ? answer.slice(2) : [asked, answer[7]];
     if (reason && reason !== 'too_costly') this.obstacle = {limit, reason}; // that says nothing of other calls
+  }
+
+  /**
+   * @param {Place} place
+   * @param {number[] | undefined} spare how many more such calls each limit would admit now, if a node has said so
+   * @param {number} now
+   */
+  noteDeparture(place, spare, now) {
+    if (spare) {
+      this.width = Math.max(WIDTH_MIN, Math.min(...spare));
+      this.#room = Math.min(WIDTH_MIN, 1 + Math.max(0, Math.min(...spare.filter((_, i) => place.parts[i].key.length > 0))));
+    }
+    if ((place.isSeated || place.polls) && this.#departures.unshift(now) > WIDTH_MIN) this.#departures.pop();
+  }
+
+  /**
+   * A backlog arrives bit by bit, or it would pass other tenants (W11).
+   * @param {Place} place the first held one
+   */
+  date(place) {
+    const back = this.#room - this.seated;
+    if (back <= 0 || place.polls) return;
+    place.arrival = Math.max(place.begun, this.#departures[back - 1] ?? 0, this.seated > 0 ? this.latestArrival + APART_MS : 0);
   }
 
   /** @param {Place} place */
@@ -126,4 +156,4 @@ class Line {
   }
 }
 
-module.exports = {Line, Place, WIDTH_MIN};
+module.exports = {APART_MS, Line, Place};

@@ -5,7 +5,7 @@
 // wait for, so such a call also takes turns at visiting the node's queue.
 const {Fifo} = require('./fifo');
 const {keyName} = require('./keys');
-const {Line, Place, WIDTH_MIN} = require('./line');
+const {Line, Place} = require('./line');
 
 const SEATS = 64;
 const SHARED_SEATS = 32; // the others are kept for lines that have none
@@ -82,7 +82,8 @@ class Lines {
   #inSpareSeats = new Set();
   /** @type {Place[]} among the polling calls */
   #newcomers = [];
-  #polling = new Queue(this.#newcomers);
+  /** @type {Place[]} by arrival, in which order they get seats */
+  #polling = [];
   #overdue = new Queue(this.#newcomers); // the polling calls that want a spare seat
   lanes = new Pool(LANES, new Queue(this.#newcomers));
   visits = new Pool(VISITS, new Queue(this.#newcomers));
@@ -106,28 +107,35 @@ class Lines {
 
   /**
    * @param {Place} place
-   * @param {number} [spare] for how many more such calls its decision has shown tokens
+   * @param {number[] | undefined} spare
+   * @param {number} now
    */
-  leave(place, spare = place.line.width) {
+  leave(place, spare, now) {
     const {line} = place;
-    line.width = spare > WIDTH_MIN ? spare : WIDTH_MIN;
+    line.noteDeparture(place, spare, now);
     this.#unlist(place);
     this.leavePools(place);
     if (place.isSeated) {
       line.unseat(place);
+      this.#advance(line); // its next call may be the earliest of all
       this.#passSeat(place);
     }
     this.#advance(line);
   }
 
-  /** @param {Place} place */
-  noteSent(place) {
-    if (place.line.unsent.delete(place)) this.#advance(place.line);
+  /**
+   * @param {Place} place
+   * @param {number} arrival
+   */
+  noteSent(place, arrival) {
+    if (!place.line.unsent.delete(place)) return;
+    place.line.latestArrival = arrival;
+    this.#advance(place.line);
   }
 
   /** @param {Place} place */
   wantSpareSeat(place) {
-    if (this.#polling.has(place) && !this.#overdue.has(place)) this.#overdue.add(place);
+    if (place.polls && !place.isSeated && !this.#overdue.has(place)) this.#overdue.add(place);
     this.#giveSpareSeat();
   }
 
@@ -144,7 +152,7 @@ class Lines {
       return;
     }
     this.#seated--;
-    if (this.#polling.first) this.#seat(this.#polling.pop());
+    if (this.#polling.length > 0) this.#seat(this.#polling[0]);
   }
 
   #giveSpareSeat() {
@@ -164,8 +172,10 @@ class Lines {
     const {first} = line.held;
     if (!first) {
       this.#lines.delete(line.name);
-    } else if (!this.#polling.has(first)) {
-      this.#polling.add(first);
+    } else if (!first.polls) {
+      line.date(first);
+      first.polls = true;
+      this.#polling.splice(countWhile(this.#polling, (one) => one.arrival <= first.arrival), 0, first);
       if (first.isNewcomer && this.#newcomers.unshift(first) > NEWCOMERS) this.#newcomers.pop();
       this.lanes.want(first);
     }
@@ -173,6 +183,7 @@ class Lines {
 
   /** @param {Place} place */
   #seat(place) {
+    place.line.date(place);
     this.#unlist(place);
     place.line.seated++;
     place.line.order.push(place);
@@ -185,9 +196,26 @@ class Lines {
   /** @param {Place} place */
   #unlist(place) {
     place.line.unlist(place);
-    for (const queue of [this.#polling, this.#overdue]) queue.delete(place);
+    if (!place.polls || place.isSeated) return;
+    this.#polling.splice(this.#polling.indexOf(place, countWhile(this.#polling, (one) => one.arrival < place.arrival)), 1);
+    this.#overdue.delete(place);
     if (this.#newcomers.includes(place)) this.#newcomers.splice(this.#newcomers.indexOf(place), 1);
   }
+}
+
+/**
+ * A binary search.
+ * @param {Place[]} places
+ * @param {(place: Place) => boolean} holds for the first ones only
+ */
+function countWhile(places, holds) {
+  let [low, high] = [0, places.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (holds(places[middle])) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 module.exports = {Lines};

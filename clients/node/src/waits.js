@@ -1,6 +1,7 @@
 'use strict';
 // Takes a call with `waitMs` through its line, and then through its rounds at the nodes.
 const {costWord} = require('./costs');
+const {APART_MS} = require('./line');
 const {Lines} = require('./lines');
 const {Screening} = require('./screening');
 const {Stop} = require('./stops');
@@ -19,7 +20,7 @@ const WORKING_MS = 1000; // for which a decision does
  * @typedef {import('./line').Part} Part
  * @typedef {{parts: Part[], waitMs: number, timeoutMs: number, stop: Stop, obstacle?: object, queuedAt?: number, heldAt?: number}} Request
  * @typedef {{answer?: any[]} | undefined} Found a node's answer, NO_ROOM, or nothing
- * @typedef {{request: Request, attempts: Attempt[], place: import('./line').Place, ends: number, expires: number}} Wait
+ * @typedef {{request: Request, attempts: Attempt[], place: import('./line').Place, ends: number, expires: number, wasHeld: boolean}} Wait
  */
 
 class Waits {
@@ -54,7 +55,7 @@ class Waits {
     this.#stops.add(stop);
     let found;
     try {
-      found = await this.#wait({request, attempts, place, ends: place.cutoff, expires: Infinity});
+      found = await this.#wait({request, attempts, place, ends: place.cutoff, expires: Infinity, wasHeld: !place.isSeated});
       const answer = found?.answer ?? [];
       const at = Array.isArray(answer[4]) ? 1 : 2;
       if (answer[at] >= 0) answer[at] = Math.max(answer[at], Math.ceil(place.due - performance.now())); // the node has not counted the held calls
@@ -64,7 +65,7 @@ class Waits {
       return found;
     } finally {
       this.#stops.delete(stop);
-      this.#lines.leave(place, found?.answer && spareOf(found.answer, parts));
+      this.#lines.leave(place, found?.answer && spareOf(found.answer, parts), performance.now());
     }
   }
 
@@ -108,7 +109,6 @@ class Waits {
       // Only a node knows each limit's max_wait.
       if (answer && (retryOf(answer) < 0 || (promised === Infinity && place.parts.length > 1))) visits.want(place);
       if (answer && retryOf(answer) >= 0) {
-        request.queuedAt = place.isNewcomer ? place.begun : undefined; // or a backlog would pass other tenants
         if (now >= promised) this.#lines.wantSpareSeat(place);
         promised = Math.min(promised, now + retryOf(answer));
       }
@@ -163,9 +163,11 @@ class Waits {
    * @param {number} mostMs
    * @param {number} [stayMs] of a visit
    */
-  async #askInRounds({request, attempts, place, ends}, mostMs, stayMs) {
+  async #askInRounds({request, attempts, place, ends, wasHeld}, mostMs, stayMs) {
     const waitMaxMs = Math.max(0, Math.min(mostMs, Math.ceil(place.cutoff - performance.now())));
-    const asked = Object.assign(request, {waits: true, waitMaxMs, stayMs, lingersUntil: 0, onSent: () => this.#lines.noteSent(place)});
+    if (wasHeld && performance.now() > place.arrival + APART_MS) request.queuedAt = place.arrival;
+    const onSent = () => this.#lines.noteSent(place, request.queuedAt ?? performance.now());
+    const asked = Object.assign(request, {waits: true, waitMaxMs, stayMs, lingersUntil: 0, onSent});
     for (let rounds = 0; !request.stop.isStopped; rounds++) {
       asked.waitMs = Math.max(0, Math.ceil(ends - performance.now()));
       const found = await this.#round(asked, attempts);
@@ -235,7 +237,8 @@ function pauseOf(answer, ageMs) {
  */
 function spareOf(answer, parts) {
   const each = Array.isArray(answer[4]) ? answer[4] : [answer];
-  return answer[0] === 1 ? Math.min(...parts.map(({cost}, i) => (cost > 0 ? Math.floor(each[i][1] / cost) : Infinity))) : 0;
+  if (answer[0] !== 1) return parts.map(() => 0);
+  return parts.map(({cost}, i) => (cost > 0 ? Math.floor(each[i][1] / cost) : Infinity));
 }
 
 module.exports = {Waits};

@@ -9,6 +9,7 @@ from ._costs import cost_number
 from ._requests import Event, Part
 
 WIDTH = 4  # seats of a line whose limit has no tokens to spare
+APART = 0.05  # seconds by which two arrivals must differ, so that the nodes surely see their order
 
 
 class Outlook(typing.NamedTuple):
@@ -31,6 +32,7 @@ class Place:
         self.costs = [cost if 0 < (cost := cost_number(part.cost)) < math.inf else 0.0 for part in parts]
         self.cutoff = begun + wait  # the time of its last try
         self.due = 0.0  # the turn of a hopeless call
+        self.arrival = math.inf  # when it would have joined the nodes' queues, if seats were never short
         self.is_seated = self.polls = self.is_admitted = False
         self.surplus_at: Part | None = None  # whose queue has no room for it
         self.is_newcomer = False  # it has begun its line
@@ -49,6 +51,15 @@ class Line:
         self.unsent: set[Place] = set()  # those that are still connecting
         self._staying: dict[Place, float] = {}  # with the cost that later calls surely wait for
         self._cost = 0.0  # of those
+        self.room = WIDTH  # how many of its first calls the limits with keys would admit
+        self.departures = collections.deque[float](maxlen=WIDTH)  # of its first calls
+        self.latest_arrival = -math.inf  # of those that were sent
+
+    def date(self, place: Place) -> None:
+        """For the first held call. A backlog arrives bit by bit, or it would pass other tenants (W11)."""
+        if (back := self.room - self.seated) > 0 and not place.polls:
+            had_room = self.departures[-back] if back <= len(self.departures) else place.begun
+            place.arrival = max(place.begun, had_room, self.latest_arrival + APART if self.seated else had_room)
 
     def unlist(self, place: Place) -> None:
         del self.held[place]

@@ -5,8 +5,10 @@ a *line*, and only its first few are seated. If no seat is left for a line, its 
 not find a slot that others wait for, so such a call also takes turns at *visiting* the node's queue.
 """
 
+import bisect
 import collections
 import math
+import operator
 import os
 import threading
 from collections.abc import Callable, Hashable
@@ -21,6 +23,7 @@ LANES = VISITS = 16
 NEWCOMERS = 64  # the latest ones, which may pass other calls
 FAILING = 5.0  # seconds for which a round without a decision shows that the nodes fail
 WORKING = 1.0  # seconds for which a decision shows that they do not
+ARRIVAL = operator.attrgetter("arrival")
 
 
 class Queue:
@@ -70,7 +73,8 @@ class Lines:
         self._lock = threading.RLock()  # the collector may end a call in any thread
         self._lines: dict[Hashable, Line] = {}
         self._newcomers = collections.deque[Place](maxlen=NEWCOMERS)  # among the polling calls
-        self._polling, self._overdue = Queue(self._newcomers), Queue(self._newcomers)  # for a seat, and for a spare one
+        self._polling: list[Place] = []  # by arrival, in which order they get seats
+        self._overdue = Queue(self._newcomers)  # for a spare seat
         self.lanes, self.visits = (Pool(size, Queue(self._newcomers), self._lock) for size in (LANES, VISITS))
         self._in_spare_seats: set[Place] = set()
         self._unscreened: dict[Line, None] = {}
@@ -112,10 +116,12 @@ class Lines:
         with self._lock:
             line.screen(outlook)
 
-    def note_sent(self, place: Place) -> None:
+    def note_sent(self, place: Place, arrival: float) -> None:
         with self._lock:
-            place.line.unsent.discard(place)
-            self._advance(place.line)
+            if place in place.line.unsent:
+                place.line.unsent.remove(place)
+                place.line.latest_arrival = arrival
+                self._advance(place.line)
 
     def may_return(self, place: Place, *, passes: bool) -> bool:
         with self._lock:
@@ -123,18 +129,22 @@ class Lines:
 
     def want_spare_seat(self, place: Place) -> None:
         with self._lock:
-            if place in self._polling.places:
+            if place.polls and not place.is_seated:
                 self._overdue.places[place] = None
                 self._fill_spare_seat()
 
-    def leave(self, place: Place, spare: float | None) -> None:
-        """`spare`: how many more such calls the limits would admit now, if a node has said so."""
+    def leave(self, place: Place, spare: list[float] | None, now: float) -> None:
+        """`spare`: how many more such calls each limit would admit now, if a node has said so."""
         with self._lock:
             line = place.line
             if spare is not None:
-                line.width = int(max(WIDTH, min(spare, SHARED_SEATS)))
+                line.width = int(max(WIDTH, min([SHARED_SEATS, *spare])))
+                line.room = int(min([WIDTH, *(1 + max(0, more) for more, part in zip(spare, place.parts, strict=False) if part.key)]))
+            if place.is_seated or place.polls:
+                line.departures.append(now)
             if place.is_seated:
                 line.unseat(place)
+                self._advance(line)  # its next call may be the earliest of all
                 self._pass_seat(place)
             else:
                 self._unlist(place)
@@ -165,7 +175,9 @@ class Lines:
                 break
             self._seat(next(iter(line.held)))
         if line.held and not line.seated and not (first := next(iter(line.held))).polls:
-            first.polls, self._polling.places[first] = True, None
+            line.date(first)
+            first.polls = True
+            bisect.insort(self._polling, first, key=ARRIVAL)
             if first.is_newcomer:
                 self._newcomers.append(first)
             first.event.set()
@@ -176,8 +188,8 @@ class Lines:
             self._fill_spare_seat()
             return
         self._seats -= 1
-        if self._polling.places:
-            self._seat(self._polling.pop())
+        if self._polling:
+            self._seat(self._polling[0])
 
     def _fill_spare_seat(self) -> None:
         if self._overdue.places and len(self._in_spare_seats) < SPARE_SEATS:
@@ -186,12 +198,14 @@ class Lines:
 
     def _unlist(self, place: Place) -> None:
         place.line.unlist(place)
-        for queue in (self._polling, self._overdue):
-            queue.places.pop(place, None)
-        if place.polls and place in self._newcomers:
-            self._newcomers.remove(place)
+        if place.polls:
+            del self._polling[self._polling.index(place, bisect.bisect_left(self._polling, place.arrival, key=ARRIVAL))]
+            self._overdue.places.pop(place, None)
+            if place in self._newcomers:
+                self._newcomers.remove(place)
 
     def _seat(self, place: Place) -> None:
+        place.line.date(place)
         self._unlist(place)
         self._seats += place not in self._in_spare_seats
         place.line.seated += 1

@@ -7,7 +7,7 @@ from collections.abc import Callable, Generator
 from typing import Any
 
 from ._backlog import Attempt
-from ._line import Place
+from ._line import APART, Place
 from ._lines import Lines
 from ._requests import Silence, Sleep
 from ._waiting import LINGERING, back_offs
@@ -53,7 +53,7 @@ class WaitingCall:
 
     def note_sent(self) -> None:
         """Also if that has failed."""
-        self._lines.note_sent(self._place)
+        self._lines.note_sent(self._place, self.queued_at or time.monotonic())
 
     def options(self, now: float) -> list[object]:
         """They begin with WAITED, so that an old node rejects all by that name."""
@@ -80,7 +80,7 @@ class WaitingCall:
             self.is_crowded_out = not answered and (bool(place.surplus_at) or not self._lines.nodes_fail(place.begun, time.monotonic()))
             return node, answer
         finally:
-            self._lines.leave(place, self._spare(answered[1]) if answered and answered[0] else None)
+            self._lines.leave(place, self._spare(answered[1]) if answered and answered[0] else None, time.monotonic())
 
     def _is_held(self) -> bool:
         return not (self._place.is_seated or self._place.surplus_at)
@@ -131,7 +131,6 @@ class WaitingCall:
                 if answer and (told is None or promised == math.inf and len(place.parts) > 1):  # only a node knows each limit's max_wait
                     visits.want(place)
                 if told is not None:
-                    self.queued_at = place.begun if place.is_newcomer else None  # or a backlog would pass other tenants
                     if now >= promised:
                         self._lines.want_spare_seat(place)
                     promised = min(promised, now + told)
@@ -169,6 +168,8 @@ class WaitingCall:
     def _ask_in_rounds(self, longest_wait: float) -> Generator[Any, Any, Answered]:
         """Asks the nodes round after round, each time for the wait that is left."""
         self.longest_wait = min(longest_wait, self._place.cutoff - time.monotonic())
+        if self._was_held and time.monotonic() > self._place.arrival + APART:
+            self.queued_at = self._place.arrival
         sleeps = back_offs(self._ends)
         while self.goes_on():
             node, answer = yield from self._round(dataclasses.replace(self._request, waiter=self, wait=max(0.0, self._ends - time.monotonic())))
@@ -196,11 +197,11 @@ class WaitingCall:
                 self._place.line.obstacle = limit, reasons[0]
         return node, answer
 
-    def _spare(self, answer: list[Any]) -> float:
+    def _spare(self, answer: list[Any]) -> list[float]:
         if answer[0] != 1:
-            return 0
+            return [0] * len(self._place.costs)
         each = answer[4] if isinstance(answer[4], list) else [answer]
-        return min((one[1] / cost for one, cost in zip(each, self._place.costs, strict=False) if cost), default=math.inf)
+        return [one[1] / cost if cost else math.inf for one, cost in zip(each, self._place.costs, strict=False)]
 
 
 def _pause(told: float | None, age: float) -> float:

@@ -25,6 +25,9 @@ final class Line {
     record Obstacle(String limit, String reason) {
     }
 
+    /** By so much two arrivals must differ, so that the nodes surely see their order. */
+    static final long APART = 50 * Background.MILLISECOND;
+
     private final Waiter newcomer; // the call that has begun it
     private final Set<Waiter> held = new LinkedHashSet<>();
     private final Set<Waiter> unscreened = new LinkedHashSet<>();
@@ -35,6 +38,9 @@ final class Line {
     private Obstacle obstacle;
     private int seats;
     private int width = Lines.WIDTH_MIN;
+    private int room = Lines.WIDTH_MIN; // how many of its first calls the limits with keys would admit
+    private final long[] departures = new long[Lines.WIDTH_MIN]; // of its first calls, the latest first
+    private long latestArrival; // of those that were sent
 
     Line(Waiter newcomer) {
         this.newcomer = newcomer;
@@ -62,8 +68,26 @@ final class Line {
         return !held.isEmpty() && seats < width && (unsent.isEmpty() || width >= Lines.WIDTH_MAX);
     }
 
-    void setWidth(int value) {
-        width = value;
+    /** Takes how many more calls like this one each limit would admit now. */
+    void noteSpare(Waiter waiter, double[] spare) {
+        width = Lines.WIDTH_MAX;
+        room = Lines.WIDTH_MIN;
+        for (int i = 0; i < spare.length; i++) {
+            width = (int) Math.min(width, Math.max(spare[i], Lines.WIDTH_MIN));
+            room = waiter.hasKey(i) ? (int) Math.min(room, 1 + Math.max(0, spare[i])) : room;
+        }
+    }
+
+    void noteDeparture(long now) {
+        System.arraycopy(departures, 0, departures, 1, departures.length - 1);
+        departures[0] = now;
+    }
+
+    /** For the first held call. A backlog arrives bit by bit, or it would pass other tenants (W11). */
+    void date(Waiter waiter) {
+        if (room > seats) {
+            waiter.arriveAfter(Math.max(departures[room - seats - 1], seats > 0 ? latestArrival + APART : 0));
+        }
     }
 
     /** From the latest refusal. Null if none is known. */
@@ -118,8 +142,8 @@ final class Line {
         unsent.add(waiter);
     }
 
-    void noteSent(Waiter waiter) {
-        unsent.remove(waiter);
+    void noteSent(Waiter waiter, long arrival) {
+        latestArrival = unsent.remove(waiter) ? arrival : latestArrival;
     }
 
     void unseat(Waiter waiter) {

@@ -1,13 +1,16 @@
 package brigade;
 
 import java.util.ArrayDeque;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 
 /** Lets a bounded number of calls wait at the nodes, and holds the others in order. Only the timer's thread uses it. */
@@ -28,7 +31,8 @@ final class Lines {
     private final Map<List<String>, Line> byName = new HashMap<>();
     private final Set<Waiter> seated = new HashSet<>();
     private final Set<Waiter> inSpareSeats = new HashSet<>(); // among those
-    private final Queue polling = new Queue(); // the first of each line that has no seat
+    // The first of each line that has no seat. They get seats in this order.
+    private final NavigableSet<Waiter> polling = new TreeSet<>(Comparator.comparingLong(Waiter::arrival).thenComparingLong(Waiter::number));
     private final Deque<Waiter> newcomers = new ArrayDeque<>(); // the polling calls that have begun their lines, the latest first
     private final Queue overdue = new Queue(); // the polling calls that want a spare seat
     private final Pool lanes = new Pool(Waiter::onLane);
@@ -103,18 +107,20 @@ final class Lines {
         return line;
     }
 
-    /** Takes the line's new width, or 0 after no decision. */
-    void leave(Waiter waiter, int width) {
+    void leave(Waiter waiter, long now) {
+        boolean wasFirst = seated.contains(waiter) || polling.contains(waiter);
         Line line = unlist(waiter);
-        if (width > 0) {
-            line.setWidth(width);
+        if (wasFirst) {
+            line.noteDeparture(now);
         }
-        if (seated.remove(waiter)) {
+        if (seated.contains(waiter)) {
             line.unseat(waiter);
+            advance(line); // its next call may be the earliest of all
+            seated.remove(waiter);
             if (inSpareSeats.remove(waiter)) {
                 fillSpareSeat();
-            } else if (!polling.waiters.isEmpty()) {
-                seat(polling.pop());
+            } else if (!polling.isEmpty()) {
+                seat(polling.first());
             }
         }
         advance(line);
@@ -125,9 +131,12 @@ final class Lines {
 
     void advance(Line line) {
         while (line.wantsSeat() && seated.size() - inSpareSeats.size() < (line.hasSeat() ? WIDTH_MAX : SEATS_MAX)) {
+            line.date(line.first());
             seat(line.first());
         }
-        if (!line.hasSeat() && line.first() != null && polling.waiters.add(line.first())) {
+        if (!line.hasSeat() && line.first() != null && !polling.contains(line.first())) {
+            line.date(line.first());
+            polling.add(line.first());
             if (line.beganWith(line.first())) {
                 newcomers.addFirst(line.first());
             }
@@ -139,7 +148,7 @@ final class Lines {
     }
 
     void wantSpareSeat(Waiter waiter) {
-        if (polling.waiters.contains(waiter)) {
+        if (polling.contains(waiter)) {
             overdue.waiters.add(waiter);
             fillSpareSeat();
         }
@@ -162,7 +171,7 @@ final class Lines {
     private Line unlist(Waiter waiter) {
         Line line = byName.get(waiter.lineName());
         line.unlist(waiter);
-        polling.waiters.remove(waiter);
+        polling.remove(waiter);
         newcomers.remove(waiter);
         overdue.waiters.remove(waiter);
         lanes.leave(waiter);

@@ -5,9 +5,11 @@ import static brigade.Background.SECOND;
 import static brigade.Background.now;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -26,6 +28,7 @@ final class Waiter {
     private static final long BLIND_NAP_MIN = 50 * MILLISECOND;
     private static final long BLIND_NAP_MAX = 5 * SECOND;
     private static final String NO_SLOT = "no_slot";
+    private static final AtomicLong NUMBERS = new AtomicLong();
 
     /** What one limit, or several, have answered. A missing reason is null. */
     private record Told(boolean admitted, long retryAfterMs, Object reason, List<?> results) {
@@ -43,6 +46,8 @@ final class Waiter {
     private final List<String> lineName;
     private final long timeout;
     private final long begun = now();
+    private final long number = NUMBERS.incrementAndGet();
+    private long arrival = Long.MAX_VALUE; // when it would have joined the nodes' queues, if seats were never short
     private long cutoff; // the time of its last try
     private long due; // the turn of a hopeless call
     private long promised = Long.MAX_VALUE; // the earliest time that a refusal has told
@@ -72,7 +77,24 @@ final class Waiter {
 
     /** A tenant's backlog takes no places of such a limit. */
     boolean isShared(int part) {
-        return parts.get(part).key().isEmpty() && parts.stream().anyMatch(other -> !other.key().isEmpty());
+        return !hasKey(part) && parts.stream().anyMatch(other -> !other.key().isEmpty());
+    }
+
+    boolean hasKey(int part) {
+        return !parts.get(part).key().isEmpty();
+    }
+
+    long number() {
+        return number;
+    }
+
+    long arrival() {
+        return arrival;
+    }
+
+    /** Only the first such time counts. */
+    void arriveAfter(long time) {
+        arrival = arrival == Long.MAX_VALUE ? Math.max(begun, time) : arrival;
     }
 
     List<String> lineName() {
@@ -154,17 +176,17 @@ final class Waiter {
 
     private void endIfHeld(boolean isQueueFull, Line.Obstacle obstacle) {
         if (isHeld()) {
-            leave(0);
+            leave();
             asking.endUnsent(isQueueFull, obstacle);
         }
     }
 
-    private void leave(int width) {
+    private void leave() {
         if (!hasLeft) {
             hasLeft = true;
             expiry.cancel(false);
             lastTry.cancel(false);
-            lines.leave(this, width);
+            lines.leave(this, now());
         }
     }
 
@@ -178,6 +200,9 @@ final class Waiter {
             isAsking = true;
             isVisiting = lines.visits().has(this);
             mayPollOn = !isSeated && !isVisiting && !OwnAnswers.isCharge(parts);
+            if (wasHeld && now() - Line.APART > arrival) {
+                asking.setQueuedAt(arrival);
+            }
             asking.takeTurn(isSeated || isVisiting ? waitLeft() : Math.min(POLLING_WAIT, waitLeft()));
         }
     }
@@ -266,9 +291,6 @@ final class Waiter {
         if (refusal != null && (!tellsTime(refusal) || promised == Long.MAX_VALUE && parts.size() > 1)) { // only a node knows each limit's max_wait
             lines.visits().want(this);
         }
-        if (tellsTime(refusal)) {
-            asking.setQueuedAt(line.beganWith(this) ? begun : 0); // or a backlog would pass other tenants
-        }
         if (tellsTime(refusal) && now() >= promised) {
             lines.wantSpareSeat(this);
         } else if (tellsTime(refusal)) {
@@ -288,9 +310,9 @@ final class Waiter {
     }
 
     /** Also if that has failed. */
-    void onSent() {
+    void onSent(long queuedAt) {
         after(0, () -> {
-            line.noteSent(this);
+            line.noteSent(this, queuedAt == 0 ? now() : queuedAt);
             lines.advance(line);
         });
     }
@@ -315,11 +337,15 @@ final class Waiter {
             } else if (told != null && !told.admitted() && mayPollOn && !isHopeless(told)) {
                 nap(told);
             } else if (told == null || !told.admitted()) {
-                leave(told == null ? 0 : Lines.WIDTH_MIN);
+                if (told != null) {
+                    line.noteSpare(this, new double[parts.size()]);
+                }
+                leave();
                 end.accept(told == null || told.retryAfterMs() < 0 ? answer : withHeldCalls((List<?>) answer, told));
             } else {
                 admission = () -> {
-                    leave(widthAfter(told));
+                    line.noteSpare(this, spareAfter(told));
+                    leave();
                     end.accept(answer);
                 };
                 if (line.mayReturn(this)) {
@@ -362,14 +388,10 @@ final class Waiter {
         return fields;
     }
 
-    /** How many calls like this one the buckets have tokens for, within bounds. */
-    private int widthAfter(Told told) {
-        double width = Lines.WIDTH_MAX;
-        for (int i = 0; i < parts.size(); i++) {
-            if (parts.get(i).cost() > 0) {
-                width = Math.min(width, (Long) ((List<?>) told.results().get(i)).get(1) / parts.get(i).cost());
-            }
-        }
-        return Math.max((int) width, Lines.WIDTH_MIN);
+    /** How many calls like this one each bucket has tokens for. */
+    private double[] spareAfter(Told told) {
+        double[] spare = new double[parts.size()];
+        Arrays.setAll(spare, i -> cost(i) > 0 ? (Long) ((List<?>) told.results().get(i)).get(1) / cost(i) : Double.POSITIVE_INFINITY);
+        return spare;
     }
 }
