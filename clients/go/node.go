@@ -85,6 +85,9 @@ func troubles(nodes []*node) string {
 		}
 		n.mutex.Unlock()
 	}
+	if causes == nil {
+		return "no answer in time"
+	}
 	return strings.Join(causes, "; ")
 }
 

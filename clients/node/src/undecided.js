@@ -99,7 +99,7 @@ class Undecided {
   /** @param {string} fate */
   #warn(fate) {
     const causes = this.#client.nodes.filter(({trouble}) => trouble).map(({address, trouble}) => `${address}: ${trouble}`);
-    this.#warning.say(`no node decided, so calls are ${fate}: ${causes.join('; ')}`);
+    this.#warning.say(`no node decided, so calls are ${fate}: ${causes.join('; ') || 'no answer in time'}`);
   }
 }
 

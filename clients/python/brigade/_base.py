@@ -455,7 +455,7 @@ class BaseClient:
         if local or request.undecided:
             decision = dataclasses.replace(decision, admitted=not longest.wait if local else request.undecided == "admit")
         fate = "held to their local rates" if local else "admitted" if decision.admitted else "refused"
-        causes = "; ".join(f"{one.address}: {one.trouble}" for one in self._nodes if one.trouble)
+        causes = "; ".join(f"{one.address}: {one.trouble}" for one in self._nodes if one.trouble) or "no answer in time"
         self._warning.say(f"no node decided, so calls are {fate}: {causes}")
         if local and longest.wait:
             self._give_up(attempts, False)

@@ -85,7 +85,7 @@ final class Cluster {
     void warnOfUndecided(Decision given) {
         List<String> causes = nodes.stream().filter(node -> node.trouble() != null).map(node -> node.address() + ": " + node.trouble()).toList();
         String fate = given.source().equals(LocalRate.SOURCE) ? "held to their local rates" : given.admitted() ? "admitted" : "refused";
-        warning.say("no node decided, so calls are " + fate + ": " + String.join("; ", causes), false);
+        warning.say("no node decided, so calls are " + fate + ": " + (causes.isEmpty() ? "no answer in time" : String.join("; ", causes)), false);
     }
 
     boolean isShort() {
