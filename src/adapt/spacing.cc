@@ -28,6 +28,7 @@ constexpr double kQueuedInQueue = 0.6;
 constexpr double kQueuedAtMost = 2;
 constexpr double kQueuedInDelay = 0.4;
 constexpr double kLargestError = 0.6;
+constexpr double kMuchSharper = 0.6;  // a part of another error
 constexpr double kManyPairs = 15;
 constexpr double kGentleRise = 0.33;  // seconds per second
 // Neighbours in a queue share most of their time, so they differ little.
@@ -41,16 +42,23 @@ struct Fit {
   double error = 0;      // of `queued`
   double deviation = 0;  // of one of the newest latencies
   double rise = 0;
+
+  // Few pairs may agree by chance.
+  [[nodiscard]] double doubt() const { return kErrors * error * (1 + 4 / pairs); }
+  [[nodiscard]] bool shows_queue(double caution) const {
+    return error < kLargestError && queued < kQueuedAtMost &&
+           queued > std::max(kQueuedInQueue, caution * doubt());
+  }
 };
 
 // Least squares over neighbours: their latencies differ by a * the gap + b * the places between.
-Fit fit_of(std::span<const Spacing::Point> points) {
+Fit fit_of(std::span<const Spacing::Point> points, double Spacing::Point::* latency) {
   const auto weight = [&](std::size_t i) {
-    return std::pow(points[0].latency / points[i].latency, kNoisePower) /
+    return std::pow(points[0].*latency / points[i].*latency, kNoisePower) /
            (1 / points[i].answers + 1 / points[i - 1].answers);
   };
   const auto size = [&](std::size_t i) {
-    return std::abs(points[i].latency - points[i - 1].latency) * std::sqrt(weight(i));
+    return std::abs(points[i].*latency - points[i - 1].*latency) * std::sqrt(weight(i));
   };
   std::array<double, Spacing::kKept> sizes{};
   for (std::size_t i = 1; i < points.size(); ++i) {
@@ -69,7 +77,7 @@ Fit fit_of(std::span<const Spacing::Point> points) {
     }
     const std::array step{points[i - 1].began - points[i].began,
                           points[i - 1].place - points[i].place,
-                          points[i - 1].latency - points[i].latency};
+                          points[i - 1].*latency - points[i].*latency};
     ++fit.pairs;
     for (std::size_t one = 0; one < step.size(); ++one) {
       sums[one] += step[one];
@@ -126,6 +134,7 @@ void Spacing::answer(double began, double latency) {
   if (Group* const group = group_of(began)) {
     ++group->answered;
     group->latency += latency;
+    group->quickest = std::min(group->quickest, latency);
   }
 }
 
@@ -153,13 +162,15 @@ std::span<const Spacing::Point> Spacing::slow_points(const Typical& newest, doub
     sum = {.admitted = sum.admitted + group.admitted,
            .answered = sum.answered + group.answered,
            .began = sum.began + group.began,
-           .latency = sum.latency + group.latency};
+           .latency = sum.latency + group.latency,
+           .quickest = std::min(sum.quickest, group.quickest)};
     if (++merged % scale == 0) {
       if (sum.admitted > 0 && sum.answered >= kAnswered * sum.admitted &&
           sum.latency > slow * sum.answered) {
         room[count++] = {.began = sum.began / sum.admitted,
                          .place = place - sum.admitted / 2,
                          .latency = sum.latency / sum.answered,
+                         .quickest = sum.quickest,
                          .answers = sum.answered};
       }
       place -= sum.admitted;
@@ -171,6 +182,7 @@ std::span<const Spacing::Point> Spacing::slow_points(const Typical& newest, doub
 
 Spacing::Finding Spacing::find(const Typical& newest, double usual) const {
   Finding finding;
+  bool is_uneven = false;
   std::array<Point, kKept> room;
   const double caution =
       std::clamp(1 + kCautionPerSecond * (newest.latency - kCautiousFrom), 1.0, kMostCaution);
@@ -180,16 +192,21 @@ Spacing::Finding Spacing::find(const Typical& newest, double usual) const {
     if (points.size() < kLeastPoints) {
       break;
     }
-    const Fit fit = fit_of(points);
-    const double doubt =
-        kErrors * fit.error * (1 + 4 / fit.pairs);  // few pairs may agree by chance
-    const bool is_uneven =
-        scale == 1 && fit.pairs >= kManyPairs && fit.deviation > kUnevenPart * newest.latency;
-    finding.is_queue |= fit.error < kLargestError && fit.queued < kQueuedAtMost &&
-                        fit.queued > std::max(kQueuedInQueue, caution * doubt);
-    finding.is_delay |= is_uneven || fit.queued < std::min(kQueuedInDelay, 1 - doubt);
-    finding.is_gentle |= scale == 1 && fit.pairs >= kManyPairs && fit.rise < kGentleRise;
+    const Fit means = fit_of(points, &Point::latency);
+    if (scale == 1 && means.pairs >= kManyPairs) {
+      is_uneven = means.deviation > kUnevenPart * newest.latency;
+      finding.is_gentle = means.rise < kGentleRise;
+    }
+    finding.is_queue |= means.shows_queue(caution);
+    finding.is_delay |= means.queued < std::min(kQueuedInDelay, 1 - means.doubt());
+    // If requests differ much in their work, the quickest show the wait better than the means.
+    const Fit quickest = fit_of(points, &Point::quickest);
+    if (quickest.error < kMuchSharper * means.error && quickest.shows_queue(caution)) {
+      finding.is_queue = true;
+      is_uneven = false;
+    }
   }
+  finding.is_delay |= is_uneven;
   return finding;
 }
 

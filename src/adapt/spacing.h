@@ -7,6 +7,7 @@
 
 #include <array>
 #include <cstddef>
+#include <limits>
 #include <span>
 
 #include "adapt/answers.h"
@@ -28,6 +29,7 @@ class Spacing {
     double began = 0;
     double place = 0;  // in the order of admission
     double latency = 0;
+    double quickest = 0;  // of the latencies
     double answers = 0;
   };
 
@@ -47,6 +49,7 @@ class Spacing {
     double answered = 0;
     double began = 0;  // sums
     double latency = 0;
+    double quickest = std::numeric_limits<double>::infinity();
   };
 
   // Null: it is no longer kept.

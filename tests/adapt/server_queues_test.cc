@@ -214,6 +214,25 @@ TEST_CASE("a pool that gets slower under its usual demand sheds the lowest class
   }
 }
 
+TEST_CASE("a slower pool sheds the lowest class, also if its requests differ much in their work") {
+  const auto flows = [](double slowdown) {
+    std::vector<Flow> all;
+    for (const double part : {1.0, 0.5}) {
+      all.push_back({.rate = 22, .route = 1, .part = part, .work = 0.04 * slowdown, .spread = 2});
+      all.push_back({.rate = 7, .route = 1, .part = part, .work = 0.12 * slowdown, .spread = 2});
+      all.push_back({.rate = 8, .route = 2, .part = part, .work = 0.01 * slowdown, .spread = 2});
+    }
+    return all;
+  };
+  double answered = 0;
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    Site site(false, seed);
+    site.run(15, flows(1));
+    answered += site.run(40, flows(3.5))[0] / 10;
+  }
+  CHECK(answered > 0.9);
+}
+
 TEST_CASE("processes with a pool each shed the lowest class") {
   for (const std::size_t processes : {2U, 4U, 8U}) {
     CAPTURE(processes);
