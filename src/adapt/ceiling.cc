@@ -17,6 +17,8 @@ constexpr double kTrustedCapacity = 0.8;
 constexpr double kCalmSpan = 10;
 constexpr double kSampleLasts = 3;
 constexpr double kQueueRetry = 0.1;
+// A middleware learns from its first answers that it must report.
+constexpr double kFirstReportWithin = 2;
 
 // Of the CPU or the network. A small server is often full for a second.
 constexpr double kFull = 0.93;
@@ -108,7 +110,7 @@ bool Ceiling::refuse(const Visit& visit) {
 }
 
 void Ceiling::enter(double cost) {
-  ahead_ += rate_ > 0 ? cost : 0;
+  ahead_ += rate_ > 0 && used_for_ >= kFirstReportWithin ? cost : 0;
   floor_ahead_ = std::min(floor_ahead_ + cost, std::max(cost, kBurst * floor_));
 }
 
@@ -171,6 +173,7 @@ void Ceiling::advance(base::TimePoint now) {
 
 void Ceiling::follow_use(double seconds) {
   since_refusal_ += seconds;
+  used_for_ += used_for_ > 0 || used_ > 0 ? seconds : 0;
   smooth(use_, std::exchange(used_, 0) / seconds, seconds, kSmoothing);
   smooth(refusing_, std::exchange(refused_, 0) / seconds, seconds, kSmoothing);
   if (full_for_ == 0 && !trouble_) {

@@ -104,6 +104,7 @@ class Ceiling {
   bool foreign_ = false;     // the CPU or the network was full without any request
 
   // Timers.
+  double used_for_ = 0;  // since the first admission
   double full_for_ = 0;  // the CPU or the network
   double stalling_for_ = 0;
   double since_memory_check_ = 0;

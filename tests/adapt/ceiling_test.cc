@@ -429,10 +429,14 @@ TEST_CASE("a middleware's first requests pass at an idle server whose CPU is ful
     ceiling.sampled({.cpu = 1}, now);
   }
   REQUIRE(ceiling.rate().has_value());
-  for (int i = 0; i < 20; ++i) {
-    CHECK(ceiling.wait_for({.route = 1, .queued = 0}, now) == base::Duration::zero());
+  // Until it has read an answer, it does not know that the limit has ceilings.
+  for (int i = 0; i < 40; ++i) {
+    const Visit visit = i < 15 ? Visit() : Visit{.route = 1, .queued = 0};
+    now += base::milliseconds(100);
+    ceiling.sampled({.cpu = 1}, now);
+    CHECK(ceiling.wait_for(visit, now) == base::Duration::zero());
     ceiling.enter(1);
-    ceiling.admitted(1, 1, now);
+    ceiling.admitted(1, visit.route, now);
   }
 }
 

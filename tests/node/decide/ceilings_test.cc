@@ -26,6 +26,12 @@ void load(Alone& alone, const adapt::ServiceLoad& server, int seconds) {
   }
 }
 
+// Its client has had the time to send a first report.
+void get_into_trouble(Alone& alone) {
+  CHECK(alone.acquire(of("api", 1)).wants_report);
+  load(alone, kFull, 3);
+}
+
 // Asks until it is refused, and returns how many were admitted.
 int fill(Alone& alone, const AcquireRequest& request) {
   int admitted = 0;
@@ -86,7 +92,7 @@ TEST_CASE("a refusal by the ceiling takes nothing of any limit, and counts for n
   user.ban = {.after = 1, .within = base::seconds(60), .lasts = base::seconds(60)};
   Alone alone;
   alone.declare({with_ceilings("api", bucket::Spread::kYes), user});
-  load(alone, kFull, 3);
+  get_into_trouble(alone);
   fill(alone, of("api", 1));
   const Decision refused = alone.acquire_all({of_key("user", "a", 50), of("api", 1)});
   CHECK(refused.why() == Reason::kServerBusy);
@@ -101,7 +107,7 @@ TEST_CASE("a refusal by the ceiling takes nothing of any limit, and counts for n
 TEST_CASE("what another limit refuses does not count against the ceiling") {
   Alone alone;
   alone.declare({with_ceilings("api", bucket::Spread::kYes), owned_limit("other", 5)});
-  load(alone, kFull, 3);
+  get_into_trouble(alone);
   REQUIRE(alone.acquire(of("other", 5)).admitted());
   for (int i = 0; i < 20; ++i) {
     CHECK(alone.acquire_all({of("api", 1), of("other", 5)}).why() == Reason::kEmpty);
@@ -115,7 +121,7 @@ TEST_CASE("a lower class leaves a part of the ceiling to a higher one") {
   spec.adapt.min_rate = {.amount = Tokens::whole(40), .period = base::seconds(1)};
   Alone alone;
   alone.declare({spec});
-  load(alone, kFull, 3);
+  get_into_trouble(alone);
   AcquireRequest batch = of("api", 1);
   batch.priority = "batch";
   CHECK(fill(alone, batch) < 15);
@@ -127,7 +133,7 @@ TEST_CASE("a shadow limit only says that its ceiling would refuse") {
   spec.shadow = true;
   Alone alone;
   alone.declare({spec});
-  load(alone, kFull, 3);
+  get_into_trouble(alone);
   CHECK(fill(alone, of("api", 1)) == 100);
   const Decision decision = alone.acquire(of("api", 1));
   CHECK(decision.source == Source::kShadow);
@@ -214,7 +220,7 @@ TEST_CASE("a limit can lose its ceilings, and its totals stay") {
   bucket::LimitSpec spec = with_ceilings("api", bucket::Spread::kYes);
   Alone alone;
   alone.declare({spec});
-  load(alone, kFull, 3);
+  get_into_trouble(alone);
   fill(alone, of("api", 1));
   spec.adapt = {};
   alone.declare({spec});

@@ -21,6 +21,7 @@ TEST_CASE("a limit without a rate refuses only while its server is busy") {
     spec.shadow = shadow;
     Alone alone;
     alone.declare({spec, owned_limit("other", 50)});
+    CHECK(alone.acquire(of("api", 1)).wants_report);
     const auto last_of_many = [&](double memory) {
       for (int i = 0; i < 80; ++i) {
         alone.pass(base::milliseconds(250));
