@@ -542,9 +542,7 @@ void Waiters::keep_or_yield(Waiter& waiter, WaiterPlace& place, Duration wait, I
   // A group keeps its order at its own limits. With other dates in a shared queue, two of its
   // requests could wait for each other.
   if (served != nullptr && !place.is_shared && is_queued(*served) && place.until > now.slow) {
-    if (place.told.state != PlaceState::kElsewhere) {
-      tell(waiter, place, PlaceState::kElsewhere, now);
-    }
+    tell(waiter, place, PlaceState::kElsewhere, now);  // also again: its try may have changed it
   } else {
     tell(waiter, place, PlaceState::kGone, now);
   }
