@@ -174,6 +174,7 @@ Plan draw_plan(std::uint64_t seed) {
   if (plan.nodes > 1 && dice.chance(0.4)) {
     plan.guests = plan.nodes - (plan.nodes > 3 ? 3 : 1);
   }
+  plan.outlives_crashes = seed % 3 == 1;
   plan.restarts = plan.nodes - plan.guests >= 3 && dice.chance(0.5);
   return plan;
 }
