@@ -24,6 +24,7 @@ type command struct {
 	goesOn        func() bool   // of a call that waits: whether it may ask again
 	lingersUntil  time.Time     // and until when an attempt that it gave up may be in its way
 	onSent        func()        // is also called if that has failed
+	line          *line         // of a call that waits
 	waitMax       time.Duration // for one of its requests
 	queuedAt      time.Time     // its arrival, for the nodes' queues; zero: that of its next request
 	heldAt        time.Time     // its beginning, if it has several limits and was held
@@ -50,6 +51,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 	asked.lacksRoom = false
 	for i := 0; i < len(nodes) && time.Now().Before(ends) && ctx.Err() == nil; i++ {
 		node := nodes[i]
+		if asked.line != nil {
+			asked.line.node.Store(node)
+		}
 		tried, replies := c.attemptAt(node, asked), node.outage.replies.Load()
 		told := c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
 		if silent, _ := told.(silence); silent.isShort && asked.wait == 0 { // now it shares a connection, if one is open

@@ -355,6 +355,11 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, De
 
 // owner returns the node to ask first, or nil for any.
 func (c *Client) owner(asked *command) *node {
+	if asked.line != nil {
+		if n := c.lines.nodeOf(asked.line); n != nil {
+			return n
+		}
+	}
 	if c.routes == nil {
 		return nil
 	}

@@ -25,6 +25,7 @@ type line struct {
 	latestArrival    time.Time           // of those that were sent
 
 	obstacle atomic.Pointer[obstacle] // of its latest refusal; needs no mutex
+	node     atomic.Pointer[node]     // that was asked last
 }
 
 type obstacle struct{ limit, reason string }

@@ -108,6 +108,16 @@ func (l *lines) noteSent(w *waiter, arrival, now time.Time) {
 	l.advance(w.line)
 }
 
+// nodeOf is where the calls before the next one wait, or nil. Only one node keeps their order exactly.
+func (l *lines) nodeOf(one *line) *node {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if n := one.node.Load(); n != nil && !n.isFallback && one.seats > 1 && one.width < widthMax {
+		return n
+	}
+	return nil
+}
+
 func (l *lines) mayReturn(w *waiter, passes bool) bool {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()

@@ -36,6 +36,7 @@ func (c *Client) askInTurn(ctx context.Context, asked *command) (*node, []any, e
 	closings := c.closings.Load()
 	asked.goesOn = func() bool { return c.closings.Load() == closings }
 	w, screens := c.lines.join(asked, time.Now())
+	asked.line = w.line
 	asked.onSent = func() { c.lines.noteSent(w, asked.queuedAt, time.Now()) }
 	if screens {
 		go c.screen()

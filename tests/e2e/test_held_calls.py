@@ -265,6 +265,20 @@ def test_a_large_batch_returns_in_order(client: Driver, nodes: list[Node]) -> No
         assert sum(first > second for first, second in itertools.pairwise(batch["order"])) < 20, "only a late answer is passed"
 
 
+@pytest.mark.parametrize("first", [0, 1])  # one of them is not the owner
+def test_calls_wait_at_the_node_of_those_before_them(client: Driver, relays: Relays, nodes: list[Node], first: int) -> None:
+    key = next(KEYS)
+    client.do("open", nodes=relays.addresses[first:] + relays.addresses[:first], timeout_ms=PATIENT_MS)
+    with slots_taken(nodes[0], [key]):
+        for count in range(1, WIDTH + 1):
+            client.do("begin_batch", limit="wait-one", keys=[key], wait_ms=LONG_MS)
+            until(lambda count=count: len(waits_asked(relays)) >= count, "the call waits at a node")
+            for _ in range(3):  # so that the client learns the owner
+                client.do("acquire", limit="wait-one", key=key)
+    assert have_their_turn(*client.do("end_batch")["decisions"])
+    assert len({one.address for one in relays.exchanges.copy() if b"\nWAIT\r" in one.command}) == 1 or client.do("counts")["failovers"]
+
+
 def test_an_admitted_call_passes_one_whose_answer_is_late(client: Driver, relays: Relays) -> None:
     key, fault = next(KEYS), relays.arm("late")
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)

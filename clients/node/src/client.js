@@ -328,7 +328,7 @@ class Client {
   async #askOwner(request, attempts) {
     const now = performance.now();
     const isHurried = !request.waits && request.timeoutMs < PROBING_MS;
-    const owner = this.#routes?.owner(request.limit, request.key, now);
+    const owner = request.lineNode ?? this.#routes?.owner(request.limit, request.key, now);
     const nodes = this.#inOrder(now, owner, !request.waits).filter((node) => !(isHurried && node.outage.skips(now, this.connecting)));
     if (nodes.length === 0) return nextTurn(); // a loop of calls must not starve the probes
     const failures = request.failures = [];
@@ -357,6 +357,7 @@ class Client {
       const attempt = parts && new Attempt(parts, now, node.unnamedUntil <= now, request.once && !parts[0].charge && node.oldUntil <= now);
       if (attempt && node.unroutedUntil <= now) attempt.arrival = request.arrival;
       if (attempt?.arrival && !node.isFallback && this.nodes[1]?.isFallback) node.isOwn = true;
+      if (waits) request.line.node = node.isFallback ? undefined : node;
       if (waits && node.unwaitedUntil <= now) attempt.waited = waitedWords(request, now);
       const {left} = budget;
       const told = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});

@@ -57,6 +57,8 @@ class Line {
   /** @type {number[]} of its first calls, the latest first */
   #departures = [];
   latestArrival = 0; // of those that were sent
+  /** @type {object | undefined} that was asked last */
+  node;
 
   /** @param {string} name */
   constructor(name) {

@@ -133,6 +133,14 @@ class Lines {
     this.#advance(place.line);
   }
 
+  /**
+   * Where the calls before this one wait. Only one node keeps their order exactly.
+   * @param {Place} place
+   */
+  nodeOf({line}) {
+    return line.seated > 1 && line.width < SHARED_SEATS ? line.node : undefined;
+  }
+
   /** @param {Place} place */
   wantSpareSeat(place) {
     if (place.polls && !place.isSeated && !this.#overdue.has(place)) this.#overdue.add(place);

@@ -167,10 +167,10 @@ class Waits {
     const waitMaxMs = Math.max(0, Math.min(mostMs, Math.ceil(place.cutoff - performance.now())));
     if (wasHeld && performance.now() > place.arrival + APART_MS) request.queuedAt = place.arrival;
     const onSent = () => this.#lines.noteSent(place, request.queuedAt ?? performance.now());
-    const asked = Object.assign(request, {waits: true, waitMaxMs, stayMs, lingersUntil: 0, onSent});
+    const asked = Object.assign(request, {waits: true, line: place.line, waitMaxMs, stayMs, lingersUntil: 0, onSent});
     for (let rounds = 0; !request.stop.isStopped; rounds++) {
       asked.waitMs = Math.max(0, Math.ceil(ends - performance.now()));
-      const found = await this.#round(asked, attempts);
+      const found = await this.#round(Object.assign(asked, {lineNode: this.#lines.nodeOf(place)}), attempts);
       place.line.noteAnswer(found?.answer, request.parts[0].limit);
       const now = performance.now();
       // Its own earlier request may be why it is refused.

@@ -438,7 +438,7 @@ class BaseClient:
     def _ask_owner(self, request, attempts, silences, skips_silent=False):
         """One round of the nodes."""
         now = time.monotonic()
-        owner = self._routes and self._routes.owner(request.limit, request.key, now)
+        owner = request.waiter and request.waiter.line_node() or self._routes and self._routes.owner(request.limit, request.key, now)
         nodes = self._in_order(now, owner, probes=not request.waiter)
         if skips_silent and not (nodes := [node for node in nodes if not node.outage.skips(now, self._spawn)]):
             yield None  # a loop of such calls must not starve the probes
@@ -672,6 +672,7 @@ class BaseClient:
         ask = Ask(node, words, max(patience, greeting), left if request.once else waiting + patience, request.wait > 0, route, batch,
                   charge, False, max((left - waiting) / 2, greeting))
         if waiter := request.waiter:
+            waiter.note_node(node)
             ask.wait, ask.longest_wait, ask.on_sent = waiting, waiter.longest_wait, waiter.note_sent
         if is_watched:
             ask.is_lost = functools.partial(node.watch.poll, now, self._spawn)

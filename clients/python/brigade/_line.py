@@ -54,6 +54,7 @@ class Line:
         self.room = WIDTH  # how many of its first calls the limits with keys would admit
         self.departures = collections.deque[float](maxlen=WIDTH)  # of its first calls
         self.latest_arrival = -math.inf  # of those that were sent
+        self.node: typing.Any = None  # that was asked last
 
     def date(self, place: Place) -> None:
         """For the first held call. A backlog arrives bit by bit, or it would pass other tenants (W11)."""

@@ -8,7 +8,7 @@ from typing import Any
 
 from ._backlog import Attempt
 from ._line import APART, Place
-from ._lines import Lines
+from ._lines import SHARED_SEATS, Lines
 from ._requests import Silence, Sleep
 from ._waiting import LINGERING, back_offs
 
@@ -50,6 +50,14 @@ class WaitingCall:
         """The limit that has crowded it out, and why."""
         full = self._place.surplus_at
         return (full.limit, "queue_full") if full else self._place.line.obstacle
+
+    def line_node(self) -> Any:
+        """Where the calls before it wait, or None. Only one node keeps their order exactly."""
+        line = self._place.line
+        return line.node if line.seated > 1 and line.width < SHARED_SEATS else None
+
+    def note_node(self, node: Any) -> None:
+        self._place.line.node = None if node.is_fallback else node
 
     def note_sent(self) -> None:
         """Also if that has failed."""

@@ -122,6 +122,9 @@ final class Asking<T> {
             return;
         }
         Node node = nodes.get(at);
+        if (waits()) {
+            waiter.line().noteNode(node);
+        }
         List<Request> parts = command.effect().parts();
         Attempt attempt = parts.isEmpty() ? null // any limit may have got slots since the last call
                 : new Attempt(parts, now(), node.takesNames(), command.effect().once() && !parts.get(0).charge() && !node.isOld(),
@@ -165,7 +168,8 @@ final class Asking<T> {
 
     private void beginRound() {
         nodes.clear();
-        nodes.addAll(cluster.ownerFirst(command.target(), false));
+        Node kept = waiter.line().node();
+        nodes.addAll(kept != null ? cluster.inOrder(node -> node == kept, false) : cluster.ownerFirst(command.target(), false));
         rejections = new Rejections();
         at = 0;
         lacksRoom &= now() >= ends; // a round that begins too late learns nothing

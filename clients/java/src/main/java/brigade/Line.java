@@ -36,8 +36,9 @@ final class Line {
     private final List<Waiter> order = new ArrayList<>(); // the seated calls that nobody has passed
     private final Set<Waiter> unsent = new HashSet<>(); // those that are still connecting
     private Obstacle obstacle;
-    private int seats;
-    private int width = Lines.WIDTH_MIN;
+    private volatile int seats;
+    private volatile int width = Lines.WIDTH_MIN;
+    private volatile Node node; // that was asked last
     private int room = Lines.WIDTH_MIN; // how many of its first calls the limits with keys would admit
     private final long[] departures = new long[Lines.WIDTH_MIN]; // of its first calls, the latest first
     private long latestArrival; // of those that were sent
@@ -48,6 +49,15 @@ final class Line {
 
     boolean beganWith(Waiter waiter) {
         return waiter == newcomer;
+    }
+
+    /** Where the calls before the next one wait, or null. Only one node keeps their order exactly. Any thread may ask. */
+    Node node() {
+        return seats > 1 && width < Lines.WIDTH_MAX ? node : null;
+    }
+
+    void noteNode(Node asked) {
+        node = asked.isFallback() ? null : asked;
     }
 
     /** Null if none is held. */

@@ -84,6 +84,10 @@ final class Waiter {
         return !parts.get(part).key().isEmpty();
     }
 
+    Line line() {
+        return line;
+    }
+
     long number() {
         return number;
     }
