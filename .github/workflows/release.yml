@@ -4,7 +4,26 @@ name: release
 on: {push: {tags: ["v*"]}}
 permissions: {contents: read}
 jobs:
+  # No two profiles are the same, so both builds of a processor share one.
+  profile:
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    container: {image: "debian:bookworm-20250520"}
+    timeout-minutes: 60
+    steps:
+      - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git
+      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - run: git config --global --add safe.directory "$PWD" && scripts/setup && scripts/profile profile.tar
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        with:
+          name: profile-${{ matrix.runner }}
+          path: profile.tar
+          if-no-files-found: error
+
   build:
+    needs: profile
     strategy:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
@@ -16,7 +35,12 @@ jobs:
     steps:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
+        with:
+          name: profile-${{ matrix.runner }}
+          path: /tmp/profile
       - run: git config --global --add safe.directory "$PWD" && scripts/setup && scripts/release "$GITHUB_REF_NAME"
+        env: {PROFILE: /tmp/profile/profile.tar}
       - run: scripts/install debootstrap systemd-container && tests/e2e/packages --release
         if: matrix.build == 1
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
