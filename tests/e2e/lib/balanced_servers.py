@@ -94,6 +94,7 @@ class Server:
         """Yields its port. It answers /N with the status N."""
         app = flask.Flask(__name__)
         client = brigade.Client([f"{HOST}:{self.node.ports['redis']}"], timeout_ms=1000 * PATIENCE)
+        client._nodes[0].unrouted_until = float("inf")  # a route promises reports, and steady memory then refuses nothing
         if limited:
             RateLimit(app, client, "web", lambda request: request.headers.get("X-Customer"))
 
