@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-const apart = 50 * time.Millisecond // by which two arrivals must differ, so that the nodes surely see their order
+const lateFrom = 50 * time.Millisecond // after its arrival, a call tells the node of it
 
 // line has the calls for the same limits, keys and priorities: their order, and which of them may stay (protocol 16.4).
 // The mutex of lines guards it.
@@ -17,12 +17,10 @@ type line struct {
 	held, unscreened list.List // of *waiter
 	order            []*waiter // the seated calls that nobody has passed
 	seats, width     int
-	unsent           int                 // seated calls that are still connecting
-	staying          int                 // held calls that have passed the screening
-	cost             float64             // that those have counted
-	room             int                 // how many of its first calls the limits with keys would admit
-	departures       [widthMin]time.Time // of its first calls, the latest first
-	latestArrival    time.Time           // of those that were sent
+	unsent           int       // seated calls that are still connecting
+	staying          int       // held calls that have passed the screening
+	cost             float64   // that those have counted
+	leftAt           time.Time // when its first call has last ended
 
 	obstacle atomic.Pointer[obstacle] // of its latest refusal; needs no mutex
 	node     atomic.Pointer[node]     // that was asked last
@@ -60,10 +58,11 @@ type waiter struct {
 	cutoff, due     atomic.Int64             // nanoseconds from begun: to its last try, and to the turn of a hopeless call
 }
 
-func (w *waiter) hasKey() bool {
+// isShared tells whether a part has no key although another has one, as a limit that tenants share.
+func (w *waiter) isShared(i int) bool {
 	for _, part := range w.parts {
 		if part.key != "" {
-			return true
+			return w.parts[i].key == ""
 		}
 	}
 	return false
@@ -104,26 +103,26 @@ func (l *line) noteAnswer(answer []any, limit string) {
 // noteDeparture takes how many more such calls each limit would admit now, or nil after no decision.
 func (l *line) noteDeparture(w *waiter, spare []float64, now time.Time) {
 	if spare != nil {
-		width, room := float64(widthMax), float64(widthMin)
+		// A tenant that lacks only shared tokens gets one seat, so that tenants take turns.
+		width, lacksShared, lacksOwn := float64(widthMax), false, false
 		for i, more := range spare {
-			if width = math.Min(width, more); w.parts[i].key != "" {
-				room = math.Min(room, 1+more)
-			}
+			width = math.Min(width, more)
+			lacksShared = lacksShared || more < 1 && w.isShared(i)
+			lacksOwn = lacksOwn || more < 1 && !w.isShared(i)
 		}
-		l.width, l.room = int(math.Max(width, widthMin)), int(math.Max(room, 1))
+		if l.width = int(math.Max(width, widthMin)); lacksShared && !lacksOwn {
+			l.width = 1
+		}
 	}
 	if w.isSeated.Load() || w.polls.Load() {
-		copy(l.departures[1:], l.departures[:])
-		l.departures[0] = now
+		l.leftAt = now
 	}
 }
 
-// date is for the first held call. A backlog arrives bit by bit, or it would pass other tenants (W11).
+// date is for the first held call. A backlog arrives call by call, or it would pass other tenants (W11).
 func (l *line) date(w *waiter) {
-	if back := l.room - l.seats; back > 0 && !w.polls.Load() {
-		if w.arrival = later(w.begun, l.departures[back-1]); l.seats > 0 {
-			w.arrival = later(w.arrival, l.latestArrival.Add(apart))
-		}
+	if l.seats == 0 && !w.polls.Load() {
+		w.arrival = later(w.begun, l.leftAt)
 	}
 }
 

@@ -54,9 +54,14 @@ func (l *lines) join(asked *command, now time.Time) (w *waiter, screens bool) {
 	defer l.mutex.Unlock()
 	isNew := l.byName[name] == nil
 	if isNew {
-		l.byName[name] = &line{name: name, width: widthMin, room: widthMin}
+		l.byName[name] = &line{name: name, width: widthMin}
 	}
 	w = &waiter{line: l.byName[name], parts: asked.parts, begun: now, isNewcomer: isNew, changed: make(chan struct{}, 1)}
+	for i := range w.parts {
+		if isNew && w.isShared(i) {
+			w.line.width = 1
+		}
+	}
 	w.cutoff.Store(int64(asked.wait))
 	w.inLine, w.inUnscreened = w.line.held.PushBack(w), w.line.unscreened.PushBack(w)
 	if l.advance(w.line); !w.isSeated.Load() {
@@ -95,15 +100,9 @@ func (l *lines) screen(one *line, told outlook) {
 	one.screen(told)
 }
 
-func (l *lines) noteSent(w *waiter, arrival, now time.Time) {
+func (l *lines) noteSent(w *waiter) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if arrival.IsZero() {
-		arrival = now
-	}
-	if w.isUnsent {
-		w.line.latestArrival = arrival
-	}
 	w.line.noteSent(w)
 	l.advance(w.line)
 }

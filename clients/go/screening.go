@@ -38,7 +38,7 @@ func (c *Client) screenLineOf(w *waiter) {
 		default:
 			number := func(at int) time.Duration { return time.Duration(answer[at].(int)) }
 			maxWaiting := answer[4].(int)
-			if part.key == "" && w.hasKey() {
+			if w.isShared(i) {
 				maxWaiting = 0 // a tenant's backlog takes no places of a shared limit
 			}
 			c.lines.screen(w.line, outlook{part: i, cost: w.cost(i), due: asked.Add(number(1) * time.Millisecond), pace: number(2),

@@ -37,7 +37,7 @@ func (c *Client) askInTurn(ctx context.Context, asked *command) (*node, []any, e
 	asked.goesOn = func() bool { return c.closings.Load() == closings }
 	w, screens := c.lines.join(asked, time.Now())
 	asked.line = w.line
-	asked.onSent = func() { c.lines.noteSent(w, asked.queuedAt, time.Now()) }
+	asked.onSent = func() { c.lines.noteSent(w) }
 	if screens {
 		go c.screen()
 	}
@@ -62,7 +62,7 @@ func (c *Client) askInTurn(ctx context.Context, asked *command) (*node, []any, e
 }
 
 func (t *turn) ask(ctx context.Context, most time.Duration) (*node, []any, error) {
-	if w := t.waiter; t.wasHeld && (w.isSeated.Load() || w.polls.Load()) && !w.arrival.IsZero() && time.Since(w.arrival) > apart {
+	if w := t.waiter; t.wasHeld && (w.isSeated.Load() || w.polls.Load()) && !w.arrival.IsZero() && time.Since(w.arrival) > lateFrom {
 		t.asked.queuedAt = w.arrival
 	}
 	return t.client.askWhileWaiting(ctx, t.asked, t.ends, most)

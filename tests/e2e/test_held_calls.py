@@ -38,6 +38,11 @@ def exempt(node: Node, limit: str, key: str) -> None:
     node.cli("override", "set", limit, "--key", key, "--exempt", "--reason", "ends the waits")
 
 
+def admitted_keys(relays: Relays) -> list[str]:
+    asked = (one.command.decode().split() for one in relays.exchanges.copy() if b"ACQUIREALL" in one.command and one.answer.split()[1] == b":1")
+    return [words[words.index("KEY") + 2] for words in asked]
+
+
 def screenings(relays: Relays) -> int:
     return sum(b"\nQUEUE\r" in command for command in relays.commands.copy())
 
@@ -108,7 +113,13 @@ def test_a_call_beyond_max_waiting_names_the_full_limit(client: Driver, relays: 
         for _ in range(10):
             client.do("begin_all", parts=parts, wait_ms=LONG_MS)
         until(lambda: len(waits_asked(relays)) >= WIDTH, "the first calls wait at a node")
-        refusal = until(lambda: (one := client.do("acquire_all", parts=parts, wait_ms=2000))["reason"] == "queue_full" and one, "the eleventh is refused")
+
+        def surplus() -> dict | None:
+            client.do("begin_all", parts=parts, wait_ms=LONG_MS)  # the next call may overtake a thread that starts, and take its place
+            one = client.do("acquire_all", parts=parts, wait_ms=2000)
+            return one if one["reason"] == "queue_full" else None
+
+        refusal = until(surplus, "a further call is refused")
         client.do("close")
     assert refusal["refused_by"] == "wait-ten" and [one.get("reason") for one in refusal["results"]] == [None, "queue_full"]
 
@@ -132,7 +143,7 @@ def test_tenants_without_seats_keep_their_order_in_a_shared_queue(client: Driver
     nodes[0].cli("limit", "apply", "-", stdin=f"limits: [{{name: {shared}, rate: 40/s, burst: 1, max_pause: 1m, queue: {{max_wait: 10m}}}}]")
     until(lambda: ask(nodes[0], {"limit": shared, "for_ms": 60_000}, "/v1/pause")[0] == 200, "the shared limit is paused")
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
-    # The second wave is held, since half of the seats are taken. The last two get no seat at all.
+    # The second wave arrives only when its tenants' first calls have ended. The last two get no seat at all.
     first, *others = [[next(KEYS) for _ in range(SEATS // 2)] for _ in range(4)]
     waves = [first, first[:SEATS // 4], *others]
     for wave, sent in zip(waves, [SEATS // 2, 0, SEATS, 0, 0], strict=True):
@@ -141,15 +152,28 @@ def test_tenants_without_seats_keep_their_order_in_a_shared_queue(client: Driver
                 client.do("begin_all", parts=[{"limit": "wait-rate", "key": key}, {"limit": shared}], wait_ms=LONG_MS)
             until(lambda sent=sent: len(waits_asked(relays)) >= sent, "the calls with seats are sent")
     nodes[0].cli("unban", shared)
-
-    def admitted() -> list[str]:
-        asked = (one.command.decode().split() for one in relays.exchanges.copy() if b"ACQUIREALL" in one.command and one.answer.split()[1] == b":1")
-        return [words[words.index("KEY") + 2] for words in asked]
-
-    until(lambda: len(admitted()) == sum(map(len, waves)), "all have had their turn")
-    turns = {key: iter([turn for turn, one in enumerate(admitted()) if one == key]) for key in admitted()}
+    until(lambda: len(admitted_keys(relays)) == sum(map(len, waves)), "all have had their turn")
+    turns = {key: iter([turn for turn, one in enumerate(admitted_keys(relays)) if one == key]) for key in admitted_keys(relays)}
     quartiles = [statistics.quantiles(next(turns[key]) for key in wave) for wave in waves]
+    quartiles.append(quartiles.pop(1))
     assert all(earlier[-1] < later[0] for earlier, later in itertools.pairwise(quartiles))
+
+
+def test_tenants_with_backlogs_take_turns_at_a_shared_limit(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    own, shared, keys = f"own-{client.name}", f"turns-{client.name}", [next(KEYS) for _ in range(3)]
+    nodes[0].cli("limit", "apply", "-", stdin=f"""limits:
+      - {{name: {own}, per: key, rate: 100/s, burst: 100, queue: {{max_wait: 10m}}}}
+      - {{name: {shared}, rate: 5/s, burst: 1, max_pause: 1m, queue: {{max_wait: 10m}}}}""")
+    until(lambda: ask(nodes[0], {"limit": shared, "for_ms": 60_000}, "/v1/pause")[0] == 200, "the shared limit is paused")
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    for sent, key in enumerate(keys):
+        for _ in range(WIDTH):
+            client.do("begin_all", parts=[{"limit": own, "key": key}, {"limit": shared}], wait_ms=LONG_MS)
+        until(lambda sent=sent: len(waits_asked(relays)) > sent, "the tenant's first call is sent")
+    nodes[0].cli("unban", shared)
+    until(lambda: len(admitted_keys(relays)) == WIDTH * len(keys), "all have had their turn")
+    assert max(len(list(row)) for _, row in itertools.groupby(admitted_keys(relays))) < WIDTH - 1
+    assert len(set(admitted_keys(relays)[:WIDTH])) == len(keys)
 
 
 @pytest.mark.parametrize("wait_ms", [550_000, HOUR_MS], ids=["its own wait", "max_wait"])

@@ -3,7 +3,7 @@
 const {Fifo} = require('./fifo');
 
 const WIDTH_MIN = 4; // seats of a line whose buckets are empty; a program that was blocked finds so many turns at once
-const APART_MS = 50; // by which two arrivals must differ, so that the nodes surely see their order
+const LATE_MS = 50; // after its arrival, from which a call tells the node of it
 
 /**
  * @typedef {import('./backlog').Part & {priority?: string}} Part
@@ -53,16 +53,19 @@ class Line {
   /** @type {Map<Place, number>} with the cost that later calls surely wait for */
   #staying = new Map();
   #cost = 0; // of those
-  #room = WIDTH_MIN; // how many of its first calls the limits with keys would admit
-  /** @type {number[]} of its first calls, the latest first */
-  #departures = [];
-  latestArrival = 0; // of those that were sent
+  #leftAt = 0; // when its first call has last ended
+  #isTenant; // it shares its limits without a key
   /** @type {object | undefined} that was asked last */
   node;
 
-  /** @param {string} name */
-  constructor(name) {
+  /**
+   * @param {string} name
+   * @param {Part[]} parts
+   */
+  constructor(name, parts) {
     this.name = name;
+    this.#isTenant = new Set(parts.map(({key}) => key.length > 0)).size > 1;
+    if (this.#isTenant) this.width = 1;
   }
 
   /**
@@ -82,20 +85,20 @@ class Line {
    */
   noteDeparture(place, spare, now) {
     if (spare) {
-      this.width = Math.max(WIDTH_MIN, Math.min(...spare));
-      this.#room = Math.min(WIDTH_MIN, 1 + Math.max(0, Math.min(...spare.filter((_, i) => place.parts[i].key.length > 0))));
+      // A tenant that lacks only shared tokens gets one seat, so that tenants take turns.
+      const lacking = place.parts.filter((_, i) => spare[i] < 1);
+      const takesTurns = this.#isTenant && lacking.length > 0 && lacking.every(({key}) => key.length === 0);
+      this.width = takesTurns ? 1 : Math.max(WIDTH_MIN, Math.min(...spare));
     }
-    if ((place.isSeated || place.polls) && this.#departures.unshift(now) > WIDTH_MIN) this.#departures.pop();
+    if (place.isSeated || place.polls) this.#leftAt = now;
   }
 
   /**
-   * A backlog arrives bit by bit, or it would pass other tenants (W11).
+   * A backlog arrives call by call, or it would pass other tenants (W11).
    * @param {Place} place the first held one
    */
   date(place) {
-    const back = this.#room - this.seated;
-    if (back <= 0 || place.polls) return;
-    place.arrival = Math.max(place.begun, this.#departures[back - 1] ?? 0, this.seated > 0 ? this.latestArrival + APART_MS : 0);
+    if (this.seated === 0 && !place.polls) place.arrival = Math.max(place.begun, this.#leftAt);
   }
 
   /** @param {Place} place */
@@ -158,4 +161,4 @@ class Line {
   }
 }
 
-module.exports = {APART_MS, Line, Place};
+module.exports = {LATE_MS, Line, Place};

@@ -95,7 +95,7 @@ class Lines {
    */
   join(request, now, wake) {
     const name = JSON.stringify(request.parts.map(({limit, key, priority}) => [limit, keyName(key), priority || '']));
-    const line = this.#lines.get(name) ?? new Line(name);
+    const line = this.#lines.get(name) ?? new Line(name, request.parts);
     const place = new Place(line, request, now, wake);
     place.isNewcomer = !this.#lines.has(name);
     this.#lines.set(name, line);
@@ -123,14 +123,9 @@ class Lines {
     this.#advance(line);
   }
 
-  /**
-   * @param {Place} place
-   * @param {number} arrival
-   */
-  noteSent(place, arrival) {
-    if (!place.line.unsent.delete(place)) return;
-    place.line.latestArrival = arrival;
-    this.#advance(place.line);
+  /** @param {Place} place */
+  noteSent(place) {
+    if (place.line.unsent.delete(place)) this.#advance(place.line);
   }
 
   /**

@@ -1,7 +1,7 @@
 'use strict';
 // Takes a call with `waitMs` through its line, and then through its rounds at the nodes.
 const {costWord} = require('./costs');
-const {APART_MS} = require('./line');
+const {LATE_MS} = require('./line');
 const {Lines} = require('./lines');
 const {Screening} = require('./screening');
 const {Stop} = require('./stops');
@@ -165,8 +165,8 @@ class Waits {
    */
   async #askInRounds({request, attempts, place, ends, wasHeld}, mostMs, stayMs) {
     const waitMaxMs = Math.max(0, Math.min(mostMs, Math.ceil(place.cutoff - performance.now())));
-    if (wasHeld && performance.now() > place.arrival + APART_MS) request.queuedAt = place.arrival;
-    const onSent = () => this.#lines.noteSent(place, request.queuedAt ?? performance.now());
+    if (wasHeld && performance.now() > place.arrival + LATE_MS) request.queuedAt = place.arrival;
+    const onSent = () => this.#lines.noteSent(place);
     const asked = Object.assign(request, {waits: true, line: place.line, waitMaxMs, stayMs, lingersUntil: 0, onSent});
     for (let rounds = 0; !request.stop.isStopped; rounds++) {
       asked.waitMs = Math.max(0, Math.ceil(ends - performance.now()));

@@ -9,7 +9,8 @@ from ._costs import cost_number
 from ._requests import Event, Part
 
 WIDTH = 4  # seats of a line whose limit has no tokens to spare
-APART = 0.05  # seconds by which two arrivals must differ, so that the nodes surely see their order
+WIDEST = 32
+LATE = 0.05  # seconds after its arrival from which a call tells the node of it
 
 
 class Outlook(typing.NamedTuple):
@@ -42,25 +43,28 @@ Places = collections.OrderedDict[Place, None]
 
 
 class Line:
-    def __init__(self, name: Hashable) -> None:
+    def __init__(self, name: Hashable, parts: Sequence[Part]) -> None:
         self.name = name
-        self.seated, self.width = 0, WIDTH
+        self._is_tenant = len({bool(part.key) for part in parts}) > 1  # it shares its limits without a key
+        self.seated, self.width = 0, 1 if self._is_tenant else WIDTH
         self.obstacle: tuple[object, str] | None = None  # the limit and the reason of its latest refusal
         self.held, self.unscreened = Places(), Places()
         self.order: list[Place] = []  # the seated calls that nobody has passed
         self.unsent: set[Place] = set()  # those that are still connecting
         self._staying: dict[Place, float] = {}  # with the cost that later calls surely wait for
         self._cost = 0.0  # of those
-        self.room = WIDTH  # how many of its first calls the limits with keys would admit
-        self.departures = collections.deque[float](maxlen=WIDTH)  # of its first calls
-        self.latest_arrival = -math.inf  # of those that were sent
+        self.left_at = -math.inf  # when its first call has last ended
         self.node: typing.Any = None  # that was asked last
 
+    def note_spare(self, parts: Sequence[Part], spare: list[float]) -> None:
+        """A tenant that lacks only shared tokens gets one seat, so that tenants take turns."""
+        lacking = {bool(part.key) for part, more in zip(parts, spare, strict=False) if more < 1}
+        self.width = 1 if self._is_tenant and lacking == {False} else int(max(WIDTH, min([WIDEST, *spare])))
+
     def date(self, place: Place) -> None:
-        """For the first held call. A backlog arrives bit by bit, or it would pass other tenants (W11)."""
-        if (back := self.room - self.seated) > 0 and not place.polls:
-            had_room = self.departures[-back] if back <= len(self.departures) else place.begun
-            place.arrival = max(place.begun, had_room, self.latest_arrival + APART if self.seated else had_room)
+        """For the first held call. A backlog arrives call by call, or it would pass other tenants (W11)."""
+        if not (self.seated or place.polls):
+            place.arrival = max(place.begun, self.left_at)
 
     def unlist(self, place: Place) -> None:
         del self.held[place]

@@ -13,11 +13,11 @@ import os
 import threading
 from collections.abc import Callable, Hashable
 
-from ._line import WIDTH, Line, Outlook, Place, Places
+from ._line import WIDEST, Line, Outlook, Place, Places
 from ._requests import Event
 
 SEATS = 64
-SHARED_SEATS = 32  # once so many are taken, a line gets only one
+SHARED_SEATS = WIDEST  # once so many are taken, a line gets only one
 SPARE_SEATS = 16  # more, for polling calls whose tokens others have taken
 LANES = VISITS = 16
 NEWCOMERS = 64  # the latest ones, which may pass other calls
@@ -87,7 +87,7 @@ class Lines:
         name = tuple((str(part.limit), part.key, str(part.priority or "")) for part in place.parts)
         with self._lock:
             place.is_newcomer = name not in self._lines
-            line = place.line = self._lines[name] = self._lines.get(name) or Line(name)
+            line = place.line = self._lines[name] = self._lines.get(name) or Line(name, place.parts)
             line.held[place] = line.unscreened[place] = None
             self._advance(line)
             if place.is_seated:
@@ -116,11 +116,10 @@ class Lines:
         with self._lock:
             line.screen(outlook)
 
-    def note_sent(self, place: Place, arrival: float) -> None:
+    def note_sent(self, place: Place) -> None:
         with self._lock:
             if place in place.line.unsent:
                 place.line.unsent.remove(place)
-                place.line.latest_arrival = arrival
                 self._advance(place.line)
 
     def may_return(self, place: Place, *, passes: bool) -> bool:
@@ -138,10 +137,9 @@ class Lines:
         with self._lock:
             line = place.line
             if spare is not None:
-                line.width = int(max(WIDTH, min([SHARED_SEATS, *spare])))
-                line.room = int(min([WIDTH, *(1 + max(0, more) for more, part in zip(spare, place.parts, strict=False) if part.key)]))
+                line.note_spare(place.parts, spare)
             if place.is_seated or place.polls:
-                line.departures.append(now)
+                line.left_at = now
             if place.is_seated:
                 line.unseat(place)
                 self._advance(line)  # its next call may be the earliest of all

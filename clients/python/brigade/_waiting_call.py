@@ -7,7 +7,7 @@ from collections.abc import Callable, Generator
 from typing import Any
 
 from ._backlog import Attempt
-from ._line import APART, Place
+from ._line import LATE, Place
 from ._lines import SHARED_SEATS, Lines
 from ._requests import Silence, Sleep
 from ._waiting import LINGERING, back_offs
@@ -61,7 +61,7 @@ class WaitingCall:
 
     def note_sent(self) -> None:
         """Also if that has failed."""
-        self._lines.note_sent(self._place, self.queued_at or time.monotonic())
+        self._lines.note_sent(self._place)
 
     def options(self, now: float) -> list[object]:
         """They begin with WAITED, so that an old node rejects all by that name."""
@@ -176,7 +176,7 @@ class WaitingCall:
     def _ask_in_rounds(self, longest_wait: float) -> Generator[Any, Any, Answered]:
         """Asks the nodes round after round, each time for the wait that is left."""
         self.longest_wait = min(longest_wait, self._place.cutoff - time.monotonic())
-        if self._was_held and time.monotonic() > self._place.arrival + APART:
+        if self._was_held and time.monotonic() > self._place.arrival + LATE:
             self.queued_at = self._place.arrival
         sleeps = back_offs(self._ends)
         while self.goes_on():

@@ -241,7 +241,7 @@ final class Asking<T> {
         cluster.fetchRoute(connection, turn.node(), command.target().limit(), turn.patience());
         Connection.Sent sent = connection.send(words, late);
         if (waits()) {
-            waiter.onSent(queuedAt);
+            waiter.onSent();
         }
         if (waits() && cluster.size() > 1) {
             turn.node().watch().follow(sent, now());
@@ -269,7 +269,7 @@ final class Asking<T> {
     private void judge(Turn turn, Object told) {
         Node node = turn.node();
         if (waits()) {
-            waiter.onSent(queuedAt);
+            waiter.onSent();
             turn.attempt().setSent(Math.max(turn.attempt().sent(), now() - DECIDING));
         }
         if (turn.attempt() != null && mayHaveArrived(told)) {

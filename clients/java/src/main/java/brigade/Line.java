@@ -1,12 +1,14 @@
 package brigade;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.IntStream;
 
 /** The calls for the same limits, keys and priorities: their order, and which of them may stay (protocol 16.4). It does no I/O. */
 final class Line {
@@ -25,8 +27,8 @@ final class Line {
     record Obstacle(String limit, String reason) {
     }
 
-    /** By so much two arrivals must differ, so that the nodes surely see their order. */
-    static final long APART = 50 * Background.MILLISECOND;
+    /** From so long after its arrival, a call tells the node of it. */
+    static final long LATE = 50 * Background.MILLISECOND;
 
     private final Waiter newcomer; // the call that has begun it
     private final Set<Waiter> held = new LinkedHashSet<>();
@@ -37,14 +39,13 @@ final class Line {
     private final Set<Waiter> unsent = new HashSet<>(); // those that are still connecting
     private Obstacle obstacle;
     private volatile int seats;
-    private volatile int width = Lines.WIDTH_MIN;
+    private volatile int width;
     private volatile Node node; // that was asked last
-    private int room = Lines.WIDTH_MIN; // how many of its first calls the limits with keys would admit
-    private final long[] departures = new long[Lines.WIDTH_MIN]; // of its first calls, the latest first
-    private long latestArrival; // of those that were sent
+    private long leftAt; // when its first call has last ended
 
     Line(Waiter newcomer) {
         this.newcomer = newcomer;
+        width = newcomer.isTenant() ? 1 : Lines.WIDTH_MIN;
     }
 
     boolean beganWith(Waiter waiter) {
@@ -78,25 +79,24 @@ final class Line {
         return !held.isEmpty() && seats < width && (unsent.isEmpty() || width >= Lines.WIDTH_MAX);
     }
 
-    /** Takes how many more calls like this one each limit would admit now. */
+    /**
+     * Takes how many more calls like this one each limit would admit now. A tenant that lacks only shared tokens gets one seat, so that
+     * tenants take turns.
+     */
     void noteSpare(Waiter waiter, double[] spare) {
-        width = Lines.WIDTH_MAX;
-        room = Lines.WIDTH_MIN;
-        for (int i = 0; i < spare.length; i++) {
-            width = (int) Math.min(width, Math.max(spare[i], Lines.WIDTH_MIN));
-            room = waiter.hasKey(i) ? (int) Math.min(room, 1 + Math.max(0, spare[i])) : room;
-        }
+        int[] lacking = IntStream.range(0, spare.length).filter(i -> spare[i] < 1).toArray();
+        boolean takesTurns = lacking.length > 0 && Arrays.stream(lacking).allMatch(waiter::isShared);
+        width = takesTurns ? 1 : (int) Math.max(Lines.WIDTH_MIN, Arrays.stream(spare).reduce(Lines.WIDTH_MAX, Math::min));
     }
 
     void noteDeparture(long now) {
-        System.arraycopy(departures, 0, departures, 1, departures.length - 1);
-        departures[0] = now;
+        leftAt = now;
     }
 
-    /** For the first held call. A backlog arrives bit by bit, or it would pass other tenants (W11). */
+    /** For the first held call. A backlog arrives call by call, or it would pass other tenants (W11). */
     void date(Waiter waiter) {
-        if (room > seats) {
-            waiter.arriveAfter(Math.max(departures[room - seats - 1], seats > 0 ? latestArrival + APART : 0));
+        if (seats == 0) {
+            waiter.arriveAfter(leftAt);
         }
     }
 
@@ -152,8 +152,8 @@ final class Line {
         unsent.add(waiter);
     }
 
-    void noteSent(Waiter waiter, long arrival) {
-        latestArrival = unsent.remove(waiter) ? arrival : latestArrival;
+    void noteSent(Waiter waiter) {
+        unsent.remove(waiter);
     }
 
     void unseat(Waiter waiter) {

@@ -77,11 +77,12 @@ final class Waiter {
 
     /** A tenant's backlog takes no places of such a limit. */
     boolean isShared(int part) {
-        return !hasKey(part) && parts.stream().anyMatch(other -> !other.key().isEmpty());
+        return parts.get(part).key().isEmpty() && isTenant();
     }
 
-    boolean hasKey(int part) {
-        return !parts.get(part).key().isEmpty();
+    /** It names limits with a key, and limits without one. */
+    boolean isTenant() {
+        return parts.stream().map(part -> part.key().isEmpty()).distinct().count() > 1;
     }
 
     Line line() {
@@ -204,7 +205,7 @@ final class Waiter {
             isAsking = true;
             isVisiting = lines.visits().has(this);
             mayPollOn = !isSeated && !isVisiting && !OwnAnswers.isCharge(parts);
-            if (wasHeld && now() - Line.APART > arrival) {
+            if (wasHeld && now() - Line.LATE > arrival) {
                 asking.setQueuedAt(arrival);
             }
             asking.takeTurn(isSeated || isVisiting ? waitLeft() : Math.min(POLLING_WAIT, waitLeft()));
@@ -314,9 +315,9 @@ final class Waiter {
     }
 
     /** Also if that has failed. */
-    void onSent(long queuedAt) {
+    void onSent() {
         after(0, () -> {
-            line.noteSent(this, queuedAt == 0 ? now() : queuedAt);
+            line.noteSent(this);
             lines.advance(line);
         });
     }
