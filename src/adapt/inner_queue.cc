@@ -13,6 +13,7 @@ constexpr double kWaitOfWork = 0.75;
 constexpr double kWaitOfWorkAtLeast = 0.15;
 constexpr double kOfPatience = 0.6;
 constexpr double kSomeCutShort = 0.1;
+constexpr double kLeftAnyway = 1.2;  // within this time, some visitors leave any page
 constexpr double kManyCutShort = 0.2;
 constexpr double kManySlow = 0.25;
 constexpr double kJump = 2;
@@ -51,11 +52,12 @@ double InnerQueue::work() const {
 
 double InnerQueue::allowed_latency(double part) const {
   const bool is_proven = bound_ && proven_at_ >= bound_->began;
-  const double least = is_proven ? std::clamp(3 * work(), kInnerWait / 2, kInnerWait) : kInnerWait;
-  double wait = std::max({least, kWaitOfWork * work(), setting_.acceptable - work()});
-  if (part == 1 && bound_ && setting_.has_lower) {
-    wait *= 2;  // shedding the lower class may be enough
+  double least = is_proven ? std::clamp(3 * work(), kInnerWait / 2, kInnerWait) : kInnerWait;
+  if (part == 1 && bound_ && setting_.has_lower &&
+      !(is_proven && reported_at_ - highest_refused_at_ < kLately)) {
+    least *= 2;  // shedding the lower class may be enough
   }
+  double wait = std::max({least, kWaitOfWork * work(), setting_.acceptable - work()});
   if (patience_ > 0) {
     wait = std::clamp(kOfPatience * patience_ - work(), kWaitOfWorkAtLeast * work(), wait);
   }
@@ -81,6 +83,11 @@ bool InnerQueue::has_room(double part, double now) const {
   return !bound_ || open_.count() < most_in_flight(part) + bound_->pace * unreported;
 }
 
+void InnerQueue::refuse(double part, double now) {
+  refused_at_ = now;
+  highest_refused_at_ = part == 1 ? now : highest_refused_at_;
+}
+
 void InnerQueue::enter(double now) {
   open_.add(now);
   backlog_.enter();
@@ -98,11 +105,16 @@ bool InnerQueue::throttles(double now) const {
 
 bool InnerQueue::stands_in(const InnerQueue& shared) const {
   const double wait = latency() - usual_latency();
-  return shared.bound_ && wait > std::max(0.6 * usual_latency(), shared.latency() / 5) &&
-         wait < 2 * shared.latency();
+  if (!shared.bound_ || wait <= 0.6 * usual_latency()) {
+    return false;
+  }
+  // Once the queue is short, the routes' latencies differ by their work.
+  return (joined_ == shared.bound_->began && latency() > kQuick) ||
+         (wait > shared.latency() / 5 && wait < 2 * shared.latency());
 }
 
 void InnerQueue::follow(const InnerQueue& shared) {
+  joined_ = stands_in(shared) ? shared.bound_->began : joined_;
   if (shared.bound_ && shared.bound_->is_older && shared.newest_.began < shared.bound_->began &&
       latency() > shared.latency() / 2 && latency() < 1.5 * shared.latency()) {
     signs_.lower_usual_latency(kUnknownWork);
@@ -135,14 +147,17 @@ bool InnerQueue::is_confirmed(bool is_older, double now) const {
   }
   const Spacing::Finding found = spacing_.find(newest_, usual_latency());
   const bool is_flooded = backlog_.is_flooded() && !found.is_gentle;
-  if (found.is_delay) {
+  if (!found.is_delay && overtaking_.shows_queue(latency(), usual_latency(), now)) {
+    return true;
+  }
+  if (found.is_delay || found.is_uneven) {
     // An overloaded processor or database looks like one too. In the shared queue, a changing mix
     // of routes could pass for that.
     return (is_flooded && !setting_.is_shared && open_.count() > kGrowthInFlood * newest_.ahead) ||
            (setting_.is_cpu_full && latency() > work() + kLongestDelay);
   }
   return found.is_queue || is_flooded || setting_.is_cpu_full || is_older ||
-         newest_.cut_short > kSomeCutShort;
+         (newest_.cut_short > kSomeCutShort && latency() > kLeftAnyway);
 }
 
 // ---- answers ----
@@ -177,6 +192,7 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
   first_.add(began, latency);
   if (!cut_short) {
     spacing_.answer(began, latency);
+    overtaking_.answer(began, latency, newest_.latency, usual_latency());
   }
   has_news_ = true;
 }
@@ -335,8 +351,8 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
              (!is_doubted || (round.ahead < before.ahead && refused_at_ >= bound.began))) {
     work_ = 0.8 * std::min(work_, quicker);
     signs_.lower_usual_latency(quicker);
-    if (round.ahead < before.ahead && quicker > 2 * kInnerWait) {
-      work_ = std::min(work(), quicker / 3);  // the work may have been measured in the queue
+    if (quicker > 2 * kInnerWait) {
+      work_ = std::min(work(), quicker / 8);  // the work may have been measured in the queue
       signs_.lower_usual_latency(work_);
     }
     proven_at_ = bound.tested_at = now;

@@ -13,6 +13,7 @@
 #include "adapt/bypass.h"
 #include "adapt/first_answers.h"
 #include "adapt/open_requests.h"
+#include "adapt/overtaking.h"
 #include "adapt/queue_signs.h"
 #include "adapt/spacing.h"
 
@@ -35,7 +36,7 @@ class InnerQueue {
 
   // `part`: how much of the allowed wait the request's class may use.
   [[nodiscard]] bool has_room(double part, double now) const;
-  void refuse(double now) { refused_at_ = now; }
+  void refuse(double part, double now);
   void enter(double now);
   // The request has ended, and says nothing about the server.
   void drop(double began) {
@@ -110,12 +111,15 @@ class InnerQueue {
   FirstAnswers first_;
   Bypass bypass_;
   Spacing spacing_;
+  Overtaking overtaking_;
   Setting setting_;
   std::optional<Bound> bound_;
   double work_ = 0;      // the latency without a queue, if that is above the usual one
   double patience_ = 0;  // after which requests in the queue are cut short; 0: not known
   double reported_at_ = 0;
   double refused_at_ = kLongAgo;
+  double highest_refused_at_ = kLongAgo;
+  double joined_ = kLongAgo;  // when the shared bound began in which it has last stood
   double proven_at_ = kLongAgo;  // fewer requests were quicker
 };
 

@@ -45,7 +45,7 @@ void ServerQueues::refuse(const Visit& visit, double now) {
   if (waited_too_long_) {
     outer_.refuse(now);
   } else if (InnerQueue* const full = full_queue(visit, now)) {
-    full->refuse(now);
+    full->refuse(visit.part, now);
   }
 }
 

@@ -182,7 +182,6 @@ std::span<const Spacing::Point> Spacing::slow_points(const Typical& newest, doub
 
 Spacing::Finding Spacing::find(const Typical& newest, double usual) const {
   Finding finding;
-  bool is_uneven = false;
   std::array<Point, kKept> room;
   const double caution =
       std::clamp(1 + kCautionPerSecond * (newest.latency - kCautiousFrom), 1.0, kMostCaution);
@@ -194,7 +193,7 @@ Spacing::Finding Spacing::find(const Typical& newest, double usual) const {
     }
     const Fit means = fit_of(points, &Point::latency);
     if (scale == 1 && means.pairs >= kManyPairs) {
-      is_uneven = means.deviation > kUnevenPart * newest.latency;
+      finding.is_uneven = means.deviation > kUnevenPart * newest.latency;
       finding.is_gentle = means.rise < kGentleRise;
     }
     finding.is_queue |= means.shows_queue(caution);
@@ -203,10 +202,9 @@ Spacing::Finding Spacing::find(const Typical& newest, double usual) const {
     const Fit quickest = fit_of(points, &Point::quickest);
     if (quickest.error < kMuchSharper * means.error && quickest.shows_queue(caution)) {
       finding.is_queue = true;
-      is_uneven = false;
+      finding.is_uneven = false;
     }
   }
-  finding.is_delay |= is_uneven;
   return finding;
 }
 

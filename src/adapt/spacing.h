@@ -22,6 +22,7 @@ class Spacing {
   struct Finding {
     bool is_queue = false;
     bool is_delay = false;
+    bool is_uneven = false;  // neighbours differ more than they do in most queues
     bool is_gentle = false;  // the rise of the latency
   };
   // The means of some requests that were admitted one after the other.

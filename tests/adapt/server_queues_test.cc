@@ -201,6 +201,25 @@ TEST_CASE("a climbing latency that is judged many times is not taken for a queue
   }
 }
 
+TEST_CASE("visitors who leave at once do not turn a climbing latency into a queue") {
+  const Flow leaving{.rate = 8,
+                     .work = 0.3,
+                     .spread = 2,
+                     .needs_worker = false,
+                     .ends = VisitEnd::Kind::kCutShort};
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    CAPTURE(seed);
+    Site site(false, seed);
+    site.run(15, {{.rate = 100, .work = 0.05}});
+    int refused = 0;
+    for (int ms = 50; ms < 3000; ++ms) {
+      const Flow slow{.rate = 100, .work = ms / 1000.0, .spread = 0.3, .needs_worker = false};
+      refused += site.run(0.001, {slow, leaving})[0] == 0 ? 1 : 0;
+    }
+    CHECK(refused == 0);
+  }
+}
+
 TEST_CASE("a pool that gets slower under its usual demand sheds the lowest class") {
   for (const double work : {0.2, 0.4}) {
     CAPTURE(work);
@@ -231,6 +250,26 @@ TEST_CASE("a slower pool sheds the lowest class, also if its requests differ muc
     answered += site.run(40, flows(3.5))[0] / 10;
   }
   CHECK(answered > 0.9);
+}
+
+TEST_CASE("a slower pool is relieved, also if its routes differ much in their work") {
+  const auto flows = [](double slowdown) {
+    return std::vector<Flow>{{.rate = 9, .route = 1, .work = 0.15 * slowdown, .spread = 2},
+                             {.rate = 3, .route = 2, .work = 0.6 * slowdown, .spread = 2},
+                             {.rate = 4, .route = 3, .work = 0.04 * slowdown, .spread = 2}};
+  };
+  double early = 0;
+  double later = 0;
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    Site site(false, seed);
+    site.run(20, flows(1));
+    site.run(20, flows(4));
+    early += site.run(20, flows(4))[0] / 20;
+    later += site.run(40, flows(4))[0] / 20;
+  }
+  // The workers can serve 60 %.
+  CHECK(early > 0.15);
+  CHECK(later > 0.35);
 }
 
 TEST_CASE("processes with a pool each shed the lowest class") {

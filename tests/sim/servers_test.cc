@@ -1,6 +1,7 @@
 // A limit with ceilings in front of troubled servers, in some worlds of `brigade-sim servers`.
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include <doctest/doctest.h>
 
@@ -20,6 +21,30 @@ TEST_CASE("ceilings keep their promises, and answer more in time than fixed buck
     ahead += contest.score(contest.brigade) - contest.score(contest.fixed);
   }
   CHECK(ahead > 0);
+}
+
+TEST_CASE("pools that get slower under mixed routes are relieved before their visitors leave") {
+  double admitted = 0;
+  for (std::uint64_t seed = 4; seed <= 24; seed += 4) {
+    const Farm farm{.seed = seed,
+                    .workers = {3, 3, 3},
+                    .loads = std::vector(3, 0.45),
+                    .sigma = 0.9,
+                    .deadline = 100,
+                    .cpu = 0.3,
+                    .limit = 3,
+                    .names_routes = true,
+                    .page_routes = 5,
+                    .phases = {{.seconds = 20},
+                               {.trouble = Trouble::kAllSlow, .seconds = 20, .factor = 4}}};
+    const Contest contest(farm);
+    for (const Second& second : contest.brigade.phases[1]) {
+      for (const Second::AtServer& server : second.servers) {
+        admitted += server.admitted / (6 * 20 * farm.capacity() / 4);
+      }
+    }
+  }
+  CHECK(admitted < 1.3);  // of the capacity; the demand is 1.8
 }
 
 TEST_CASE("in the chart, ceilings are close to the oracle, and buckets relieve nobody") {

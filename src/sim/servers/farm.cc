@@ -175,6 +175,7 @@ Farm draw_farm(std::uint64_t seed) {
     farm.phases.push_back(draw_trouble(dice, farm));
     farm.phases.push_back({.seconds = kCalm});
   }
+  farm.page_routes = 1 + 2 * dice.index(3);
   if (farm.blocking) {
     // Such a worker never learns that its visitor has left, so deadlines are those of people.
     farm.deadline = std::max(farm.deadline, 2 / farm.work);

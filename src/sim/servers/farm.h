@@ -83,6 +83,7 @@ struct Farm {
   bool names_routes = false;    // and waits, and they report at the first byte
   bool blocking = false;        // a request meets the limiter only when a worker takes it
   bool retries = true;          // the balancer offers a refused request to two more servers
+  std::size_t page_routes = 1;  // among which the requests that need a worker are spread
   std::vector<Phase> phases;    // the first one is not scored
 
   // In requests per second, while healthy.

@@ -183,7 +183,8 @@ class Traffic {
   }
 
   void ask(const std::shared_ptr<Request>& request, Server& server) {
-    const node::AcquireRequest page{.arrival = arrival_at(server, "page", request->sent)};
+    const std::string route = "page" + std::string(++paged_ % farm_.page_routes, '+');
+    const node::AcquireRequest page{.arrival = arrival_at(server, route.c_str(), request->sent)};
     limiter_.ask_with(server, page, [this, request, &server](Limiter::Report report) {
       if (report) {
         request->report = std::move(report);
@@ -263,6 +264,7 @@ class Traffic {
   const Phase* phase_ = nullptr;
   double phase_ends_ = 0;
   std::size_t named_ = 0;
+  std::size_t paged_ = 0;
   Record record_;
 };
 
