@@ -162,6 +162,7 @@ void ClientSocket::shake_hands(std::span<char> room, Done done) {
 // ---- out ----
 
 std::size_t ClientSocket::write_some(std::string_view bytes, std::error_code& error) {
+  written_at_ = std::chrono::steady_clock::now();
   if (tls_ == nullptr) {
     return socket_.write_some(asio::buffer(bytes), error);
   }

@@ -5,6 +5,7 @@
 // after close(). Single-threaded. Requires: whoever `done` belongs to keeps this alive until then.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -73,6 +74,7 @@ class ClientSocket {
   // All of it. Requires: `bytes` stay until `done` is called.
   template <class Handler>
   void write(std::string_view bytes, Handler done) {
+    written_at_ = std::chrono::steady_clock::now();
     if (tls_ == nullptr) {
       asio::async_write(socket_, asio::buffer(bytes), std::move(done));
     } else {
@@ -92,6 +94,8 @@ class ClientSocket {
   [[nodiscard]] std::size_t unread() const;
   // The client sends nothing more, though some may be unread.
   [[nodiscard]] bool has_ended();
+  // In the far future before the first write.
+  [[nodiscard]] std::chrono::steady_clock::time_point written_at() const { return written_at_; }
   [[nodiscard]] auto get_executor() { return socket_.get_executor(); }
   [[nodiscard]] Remote remote() const { return remote_of(socket_); }
 
@@ -139,6 +143,7 @@ class ClientSocket {
   std::unique_ptr<secure::TlsSession> tls_;  // null: in the clear
   DecisionService& service_;
   ClientTls* port_;
+  std::chrono::steady_clock::time_point written_at_ = std::chrono::steady_clock::time_point::max();
   Protocol protocol_;
   Stage stage_ = Stage::kNew;
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 namespace brigade::api {
 namespace {
@@ -21,6 +22,9 @@ void IntakeQueue::add(Member& member, std::size_t backlog, TimePoint now, Place 
   member.goes_on_ = place == Place::kFront;
   member.place_ =
       member.list_->insert(member.goes_on_ ? member.list_->begin() : member.list_->end(), &member);
+  if (member.list_ == &lists_.front() && member.answered_at() <= now - kPause) {
+    member.among_paused_ = paused_.insert(paused_.end(), &member);
+  }
   member.since_ = now;
   ++size_;
 }
@@ -28,6 +32,9 @@ void IntakeQueue::add(Member& member, std::size_t backlog, TimePoint now, Place 
 void IntakeQueue::remove(Member& member) {
   if (member.is_queued()) {
     member.list_->erase(member.place_);
+    if (const auto place = std::exchange(member.among_paused_, std::nullopt)) {
+      paused_.erase(*place);
+    }
     member.list_ = nullptr;
     --size_;
   }
@@ -87,7 +94,9 @@ std::optional<IntakeQueue::Turn> IntakeQueue::next(double room_taken, TimePoint 
   const bool is_second = ++single_turns_ % 2 == 0;
   const bool oldest_first =
       waited < kStale || (waited >= kOverdue && single.size() <= kCrowd && is_second);
-  return take(oldest_first ? *single.front() : *single.back(), false, now);
+  // A flood asks again just when its answers have made room, so its requests are always the newest.
+  const std::list<Member*>& newest = is_second || paused_.empty() ? single : paused_;
+  return take(oldest_first ? *single.front() : *newest.back(), false, now);
 }
 
 }  // namespace brigade::api

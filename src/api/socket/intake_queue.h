@@ -1,8 +1,8 @@
 // The order in which connections get their turn while a node is overloaded (protocol O2, O3).
 //
-// Single requests go first. Pipelines are grouped by their backlog, and the groups take turns, so a
-// flood delays mostly its like. Settlements go before those groups. In a crowd, overdue connections
-// are turned away.
+// Single requests go first, and among many those of clients that pause between their requests.
+// Pipelines are grouped by their backlog, and the groups take turns, so a flood delays mostly its
+// like. Settlements go before those groups. In a crowd, overdue connections are turned away.
 //
 // Threads: single-threaded. No sockets, no clock: time is handed in.
 #pragma once
@@ -24,6 +24,8 @@ class IntakeQueue {
   // Of single requests that wait for longer, the newest goes first: its client is still there.
   static constexpr Duration kStale = std::chrono::milliseconds(30);
   static constexpr Duration kOverdue = std::chrono::milliseconds(250);
+  // A client that asks again sooner after an answer is a part of the flood.
+  static constexpr Duration kPause = std::chrono::milliseconds(10);
   static constexpr std::size_t kCrowd = 256;  // connections
 
   // Where a pipeline waits.
@@ -43,12 +45,14 @@ class IntakeQueue {
     virtual void resume() = 0;
     // Whether the client has stopped sending for good, as one does that has given up.
     [[nodiscard]] virtual bool has_left() = 0;
+    [[nodiscard]] virtual TimePoint answered_at() const = 0;
     [[nodiscard]] bool is_queued() const { return list_ != nullptr; }
 
    private:
     friend class IntakeQueue;
     std::list<Member*>* list_ = nullptr;
     std::list<Member*>::iterator place_;
+    std::optional<std::list<Member*>::iterator> among_paused_;
     TimePoint since_;
     bool goes_on_ = false;
   };
@@ -73,6 +77,7 @@ class IntakeQueue {
 
   // By the logarithm of the backlog, and last the settlements. The oldest is first, but for kFront.
   std::array<std::list<Member*>, 13> lists_;
+  std::list<Member*> paused_;  // among the single requests
   std::size_t size_ = 0;
   std::size_t single_turns_ = 0;  // since a pipeline's
   std::size_t last_list_ = 0;     // of that pipeline

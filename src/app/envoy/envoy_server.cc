@@ -88,6 +88,9 @@ class EnvoyServer::Connection final : public api::ClientConnection,
     !unfed_.empty() && socket_.is_open() ? queue() : read();
   }
   [[nodiscard]] bool has_left() override { return socket_.has_ended(); }
+  [[nodiscard]] api::IntakeQueue::TimePoint answered_at() const override {
+    return socket_.written_at();
+  }
 
   // The server goes; what the loop still holds of this connection must not touch it.
   void end() {

@@ -9,6 +9,8 @@ namespace brigade::api::intake_queue_test {
 struct Client final : IntakeQueue::Member {
   void resume() override {}
   bool has_left() override { return false; }
+  [[nodiscard]] IntakeQueue::TimePoint answered_at() const override { return answered; }
+  IntakeQueue::TimePoint answered = IntakeQueue::TimePoint::max();
 };
 constexpr IntakeQueue::TimePoint kStart{std::chrono::hours(1)};
 
@@ -73,6 +75,23 @@ TEST_CASE("in a crowd the newest request goes first, and overdue ones are turned
     CHECK(turn->turned_away);
   }
   CHECK(queue.size() == IntakeQueue::kCrowd);
+}
+
+TEST_CASE("a client that pauses between its requests is not buried under a flood") {
+  for (const bool has_paused : {true, false}) {
+    CAPTURE(has_paused);
+    IntakeQueue queue;
+    std::deque<Client> clients(100);
+    Client& modest = clients[50];
+    modest.answered = kStart - IntakeQueue::kPause / (has_paused ? 1 : 2);
+    for (Client& one : clients) {
+      queue.add(one, 0, kStart);
+    }
+    next(queue, 0, IntakeQueue::kStale);
+    next(queue, 0, IntakeQueue::kStale);
+    CHECK(modest.is_queued() == !has_paused);
+    CHECK(!clients.back().is_queued());
+  }
 }
 
 }  // namespace brigade::api::intake_queue_test
