@@ -56,6 +56,7 @@ brigade_room(node
     decide/held_advances.cc
     decide/held_slots.cc
     decide/limit_reporter.cc
+    decide/moved_waiters.cc
     decide/price.cc
     decide/priced_requests.cc
     decide/queue_client.cc

@@ -1,5 +1,7 @@
 // The wait that a refusal tells is long enough, and not much longer (protocol 6.6).
+#include <algorithm>
 #include <cstdint>
+#include <map>
 #include <variant>
 #include <vector>
 
@@ -204,7 +206,7 @@ TEST_CASE("the notice of a queue holds also if it overtakes its limit") {
   }
 }
 
-TEST_CASE("a request that has moved gets the nearest dates of its group, and only once") {
+TEST_CASE("a request that has moved gets the nearest dates of its group") {
   MovedWaiters moved;
   const TimePoint now{};
   moved.add({.all = {{.group = 1, .arrival = 1000, .shared_arrival = 5000},
@@ -218,9 +220,28 @@ TEST_CASE("a request that has moved gets the nearest dates of its group, and onl
   CHECK(arrival_for(2, 1040) == 0);
   CHECK(arrival_for(1, 1040) == 1000);
   CHECK(arrival_for(1, 1040) == 1100);
-  CHECK(arrival_for(1, 1040) == 0);
   moved.expire(now + MovedWaiters::kKept);
   CHECK(arrival_for(3, 1040) == 0);
+}
+
+TEST_CASE("requests that a busy node reads late keep their order when they move") {
+  for (const std::int64_t late : {-20, 0, 4, 20}) {
+    std::vector<std::int64_t> arrivals{1000, 1006, 1012};
+    do {
+      CAPTURE(late);
+      MovedWaiters moved;
+      moved.add({.all = {{.group = 1, .arrival = 1000, .shared_arrival = 2000},
+                         {.group = 1, .arrival = 1006, .shared_arrival = 2006},
+                         {.group = 1, .arrival = 1012, .shared_arrival = 2012}}},
+                {});
+      std::map<std::int64_t, std::int64_t> shared;
+      for (const std::int64_t arrival : arrivals) {
+        shared[arrival] = moved.take(1, arrival + late, 100).value().shared_arrival;
+      }
+      CHECK(shared[1000] < shared[1006]);
+      CHECK(shared[1006] < shared[1012]);
+    } while (std::ranges::next_permutation(arrivals).found);
+  }
 }
 
 }  // namespace brigade::node::waits_test
