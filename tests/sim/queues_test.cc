@@ -418,6 +418,14 @@ TEST_CASE("a try that a refund has let through leaves no turn behind") {
   CHECK(broken(draw_plan(2523)) == "");
 }
 
+TEST_CASE("the last try of a hopeless request takes no tokens that are promised to others") {
+  CHECK(broken(draw_plan(2893)) == "");
+}
+
+TEST_CASE("a request that another limit refuses again and again does not keep its turn") {
+  CHECK(broken(draw_plan(2867)) == "");
+}
+
 TEST_CASE("the refunds of a spread limit reach its waiters") {
   Plan plan{.limits = {limit_of("tokens", 200, 1000)}, .seconds = 40};
   plan = with(plan, 6, {.parts = {{.cost = 50}}, .wait = 30, .work = 0.5});

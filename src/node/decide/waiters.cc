@@ -501,8 +501,8 @@ void Waiters::wait_for(OpenRequest& open, const RequestPart& lacking, const Deci
           now.slow + std::min(own.rate.time_for(own.burst), kRefillsAfterCrash);
     }
   }
+  awaited.yields_at = base::kNever;
   for (WaiterPlace& place : waiter.places) {
-    place.yields_at = base::kNever;
     if (&place != &awaited) {
       keep_or_yield(waiter, place, refusal.retry_after, now);
     }
@@ -529,9 +529,10 @@ void Waiters::wait_for(OpenRequest& open, const RequestPart& lacking, const Deci
 void Waiters::keep_or_yield(Waiter& waiter, WaiterPlace& place, Duration wait, Instant now) {
   const Duration turn = kTurnTakes + 2 * parts_.limits.peers().farthest();
   const Duration most = doubled(place.keeps_for + turn, place.yielded);
-  if (place.has_turn && wait <= most && node_.config.rules.bug != Bug::kTurnNotKept) {
+  if (place.has_turn && wait <= most && now.slow < place.yields_at &&
+      node_.config.rules.bug != Bug::kTurnNotKept) {
     COVERED("a request keeps its turn while it waits for another limit");
-    place.yields_at = now.slow + most + turn;
+    place.yields_at = std::min(place.yields_at, now.slow + most + turn);
     return;
   }
   if (std::exchange(place.has_turn, false)) {

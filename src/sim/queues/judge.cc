@@ -146,6 +146,20 @@ class Judge {
   double need_of(const Worker& worker, const Part& part) {
     return static_cast<double>(part.cost) + (worker.is_low ? bucket_of(part).burst / 4 : 0);
   }
+  // A low class collects a cost above a node's share slowly (docs/waiting.md), since a full share
+  // refills nothing. Meanwhile it holds up the queues of its spread limits (protocol 15.5).
+  double time_to_collect(const Call& call) {
+    const double shares = std::max(2.0, static_cast<double>(plan_.nodes));
+    double time = 0;
+    for (const Part& part : call.worker->parts) {
+      if (const Bucket& bucket = bucket_of(part);
+          bucket.is_spread && call.worker->is_low &&
+          static_cast<double>(part.cost) > bucket.burst / shares) {
+        time = std::max(time, time_for(bucket, need_of(*call.worker, part)));
+      }
+    }
+    return time;
+  }
   // Whether the request also names a tenant's limit within this one.
   bool has_limit_within(const Call& call, const Part& part) {
     const Bucket& bucket = bucket_of(part);
@@ -506,7 +520,7 @@ class Judge {
     const bool weighs = call.asked + late < now_ && !std::exchange(watch.is_weighed, true) &&
                         !is_troubled(call.asked);
     double refills = 0;
-    double collecting = 0;
+    double collecting = time_to_collect(call);
     for (const Part& part : call.worker->parts) {
       const Bucket& bucket = bucket_of(part);
       const double need = need_of(*call.worker, part);
@@ -523,10 +537,11 @@ class Judge {
       };
       const bool is_due =
           has_room(*call.worker, part, ahead) && others(call, part, may_keep_turn).count == 0;
-      // This needs nearly all shares to be full, and a full one refills nothing (protocol 6.6).
-      if (bucket.is_spread && call.worker->is_low && need > 0.75 * bucket.burst) {
-        collecting = std::max(collecting, time_for(bucket, need));
-      }
+      others(call, part, [&](const Call& one) {
+        const bool holds_up = bucket.is_spread && waits(one) && !precedes(call, one, bucket);
+        collecting = std::max(collecting, holds_up ? time_to_collect(one) : 0);
+        return false;
+      });
       watch.due = is_due ? watch.due : now_;
       watch.behind = ahead_of(call, part, now_ - kTick).count > 0 ? now_ : watch.behind;
       // Whoever came while it waited elsewhere may keep a spread limit's turn (protocol 15.5).

@@ -19,6 +19,8 @@ using TurnState = TurnQueue::State;
 // A process that is silent for this long loses its places, and so does a request whose wait has
 // been over for so long.
 constexpr Duration kQueueSilence = base::seconds(1);
+// A request whose wait is over keeps its place for so long.
+constexpr Duration kLastTryTakes = base::milliseconds(10);
 constexpr Duration kTurnRepeated = base::milliseconds(200);
 // A queue is looked at this often, in case its tokens came in a way that woke nobody.
 constexpr Duration kQueueLooked = base::seconds(1);
@@ -253,7 +255,10 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
   if (spec.has_tenants()) {
     give_turns(queue, policy, now);  // only turns keep a slot from another tenant
   }
-  const Entry entry{.arrival = request.queue ? request.queue->arrival : kNewcomer,
+  // The tokens of a request that has lost its place may be promised to later ones.
+  const bool has_lost_place =
+      !may_wait && request.queue->group == 0 && queue.line.find(request.queue->arrival) == nullptr;
+  const Entry entry{.arrival = request.queue && !has_lost_place ? request.queue->arrival : kNewcomer,
                     .priority = request.priority,
                     .reserved = spec.reserved(request.priority),
                     .tenant = request.slot.tenant,
@@ -541,7 +546,8 @@ TimePoint QueueServer::serve(Queue& queue, Instant now) {
     return now.slow;  // the tries that were held get their places first
   }
   for (const TurnState state : {TurnState::kWaiting, TurnState::kHasTurn}) {
-    const TimePoint over = now.slow - (state == TurnState::kWaiting ? Duration(0) : kQueueSilence);
+    const TimePoint over =
+        now.slow - (state == TurnState::kWaiting ? kLastTryTakes : kQueueSilence);
     for (const Entry* one = nullptr;
          (one = queue.line.first_to_end(state)) != nullptr && one->until < over;) {
       queue.line.erase(one->arrival);
