@@ -32,6 +32,7 @@ Typical typical_of(std::span<const Answer> answers) {
           .mean_latency = std::transform_reduce(answers.begin(), answers.end(), 0.0, std::plus(),
                                                 std::mem_fn(&Answer::latency)) /
                           static_cast<double>(answers.size()),
+          .quickest = std::ranges::min(answers, {}, &Answer::latency).latency,
           .began = median(answers, &Answer::began),
           .overtook = median(answers, &Answer::overtook),
           .scatter =

@@ -25,6 +25,7 @@ struct Typical {
   double ahead = 0;
   double latency = 0;
   double mean_latency = 0;
+  double quickest = 0;
   double began = 0;
   double overtook = 0;
   double scatter = 0;       // of the latency per request ahead, as a part of it

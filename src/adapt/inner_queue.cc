@@ -110,7 +110,8 @@ bool InnerQueue::stands_in(const InnerQueue& shared) const {
   }
   // Once the queue is short, the routes' latencies differ by their work.
   return (joined_ == shared.bound_->began && latency() > kQuick) ||
-         (wait > shared.latency() / 5 && wait < 2 * shared.latency());
+         (newest_.quickest > 1.6 * usual_latency() && wait > shared.latency() / 5 &&
+          wait < 2 * shared.latency());
 }
 
 void InnerQueue::follow(const InnerQueue& shared) {
@@ -141,7 +142,7 @@ bool InnerQueue::is_blind() const {
 
 // A dependency that keeps getting slower shows all signs of a queue, so something else must speak
 // for one.
-bool InnerQueue::is_confirmed(bool is_older, double now) const {
+bool InnerQueue::is_confirmed(Hint hint, double now) const {
   if (now - proven_at_ < kRemembered || answers_.are_many_cut_short()) {
     return true;
   }
@@ -156,8 +157,9 @@ bool InnerQueue::is_confirmed(bool is_older, double now) const {
     return (is_flooded && !setting_.is_shared && open_.count() > kGrowthInFlood * newest_.ahead) ||
            (setting_.is_cpu_full && latency() > work() + kLongestDelay);
   }
-  return found.is_queue || is_flooded || setting_.is_cpu_full || is_older ||
-         (newest_.cut_short > kSomeCutShort && latency() > kLeftAnyway);
+  const bool has_losses = newest_.cut_short > kSomeCutShort && latency() > kLeftAnyway;
+  return found.is_queue || setting_.is_cpu_full || hint == Hint::kOlder ||
+         (hint == Hint::kSigns && (is_flooded || has_losses));
 }
 
 // ---- answers ----
@@ -218,7 +220,8 @@ void InnerQueue::advance(const Setting& setting, double now) {
   const double pace = backlog_.advance(std::max(work(), setting.acceptable), now).value_or(0);
   // Otherwise most requests in flight are not of those whose answers count.
   const bool explains_wait = 3 * pace * newest_.mean_latency > newest_.ahead;
-  if (explains_wait && !bound_ && !setting.is_process && is_confirmed(false, now)) {
+  if (explains_wait && !bound_ && !setting.is_process &&
+      is_confirmed(setting.is_shared ? Hint::kSharedBacklog : Hint::kSigns, now)) {
     work_ = std::min(work(), latency() / 4);  // a new node has taken the queue as usual
     signs_.lower_usual_latency(work_);
     bound_ = {.began = now, .pace = pace, .before = newest_, .is_unordered = true};
@@ -236,7 +239,7 @@ void InnerQueue::look_for_queue(double seconds, double now) {
   const double in_flight =
       std::max<double>(open_.count(), is_flooded ? 2 * (newest_.ahead + 1) : 0);
   if (const auto older = first_.rise(newest_, setting_.began);
-      older && open_.count() > newest_.ahead && is_confirmed(true, now)) {
+      older && open_.count() > newest_.ahead && is_confirmed(Hint::kOlder, now)) {
     work_ = 0;
     signs_.lower_usual_latency(kUnknownWork);
     bound_ = {.began = now,
@@ -257,13 +260,14 @@ void InnerQueue::look_for_queue(double seconds, double now) {
     const bool is_urgent = is_flooded || now - proven_at_ < kRemembered ||
                            latency() + foreseen * rise > work() + kLongWait;
     const bool is_long =
-        is_urgent && open_.count() > pace * allowed_latency(1) && is_confirmed(false, now);
+        is_urgent && open_.count() > pace * allowed_latency(1) && is_confirmed(Hint::kSigns, now);
     if (open_.count() > newest_.ahead && (is_long || answers_.are_many_cut_short())) {
       work_ = few->latency / (setting_.has_lower ? 2 : 1);
       bound_ = {.began = now,
                 .pace = pace,
                 .before = newest_,
-                .first_growth = std::min(open_.count() / newest_.ahead, 2.2)};
+                .first_growth = std::min(open_.count() / newest_.ahead, 2.2),
+                .is_evident = overtaking_.shows_queue(latency(), usual_latency(), now)};
     }
   } else if (!times_out() && !signs_.any() && !backlog_.grows() &&
              (!setting_.others_queue || usual_latency() == 0)) {
@@ -305,7 +309,7 @@ void InnerQueue::follow_queue(Bound& bound, double seconds, double now) {
     signs_.weigh(answers_, newest_, bound.first_growth * newest_.ahead, 0, seconds);
     bound.before = newest_;
     const double change = std::abs(bound.pace / bound.first_pace - 1);
-    if (!signs_.any() && (change > 0.25 || newest_.scatter > 0.12)) {
+    if (!bound.is_evident && !signs_.any() && (change > 0.25 || newest_.scatter > 0.12)) {
       if (!backlog_.is_flooded() || change > 0.5) {
         return lift(0);
       }

@@ -71,12 +71,19 @@ class InnerQueue {
 
  private:
   static constexpr double kLongAgo = -1e9;
+  // What points to a queue.
+  enum class Hint : std::uint8_t {
+    kSigns,
+    kOlder,         // the trouble began before the ceiling, so no flood can have been seen
+    kSharedBacklog  // routes that fail or get slower, each by itself, can add up to one
+  };
   // It is judged in rounds, each by the requests that it has admitted.
   struct Bound {
     double began = 0;
     double pace = 0;            // of the queue, in requests per second
     Typical before;             // the round with which the next is compared
     double first_growth = 1;    // requests in flight over those ahead, when it began
+    bool is_evident = false;    // the overtaking showed a queue then
     bool is_unordered = false;  // there seem to be several queues
     bool is_older = false;      // the queue was there before the first request
     double longest = 0;         // of the latencies
@@ -91,8 +98,7 @@ class InnerQueue {
   [[nodiscard]] double work() const;
   // Requests end at their timeout, so the server may have many more than are in flight.
   [[nodiscard]] bool is_blind() const;
-  // `is_older`: the trouble began before the ceiling, so no flood can have been seen.
-  [[nodiscard]] bool is_confirmed(bool is_older, double now) const;
+  [[nodiscard]] bool is_confirmed(Hint hint, double now) const;
   [[nodiscard]] Typical judged(Typical answers) const;
   void discount(double began);
   void look_for_queue(double seconds, double now);

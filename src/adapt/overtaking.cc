@@ -12,6 +12,8 @@ constexpr double kLowestLevel = 0.07;
 constexpr double kLevelKept = 5;  // without an answer
 constexpr double kAnswersKept = 100;
 constexpr double kUsualAnswers = 1000;
+// A much quicker answer is of a route that has no part in the trouble.
+constexpr double kUnaffected = 0.35;
 
 // Below this latency, the routes' usual differences can outweigh a delay's.
 constexpr double kJudgedFrom = 2;
@@ -22,7 +24,7 @@ constexpr double kAboveUsual = 3;
 constexpr double kLeastAnswers = 8;
 // Smaller leads may come from reports without an age, or from the usual work.
 constexpr double kLeastLead = 0.04;
-constexpr double kLeadOfUsualLatency = 0.25;
+constexpr double kLeadOfUsualLatency = 0.35;
 constexpr double kSlowerWork = 2.5;
 // The lead grows with this power of the latency: 0 in a queue, and 1 behind a delay.
 constexpr double kPowerInQueue = 0.4;
@@ -31,6 +33,10 @@ constexpr double kSurely = 3.5;  // over the root of the answers
 }  // namespace
 
 void Overtaking::answer(double began, double latency, double newest, double usual) {
+  const bool is_usual = usual == 0 || newest < 2 * usual;
+  if (!is_usual && latency < kUnaffected * newest) {
+    return;
+  }
   const double lead = std::max(0.0, std::exchange(previous_began_, began) - began);
   const double index = 2 * std::log2(std::max(newest / kLowestLevel, 1.0));
   Level& level = levels_[std::min(static_cast<std::size_t>(index), levels_.size() - 1)];
@@ -41,7 +47,7 @@ void Overtaking::answer(double began, double latency, double newest, double usua
            .lead = kept * level.lead + lead,
            .latency = kept * level.latency + latency,
            .answered_at = began + latency};
-  if (usual == 0 || newest < 2 * usual) {
+  if (is_usual) {
     learned_ = std::min(learned_ + 1, kUsualAnswers);
     usual_lead_ += (std::min(lead, 6 * usual_lead_ + kLeastLead) - usual_lead_) / learned_;
   }

@@ -201,6 +201,30 @@ TEST_CASE("a climbing latency that is judged many times is not taken for a queue
   }
 }
 
+TEST_CASE("a route that a climbing latency spares does not make that look like a queue") {
+  int harmed = 0;
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    Site site(false, seed);
+    int refused = 0;
+    for (int ms = -15'000; ms < 8000; ++ms) {
+      const double delay = std::max(0, ms) / 2000.0;
+      const auto flow = [](std::uint32_t route, double rate, double work, double more) {
+        return Flow{.rate = rate,
+                    .route = route,
+                    .work = work + more,
+                    .spread = (1.4 * work + 0.25 * more) / (work + more),
+                    .needs_worker = false};
+      };
+      const std::vector<double> answered =
+          site.run(0.001, {flow(1, 25, 0.04, delay), flow(2, 10, 0.16, delay),
+                           flow(3, 2, 0.5, delay), flow(4, 3, 0.2, 0)});
+      refused += static_cast<int>(std::ranges::count(answered, 0));
+    }
+    harmed += refused > 0 ? 1 : 0;
+  }
+  CHECK(harmed == 0);
+}
+
 TEST_CASE("visitors who leave at once do not turn a climbing latency into a queue") {
   const Flow leaving{.rate = 8,
                      .work = 0.3,
