@@ -16,6 +16,7 @@ constexpr double kSomeCutShort = 0.1;
 constexpr double kLeftAnyway = 1.2;  // within this time, some visitors leave any page
 constexpr double kManyCutShort = 0.2;
 constexpr double kManySlow = 0.25;
+constexpr double kUnhindered = 1.2;
 constexpr double kJump = 2;
 constexpr double kLeastBound = 2;
 constexpr double kUnknownWork = 0.25;
@@ -136,6 +137,12 @@ bool InnerQueue::is_bypassed() const {
          (!is_certain() || times_out() || bypass_.is_steady(reported_at_));
 }
 
+// One visitor's slow requests are a flood too, but the others on their route pass them.
+bool InnerQueue::is_passed() const {
+  return !setting_.is_shared && latency() > kJump * usual_latency() &&
+         unhindered_at_ > newest_.began - latency() / 4;
+}
+
 bool InnerQueue::is_blind() const {
   return answers_.are_all_cut_short() && latency() < 1.15 * patience_;
 }
@@ -147,7 +154,7 @@ bool InnerQueue::is_confirmed(Hint hint, double now) const {
     return true;
   }
   const Spacing::Finding found = spacing_.find(newest_, usual_latency());
-  const bool is_flooded = backlog_.is_flooded() && !found.is_gentle;
+  const bool is_flooded = backlog_.is_flooded() && !found.is_gentle && !is_passed();
   if (!found.is_delay && overtaking_.shows_queue(latency(), usual_latency(), now)) {
     return true;
   }
@@ -193,6 +200,9 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
   backlog_.answer(latency, cut_short, open_.count_between(kLongAgo, began) / ahead);
   first_.add(began, latency);
   if (!cut_short) {
+    if (latency < kUnhindered * usual_latency() && 4 * latency > usual_latency()) {
+      unhindered_at_ = std::max(unhindered_at_, began);
+    }
     spacing_.answer(began, latency);
     overtaking_.answer(began, latency, newest_.latency, usual_latency());
   }

@@ -57,6 +57,8 @@ class InnerQueue {
   [[nodiscard]] bool is_bypassed() const;
   // Those answers took the usual time.
   [[nodiscard]] bool has_free_workers() const { return is_bypassed() && bypass_.has_worked(); }
+  // Requests that began beside the slow ones, or later, have taken the usual time.
+  [[nodiscard]] bool is_passed() const;
   // There is more than signs for its bound: a proof, or requests that are lost.
   [[nodiscard]] bool is_certain() const;
   // All its requests fail, and it has found no queue to blame.
@@ -124,8 +126,9 @@ class InnerQueue {
   double patience_ = 0;  // after which requests in the queue are cut short; 0: not known
   double reported_at_ = 0;
   double refused_at_ = kLongAgo;
+  double unhindered_at_ = kLongAgo;  // when a request last began that took the usual time
   double highest_refused_at_ = kLongAgo;
-  double joined_ = kLongAgo;  // when the shared bound began in which it has last stood
+  double joined_ = kLongAgo;     // when the shared bound began in which it has last stood
   double proven_at_ = kLongAgo;  // fewer requests were quicker
 };
 

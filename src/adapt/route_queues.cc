@@ -51,7 +51,7 @@ void RouteQueues::report(std::uint32_t route, const VisitEnd& end, double now) {
   InnerQueue& own = queue_of(route);
   own.answer(began, latency, cut_short);
   const bool may_have_queued = route != 0 && latency >= InnerQueue::kQuick &&
-                               !own.has_free_workers() &&
+                               !own.has_free_workers() && !own.is_passed() &&
                                (!own.only_fails() || shared_.throttles(now));
   may_have_queued ? shared_.answer(began, latency, cut_short) : shared_.drop(began);
 }
