@@ -426,6 +426,10 @@ TEST_CASE("a request that another limit refuses again and again does not keep it
   CHECK(broken(draw_plan(2867)) == "");
 }
 
+TEST_CASE("requests that wait for another limit do not make a full spread limit hopeless") {
+  CHECK(broken(draw_plan(3213)) == "");
+}
+
 TEST_CASE("the refunds of a spread limit reach its waiters") {
   Plan plan{.limits = {limit_of("tokens", 200, 1000)}, .seconds = 40};
   plan = with(plan, 6, {.parts = {{.cost = 50}}, .wait = 30, .work = 0.5});

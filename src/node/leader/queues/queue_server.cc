@@ -190,14 +190,15 @@ HeldBack QueueServer::shortage(const Queue& queue, const Entry& entry,
   const TurnQueue::Sum ahead = all_before(queue, entry, policy);
   HeldBack lack{.ahead = ahead.cost()};
   if (bucket::has_shares(bucket::kind_of(policy))) {
-    // No node knows the level. The first request's tokens may all be there.
-    Tokens first;
+    // No node knows the level. The first request's tokens may all be there, and the whole burst if
+    // nobody lacks any.
+    Tokens first = policy.burst;
     queue.line.visit_classes([&](const Entry& one, const auto&, std::size_t) {
       first = one.cost;
       return false;
     });
-    lack.wait =
-        policy.rate.time_for(lack.ahead > Tokens{} ? lack.ahead - first + entry.cost : Tokens{});
+    lack.wait = policy.rate.time_for(
+        lack.ahead > Tokens{} ? std::max(Tokens{}, lack.ahead + entry.cost - first) : Tokens{});
     lack.wait = std::max(lack.wait, pace_behind(queue, entry, ahead, policy));
     return lack;
   }
@@ -258,13 +259,14 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
   // The tokens of a request that has lost its place may be promised to later ones.
   const bool has_lost_place =
       !may_wait && request.queue->group == 0 && queue.line.find(request.queue->arrival) == nullptr;
-  const Entry entry{.arrival = request.queue && !has_lost_place ? request.queue->arrival : kNewcomer,
-                    .priority = request.priority,
-                    .reserved = spec.reserved(request.priority),
-                    .tenant = request.slot.tenant,
-                    .group = request.queue->group,
-                    .cost = request.cost,
-                    .until = now.slow + request.ban.wait};
+  const Entry entry{
+      .arrival = request.queue && !has_lost_place ? request.queue->arrival : kNewcomer,
+      .priority = request.priority,
+      .reserved = spec.reserved(request.priority),
+      .tenant = request.slot.tenant,
+      .group = request.queue->group,
+      .cost = request.cost,
+      .until = now.slow + request.ban.wait};
   const Entry* const known = queue.line.find(entry.arrival);
   // Earlier requests of its group may have got their turn at another limit a moment ago.
   if (known != nullptr && known->state == TurnState::kHasTurn &&
