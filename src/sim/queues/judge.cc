@@ -146,15 +146,18 @@ class Judge {
   double need_of(const Worker& worker, const Part& part) {
     return static_cast<double>(part.cost) + (worker.is_low ? bucket_of(part).burst / 4 : 0);
   }
-  // A low class collects a cost above a node's share slowly (docs/waiting.md), since a full share
-  // refills nothing. Meanwhile it holds up the queues of its spread limits (protocol 15.5).
+  // A cost near a node's share is collected slowly (docs/waiting.md): by a low class, since a full
+  // share refills nothing, and while a drain changes the shares. Meanwhile the request holds up the
+  // queues of its spread limits (protocol 15.5).
   double time_to_collect(const Call& call) {
     const double shares = std::max(2.0, static_cast<double>(plan_.nodes));
+    const double near = had(Phase::kDrain, Phase::kDrain, 0, now_) ? 0.75
+                        : call.worker->is_low                      ? 1
+                                                                   : kNever;
     double time = 0;
     for (const Part& part : call.worker->parts) {
       if (const Bucket& bucket = bucket_of(part);
-          bucket.is_spread && call.worker->is_low &&
-          static_cast<double>(part.cost) > bucket.burst / shares) {
+          bucket.is_spread && static_cast<double>(part.cost) > near * bucket.burst / shares) {
         time = std::max(time, time_for(bucket, need_of(*call.worker, part)));
       }
     }
@@ -344,10 +347,16 @@ class Judge {
       const bool is_of_last_hour = bucket.spec->has_windows() &&
                                    call.answered < kHourEnds + kAnswer && now_ > kHourEnds - kTick;
       // Only the bound is a reason to refund less. A node's share may be full before the limit is.
-      const bool is_owed =
-          call.worker->refunds && !bucket.is_spread && !is_of_last_hour &&
-          bucket.full_at < call.answered - kAnswer && now_ + kLate < plan_.seconds &&
-          time_for(bucket, bucket.burst - bucket.most) > kGathering && !is_near_phase(kGathering);
+      // With slots, every running call is a reservation, and the oldest yields (protocol 6.11).
+      const auto is_later = [&](const Call& one) {
+        return bucket.spec->has_slots() && one.verdict == Verdict::kAdmitted && !waits(one) &&
+               one.answered > call.answered && one.answered + one.worker->work > now_;
+      };
+      const double missing = bucket.burst - bucket.most - others(call, part, is_later).cost;
+      const bool is_owed = call.worker->refunds && !bucket.is_spread && !is_of_last_hour &&
+                           bucket.full_at < call.answered - kAnswer &&
+                           now_ + kLate < plan_.seconds && time_for(bucket, missing) > kGathering &&
+                           !is_near_phase(kGathering);
       require(!is_owed || back + kRounding > static_cast<double>(part.cost), call,
               "refunded too little");
       bucket.running -= 1;
@@ -538,7 +547,8 @@ class Judge {
       const bool is_due =
           has_room(*call.worker, part, ahead) && others(call, part, may_keep_turn).count == 0;
       others(call, part, [&](const Call& one) {
-        const bool holds_up = bucket.is_spread && waits(one) && !precedes(call, one, bucket);
+        const bool holds_up =
+            bucket.is_spread && one.answered > watch.due && !precedes(call, one, bucket);
         collecting = std::max(collecting, holds_up ? time_to_collect(one) : 0);
         return false;
       });
