@@ -755,7 +755,15 @@ void ShardLeader::finish_read(Instant now) {
 }
 
 void ShardLeader::thin_strict(Instant now) {
-  for (const Requester& one : strict_.take_overdue(now.slow)) {
+  // A key's plan may have ended since its request was queued, and the next window begun (Y3).
+  std::function<bool(const LedgerId&)> awaits_plan;
+  if (const std::int64_t wall_ms = owned_.quotas().wall_ms(now);
+      context_.store.key_limits().has_ended(wall_ms)) {
+    awaits_plan = [&store = context_.store, wall_ms](const LedgerId& id) {
+      return store.awaits_plan(id.limit, id.key, wall_ms);
+    };
+  }
+  for (const Requester& one : strict_.take_overdue(now.slow, awaits_plan)) {
     COVERED("a strict request has waited too long for the log");
     send(one.node, not_here<DecisionReply>(one.ticket, false));
     repeated_.end_logging(one.ticket);

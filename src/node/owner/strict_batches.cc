@@ -132,12 +132,14 @@ std::vector<Requester> StrictBatches::take_settles(
   return taken;
 }
 
-std::vector<Requester> StrictBatches::take_overdue(base::TimePoint now) {
+std::vector<Requester> StrictBatches::take_overdue(
+    base::TimePoint now, const std::function<bool(const LedgerId&)>& is_early) {
   const base::TimePoint oldest = now - base::seconds(1);
   std::vector<Requester> taken;
-  if (!under_way_ && !takes_.empty() && takes_.front().since < oldest) {
+  if (!under_way_ && !takes_.empty() && (takes_.front().since < oldest || is_early)) {
     std::erase_if(takes_, [&](const auto& one) {
-      const bool overdue = one.since < oldest && !one.command.charge && !one.command.only_counts;
+      const bool overdue = (one.since < oldest || (is_early && is_early(one.command.ledger))) &&
+                           !one.command.charge && !one.command.only_counts;
       if (overdue) {
         taken.push_back(one.from);
       }

@@ -50,9 +50,10 @@ class StrictBatches {
   };
   // Takes out the settlements that must not go into the next entry. None while one is under way.
   std::vector<Requester> take_settles(const std::function<bool(const LedgerId&)>& is_declined);
-  // Takes out the acquires that have waited for longer than their nodes do. None while an entry is
-  // under way.
-  std::vector<Requester> take_overdue(base::TimePoint now);
+  // Takes out the acquires that have waited for longer than their nodes do, and those that
+  // `is_early`, which may be empty. None while an entry is under way.
+  std::vector<Requester> take_overdue(base::TimePoint now,
+                                      const std::function<bool(const LedgerId&)>& is_early);
   // The same for those that `answers` has answered. It sees none that follows a change of its key.
   Batch take_unchanging(const std::function<bool(const StrictTake&)>& answers);
   // Nothing waits, or another one is under way.
