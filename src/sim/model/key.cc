@@ -279,6 +279,8 @@ void Key::give_up(RequestId id) {
   }
   if (open.ask.peek) {
     open_.erase(id);
+  } else {
+    bans_.may_count(ban_rule_);  // its refusal may have come already
   }
 }
 
