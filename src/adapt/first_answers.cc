@@ -6,6 +6,7 @@ namespace brigade::adapt {
 namespace {
 
 constexpr double kFirstCount = 4;
+constexpr double kOrderedAnswers = 20;  // fewer may keep their order by chance
 constexpr double kSlowFromStart = 0.3;
 constexpr double kFirstWithin = 2;
 constexpr double kComparedAfter = 0.4;
@@ -18,6 +19,7 @@ void FirstAnswers::add(double began, double latency) {
   if (latency < kSlowFromStart) {
     return;
   }
+  ++answers_;
   front_ = std::max(front_, began);
   disorder_ += (front_ - began - disorder_) / 8;
   until_ = count_ < kFirstCount ? front_ : until_;
@@ -33,8 +35,9 @@ void FirstAnswers::add(double began, double latency) {
 std::optional<double> FirstAnswers::rise(const Typical& newest, double start) const {
   const double seconds = newest.began - began_;
   const double risen = newest.latency - latency_;
-  const bool is_due = !is_dismissed_ && count_ >= kFirstCount && began_ < start + kFirstWithin &&
-                      newest.began > until_ && seconds > kComparedAfter && seconds < kComparedUntil;
+  const bool is_due = !is_dismissed_ && count_ >= kFirstCount && answers_ >= kOrderedAnswers &&
+                      began_ < start + kFirstWithin && newest.began > until_ &&
+                      seconds > kComparedAfter && seconds < kComparedUntil;
   const bool has_risen = risen > std::max(kLeastRise * seconds, 8 * disorder_) &&
                          newest.latency > longest_ + kSlowFromStart && newest.count > 5;
   return is_due && has_risen ? std::optional(risen / seconds) : std::nullopt;

@@ -23,6 +23,7 @@ class FirstAnswers {
   double latency_ = 0;
   double until_ = 0;
   double longest_ = 0;
+  double answers_ = 0;
   double front_ = 0;     // the last start of any that is answered
   double disorder_ = 0;  // by how much answers lag behind that, on average
   bool is_dismissed_ = false;

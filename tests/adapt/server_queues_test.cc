@@ -358,6 +358,13 @@ TEST_CASE("a node that starts beside slow work refuses nothing") {
   }
 }
 
+TEST_CASE("the first few answers of a slow route are not taken for an older queue") {
+  for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
+    CAPTURE(seed);
+    CHECK(Site(false, seed).run(10, {{.rate = 4, .work = 2, .needs_worker = false}})[0] == 1);
+  }
+}
+
 TEST_CASE("one very long wait or first answer is soon forgotten") {
   for (const double wait : {0.1, 2.0}) {
     OuterQueue queue;
