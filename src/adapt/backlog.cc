@@ -47,6 +47,7 @@ void Backlog::follow_demand(double now) {
       counted_for_ = std::min(counted_for_, 30.0) + seconds;
       demand_ += (rate - demand_) * std::min(seconds / std::min(counted_for_, 1.5), 1.0);
       usual_demand_ += (rate - usual_demand_) * seconds / counted_for_;
+      calm_demand_ = is_flooded() ? calm_demand_ : usual_demand_;
     }
   }
 }

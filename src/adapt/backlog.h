@@ -20,6 +20,7 @@ class Backlog {
   [[nodiscard]] bool grows() const { return growing_ > 0; }
   // The demand is well above the usual one. A database seldom gets slower just then.
   [[nodiscard]] bool is_flooded() const;
+  [[nodiscard]] double calm_demand() const { return calm_demand_; }
 
  private:
   struct Span {
@@ -45,6 +46,7 @@ class Backlog {
   // Requests per second, as a quick and a slow mean.
   double demand_ = 0;
   double usual_demand_ = 0;
+  double calm_demand_ = 0;  // the slow one, before a flood
   double counted_for_ = 0;
   double counted_at_ = 0;
   double uncounted_ = 0;

@@ -17,7 +17,9 @@ constexpr double kLeftAnyway = 1.2;  // within this time, some visitors leave an
 constexpr double kManyCutShort = 0.2;
 constexpr double kManySlow = 0.25;
 constexpr double kUnhindered = 1.2;
+constexpr double kWaiting = 1.6;
 constexpr double kJump = 2;
+constexpr double kOvertakenForAtMost = 5;
 constexpr double kLeastBound = 2;
 constexpr double kUnknownWork = 0.25;
 
@@ -28,6 +30,9 @@ constexpr double kForeseen = 5;
 constexpr double kForeseenInProcess = 2;  // each process is one more chance of a false alarm
 constexpr double kLongestDelay = 4;
 constexpr double kGrowthInFlood = 1.33;
+constexpr double kClearlySlow = 3;    // times the usual latency
+constexpr double kOthersAwaited = 3;  // requests
+constexpr double kOthersAwaitedAtMost = 4;
 
 constexpr double kProbedPart = 0.6;
 constexpr double kProbedEvery = 5;
@@ -104,15 +109,22 @@ bool InnerQueue::throttles(double now) const {
   return bound_ && now - refused_at_ < kLately;
 }
 
-bool InnerQueue::stands_in(const InnerQueue& shared) const {
+bool InnerQueue::waits_like(const InnerQueue& shared) const {
   const double wait = latency() - usual_latency();
-  if (!shared.bound_ || wait <= 0.6 * usual_latency()) {
-    return false;
-  }
+  return newest_.quickest > kWaiting * usual_latency() && wait > shared.latency() / 5 &&
+         wait < 2 * shared.latency();
+}
+
+bool InnerQueue::stands_in(const InnerQueue& shared) const {
   // Once the queue is short, the routes' latencies differ by their work.
-  return (joined_ == shared.bound_->began && latency() > kQuick) ||
-         (newest_.quickest > 1.6 * usual_latency() && wait > shared.latency() / 5 &&
-          wait < 2 * shared.latency());
+  return shared.bound_ &&
+         (waits_like(shared) || (joined_ == shared.bound_->began &&
+                                 latency() > std::max(kQuick, kWaiting * usual_latency())));
+}
+
+bool InnerQueue::is_apart_from(const InnerQueue& shared) const {
+  return shared.usual_latency() > 0 && usual_latency() > shared.allowed_latency(1) &&
+         (shared.bound_ ? !stands_in(shared) : latency() < kWaiting * usual_latency());
 }
 
 void InnerQueue::follow(const InnerQueue& shared) {
@@ -137,31 +149,54 @@ bool InnerQueue::is_bypassed() const {
          (!is_certain() || times_out() || bypass_.is_steady(reported_at_));
 }
 
-// One visitor's slow requests are a flood too, but the others on their route pass them.
 bool InnerQueue::is_passed() const {
-  return !setting_.is_shared && latency() > kJump * usual_latency() &&
-         unhindered_at_ > newest_.began - latency() / 4;
+  return is_overtaken() ||
+         (latency() > kJump * usual_latency() && unhindered_at_ > newest_.began - latency() / 4);
+}
+
+// One visitor's slow requests are a flood too, but they are of one route, and its other requests
+// pass them. Those must have had the time to come.
+bool InnerQueue::may_be_one_visitor(double now) const {
+  const double seconds = now - slow_since_;
+  return setting_.is_shared ? setting_.waiting_routes < 2
+                            : is_passed() || (seconds < kOthersAwaitedAtMost &&
+                                              seconds * backlog_.calm_demand() < kOthersAwaited);
 }
 
 bool InnerQueue::is_blind() const {
   return answers_.are_all_cut_short() && latency() < 1.15 * patience_;
 }
 
+bool InnerQueue::has_outgrown_timeouts() const {
+  // A route with few answers may show no more than the timeout of another route's queue.
+  const bool joins = times_out() && answers_.are_many_cut_short() &&
+                     answers_.last_served().latency > 1.5 * usual_latency() &&
+                     std::abs(newest_.quickest_cut - setting_.timeout) < setting_.timeout / 4;
+  return !setting_.is_shared && !setting_.is_process &&
+         (joins || signs_.has_outgrown_timeouts(answers_, newest_));
+}
+
 // A dependency that keeps getting slower shows all signs of a queue, so something else must speak
 // for one.
 bool InnerQueue::is_confirmed(Hint hint, double now) const {
-  if (now - proven_at_ < kRemembered || answers_.are_many_cut_short()) {
+  if (now - proven_at_ < kRemembered) {
     return true;
   }
+  if (is_overtaken() || answers_.are_many_cut_short()) {
+    return !is_overtaken();
+  }
   const Spacing::Finding found = spacing_.find(newest_, usual_latency());
-  const bool is_flooded = backlog_.is_flooded() && !found.is_gentle && !is_passed();
-  if (!found.is_delay && overtaking_.shows_queue(latency(), usual_latency(), now)) {
+  const bool is_flooded = backlog_.is_flooded() && !found.is_gentle && !may_be_one_visitor(now);
+  // Steady routes beside one that gets slower keep the overtaking from growing.
+  const bool is_mixed = setting_.is_shared && setting_.waiting_routes < 2;
+  if (!found.is_delay && !is_mixed && overtaking_.shows_queue(latency(), usual_latency(), now)) {
     return true;
   }
   if (found.is_delay || found.is_uneven) {
     // An overloaded processor or database looks like one too. In the shared queue, a changing mix
     // of routes could pass for that.
-    return (is_flooded && !setting_.is_shared && open_.count() > kGrowthInFlood * newest_.ahead) ||
+    const bool may_overrule = !setting_.is_shared && !(setting_.is_process && found.is_delay);
+    return (is_flooded && may_overrule && open_.count() > kGrowthInFlood * newest_.ahead) ||
            (setting_.is_cpu_full && latency() > work() + kLongestDelay);
   }
   const bool has_losses = newest_.cut_short > kSomeCutShort && latency() > kLeftAnyway;
@@ -200,13 +235,26 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
   backlog_.answer(latency, cut_short, open_.count_between(kLongAgo, began) / ahead);
   first_.add(began, latency);
   if (!cut_short) {
-    if (latency < kUnhindered * usual_latency() && 4 * latency > usual_latency()) {
-      unhindered_at_ = std::max(unhindered_at_, began);
-    }
+    note_unhindered(began, latency, ahead);
     spacing_.answer(began, latency);
     overtaking_.answer(began, latency, newest_.latency, usual_latency());
   }
   has_news_ = true;
+}
+
+void InnerQueue::note_unhindered(double began, double latency, double ahead) {
+  if (setting_.is_shared || latency >= kUnhindered * usual_latency() ||
+      4 * latency <= usual_latency()) {
+    return;
+  }
+  unhindered_at_ = std::max(unhindered_at_, began);
+  if (4 * latency > bypass_.work() && began > newest_.began &&
+      open_.count_between(kLongAgo, began) >= std::max(2.0, ahead / 4)) {
+    // The slower the others are, the less can chance explain it.
+    const double lasts = newest_.mean_latency / usual_latency() - kJump;
+    overtaken_until_ =
+        std::max(overtaken_until_, began + latency + std::min(lasts, kOvertakenForAtMost));
+  }
 }
 
 Typical InnerQueue::judged(Typical answers) const {
@@ -224,6 +272,7 @@ void InnerQueue::advance(const Setting& setting, double now) {
         kJump * before.latency * std::max(1.0, newest_.ahead / std::max(before.ahead, 1.0))) {
       answers_.forget_quicker(latency() / 2);  // the work has changed
     }
+    slow_since_ = latency() > kClearlySlow * usual_latency() ? slow_since_ : now;
     open_.forget_before(newest_.began - std::max(2 * newest_.mean_latency, 1.0));
     bound_ ? follow_queue(*bound_, seconds, now) : look_for_queue(seconds, now);
   }
@@ -257,12 +306,17 @@ void InnerQueue::look_for_queue(double seconds, double now) {
               .before = newest_,
               .is_unordered = true,
               .is_older = true};
-  } else if (!setting_.is_shared && !setting_.is_process &&
-             signs_.has_outgrown_timeouts(answers_, newest_)) {
+  } else if (has_outgrown_timeouts()) {
     const Answer& served = answers_.last_served();
     patience_ = newest_.quickest_cut;
     work_ = served.latency / 2;
     bound_ = {.began = now, .pace = served.ahead / served.latency, .before = newest_};
+  } else if (setting_.is_shared && setting_.bounded_routes > 1 && backlog_.is_flooded()) {
+    // Each route's rounds would find no queue, because the others keep it full.
+    work_ = 0;
+    signs_.lower_usual_latency(setting_.bounded_work);
+    bound_ = {
+        .began = now, .pace = newest_.ahead / latency(), .before = newest_, .is_unordered = true};
   } else if (const auto few = signs_.weigh(answers_, newest_, in_flight, work(), seconds)) {
     const double pace = newest_.ahead / latency();
     const double rise = (latency() - few->latency) / std::max(newest_.began - few->began, 0.01);
@@ -352,6 +406,12 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
   if (slope < kNoQueueSlope || slows || (is_doubted && slope > kSteepestSlope) || is_at_least) {
     const bool fails_anyway =
         before.began > bound.began && std::min(round.cut_short, before.cut_short) > kManyCutShort;
+    if (fails_anyway && setting_.failing_routes > 1 &&
+        now - bound.began < kBlindFor * (1 + latency())) {
+      bound.at_most = kProbedPart * round.ahead;  // other routes may keep the queue full
+      bound.before = before;
+      return;
+    }
     // Rounds of few requests differ by chance, so it counts that the longest wait is gone.
     const bool has_helped = round.latency < kProbedPart * bound.longest;
     if ((is_doubted && !has_helped) || fails_anyway) {

@@ -30,6 +30,11 @@ class InnerQueue {
     bool others_queue = false;  // so the present latency may not be the usual one
     bool has_lower = false;     // a lower class has asked lately, on any route
     bool is_cpu_full = false;
+    int waiting_routes = 0;   // their latency has risen as that of the shared queue has
+    int bounded_routes = 0;   // those of them that refuse requests for a queue of their own
+    double bounded_work = 0;  // the longest usual latency among those
+    int failing_routes = 0;   // most of their requests are cut short
+    double timeout = 0;       // at which the requests in some route's queue end; 0: none do
     bool is_shared = false;   // so it does not hear of quick answers
     bool is_process = false;  // so it hears of few
   };
@@ -49,21 +54,30 @@ class InnerQueue {
 
   // It has refused a request lately.
   [[nodiscard]] bool throttles(double now) const;
-  // Whether these requests seem to stand in `shared`, which has those of other routes too.
+  // Whether these requests wait about as long as those of `shared`, which has other routes' too.
+  [[nodiscard]] bool waits_like(const InnerQueue& shared) const;
+  // So they seem to stand in its queue, if it has found one.
   [[nodiscard]] bool stands_in(const InnerQueue& shared) const;
-  // If so, they go on to while it gets shorter, also if their usual latency was measured in it.
+  // They usually take longer than `shared` allows, and do not wait in it. Their answers would hide
+  // its queue, and shrink a bound that refuses only others.
+  [[nodiscard]] bool is_apart_from(const InnerQueue& shared) const;
+  // Those that stand in it go on to while it gets shorter, also if their usual latency was measured
+  // in it.
   void follow(const InnerQueue& shared);
   // An answer has lately overtaken many much older requests.
   [[nodiscard]] bool is_bypassed() const;
   // Those answers took the usual time.
   [[nodiscard]] bool has_free_workers() const { return is_bypassed() && bypass_.has_worked(); }
-  // Requests that began beside the slow ones, or later, have taken the usual time.
+  // So did one lately that has overtaken slow ones, if only by a little.
+  [[nodiscard]] bool is_overtaken() const { return reported_at_ < overtaken_until_; }
+  // Or requests that began beside the slow ones have.
   [[nodiscard]] bool is_passed() const;
   // There is more than signs for its bound: a proof, or requests that are lost.
   [[nodiscard]] bool is_certain() const;
   // All its requests fail, and it has found no queue to blame.
   [[nodiscard]] bool only_fails() const { return !bound_ && answers_.are_all_cut_short(); }
   [[nodiscard]] bool times_out() const { return newest_.cut_short > 0.5; }
+  [[nodiscard]] double timeout_in_queue() const { return bound_ && times_out() ? patience_ : 0; }
   [[nodiscard]] std::uint32_t in_flight() const { return open_.count(); }
   // 0: there is no bound.
   [[nodiscard]] double most_in_flight(double part) const;
@@ -100,9 +114,12 @@ class InnerQueue {
   [[nodiscard]] double work() const;
   // Requests end at their timeout, so the server may have many more than are in flight.
   [[nodiscard]] bool is_blind() const;
+  [[nodiscard]] bool may_be_one_visitor(double now) const;
+  [[nodiscard]] bool has_outgrown_timeouts() const;
   [[nodiscard]] bool is_confirmed(Hint hint, double now) const;
   [[nodiscard]] Typical judged(Typical answers) const;
   void discount(double began);
+  void note_unhindered(double began, double latency, double ahead);
   void look_for_queue(double seconds, double now);
   void follow_queue(Bound& bound, double seconds, double now);
   void judge_round(Bound& bound, const Typical& round, double now);
@@ -127,6 +144,8 @@ class InnerQueue {
   double reported_at_ = 0;
   double refused_at_ = kLongAgo;
   double unhindered_at_ = kLongAgo;  // when a request last began that took the usual time
+  double slow_since_ = 0;
+  double overtaken_until_ = kLongAgo;
   double highest_refused_at_ = kLongAgo;
   double joined_ = kLongAgo;     // when the shared bound began in which it has last stood
   double proven_at_ = kLongAgo;  // fewer requests were quicker

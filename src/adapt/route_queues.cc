@@ -28,7 +28,8 @@ InnerQueue* RouteQueues::full_queue(std::uint32_t route, double part, double now
   InnerQueue& queue = route != 0 && own.stands_in(shared_) ? shared_ : own;
   // One visitor's requests can show all signs of a queue, while those of others are quick.
   const bool is_spared =
-      own.has_free_workers() || (part == 1 && own.is_bypassed() && !queue.is_certain());
+      own.has_free_workers() ||
+      (!queue.is_certain() && (own.is_overtaken() || (part == 1 && own.is_bypassed())));
   return is_spared || queue.has_room(part, now) ? nullptr : &queue;
 }
 
@@ -50,9 +51,9 @@ void RouteQueues::report(std::uint32_t route, const VisitEnd& end, double now) {
   const bool cut_short = end.kind == VisitEnd::Kind::kCutShort;
   InnerQueue& own = queue_of(route);
   own.answer(began, latency, cut_short);
-  const bool may_have_queued = route != 0 && latency >= InnerQueue::kQuick &&
-                               !own.has_free_workers() && !own.is_passed() &&
-                               (!own.only_fails() || shared_.throttles(now));
+  const bool may_have_queued = route != 0 && !own.is_apart_from(shared_) &&
+                               latency >= InnerQueue::kQuick && !own.has_free_workers() &&
+                               !own.is_passed() && (!own.only_fails() || shared_.throttles(now));
   may_have_queued ? shared_.answer(began, latency, cut_short) : shared_.drop(began);
 }
 
@@ -61,6 +62,16 @@ void RouteQueues::advance(InnerQueue::Setting setting, double now) {
     return;  // the reports were of another process
   }
   due_at_ = now + kAdvancedEvery;
+  for (const auto& [number, route] : routes_) {
+    const bool waits = route.queue.waits_like(shared_) && !route.queue.only_fails();
+    setting.waiting_routes += waits ? 1 : 0;
+    if (waits && route.queue.throttles(now)) {
+      ++setting.bounded_routes;
+      setting.bounded_work = std::max(setting.bounded_work, route.queue.usual_latency());
+    }
+    setting.failing_routes += route.queue.times_out() ? 1 : 0;
+    setting.timeout = std::max(setting.timeout, route.queue.timeout_in_queue());
+  }
   setting.is_shared = true;
   shared_.advance(setting, now);
   setting.is_shared = false;

@@ -142,6 +142,22 @@ TEST_CASE("a queue refuses only the routes that stand in it, however many those 
   }
 }
 
+TEST_CASE(
+    "a slow route without a queue neither hides the queue of others, nor prolongs its bound") {
+  const auto flows = [](double pages) {
+    return std::vector<Flow>{{.rate = 8, .route = 1, .work = 2, .needs_worker = false},
+                             {.rate = pages, .route = 2, .routes = 5, .work = 0.04}};
+  };
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    CAPTURE(seed);
+    Site site(false, seed);
+    site.run(15, flows(30));
+    CHECK(site.run(15, flows(500))[1] > 0.37);  // the workers can serve 40 %
+    site.run(5, flows(30));
+    CHECK(site.run(10, flows(30)) == std::vector{1.0, 1.0});
+  }
+}
+
 TEST_CASE("quick answers on the same route do not hide its queue") {
   const auto flows = [](double batch) {
     return std::vector<Flow>{{.rate = 40},
@@ -164,6 +180,22 @@ TEST_CASE("a visitor whose requests take longer and longer refuses no other on i
       const Flow slow{.rate = 200, .work = rise * step / 10, .spread = 0, .needs_worker = false};
       CHECK(site.run(0.1, {others, batch, slow}) == std::vector{1.0, 1.0, 1.0});
     }
+  }
+}
+
+TEST_CASE("a flood of such requests refuses no other, also where those are few") {
+  const Flow others{.rate = 5};
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    Site site(false, seed);
+    site.run(15, {others});
+    int refused = 0;
+    for (int ms = 0; ms < 15'000; ++ms) {
+      const double work = 0.1 + 2.5 * ms / 1000;
+      const Flow slow{.rate = 150, .work = work, .spread = 0.1 / work, .needs_worker = false};
+      refused += site.run(0.001, {others, slow})[0] == 0 ? 1 : 0;
+    }
+    CHECK(refused == 0);
   }
 }
 
