@@ -29,6 +29,7 @@ constexpr double kLongWait = 2;
 constexpr double kForeseen = 5;
 constexpr double kForeseenInProcess = 2;  // each process is one more chance of a false alarm
 constexpr double kLongestDelay = 4;
+constexpr double kSteepRise = 1.5;  // seconds per second
 constexpr double kGrowthInFlood = 1.33;
 constexpr double kClearlySlow = 3;    // times the usual latency
 constexpr double kOthersAwaited = 3;  // requests
@@ -323,8 +324,11 @@ void InnerQueue::look_for_queue(double seconds, double now) {
     const double foreseen = setting_.is_process ? kForeseenInProcess : kForeseen;
     const bool is_urgent = is_flooded || now - proven_at_ < kRemembered ||
                            latency() + foreseen * rise > work() + kLongWait;
-    const bool is_long =
-        is_urgent && open_.count() > pace * allowed_latency(1) && is_confirmed(Hint::kSigns, now);
+    // Without chance gaps, only this tells a queue from a dependency that gets slower.
+    const bool runs_away =
+        spacing_.is_paced() && rise > kSteepRise && latency() > kLongWait && !is_overtaken();
+    const bool is_long = is_urgent && open_.count() > pace * allowed_latency(1) &&
+                         (runs_away || is_confirmed(Hint::kSigns, now));
     if (open_.count() > newest_.ahead && (is_long || answers_.are_many_cut_short())) {
       work_ = few->latency / (setting_.has_lower ? 2 : 1);
       bound_ = {.began = now,

@@ -4,10 +4,12 @@
 #include <cmath>
 #include <cstdint>
 #include <functional>
+#include <utility>
 
 namespace brigade::adapt {
 namespace {
 
+constexpr double kGapsKept = 32;
 constexpr double kLeastWidth = 0.04;  // of a group
 constexpr double kGroupsInLatency = 24;
 constexpr double kAgeError = 0.003;  // a report may tell it too high
@@ -105,6 +107,9 @@ Fit fit_of(std::span<const Spacing::Point> points, double Spacing::Point::* late
 }  // namespace
 
 void Spacing::enter(double now, double latency) {
+  const double gap = std::min(now - std::exchange(entered_at_, now), 1.0);
+  gap_ += (gap - gap_) / kGapsKept;
+  gap_deviation_ += (std::abs(gap - gap_) - gap_deviation_) / kGapsKept;
   const double width = std::max(kLeastWidth, latency / kGroupsInLatency);
   if (added_ == 0 || now - groups_[(added_ - 1) % kKept].first > width) {
     groups_[added_++ % kKept] = {.first = now};

@@ -39,6 +39,8 @@ class Spacing {
   // The request stood in no queue.
   void drop(double began);
   void answer(double began, double latency);
+  // The requests come at equal distances, as from a load test, so their gaps tell nothing.
+  [[nodiscard]] bool is_paced() const { return 3 * gap_deviation_ < gap_; }
   // Judges the slow answers. `usual`: the latency without a queue.
   [[nodiscard]] Finding find(const Typical& newest, double usual) const;
 
@@ -61,6 +63,10 @@ class Spacing {
 
   std::array<Group, kKept> groups_{};
   std::size_t added_ = 0;
+  double entered_at_ = 0;
+  // Moving means of the time between two requests.
+  double gap_ = 0;
+  double gap_deviation_ = 0;
 };
 
 }  // namespace brigade::adapt

@@ -23,6 +23,7 @@ struct Flow {
   double work = 0.1;
   double spread = 1;
   bool needs_worker = true;
+  bool is_paced = false;  // its requests come at equal distances
   VisitEnd::Kind ends = VisitEnd::Kind::kServed;
   std::size_t processes = 1;  // each has its part of the workers
   double to_first = 0;        // the part that goes to the first process, beyond its own
@@ -41,7 +42,8 @@ class Site {
     for (int left = static_cast<int>(seconds * 1000); left > 0; --left) {
       sent_ += 0.001;
       for (std::size_t i = 0; i < flows.size(); ++i) {
-        if (chance() < flows[i].rate / 1000) {
+        const double step = flows[i].rate / 1000;
+        if ((flows[i].is_paced ? std::fmod((left + 0.5) * step, 1) : chance()) < step) {
           ++offered[i];
           answered[i] += serve(flows[i]) ? 1 : 0;
         }
@@ -286,6 +288,19 @@ TEST_CASE("a pool that gets slower under its usual demand sheds the lowest class
     Site site(false);
     site.run(15, flows(0.1));
     CHECK(site.run(60, flows(work))[0] > 0.9);
+  }
+}
+
+TEST_CASE("a pool that gets much slower is relieved, also if its requests are evenly paced") {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    const auto flows = [](double work) {
+      return std::vector<Flow>{{.rate = 40, .work = work, .spread = 0.01, .is_paced = true}};
+    };
+    Site site(false, seed);
+    site.run(15, flows(0.1));
+    site.run(20, flows(0.6));
+    CHECK(site.run(10, flows(0.6))[0] > 0.25);  // the workers can serve a third
   }
 }
 
