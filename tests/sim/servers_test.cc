@@ -26,17 +26,17 @@ TEST_CASE("ceilings keep their promises, and answer more in time than fixed buck
 TEST_CASE("pools that get slower under mixed routes are relieved before their visitors leave") {
   double admitted = 0;
   for (std::uint64_t seed = 4; seed <= 24; seed += 4) {
-    const Farm farm{.seed = seed,
-                    .workers = {3, 3, 3},
-                    .loads = std::vector(3, 0.45),
-                    .sigma = 0.9,
-                    .deadline = 100,
-                    .cpu = 0.3,
-                    .limit = 3,
-                    .names_routes = true,
-                    .page_routes = 5,
-                    .phases = {{.seconds = 20},
-                               {.trouble = Trouble::kAllSlow, .seconds = 20, .factor = 4}}};
+    const Farm farm{
+        .seed = seed,
+        .workers = {3, 3, 3},
+        .loads = std::vector(3, 0.45),
+        .sigma = 0.9,
+        .deadline = 100,
+        .cpu = 0.3,
+        .limit = 3,
+        .names_routes = true,
+        .page_routes = 5,
+        .phases = {{.seconds = 20}, {.trouble = Trouble::kAllSlow, .seconds = 20, .factor = 4}}};
     const Contest contest(farm);
     for (const Second& second : contest.brigade.phases[1]) {
       for (const Second::AtServer& server : second.servers) {

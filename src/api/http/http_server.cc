@@ -243,9 +243,7 @@ class HttpServer::Connection final : public ClientConnection,
     read();
   }
   [[nodiscard]] bool has_left() override { return socket_.has_ended(); }
-  [[nodiscard]] IntakeQueue::TimePoint answered_at() const override {
-    return socket_.written_at();
-  }
+  [[nodiscard]] IntakeQueue::TimePoint answered_at() const override { return socket_.written_at(); }
 
   void decide() {
     HttpRequest request = reader_.request();

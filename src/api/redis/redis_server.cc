@@ -85,9 +85,7 @@ class RedisServer::Connection final : public ClientConnection,
     feed(place_ == Place::kSettlements);
   }
   [[nodiscard]] bool has_left() override { return socket_.has_ended(); }
-  [[nodiscard]] IntakeQueue::TimePoint answered_at() const override {
-    return socket_.written_at();
-  }
+  [[nodiscard]] IntakeQueue::TimePoint answered_at() const override { return socket_.written_at(); }
 
   void queue() {
     constexpr std::size_t kCommandBytes = 200;
