@@ -64,6 +64,20 @@ Duration wait_for_movers(const Movers& movers, const TurnQueue::Entry& entry,
   return spec.has_tenants() && !may_wait ? Duration::zero() : movers.hold_up(entry, now.slow);
 }
 
+TurnQueue::Entry entry_of(const DecisionRequest& request, TurnQueue& line,
+                          const bucket::LimitSpec& spec, bool may_wait, Instant now) {
+  // The tokens of a request that has lost its place may be promised to later ones.
+  const bool has_lost_place =
+      !may_wait && request.queue->group == 0 && line.find(request.queue->arrival) == nullptr;
+  return {.arrival = request.queue && !has_lost_place ? request.queue->arrival : kNewcomer,
+          .priority = request.priority,
+          .reserved = spec.reserved(request.priority),
+          .tenant = request.slot.tenant,
+          .group = request.queue->group,
+          .cost = request.cost,
+          .until = now.slow + request.ban.wait};
+}
+
 }  // namespace
 
 QueueServer::QueueServer(const LeaderContext& context, const Parts& parts, const Handover* handover,
@@ -256,17 +270,7 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
   if (spec.has_tenants()) {
     give_turns(queue, policy, now);  // only turns keep a slot from another tenant
   }
-  // The tokens of a request that has lost its place may be promised to later ones.
-  const bool has_lost_place =
-      !may_wait && request.queue->group == 0 && queue.line.find(request.queue->arrival) == nullptr;
-  const Entry entry{
-      .arrival = request.queue && !has_lost_place ? request.queue->arrival : kNewcomer,
-      .priority = request.priority,
-      .reserved = spec.reserved(request.priority),
-      .tenant = request.slot.tenant,
-      .group = request.queue->group,
-      .cost = request.cost,
-      .until = now.slow + request.ban.wait};
+  const Entry entry = entry_of(request, queue.line, spec, may_wait, now);
   const Entry* const known = queue.line.find(entry.arrival);
   // Earlier requests of its group may have got their turn at another limit a moment ago.
   if (known != nullptr && known->state == TurnState::kHasTurn &&
