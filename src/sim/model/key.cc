@@ -272,16 +272,15 @@ void Key::give_up(RequestId id) {
   update();
   Open& open = open_.at(id);
   open.ended = conditions_->now;
-  if (open.ask.returnable && !open.ask.peek) {
+  if (open.ask.peek) {
+    return static_cast<void>(open_.erase(id));
+  }
+  if (open.ask.returnable) {
     branches_.each([&](Balance& balance) {
       balance.may_trade(balance.purse().present().follow_use ? 0 : open.ask.cost);
     });
   }
-  if (open.ask.peek) {
-    open_.erase(id);
-  } else {
-    bans_.may_count(ban_rule_);  // its refusal may have come already
-  }
+  bans_.may_count(ban_rule_);  // its refusal may have come already
 }
 
 Range Key::draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Range taken) {
