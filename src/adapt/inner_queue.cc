@@ -112,7 +112,9 @@ bool InnerQueue::throttles(double now) const {
 
 bool InnerQueue::waits_like(const InnerQueue& shared) const {
   const double wait = latency() - usual_latency();
-  return newest_.quickest > kWaiting * usual_latency() && wait > shared.latency() / 5 &&
+  // A slow route's few answers can all be late by chance.
+  const double risen = usual_latency() > shared.allowed_latency(1) ? kJump : kWaiting;
+  return newest_.quickest > risen * usual_latency() && wait > shared.latency() / 5 &&
          wait < 2 * shared.latency();
 }
 
