@@ -31,7 +31,7 @@ constexpr double kForeseenInProcess = 2;  // each process is one more chance of 
 constexpr double kLongestDelay = 4;
 constexpr double kSteepRise = 1.5;  // seconds per second
 constexpr double kGrowthInFlood = 1.33;
-constexpr double kClearlySlow = 3;    // times the usual latency
+constexpr double kFarSlower = 3;      // times the usual latency
 constexpr double kOthersAwaited = 3;  // requests
 constexpr double kOthersAwaitedAtMost = 4;
 
@@ -275,7 +275,7 @@ void InnerQueue::advance(const Setting& setting, double now) {
         kJump * before.latency * std::max(1.0, newest_.ahead / std::max(before.ahead, 1.0))) {
       answers_.forget_quicker(latency() / 2);  // the work has changed
     }
-    slow_since_ = latency() > kClearlySlow * usual_latency() ? slow_since_ : now;
+    slow_since_ = latency() > kFarSlower * usual_latency() ? slow_since_ : now;
     open_.forget_before(newest_.began - std::max(2 * newest_.mean_latency, 1.0));
     bound_ ? follow_queue(*bound_, seconds, now) : look_for_queue(seconds, now);
   }

@@ -6,7 +6,7 @@
 namespace brigade::node {
 namespace {
 
-constexpr int kLookedAt = 32;         // dates on each side of a request's arrival
+constexpr int kDatesSearched = 32;    // dates on each side of a request's arrival
 constexpr std::int64_t kBeside = 16;  // microseconds, with room for later ones between
 
 }  // namespace
@@ -24,7 +24,7 @@ std::optional<WaitersMoved::One> MovedWaiters::take(std::uint64_t group, std::in
   const auto lowest = dates_.lower_bound({group, arrival - within});
   const auto end = dates_.upper_bound({group, arrival + within});
   auto one = dates_.lower_bound({group, arrival});
-  for (int back = 0; back < kLookedAt && one != lowest; ++back) {
+  for (int back = 0; back < kDatesSearched && one != lowest; ++back) {
     --one;
   }
   // Only the dates between those of the requests before and after it keep the group's order.
@@ -32,7 +32,7 @@ std::optional<WaitersMoved::One> MovedWaiters::take(std::uint64_t group, std::in
   const Kept* after = nullptr;
   Kept* nearest = nullptr;
   const auto distance = [&](const Kept& kept) { return std::abs(kept.told.arrival - arrival); };
-  for (int seen = 0; seen < 2 * kLookedAt && one != end && after == nullptr; ++seen, ++one) {
+  for (int seen = 0; seen < 2 * kDatesSearched && one != end && after == nullptr; ++seen, ++one) {
     Kept& kept = one->second;
     if (!kept.taken_by) {
       nearest = nearest == nullptr || distance(kept) < distance(*nearest) ? &kept : nearest;
