@@ -49,7 +49,7 @@ std::string trouble_clause(const adapt::CeilingStatus& status) {
 std::string ceiling_clause(const adapt::CeilingStatus& status) {
   const std::string trouble = trouble_clause(status);
   if (!status.rate && trouble.empty() && status.latency > status.allowed_latency) {
-    return "answers take " + latency_text(status.latency) + ", but no requests are queuing";
+    return "answers take " + latency_text(status.latency) + ", but they show no queue so far";
   }
   if (!status.rate) {
     return trouble.empty() ? "no sign of trouble"
