@@ -13,6 +13,10 @@ constexpr double kSpanAtMost = 2;
 constexpr double kEvenPace = 1.3;
 constexpr double kLagging = 0.1;
 constexpr double kRisen = 0.2;
+// The part of those ahead that a served request may overtake. Beside losses it is less, because a
+// timeout ends the requests that would be overtaken most.
+constexpr double kOvertaken = 0.25;
+constexpr double kOvertakenBesideLosses = 0.15;
 // The wait from which a backlog is long.
 constexpr double kWaitInFlood = 0.5;
 constexpr double kWaitWithLosses = 1.2;
@@ -28,7 +32,7 @@ void Backlog::enter() {
 }
 
 void Backlog::answer(double latency, bool cut_short, double overtook) {
-  span_.overtook += overtook;
+  span_.overtook += cut_short ? 0 : overtook;
   ++span_.answers;
   span_.latency += latency;
   span_.served += cut_short ? 0 : 1;
@@ -77,7 +81,8 @@ std::optional<double> Backlog::advance(double work, double now) {
   const int spans_needed = 4 * span.served_latency >= span.served * latency ? 2 : 5;
   const bool has_losses = span.served < 0.8 * span.answers;
   // When many slow requests begin, the quickest of them overtake most others.
-  const bool has_some_order = has_losses || 4 * span.overtook < span.answers;
+  const bool has_some_order =
+      span.overtook <= (has_losses ? kOvertakenBesideLosses : kOvertaken) * span.served;
   const double wait = is_flooded() ? kWaitInFlood : has_losses ? kWaitWithLosses : kWaitOtherwise;
   const bool is_long = latency > std::max(work + wait, first_latency_ + kRisen);
   return growing_ >= spans_needed && excess_ >= kSpanAnswers && is_even && is_long && has_some_order

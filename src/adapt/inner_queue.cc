@@ -32,7 +32,7 @@ constexpr double kLongestDelay = 4;
 constexpr double kSteepRise = 1.5;  // seconds per second
 constexpr double kGrowthInFlood = 1.33;
 constexpr double kFarSlower = 3;      // times the usual latency
-constexpr double kOthersAwaited = 3;  // requests
+constexpr double kOthersAwaited = 5;  // requests
 constexpr double kOthersAwaitedAtMost = 4;
 
 constexpr double kProbedPart = 0.6;
@@ -40,6 +40,7 @@ constexpr double kProbedEvery = 5;
 constexpr double kRoundsDiffer = 0.3;  // in the logarithm of the requests ahead
 constexpr double kProvenSlope = 0.6;
 constexpr double kNoQueueSlope = 0.3;
+constexpr double kSlopeOfJump = 0.4;
 constexpr double kSteepestSlope = 2;
 // Seconds, and as many timeouts, in which a hidden backlog must have drained.
 constexpr double kBlindFor = 8;
@@ -161,9 +162,10 @@ bool InnerQueue::is_passed() const {
 // pass them. Those must have had the time to come.
 bool InnerQueue::may_be_one_visitor(double now) const {
   const double seconds = now - slow_since_;
+  const bool is_early =
+      seconds < kOthersAwaitedAtMost && seconds * backlog_.calm_demand() < kOthersAwaited;
   return setting_.is_shared ? setting_.waiting_routes < 2
-                            : is_passed() || (seconds < kOthersAwaitedAtMost &&
-                                              seconds * backlog_.calm_demand() < kOthersAwaited);
+                            : is_early || is_passed() || has_free_workers();
 }
 
 bool InnerQueue::is_blind() const {
@@ -177,6 +179,13 @@ bool InnerQueue::has_outgrown_timeouts() const {
                      std::abs(newest_.quickest_cut - setting_.timeout) < setting_.timeout / 4;
   return !setting_.is_shared && !setting_.is_process &&
          (joins || signs_.has_outgrown_timeouts(answers_, newest_));
+}
+
+// A dependency has become about as slow as visitors wait, however few requests are ahead.
+bool InnerQueue::has_jumped() const {
+  const Typical few =
+      answers_.are_many_cut_short() ? answers_.with_fewer_ahead(newest_) : Typical();
+  return few.count >= 2 && newest_.slope_to(few) < kSlopeOfJump;
 }
 
 // A dependency that keeps getting slower shows all signs of a queue, so something else must speak
@@ -198,7 +207,8 @@ bool InnerQueue::is_confirmed(Hint hint, double now) const {
   if (found.is_delay || found.is_uneven) {
     // An overloaded processor or database looks like one too. In the shared queue, a changing mix
     // of routes could pass for that.
-    const bool may_overrule = !setting_.is_shared && !(setting_.is_process && found.is_delay);
+    const bool may_overrule =
+        !setting_.is_shared && !(found.is_delay && (setting_.is_process || is_bypassed()));
     return (is_flooded && may_overrule && open_.count() > kGrowthInFlood * newest_.ahead) ||
            (setting_.is_cpu_full && latency() > work() + kLongestDelay);
   }
@@ -275,14 +285,15 @@ void InnerQueue::advance(const Setting& setting, double now) {
         kJump * before.latency * std::max(1.0, newest_.ahead / std::max(before.ahead, 1.0))) {
       answers_.forget_quicker(latency() / 2);  // the work has changed
     }
-    slow_since_ = latency() > kFarSlower * usual_latency() ? slow_since_ : now;
+    const bool stays_slow = std::min(before.latency, latency()) > kFarSlower * usual_latency();
+    slow_since_ = stays_slow ? slow_since_ : now;
     open_.forget_before(newest_.began - std::max(2 * newest_.mean_latency, 1.0));
     bound_ ? follow_queue(*bound_, seconds, now) : look_for_queue(seconds, now);
   }
   const double pace = backlog_.advance(std::max(work(), setting.acceptable), now).value_or(0);
   // Otherwise most requests in flight are not of those whose answers count.
   const bool explains_wait = 3 * pace * newest_.mean_latency > newest_.ahead;
-  if (explains_wait && !bound_ && !setting.is_process &&
+  if (explains_wait && !bound_ && !setting.is_process && !has_jumped() &&
       is_confirmed(setting.is_shared ? Hint::kSharedBacklog : Hint::kSigns, now)) {
     work_ = std::min(work(), latency() / 4);  // a new node has taken the queue as usual
     signs_.lower_usual_latency(work_);

@@ -116,6 +116,7 @@ class InnerQueue {
   [[nodiscard]] bool is_blind() const;
   [[nodiscard]] bool may_be_one_visitor(double now) const;
   [[nodiscard]] bool has_outgrown_timeouts() const;
+  [[nodiscard]] bool has_jumped() const;
   [[nodiscard]] bool is_confirmed(Hint hint, double now) const;
   [[nodiscard]] Typical judged(Typical answers) const;
   void discount(double began);
