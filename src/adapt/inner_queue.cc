@@ -127,7 +127,10 @@ bool InnerQueue::stands_in(const InnerQueue& shared) const {
 }
 
 bool InnerQueue::is_apart_from(const InnerQueue& shared) const {
-  return shared.usual_latency() > 0 && usual_latency() > shared.allowed_latency(1) &&
+  const bool is_slow = usual_latency() > shared.allowed_latency(1) ||
+                       (usual_latency() > kWaiting * shared.usual_latency() &&
+                        (shared.bound_ || shared.latency() > kWaiting * usual_latency()));
+  return shared.usual_latency() > 0 && is_slow &&
          (shared.bound_ ? !stands_in(shared) : latency() < kWaiting * usual_latency());
 }
 
@@ -325,7 +328,8 @@ void InnerQueue::look_for_queue(double seconds, double now) {
     patience_ = newest_.quickest_cut;
     work_ = served.latency / 2;
     bound_ = {.began = now, .pace = served.ahead / served.latency, .before = newest_};
-  } else if (setting_.is_shared && setting_.bounded_routes > 1 && backlog_.is_flooded()) {
+  } else if (setting_.is_shared && setting_.bounded_routes > 1 &&
+             (backlog_.is_flooded() || times_out())) {
     // Each route's rounds would find no queue, because the others keep it full.
     work_ = 0;
     signs_.lower_usual_latency(setting_.bounded_work);
@@ -379,6 +383,7 @@ void InnerQueue::follow_queue(Bound& bound, double seconds, double now) {
     }
     return;
   }
+  bound.is_in_flood = bound.is_in_flood || backlog_.is_flooded();
   bound.longest = std::max(bound.longest, latency());
   bound.pace += times_out() ? 0 : 0.3 * (newest_.ahead / latency() - bound.pace);
   if (bound.is_older && newest_.began < bound.began) {
@@ -431,11 +436,20 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
     }
     // Rounds of few requests differ by chance, so it counts that the longest wait is gone.
     const bool has_helped = round.latency < kProbedPart * bound.longest;
+    if (is_doubted && !has_helped && !fails_anyway && bound.is_in_flood &&
+        !std::exchange(bound.is_contradicted, true)) {
+      // A balancer keeps a flood's queue level, so a bound that ends by chance would not return.
+      bound.at_most = kProbedPart * round.ahead;
+      bound.before = round;
+      return;
+    }
     if ((is_doubted && !has_helped) || fails_anyway) {
       proven_at_ = kLongAgo;
       return lift((slope < 0 ? 1.5 : 0.7) * round.latency);
     }
-    work_ = round.ahead < before.ahead ? round.latency : quicker;  // workers were idle
+    if (round.cut_short <= kManyCutShort) {
+      work_ = round.ahead < before.ahead ? round.latency : quicker;  // workers were idle
+    }
     bound.at_least = 1.5 * round.ahead + 1;
     bound.tested_at = now;
   } else if (differs && slope > kProvenSlope &&

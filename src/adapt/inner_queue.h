@@ -58,8 +58,8 @@ class InnerQueue {
   [[nodiscard]] bool waits_like(const InnerQueue& shared) const;
   // So they seem to stand in its queue, if it has found one.
   [[nodiscard]] bool stands_in(const InnerQueue& shared) const;
-  // They usually take longer than `shared` allows, and do not wait in it. Their answers would hide
-  // its queue, and shrink a bound that refuses only others.
+  // They usually take much longer than those of `shared`, and do not wait in it. Their answers
+  // would hide its queue, and change a bound that refuses only others.
   [[nodiscard]] bool is_apart_from(const InnerQueue& shared) const;
   // Those that stand in it go on to while it gets shorter, also if their usual latency was measured
   // in it.
@@ -102,7 +102,9 @@ class InnerQueue {
     bool is_evident = false;    // the overtaking showed a queue then
     bool is_unordered = false;  // there seem to be several queues
     bool is_older = false;      // the queue was there before the first request
-    double longest = 0;         // of the latencies
+    bool is_in_flood = false;
+    bool is_contradicted = false;  // by one round
+    double longest = 0;            // of the latencies
     double first_pace = pace;
     double round_began = began;
     double tested_at = began;

@@ -1,0 +1,258 @@
+// Servers with few requests and uneven work, behind least connections. Their visitors leave.
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <numbers>
+#include <utility>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include "adapt/server_queues.h"
+#include "base/prng.h"
+
+namespace brigade::adapt::balanced_servers_test {
+
+constexpr std::array kPages{0.08, 0.13, 0.27, 0.12};  // the work of each route
+constexpr std::uint32_t kReport = 5;                  // a route that needs no connection
+
+struct Request {
+  std::uint32_t route = 1;
+  double work = 0;
+  double part = 1;
+  bool needs_connection = true;
+  bool is_counted = true;
+  double patience = 0;  // 0: two or three seconds
+};
+
+struct Tally {
+  double sent = 0;
+  double refused = 0;
+  double answered = 0;  // before the visitor left
+};
+
+// A request whose visitor has left still takes its connection. A refused one tries a second server.
+class Farm {
+ public:
+  struct Shape {
+    std::size_t servers = 3;
+    std::size_t connections = 2;
+    std::uint32_t processes = 1;
+  };
+  Farm(const Shape& shape, std::uint64_t seed)
+      : processes_(shape.processes), rng_(seed), servers_(shape.servers) {
+    for (Server& server : servers_) {
+      server.free_at.resize(shape.connections);
+    }
+  }
+
+  // Calls `traffic` for each step, with the seconds since this run began.
+  Tally run(double seconds, const std::function<void(double)>& traffic) {
+    tally_ = {};
+    for (int step = 0; step * kStep < seconds; ++step) {
+      now_ += kStep;
+      for (; !events_.empty() && events_.begin()->first <= now_; events_.erase(events_.begin())) {
+        events_.begin()->second();
+      }
+      traffic(step * kStep);
+    }
+    return tally_;
+  }
+
+  double chance() { return static_cast<double>(rng_.below(1U << 30U)) / (1U << 30U); }
+  bool arrives(double rate) { return chance() < rate * kStep; }
+  double lognormal(double mean, double sigma) {
+    const double radius = std::sqrt(-2 * std::log(1 - chance()));
+    const double normal = radius * std::cos(2 * std::numbers::pi * chance());
+    return mean * std::exp(sigma * normal - sigma * sigma / 2);
+  }
+  // Only those of the highest class are counted.
+  Request page(double batch, double slowdown = 1) {
+    const auto route = static_cast<std::uint32_t>(rng_.below(kPages.size()));
+    const bool is_batch = chance() < batch;
+    return {.route = 1 + route,
+            .work = slowdown * lognormal(kPages[route], 0.5),
+            .part = is_batch ? 0.5 : 1,
+            .is_counted = !is_batch};
+  }
+
+  void send(const Request& request) {
+    tally_.sent += request.is_counted ? 1 : 0;
+    std::vector<Server*> order;
+    const std::size_t first = rng_.below(servers_.size());
+    for (std::size_t i = 0; i < servers_.size(); ++i) {
+      order.push_back(&servers_[(first + i) % servers_.size()]);
+    }
+    for (int tries = 0; tries < 2 && !order.empty(); ++tries) {
+      const auto least = std::ranges::min_element(order, {}, &Server::open);
+      if (serve(**least, request)) {
+        return;
+      }
+      order.erase(least);
+    }
+    tally_.refused += request.is_counted ? 1 : 0;
+  }
+
+ private:
+  static constexpr double kStep = 0.002;
+  struct Server {
+    ServerQueues queues;
+    std::vector<double> free_at;
+    int open = 0;
+  };
+
+  bool serve(Server& server, const Request& request) {
+    const auto process = static_cast<std::uint32_t>(1 + rng_.below(processes_));
+    const Visit visit{
+        .part = request.part, .route = request.route + (process << kRouteBits), .queued = 0};
+    if (!server.queues.has_room(visit, now_)) {
+      server.queues.refuse(visit, now_);
+      return false;
+    }
+    server.queues.enter(visit.route, now_);
+    ++server.open;
+    double takes = request.work;
+    if (request.needs_connection) {
+      double& free_at = *std::ranges::min_element(server.free_at);
+      free_at = std::max(now_, free_at) + request.work;
+      takes = free_at - now_;
+    }
+    const double usual_patience = chance() < 0.5 ? 2 : 3;
+    const double latency =
+        std::min(takes, request.patience > 0 ? request.patience : usual_patience);
+    tally_.answered += request.is_counted && latency == takes ? 1 : 0;
+    const double batch = std::ceil(10 * (now_ + latency)) / 10;
+    const VisitEnd end{
+        .kind = latency == takes ? VisitEnd::Kind::kServed : VisitEnd::Kind::kCutShort,
+        .latency = latency,
+        .route = visit.route,
+        .age = batch - now_};
+    events_.emplace(now_ + latency, [&server] { --server.open; });
+    events_.emplace(batch, [&server, end, batch] { server.queues.report(end, batch); });
+    events_.emplace(batch + kStep / 2, [&server, batch] { server.queues.advance(batch); });
+    return true;
+  }
+
+  std::uint32_t processes_;
+  base::Prng rng_;
+  std::vector<Server> servers_;
+  std::multimap<double, std::function<void()>> events_;
+  double now_ = 0;
+  Tally tally_;
+};
+
+// Pages that use a third of the connections, and reports.
+void usual_traffic(Farm& farm, double times = 1, double slowdown = 1) {
+  if (farm.arrives(13.5 * times)) {
+    farm.send(farm.page(0.25, slowdown));
+  }
+  if (farm.arrives(2 * times)) {
+    farm.send({.route = kReport,
+               .work = farm.lognormal(0.6, 0.3),
+               .needs_connection = false,
+               .is_counted = false});
+  }
+}
+
+// The part of the highest class that is answered during `trouble`, after its first seconds.
+double answered_in(const Farm::Shape& shape, double first_seconds,
+                   const std::function<void(Farm&)>& trouble) {
+  constexpr std::uint64_t kSeeds = 60;
+  const auto calm = static_cast<double>(shape.connections) / 2;
+  double answered = 0;
+  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    Farm farm(shape, seed);
+    farm.run(30, [&](double) { usual_traffic(farm, calm); });
+    farm.run(first_seconds, [&](double) { trouble(farm); });
+    const Tally tally = farm.run(15, [&](double) { trouble(farm); });
+    answered += tally.answered / tally.sent / kSeeds;
+  }
+  return answered;
+}
+
+TEST_CASE("a flood at small pools stays bounded, although its rounds differ by chance") {
+  CHECK(answered_in({}, 6, [](Farm& farm) {
+          usual_traffic(farm);
+          if (farm.arrives(66)) {
+            farm.send(farm.page(0.7));
+          }
+        }) > 0.96);
+}
+
+TEST_CASE("routes that time out in one slower pool are relieved together") {
+  for (const auto& [connections, least] : {std::pair{2U, 0.3}, {4U, 0.58}, {8U, 0.62}}) {
+    CAPTURE(connections);
+    const double times = 0.75 * connections;
+    CHECK(answered_in({.connections = connections}, 12,
+                      [times](Farm& farm) { usual_traffic(farm, times, 3); }) > least);
+  }
+}
+
+TEST_CASE("a dependency that suddenly takes as long as visitors wait is seldom taken for a queue") {
+  int harmed = 0;
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    Farm farm({.servers = 1}, seed);
+    const auto traffic = [&](double delay) {
+      if (farm.arrives(60)) {
+        Request request = farm.page(0.25);
+        request.work += farm.lognormal(delay, 0.25 + 0.15 * static_cast<double>(seed % 3));
+        request.needs_connection = false;
+        farm.send(request);
+      }
+    };
+    farm.run(15, [&](double) { traffic(0); });
+    harmed += farm.run(15, [&](double) { traffic(2.2); }).refused > 0 ? 1 : 0;
+  }
+  CHECK(harmed <= 10);
+}
+
+TEST_CASE("steady slow routes beside one that keeps getting slower do not look like a queue") {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    Farm farm({.servers = 1}, seed);
+    const auto traffic = [&](double seconds) {
+      const auto send = [&](double rate, std::uint32_t route, double work) {
+        if (farm.arrives(rate)) {
+          farm.send({.route = route, .work = work, .needs_connection = false, .patience = 1000});
+        }
+      };
+      send(40, 1, farm.lognormal(0.12, 0.3) + farm.lognormal(seconds, 0.1));
+      send(5, 2, farm.lognormal(2, 0.3));
+      send(10, 3, farm.lognormal(0.2, 0.3));
+    };
+    farm.run(15, [&](double) { traffic(0); });
+    CAPTURE(seed);
+    CHECK(farm.run(15, traffic).refused == 0);
+  }
+}
+
+TEST_CASE("one visitor's flood of ever slower requests spares the others of a quiet route") {
+  Tally sum;
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    Farm farm({.servers = 1, .processes = seed % 2 == 0 ? 1U : 4U}, seed);
+    const auto others = [&] {
+      if (farm.arrives(seed % 3 == 0 ? 6 : 2)) {
+        farm.send({.work = farm.lognormal(0.08, 0.5), .needs_connection = false});
+      }
+    };
+    farm.run(30, [&](double) { others(); });
+    const Tally tally = farm.run(15, [&](double seconds) {
+      others();
+      if (farm.arrives(150)) {
+        farm.send({.work = 0.1 + 2.5 * seconds + farm.chance() / 10,
+                   .part = farm.chance() < 0.25 ? 0.5 : 1,
+                   .needs_connection = false,
+                   .is_counted = false,
+                   .patience = 1000});
+      }
+    });
+    sum.sent += tally.sent;
+    sum.refused += tally.refused;
+  }
+  CHECK(sum.refused < 0.01 * sum.sent);
+}
+
+}  // namespace brigade::adapt::balanced_servers_test
