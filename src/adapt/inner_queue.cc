@@ -31,6 +31,7 @@ constexpr double kForeseenInProcess = 2;  // each process is one more chance of 
 constexpr double kLongestDelay = 4;
 constexpr double kSteepRise = 1.5;  // seconds per second
 constexpr double kGrowthInFlood = 1.33;
+constexpr double kGrowthWithLosses = 1.25;
 constexpr double kFarSlower = 3;      // times the usual latency
 constexpr double kOthersAwaited = 5;  // requests
 constexpr double kOthersAwaitedAtMost = 4;
@@ -204,7 +205,7 @@ bool InnerQueue::is_confirmed(Hint hint, double now) const {
   const bool is_flooded = backlog_.is_flooded() && !found.is_gentle && !may_be_one_visitor(now);
   // Steady routes beside one that gets slower keep the overtaking from growing.
   const bool is_mixed = setting_.is_shared && setting_.waiting_routes < 2;
-  if (!found.is_delay && !is_mixed && overtaking_.shows_queue(latency(), usual_latency(), now)) {
+  if (!found.is_delay && !is_mixed && overtaking(now) == Overtaking::Finding::kQueue) {
     return true;
   }
   if (found.is_delay || found.is_uneven) {
@@ -312,8 +313,12 @@ void InnerQueue::advance(const Setting& setting, double now) {
 void InnerQueue::look_for_queue(double seconds, double now) {
   // Weaker signs will do if the demand has risen, and a lower class can bear the doubt.
   const bool is_flooded = backlog_.is_flooded() && setting_.has_lower;
-  const double in_flight =
-      std::max<double>(open_.count(), is_flooded ? 2 * (newest_.ahead + 1) : 0);
+  // So they will if visitors already leave. Slower work varies too much for the usual signs.
+  const bool loses_visitors = newest_.cut_short > kSomeCutShort &&
+                              open_.count() > kGrowthWithLosses * newest_.ahead &&
+                              overtaking(now) != Overtaking::Finding::kNone;
+  const double growth = loses_visitors ? 3 : is_flooded ? 2 : 0;
+  const double in_flight = std::max<double>(open_.count(), growth * (newest_.ahead + 1));
   if (const auto older = first_.rise(newest_, setting_.began);
       older && open_.count() > newest_.ahead && is_confirmed(Hint::kOlder, now)) {
     work_ = 0;
@@ -352,7 +357,7 @@ void InnerQueue::look_for_queue(double seconds, double now) {
                 .pace = pace,
                 .before = newest_,
                 .first_growth = std::min(open_.count() / newest_.ahead, 2.2),
-                .is_evident = overtaking_.shows_queue(latency(), usual_latency(), now)};
+                .is_evident = overtaking(now) == Overtaking::Finding::kQueue};
     }
   } else if (!times_out() && !signs_.any() && !backlog_.grows() &&
              (!setting_.others_queue || usual_latency() == 0)) {

@@ -119,6 +119,9 @@ class InnerQueue {
   [[nodiscard]] bool may_be_one_visitor(double now) const;
   [[nodiscard]] bool has_outgrown_timeouts() const;
   [[nodiscard]] bool has_jumped() const;
+  [[nodiscard]] Overtaking::Finding overtaking(double now) const {
+    return overtaking_.find(latency(), usual_latency(), now);
+  }
   [[nodiscard]] bool is_confirmed(Hint hint, double now) const;
   [[nodiscard]] Typical judged(Typical answers) const;
   void discount(double began);

@@ -53,7 +53,7 @@ void Overtaking::answer(double began, double latency, double newest, double usua
   }
 }
 
-bool Overtaking::shows_queue(double newest, double usual, double now) const {
+Overtaking::Finding Overtaking::find(double newest, double usual, double now) const {
   Level early;
   Level late;
   for (const Level& level : levels_) {
@@ -70,14 +70,17 @@ bool Overtaking::shows_queue(double newest, double usual, double now) const {
   if (newest < kJudgedFrom || std::min(early.answers, late.answers) < kLeastAnswers ||
       early.lead <= kSlowerWork * usual_lead_ * early.answers ||
       late.lead < std::max(kLeastLead, kLeadOfUsualLatency * usual) * late.answers) {
-    return false;
+    return Finding::kNone;
   }
   const auto growth = [&](double Level::* figure) {
     return std::log(late.*figure / late.answers / (early.*figure / early.answers));
   };
-  return growth(&Level::lead) < kPowerInQueue * growth(&Level::latency) &&
-         growth(&Level::latency) - growth(&Level::lead) >
-             kSurely * std::sqrt(1 / early.answers + 1 / late.answers);
+  if (growth(&Level::lead) >= kPowerInQueue * growth(&Level::latency)) {
+    return Finding::kNone;
+  }
+  const double by_chance = kSurely * std::sqrt(1 / early.answers + 1 / late.answers);
+  return growth(&Level::latency) - growth(&Level::lead) > by_chance ? Finding::kQueue
+                                                                    : Finding::kHint;
 }
 
 }  // namespace brigade::adapt

@@ -6,15 +6,22 @@
 #pragma once
 
 #include <array>
+#include <cstdint>
 
 namespace brigade::adapt {
 
 class Overtaking {
  public:
+  enum class Finding : std::uint8_t {
+    kNone,
+    kHint,  // of a queue, which chance could explain
+    kQueue
+  };
+
   // `newest`: the latency of the newest answers. `usual`: that without a queue.
   void answer(double began, double latency, double newest, double usual);
   // The work has got slower, and since then only the wait has grown.
-  [[nodiscard]] bool shows_queue(double newest, double usual, double now) const;
+  [[nodiscard]] Finding find(double newest, double usual, double now) const;
 
  private:
   // The answers that came while the latency was in one range.

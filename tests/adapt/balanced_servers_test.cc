@@ -26,7 +26,8 @@ struct Request {
   double part = 1;
   bool needs_connection = true;
   bool is_counted = true;
-  double patience = 0;  // 0: two or three seconds
+  double patience = 0;       // 0: two or three seconds
+  bool is_finished = false;  // also if its visitor leaves, and reported only then
 };
 
 struct Tally {
@@ -122,16 +123,16 @@ class Farm {
       takes = free_at - now_;
     }
     const double usual_patience = chance() < 0.5 ? 2 : 3;
-    const double latency =
-        std::min(takes, request.patience > 0 ? request.patience : usual_patience);
-    tally_.answered += request.is_counted && latency == takes ? 1 : 0;
+    const double waited = std::min(takes, request.patience > 0 ? request.patience : usual_patience);
+    const double latency = request.is_finished ? takes : waited;
+    tally_.answered += request.is_counted && waited == takes ? 1 : 0;
     const double batch = std::ceil(10 * (now_ + latency)) / 10;
     const VisitEnd end{
-        .kind = latency == takes ? VisitEnd::Kind::kServed : VisitEnd::Kind::kCutShort,
+        .kind = waited == takes ? VisitEnd::Kind::kServed : VisitEnd::Kind::kCutShort,
         .latency = latency,
         .route = visit.route,
         .age = batch - now_};
-    events_.emplace(now_ + latency, [&server] { --server.open; });
+    events_.emplace(now_ + waited, [&server] { --server.open; });
     events_.emplace(batch, [&server, end, batch] { server.queues.report(end, batch); });
     events_.emplace(batch + kStep / 2, [&server, batch] { server.queues.advance(batch); });
     return true;
@@ -190,6 +191,47 @@ TEST_CASE("routes that time out in one slower pool are relieved together") {
     CHECK(answered_in({.connections = connections}, 12,
                       [times](Farm& farm) { usual_traffic(farm, times, 3); }) > least);
   }
+}
+
+// Pools of ten, and visitors who wait 4 s. Only the class of the pages is counted.
+struct Shop {
+  Farm farm;
+  explicit Shop(std::uint64_t seed) : farm({.connections = 10}, seed) {
+    farm.run(30, [&](double) { step(1, 4); });
+  }
+  void step(double slowdown, double exports) {
+    const auto send = [&](double rate, std::uint32_t route, double work, double part) {
+      if (farm.arrives(rate)) {
+        farm.send({.route = route,
+                   .work = slowdown * farm.lognormal(work, 0.6),
+                   .part = part,
+                   .is_counted = part == 1,
+                   .patience = 4,
+                   .is_finished = true});
+      }
+    };
+    send(8, 1, 0.115, 1);
+    send(9, 2, 0.25, 1);
+    send(5, 3, 0.5, 1);
+    send(3, 4, 0.35, 1);
+    send(exports, 5, 0.46, 0.5);
+  }
+};
+
+double answered_in_shop(double slowdown, double exports) {
+  constexpr std::uint64_t kSeeds = 40;
+  double answered = 0;
+  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    Shop shop(seed);
+    const Tally tally = shop.farm.run(30, [&](double) { shop.step(slowdown, exports); });
+    answered += tally.answered / tally.sent / kSeeds;
+  }
+  MESSAGE("answered ", answered);
+  return answered;
+}
+
+TEST_CASE("slow and uneven queries are relieved once visitors leave") {
+  CHECK(answered_in_shop(4.5, 4) > 0.5);
 }
 
 TEST_CASE("a dependency that suddenly takes as long as visitors wait is seldom taken for a queue") {
