@@ -122,9 +122,13 @@ bool InnerQueue::waits_like(const InnerQueue& shared) const {
 
 bool InnerQueue::stands_in(const InnerQueue& shared) const {
   // Once the queue is short, the routes' latencies differ by their work.
-  return shared.bound_ &&
-         (waits_like(shared) || (joined_ == shared.bound_->began &&
-                                 latency() > std::max(kQuick, kWaiting * usual_latency())));
+  return shared.bound_ && (waits_like(shared) || floods(shared) ||
+                           (joined_ == shared.bound_->began &&
+                            latency() > std::max(kQuick, kWaiting * usual_latency())));
+}
+
+bool InnerQueue::floods(const InnerQueue& shared) const {
+  return shared.bound_ && flooded_ == shared.bound_->began;
 }
 
 bool InnerQueue::is_apart_from(const InnerQueue& shared) const {
@@ -136,7 +140,10 @@ bool InnerQueue::is_apart_from(const InnerQueue& shared) const {
 }
 
 void InnerQueue::follow(const InnerQueue& shared) {
-  joined_ = stands_in(shared) ? shared.bound_->began : joined_;
+  if (stands_in(shared)) {
+    joined_ = shared.bound_->began;
+    flooded_ = backlog_.is_flooded() ? joined_ : flooded_;
+  }
   if (shared.bound_ && shared.bound_->is_older && shared.newest_.began < shared.bound_->began &&
       latency() > shared.latency() / 2 && latency() < 1.5 * shared.latency()) {
     signs_.lower_usual_latency(kUnknownWork);

@@ -58,6 +58,9 @@ class InnerQueue {
   [[nodiscard]] bool waits_like(const InnerQueue& shared) const;
   // So they seem to stand in its queue, if it has found one.
   [[nodiscard]] bool stands_in(const InnerQueue& shared) const;
+  // They have stood in it during a flood of their own. So their answers are quick only because its
+  // bound holds them back.
+  [[nodiscard]] bool floods(const InnerQueue& shared) const;
   // They usually take much longer than those of `shared`, and do not wait in it. Their answers
   // would hide its queue, and change a bound that refuses only others.
   [[nodiscard]] bool is_apart_from(const InnerQueue& shared) const;
@@ -154,6 +157,7 @@ class InnerQueue {
   double overtaken_until_ = kLongAgo;
   double highest_refused_at_ = kLongAgo;
   double joined_ = kLongAgo;     // when the shared bound began in which it has last stood
+  double flooded_ = kLongAgo;    // likewise, during a flood
   double proven_at_ = kLongAgo;  // fewer requests were quicker
 };
 

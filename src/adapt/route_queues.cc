@@ -28,8 +28,8 @@ InnerQueue* RouteQueues::full_queue(std::uint32_t route, double part, double now
   InnerQueue& queue = route != 0 && own.stands_in(shared_) ? shared_ : own;
   // One visitor's requests can show all signs of a queue, while those of others are quick.
   const bool is_spared =
-      own.has_free_workers() ||
-      (!queue.is_certain() && (own.is_overtaken() || (part == 1 && own.is_bypassed())));
+      own.has_free_workers() || (!queue.is_certain() && !own.floods(shared_) &&
+                                 (own.is_overtaken() || (part == 1 && own.is_bypassed())));
   return is_spared || queue.has_room(part, now) ? nullptr : &queue;
 }
 

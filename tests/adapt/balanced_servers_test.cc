@@ -234,6 +234,10 @@ TEST_CASE("slow and uneven queries are relieved once visitors leave") {
   CHECK(answered_in_shop(4.5, 4) > 0.5);
 }
 
+TEST_CASE("a route that floods a shared pool stays bounded when the queue has drained") {
+  CHECK(answered_in_shop(1, 124) > 0.9);
+}
+
 TEST_CASE("a dependency that suddenly takes as long as visitors wait is seldom taken for a queue") {
   int harmed = 0;
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
