@@ -128,7 +128,7 @@ bool InnerQueue::stands_in(const InnerQueue& shared) const {
 }
 
 bool InnerQueue::floods(const InnerQueue& shared) const {
-  return shared.bound_ && flooded_ == shared.bound_->began;
+  return shared.bound_ && flooded_ == shared.bound_->began && 3 * in_flight() > shared.in_flight();
 }
 
 bool InnerQueue::is_apart_from(const InnerQueue& shared) const {

@@ -58,8 +58,8 @@ class InnerQueue {
   [[nodiscard]] bool waits_like(const InnerQueue& shared) const;
   // So they seem to stand in its queue, if it has found one.
   [[nodiscard]] bool stands_in(const InnerQueue& shared) const;
-  // They have stood in it during a flood of their own. So their answers are quick only because its
-  // bound holds them back.
+  // They have stood in it during a flood of their own, and are still a good part of it. So their
+  // answers are quick only because its bound holds them back.
   [[nodiscard]] bool floods(const InnerQueue& shared) const;
   // They usually take much longer than those of `shared`, and do not wait in it. Their answers
   // would hide its queue, and change a bound that refuses only others.

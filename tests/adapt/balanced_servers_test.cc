@@ -193,7 +193,7 @@ TEST_CASE("routes that time out in one slower pool are relieved together") {
   }
 }
 
-// Pools of ten, and visitors who wait 4 s. Only the class of the pages is counted.
+// Pools of ten, and visitors who wait 4 s. Exports are not counted.
 struct Shop {
   Farm farm;
   explicit Shop(std::uint64_t seed) : farm({.connections = 10}, seed) {
@@ -205,14 +205,14 @@ struct Shop {
         farm.send({.route = route,
                    .work = slowdown * farm.lognormal(work, 0.6),
                    .part = part,
-                   .is_counted = part == 1,
+                   .is_counted = part > 0.5,
                    .patience = 4,
                    .is_finished = true});
       }
     };
-    send(8, 1, 0.115, 1);
-    send(9, 2, 0.25, 1);
-    send(5, 3, 0.5, 1);
+    send(8, 1, 0.115, 0.75);
+    send(9, 2, 0.25, 0.75);
+    send(5, 3, 0.5, 0.75);
     send(3, 4, 0.35, 1);
     send(exports, 5, 0.46, 0.5);
   }
@@ -226,16 +226,15 @@ double answered_in_shop(double slowdown, double exports) {
     const Tally tally = shop.farm.run(30, [&](double) { shop.step(slowdown, exports); });
     answered += tally.answered / tally.sent / kSeeds;
   }
-  MESSAGE("answered ", answered);
   return answered;
 }
 
 TEST_CASE("slow and uneven queries are relieved once visitors leave") {
-  CHECK(answered_in_shop(4.5, 4) > 0.5);
+  CHECK(answered_in_shop(4.5, 4) > 0.56);
 }
 
 TEST_CASE("a route that floods a shared pool stays bounded when the queue has drained") {
-  CHECK(answered_in_shop(1, 124) > 0.9);
+  CHECK(answered_in_shop(1, 124) > 0.92);
 }
 
 TEST_CASE("a dependency that suddenly takes as long as visitors wait is seldom taken for a queue") {
