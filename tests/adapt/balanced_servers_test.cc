@@ -84,6 +84,7 @@ class Farm {
   void send(const Request& request) {
     tally_.sent += request.is_counted ? 1 : 0;
     std::vector<Server*> order;
+    order.reserve(servers_.size());
     const std::size_t first = rng_.below(servers_.size());
     for (std::size_t i = 0; i < servers_.size(); ++i) {
       order.push_back(&servers_[(first + i) % servers_.size()]);
