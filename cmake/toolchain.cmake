@@ -43,9 +43,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND memory_mb GREATER_EQUAL wanted_mb AND 
   add_compile_options(--param=ggc-min-heapsize=786432)
 endif()
 
-# GCC for another processor does not find it.
+# lld cannot link GCC's intermediate code, and GCC for another processor does not find lld.
 find_program(LLD_PROGRAM ld.lld)
-if(LLD_PROGRAM AND NOT CMAKE_CROSSCOMPILING)
+if(CMAKE_INTERPROCEDURAL_OPTIMIZATION)
+  # The linker then compiles, so it must not name the folder of this clone either.
+  add_link_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/= -w)
+elseif(LLD_PROGRAM AND NOT CMAKE_CROSSCOMPILING)
   add_link_options(-fuse-ld=lld)
 endif()
 
