@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <numbers>
 #include <utility>
 
 namespace brigade::adapt {
@@ -23,6 +24,7 @@ constexpr double kWaitWithLosses = 1.2;
 constexpr double kWaitOtherwise = 3;
 constexpr double kFlood = 1.6;
 constexpr double kChance = 2.5;  // times the root of the demand
+constexpr double kSureSurge = 5;
 
 }  // namespace
 
@@ -41,7 +43,7 @@ void Backlog::answer(double latency, bool cut_short, double overtook) {
 
 bool Backlog::is_flooded() const {
   const double by_chance = usual_demand_ + kChance * std::sqrt(usual_demand_);
-  return demand_ > std::max(kFlood * usual_demand_, by_chance) + 0.5;
+  return demand_ > std::max(kFlood * usual_demand_, surge_ > kSureSurge ? 0 : by_chance) + 0.5;
 }
 
 void Backlog::follow_demand(double now) {
@@ -50,6 +52,8 @@ void Backlog::follow_demand(double now) {
     if (std::exchange(counted_at_, now) > 0 && (rate > 0 || counted_for_ > 0)) {
       counted_for_ = std::min(counted_for_, 30.0) + seconds;
       demand_ += (rate - demand_) * std::min(seconds / std::min(counted_for_, 1.5), 1.0);
+      surge_ += (rate * std::numbers::ln2 - usual_demand_) * seconds;
+      surge_ = std::clamp(surge_, 0.0, 2 * kSureSurge);
       usual_demand_ += (rate - usual_demand_) * seconds / counted_for_;
       calm_demand_ = is_flooded() ? calm_demand_ : usual_demand_;
     }

@@ -47,6 +47,8 @@ class Backlog {
   double demand_ = 0;
   double usual_demand_ = 0;
   double calm_demand_ = 0;  // the slow one, before a flood
+  // The logarithm of the odds that the demand has doubled, summed as in a CUSUM test.
+  double surge_ = 0;
   double counted_for_ = 0;
   double counted_at_ = 0;
   double uncounted_ = 0;

@@ -16,10 +16,8 @@ constexpr double kSomeCutShort = 0.1;
 constexpr double kLeftAnyway = 1.2;  // within this time, some visitors leave any page
 constexpr double kManyCutShort = 0.2;
 constexpr double kManySlow = 0.25;
-constexpr double kUnhindered = 1.2;
 constexpr double kWaiting = 1.6;
 constexpr double kJump = 2;
-constexpr double kOvertakenForAtMost = 5;
 constexpr double kLeastBound = 2;
 constexpr double kUnknownWork = 0.25;
 
@@ -32,9 +30,6 @@ constexpr double kLongestDelay = 4;
 constexpr double kSteepRise = 1.5;  // seconds per second
 constexpr double kGrowthInFlood = 1.33;
 constexpr double kGrowthWithLosses = 1.25;
-constexpr double kFarSlower = 3;      // times the usual latency
-constexpr double kOthersAwaited = 5;  // requests
-constexpr double kOthersAwaitedAtMost = 4;
 
 constexpr double kProbedPart = 0.6;
 constexpr double kProbedEvery = 5;
@@ -165,16 +160,13 @@ bool InnerQueue::is_bypassed() const {
 }
 
 bool InnerQueue::is_passed() const {
-  return is_overtaken() ||
-         (latency() > kJump * usual_latency() && unhindered_at_ > newest_.began - latency() / 4);
+  return is_overtaken() || passing_.has_passed(newest_, usual_latency());
 }
 
 // One visitor's slow requests are a flood too, but they are of one route, and its other requests
 // pass them. Those must have had the time to come.
 bool InnerQueue::may_be_one_visitor(double now) const {
-  const double seconds = now - slow_since_;
-  const bool is_early =
-      seconds < kOthersAwaitedAtMost && seconds * backlog_.calm_demand() < kOthersAwaited;
+  const bool is_early = passing_.is_awaited(backlog_.calm_demand(), usual_latency(), now);
   return setting_.is_shared ? setting_.waiting_routes < 2
                             : is_early || is_passed() || has_free_workers();
 }
@@ -267,17 +259,13 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
 }
 
 void InnerQueue::note_unhindered(double began, double latency, double ahead) {
-  if (setting_.is_shared || latency >= kUnhindered * usual_latency() ||
-      4 * latency <= usual_latency()) {
+  if (setting_.is_shared || !Passing::is_unhindered(latency, usual_latency())) {
     return;
   }
-  unhindered_at_ = std::max(unhindered_at_, began);
+  passing_.note_unhindered(began);
   if (4 * latency > bypass_.work() && began > newest_.began &&
       open_.count_between(kLongAgo, began) >= std::max(2.0, ahead / 4)) {
-    // The slower the others are, the less can chance explain it.
-    const double lasts = newest_.mean_latency / usual_latency() - kJump;
-    overtaken_until_ =
-        std::max(overtaken_until_, began + latency + std::min(lasts, kOvertakenForAtMost));
+    passing_.note_overtaking(began + latency, newest_.mean_latency / usual_latency());
   }
 }
 
@@ -296,8 +284,7 @@ void InnerQueue::advance(const Setting& setting, double now) {
         kJump * before.latency * std::max(1.0, newest_.ahead / std::max(before.ahead, 1.0))) {
       answers_.forget_quicker(latency() / 2);  // the work has changed
     }
-    const bool stays_slow = std::min(before.latency, latency()) > kFarSlower * usual_latency();
-    slow_since_ = stays_slow ? slow_since_ : now;
+    passing_.follow(before, newest_, usual_latency(), setting.is_process, now);
     open_.forget_before(newest_.began - std::max(2 * newest_.mean_latency, 1.0));
     bound_ ? follow_queue(*bound_, seconds, now) : look_for_queue(seconds, now);
   }

@@ -14,6 +14,7 @@
 #include "adapt/first_answers.h"
 #include "adapt/open_requests.h"
 #include "adapt/overtaking.h"
+#include "adapt/passing.h"
 #include "adapt/queue_signs.h"
 #include "adapt/spacing.h"
 
@@ -72,7 +73,7 @@ class InnerQueue {
   // Those answers took the usual time.
   [[nodiscard]] bool has_free_workers() const { return is_bypassed() && bypass_.has_worked(); }
   // So did one lately that has overtaken slow ones, if only by a little.
-  [[nodiscard]] bool is_overtaken() const { return reported_at_ < overtaken_until_; }
+  [[nodiscard]] bool is_overtaken() const { return passing_.has_overtaken(reported_at_); }
   // Or requests that began beside the slow ones have.
   [[nodiscard]] bool is_passed() const;
   // There is more than signs for its bound: a proof, or requests that are lost.
@@ -144,6 +145,7 @@ class InnerQueue {
   Backlog backlog_;
   FirstAnswers first_;
   Bypass bypass_;
+  Passing passing_;
   Spacing spacing_;
   Overtaking overtaking_;
   Setting setting_;
@@ -152,9 +154,6 @@ class InnerQueue {
   double patience_ = 0;  // after which requests in the queue are cut short; 0: not known
   double reported_at_ = 0;
   double refused_at_ = kLongAgo;
-  double unhindered_at_ = kLongAgo;  // when a request last began that took the usual time
-  double slow_since_ = 0;
-  double overtaken_until_ = kLongAgo;
   double highest_refused_at_ = kLongAgo;
   double joined_ = kLongAgo;     // when the shared bound began in which it has last stood
   double flooded_ = kLongAgo;    // likewise, during a flood

@@ -185,6 +185,29 @@ TEST_CASE("a flood at small pools stays bounded, although its rounds differ by c
         }) > 0.96);
 }
 
+// Pools of two are at half their capacity for 14 s, and then at 1.7 times. Visitors wait 2 s.
+TEST_CASE("a flood at pools with few answers is bounded before most visitors leave") {
+  Tally sum;
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    Farm farm({}, seed);
+    const auto traffic = [&](double times) {
+      if (farm.arrives(times * 6 / 0.32)) {
+        const bool is_batch = farm.chance() < 0.6;
+        farm.send({.work = farm.lognormal(0.32, 0.3),
+                   .part = is_batch ? 0.5 : 1,
+                   .is_counted = !is_batch,
+                   .patience = 2,
+                   .is_finished = true});
+      }
+    };
+    farm.run(14, [&](double) { traffic(0.5); });
+    const Tally tally = farm.run(8, [&](double) { traffic(1.7); });
+    sum.sent += tally.sent;
+    sum.answered += tally.answered;
+  }
+  CHECK(sum.answered > 0.8 * sum.sent);
+}
+
 TEST_CASE("routes that time out in one slower pool are relieved together") {
   for (const auto& [connections, least] : {std::pair{2U, 0.3}, {4U, 0.58}, {8U, 0.62}}) {
     CAPTURE(connections);
