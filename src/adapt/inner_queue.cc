@@ -180,8 +180,27 @@ bool InnerQueue::has_outgrown_timeouts() const {
   const bool joins = times_out() && answers_.are_many_cut_short() &&
                      answers_.last_served().latency > 1.5 * usual_latency() &&
                      std::abs(newest_.quickest_cut - setting_.timeout) < setting_.timeout / 4;
+  // An overloaded database looks like a delay, and keeps no order.
+  const bool has_climbed = is_delayed_ && times_out() && answers_.are_most_cut_short() &&
+                           answers_.last_served().latency > newest_.quickest_cut / 2;
   return !setting_.is_shared && !setting_.is_process &&
-         (joins || signs_.has_outgrown_timeouts(answers_, newest_));
+         (joins || has_climbed || signs_.has_outgrown_timeouts(answers_, newest_));
+}
+
+// A delay makes visitors leave too. The spacing tells little by then, so its earlier finding holds.
+bool InnerQueue::blames_delay() const {
+  return (is_delayed_ || setting_.is_delayed) && !backlog_.is_flooded() && !setting_.is_cpu_full &&
+         !answers_.are_most_cut_short();
+}
+
+void InnerQueue::look_for_delay() {
+  if (latency() < kJump * usual_latency()) {
+    is_delayed_ = false;
+  } else if (!bound_) {
+    const Spacing::Finding found = spacing_.find(newest_, usual_latency());
+    const bool is_queue = found.is_queue && newest_.cut_short == 0;
+    is_delayed_ = !is_queue && (is_delayed_ || (found.is_delay && !found.is_steep));
+  }
 }
 
 // A dependency has become about as slow as visitors wait, however few requests are ahead.
@@ -197,7 +216,7 @@ bool InnerQueue::is_confirmed(Hint hint, double now) const {
   if (now - proven_at_ < kRemembered) {
     return true;
   }
-  if (is_overtaken() || answers_.are_many_cut_short()) {
+  if (is_overtaken() || (answers_.are_many_cut_short() && !blames_delay())) {
     return !is_overtaken();
   }
   const Spacing::Finding found = spacing_.find(newest_, usual_latency());
@@ -216,8 +235,9 @@ bool InnerQueue::is_confirmed(Hint hint, double now) const {
            (setting_.is_cpu_full && latency() > work() + kLongestDelay);
   }
   const bool has_losses = newest_.cut_short > kSomeCutShort && latency() > kLeftAnyway;
-  return found.is_queue || setting_.is_cpu_full || hint == Hint::kOlder ||
-         (hint == Hint::kSigns && (is_flooded || has_losses));
+  return hint == Hint::kOlder ||
+         (!blames_delay() && (found.is_queue || setting_.is_cpu_full ||
+                              (hint == Hint::kSigns && (is_flooded || has_losses))));
 }
 
 // ---- answers ----
@@ -286,6 +306,7 @@ void InnerQueue::advance(const Setting& setting, double now) {
     }
     passing_.follow(before, newest_, usual_latency(), setting.is_process, now);
     open_.forget_before(newest_.began - std::max(2 * newest_.mean_latency, 1.0));
+    look_for_delay();
     bound_ ? follow_queue(*bound_, seconds, now) : look_for_queue(seconds, now);
   }
   const double pace = backlog_.advance(std::max(work(), setting.acceptable), now).value_or(0);
@@ -328,7 +349,7 @@ void InnerQueue::look_for_queue(double seconds, double now) {
     work_ = served.latency / 2;
     bound_ = {.began = now, .pace = served.ahead / served.latency, .before = newest_};
   } else if (setting_.is_shared && setting_.bounded_routes > 1 &&
-             (backlog_.is_flooded() || times_out())) {
+             (backlog_.is_flooded() || (times_out() && !blames_delay()))) {
     // Each route's rounds would find no queue, because the others keep it full.
     work_ = 0;
     signs_.lower_usual_latency(setting_.bounded_work);
@@ -345,7 +366,8 @@ void InnerQueue::look_for_queue(double seconds, double now) {
         spacing_.is_paced() && rise > kSteepRise && latency() > kLongWait && !is_overtaken();
     const bool is_long = is_urgent && open_.count() > pace * allowed_latency(1) &&
                          (runs_away || is_confirmed(Hint::kSigns, now));
-    if (open_.count() > newest_.ahead && (is_long || answers_.are_many_cut_short())) {
+    if (open_.count() > newest_.ahead &&
+        (is_long || (answers_.are_many_cut_short() && !blames_delay()))) {
       work_ = few->latency / (setting_.has_lower ? 2 : 1);
       bound_ = {.began = now,
                 .pace = pace,
@@ -469,6 +491,7 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
 
 void InnerQueue::lift(double work) {
   work_ = work;
+  is_delayed_ = false;
   signs_.dismiss();
   first_.dismiss();
   bound_.reset();

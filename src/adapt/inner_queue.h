@@ -29,6 +29,7 @@ class InnerQueue {
     double acceptable = 0;      // a latency that is no trouble
     double began = 0;           // the first admission of the ceiling
     bool others_queue = false;  // so the present latency may not be the usual one
+    bool is_delayed = false;    // the shared queue is
     bool has_lower = false;     // a lower class has asked lately, on any route
     bool is_cpu_full = false;
     int waiting_routes = 0;   // their latency has risen as that of the shared queue has
@@ -76,6 +77,8 @@ class InnerQueue {
   [[nodiscard]] bool is_overtaken() const { return passing_.has_overtaken(reported_at_); }
   // Or requests that began beside the slow ones have.
   [[nodiscard]] bool is_passed() const;
+  // The latency has risen as behind a slow dependency, and has stayed high since.
+  [[nodiscard]] bool is_delayed() const { return is_delayed_; }
   // There is more than signs for its bound: a proof, or requests that are lost.
   [[nodiscard]] bool is_certain() const;
   // All its requests fail, and it has found no queue to blame.
@@ -122,6 +125,7 @@ class InnerQueue {
   [[nodiscard]] bool is_blind() const;
   [[nodiscard]] bool may_be_one_visitor(double now) const;
   [[nodiscard]] bool has_outgrown_timeouts() const;
+  [[nodiscard]] bool blames_delay() const;
   [[nodiscard]] bool has_jumped() const;
   [[nodiscard]] Overtaking::Finding overtaking(double now) const {
     return overtaking_.find(latency(), usual_latency(), now);
@@ -130,6 +134,7 @@ class InnerQueue {
   [[nodiscard]] Typical judged(Typical answers) const;
   void discount(double began);
   void note_unhindered(double began, double latency, double ahead);
+  void look_for_delay();
   void look_for_queue(double seconds, double now);
   void follow_queue(Bound& bound, double seconds, double now);
   void judge_round(Bound& bound, const Typical& round, double now);
@@ -141,6 +146,7 @@ class InnerQueue {
   double slow_part_ = 0;  // of the answers, and their mean
   double slow_latency_ = 0;
   bool has_news_ = false;
+  bool is_delayed_ = false;
   QueueSigns signs_;
   Backlog backlog_;
   FirstAnswers first_;

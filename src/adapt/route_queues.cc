@@ -76,6 +76,7 @@ void RouteQueues::advance(InnerQueue::Setting setting, double now) {
   shared_.advance(setting, now);
   setting.is_shared = false;
   setting.others_queue = shared_.throttles(now);
+  setting.is_delayed = shared_.is_delayed();
   for (auto& [number, route] : routes_) {
     route.queue.follow(shared_);
     route.queue.advance(setting, now);

@@ -201,6 +201,7 @@ Spacing::Finding Spacing::find(const Typical& newest, double usual) const {
       finding.is_uneven = means.deviation > kUnevenPart * newest.latency;
       finding.is_gentle = means.rise < kGentleRise;
     }
+    finding.is_steep |= scale == 1 && means.rise > kGentleRise;
     finding.is_queue |= means.shows_queue(caution);
     finding.is_delay |= means.queued < std::min(kQueuedInDelay, 1 - means.doubt());
     // If requests differ much in their work, the quickest show the wait better than the means.

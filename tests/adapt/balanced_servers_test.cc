@@ -43,9 +43,10 @@ class Farm {
     std::size_t servers = 3;
     std::size_t connections = 2;
     std::uint32_t processes = 1;
+    double cores = 1e9;  // more open requests than these slow each other down
   };
   Farm(const Shape& shape, std::uint64_t seed)
-      : processes_(shape.processes), rng_(seed), servers_(shape.servers) {
+      : shape_(shape), rng_(seed), servers_(shape.servers) {
     for (Server& server : servers_) {
       server.free_at.resize(shape.connections);
     }
@@ -105,10 +106,11 @@ class Farm {
     ServerQueues queues;
     std::vector<double> free_at;
     int open = 0;
+    double mean_open = 0;
   };
 
   bool serve(Server& server, const Request& request) {
-    const auto process = static_cast<std::uint32_t>(1 + rng_.below(processes_));
+    const auto process = static_cast<std::uint32_t>(1 + rng_.below(shape_.processes));
     const Visit visit{
         .part = request.part, .route = request.route + (process << kRouteBits), .queued = 0};
     if (!server.queues.has_room(visit, now_)) {
@@ -117,7 +119,8 @@ class Farm {
     }
     server.queues.enter(visit.route, now_);
     ++server.open;
-    double takes = request.work;
+    server.mean_open += (server.open - server.mean_open) / 40;
+    double takes = request.work * std::max(1.0, server.mean_open / shape_.cores);
     if (request.needs_connection) {
       double& free_at = *std::ranges::min_element(server.free_at);
       free_at = std::max(now_, free_at) + request.work;
@@ -139,7 +142,7 @@ class Farm {
     return true;
   }
 
-  std::uint32_t processes_;
+  Shape shape_;
   base::Prng rng_;
   std::vector<Server> servers_;
   std::multimap<double, std::function<void()>> events_;
@@ -277,6 +280,44 @@ TEST_CASE("a dependency that suddenly takes as long as visitors wait is seldom t
     harmed += farm.run(15, [&](double) { traffic(2.2); }).refused > 0 ? 1 : 0;
   }
   CHECK(harmed <= 10);
+}
+
+TEST_CASE("a dependency that climbs until a third of the visitors leave is not taken for a queue") {
+  Tally sum;
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    Farm farm({.servers = 1}, seed);
+    const auto traffic = [&](double seconds) {
+      if (farm.arrives(seed % 2 == 0 ? 20 : 60)) {
+        Request request = farm.page(0.25);
+        request.work += farm.lognormal(std::min(0.3 * seconds, 2.0),
+                                       0.1 + 0.15 * static_cast<double>(seed % 3));
+        request.needs_connection = false;
+        request.is_counted = true;
+        farm.send(request);
+      }
+    };
+    farm.run(15, [&](double) { traffic(0); });
+    const Tally tally = farm.run(24, traffic);
+    sum.sent += tally.sent;
+    sum.refused += tally.refused;
+  }
+  CHECK(sum.refused < 0.005 * sum.sent);
+}
+
+TEST_CASE("an overloaded database without a pool is relieved, although it looks like a delay") {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    Farm farm({.servers = 1, .cores = 12}, seed);
+    const auto traffic = [&](double work) {
+      if (farm.arrives(40)) {
+        farm.send({.work = farm.lognormal(work, 0.2), .needs_connection = false, .patience = 3});
+      }
+    };
+    farm.run(15, [&](double) { traffic(0.15); });
+    farm.run(30, [&](double) { traffic(0.38); });
+    const Tally tally = farm.run(15, [&](double) { traffic(0.38); });
+    CAPTURE(seed);
+    CHECK(tally.answered > 0.4 * tally.sent);
+  }
 }
 
 TEST_CASE("steady slow routes beside one that keeps getting slower do not look like a queue") {
