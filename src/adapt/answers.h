@@ -54,7 +54,7 @@ class Answers {
   [[nodiscard]] bool are_all_cut_short() const;
   // More than one impatient visitor explains.
   [[nodiscard]] bool are_many_cut_short() const { return cut_part_ > 0.3; }
-  [[nodiscard]] bool are_most_cut_short() const { return cut_part_ > 0.7; }
+  [[nodiscard]] bool are_most_cut_short() const { return cut_part_ > 0.8; }
   // A mean of the last few that were not cut short.
   [[nodiscard]] const Answer& last_served() const { return served_; }
   void forget_last_served() {

@@ -9,6 +9,7 @@ namespace {
 
 // The allowed wait: its least, and a multiple of the work. A timeout shortens it.
 constexpr double kInnerWait = 0.6;
+constexpr double kWaitOfHighest = 1.7;
 constexpr double kWaitOfWork = 0.75;
 constexpr double kWaitOfWorkAtLeast = 0.15;
 constexpr double kOfPatience = 0.6;
@@ -57,9 +58,8 @@ double InnerQueue::work() const {
 double InnerQueue::allowed_latency(double part) const {
   const bool is_proven = bound_ && proven_at_ >= bound_->began;
   double least = is_proven ? std::clamp(3 * work(), kInnerWait / 2, kInnerWait) : kInnerWait;
-  if (part == 1 && bound_ && setting_.has_lower &&
-      !(is_proven && reported_at_ - highest_refused_at_ < kLately)) {
-    least *= 2;  // shedding the lower class may be enough
+  if (part == 1 && bound_ && setting_.has_lower) {
+    least *= kWaitOfHighest;  // shedding the lower class may be enough
   }
   double wait = std::max({least, kWaitOfWork * work(), setting_.acceptable - work()});
   if (patience_ > 0) {
@@ -72,14 +72,18 @@ double InnerQueue::most_in_flight(double part) const {
   if (!bound_) {
     return 0;
   }
-  const double most = bound_->pace * allowed_latency(part) + 0.5;
+  // In a short queue, a class's part of the wait may leave too little room for the highest.
+  const bool yields =
+      part < 1 && proven_at_ >= bound_->began && reported_at_ - highest_refused_at_ < kLately;
+  const double most = bound_->pace * allowed_latency(yields ? 0 : part) + 0.5;
   if (is_blind()) {
     return std::max(kLeastBound, most / 4);
   }
   // A probe spares the classes that have much room.
-  const bool is_probed = kProbedPart * most < 1.5 * bound_->at_most;
-  return std::max(
-      {kLeastBound, bound_->at_least, is_probed ? std::min(most, bound_->at_most) : most});
+  const bool is_probed =
+      kProbedPart * most < 1.5 * bound_->at_most && !(part == 1 && bound_->spares_highest);
+  return std::max({kLeastBound, yields ? 0 : bound_->at_least,
+                   is_probed ? std::min(most, bound_->at_most) : most});
 }
 
 bool InnerQueue::has_room(double part, double now) const {
@@ -167,8 +171,13 @@ bool InnerQueue::is_passed() const {
 // pass them. Those must have had the time to come.
 bool InnerQueue::may_be_one_visitor(double now) const {
   const bool is_early = passing_.is_awaited(backlog_.calm_demand(), usual_latency(), now);
-  return setting_.is_shared ? setting_.waiting_routes < 2
+  return setting_.is_shared ? setting_.waiting_routes < 2 && !setting_.has_crowd
                             : is_early || is_passed() || has_free_workers();
+}
+
+bool InnerQueue::has_crowd(double now) const {
+  return !setting_.is_process && backlog_.is_flooded() && !may_be_one_visitor(now) &&
+         !spacing_.find(newest_, usual_latency()).is_delay;
 }
 
 bool InnerQueue::is_blind() const {
@@ -435,6 +444,7 @@ void InnerQueue::follow_queue(Bound& bound, double seconds, double now) {
 void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
   const Typical before = bound.before;
   bound.round_began = now;
+  bound.spares_highest = setting_.has_lower && bound.at_most == 0;
   bound.at_most = bound.at_least = 0;
   const bool differs =
       before.count > 0 && std::abs(std::log(round.ahead / before.ahead)) > kRoundsDiffer;

@@ -32,6 +32,7 @@ class InnerQueue {
     bool is_delayed = false;    // the shared queue is
     bool has_lower = false;     // a lower class has asked lately, on any route
     bool is_cpu_full = false;
+    bool has_crowd = false;   // on a waiting route
     int waiting_routes = 0;   // their latency has risen as that of the shared queue has
     int bounded_routes = 0;   // those of them that refuse requests for a queue of their own
     double bounded_work = 0;  // the longest usual latency among those
@@ -77,6 +78,8 @@ class InnerQueue {
   [[nodiscard]] bool is_overtaken() const { return passing_.has_overtaken(reported_at_); }
   // Or requests that began beside the slow ones have.
   [[nodiscard]] bool is_passed() const;
+  // A flood that is not of one visitor, and does not look like a delay.
+  [[nodiscard]] bool has_crowd(double now) const;
   // The latency has risen as behind a slow dependency, and has stayed high since.
   [[nodiscard]] bool is_delayed() const { return is_delayed_; }
   // There is more than signs for its bound: a proof, or requests that are lost.
@@ -118,6 +121,7 @@ class InnerQueue {
     // Probes, for this round. 0: none.
     double at_most = 0;
     double at_least = 0;
+    bool spares_highest = false;  // a first probe, for which the lower class may be enough
   };
 
   [[nodiscard]] double work() const;

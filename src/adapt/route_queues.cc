@@ -65,6 +65,7 @@ void RouteQueues::advance(InnerQueue::Setting setting, double now) {
   for (const auto& [number, route] : routes_) {
     const bool waits = route.queue.waits_like(shared_) && !route.queue.only_fails();
     setting.waiting_routes += waits ? 1 : 0;
+    setting.has_crowd = setting.has_crowd || (waits && route.queue.has_crowd(now));
     if (waits && route.queue.throttles(now)) {
       ++setting.bounded_routes;
       setting.bounded_work = std::max(setting.bounded_work, route.queue.usual_latency());

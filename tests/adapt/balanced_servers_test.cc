@@ -188,27 +188,41 @@ TEST_CASE("a flood at small pools stays bounded, although its rounds differ by c
         }) > 0.96);
 }
 
-// Pools of two are at half their capacity for 14 s, and then at 1.7 times. Visitors wait 2 s.
-TEST_CASE("a flood at pools with few answers is bounded before most visitors leave") {
-  Tally sum;
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+// The part of the highest class that is answered during a flood, after its first seconds. Pools of
+// two are at half their capacity, and then at 1.7 times. One route has most requests, and both have
+// cache hits.
+double answered_in_slow_pools(double first_seconds, double seconds) {
+  constexpr std::uint64_t kSeeds = 60;
+  double answered = 0;
+  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     Farm farm({}, seed);
     const auto traffic = [&](double times) {
-      if (farm.arrives(times * 6 / 0.32)) {
-        const bool is_batch = farm.chance() < 0.6;
-        farm.send({.work = farm.lognormal(0.32, 0.3),
+      if (farm.arrives(1.5 * times * 6 / 0.32)) {
+        const bool is_hit = farm.chance() < 1.0 / 3;
+        const bool is_batch = !is_hit && farm.chance() < 0.6;
+        farm.send({.route = farm.chance() < 0.8 ? 1U : 2U,
+                   .work = is_hit ? 0.003 : farm.lognormal(0.32, 0.3),
                    .part = is_batch ? 0.5 : 1,
-                   .is_counted = !is_batch,
+                   .needs_connection = !is_hit,
+                   .is_counted = !is_hit && !is_batch,
                    .patience = 2,
                    .is_finished = true});
       }
     };
     farm.run(14, [&](double) { traffic(0.5); });
-    const Tally tally = farm.run(8, [&](double) { traffic(1.7); });
-    sum.sent += tally.sent;
-    sum.answered += tally.answered;
+    farm.run(first_seconds, [&](double) { traffic(1.7); });
+    const Tally tally = farm.run(seconds, [&](double) { traffic(1.7); });
+    answered += tally.answered / tally.sent / kSeeds;
   }
-  CHECK(sum.answered > 0.8 * sum.sent);
+  return answered;
+}
+
+TEST_CASE("a flood at pools with few answers is bounded before most visitors leave") {
+  CHECK(answered_in_slow_pools(0, 8) > 0.88);
+}
+
+TEST_CASE("a lower class makes room when a short queue refuses the highest") {
+  CHECK(answered_in_slow_pools(8, 20) > 0.97);
 }
 
 TEST_CASE("routes that time out in one slower pool are relieved together") {
