@@ -170,8 +170,9 @@ bool InnerQueue::is_passed() const {
 // One visitor's slow requests are a flood too, but they are of one route, and its other requests
 // pass them. Those must have had the time to come.
 bool InnerQueue::may_be_one_visitor(double now) const {
-  const bool is_early = passing_.is_awaited(backlog_.calm_demand(), usual_latency(), now);
-  return setting_.is_shared ? setting_.waiting_routes < 2 && !setting_.has_crowd
+  const bool is_early =
+      !routes_wait() && passing_.is_awaited(backlog_.calm_demand(), usual_latency(), now);
+  return setting_.is_shared ? !routes_wait() && !setting_.has_crowd
                             : is_early || is_passed() || has_free_workers();
 }
 
@@ -231,7 +232,7 @@ bool InnerQueue::is_confirmed(Hint hint, double now) const {
   const Spacing::Finding found = spacing_.find(newest_, usual_latency());
   const bool is_flooded = backlog_.is_flooded() && !found.is_gentle && !may_be_one_visitor(now);
   // Steady routes beside one that gets slower keep the overtaking from growing.
-  const bool is_mixed = setting_.is_shared && setting_.waiting_routes < 2;
+  const bool is_mixed = setting_.is_shared && !routes_wait();
   if (!found.is_delay && !is_mixed && overtaking(now) == Overtaking::Finding::kQueue) {
     return true;
   }
@@ -341,7 +342,7 @@ void InnerQueue::look_for_queue(double seconds, double now) {
   const bool loses_visitors = newest_.cut_short > kSomeCutShort &&
                               open_.count() > kGrowthWithLosses * newest_.ahead &&
                               overtaking(now) != Overtaking::Finding::kNone;
-  const double growth = loses_visitors ? 3 : is_flooded ? 2 : 0;
+  const double growth = loses_visitors || (is_flooded && routes_wait()) ? 3 : is_flooded ? 2 : 0;
   const double in_flight = std::max<double>(open_.count(), growth * (newest_.ahead + 1));
   if (const auto older = first_.rise(newest_, setting_.began);
       older && open_.count() > newest_.ahead && is_confirmed(Hint::kOlder, now)) {
@@ -426,7 +427,8 @@ void InnerQueue::follow_queue(Bound& bound, double seconds, double now) {
     bound.before = newest_;
     const double change = std::abs(bound.pace / bound.first_pace - 1);
     if (!bound.is_evident && !signs_.any() && (change > 0.25 || newest_.scatter > 0.12)) {
-      if (!backlog_.is_flooded() || change > 0.5) {
+      // A flood of heavier requests changes the pace too.
+      if (!bound.is_in_flood || (change > 0.5 && !setting_.has_lower)) {
         return lift(0);
       }
       bound.is_unordered = true;
@@ -456,7 +458,9 @@ void InnerQueue::judge_round(Bound& bound, const Typical& round, double now) {
   // A queue has one pace. A dependency that keeps getting slower has not.
   const bool slows = is_doubted && !bound.is_unordered && round.ahead > 12 && before.count > 0 &&
                      round.ahead / round.latency < 0.75 * before.ahead / before.latency;
-  if (slope < kNoQueueSlope || slows || (is_doubted && slope > kSteepestSlope) || is_at_least) {
+  // In a flood, the bound also changes the mix of light and heavy requests.
+  const bool is_too_steep = is_doubted && slope > kSteepestSlope && !bound.is_in_flood;
+  if (slope < kNoQueueSlope || slows || is_too_steep || is_at_least) {
     const bool fails_anyway =
         before.began > bound.began && std::min(round.cut_short, before.cut_short) > kManyCutShort;
     if (fails_anyway && setting_.failing_routes > 1 &&

@@ -125,6 +125,7 @@ class InnerQueue {
   };
 
   [[nodiscard]] double work() const;
+  [[nodiscard]] bool routes_wait() const { return setting_.waiting_routes > 1; }
   // Requests end at their timeout, so the server may have many more than are in flight.
   [[nodiscard]] bool is_blind() const;
   [[nodiscard]] bool may_be_one_visitor(double now) const;

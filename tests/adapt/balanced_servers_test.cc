@@ -278,6 +278,34 @@ TEST_CASE("a route that floods a shared pool stays bounded when the queue has dr
   CHECK(answered_in_shop(1, 124) > 0.92);
 }
 
+TEST_CASE("a quiet route's flood of heavy requests is bounded soon once other routes wait") {
+  constexpr std::uint64_t kSeeds = 60;
+  double answered = 0;
+  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    Farm farm({.connections = 4}, seed);
+    const auto traffic = [&](double exports) {
+      const auto send = [&](double rate, std::uint32_t route, double work, bool is_batch) {
+        if (farm.arrives(rate)) {
+          farm.send({.route = route,
+                     .work = farm.lognormal(work, 0.5),
+                     .part = is_batch ? 0.5 : 1,
+                     .is_counted = !is_batch,
+                     .patience = is_batch ? 10 : 3 + 3 * farm.chance(),
+                     .is_finished = true});
+        }
+      };
+      send(4, 1, 0.3, false);
+      send(4, 2, 0.7, false);
+      send(1.5, 3, 0.4, false);
+      send(exports, 4, 0.9, true);
+    };
+    farm.run(30, [&](double) { traffic(2); });
+    const Tally tally = farm.run(28, [&](double) { traffic(21); });
+    answered += tally.answered / tally.sent / kSeeds;
+  }
+  CHECK(answered > 0.85);
+}
+
 TEST_CASE("a dependency that suddenly takes as long as visitors wait is seldom taken for a queue") {
   int harmed = 0;
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
