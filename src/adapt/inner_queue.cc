@@ -191,8 +191,9 @@ bool InnerQueue::has_outgrown_timeouts() const {
                      answers_.last_served().latency > 1.5 * usual_latency() &&
                      std::abs(newest_.quickest_cut - setting_.timeout) < setting_.timeout / 4;
   // An overloaded database looks like a delay, and keeps no order.
-  const bool has_climbed = is_delayed_ && times_out() && answers_.are_most_cut_short() &&
-                           answers_.last_served().latency > newest_.quickest_cut / 2;
+  const bool has_climbed =
+      is_delayed_ && times_out() && answers_.are_most_cut_short() && !is_passed() &&
+      answers_.last_served().latency > std::max(newest_.quickest_cut / 2, kJump * usual_latency());
   return !setting_.is_shared && !setting_.is_process &&
          (joins || has_climbed || signs_.has_outgrown_timeouts(answers_, newest_));
 }

@@ -362,6 +362,26 @@ TEST_CASE("an overloaded database without a pool is relieved, although it looks 
   }
 }
 
+TEST_CASE("streams that browsers close refuse no pages of the same route") {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    Farm farm({.servers = 1}, seed);
+    const auto traffic = [&](double streams) {
+      if (farm.arrives(20)) {
+        farm.send({.work = farm.lognormal(0.4, 0.5), .needs_connection = false});
+      }
+      if (farm.arrives(streams)) {
+        farm.send({.work = 100,
+                   .needs_connection = false,
+                   .is_counted = false,
+                   .patience = 0.5 + farm.chance()});
+      }
+    };
+    farm.run(15, [&](double) { traffic(0); });
+    CAPTURE(seed);
+    CHECK(farm.run(20, [&](double) { traffic(70); }).refused == 0);
+  }
+}
+
 TEST_CASE("steady slow routes beside one that keeps getting slower do not look like a queue") {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     Farm farm({.servers = 1}, seed);
