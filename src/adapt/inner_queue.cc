@@ -115,8 +115,8 @@ bool InnerQueue::waits_like(const InnerQueue& shared) const {
   const double wait = latency() - usual_latency();
   // A slow route's few answers can all be late by chance.
   const double risen = usual_latency() > shared.allowed_latency(1) ? kJump : kWaiting;
-  return newest_.quickest > risen * usual_latency() && wait > shared.latency() / 5 &&
-         wait < 2 * shared.latency();
+  return latency() >= kQuick && newest_.quickest > risen * usual_latency() &&
+         wait > shared.latency() / 5 && wait < 2 * shared.latency();
 }
 
 bool InnerQueue::stands_in(const InnerQueue& shared) const {

@@ -7,6 +7,7 @@ namespace brigade::adapt {
 namespace {
 
 constexpr double kAdvancedEvery = 0.2;
+constexpr std::uint32_t kLeastInShared = 2;
 constexpr double kRouteKept = 60;
 constexpr double kUnservedRouteKept = 1;
 // Of a report without an age. Clients collect reports for twice as long.
@@ -30,7 +31,9 @@ InnerQueue* RouteQueues::full_queue(std::uint32_t route, double part, double now
   const bool is_spared =
       own.has_free_workers() || (!queue.is_certain() && !own.floods(shared_) &&
                                  (own.is_overtaken() || (part == 1 && own.is_bypassed())));
-  return is_spared || queue.has_room(part, now) ? nullptr : &queue;
+  // The shared count includes slow routes that are apart. They alone must not fill the bound.
+  const bool is_starved = &queue == &shared_ && shared_.in_flight() < apart_ + kLeastInShared;
+  return is_spared || is_starved || queue.has_room(part, now) ? nullptr : &queue;
 }
 
 void RouteQueues::enter(std::uint32_t route, double now) {
@@ -62,7 +65,9 @@ void RouteQueues::advance(InnerQueue::Setting setting, double now) {
     return;  // the reports were of another process
   }
   due_at_ = now + kAdvancedEvery;
+  apart_ = 0;
   for (const auto& [number, route] : routes_) {
+    apart_ += route.queue.is_apart_from(shared_) ? route.queue.in_flight() : 0;
     const bool waits = route.queue.waits_like(shared_) && !route.queue.only_fails();
     setting.waiting_routes += waits ? 1 : 0;
     setting.has_crowd = setting.has_crowd || (waits && route.queue.has_crowd(now));

@@ -41,6 +41,7 @@ class RouteQueues {
   std::size_t routes_max_;
   std::map<std::uint32_t, Route> routes_;
   InnerQueue shared_;
+  std::uint32_t apart_ = 0;  // requests in flight of routes that are apart from it
   double used_at_ = 0;
   double due_at_ = 0;  // the next advance()
 };

@@ -234,6 +234,36 @@ TEST_CASE("routes that time out in one slower pool are relieved together") {
   }
 }
 
+TEST_CASE("slow reports outside the pool do not keep quick pages from it") {
+  constexpr std::uint64_t kSeeds = 40;
+  double least = 1;
+  double refused_after = 0;
+  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    Farm farm({.servers = 1, .connections = 4}, seed);
+    const auto traffic = [&](double slowdown) {
+      if (farm.arrives(60)) {
+        Request page = farm.page(0, 0.27 * slowdown);
+        page.patience = seed % 2 == 0 ? 0.25 : 2;
+        farm.send(page);
+      }
+      if (farm.arrives(10)) {
+        farm.send({.route = kReport,
+                   .work = farm.lognormal(2, 0.1),
+                   .needs_connection = false,
+                   .is_counted = false,
+                   .patience = 10});
+      }
+    };
+    farm.run(15, [&](double) { traffic(1); });
+    const Tally slow = farm.run(20, [&](double) { traffic(2.5); });
+    least = std::min(least, slow.answered / slow.sent);
+    farm.run(5, [&](double) { traffic(1); });
+    refused_after += farm.run(15, [&](double) { traffic(1); }).refused;
+  }
+  CHECK(least > 0.25);
+  CHECK(refused_after == 0);
+}
+
 // Pools of ten, and visitors who wait 4 s. Exports are not counted.
 struct Shop {
   Farm farm;
