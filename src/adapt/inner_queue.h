@@ -29,10 +29,10 @@ class InnerQueue {
     double acceptable = 0;      // a latency that is no trouble
     double began = 0;           // the first admission of the ceiling
     bool others_queue = false;  // so the present latency may not be the usual one
-    bool is_delayed = false;    // the shared queue is
+    bool is_delayed = false;    // the shared queue has found a delay
     bool has_lower = false;     // a lower class has asked lately, on any route
     bool is_cpu_full = false;
-    bool has_crowd = false;   // on a waiting route
+    bool has_crowd = false;   // a waiting route has a flood of many visitors
     int waiting_routes = 0;   // their latency has risen as that of the shared queue has
     int bounded_routes = 0;   // those of them that refuse requests for a queue of their own
     double bounded_work = 0;  // the longest usual latency among those
