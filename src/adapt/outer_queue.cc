@@ -9,6 +9,8 @@ namespace {
 
 constexpr double kNoWait = StampClocks::kNoWait;
 constexpr double kSomeWait = 0.15;
+constexpr double kWaitsKept = 12;
+constexpr double kManyShortWaits = 0.3;
 constexpr double kIdleServerAfter = 0.1;
 // The allowed wait: its least, and a multiple of the work.
 constexpr double kOuterWait = 0.7;
@@ -87,7 +89,12 @@ bool OuterQueue::admits(const Visit& visit, const Server& server, double now) {
   // It also asks for a whole turn at once, and those that pass make the next turn as long.
   const double eased =
       visit.stamped ? 1 : std::sqrt(server.allowed / std::max(longest_, server.allowed));
-  const bool passes = !(stands || throttles(now)) || judged <= visit.part * server.allowed * eased;
+  // The stamp of a retry includes its wait at another server. Its neighbours have not waited.
+  const bool is_retry =
+      !visit.busy && visit.queued.value_or(0) < kNoWait && short_waits_ > kManyShortWaits;
+  short_waits_ += own ? ((wait < kSomeWait ? 1 : 0) - short_waits_) / kWaitsKept : 0;
+  const bool passes =
+      !(stands || throttles(now)) || is_retry || judged <= visit.part * server.allowed * eased;
   if (passes || pause > server.allowed || std::abs(wait - refused_wait_) > server.allowed) {
     refused_since_.reset();
   }

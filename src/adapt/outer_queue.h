@@ -48,9 +48,10 @@ class OuterQueue {
   double refused_wait_ = 0;              // of the first of them
   double refused_at_ = kNone;
   std::optional<double> stands_since_;
-  double first_wait_ = 0;  // at that time
-  double longest_ = 0;     // of the recent waits
-  double waiting_ = 0;     // the part of the recent requests
+  double first_wait_ = 0;   // at that time
+  double longest_ = 0;      // of the recent waits
+  double short_waits_ = 0;  // their part of the last few
+  double waiting_ = 0;      // the part of the recent requests
   // Latencies while no queue stands: a running median, and a mean in which each counts by its
   // length.
   double work_ = 0;

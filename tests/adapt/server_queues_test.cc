@@ -544,6 +544,16 @@ TEST_CASE("requests that overtake the queue before the middleware do not hide it
   CHECK(refused == doctest::Approx(0.9 * 200 * 1.6).epsilon(0.02));
 }
 
+TEST_CASE("a retry's wait at another server is no queue at a busy one") {
+  OuterQueue queue;
+  for (int i = 0; i < 400; ++i) {
+    const double now = i / 40.0;
+    const double wait = now < 1 ? 0 : 0.08 + (i % 3 == 0 ? std::min((now - 1) / 4, 0.8) : 0);
+    CHECK(
+        queue.admits({.queued = 0, .stamped = wait}, {.allowed = 0.7, .has_requests = true}, now));
+  }
+}
+
 TEST_CASE("open requests are found by their time, and forgotten by age") {
   OpenRequests open;
   for (int ms = 0; ms < 1000; ++ms) {
