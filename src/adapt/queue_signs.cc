@@ -20,6 +20,7 @@ constexpr double kQueueOvertaking = 0.07;
 constexpr double kGrowthCounted = 4;
 constexpr double kSuspicionNeeded = 0.12;
 constexpr double kLongestStep = 0.3;
+constexpr double kFirstLearned = 20;  // three calls of learn()
 
 // Above 0 if `many` and `few` look like one queue. `between` are the answers since `few`.
 double evidence_of(const Typical& many, const Typical& few, const Typical& between, double growth) {
@@ -65,6 +66,10 @@ bool QueueSigns::has_outgrown_timeouts(const Answers& answers, const Typical& ne
 }
 
 void QueueSigns::learn(const Typical& newest) {
+  // The first answers are the quickest, and may be far from the usual.
+  if (learned_ < kFirstLearned && newest.latency > 3 * usual_latency_) {
+    usual_latency_ = usual_ahead_ = 0;
+  }
   // Running medians. Their steps are small, so that a growing queue outruns them.
   learned_ = std::clamp(learned_ + 3, 15.0, 300.0);
   const auto follow = [step = 1 + 1 / learned_](double& usual, double seen) {

@@ -554,6 +554,14 @@ TEST_CASE("a retry's wait at another server is no queue at a busy one") {
   }
 }
 
+TEST_CASE("a first answer that is very quick does not set the usual latency") {
+  QueueSigns signs;
+  for (const double latency : {0.01, 0.2, 0.2, 0.2, 2.0}) {
+    signs.learn({.count = 1, .ahead = 1, .latency = latency});
+  }
+  CHECK(signs.usual_latency() == doctest::Approx(0.2).epsilon(0.02));
+}
+
 TEST_CASE("open requests are found by their time, and forgotten by age") {
   OpenRequests open;
   for (int ms = 0; ms < 1000; ++ms) {
