@@ -14,6 +14,7 @@ constexpr double kSpanAtMost = 2;
 constexpr double kEvenPace = 1.3;
 constexpr double kLagging = 0.1;
 constexpr double kRisen = 0.2;
+constexpr double kLatencyJump = 3;
 // The part of those ahead that a served request may overtake. Beside losses it is less, because a
 // timeout ends the requests that would be overtaken most.
 constexpr double kOvertaken = 0.25;
@@ -82,7 +83,10 @@ std::optional<double> Backlog::advance(double work, double now) {
     first_latency_ = growing_++ == 0 ? latency : first_latency_;
   }
   // Beside quick answers, those that are cut short may be streams that their visitors close.
-  const int spans_needed = 4 * span.served_latency >= span.served * latency ? 2 : 5;
+  const bool may_be_streams = 4 * span.served_latency < span.served * latency;
+  // A calm span can grow by chance, just before a dependency gets slow.
+  const bool has_jumped = !is_flooded() && latency > kLatencyJump * first_latency_;
+  const int spans_needed = may_be_streams ? 5 : has_jumped ? 3 : 2;
   const bool has_losses = span.served < 0.8 * span.answers;
   // When many slow requests begin, the quickest of them overtake most others.
   const bool has_some_order =
