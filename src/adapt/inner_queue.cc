@@ -255,6 +255,9 @@ bool InnerQueue::is_confirmed(Hint hint, double now) const {
 
 void InnerQueue::answer(double began, double latency, bool cut_short) {
   const double ahead = open_.end(began);
+  if (setting_.is_shared && began < open_.forgotten_before()) {
+    return discount(began);  // most others have overtaken it, so it stood in another queue
+  }
   if (cut_short && latency < 1.2 * std::max(usual_latency(), newest_.latency / 2)) {
     return discount(began);  // an error, or an impatient visitor
   }

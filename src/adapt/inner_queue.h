@@ -89,6 +89,10 @@ class InnerQueue {
   [[nodiscard]] bool times_out() const { return newest_.cut_short > 0.5; }
   [[nodiscard]] double timeout_in_queue() const { return bound_ && times_out() ? patience_ : 0; }
   [[nodiscard]] std::uint32_t in_flight() const { return open_.count(); }
+  // Those that `shared` still counts.
+  [[nodiscard]] std::uint32_t in_flight_in(const InnerQueue& shared) const {
+    return open_.count() - open_.count_between(kLongAgo, shared.open_.forgotten_before());
+  }
   // 0: there is no bound.
   [[nodiscard]] double most_in_flight(double part) const;
   [[nodiscard]] double latency() const { return newest_.latency; }

@@ -15,6 +15,7 @@ class OpenRequests {
   double end(double began);
   // Stops counting streams, and requests whose reports are lost.
   void forget_before(double time);
+  [[nodiscard]] double forgotten_before() const { return forgotten_before_; }
   [[nodiscard]] std::uint32_t count() const { return count_; }
   [[nodiscard]] std::uint32_t count_between(double from, double to) const;
 

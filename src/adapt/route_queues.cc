@@ -67,7 +67,9 @@ void RouteQueues::advance(InnerQueue::Setting setting, double now) {
   due_at_ = now + kAdvancedEvery;
   apart_ = 0;
   for (const auto& [number, route] : routes_) {
-    apart_ += route.queue.is_apart_from(shared_) ? route.queue.in_flight() : 0;
+    const InnerQueue& own = route.queue;
+    const bool is_apart = own.is_apart_from(shared_) || own.has_free_workers() || own.is_passed();
+    apart_ += is_apart ? own.in_flight_in(shared_) : 0;
     const bool waits = route.queue.waits_like(shared_) && !route.queue.only_fails();
     setting.waiting_routes += waits ? 1 : 0;
     setting.has_crowd = setting.has_crowd || (waits && route.queue.has_crowd(now));
