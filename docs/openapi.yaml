@@ -1527,7 +1527,7 @@ components:
         id: {type: string, maxLength: 128, description: An idempotency key. Only strict limits accept it.}
         call: {type: string, maxLength: 128, description: A new random name for this request. Only quotas read it.}
         remote: {type: boolean, default: false, description: "The request is for another server than this node's, so this node's ceiling does not apply."}
-        route: {type: string, maxLength: 200, description: "The method and the router's pattern. Only ceilings read this and the next three."}
+        route: {type: string, maxLength: 256, description: "The method and the router's pattern, perhaps with #PROCESS and @VISITOR. Only ceilings read this and the next three."}
         queued_ms: {type: integer, format: int64, minimum: 0, description: "How long the request has waited at its server, as measured there."}
         stamped_ms: {type: integer, format: int64, description: The server's clock minus the request's X-Request-Start.}
         busy_ms: {type: integer, format: int64, minimum: 0, description: For how long the server's event loop has not been idle.}
@@ -1620,7 +1620,7 @@ components:
             properties:
               outcome: {type: string, enum: [ok, overload, ignore, left]}
               latency_ms: {type: number, format: double, minimum: 0, maximum: 86400000}
-              route: {type: string, maxLength: 200, description: As in the acquire.}
+              route: {type: string, maxLength: 256, description: As in the acquire.}
               age_ms: {type: number, format: double, minimum: 0, description: The time from the admission to this report.}
     Reported:
       type: object

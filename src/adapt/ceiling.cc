@@ -101,12 +101,12 @@ base::Duration Ceiling::wait_for(const Visit& visit, base::TimePoint now) {
   return to_duration(std::max(rate_wait(visit.cost, visit.part), has_room ? 0 : kQueueRetry));
 }
 
-bool Ceiling::refuse(const Visit& visit) {
+Shed Ceiling::refuse(const Visit& visit) {
   refused_ += visit.cost;
-  queues_->refuse(visit, second_of(paced_at_));
+  const Shed by_queue = queues_->refuse(visit, second_of(paced_at_));
   const bool by_rate = rate_wait(visit.cost, visit.part) > 0;
   since_refusal_ = by_rate ? 0 : since_refusal_;
-  return by_rate;
+  return by_rate ? Shed::kAll : by_queue;
 }
 
 void Ceiling::enter(double cost) {

@@ -33,8 +33,8 @@ class Ceiling {
 
   // How long a request must wait for room. Zero: it has room now.
   [[nodiscard]] base::Duration wait_for(const Visit& visit, base::TimePoint now);
-  // That request had no room. Returns whether those of other routes have none either.
-  bool refuse(const Visit& visit);
+  // That request had no room.
+  Shed refuse(const Visit& visit);
   // A request had room. One of the next two calls follows, when the limit has decided.
   void enter(double cost);
   void admitted(double cost, std::uint32_t route, base::TimePoint now);

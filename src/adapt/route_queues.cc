@@ -15,25 +15,37 @@ constexpr double kMeanReportDelay = 0.05;
 
 }  // namespace
 
-InnerQueue& RouteQueues::queue_of(std::uint32_t route) {
+RouteQueues::Route& RouteQueues::entry_of(std::uint32_t route) {
   const auto found = routes_.find(route);
-  return found != routes_.end() ? found->second.queue : routes_[0].queue;
+  return found != routes_.end() ? found->second : routes_[0];
+}
+
+bool RouteQueues::is_apart(const InnerQueue& queue) const {
+  return queue.is_apart_from(shared_) || queue.has_free_workers() || queue.is_passed();
 }
 
 InnerQueue* RouteQueues::full_queue(std::uint32_t route, double part, double now) {
   if (routes_.size() < routes_max_ && !routes_.contains(route)) {
     return nullptr;
   }
-  InnerQueue& own = queue_of(route);
+  InnerQueue& own = entry_of(route).queue;
   // A route's own answers mislead while other routes fill its queue.
   InnerQueue& queue = route != 0 && own.stands_in(shared_) ? shared_ : own;
   // One visitor's requests can show all signs of a queue, while those of others are quick.
   const bool is_spared =
       own.has_free_workers() || (!queue.is_certain() && !own.floods(shared_) &&
                                  (own.is_overtaken() || (part == 1 && own.is_bypassed())));
-  // The shared count includes slow routes that are apart. They alone must not fill the bound.
+  // The shared count includes routes that are apart. They alone must not fill the bound.
   const bool is_starved = &queue == &shared_ && shared_.in_flight() < apart_ + kLeastInShared;
   return is_spared || is_starved || queue.has_room(part, now) ? nullptr : &queue;
+}
+
+const SlowVisitors* RouteQueues::slow_visitors(std::uint32_t route, double now) {
+  const Route& own = entry_of(route);
+  // A visitor that uses many routes has few answers on each.
+  const bool asks_shared = !own.visitors.explain_wait(now) && own.queue.most_in_flight(1) == 0;
+  const SlowVisitors& visitors = asks_shared ? shared_visitors_ : own.visitors;
+  return visitors.explain_wait(now) ? &visitors : nullptr;
 }
 
 void RouteQueues::enter(std::uint32_t route, double now) {
@@ -48,15 +60,20 @@ void RouteQueues::report(std::uint32_t route, const VisitEnd& end, double now) {
   const double latency = std::max(end.latency, 1e-6);
   const double began = now - end.age.value_or(latency + kMeanReportDelay);
   if (end.kind == VisitEnd::Kind::kIgnored) {
-    queue_of(route).drop(began);
+    entry_of(route).queue.drop(began);
     return shared_.drop(began);
   }
   const bool cut_short = end.kind == VisitEnd::Kind::kCutShort;
-  InnerQueue& own = queue_of(route);
+  Route& entry = entry_of(route);
+  entry.visitors.answer(end.visitor, latency, entry.queue.usual_latency(), now);
+  InnerQueue& own = entry.queue;
   own.answer(began, latency, cut_short);
-  const bool may_have_queued = route != 0 && !own.is_apart_from(shared_) &&
-                               latency >= InnerQueue::kQuick && !own.has_free_workers() &&
-                               !own.is_passed() && (!own.only_fails() || shared_.throttles(now));
+  const bool may_have_queued =
+      route != 0 && !is_apart(own) && !entry.visitors.waits_alone(end.visitor, now) &&
+      latency >= InnerQueue::kQuick && (!own.only_fails() || shared_.throttles(now));
+  if (may_have_queued && !own.only_fails()) {
+    shared_visitors_.answer(end.visitor, latency, shared_.usual_latency(), now);
+  }
   may_have_queued ? shared_.answer(began, latency, cut_short) : shared_.drop(began);
 }
 
@@ -67,9 +84,7 @@ void RouteQueues::advance(InnerQueue::Setting setting, double now) {
   due_at_ = now + kAdvancedEvery;
   apart_ = 0;
   for (const auto& [number, route] : routes_) {
-    const InnerQueue& own = route.queue;
-    const bool is_apart = own.is_apart_from(shared_) || own.has_free_workers() || own.is_passed();
-    apart_ += is_apart ? own.in_flight_in(shared_) : 0;
+    apart_ += is_apart(route.queue) ? route.queue.in_flight_in(shared_) : 0;
     const bool waits = route.queue.waits_like(shared_) && !route.queue.only_fails();
     setting.waiting_routes += waits ? 1 : 0;
     setting.has_crowd = setting.has_crowd || (waits && route.queue.has_crowd(now));
@@ -91,9 +106,9 @@ void RouteQueues::advance(InnerQueue::Setting setting, double now) {
   }
   // A visitor may invent routes. Those are seldom served.
   std::erase_if(routes_, [&](const auto& entry) {
-    const auto& [queue, used_at] = entry.second;
+    const InnerQueue& queue = entry.second.queue;
     return routes_.size() > routes_max_ / 2 && queue.in_flight() == 0 &&
-           now - used_at > (queue.latency() > 0 ? kRouteKept : kUnservedRouteKept);
+           now - entry.second.used_at > (queue.latency() > 0 ? kRouteKept : kUnservedRouteKept);
   });
 }
 

@@ -9,6 +9,7 @@
 #include <map>
 
 #include "adapt/inner_queue.h"
+#include "adapt/slow_visitors.h"
 #include "adapt/visit.h"
 
 namespace brigade::adapt {
@@ -19,6 +20,8 @@ class RouteQueues {
 
   // Null: none is full.
   [[nodiscard]] InnerQueue* full_queue(std::uint32_t route, double part, double now);
+  // The only visitors whose requests wait on this route. Null: all may wait.
+  [[nodiscard]] const SlowVisitors* slow_visitors(std::uint32_t route, double now);
   void enter(std::uint32_t route, double now);
   void report(std::uint32_t route, const VisitEnd& end, double now);
   void advance(InnerQueue::Setting setting, double now);
@@ -32,15 +35,19 @@ class RouteQueues {
  private:
   struct Route {
     InnerQueue queue;
+    SlowVisitors visitors;
     double used_at = 0;
   };
 
   // Routes that the table has no room for count as requests without a route.
-  [[nodiscard]] InnerQueue& queue_of(std::uint32_t route);
+  [[nodiscard]] Route& entry_of(std::uint32_t route);
+  // The requests of this route do not wait in the shared queue.
+  [[nodiscard]] bool is_apart(const InnerQueue& queue) const;
 
   std::size_t routes_max_;
   std::map<std::uint32_t, Route> routes_;
   InnerQueue shared_;
+  SlowVisitors shared_visitors_;
   std::uint32_t apart_ = 0;  // requests in flight of routes that are apart from it
   double used_at_ = 0;
   double due_at_ = 0;  // the next advance()

@@ -25,9 +25,12 @@ RouteQueues* ServerQueues::process_of(std::uint32_t route) {
 
 InnerQueue* ServerQueues::full_queue(const Visit& visit, double now) {
   RouteQueues* const process = processes_.size() > 1 ? process_of(visit.route) : nullptr;
-  InnerQueue* const full =
+  const std::uint32_t route = without_process(visit.route);
+  InnerQueue* full =
       process != nullptr ? process->full_queue(visit.route, visit.part, now) : nullptr;
-  return full != nullptr ? full : whole_.full_queue(without_process(visit.route), visit.part, now);
+  full = full != nullptr ? full : whole_.full_queue(route, visit.part, now);
+  const SlowVisitors* const slow = full != nullptr ? whole_.slow_visitors(route, now) : nullptr;
+  return slow != nullptr && !slow->is_slow(visit.visitor, now) ? nullptr : full;
 }
 
 bool ServerQueues::has_room(const Visit& visit, double now) {
@@ -41,12 +44,15 @@ bool ServerQueues::has_room(const Visit& visit, double now) {
   return !waited_too_long_ && full_queue(visit, now) == nullptr;
 }
 
-void ServerQueues::refuse(const Visit& visit, double now) {
+Shed ServerQueues::refuse(const Visit& visit, double now) {
   if (waited_too_long_) {
     outer_.refuse(now);
   } else if (InnerQueue* const full = full_queue(visit, now)) {
     full->refuse(visit.part, now);
+    return whole_.slow_visitors(without_process(visit.route), now) != nullptr ? Shed::kVisitor
+                                                                              : Shed::kRoute;
   }
+  return Shed::kRoute;
 }
 
 void ServerQueues::enter(std::uint32_t route, double now) {

@@ -23,7 +23,7 @@ class ServerQueues {
 
   // Call it once for each request, right before refuse().
   [[nodiscard]] bool has_room(const Visit& visit, double now);
-  void refuse(const Visit& visit, double now);
+  Shed refuse(const Visit& visit, double now);
   void enter(std::uint32_t route, double now);
   void report(const VisitEnd& end, double now);
   void advance(double now, bool is_cpu_full = false);

@@ -17,10 +17,14 @@ struct Visit {
   double part = 1;  // how much of the ceiling its class may use
   // The rest is as in node::Arrival.
   std::uint32_t route = 0;
+  std::uint32_t visitor = 0;
   std::optional<double> queued = {};
   std::optional<double> stamped = {};
   std::optional<double> busy = {};
 };
+
+// Which requests have no room, beside one that was refused.
+enum class Shed : std::uint8_t { kVisitor, kRoute, kAll };
 
 struct VisitEnd {
   enum class Kind : std::uint8_t {
@@ -31,6 +35,7 @@ struct VisitEnd {
   Kind kind = Kind::kServed;
   double latency = 0;
   std::uint32_t route = 0;
+  std::uint32_t visitor = 0;
   std::optional<double> age = {};  // since its admission
 };
 

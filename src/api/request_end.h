@@ -10,6 +10,7 @@
 #include "api/decision_service.h"
 #include "bucket/limit_spec.h"
 #include "bucket/outcome.h"
+#include "node/types/arrival.h"
 
 namespace brigade::api {
 
@@ -27,7 +28,7 @@ struct RequestEnd {
   std::uint64_t user = 0;
   bucket::Outcome outcome = bucket::Outcome::kOk;
   std::optional<base::Duration> latency;
-  std::uint32_t route = 0;
+  node::RequestRoute route = {};
   bool remote = false;
   bool may_be_refused = false;  // proxies also tell the end of refused requests, as `ignore`
 

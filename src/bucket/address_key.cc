@@ -34,7 +34,8 @@ std::optional<std::uint32_t> carried_ipv4(const AddressRange& address) {
   return std::nullopt;
 }
 
-// Takes brackets, port and interface off `text`, and reads the address that is left.
+}  // namespace
+
 std::optional<AddressRange> bare_address(std::string_view& text) {
   constexpr std::size_t kNone = std::string_view::npos;
   const std::size_t bracket = text.find(']');
@@ -47,8 +48,6 @@ std::optional<AddressRange> bare_address(std::string_view& text) {
   text = text.find(':') != kNone ? text.substr(0, text.find('%')) : text;
   return text.find('/') == kNone && !text.starts_with('[') ? address_of(text) : std::nullopt;
 }
-
-}  // namespace
 
 base::Result<TrustedProxies> TrustedProxies::parse(std::string_view text) {
   if (text.find_first_of(".:") == std::string_view::npos) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,6 +31,9 @@ struct TrustedProxies {
   // The entry that names the visitor; the first if all are proxies. Empty with a count of 0.
   [[nodiscard]] std::string_view visitor_in(std::string_view forwarded_for) const;
 };
+
+// Takes brackets, port and interface off `text`, and reads the address that is left.
+[[nodiscard]] std::optional<AddressRange> bare_address(std::string_view& text);
 
 // What counts as one visitor with this address: the network of the IPv4 address that it is or
 // carries, or else its own network.

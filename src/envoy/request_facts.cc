@@ -7,6 +7,7 @@
 #include "api/outcome_text.h"
 #include "api/request_end.h"
 #include "base/duration_text.h"
+#include "bucket/address_key.h"
 
 namespace brigade::envoy {
 namespace {
@@ -21,9 +22,10 @@ constexpr std::string_view kGrpcStatusEntry = "brigade.grpc_status";
 constexpr std::string_view kOutcomeEntry = "brigade.outcome";
 constexpr std::string_view kDurationEntry = "brigade.duration";
 constexpr std::string_view kRouteEntry = "brigade.route";
+constexpr std::string_view kVisitorEntry = "brigade.visitor";
 constexpr std::array kFactEntries{kIdEntry,       kSaveEntry,    kSavedEntry,      kDoneEntry,
                                   kStatusEntry,   kDetailsEntry, kGrpcStatusEntry, kOutcomeEntry,
-                                  kDurationEntry, kRouteEntry};
+                                  kDurationEntry, kRouteEntry,   kVisitorEntry};
 
 // The status 200 proves no success: gRPC errors have it, and so has a response that broke off.
 // `details` is Envoy's RESPONSE_CODE_DETAILS.
@@ -56,6 +58,8 @@ RequestFacts RequestFacts::take_from(std::vector<Entry>& entries) {
   std::optional<bucket::Outcome> named;
   std::string_view details;
   std::string_view grpc_status;
+  std::string_view route;
+  std::string_view visitor;
   for (const Entry& entry : entries) {
     if (entry.key == kIdEntry) {
       facts.id = entry.value;
@@ -73,12 +77,15 @@ RequestFacts RequestFacts::take_from(std::vector<Entry>& entries) {
     } else if (entry.key == kOutcomeEntry && !entry.value.empty()) {
       named = api::read_outcome(entry.value).value_or(bucket::Outcome::kIgnore);
     } else if (entry.key == kRouteEntry) {
-      facts.route = node::route_of(entry.value);
+      route = entry.value;
+    } else if (entry.key == kVisitorEntry) {
+      visitor = bucket::TrustedProxies().visitor_in(entry.value);
     } else if (entry.key == kDurationEntry) {
       facts.latency = base::parse_duration(entry.value);
     }
     facts.done = facts.done || entry.key == kDoneEntry;
   }
+  facts.route = node::route_of(route, visitor);
   // These are "request_rate_limited", "local_rate_limited" and the like, with any status.
   const bool limited = details.ends_with("rate_limited");
   facts.may_be_refused = !facts.saved && (limited || details.empty());

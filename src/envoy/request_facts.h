@@ -2,7 +2,6 @@
 // (docs/envoy.md, Requests in flight).
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,6 +10,7 @@
 #include "bucket/outcome.h"
 #include "envoy/messages.h"
 #include "envoy/saved_descriptor.h"
+#include "node/types/arrival.h"
 
 namespace brigade::envoy {
 
@@ -19,7 +19,7 @@ struct RequestFacts {
   bool done = false;                                 // the request has ended
   bucket::Outcome outcome = bucket::Outcome::kLeft;  // Envoy has no status if the visitor left
   std::optional<base::Duration> latency;
-  std::uint32_t route = 0;
+  node::RequestRoute route = {};
   bool may_be_refused = false;           // nothing shows that the request was admitted
   std::string save_as;                   // the field of Envoy's metadata to save the descriptor in
   std::optional<SavedDescriptor> saved;  // replaces the descriptor's own entries

@@ -158,6 +158,7 @@ brigade_room(node
     store/v9/usage_records.cc
     store/v9/usage_tables.cc
     types/adapt_messages.cc
+    types/arrival.cc
     types/backup_page.cc
     types/decision.cc
     types/key_layers.cc

@@ -28,6 +28,8 @@ struct Request {
   bool is_counted = true;
   double patience = 0;       // 0: two or three seconds
   bool is_finished = false;  // also if its visitor leaves, and reported only then
+  std::uint32_t visitor = 0;
+  bool needs_lock = false;  // of one row, which all servers share
 };
 
 struct Tally {
@@ -66,6 +68,7 @@ class Farm {
   }
 
   double chance() { return static_cast<double>(rng_.below(1U << 30U)) / (1U << 30U); }
+  std::uint32_t anybody() { return static_cast<std::uint32_t>(2 + rng_.below(1000)); }
   bool arrives(double rate) { return chance() < rate * kStep; }
   double lognormal(double mean, double sigma) {
     const double radius = std::sqrt(-2 * std::log(1 - chance()));
@@ -111,8 +114,10 @@ class Farm {
 
   bool serve(Server& server, const Request& request) {
     const auto process = static_cast<std::uint32_t>(1 + rng_.below(shape_.processes));
-    const Visit visit{
-        .part = request.part, .route = request.route + (process << kRouteBits), .queued = 0};
+    const Visit visit{.part = request.part,
+                      .route = request.route + (process << kRouteBits),
+                      .visitor = request.visitor,
+                      .queued = 0};
     if (!server.queues.has_room(visit, now_)) {
       server.queues.refuse(visit, now_);
       return false;
@@ -121,8 +126,9 @@ class Farm {
     ++server.open;
     server.mean_open += (server.open - server.mean_open) / 40;
     double takes = request.work * std::max(1.0, server.mean_open / shape_.cores);
-    if (request.needs_connection) {
-      double& free_at = *std::ranges::min_element(server.free_at);
+    if (request.needs_connection || request.needs_lock) {
+      double& free_at =
+          request.needs_lock ? unlocked_at_ : *std::ranges::min_element(server.free_at);
       free_at = std::max(now_, free_at) + request.work;
       takes = free_at - now_;
     }
@@ -135,6 +141,7 @@ class Farm {
         .kind = waited == takes ? VisitEnd::Kind::kServed : VisitEnd::Kind::kCutShort,
         .latency = latency,
         .route = visit.route,
+        .visitor = visit.visitor,
         .age = batch - now_};
     events_.emplace(now_ + waited, [&server] { --server.open; });
     events_.emplace(batch, [&server, end, batch] { server.queues.report(end, batch); });
@@ -147,6 +154,7 @@ class Farm {
   std::vector<Server> servers_;
   std::multimap<double, std::function<void()>> events_;
   double now_ = 0;
+  double unlocked_at_ = 0;
   Tally tally_;
 };
 
@@ -455,6 +463,72 @@ TEST_CASE("one visitor's flood of ever slower requests spares the others of a qu
     sum.refused += tally.refused;
   }
   CHECK(sum.refused < 0.01 * sum.sent);
+}
+
+TEST_CASE("a named visitor that queues for its own lock refuses no other, however few they are") {
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    Farm farm({.servers = 1, .processes = seed % 2 == 0 ? 1U : 4U}, seed);
+    const auto route = [&] { return seed % 5 < 2 ? 1 + farm.anybody() % 5 : 1; };
+    const auto traffic = [&](double locked, std::uint32_t visitor) {
+      if (farm.arrives(seed <= 30 ? 0.3 : 2)) {
+        farm.send({.route = route(),
+                   .work = farm.lognormal(std::array{0.01, 0.08, 0.5}[seed % 3], 0.5),
+                   .part = 0.5,
+                   .needs_connection = false,
+                   .visitor = farm.anybody()});
+      }
+      if (farm.arrives(locked)) {
+        farm.send({.route = route(),
+                   .work = farm.lognormal(0.15, 0.2),
+                   .is_counted = false,
+                   .patience = seed % 4 < 2 ? 3.0 : 1000.0,
+                   .visitor = visitor,
+                   .needs_lock = true});
+      }
+    };
+    farm.run(30, [&](double) { traffic(0, 0); });
+    CAPTURE(seed);
+    CHECK(farm.run(30, [&](double) { traffic(20, 1); }).refused == 0);
+    CHECK(farm.run(30, [&](double) { traffic(20, 5000); }).refused == 0);
+  }
+}
+
+TEST_CASE("a full pool sheds the lowest class, also beside one visitor's very slow requests") {
+  double answered = 0;
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    Farm farm({.servers = 1, .connections = 8}, seed);
+    const auto traffic = [&](double rate, double slow) {
+      if (farm.arrives(rate)) {
+        Request page = farm.page(0.7);
+        page.visitor = farm.anybody();
+        farm.send(page);
+      }
+      if (farm.arrives(slow)) {
+        farm.send({.route = kReport,
+                   .work = 0.1,
+                   .is_counted = false,
+                   .patience = 1000,
+                   .visitor = 1,
+                   .needs_lock = true});
+      }
+    };
+    farm.run(15, [&](double) { traffic(25, 1); });
+    farm.run(1, [&](double) { traffic(25, 450); });
+    farm.run(15, [&](double) { traffic(25, 0); });
+    const Tally tally = farm.run(20, [&](double) { traffic(110, 0); });
+    answered += tally.answered / tally.sent / 20;
+  }
+  CHECK(answered > 0.9);
+}
+
+TEST_CASE("a full pool sheds the lowest class, also if one visitor sends all of the highest") {
+  CHECK(answered_in({.connections = 4}, 6, [](Farm& farm) {
+          if (farm.arrives(130)) {
+            Request page = farm.page(0.5);
+            page.visitor = page.part == 1 ? 1 : farm.anybody();
+            farm.send(page);
+          }
+        }) > 0.96);
 }
 
 }  // namespace brigade::adapt::balanced_servers_test

@@ -519,7 +519,7 @@ TEST_CASE("an event loop that asks once in each turn keeps its turns short") {
       for (int i = arrived; i > 0; --i) {
         const Visit visit{.route = 1, .queued = turn * i / arrived};
         const bool passes = queues.has_room(visit, now);
-        passes ? queues.enter(1, now) : queues.refuse(visit, now);
+        passes ? queues.enter(1, now) : void(queues.refuse(visit, now));
         admitted += passes ? 1 : 0;
       }
       turn = std::max(1, admitted) * kWork;

@@ -73,13 +73,26 @@ TEST_CASE("/v1/report reads outcomes strictly, and names the one that is wrong")
 }
 
 TEST_CASE("a route may end with the number of its process") {
-  using node::route_of;
+  const auto route_of = [](std::string_view name) { return node::route_of(name).number; };
   CHECK(route_of("/a#70") != route_of("/a#71"));
   CHECK((route_of("/a#70") >> adapt::kRouteBits) == (route_of("/b#70") >> adapt::kRouteBits));
   CHECK(adapt::without_process(route_of("/a#" + std::string(99, '9'))) == route_of("/a"));
   for (const char* plain : {"7", "#", "/a#", "/a7", "users#show"}) {
     CHECK((route_of(plain) >> adapt::kRouteBits) == 0);
   }
+}
+
+TEST_CASE("a route may name its visitor, which is the same at any port and in one IPv6 network") {
+  using node::route_of;
+  CHECK(route_of("/a#7@10.0.0.1").number == route_of("/a#7").number);
+  CHECK(route_of("/a@") == route_of("/a"));
+  CHECK(route_of("/@a@ann").number != route_of("/@b@ann").number);
+  CHECK(route_of("@ann").is_named());
+  CHECK(route_of("/a@ann") != route_of("/a@bob"));
+  CHECK(route_of("/a@10.0.0.1") != route_of("/a@10.0.0.2"));
+  CHECK(route_of("/a@10.0.0.1:80") == route_of("/a@::ffff:10.0.0.1"));
+  CHECK(route_of("/a@[2001:db8::1]:80") == route_of("/a@2001:db8::2"));
+  CHECK(route_of("/a@2001:db8::1") != route_of("/a@2001:db8:0:1::1"));
 }
 
 TEST_CASE("a Redis command may tell the route and the wait, and huge times are clamped") {
@@ -100,7 +113,7 @@ TEST_CASE("a Redis command may tell the route and the wait, and huge times are c
     for (const std::string wrong : {" QUEUED -1", " BUSY 1.5", " STAMPED -", " ROUTE"}) {
       CHECK(client.say(command + wrong).starts_with("-ERR" + wrong.substr(0, 5)));
     }
-    CHECK(client.say(command + " ROUTE " + std::string(201, 'a')).starts_with("-ERR ROUTE"));
+    CHECK(client.say(command + " ROUTE " + std::string(257, 'a')).starts_with("-ERR ROUTE"));
   }
 }
 

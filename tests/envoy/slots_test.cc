@@ -163,7 +163,7 @@ TEST_CASE("the second call reports to a rate that adapts") {
   CHECK(envoy.decisions.completions[0].latency == base::milliseconds(62'500));
 }
 
-TEST_CASE("both calls may name a route") {
+TEST_CASE("both calls may name a route and a visitor") {
   Calling envoy;
   const Entry route{"brigade.route", "search"};
   CHECK(envoy.call({{"near", "a"}, route}) == "OK");
@@ -171,6 +171,8 @@ TEST_CASE("both calls may name a route") {
         "OK");
   CHECK(envoy.decisions.asked.at(0).arrival.route == node::route_of("search"));
   CHECK(envoy.decisions.completions.at(0).route == node::route_of("search"));
+  CHECK(envoy.call({{"near", "a"}, {"brigade.visitor", "forged, 10.0.0.1"}, route}) == "OK");
+  CHECK(envoy.decisions.asked.at(1).arrival.route == node::route_of("search@10.0.0.1"));
 }
 
 TEST_CASE("a call that a drain interrupts is asked again") {

@@ -47,6 +47,30 @@ TEST_CASE("pools that get slower under mixed routes are relieved before their vi
   CHECK(admitted < 1.3);  // of the capacity; the demand is 1.8
 }
 
+TEST_CASE("a visitor's own queue refuses others only if the node cannot tell visitors apart") {
+  const SideRoute others{.name = "cart", .traffic = 0.02, .seconds = 0.1};
+  const SideRoute locked{
+      .name = "cart", .traffic = 2, .seconds = 0.1, .visitor = "ann", .has_lock = true};
+  Farm farm{.workers = {4, 4, 4},
+            .loads = std::vector(3, 0.5),
+            .limit = 3,
+            .names_routes = true,
+            .phases = {{.seconds = 20, .side_routes = {others}},
+                       {.seconds = 60, .side_routes = {others, locked}}}};
+  CHECK(broken_promise(farm, Contest(farm).brigade) == "");
+  farm.names_visitors = false;
+  CHECK(broken_promise(farm, Contest(farm).brigade).find("routes without a queue") !=
+        std::string::npos);
+}
+
+TEST_CASE("one route's long backlog does not prolong the bound of other routes") {
+  for (const std::uint64_t seed : {1167U, 1180U}) {
+    CAPTURE(seed);
+    const Farm farm = draw_farm(seed);
+    CHECK(broken_promise(farm, Contest(farm).brigade) == "");
+  }
+}
+
 TEST_CASE("in the chart, ceilings are close to the oracle, and buckets relieve nobody") {
   const Farm farm = chart_farm();
   const Contest contest(farm);

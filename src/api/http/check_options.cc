@@ -132,7 +132,7 @@ std::optional<std::string> CheckOptions::read(const CheckAddress& address, bool 
   statuses = {};
   id.clear();
   priority.clear();
-  route = 0;
+  route = {};
   proxies = {};
   prefixes = {};
   remote = has_other_status = false;

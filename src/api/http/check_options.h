@@ -2,7 +2,6 @@
 // (docs/proxies.md, The check URL). /v1/done/ has the same form, and three more options.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,6 +10,7 @@
 #include "base/tokens.h"
 #include "bucket/address_key.h"
 #include "bucket/outcome.h"
+#include "node/types/arrival.h"
 
 namespace brigade::api {
 
@@ -50,7 +50,7 @@ struct CheckOptions {
   bool remote = false;  // the request is for another server than this node's
   // These two are never read from a query.
   std::string priority;
-  std::uint32_t route = 0;
+  node::RequestRoute route = {};
   // Only for /v1/done.
   bool has_other_status = false;  // a `status` but 200
   std::optional<bucket::Outcome> by_status;

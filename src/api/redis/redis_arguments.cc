@@ -83,7 +83,7 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
     case Option::kRoute:
       request.arrival.route = node::route_of(value);
       return value.empty() || value.size() > node::Arrival::kRouteMax
-                 ? "ROUTE: expected a name of 1 to 200 bytes"
+                 ? "ROUTE: expected a name of 1 to 256 bytes"
                  : nullptr;
     case Option::kQueued:
       return read_waited(value, request.arrival.queued)

@@ -36,7 +36,7 @@ const char* read_ended(std::span<const std::string_view> words, node::Completion
   ended.age = std::min(*age, kMost);
   ended.route = node::route_of(words[3]);
   return words[3].empty() || words[3].size() > node::Arrival::kRouteMax
-             ? "expected a route of 1 to 200 bytes"
+             ? "expected a route of 1 to 256 bytes"
              : nullptr;
 }
 

@@ -30,10 +30,17 @@ adapt::Visit visit_of(const bucket::LimitSpec& spec, const AcquireRequest& reque
   const Arrival& arrival = request.arrival;
   return {.cost = request.cost.as_double(),
           .part = 1 - static_cast<double>(spec.reserved(request.priority)) / bucket::kOne,
-          .route = arrival.route,
+          .route = arrival.route.number,
+          .visitor = arrival.route.visitor,
           .queued = in_seconds(bug == Bug::kStampTrusted ? arrival.stamped : arrival.queued),
           .stamped = in_seconds(arrival.stamped),
           .busy = in_seconds(arrival.busy)};
+}
+
+// What the routes of all requests without room have in common.
+RequestRoute shed_part(RequestRoute route, adapt::Shed shed) {
+  return {.number = shed == adapt::Shed::kAll ? 0 : route.number,
+          .visitor = shed == adapt::Shed::kVisitor ? route.visitor : 0};
 }
 
 double paced_cost(const RequestPart& part) {
@@ -60,7 +67,8 @@ adapt::VisitEnd end_of(const Completion& ended) {
                   : ended.outcome == bucket::Outcome::kIgnore ? Kind::kIgnored
                                                               : Kind::kCutShort,
           .latency = adapt::to_seconds(ended.latency),
-          .route = ended.route,
+          .route = ended.route.number,
+          .visitor = ended.route.visitor,
           .age = in_seconds(ended.age)};
 }
 
@@ -164,13 +172,14 @@ void ServerCeilings::count_refusal(ServedLimit& served, const AcquireRequest& re
   if (request.peek) {
     return;
   }
-  const bool all_routes = served.ceiling->rule.refuse(visit_of(spec, request, Bug::kNone));
+  const adapt::Shed shed = served.ceiling->rule.refuse(visit_of(spec, request, Bug::kNone));
   served.count_busy(request.cost);
   // Those who wait for tokens would get them at the limit's rate, far above the ceiling.
-  auto waiter = waiters_.lower_bound({spec.name, all_routes ? 0 : request.arrival.route, 0});
+  const RequestRoute first = shed_part(request.arrival.route, shed);
+  auto waiter = waiters_.lower_bound({spec.name, first, 0});
   while (!spec.shadow && waiter != waiters_.end()) {
     const auto [limit, route, ticket] = *waiter;
-    if (limit != spec.name || !(all_routes || route == request.arrival.route)) {
+    if (limit != spec.name || shed_part(route, shed) != first) {
       break;
     }
     waiter = waiters_.erase(waiter);
@@ -221,10 +230,10 @@ void ServerCeilings::conclude(const OpenRequest& open, const RequestPart& part, 
     return;
   }
   if (decision.admitted()) {
-    rule.admitted(paced, arrival.route, now.slow);
+    rule.admitted(paced, arrival.route.number, now.slow);
     own.wants_report = decision.wants_report = true;
-    own.wants_first_byte = arrival.route != 0;
-    if (own.reservation.sequence != 0 && !is_shadowed && arrival.route == 0) {
+    own.wants_first_byte = arrival.route.is_named();
+    if (own.reservation.sequence != 0 && !is_shadowed && !arrival.route.is_named()) {
       parts_.reservations.set_cost(own.reservation, limit, part.cost);  // its settlement reports
     }
     return;

@@ -62,7 +62,7 @@ class ServerCeilings {
   Parts parts_;
   std::set<std::string, std::less<>> names_;  // of the limits with ceilings
   // The open requests that have `wait`, by limit and route. The names point into them.
-  std::set<std::tuple<std::string_view, std::uint32_t, Ticket>> waiters_;
+  std::set<std::tuple<std::string_view, RequestRoute, Ticket>> waiters_;
   std::vector<Ticket> displaced_;
   TimePoint machine_sampled_at_ = node_.started;
 };

@@ -2,11 +2,11 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 
 #include "base/time.h"
 #include "bucket/outcome.h"
+#include "node/types/arrival.h"
 
 namespace brigade::node {
 
@@ -18,7 +18,7 @@ struct Completion {
   bucket::Outcome outcome = bucket::Outcome::kOk;
   base::Duration latency{0};
   // Only ceilings read these two.
-  std::uint32_t route = 0;                 // as in its Arrival
+  RequestRoute route = {};                 // as in its Arrival
   std::optional<base::Duration> age = {};  // since its admission
 };
 

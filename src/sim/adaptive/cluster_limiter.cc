@@ -144,7 +144,7 @@ void ClusterLimiter::report_in_batch(std::size_t machine, node::Completion ended
                      [&](node::Node& node, Instant time) { node.report(kLimit, batch, time); });
     });
   }
-  if (ended.route != 0) {
+  if (ended.route.is_named()) {
     ended.age = ended.latency + adapt::to_duration(open.due - now());
   }
   open.ended.push_back(ended);

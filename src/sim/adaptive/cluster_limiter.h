@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "node/types/arrival.h"
 #include "sim/adaptive/dice.h"
 #include "sim/adaptive/limiter.h"
 #include "sim/adaptive/scenario.h"
@@ -37,7 +38,7 @@ class ClusterLimiter final : public Limiter {
   struct Asked {
     std::size_t machine = 0;
     double at = 0;
-    std::uint32_t route = 0;
+    node::RequestRoute route = {};
     Answer answer;
   };
   struct Batch {

@@ -44,7 +44,7 @@ class CeilingsAuthor {
         step.fields.set("remote", "");
       }
       if (step.verb == "ask" && story_.front().fields.has("outcomes") && dice_.chance(60)) {
-        step.fields.set("route", dice_.pick({"page", "search"}));
+        step.fields.set("route", dice_.pick({"page@ann", "search"}));
         step.fields.set("stamp", dice_.pick({0, 0, 5000, -60'000}));
       }
     }

@@ -52,8 +52,11 @@ Phase draw_scare(adaptive::Dice& dice, const Farm& farm) {
     case Scare::kHangUps:
       route.seconds /= 4;
       if (farm.names_routes) {  // and one visitor's pages take ever longer
-        phase.side_routes.push_back(
-            {.name = "page", .traffic = route.traffic, .seconds = 0.1, .rise = route.seconds});
+        phase.side_routes.push_back({.name = "page",
+                                     .traffic = route.traffic,
+                                     .seconds = 0.1,
+                                     .rise = route.seconds,
+                                     .visitor = "ann"});
       }
       break;
     case Scare::kEventStreams:
@@ -61,6 +64,14 @@ Phase draw_scare(adaptive::Dice& dice, const Farm& farm) {
       break;
     case Scare::kExports:
       route.cut_short = false;
+      if (farm.names_routes) {  // and one visitor's requests queue for a row of its own
+        phase.side_routes.push_back({.name = "cart", .traffic = 0.03, .seconds = 0.1});
+        phase.side_routes.push_back({.name = "cart",
+                                     .traffic = route.traffic,
+                                     .seconds = 0.1,
+                                     .visitor = "ann",
+                                     .has_lock = true});
+      }
       break;
   }
   phase.side_routes.push_back(route);

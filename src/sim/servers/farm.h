@@ -44,9 +44,11 @@ struct SideRoute {
   double traffic = 0;  // as a multiple of the others
   double seconds = 0;
   double sigma = 0.3;
-  bool cut_short = false;  // after that time, by a timeout or a hang-up
-  bool streams = false;    // its first byte comes at once
-  double rise = 0;         // of its time, for each second of the phase
+  bool cut_short = false;         // after that time, by a timeout or a hang-up
+  bool streams = false;           // its first byte comes at once
+  double rise = 0;                // of its time, for each second of the phase
+  const char* visitor = nullptr;  // who sends all its requests; null: many do
+  bool has_lock = false;  // that visitor's requests run one at a time, so they may be refused
 };
 
 struct Phase {
@@ -81,6 +83,7 @@ struct Farm {
   double limit = 1;             // the rate, as a multiple of the capacity
   bool reports = true;          // clients report how their requests end
   bool names_routes = false;    // and waits, and they report at the first byte
+  bool names_visitors = true;   // with the routes
   bool blocking = false;        // a request meets the limiter only when a worker takes it
   bool retries = true;          // the balancer offers a refused request to two more servers
   std::size_t page_routes = 1;  // among which the requests that need a worker are spread

@@ -18,6 +18,7 @@ using adaptive::Server;
 constexpr double kSampleEvery = 0.25;
 constexpr double kTakesRequest = 0.0005;
 constexpr std::size_t kOffers = 3;
+constexpr std::size_t kVisitors = 97;
 constexpr double kLongQueue = 3;  // requests for each worker: the next takes four times as long
 constexpr double kBacklog = 2;    // deadlines of work; a server drops what comes beyond that
 
@@ -115,35 +116,45 @@ class Traffic {
   void send_beside(const SideRoute& route, const Server& server, std::span<Second> seconds) {
     const std::size_t number = server.number();
     const double rate = route.traffic * farm_.loads[number] * farm_.capacity(number);
+    const auto unlocked_at = std::make_shared<double>();
     double at = 0;
     while ((at += sides_.exponential(1 / rate)) < static_cast<double>(seconds.size())) {
       Second::AtServer& counts = seconds[static_cast<std::size_t>(at)].servers[number];
       const bool at_once = route.streams && farm_.names_routes;
       const double takes =
           at_once ? 0.002 : route.seconds * sides_.lognormal(route.sigma) + route.rise * at;
-      const auto answered = [this, &counts, takes,
+      const auto answered = [this, &counts, &route, unlocked_at, takes,
                              ok = at_once || !route.cut_short](const Limiter::Report& report) {
-        ++counts.side_offered;
-        counts.side_refused += report ? 0 : 1;
+        const double latency = std::max(*unlocked_at - limiter_.now(), 0.0) + takes;
+        if (!route.has_lock) {
+          ++counts.side_offered;
+          counts.side_refused += report ? 0 : 1;
+        } else if (report) {
+          *unlocked_at = limiter_.now() + latency;
+        }
         if (report) {
-          limiter_.after(takes, [report, ok, takes] { report(ok, takes); });
+          limiter_.after(latency, [report, ok, latency] { report(ok, latency); });
         }
       };
       limiter_.after(at, [this, &server, &route, answered] {
         // It costs no token, so that only a ceiling can refuse it.
-        limiter_.ask_with(server,
-                          {.cost = {}, .arrival = arrival_at(server, route.name, limiter_.now())},
-                          answered);
+        limiter_.ask_with(
+            server,
+            {.cost = {}, .arrival = arrival_at(server, route.name, limiter_.now(), route.visitor)},
+            answered);
       });
     }
   }
 
   // The servers' clocks are seconds apart. Up to four processes share a server's workers.
-  [[nodiscard]] node::Arrival arrival_at(const Server& server, const char* route, double sent) {
+  [[nodiscard]] node::Arrival arrival_at(const Server& server, const char* route, double sent,
+                                         const char* visitor = nullptr) {
     const std::string process = "#" + std::to_string(++named_ % (1 + farm_.seed % 4));
+    const std::string sender = visitor != nullptr ? visitor : std::to_string(named_ % kVisitors);
     const base::Duration skew = base::seconds(3 * static_cast<std::int64_t>(server.number()) - 3);
     return farm_.names_routes
-               ? node::Arrival{.route = node::route_of(route + process),
+               ? node::Arrival{.route = node::route_of(route + process,
+                                                       farm_.names_visitors ? sender : ""),
                                .queued = base::Duration(0),
                                .stamped = adapt::to_duration(limiter_.now() - sent) + skew}
                : node::Arrival();

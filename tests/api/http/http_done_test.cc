@@ -205,7 +205,7 @@ TEST_CASE("a check's class is for the limits with classes, and an unknown one is
   CHECK(proxy.ask("/v1/check/near?priority=web&route=a",
                   "X-Forwarded-Uri: /?priority=web&route=a\r\n") == "200 ");
   CHECK(proxy.service.asked.at(2).priority.empty());
-  CHECK(proxy.service.asked.at(2).arrival.route == 0);
+  CHECK_FALSE(proxy.service.asked.at(2).arrival.route.is_named());
 }
 
 TEST_CASE("a check and its end name the same route") {

@@ -44,7 +44,7 @@ COMMANDS = {
     "BRIGADE.ACQUIRE exports KEY {key} SLOT {id}": 1,
     "BRIGADE.ACQUIRE partner WAIT 100": 1,
     "BRIGADE.ACQUIRE database": 1,
-    "BRIGADE.ACQUIRE servers ROUTE /items QUEUED 0 STAMPED 1": 2,
+    "BRIGADE.ACQUIRE servers ROUTE /items@192.0.2.1 QUEUED 0 STAMPED 1": 2,
     "BRIGADE.ACQUIREALL visitor KEY {key} AND search KEY {key} AND weekly KEY {key}": 6,
     "BRIGADE.ACQUIREALL site AND visitor KEY {key} EACH": 1,
     "BRIGADE.ACQUIREALL visitor KEY {key} AND bill KEY {key} EACH SLOT {id} CALL {id}": 4,

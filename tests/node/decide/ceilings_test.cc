@@ -1,5 +1,6 @@
 // Requests of limits with `adapt: {per: node}` (protocol 10.4), on a node that is a cluster of its
 // own.
+#include <deque>
 #include <optional>
 #include <vector>
 
@@ -168,6 +169,44 @@ TEST_CASE("those who wait for tokens are sent away once the ceiling refuses") {
       CHECK(alone.remaining("other") == Tokens::whole(100));
     }
   }
+}
+
+TEST_CASE("a visitor's own queue sends away only that visitor's requests that wait for tokens") {
+  bucket::LimitSpec scarce = owned_limit("scarce", 100);
+  scarce.rate = Rate::per_second(1);
+  scarce.queue.max_wait = base::seconds(100);
+  Alone alone;
+  alone.declare({with_ceilings("api", bucket::Spread::kYes), scarce});
+  REQUIRE(alone.acquire(of("scarce", 100)).admitted());
+  const auto from = [](const char* visitor) {
+    AcquireRequest request = of("api", 1);
+    request.arrival.route = route_of("cart", visitor);
+    return request;
+  };
+  constexpr Ticket kAnn = 1'000'000;
+  constexpr Ticket kBob = kAnn + 1;
+  for (const Ticket ticket : {kAnn, kBob}) {
+    std::vector both{from(ticket == kAnn ? "ann" : "bob"), of("scarce", 30)};
+    both[0].wait = both[1].wait = scarce.queue.max_wait;
+    REQUIRE_FALSE(alone.node().acquire_all(both, ticket, alone.now()));
+  }
+  // Ann's lock serves ten requests a second. She sends five, and then fifty.
+  std::deque<int> began;
+  for (int ms = 0; ms < 20'000; ms += 20) {
+    alone.run(20);
+    if (ms % 100 == 0 && !began.empty()) {
+      const Duration took = base::milliseconds(ms - began.front());
+      const Completion ended{.latency = took, .route = from("ann").arrival.route, .age = took};
+      alone.node().report("api", {&ended, 1}, alone.now());
+      began.pop_front();
+    }
+    if ((ms >= 10'000 || ms % 200 == 0) && alone.acquire(from("ann")).admitted()) {
+      began.push_back(ms);
+    }
+  }
+  CHECK(alone.decided(std::nullopt, kAnn).why() == Reason::kServerBusy);
+  alone.run(12'000);
+  CHECK(alone.decided(std::nullopt, kBob).admitted());
 }
 
 TEST_CASE("a settlement counts as a report") {

@@ -1,0 +1,72 @@
+#include "adapt/slow_visitors.h"
+
+#include <algorithm>
+
+namespace brigade::adapt {
+namespace {
+
+// An answer has waited from this multiple of the usual latency on, plus some seconds. The first
+// slow visitor needs less, so that it is found before a bound can begin.
+constexpr double kWaitedTimes = 2;
+constexpr double kRisenTimes = 1.4;
+constexpr double kWaitedBeyond = 0.1;
+constexpr int kSlowScore = 3;
+constexpr int kSlowVisitorsMax = 3;
+constexpr double kCrowdScore = 4;
+constexpr double kSureCrowdScore = 6;
+constexpr double kQuickInCrowd = -0.5;
+// Findings last so much longer than a latency, because a bounded queue runs empty now and then.
+constexpr double kSlowFor = 5;
+constexpr double kCrowdWaitsFor = 2;
+constexpr double kCrowdUnheardFor = 30;  // a class that is refused has no answers
+
+}  // namespace
+
+bool SlowVisitors::explain_wait(double now) const {
+  const auto lasts = [now](const Suspect& one) { return now < one.slow_until; };
+  return now < any_slow_until_ && std::ranges::count_if(suspects_, lasts) <= kSlowVisitorsMax &&
+         now >= crowd_waits_until_ + (crowd_score_ >= kSureCrowdScore ? kCrowdUnheardFor : 0);
+}
+
+bool SlowVisitors::is_slow(std::uint32_t visitor, double now) const {
+  const auto* const own = std::ranges::find(suspects_, visitor, &Suspect::visitor);
+  return own != suspects_.end() && now < own->slow_until;
+}
+
+void SlowVisitors::count_other(std::uint32_t visitor, bool has_waited, double until) {
+  quick_ = has_waited ? 0 : visitor;
+  crowd_score_ = std::clamp(crowd_score_ + (has_waited ? 1 : kQuickInCrowd), 0.0, kSureCrowdScore);
+  crowd_waits_until_ = has_waited && crowd_score_ >= kCrowdScore ? until : crowd_waits_until_;
+}
+
+void SlowVisitors::answer(std::uint32_t visitor, double latency, double usual, double now) {
+  usual_ = now < any_slow_until_ ? std::max(usual_, usual) : usual;
+  if (4 * latency < usual_) {
+    return;  // a cache hit stands in no queue
+  }
+  const bool was_slow = is_slow(visitor, now);
+  const bool has_waited = latency > kWaitedTimes * usual_ + kWaitedBeyond;
+  const bool is_late = has_waited || ((was_slow || now >= any_slow_until_) &&
+                                      latency > kRisenTimes * usual_ + kWaitedBeyond);
+  auto* own = std::ranges::find(suspects_, visitor, &Suspect::visitor);
+  const bool is_counted = own != suspects_.end() && own->has_waited;
+  if (has_waited ? !is_counted : !was_slow && !is_late) {
+    count_other(visitor, has_waited, now + kCrowdWaitsFor + latency);
+  }
+  if (own == suspects_.end()) {
+    if (!is_late) {
+      return;
+    }
+    own = std::ranges::min_element(suspects_, {}, &Suspect::late_at);
+    *own = {.visitor = visitor};
+  }
+  own->score = std::clamp(own->score + (is_late ? 1 : -1), 0, kSlowScore);
+  own->has_waited = (own->has_waited || has_waited) && (own->score > 0 || was_slow);
+  own->late_at = is_late ? now : own->late_at;
+  if (own->score == kSlowScore) {
+    own->slow_until = std::max(own->slow_until, now + kSlowFor + latency);
+    any_slow_until_ = std::max(any_slow_until_, own->slow_until);
+  }
+}
+
+}  // namespace brigade::adapt
