@@ -7,11 +7,16 @@ import (
 	"time"
 )
 
-const routeMax = 200 // bytes
+// In bytes.
+const (
+	routeMax   = 200
+	visitorMax = 55 // as of an IPv6 address with its port
+)
 
 // Arrival is what a middleware tells a ceiling about a request.
 type Arrival struct {
 	Route   string    // the method and the router's pattern; empty: the router does not know the request
+	Visitor string    // an address, or a list of which the last counts; empty: not known
 	Entered time.Time // when the server took it up
 	Stamp   time.Time // its X-Request-Start; zero: none
 }
@@ -32,9 +37,13 @@ func (a *Arrival) routeWord() string {
 		route = strings.ToValidUTF8(route[:routeMax], "")
 	}
 	if route == "" {
-		return "*"
+		route = "*"
 	}
-	return route
+	visitor := a.Visitor[strings.LastIndexAny(a.Visitor, ", \t@")+1:]
+	if len(visitor) > visitorMax {
+		visitor = visitor[len(visitor)-visitorMax:]
+	}
+	return route + "@" + visitor
 }
 
 // words has no wait of the server's own: net/http accepts and reads at once.

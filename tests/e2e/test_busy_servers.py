@@ -168,7 +168,7 @@ def test_a_stream_is_reported_at_its_first_byte_and_settled_at_its_end(folder: p
         until(lambda: commands(b"SETTLE"), "a first request has shown the ceiling")
         with contextlib.closing(begin_visit(port, "/stream", {"X-Route": "words"})) as stream, stream.getresponse():
             (report,) = until(lambda: commands(b"REPORT"), "the first byte is reported")
-            assert report.split()[-1].partition(b"#")[0] == b"words" and len(commands(b"SETTLE")) == 1
+            assert report.split()[-1].startswith((b"words#", b"words@")) and len(commands(b"SETTLE")) == 1
         until(lambda: len(commands(b"SETTLE")) == 2, "the reservation is settled")
         visit(port, "ann", "/answer?status=503")
         until(lambda: len(reports(relays)) > 1, "the next request is reported")

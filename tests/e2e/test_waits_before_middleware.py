@@ -53,10 +53,10 @@ class Server:
 
 
 def arrivals(relays: Relays) -> list[dict[str, str]]:
-    """The options of each acquire, from ROUTE on, without the process."""
+    """The options of each acquire, from ROUTE on, without the process and the visitor."""
     commands = [command.decode().split("\r\n")[2::2] for command in relays.commands.copy() if b"ACQUIRE" in command]
     tails = [words[words.index("ROUTE"):] if "ROUTE" in words else [] for words in commands]
-    return [{name: value.partition("#")[0] for name, value in zip(words[::2], words[1::2], strict=True)} for words in tails]
+    return [{name: re.split("[#@]", value)[0] for name, value in zip(words[::2], words[1::2], strict=True)} for words in tails]
 
 
 @pytest.fixture(scope="module", params=[*EXACT, *LOOPS, *STAMPED])
@@ -79,7 +79,19 @@ def test_the_route_is_the_routers_pattern(server: Server) -> None:
     assert server.told(f"/no/{'x' * 25}/such/page")["ROUTE"] == ("GET /no/*/such" if server.kind in GUESSING else "*")
     forks = SHOPS.get(server.folder.name) in ("python", "node")
     assert server.told(x_route="x" + "é" * 300)["ROUTE"] == "x" + "é" * (93 if forks else 99)
-    assert any(re.search(rb"#[0-9]+\r\n", command) for command in server.shop[1].commands.copy()) == forks
+    assert any(re.search(rb"#[0-9]+@", command) for command in server.shop[1].commands.copy()) == forks
+
+
+def test_the_visitor_is_the_last_forwarded_address_or_the_peer(server: Server) -> None:
+    def visitor(**headers: str) -> bytes:
+        server.told(**headers)
+        acquire = next(one for one in reversed(server.shop[1].commands.copy()) if b"ACQUIRE" in one)
+        return acquire.partition(b"@")[2].partition(b"\r\n")[0]
+
+    assert b"127.0.0.1" in visitor()
+    assert visitor(x_forwarded_for="192.0.2.1, 2001:db8::7") == b"2001:db8::7"
+    assert visitor(x_forwarded_for="another@route") == b"route"
+    assert visitor(x_forwarded_for="9" * 500, x_route="x" * 500) == b"9" * 55
 
 
 @pytest.mark.parametrize("server", ["go/inside"], indirect=True)

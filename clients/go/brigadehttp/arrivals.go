@@ -63,7 +63,10 @@ func (g *gate) arrivalOf(own, next http.Handler, r *http.Request) *brigade.Arriv
 	if !isWanted {
 		return nil
 	}
-	arrival := &brigade.Arrival{}
+	arrival := &brigade.Arrival{Visitor: r.RemoteAddr}
+	if forwarded := r.Header["X-Forwarded-For"]; len(forwarded) > 0 {
+		arrival.Visitor = forwarded[len(forwarded)-1] // a visitor can forge the others
+	}
 	if entered, isKnown := enteredAt(own, r); isKnown && !g.Serverless { // a cold start is no queue
 		arrival.Entered, arrival.Stamp = entered, stampOf(r, entered)
 	}

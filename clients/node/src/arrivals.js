@@ -1,5 +1,5 @@
 'use strict';
-// What a middleware tells a ceiling about a request: its route, and how long it has waited at this server.
+// What a middleware tells a ceiling about a request: its route, its visitor, and how long it has waited at this server.
 const {eventLoop} = require('./event_loop');
 
 /**
@@ -11,23 +11,33 @@ const {eventLoop} = require('./event_loop');
 const ARRIVAL = Symbol('brigade.arrival');
 const UNMATCHED = '*'; // the route of all requests that the router does not know
 const ROUTE_MAX = 188; // bytes, which leaves room for the process
+const VISITOR_MAX = 55; // bytes, as of an IPv6 address with its port
 const SEGMENT_MAX = 24; // bytes of a path's segment that is not taken for an id
 const YEAR_MS = 365 * 86_400_000;
 const STAMP = /^(?:t=)?(\d{1,20}(?:\.\d{1,9})?)$/; // a repeated header has a comma
 
 /**
  * @param {unknown} name of the route
+ * @param {any} request the framework's
  * @param {Wait} wait
  * @returns {Arrival}
  */
-function arrivalOf(name, {queued, busy, stamped} = {queued: 0}) {
+function arrivalOf(name, request, {queued, busy, stamped} = {queued: 0}) {
   let route = String(name).slice(0, ROUTE_MAX) || UNMATCHED;
   while (Buffer.byteLength(route) > ROUTE_MAX) route = route.slice(0, -1);
-  route += `#${process.pid}`;
+  route += `#${process.pid}@${visitorOf(request)}`;
   const words = ['ROUTE', route, 'QUEUED', Math.round(queued)];
   if (stamped !== undefined) words.push('STAMPED', Math.round(stamped));
   if (busy !== undefined) words.push('BUSY', Math.round(busy));
   return {route, words};
+}
+
+/**
+ * Only the last address counts, because a visitor can forge the others.
+ * @param {any} request
+ */
+function visitorOf({headers, socket}) {
+  return String(headers?.['x-forwarded-for'] ?? socket?.remoteAddress ?? '').slice(-VISITOR_MAX).split(/[^\w.:[\]]/).pop();
 }
 
 /**

@@ -132,7 +132,7 @@ class Gate {
    */
   async #count(counting, wanted, request, response, raw, wait) {
     const adaptive = wanted.find(({limit}) => this.#adaptive.has(limit));
-    if (adaptive) Object.assign(adaptive, {[ARRIVAL]: arrivalOf(await this.#route?.(request) || routeOf(request), await wait)});
+    if (adaptive) Object.assign(adaptive, {[ARRIVAL]: arrivalOf(await this.#route?.(request) || routeOf(request), request, await wait)});
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
     if (routeLimits.exist) for (const one of wanted) one.reserve ||= this.#quotas.has(one.limit) ?? !this.#adaptive.has(one.limit);

@@ -1,4 +1,4 @@
-"""What a middleware tells a ceiling about a request: its route, and how long it has waited at this server."""
+"""What a middleware tells a ceiling about a request: its route, its visitor, and how long it has waited at this server."""
 
 import contextvars
 import os
@@ -14,9 +14,11 @@ from typing import Any, NamedTuple
 ENTERED = "brigade.entered"  # in a request's environ or scope: time.monotonic() before the application's first middleware
 UNMATCHED = "*"  # the route of all requests that the router does not know
 ROUTE_MAX = 188  # bytes, which leaves room for the process
+VISITOR_MAX = 55  # bytes, as of an IPv6 address with its port
 SEGMENT_MAX = 24  # bytes of a path's segment that is not taken for an id
 YEAR = 365 * 86400
 STAMP = re.compile(r"(?:t=)?([0-9]{1,20}(?:\.[0-9]{1,9})?)")
+NO_ADDRESS = re.compile(r"[^\w.:\[\]]", re.ASCII)
 TCP_INFO = struct.Struct("44xI4xI")  # Linux: tcpi_last_data_sent and tcpi_last_data_recv
 
 
@@ -40,9 +42,22 @@ class Arrival(NamedTuple):
 ARRIVAL: contextvars.ContextVar[Arrival | None] = contextvars.ContextVar("brigade.arrival", default=None)
 
 
-def route_word(route: object) -> bytes:
+def route_word(route: object, addresses: str = "") -> bytes:
+    """Only the last of `addresses` counts, because a visitor can forge the others."""
     name = str(route).encode(errors="replace")[:ROUTE_MAX].decode(errors="ignore") or UNMATCHED
-    return f"{name}#{os.getpid()}".encode()
+    visitor = NO_ADDRESS.split(addresses[-VISITOR_MAX:])[-1]
+    return f"{name}#{os.getpid()}@{visitor}".encode()
+
+
+def wsgi_addresses(environ: Mapping[str, Any]) -> str:
+    return str(environ.get("HTTP_X_FORWARDED_FOR") or environ.get("REMOTE_ADDR", ""))
+
+
+def asgi_addresses(scope: Mapping[str, Any]) -> str:
+    for name, value in reversed(list(scope.get("headers", ()))):
+        if name == b"x-forwarded-for":
+            return str(value, "latin-1")
+    return str((scope.get("client") or ("",))[0])
 
 
 def guessed_route(method: str, path: str) -> str:

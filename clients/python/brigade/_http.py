@@ -87,11 +87,14 @@ class HttpLimit:
         return self.client.undecided()
 
     def _wait_of(self, request):
-        """Each framework has its own, as for _route_of()."""
+        """Each framework has its own, as for _route_of() and _addresses_of()."""
         return Wait()
 
     def _route_of(self, request):
         return UNMATCHED
+
+    def _addresses_of(self, request):
+        return ""
 
     def _rejected(self, error):
         decision = self.undecided(error)
@@ -165,7 +168,7 @@ class HttpLimit:
         arrival = None
         if self._adaptive and any(limit.name in self._adaptive for limit in counting):
             route = (self._route and (yield self._route(request))) or self._route_of(request)
-            arrival = Arrival(self._adaptive, route_word(route), wait)
+            arrival = Arrival(self._adaptive, route_word(route, self._addresses_of(request)), wait)
         begun = time.monotonic()
         decisions = (yield from self._decide_patiently(wanted, arrival)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
         if len(wanted) > 1 and isinstance(decisions, _Rejected) and isinstance(self.client, BaseClient):

@@ -16,7 +16,7 @@ from typing import Any, TypeVar, cast
 
 import asgiref.sync
 
-from ._arrivals import ENTERED, UNMATCHED, Wait, since_entered, since_stamp, wsgi_wait
+from ._arrivals import ENTERED, UNMATCHED, Wait, since_entered, since_stamp, wsgi_addresses, wsgi_wait
 from ._calls import Call, end_calls, is_serverless, report_first_byte
 from ._django_visits import Visit, server_loop
 from ._exemptions import is_preflight
@@ -109,6 +109,9 @@ class RateLimit(HttpLimit):
             return wsgi_wait(request.META)
         stamp = "" if has_body(request.META) else request.META.get("HTTP_X_REQUEST_START", "")  # Django has waited for the upload
         return Wait(lag_of(loop) if (loop := server_loop()) else 0.0, since_stamp(stamp, since_entered(request.scope)))
+
+    def _addresses_of(self, request: Any) -> str:
+        return wsgi_addresses(request.META)
 
     def _route_of(self, request: Any) -> str:
         try:

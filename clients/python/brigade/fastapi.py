@@ -15,6 +15,7 @@ import inspect
 import time
 
 from ._base import BaseClient
+from ._arrivals import asgi_addresses
 from ._asgi_arrivals import asgi_route, asgi_wait
 from ._asgi_preflights import defer
 from ._calls import is_serverless, must_flush, report_first_byte
@@ -68,6 +69,9 @@ class RateLimit(HttpLimit):
 
     def _wait_of(self, request):
         return asgi_wait(request.scope, request.receive.__self__.receive)  # that of a _Replayed
+
+    def _addresses_of(self, request):
+        return asgi_addresses(request.scope)
 
     def _route_of(self, request):
         return asgi_route(self.app, request.scope, _routed_path(request.scope))
@@ -149,6 +153,9 @@ class RouteLimit(HttpLimit):
 
     def _wait_of(self, request):
         return asgi_wait(request.scope, request.receive)
+
+    def _addresses_of(self, request):
+        return asgi_addresses(request.scope)
 
     def _route_of(self, request):
         return asgi_route(request.app, request.scope, _routed_path(request.scope))

@@ -10,7 +10,7 @@
 
 import functools
 
-from ._arrivals import UNMATCHED, wsgi_wait
+from ._arrivals import UNMATCHED, wsgi_addresses, wsgi_wait
 from ._calls import end_calls, report_first_byte
 from ._exemptions import is_preflight
 from ._http import HttpLimit
@@ -35,6 +35,9 @@ class RateLimit(HttpLimit):
 
     def _wait_of(self, request):
         return wsgi_wait(request.environ)
+
+    def _addresses_of(self, request):
+        return wsgi_addresses(request.environ)
 
     def _route_of(self, request):
         return f"{request.method} {request.url_rule.rule}" if request.url_rule else UNMATCHED

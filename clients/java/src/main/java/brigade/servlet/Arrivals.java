@@ -17,7 +17,7 @@ import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Finds a request's route and wait, for a ceiling. Register it as a listener, if there are other filters. */
+/** Finds a request's route, visitor and wait, for a ceiling. Register it as a listener, if there are other filters. */
 public final class Arrivals implements ServletRequestListener {
     private static final String ENTERED = Arrivals.class.getName();
     private static final String IS_ALONE = ENTERED + ".isAlone";
@@ -40,7 +40,17 @@ public final class Arrivals implements ServletRequestListener {
         boolean showsQueue = !serverless && request.getHeader(HEADER) != null && (request.getAttribute(ENTERED) != null || isFirst(request));
         OptionalLong stampedMs = showsQueue ? sinceStamp(request) : OptionalLong.empty();
         String own = route.apply(request);
-        return new Arrival(own == null || own.isEmpty() ? request.getMethod() + " " + patternOf(request) : own, stampedMs);
+        return new Arrival(own == null || own.isEmpty() ? request.getMethod() + " " + patternOf(request) : own, visitorOf(request), stampedMs);
+    }
+
+    /** Only the last header counts, because a visitor can forge the others. */
+    private static String visitorOf(HttpServletRequest request) {
+        String visitor = request.getRemoteAddr();
+        Enumeration<String> forwarded = request.getHeaders("X-Forwarded-For");
+        while (forwarded != null && forwarded.hasMoreElements()) {
+            visitor = forwarded.nextElement();
+        }
+        return Objects.toString(visitor, "");
     }
 
     private static boolean isFirst(HttpServletRequest request) {
