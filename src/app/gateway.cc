@@ -592,8 +592,8 @@ void Gateway::undecided(std::string_view address, std::string_view why) {
 }
 
 void Gateway::note_repeat(std::string_view address, std::string_view id) {
-  repeats_.note(id);
   const base::TimePoint now = clock_.now().slow;
+  repeats_.note(id, now);
   if (repeats_.is_overused(id) && now >= warn_overused_again_) {
     warn_overused_again_ = now + kWarnEvery;
     log_warning({"--http: the proxy at ", address,

@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import json
+import time
 
 import pytest
 from lib.browser import CHROMIUM, browser
@@ -78,6 +79,7 @@ def test_an_id_that_never_changes_is_charged(terms: str, limits: str) -> None:
         until(lambda: would_admit(one, "few", "acme"), "the limit is served")
 
         def status() -> int:
+            time.sleep(0.03)  # quicker repeats count as one
             with contextlib.closing(http.client.HTTPConnection(one.http, timeout=PATIENCE)) as connection:
                 connection.request("GET", f"/v1/check/{limits}&key=acme&undecided=503&id=$request_id")
                 return connection.getresponse().status

@@ -7,6 +7,7 @@
 
 #include "api/http/check_reader.h"
 #include "api/http/http_session.h"
+#include "api/http/repeated_ids.h"
 #include "api/request_end.h"
 #include "tests/api/scripted_desk.h"
 #include "tests/api/some_users.h"
@@ -231,6 +232,14 @@ TEST_CASE("a check that a drain interrupts is asked again") {
   CHECK(proxy.answer.empty());
   proxy.session.decided(proxy.service.parked.at(1).token, {.verdict = node::Verdict::kNever});
   CHECK(proxy.answer.starts_with("429"));
+}
+
+TEST_CASE("a proxy's burst of retries does not use up the free repeats of its id") {
+  RepeatedIds ids;
+  for (int ms = 0; ms < 300; ++ms) {
+    ids.note("7", base::TimePoint() + base::milliseconds(ms));
+    CHECK(ids.is_overused("7") == (ms >= 225));
+  }
 }
 
 }  // namespace brigade::api::http_done_test
