@@ -42,6 +42,9 @@ InnerQueue* RouteQueues::full_queue(std::uint32_t route, double part, double now
 
 const SlowVisitors* RouteQueues::slow_visitors(std::uint32_t route, double now) {
   const Route& own = entry_of(route);
+  if (own.queue.stands_in(shared_) && shared_visitors_.crowd_surely_waits(now)) {
+    return nullptr;  // a route may have only a few visitors
+  }
   // A visitor that uses many routes has few answers on each.
   const bool asks_shared = !own.visitors.explain_wait(now) && own.queue.most_in_flight(1) == 0;
   const SlowVisitors& visitors = asks_shared ? shared_visitors_ : own.visitors;
@@ -65,14 +68,16 @@ void RouteQueues::report(std::uint32_t route, const VisitEnd& end, double now) {
   }
   const bool cut_short = end.kind == VisitEnd::Kind::kCutShort;
   Route& entry = entry_of(route);
-  entry.visitors.answer(end.visitor, latency, entry.queue.usual_latency(), now);
+  const bool keeps_usual = entry.visitors.any(now) || shared_visitors_.any(now);
+  entry.usual = std::max(entry.queue.usual_latency(), keeps_usual ? entry.usual : 0);
+  entry.visitors.answer(end.visitor, latency, entry.usual, now);
   InnerQueue& own = entry.queue;
   own.answer(began, latency, cut_short);
   const bool may_have_queued =
       route != 0 && !is_apart(own) && !entry.visitors.waits_alone(end.visitor, now) &&
       latency >= InnerQueue::kQuick && (!own.only_fails() || shared_.throttles(now));
   if (may_have_queued && !own.only_fails()) {
-    shared_visitors_.answer(end.visitor, latency, shared_.usual_latency(), now);
+    shared_visitors_.answer(end.visitor, latency, entry.usual, now);
   }
   may_have_queued ? shared_.answer(began, latency, cut_short) : shared_.drop(began);
 }

@@ -36,6 +36,7 @@ class RouteQueues {
   struct Route {
     InnerQueue queue;
     SlowVisitors visitors;
+    double usual = 0;  // the queue's usual latency, unless a slow visitor's bound has lowered that
     double used_at = 0;
   };
 

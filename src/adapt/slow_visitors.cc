@@ -24,8 +24,12 @@ constexpr double kCrowdUnheardFor = 30;  // a class that is refused has no answe
 
 bool SlowVisitors::explain_wait(double now) const {
   const auto lasts = [now](const Suspect& one) { return now < one.slow_until; };
-  return now < any_slow_until_ && std::ranges::count_if(suspects_, lasts) <= kSlowVisitorsMax &&
+  return any(now) && std::ranges::count_if(suspects_, lasts) <= kSlowVisitorsMax &&
          now >= crowd_waits_until_ + (crowd_score_ >= kSureCrowdScore ? kCrowdUnheardFor : 0);
+}
+
+bool SlowVisitors::crowd_surely_waits(double now) const {
+  return now < crowd_waits_until_ && crowd_score_ > kSureCrowdScore - 1;
 }
 
 bool SlowVisitors::is_slow(std::uint32_t visitor, double now) const {
@@ -40,14 +44,13 @@ void SlowVisitors::count_other(std::uint32_t visitor, bool has_waited, double un
 }
 
 void SlowVisitors::answer(std::uint32_t visitor, double latency, double usual, double now) {
-  usual_ = now < any_slow_until_ ? std::max(usual_, usual) : usual;
-  if (4 * latency < usual_) {
+  if (4 * latency < usual) {
     return;  // a cache hit stands in no queue
   }
   const bool was_slow = is_slow(visitor, now);
-  const bool has_waited = latency > kWaitedTimes * usual_ + kWaitedBeyond;
-  const bool is_late = has_waited || ((was_slow || now >= any_slow_until_) &&
-                                      latency > kRisenTimes * usual_ + kWaitedBeyond);
+  const bool has_waited = latency > kWaitedTimes * usual + kWaitedBeyond;
+  const bool is_late =
+      has_waited || ((was_slow || !any(now)) && latency > kRisenTimes * usual + kWaitedBeyond);
   auto* own = std::ranges::find(suspects_, visitor, &Suspect::visitor);
   const bool is_counted = own != suspects_.end() && own->has_waited;
   if (has_waited ? !is_counted : !was_slow && !is_late) {

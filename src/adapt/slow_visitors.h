@@ -12,11 +12,13 @@ namespace brigade::adapt {
 
 class SlowVisitors {
  public:
-  // `usual`: the latency without a queue.
+  // `usual`: the route's latency without a queue.
   void answer(std::uint32_t visitor, double latency, double usual, double now);
 
+  [[nodiscard]] bool any(double now) const { return now < any_slow_until_; }
   // Some visitors are slow, and nothing shows that the others wait.
   [[nodiscard]] bool explain_wait(double now) const;
+  [[nodiscard]] bool crowd_surely_waits(double now) const;
   [[nodiscard]] bool is_slow(std::uint32_t visitor, double now) const;
   // It is slow, while another visitor was last answered quickly.
   [[nodiscard]] bool waits_alone(std::uint32_t visitor, double now) const {
@@ -39,7 +41,6 @@ class SlowVisitors {
   double crowd_score_ = 0;
   double crowd_waits_until_ = 0;
   std::uint32_t quick_ = 0;
-  double usual_ = 0;  // a slow visitor's bound must not lower it
 };
 
 }  // namespace brigade::adapt

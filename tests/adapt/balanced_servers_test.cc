@@ -344,6 +344,36 @@ TEST_CASE("a quiet route's flood of heavy requests is bounded soon once other ro
   CHECK(answered > 0.85);
 }
 
+TEST_CASE("a quiet route's lower class yields when another route floods their pool") {
+  double answered = 0;
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    Farm farm({.connections = 4}, seed);
+    const auto traffic = [&](double times) {
+      const auto send = [&](double rate, std::uint32_t route, double work, double part) {
+        if (farm.arrives(rate)) {
+          farm.send({.route = route,
+                     .work = farm.lognormal(work, 0.5),
+                     .part = part,
+                     .needs_connection = route != kReport && work > 0.01,
+                     .is_counted = part < 1,
+                     .patience = 5,
+                     .visitor = part < 1 ? 1 + farm.anybody() % 3 : farm.anybody()});
+        }
+      };
+      send(16 * times, 1, 0.18, 1);
+      send(4 * times, 1, 0.002, 1);
+      send(5 * times, 2, 0.28, 1);
+      send(4, 3, 0.25, 0.5);
+      send(8, kReport, 0.12, 1);
+    };
+    farm.run(30, [&](double) { traffic(1); });
+    farm.run(8, [&](double) { traffic(5); });
+    const Tally tally = farm.run(17, [&](double) { traffic(5); });
+    answered += tally.answered / tally.sent / 40;
+  }
+  CHECK(answered < 0.1);
+}
+
 TEST_CASE("a dependency that suddenly takes as long as visitors wait is seldom taken for a queue") {
   int harmed = 0;
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
