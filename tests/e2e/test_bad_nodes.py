@@ -7,9 +7,10 @@ import signal
 import subprocess
 from pathlib import Path
 
+import pytest
 from lib.decisions import decided
 from lib.nodes import BRIGADE, HOST, PATIENCE, Node, cluster, free_ports, running, until
-from lib.shifted_clock import ShiftedClock
+from lib.shifted_clock import ShiftedClock, can_shift
 from lib.slow_disk import slow_disk_environment
 
 LIMITS = "limits: [{name: calls, per: key, window: month, burst: 100, mode: strict}]"
@@ -56,6 +57,7 @@ def spend(node, cost, request):
     return sum(decided(node, {"limit": "calls", "key": key, "cost": cost, "id": request})[0] == 200 for key in KEYS)
 
 
+@pytest.mark.skipif(not can_shift(BRIGADE), reason="a static program loads no library that fakes its disk")
 def test_a_slow_disk_leads_nothing_until_it_is_well(tmp_path):
     with three(tmp_path) as nodes:
         nodes[0].cli("limit", "apply", "-", stdin=LIMITS)
@@ -73,6 +75,7 @@ def test_a_slow_disk_leads_nothing_until_it_is_well(tmp_path):
         until(lambda: slow.name in leaders(other), "it leads again")
 
 
+@pytest.mark.skipif(not can_shift(BRIGADE), reason="a static program loads no library that fakes its clock")
 def test_one_wrong_clock_changes_nothing_and_three_are_followed(tmp_path):
     with three(tmp_path) as nodes:
         nodes[0].cli("limit", "apply", "-", stdin=LIMITS)
@@ -137,6 +140,7 @@ def test_leave_names_its_node_asks_first_and_keeps_a_majority():
         assert second.process.wait(timeout=PATIENCE) == 0
 
 
+@pytest.mark.skipif(not can_shift(BRIGADE), reason="a static program loads no library that fakes its disk")
 def test_a_slow_commit_does_not_hide_that_a_command_changed_nothing(tmp_path):
     ports = free_ports(3)
     with running([BadNode(tmp_path, "n1", f"{HOST}:{ports[0]}", ports, "--shards", "1")]) as (node,):

@@ -8,7 +8,8 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from lib.nodes import ENDS_WITHIN, HOST, Node, ask, free_ports, running, until
+from lib.nodes import BRIGADE, ENDS_WITHIN, HOST, Node, ask, free_ports, running, until
+from lib.shifted_clock import can_shift
 from lib.slow_disk import hung_disk_environment
 
 LIMITS = "limits: [{name: api, per: key, rate: 1/s, burst: 10}]"
@@ -24,6 +25,7 @@ class NodeOnBadDisk(Node):
         return {**os.environ, **hung_disk_environment(Path(self.log).with_name("hung"))}
 
 
+@pytest.mark.skipif(not can_shift(BRIGADE), reason="a static program loads no library that fakes its disk")
 def test_a_hung_write_ends_the_node_and_a_stop_does_not_wait_as_long(tmp_path):
     with running([alone(NodeOnBadDisk, tmp_path, name) for name in ("running", "stopped")]) as nodes:
         for node in nodes:
@@ -43,6 +45,7 @@ def test_a_hung_write_ends_the_node_and_a_stop_does_not_wait_as_long(tmp_path):
         assert "api" in nodes[0].cli("limit", "get")
 
 
+@pytest.mark.skipif(not can_shift(BRIGADE), reason="a static program loads no library that fakes its disk")
 def test_a_node_that_ends_for_a_hung_write_tells_the_others(tmp_path):
     ports = free_ports(9)
     seeds = ",".join(f"{HOST}:{port}" for port in ports[:3])
