@@ -88,7 +88,9 @@ bool SharedLimit::awaits_first_tokens(Tokens cost, std::size_t index, Instant no
   const bool is_due_a_share = !share_.epoch() && is_half_full_ && !no_borrow_ &&
                               admitted_at_ < share_.opened_at() &&
                               now.slow < share_.opened_at() + rules_.tau + rules_.tau / 3;
-  const bool is_too_early = is_due_a_share || (!may_wait && awaits_first_tokens(cost, index, now));
+  const bool is_too_early =
+      now.slow >= used_up_until_ &&
+      (is_due_a_share || (!may_wait && awaits_first_tokens(cost, index, now)));
   return share_.valid(now) && !is_too_early ? Verdict::kRefused : Verdict::kNoRights;
 }
 

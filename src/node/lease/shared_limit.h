@@ -275,6 +275,7 @@ class SharedLimit {
   TimePoint next_look_ = base::kNever;       // at leases and load, slow line
   TimePoint first_share_by_ = base::kNever;  // slow line; from the first request that waits for it
   TimePoint refills_until_ = TimePoint::min();   // slow line
+  TimePoint used_up_until_ = TimePoint::min();   // by the others' demand, slow line
   TimePoint fallback_until_ = TimePoint::min();  // slow line
   TimePoint pulled_until_ = TimePoint::min();    // an operator wants the leases here, slow line
   TimePoint asked_at_ = TimePoint::min();        // the last request, slow line

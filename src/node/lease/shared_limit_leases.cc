@@ -55,6 +55,10 @@ void SharedLimit::on(const TokensFound& found, Instant now) {
 void SharedLimit::told(const ClusterLevel* whole, const PeerTable& peers, Instant now) {
   peer_count_ = peers.size();
   is_half_full_ = whole == nullptr || whole->level >= config_.spec.burst.scaled(1, 2);
+  // A new leader takes the limit for full and idle until the nodes have reported to it.
+  if (!is_half_full_ && whole->demand >= config_.spec.rate) {
+    used_up_until_ = now.slow + rules_.tau / 3;
+  }
   follow_own_part(now);
   const LevelEstimate::News news =
       whole == nullptr ? LevelEstimate::News{}

@@ -125,6 +125,16 @@ TEST_CASE("a short request takes nothing and is told when it can come again") {
   CHECK(one.acquire(10, at(0)).admitted());
 }
 
+TEST_CASE("a used-up limit still refuses while a new leader has no reports") {
+  Limit one(0);
+  one.limit.note_leader_back(at(0));
+  CHECK(one.lacks(1, at(0)).verdict == Verdict::kNoRights);
+  one.hears_of(0, at(1));
+  const ClusterLevel unknown{.limit = "api", .level = whole(1000), .demand = {}};
+  one.limit.told(&unknown, one.peers, at(2));
+  CHECK(one.lacks(1, at(2)).verdict == Verdict::kRefused);
+}
+
 TEST_CASE("how long to wait is counted at the limit's rate, however little of it the node has") {
   Limit one(10);
   const LedgerId ledger = one.limit.ledger();
