@@ -227,8 +227,11 @@ bool InnerQueue::is_confirmed(Hint hint, double now) const {
   if (now - proven_at_ < kRemembered) {
     return true;
   }
-  if (is_overtaken() || (answers_.are_many_cut_short() && !blames_delay())) {
-    return !is_overtaken();
+  if (is_overtaken() || setting_.others_pass) {
+    return false;
+  }
+  if (answers_.are_many_cut_short() && !blames_delay()) {
+    return true;
   }
   const Spacing::Finding found = spacing_.find(newest_, usual_latency());
   const bool is_flooded = backlog_.is_flooded() && !found.is_gentle && !may_be_one_visitor(now);

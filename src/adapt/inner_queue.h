@@ -32,14 +32,15 @@ class InnerQueue {
     bool is_delayed = false;    // the shared queue has found a delay
     bool has_lower = false;     // a lower class has asked lately, on any route
     bool is_cpu_full = false;
-    bool has_crowd = false;   // a waiting route has a flood of many visitors
-    int waiting_routes = 0;   // their latency has risen as that of the shared queue has
-    int bounded_routes = 0;   // those of them that refuse requests for a queue of their own
-    double bounded_work = 0;  // the longest usual latency among those
-    int failing_routes = 0;   // most of their requests are cut short
-    double timeout = 0;       // at which the requests in some route's queue end; 0: none do
-    bool is_shared = false;   // so it does not hear of quick answers
-    bool is_process = false;  // so it hears of few
+    bool has_crowd = false;    // a waiting route has a flood of many visitors
+    bool others_pass = false;  // only some visitors of this route are slow
+    int waiting_routes = 0;    // their latency has risen as that of the shared queue has
+    int bounded_routes = 0;    // those of them that refuse requests for a queue of their own
+    double bounded_work = 0;   // the longest usual latency among those
+    int failing_routes = 0;    // most of their requests are cut short
+    double timeout = 0;        // at which the requests in some route's queue end; 0: none do
+    bool is_shared = false;    // so it does not hear of quick answers
+    bool is_process = false;   // so it hears of few
   };
 
   // `part`: how much of the allowed wait the request's class may use.

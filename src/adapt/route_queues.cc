@@ -107,6 +107,7 @@ void RouteQueues::advance(InnerQueue::Setting setting, double now) {
   setting.is_delayed = shared_.is_delayed();
   for (auto& [number, route] : routes_) {
     route.queue.follow(shared_);
+    setting.others_pass = route.visitors.others_pass(now);
     route.queue.advance(setting, now);
   }
   // A visitor may invent routes. Those are seldom served.

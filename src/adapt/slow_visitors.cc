@@ -19,6 +19,7 @@ constexpr double kQuickInCrowd = -0.5;
 constexpr double kSlowFor = 5;
 constexpr double kCrowdWaitsFor = 2;
 constexpr double kCrowdUnheardFor = 30;  // a class that is refused has no answers
+constexpr double kQuickFor = 1;
 
 }  // namespace
 
@@ -32,15 +33,25 @@ bool SlowVisitors::crowd_surely_waits(double now) const {
   return now < crowd_waits_until_ && crowd_score_ > kSureCrowdScore - 1;
 }
 
+bool SlowVisitors::others_pass(double now) const {
+  return any(now) && now < quick_until_ && !is_slow(quick_, now) && crowd_score_ < kCrowdScore / 2;
+}
+
 bool SlowVisitors::is_slow(std::uint32_t visitor, double now) const {
   const auto* const own = std::ranges::find(suspects_, visitor, &Suspect::visitor);
   return own != suspects_.end() && now < own->slow_until;
 }
 
-void SlowVisitors::count_other(std::uint32_t visitor, bool has_waited, double until) {
-  quick_ = has_waited ? 0 : visitor;
+void SlowVisitors::count_other(std::uint32_t visitor, bool has_waited, double latency, double now) {
+  last_was_quick_ = !has_waited && visitor != 0;
+  if (last_was_quick_) {
+    quick_ = visitor;
+    quick_until_ = now + kQuickFor;
+  }
   crowd_score_ = std::clamp(crowd_score_ + (has_waited ? 1 : kQuickInCrowd), 0.0, kSureCrowdScore);
-  crowd_waits_until_ = has_waited && crowd_score_ >= kCrowdScore ? until : crowd_waits_until_;
+  if (has_waited && crowd_score_ >= kCrowdScore) {
+    crowd_waits_until_ = now + kCrowdWaitsFor + latency;
+  }
 }
 
 void SlowVisitors::answer(std::uint32_t visitor, double latency, double usual, double now) {
@@ -54,7 +65,7 @@ void SlowVisitors::answer(std::uint32_t visitor, double latency, double usual, d
   auto* own = std::ranges::find(suspects_, visitor, &Suspect::visitor);
   const bool is_counted = own != suspects_.end() && own->has_waited;
   if (has_waited ? !is_counted : !was_slow && !is_late) {
-    count_other(visitor, has_waited, now + kCrowdWaitsFor + latency);
+    count_other(visitor, has_waited, latency, now);
   }
   if (own == suspects_.end()) {
     if (!is_late) {

@@ -22,8 +22,10 @@ class SlowVisitors {
   [[nodiscard]] bool is_slow(std::uint32_t visitor, double now) const;
   // It is slow, while another visitor was last answered quickly.
   [[nodiscard]] bool waits_alone(std::uint32_t visitor, double now) const {
-    return explain_wait(now) && quick_ != 0 && quick_ != visitor && is_slow(visitor, now);
+    return explain_wait(now) && last_was_quick_ && quick_ != visitor && is_slow(visitor, now);
   }
+  // Some are slow, while the others have lately been quick. So the server has room.
+  [[nodiscard]] bool others_pass(double now) const;
 
  private:
   struct Suspect {
@@ -34,13 +36,16 @@ class SlowVisitors {
     double slow_until = 0;
   };
 
-  void count_other(std::uint32_t visitor, bool has_waited, double until);
+  void count_other(std::uint32_t visitor, bool has_waited, double latency, double now);
 
   std::array<Suspect, 8> suspects_{};  // those with the latest late answers
   double any_slow_until_ = 0;
   double crowd_score_ = 0;
   double crowd_waits_until_ = 0;
+  // The last quick answer to a visitor that was not slow.
   std::uint32_t quick_ = 0;
+  double quick_until_ = 0;
+  bool last_was_quick_ = false;
 };
 
 }  // namespace brigade::adapt

@@ -63,6 +63,15 @@ TEST_CASE("a visitor's own queue refuses others only if the node cannot tell vis
         std::string::npos);
 }
 
+TEST_CASE("a visitor's ever slower pages begin no bound while other visitors are quick") {
+  for (const std::uint64_t seed : {2010U, 2040U}) {
+    CAPTURE(seed);
+    Farm farm = draw_farm(seed);
+    farm.phases.resize(4);
+    CHECK(broken_promise(farm, Contest(farm).brigade) == "");
+  }
+}
+
 TEST_CASE("one route's long backlog does not prolong the bound of other routes") {
   for (const std::uint64_t seed : {1167U, 1180U}) {
     CAPTURE(seed);
