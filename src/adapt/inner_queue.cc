@@ -16,7 +16,6 @@ constexpr double kOfPatience = 0.6;
 constexpr double kSomeCutShort = 0.1;
 constexpr double kLeftAnyway = 1.2;  // within this time, some visitors leave any page
 constexpr double kManyCutShort = 0.2;
-constexpr double kManySlow = 0.25;
 constexpr double kWaiting = 1.6;
 constexpr double kJump = 2;
 constexpr double kLeastBound = 2;
@@ -268,13 +267,13 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
                                                      kQuick)) >= std::max(2.0, ahead / 5)) {
     bypass_.add(began, latency);
   }
+  const std::uint32_t older = open_.count_between(kLongAgo, began);
   if (!cut_short || bound_) {
-    slow_part_ += ((latency >= kQuick ? 1 : 0) - slow_part_) / 24;
-    slow_latency_ += latency >= kQuick ? (latency - slow_latency_) / 4 : 0;
+    quick_.add(latency, older > 0);
   }
-  if (slow_part_ > kManySlow && latency < std::min(kQuick, slow_latency_ / 8)) {
+  if (quick_.is_beside_slow(latency)) {
     answers_.forget_last_served();  // so that failures beside it are not taken for all
-    return discount(began);         // it has bypassed the queue of the slow ones, if they have one
+    return discount(began);
   }
   answers_.add({.began = began,
                 .ahead = ahead,
@@ -285,7 +284,7 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
   if (!cut_short && latency > patience_ && latency < 2 * patience_) {
     patience_ = 1.2 * latency;  // others wait longer
   }
-  backlog_.answer(latency, cut_short, open_.count_between(kLongAgo, began) / ahead);
+  backlog_.answer(latency, cut_short, older / ahead);
   first_.add(began, latency);
   if (!cut_short) {
     note_unhindered(began, latency, ahead);

@@ -16,14 +16,14 @@
 #include "adapt/overtaking.h"
 #include "adapt/passing.h"
 #include "adapt/queue_signs.h"
+#include "adapt/quick_answers.h"
 #include "adapt/spacing.h"
 
 namespace brigade::adapt {
 
 class InnerQueue {
  public:
-  // A quicker answer, as from a cache, stood in no queue that matters.
-  static constexpr double kQuick = 0.1;
+  static constexpr double kQuick = QuickAnswers::kQuick;
 
   struct Setting {
     double acceptable = 0;      // a latency that is no trouble
@@ -153,14 +153,13 @@ class InnerQueue {
   OpenRequests open_;
   Answers answers_;
   Typical newest_;
-  double slow_part_ = 0;  // of the answers, and their mean
-  double slow_latency_ = 0;
   bool has_news_ = false;
   bool is_delayed_ = false;
   QueueSigns signs_;
   Backlog backlog_;
   FirstAnswers first_;
   Bypass bypass_;
+  QuickAnswers quick_;
   Passing passing_;
   Spacing spacing_;
   Overtaking overtaking_;

@@ -80,6 +80,12 @@ TEST_CASE("one route's long backlog does not prolong the bound of other routes")
   }
 }
 
+TEST_CASE("quiet routes leave the shared bound soon after their trouble has ended") {
+  Farm farm = draw_farm(2111);
+  farm.phases.resize(6);
+  CHECK(broken_promise(farm, Contest(farm).brigade) == "");
+}
+
 TEST_CASE("in the chart, ceilings are close to the oracle, and buckets relieve nobody") {
   const Farm farm = chart_farm();
   const Contest contest(farm);
