@@ -140,8 +140,8 @@ DecisionError verdict_error(Verdict verdict, const std::string& limit) {
     case Verdict::kDraining:
       return {.code = "draining",
               .message =
-                  "this node is drained and admits nothing: ask another one (`brigade drain "
-                  "--undo` puts it back in service)"};
+                  "this node is drained and admits nothing: ask another one (unless it is "
+                  "stopping, `brigade drain --undo` puts it back in service)"};
     case Verdict::kUncertain:
       return {.code = "uncertain",
               .message = limit +

@@ -54,8 +54,8 @@ const char* refusal_text(node::Verdict verdict) {
       return kText.c_str();
     }
     case node::Verdict::kDraining:
-      return "UNAVAILABLE this node is drained and admits nothing: ask another one (`brigade drain "
-             "--undo` puts it back in service)";
+      return "UNAVAILABLE this node is drained and admits nothing: ask another one (unless it is "
+             "stopping, `brigade drain --undo` puts it back in service)";
     case node::Verdict::kNoRights:
       return "UNAVAILABLE no rights to this limit's tokens right now (see `brigade shards`): this "
              "is not charged, ask another node";
