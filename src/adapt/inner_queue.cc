@@ -30,6 +30,8 @@ constexpr double kLongestDelay = 4;
 constexpr double kSteepRise = 1.5;  // seconds per second
 constexpr double kGrowthInFlood = 1.33;
 constexpr double kGrowthWithLosses = 1.25;
+constexpr double kGrowthOfJump = 3;
+constexpr double kScatterOfJump = 0.2;
 
 constexpr double kProbedPart = 0.6;
 constexpr double kProbedEvery = 5;
@@ -220,6 +222,13 @@ bool InnerQueue::has_jumped() const {
   return few.count >= 2 && newest_.slope_to(few) < kSlopeOfJump;
 }
 
+// Right after such a jump, the quickest answers come first. So the latency seems to rise, and far
+// more requests are in flight than were ahead of those.
+bool InnerQueue::may_be_jumping(double now) const {
+  return !backlog_.is_flooded() && now - proven_at_ > kRemembered &&
+         open_.count() > kGrowthOfJump * newest_.ahead && newest_.scatter > kScatterOfJump;
+}
+
 // A dependency that keeps getting slower shows all signs of a queue, so something else must speak
 // for one.
 bool InnerQueue::is_confirmed(Hint hint, double now) const {
@@ -382,7 +391,7 @@ void InnerQueue::look_for_queue(double seconds, double now) {
         spacing_.is_paced() && rise > kSteepRise && latency() > kLongWait && !is_overtaken();
     const bool is_long = is_urgent && open_.count() > pace * allowed_latency(1) &&
                          (runs_away || is_confirmed(Hint::kSigns, now));
-    if (open_.count() > newest_.ahead &&
+    if (open_.count() > newest_.ahead && !may_be_jumping(now) &&
         (is_long || (answers_.are_many_cut_short() && !blames_delay()))) {
       work_ = few->latency / (setting_.has_lower ? 2 : 1);
       bound_ = {.began = now,

@@ -137,6 +137,7 @@ class InnerQueue {
   [[nodiscard]] bool has_outgrown_timeouts() const;
   [[nodiscard]] bool blames_delay() const;
   [[nodiscard]] bool has_jumped() const;
+  [[nodiscard]] bool may_be_jumping(double now) const;
   [[nodiscard]] Overtaking::Finding overtaking(double now) const {
     return overtaking_.find(latency(), usual_latency(), now);
   }

@@ -389,7 +389,7 @@ TEST_CASE("a dependency that suddenly takes as long as visitors wait is seldom t
     farm.run(15, [&](double) { traffic(0); });
     harmed += farm.run(15, [&](double) { traffic(2.2); }).refused > 0 ? 1 : 0;
   }
-  CHECK(harmed <= 10);
+  CHECK(harmed <= 4);
 }
 
 TEST_CASE("a dependency that climbs until a third of the visitors leave is not taken for a queue") {
