@@ -128,10 +128,15 @@ class Day {
     }
   }
 
-  // The largest minority starts first, with clocks that are ahead.
+  // The largest minority starts first, with clocks that are ahead. It must lack some voter, because
+  // the time is agreed once all voters of all shards show it.
   void start_with_wrong_clocks() {
     std::vector<std::int64_t> clocks(count_, kStartMs + 10'000);
-    const std::size_t wrong = (count_ - 1) / 2;
+    std::size_t last_voter = 0;
+    for (std::uint32_t shard = 0; shard < shards_; ++shard) {
+      last_voter = std::max(last_voter, std::ranges::max(world_.voters(node::ShardId(shard))));
+    }
+    const std::size_t wrong = std::min((count_ - 1) / 2, last_voter);
     std::fill_n(clocks.begin(), wrong, kStartMs + 100 * bucket::kMsPerDay);
     for (std::size_t i = 0; i < count_; ++i) {
       world_.crash(i);
