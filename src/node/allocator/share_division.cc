@@ -198,10 +198,10 @@ AccountDemand wish_of(const PlanInput& in, const Load& load, Account account,
   const std::int64_t least = bounds.min.nano_per_second();
   if (load.silent()) {
     // A node that never had a share gets an even one: it is there before its first request. So does
-    // one that others left too little.
-    const bool suffices = share.epoch && share.rate >= asked;
-    const std::int64_t rate = within(suffices ? share.rate : load.total.scaled(1, load.nodes));
-    return {.min = least, .asked = rate, .want = rate};
+    // one that others left too little. What nobody holds fills up the shares that are smaller.
+    const std::int64_t even = within(load.total.scaled(1, load.nodes));
+    const std::int64_t rate = share.epoch && share.rate >= asked ? within(share.rate) : even;
+    return {.min = least, .asked = rate, .want = std::max(rate, even)};
   }
   if (load.overloaded()) {
     constexpr std::int64_t kWhole = std::int64_t{1} << 20U;

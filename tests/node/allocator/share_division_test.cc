@@ -155,6 +155,15 @@ TEST_CASE("silence moves no share, and a new node gets an even one") {
   CHECK_FALSE(plan_steps({}, ledger, ShardTime(0), one, {}).empty());
 }
 
+TEST_CASE("in silence, the pool fills up small shares before the leader gets the rest") {
+  const Ledger ledger = ledger_of({{kA, 250, 250}, {kB, 80, 80}, {kC, 250, 250}});
+  const SharePlan one = plan(ledger, {{kA, asks(0)}, {kB, asks(0)}, {kC, asks(0)}}, kC);
+  const auto steps = plan_steps({}, ledger, ShardTime(0), one, {});
+  for (const Account account : {kA, kB, kC}) {
+    CHECK(after(ledger, steps, account) > Tokens::whole(332));
+  }
+}
+
 TEST_CASE("in silence, who has less than it is asked for gets an even share") {
   const Ledger ledger = ledger_of({{kA, 995, 995}, {kB, 5, 5}});
   const SharePlan one = plan(ledger, {{kA, asks(0)}, {kB, asks(15)}}, kA);
