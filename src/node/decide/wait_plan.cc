@@ -106,6 +106,17 @@ bool lacks(const OpenRequest& open, const RequestPart& part, const Decision& ref
                               : own.refused() && !own.had_enough();
 }
 
+void set_refuser(const OpenRequest& open, const RequestPart& part, Decision& refusal) {
+  if (refusal.each.empty() || refusal.refused_by == open.index_of(part)) {
+    return;
+  }
+  Decision whole = open.of_part(refusal, part);
+  whole.refused_by = open.index_of(part);
+  whole.repeated = refusal.repeated;
+  whole.each = std::move(refusal.each);
+  refusal = std::move(whole);
+}
+
 // A look at a share does not tell what the limit has. And a request that has only changed its node
 // would not have asked before its turn.
 void drop_early_refusals(const OpenRequest& open, Decision& refusal) {
@@ -125,11 +136,7 @@ void drop_early_refusals(const OpenRequest& open, Decision& refusal) {
     }
   }
   if (!lacks(open, open.parts[refusal.refused_by], refusal)) {
-    Decision whole = open.of_part(refusal, *awaited);
-    whole.refused_by = open.index_of(*awaited);
-    whole.repeated = refusal.repeated;
-    whole.each = std::move(refusal.each);
-    refusal = std::move(whole);
+    set_refuser(open, *awaited, refusal);
   }
 }
 

@@ -15,6 +15,8 @@ bool mark_shared_parts(OpenRequest& open, LocalLimits& limits);
 [[nodiscard]] std::uint64_t group_of(const OpenRequest& open);
 
 [[nodiscard]] bool lacks(const OpenRequest& open, const RequestPart& part, const Decision& refusal);
+// Makes the part's own refusal that of the whole request.
+void set_refuser(const OpenRequest& open, const RequestPart& part, Decision& refusal);
 // If the request must wait anyway, takes out of `refusal` what it only seems to lack of the limits
 // that it cannot wait for.
 void drop_early_refusals(const OpenRequest& open, Decision& refusal);

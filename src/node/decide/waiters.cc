@@ -72,11 +72,12 @@ bool shares_a_limit(const OpenRequest& open) {
                              [](const RequestPart& part) { return part.queue.is_shared; });
 }
 
-void refuse_as_full(Decision& decision) {
+void refuse_as_full(const OpenRequest& open, const RequestPart& full, Decision& decision) {
+  const Duration longest = decision.retry_after;
+  set_refuser(open, full, decision);
   decision.verdict = Verdict::kRefused;
   decision.reason = Reason::kQueueFull;
-  decision.retry_after =
-      decision.retry_after > Duration::zero() ? decision.retry_after : Duration(base::seconds(1));
+  decision.retry_after = longest > Duration::zero() ? longest : Duration(base::seconds(1));
   if (!decision.each.empty()) {
     Decision& own = decision.each[decision.refused_by];
     own.verdict = decision.verdict;
@@ -397,7 +398,7 @@ void Waiters::locate(OpenRequest& open, Instant now) {
 bool Waiters::goes_on(OpenRequest& open, Decision& decision, Instant now) {
   Waiter& waiter = *open.waiter;
   if (decision.verdict == Verdict::kTooManyWaiting) {
-    refuse_as_full(decision);
+    refuse_as_full(open, open.parts[decision.refused_by], decision);
     return false;
   }
   for (RequestPart& part : open.parts) {
@@ -447,7 +448,7 @@ bool Waiters::goes_on(OpenRequest& open, Decision& decision, Instant now) {
   const RequestPart& awaited = choose_awaited(open, decision, parts_.limits);
   if (!count_in(open, open.place_of(awaited))) {
     COVERED("a request finds its queue full");
-    refuse_as_full(decision);
+    refuse_as_full(open, awaited, decision);
     return false;
   }
   wait_for(open, awaited, decision, now);
@@ -665,7 +666,10 @@ OpenRequest* Waiters::hear(ShardId shard, const QueueNews::One& told, Instant no
   if (place == waiter.places.end()) {
     queues_.set(shard, {.id = told.id}, now.slow);
   } else if (told.word == QueueNews::Word::kFull) {
-    refuse_as_full(waiter.refusal);
+    // Each place is that of some part.
+    const auto full = std::ranges::find_if(
+        open.parts, [&](const RequestPart& part) { return &open.place_of(part) == &*place; });
+    refuse_as_full(open, *full, waiter.refusal);
     end_wait(open, now);
   } else if (told.word == QueueNews::Word::kHopeless) {
     // Its last try gets the refusal that counts, and the time to come back.
