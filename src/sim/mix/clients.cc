@@ -575,6 +575,7 @@ model::Told Clients::told_of_part(const Call& call, std::size_t index,
   }
   told.at_once = call.at_once;
   told.lacked_memory = call.lacked_memory;
+  told.calm_for = stage_.conditions.now - stage_.conditions.calm_from;
   told.healthy_for = servers_.healthy_for(call.machine);
   return told;
 }

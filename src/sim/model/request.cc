@@ -9,6 +9,8 @@ namespace {
 
 // A node can collect this much of what a spread limit has left, for any request (protocol 6.6).
 constexpr double kCollectable = 0.5;
+// A new session's first share may be due for so long after a fault's aftermath (protocol 3.3).
+constexpr double kFirstShareDue = 0.7;
 // A server is back within so many seconds of its recovery (protocol 10.4).
 constexpr double kCeilingLifted = 15;
 // The most that a waiting request with short texts counts for each of its limits (protocol 15.4).
@@ -72,7 +74,11 @@ std::string judge_refusal(const Ask& ask, const Outlook& outlook, const Told& to
   if (reason == "unknown_limit" || reason == "rejected") {
     return unless(unsettled || outlook.may_be(Outlook::kAbsent), "the limit is declared");
   }
-  return unless(reason != "unavailable" || unsettled, "nothing is wrong with the cluster");
+  // A request would borrow or wait for the share, but these need not (protocol 3.3).
+  const bool awaits_share = (ask.peek || told.shadow) && outlook.may_be(Outlook::kHideLevel) &&
+                            told.calm_for < kFirstShareDue;
+  return unless(reason != "unavailable" || unsettled || awaits_share,
+                "nothing is wrong with the cluster");
 }
 
 std::string judge_busy(const Ask& ask, const Outlook& outlook, const Told& told) {

@@ -45,6 +45,7 @@ struct Told {
   bool at_once = false;                  // its node answered without any wait
   double healthy_for = kEndless;         // seconds: the server beside that node
   bool lacked_memory = false;            // the requests that waited there may have left it no room
+  double calm_for = kEndless;            // seconds since the aftermath of the last fault
 };
 
 // The requests that may wait at one node, each counted once for every limit that it names.
