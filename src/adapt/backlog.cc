@@ -26,6 +26,7 @@ constexpr double kWaitOtherwise = 3;
 constexpr double kFlood = 1.6;
 constexpr double kChance = 2.5;  // times the root of the demand
 constexpr double kSureSurge = 5;
+constexpr double kLatestRequests = 32;
 
 }  // namespace
 
@@ -34,7 +35,12 @@ void Backlog::enter() {
   ++uncounted_;
 }
 
+void Backlog::note_bypass() {
+  kept_ -= kept_ / kLatestRequests;
+}
+
 void Backlog::answer(double latency, bool cut_short, double overtook) {
+  kept_ += (1 - kept_) / kLatestRequests;
   span_.overtook += cut_short ? 0 : overtook;
   ++span_.answers;
   span_.latency += latency;

@@ -11,6 +11,8 @@ class Backlog {
  public:
   void enter();
   void drop() { --span_.entered; }
+  // A dropped request has needed none of the workers, as a cache hit does not.
+  void note_bypass();
   // `overtook`: the part of those ahead of it that are still open.
   void answer(double latency, bool cut_short, double overtook);
   // Returns the answers per second, if a span ends in which a long backlog went on growing.
@@ -21,6 +23,8 @@ class Backlog {
   // The demand is well above the usual one. A database seldom gets slower just then.
   [[nodiscard]] bool is_flooded() const;
   [[nodiscard]] double calm_demand() const { return calm_demand_; }
+  // The same without such requests.
+  [[nodiscard]] double calm_pace() const { return calm_demand_ * kept_; }
 
  private:
   struct Span {
@@ -47,6 +51,7 @@ class Backlog {
   double demand_ = 0;
   double usual_demand_ = 0;
   double calm_demand_ = 0;  // the slow one, before a flood
+  double kept_ = 1;         // the part of the latest requests that was answered by a worker
   // The logarithm of the odds that the demand has doubled, summed as in a CUSUM test.
   double surge_ = 0;
   double counted_for_ = 0;

@@ -29,6 +29,7 @@ constexpr double kForeseenInProcess = 2;  // each process is one more chance of 
 constexpr double kLongestDelay = 4;
 constexpr double kSteepRise = 1.5;  // seconds per second
 constexpr double kGrowthInFlood = 1.33;
+constexpr double kPaceInFlood = 1.25;
 constexpr double kGrowthWithLosses = 1.25;
 constexpr double kGrowthOfJump = 3;
 constexpr double kScatterOfJump = 0.2;
@@ -179,7 +180,7 @@ bool InnerQueue::may_be_one_visitor(double now) const {
 
 bool InnerQueue::has_crowd(double now) const {
   return !setting_.is_process && backlog_.is_flooded() && !may_be_one_visitor(now) &&
-         !spacing_.find(newest_, usual_latency()).is_delay;
+         !rise_.is_level() && !spacing_.find(newest_, usual_latency()).is_delay;
 }
 
 bool InnerQueue::is_blind() const {
@@ -201,8 +202,17 @@ bool InnerQueue::has_outgrown_timeouts() const {
 
 // A delay makes visitors leave too. The spacing tells little by then, so its earlier finding holds.
 bool InnerQueue::blames_delay() const {
-  return (is_delayed_ || setting_.is_delayed) && !backlog_.is_flooded() && !setting_.is_cpu_full &&
-         !answers_.are_most_cut_short();
+  return (is_delayed_ || setting_.is_delayed) && !(backlog_.is_flooded() && rise_.steps() > 0) &&
+         !setting_.is_cpu_full && !answers_.are_most_cut_short();
+}
+
+// A queue that only a flood has caused moves faster than the requests came before. If it seems not
+// to, the work has got slower too, and that alone may explain the latency.
+bool InnerQueue::blames_flood(const Spacing::Finding& found) const {
+  const bool is_slower = newest_.ahead / latency() < kPaceInFlood * backlog_.calm_pace();
+  const int steps_needed = is_slower ? 2 : found.is_delay ? 1 : 0;
+  return backlog_.is_flooded() && !found.is_gentle && !rise_.has_stopped() &&
+         rise_.steps() >= steps_needed;
 }
 
 void InnerQueue::look_for_delay() {
@@ -211,7 +221,8 @@ void InnerQueue::look_for_delay() {
   } else if (!bound_) {
     const Spacing::Finding found = spacing_.find(newest_, usual_latency());
     const bool is_queue = found.is_queue && newest_.cut_short == 0;
-    is_delayed_ = !is_queue && (is_delayed_ || (found.is_delay && !found.is_steep));
+    is_delayed_ =
+        !is_queue && (is_delayed_ || rise_.is_level() || (found.is_delay && !found.is_steep));
   }
 }
 
@@ -242,7 +253,7 @@ bool InnerQueue::is_confirmed(Hint hint, double now) const {
     return true;
   }
   const Spacing::Finding found = spacing_.find(newest_, usual_latency());
-  const bool is_flooded = backlog_.is_flooded() && !found.is_gentle && !may_be_one_visitor(now);
+  const bool is_flooded = blames_flood(found) && !may_be_one_visitor(now);
   // Steady routes beside one that gets slower keep the overtaking from growing.
   const bool is_mixed = setting_.is_shared && !routes_wait();
   if (!found.is_delay && !is_mixed && overtaking(now) == Overtaking::Finding::kQueue) {
@@ -282,6 +293,7 @@ void InnerQueue::answer(double began, double latency, bool cut_short) {
   }
   if (quick_.is_beside_slow(latency)) {
     answers_.forget_last_served();  // so that failures beside it are not taken for all
+    backlog_.note_bypass();
     return discount(began);
   }
   answers_.add({.began = began,
@@ -331,6 +343,7 @@ void InnerQueue::advance(const Setting& setting, double now) {
     }
     passing_.follow(before, newest_, usual_latency(), setting.is_process, now);
     open_.forget_before(newest_.began - std::max(2 * newest_.mean_latency, 1.0));
+    rise_.follow(newest_, usual_latency());
     look_for_delay();
     bound_ ? follow_queue(*bound_, seconds, now) : look_for_queue(seconds, now);
   }

@@ -17,6 +17,7 @@
 #include "adapt/passing.h"
 #include "adapt/queue_signs.h"
 #include "adapt/quick_answers.h"
+#include "adapt/rise.h"
 #include "adapt/spacing.h"
 
 namespace brigade::adapt {
@@ -47,9 +48,13 @@ class InnerQueue {
   [[nodiscard]] bool has_room(double part, double now) const;
   void refuse(double part, double now);
   void enter(double now);
-  // The request has ended, and says nothing about the server.
-  void drop(double began) {
+  // The request has ended, and says nothing about the server. `may_have_worked`: it may have needed
+  // a worker all the same.
+  void drop(double began, bool may_have_worked = false) {
     open_.end(began);
+    if (!may_have_worked) {
+      backlog_.note_bypass();
+    }
     discount(began);
   }
   void answer(double began, double latency, bool cut_short);
@@ -136,6 +141,7 @@ class InnerQueue {
   [[nodiscard]] bool may_be_one_visitor(double now) const;
   [[nodiscard]] bool has_outgrown_timeouts() const;
   [[nodiscard]] bool blames_delay() const;
+  [[nodiscard]] bool blames_flood(const Spacing::Finding& found) const;
   [[nodiscard]] bool has_jumped() const;
   [[nodiscard]] bool may_be_jumping(double now) const;
   [[nodiscard]] Overtaking::Finding overtaking(double now) const {
@@ -162,6 +168,7 @@ class InnerQueue {
   Bypass bypass_;
   QuickAnswers quick_;
   Passing passing_;
+  Rise rise_;
   Spacing spacing_;
   Overtaking overtaking_;
   Setting setting_;

@@ -79,7 +79,10 @@ void RouteQueues::report(std::uint32_t route, const VisitEnd& end, double now) {
   if (may_have_queued && !own.only_fails()) {
     shared_visitors_.answer(end.visitor, latency, entry.usual, now);
   }
-  may_have_queued ? shared_.answer(began, latency, cut_short) : shared_.drop(began);
+  if (may_have_queued) {
+    return shared_.answer(began, latency, cut_short);
+  }
+  shared_.drop(began, latency >= InnerQueue::kQuick && !own.is_apart_from(shared_));
 }
 
 void RouteQueues::advance(InnerQueue::Setting setting, double now) {

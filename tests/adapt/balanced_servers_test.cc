@@ -392,6 +392,31 @@ TEST_CASE("a dependency that suddenly takes as long as visitors wait is seldom t
   CHECK(harmed <= 4);
 }
 
+TEST_CASE("a dependency that gets slower just when the demand jumps is not taken for a queue") {
+  constexpr std::uint64_t kSeeds = 12;
+  for (const auto& [times, delay] : {std::pair(2.0, 1.2), {2.0, 2.5}, {4.0, 1.2}}) {
+    double refused = 0;
+    for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+      Farm farm({.servers = 1}, seed);
+      const auto traffic = [&](double rate, double work) {
+        if (farm.arrives(rate)) {
+          farm.send({.work = farm.lognormal(work, 0.1 + 0.15 * static_cast<double>(seed % 3)),
+                     .needs_connection = false,
+                     .patience = 10,
+                     .visitor = farm.anybody()});
+        }
+      };
+      farm.run(16, [&](double) { traffic(25, 1.2); });
+      const Tally tally =
+          farm.run(14, [&, more = times, late = delay](double) { traffic(25 * more, 1.2 + late); });
+      refused += tally.refused / tally.sent / kSeeds;
+    }
+    CAPTURE(times);
+    CAPTURE(delay);
+    CHECK(refused < 0.02);
+  }
+}
+
 TEST_CASE("a dependency that climbs until a third of the visitors leave is not taken for a queue") {
   Tally sum;
   for (std::uint64_t seed = 1; seed <= 30; ++seed) {
