@@ -336,8 +336,10 @@ std::vector<std::int64_t> fit(const std::vector<AccountDemand>& wishes, const Lo
   for (const AccountDemand& one : wishes) {
     asked += one.asked;
     more += one.want - one.asked;
+    // In silence, no share is filled up at the cost of another.
+    const std::int64_t want = load.silent() ? one.asked : one.want;
     parts.push_back(
-        {.part = {.floor = one.min, .want = std::max(one.min, one.want), .weight = one.weight},
+        {.part = {.floor = one.min, .want = std::max(one.min, want), .weight = one.weight},
          .assured = one.assured});
   }
   if (load.overloaded() || asked > supply) {

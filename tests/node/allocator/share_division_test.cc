@@ -164,6 +164,13 @@ TEST_CASE("in silence, the pool fills up small shares before the leader gets the
   }
 }
 
+TEST_CASE("in silence, a new node's share does not fill up other small ones") {
+  const Ledger ledger = ledger_of({{kA, 990, 990}, {kB, 10, 10}});
+  const SharePlan one = plan(ledger, {{kA, asks(0)}, {kB, asks(0)}, {kC, asks(0)}}, kA);
+  CHECK(one.targets.at(kC).lacks);
+  CHECK_FALSE(one.targets.at(kB).lacks);
+}
+
 TEST_CASE("in silence, who has less than it is asked for gets an even share") {
   const Ledger ledger = ledger_of({{kA, 995, 995}, {kB, 5, 5}});
   const SharePlan one = plan(ledger, {{kA, asks(0)}, {kB, asks(15)}}, kA);
