@@ -33,7 +33,7 @@ class Rise {
   static constexpr double kCutShort = 0.3;
   static constexpr double kStep = 1.35;
   static constexpr double kSlope = 0.5;
-  static constexpr double kManyAhead = 16;
+  static constexpr double kManyAhead = 24;
 
   Typical mark_;  // at the last step
   int steps_ = 0;
