@@ -39,6 +39,11 @@ bool refunds(const auto& reservations) {
       reservations, [](const auto& one) { return one.second.actual && one.second.unused() > 0; });
 }
 
+// A try may overtake the refund of the try before it, if that has a long way (protocol 15.6).
+double most_held(const Ask& ask, const Conditions& conditions) {
+  return ask.peek ? 0 : ask.cost * (ask.retakes && conditions.has_regions ? 2 : 1);
+}
+
 // The refund of an earlier take is retried if a fault loses it (protocol 6.10). Until it arrives,
 // that take is like a request whose tokens are given back.
 void add_earlier_takes(auto& requests, const Conditions& conditions) {
@@ -83,7 +88,7 @@ Key::Key(const Conditions& conditions, const std::string& name)
 double Key::in_flight() const {
   double sum = 0;
   for (const auto& [id, open] : open_) {
-    sum += open.ask.peek ? 0 : open.ask.cost;
+    sum += most_held(open.ask, *conditions_);
   }
   return sum;
 }

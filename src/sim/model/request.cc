@@ -10,7 +10,7 @@ namespace {
 // A node can collect this much of what a spread limit has left, for any request (protocol 6.6).
 constexpr double kCollectable = 0.5;
 // A new session's first share may be due for so long after a fault's aftermath (protocol 3.3).
-constexpr double kFirstShareDue = 0.7;
+constexpr double kFirstShareDue = 1;
 // A server is back within so many seconds of its recovery (protocol 10.4).
 constexpr double kCeilingLifted = 15;
 // The most that a waiting request with short texts counts for each of its limits (protocol 15.4).
