@@ -105,7 +105,7 @@ def overload(figures: Figures) -> str:
             + table(["thousands of decisions a second", "pipelines: capacity", "at ten times", "connections: capacity", "at ten times"],
                     ([name, *map(amount, pipelines[name] + connections[name])] for name in pipelines))
             + f"\n\nIn the worst flood, {worst(max, 'uncertain', '%')} of the requests were `UNCERTAIN`, and the largest node took "
-            f"{worst(max, 'largest node', 'MiB')}.\nA client with default settings had at least {modest[0]} of its strict calls "
+            f"{worst(max, 'largest node', 'MiB')}.\nAt worst, a client with default settings had {modest[0]} of its strict calls "
             f"decided beside pipelines, and {modest[1]} beside connections.")
 
 
