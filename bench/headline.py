@@ -17,10 +17,16 @@ def many_keys(figures: Figures) -> str:
 
 def modest_rate(figures: Figures) -> str:
     owner, anywhere = (figures.line("modest-rate", f"100/m, {where}: CPU").ratio for where in (OWNER, ANY))
-    rate, paid = (("modest-rate", f"{case}, {OWNER}: p50") for case in ("100/m", "a paid request*"))
+    median = ("modest-rate", f"100/m, {OWNER}: p50")
     return (f"**At 2,000 requests a second, Redis is cheaper:** the nodes use {owner:.1f} times its CPU, or {anywhere:.1f} with other clients.\n"
-            f"  The median decision takes {figures.ours(*rate)} (Redis: {figures.theirs(*rate)}), "
-            f"and an exactly billed one {figures.ours(*paid)} (durable Redis: {figures.theirs(*paid)}).")
+            f"  The median decision takes {figures.ours(*median)} (Redis: {figures.theirs(*median)}).")
+
+
+def paid(figures: Figures) -> str:
+    durable, plain = (figures.line("paid", f"a paid request, {SINGLE}: CPU, beside {kind} Redis").ratio for kind in ("durable", "plain"))
+    median = ("modest-rate", f"a paid request*, {OWNER}: p50")
+    return (f"**An exactly billed request** takes {durable:.1f} times the CPU of durable Redis at full load, and {plain:.1f} times that of plain Redis.\n"
+            f"  At 2,000 a second, its median is {figures.ours(*median)} (durable Redis: {figures.theirs(*median)}).")
 
 
 def utilisation(figures: Figures) -> str:
@@ -32,4 +38,4 @@ def utilisation(figures: Figures) -> str:
             "[Burstier traffic gets less](docs/performance.md#utilisation).")
 
 
-ITEMS = [many_keys, modest_rate, utilisation]
+ITEMS = [many_keys, modest_rate, paid, utilisation]
