@@ -56,6 +56,8 @@ std::optional<double> OuterQueue::wait_of(const Visit& visit, const Server& serv
 
 bool OuterQueue::admits(const Visit& visit, const Server& server, double now) {
   if (!visit.queued && !visit.stamped) {
+    // Such requests keep the server from looking idle, but show no queue that grows.
+    empty_at_ = now - asked_at_ > server.allowed + longest_ ? now : empty_at_;
     return true;
   }
   first_asked_at_ = asked_at_ == kNone ? now : first_asked_at_;

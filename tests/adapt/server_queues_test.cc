@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -24,6 +25,7 @@ struct Flow {
   double spread = 1;
   bool needs_worker = true;
   bool is_paced = false;  // its requests come at equal distances
+  bool tells_wait = true;
   VisitEnd::Kind ends = VisitEnd::Kind::kServed;
   std::size_t processes = 1;  // each has its part of the workers
   double to_first = 0;        // the part that goes to the first process, beyond its own
@@ -75,8 +77,9 @@ class Site {
         .part = flow.part,
         .route = flow.route + static_cast<std::uint32_t>(rng_.below(flow.routes) +
                                                          ((process + 1) << kRouteBits)),
-        .queued = 0,
-        .stamped = now - sent_ + flow.clock(chance())};
+        .queued = flow.tells_wait ? std::optional(0.0) : std::nullopt,
+        .stamped =
+            flow.tells_wait ? std::optional(now - sent_ + flow.clock(chance())) : std::nullopt};
     if (!queues_.has_room(visit, now)) {
       queues_.refuse(visit, now);
       return false;
@@ -494,6 +497,20 @@ TEST_CASE("a second balancer with another clock may join, and take over") {
     CHECK(site.run(40, {second})[0] == 1);
     second.rate = 160;
     CHECK(site.run(20, {second})[0] > 0.45);
+  }
+}
+
+TEST_CASE("requests that tell no wait make no clock look like a queue, and hide no queue") {
+  const Flow direct{.rate = 30, .tells_wait = false};
+  for (const double behind : {1.0, 5.0, 15.0}) {
+    CAPTURE(behind);
+    Site site(true);
+    site.run(5, {{.rate = 20}});
+    site.run(20, {direct});
+    Flow late{.rate = 20, .clock = [=](double) { return behind; }};
+    CHECK(site.run(10, {direct, late})[1] == 1);
+    late.rate = 160;
+    CHECK(site.run(20, {direct, late})[1] > 0.25);
   }
 }
 
