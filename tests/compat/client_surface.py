@@ -49,6 +49,17 @@ def python_surface(package: Path) -> Iterator[str]:
                 yield from members("client python brigade", [classes[name]] if name in classes else [])
 
 
+def python_stubs_surface(package: Path) -> Iterator[str]:
+    """Only the stubs name the options that the code takes as `**options`."""
+    for path in package.glob("*.pyi"):
+        module = "" if path.stem.startswith("_") else f"{path.stem}."
+        for owner in ast.parse(path.read_text()).body:
+            for one in owner.body if isinstance(owner, ast.ClassDef) and not owner.name.startswith("_") else []:
+                if isinstance(one, ast.FunctionDef | ast.AsyncFunctionDef) and not re.match("_[^_]", one.name):
+                    names = (argument.arg for argument in one.args.args + one.args.kwonlyargs if argument.arg != "self")
+                    yield from (f"client python stubs: {module}{owner.name}.{one.name} takes {name}" for name in names)
+
+
 def typescript_surface(name: str, types: Path) -> Iterator[str]:
     for owner, body in re.findall(r"^export \w+ (\w+)(.*?)(?=^export |\Z)", types.read_text(), re.DOTALL | re.MULTILINE):
         named = re.sub(r"//.*|/\*\*.*\*/|(?<=[(,])\s*\w+\??:", "", body)  # callers do not say the names of parameters
@@ -98,5 +109,5 @@ def java_surface(sources: Path) -> Iterator[str]:
 
 
 def client_surface(clients: Path) -> set[str]:
-    return {*python_surface(clients / "python/brigade"), *node_surface(clients / "node"), *go_surface(clients / "go"),
-            *java_surface(clients / "java/src/main/java")}
+    return {*python_surface(clients / "python/brigade"), *python_stubs_surface(clients / "python/brigade"),
+            *node_surface(clients / "node"), *go_surface(clients / "go"), *java_surface(clients / "java/src/main/java")}

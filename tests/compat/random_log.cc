@@ -169,6 +169,7 @@ void RandomLog::change_limit(const LimitSpec& usual) {
     if (knows(node::kCeilingsVersion) && rng_.chance(1, 3)) {
       spec = with_ceilings_or_pauses(spec, rng_);
     }
+    spec.client_reset = knows(node::kOnlyCeilingsVersion) && spec.per_key && rng_.chance(1, 2);
     if (knows(node::kOnlyCeilingsVersion) && rng_.chance(1, 20)) {
       spec = {.name = usual.name, .adapt = {.per_node = true}};
     }
@@ -209,6 +210,7 @@ void RandomLog::change_keys(const LimitSpec& limit) {
                      .key = key.text};
     if (change.act == kReset) {
       change.request = some_request();
+      change.by_client = knows(node::kOnlyCeilingsVersion) && rng_.chance(1, 2);
     } else if (rng_.chance(3, 4)) {
       change.rule.terms = some_terms(rng_);
     }
@@ -421,7 +423,8 @@ void RandomLog::change_bans(const LimitSpec& limit) {
                   .keys = {{.act = KeyChange::Act::kReset,
                             .id = key.id,
                             .key = key.text,
-                            .request = some_request()}}});
+                            .request = some_request(),
+                            .by_client = limit.client_reset}}});
   }
 }
 
@@ -457,7 +460,8 @@ void RandomLog::change_override(const LimitSpec& limit) {
 
 void RandomLog::change_session() {
   if (rng_.chance(1, 30)) {
-    add(node::RemoveNode{.stamp = later(), .node = node::NodeId(3 + rng_.below(2))});
+    const std::uint64_t nodes = knows(node::kGuestsVersion) ? 6 : 2;
+    add(node::RemoveNode{.stamp = later(), .node = node::NodeId(3 + rng_.below(nodes))});
   } else if (store_.sessions().size() < 2 + rng_.below(3)) {
     const std::uint64_t start = 1 + log_.size() / 200;
     add(node::OpenSession{.node = some_node(),

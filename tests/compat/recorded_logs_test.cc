@@ -35,7 +35,7 @@ TEST_CASE("the logs of released cluster versions produce the same records and an
     CHECK(first_difference(log, {.restart_every = 50}) == "");
     ++logs;
   }
-  CHECK(logs >= 5);
+  CHECK(logs >= 6);
 }
 
 TEST_CASE("a recorded log notices a change in how entries are applied") {

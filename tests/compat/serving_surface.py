@@ -11,9 +11,9 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 
-from surface_examples import CALLS, COMMAND_LINES, OWN_LABELS, RATE, REDIS_COMMANDS, SURFACE_LIMITS, WHY, Call
+from surface_examples import CALLS, COMMAND_LINES, GUEST_CALLS, OWN_LABELS, RATE, REDIS_COMMANDS, SURFACE_LIMITS, WHY, Call
 from surface_lines import NOT_OFFERED, redis_shape, shape
-from three_nodes import NODES, PATIENCE, Cluster, Trouble, limits_file, until
+from three_nodes import GUEST, NODES, PATIENCE, Cluster, Trouble, limits_file, until
 
 SHARE = 1000  # of the limit `moved`, at the lender and the receiver of the transfers
 
@@ -49,7 +49,7 @@ def declare_limits(cluster: Cluster) -> None:
     for node in ("n1", "n2"):  # or the lender would lose its share to the receiver's demand
         cluster.answered("PUT", f"/v1/overrides/moved/{node}", {"pin": SHARE} | WHY)
     send_traffic(cluster)
-    for limit in ("api", "adapting", "slots", "servers"):
+    for limit in ("api", "adapting", "slots", "servers", "rateless"):
         cluster.await_tokens(limit)
 
 
@@ -161,6 +161,20 @@ def webhook_surface(cluster: Cluster) -> Iterator[str]:
     yield from (f"webhook: {line}" for line in lines)
 
 
+def guest_surface(cluster: Cluster) -> Iterator[str]:
+    def is_listed(**fields: object) -> bool:
+        return until(lambda: any(fields.items() <= one.items() for one in cluster.get("/v1/members")["members"]))
+
+    cluster.start_guest()
+    yield f"guest: is listed as one: {is_listed(name=GUEST, guest=True)}"
+    for call in GUEST_CALLS:
+        yield from (f"guest: {line}" for line in call_surface(cluster, call, node=GUEST))
+    yield f"guest: exit code after SIGTERM: {cluster.stop(signal.SIGTERM, GUEST)[0]}"
+    yield f"guest: has written nothing: {not any((cluster.folder / GUEST).rglob('*'))}"
+    yield f"guest: counts as left: {is_listed(name=GUEST, state='left')}"
+    yield f"guest: exit code without seeds: {cluster.run('node', '--guest', '--data', GUEST, '--check').returncode}"
+
+
 def leaving_surface(cluster: Cluster) -> Iterator[str]:
     for call in (Call("POST /v1/drain", {}), Call("POST /v1/acquire", {"limit": "api"}, 503),
                  Call("GET /readyz", status=503), Call("POST /v1/drain", {"undo": True})):
@@ -189,4 +203,5 @@ def serving_surface(cluster: Cluster, expected: set[str]) -> Iterator[str]:
     yield from commands_surface(cluster)
     yield from webhook_surface(cluster)
     yield from watcher.watch("metric ", partial(metrics_surface, cluster))
+    yield from guest_surface(cluster)
     yield from leaving_surface(cluster)

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from three_nodes import NODES, Cluster, Trouble, until
+from three_nodes import GUEST, NODES, Cluster, Trouble, until
 
 SLOW = "rate: 1/365d, burst: 1000"
 CHUNK = 50  # what a crash may cost a slow bucket: 5 % of its burst (protocol 6.3)
@@ -62,6 +62,10 @@ STORED_LIMITS = [
     "name: servers, rate: 100/s, burst: 100, adapt: {per: node, min: 5/s, latency: 50ms, watch: db}",
     f"name: partner, {SLOW}, max_pause: 24h",
     "name: waited, per: key, window: month, burst: 1000, max_pause: 24h, queue: {max_wait: 5s}",
+    "name: rateless, adapt: {per: node, min: 5/s}, priorities: {low: 0.5}",
+    "name: no-burst, per: key, rate: 10/365d, plans: {gold: {rate: 50/365d}}, keys: {acme: gold}",
+    f"name: forgiving, per: key, {SLOW}, client_reset: true, ban: {{after: 1, within: 1m, for: 3650d}}",
+    f"name: strict-forgiving, per: key, mode: strict, {SLOW}, client_reset: true",
     DELETED,
 ]
 STORED_OVERRIDES: list[tuple[str, dict[str, object]]] = [
@@ -81,6 +85,7 @@ STORED_OVERRIDES: list[tuple[str, dict[str, object]]] = [
     ("sold?key=layered", {"plan": "gold", "starts_on": 17}),
     ("sold?key=layered", {"burst": 7000, "for_ms": YEAR_MS}),
     ("sold?key=layered", {"block": True}),
+    ("no-burst?key=globex", {"rate": "30/365d"}),
 ]
 SUPPORT_REQUESTS: list[tuple[str, dict[str, object]]] = [
     ("PUT /v1/plan?key=trying", {"plan": "basic"}),
@@ -211,6 +216,26 @@ def has_one_owner(cluster: Cluster) -> int:
     return int(cluster.redis("CLIENT", "ROUTE", "slow")[1:3] == cluster.redis("CLIENT", "ROUTE", "metered")[1:3])
 
 
+def after_client_reset(cluster: Cluster) -> int:
+    cluster.redis("BRIGADE.RESET", "forgiving", "KEY", "locked")
+    return cluster.await_tokens("forgiving", "KEY", "locked") and level("forgiving", "locked")(cluster)
+
+
+def after_settling_for_guest(cluster: Cluster) -> int:
+    cluster.answered("POST", "/v1/settle", {"reservation": (cluster.folder / "guest-reservation").read_text(), "cost": 30})
+    return level("metered", "of-guest")(cluster)
+
+
+def new_guest_admits(cluster: Cluster) -> int:
+    def admits(*words: str) -> bool:
+        return until(lambda: cluster.redis("BRIGADE.ACQUIRE", *words, node=GUEST)[0] == 1)
+
+    cluster.start_guest()
+    admitted = admits("shared") and admits("quick", "KEY", "visiting") and admits("strict-keys", "KEY", "visiting")
+    cluster.stop(signal.SIGTERM, GUEST)
+    return admitted
+
+
 def use_without_text(cluster: Cluster) -> int:
     return sum(row["used"] for row in cluster.get("/v1/usage/metered")["keys"] if not row["key"])
 
@@ -294,6 +319,17 @@ READINGS = [
     Reading("paused key", is_refused_as("paused", "waited", "paused"), 1),
     Reading("one owner for all limits of a key", has_one_owner, 1),
     Reading("limit with ceilings admits", serves("servers"), 1),
+    Reading("limit without a rate admits", serves("rateless"), 1),
+    Reading("key with a default burst", level("no-burst", "a"), 6, 1),
+    Reading("plan with a default burst", level("no-burst", "acme"), 43, 3),
+    Reading("override with a default burst", level("no-burst", "globex"), 22, 2),
+    Reading("key that a client has reset", level("forgiving", "forgiven"), 900, CHUNK),
+    Reading("strict key that a client has reset", level("strict-forgiving", "forgiven"), 900),
+    Reading("banned key before a client's reset", is_refused_as("banned", "forgiving", "locked"), 1),
+    Reading("banned key after a client's reset", after_client_reset, 1000),
+    Reading("slow key spent at a guest", level("slow", "at-guest"), 930, CHUNK),
+    Reading("bill of a call at a guest", usage("metered", "at-guest", "used"), 70),
+    Reading("guest's reservation, settled now", after_settling_for_guest, 970),
     Reading("open slot", is_refused_as("no_slot", "jobs", "a"), 1),
     Reading("key with slots admits", serves("slots", "KEY", "acme"), 1),
     Reading("adaptive slots admit", serves("adapting"), 1),
@@ -303,7 +339,17 @@ READINGS = [
     Reading("hot key admits", serves("quick", "KEY", "hot"), 1),
     Reading("limit with karma admits", serves("karma"), 1),
     Reading("limit with on_isolated admits", serves("isolated"), 1),
+    Reading("new guest admits", new_guest_admits, 1),
 ]
+
+
+def spend_at_guest(cluster: Cluster) -> None:
+    """The guest stays, so the logs keep its sessions."""
+    cluster.start_guest()
+    for limit in ("slow", "metered"):
+        cluster.redis("BRIGADE.ACQUIRE", limit, "KEY", "at-guest", "COST", 70, node=GUEST)
+    reply = cluster.redis("BRIGADE.ACQUIRE", "metered", "KEY", "of-guest", "COST", 100, "RESERVE", node=GUEST)
+    (cluster.folder / "guest-reservation").write_text(reply[4])
 
 
 def fill(cluster: Cluster) -> list[str]:
@@ -332,7 +378,9 @@ def fill(cluster: Cluster) -> list[str]:
         spend(limit, key, cost)
     cluster.http("POST", "/v1/credit", TOP_UP)
     for limit, key, cost in [("sold", "over", 1150), ("sold", "prepaid", 1100), ("sold", "staff", 9000), ("sold", "tokyo", 420),
-                             ("hourly", "a", 410), ("quarterly", "a", 390), ("regional", "a", 430), *[("growing", "mallory", 600)] * 2]:
+                             ("hourly", "a", 410), ("quarterly", "a", 390), ("regional", "a", 430), *[("growing", "mallory", 600)] * 2,
+                             ("no-burst", "a", 4), ("no-burst", "acme", 7), ("no-burst", "globex", 8), ("forgiving", "forgiven", 600),
+                             ("strict-forgiving", "forgiven", 600), *[("forgiving", "locked", 600)] * 2]:
         spend(limit, key, cost)
     spend("debts", "a", 1100, "CHARGE")
     cluster.redis(*THROTTLE, 250)
@@ -364,9 +412,13 @@ def fill(cluster: Cluster) -> list[str]:
     report(cluster, "reported", 40)
     after_named_check(cluster)
     spend("waited", "a", 460, "WAIT", 1000, "CALL", "waited")
+    for limit in ("forgiving", "strict-forgiving"):
+        cluster.redis("BRIGADE.RESET", limit, "KEY", "forgiven")
+        spend(limit, "forgiven", 100)
+    spend_at_guest(cluster)
     busy_until = time.monotonic() + 4  # shares, loans, slots and a hot key at every node
     while time.monotonic() < busy_until:
-        for node in NODES:
+        for node in (*NODES, GUEST):
             for request in ({"limit": "quick", "key": "hot", "cost": 3}, {"limit": "karma"}, {"limit": "isolated"},
                             {"limit": "slots", "key": "acme"}, {"limit": "adapting"}):
                 cluster.http("POST", "/v1/acquire", request, node=node)

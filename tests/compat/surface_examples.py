@@ -32,6 +32,10 @@ LIMIT_FORMS = [
     f"{RATE}, bucket: {{predict: true}}", f"{RATE}, protect: true", "window: month, burst: 10, notify_at: [80%, credit]",
     f"{RATE}, adapt: {{per: node}}", f"{RATE}, per: key, adapt: {{per: node, min: 5/s, latency: 50ms, watch: db}}",
     "rate: 0, burst: 10, adapt: {per: node}", f"{RATE}, max_pause: 24h", "per: key, in_flight: 5, max_pause: 1m",
+    "rate: 100/m", "rate: 0.5/s", "rate: 0", "rate: 100/s, in_flight: 5",
+    "per: key, rate: 10/s, plans: {a: {rate: 5/s}}, keys: {b: {rate: 1/s}}, match: [{prefix: c, rate: 2/s}]",
+    "adapt: {per: node}", "adapt: {per: node, min: 5/s, latency: 1s, watch: db}, priorities: {low: 0.5}, shadow: true, protect: true",
+    f"{RATE}, per: key, client_reset: true", f"{RATE}, per: key, mode: strict, client_reset: true",
     "rate: 1/s, burst: 1.1e12", "rate: 1/s, burst: 1.5",
 ]
 LIMIT_NAMES = ["a.b_c:d/e-f", "cl.throttle/own", "x" * 128]
@@ -55,7 +59,11 @@ SURFACE_LIMITS = [
     "name: predicted, rate: 100/s, burst: 100, bucket: {predict: true}",
     "name: servers, rate: 1000/s, burst: 1000, adapt: {per: node, min: 500/s}",
     "name: partner, per: key, rate: 100/s, burst: 100, max_pause: 1h",
+    "name: rateless, adapt: {per: node, min: 500/s}, priorities: {low: 0.5}",
+    "name: logins, per: key, rate: 5/h, client_reset: true",
+    "name: resting, rate: 100/s, max_pause: 1h",
 ]
+ROUTE = "GET/cart#412@192.0.2.7"
 NEVER = 10 ** 6  # a cost that no limit above admits
 WHY = {"author": "ann", "reason": "why"}
 
@@ -142,6 +150,16 @@ CALLS = [
     Call("POST /v1/pause", {"limit": "partner", "key": "a", "for_ms": 3_600_000}),
     Call("POST /v1/pause", {"limit": "api", "for_ms": 1}, 400),
     Call("POST /v1/acquire", {"limit": "partner", "key": "a"}, 429),
+    Call("POST /v1/pause", {"limit": "resting", "for_ms": 3_600_000}),
+    Call("POST /v1/acquire", {"limit": "api", "wait_ms": 100, "waited_ms": 10}),
+    Call("POST /v1/acquire", {"limit": "rateless", "route": ROUTE, "queued_ms": 1, "stamped_ms": -5, "busy_ms": 2}),
+    Call("POST /v1/acquire", {"all": [{"limit": "rateless", "route": ROUTE, "queued_ms": 0}, {"limit": "api"}]}),
+    Call("POST /v1/report", {"limit": "rateless", "outcomes": [{"outcome": "ok", "latency_ms": 1.5, "route": ROUTE, "age_ms": 2.5}]}),
+    Call("GET /v1/check/rateless&route=cart&priority=low"),
+    Call("GET /v1/done/rateless&route=cart&status=200&seconds=0.01"),
+    Call("POST /v1/reset", {"limit": "logins", "key": "a", "as_client": True}),
+    Call("POST /v1/reset", {"limit": "keyed", "key": "a", "as_client": True}, 400),
+    Call("PUT /v1/overrides/logins?key=b", {"rate": "9/h"} | WHY),
     Call("POST /v1/renew", {"reservation": "$SLOT"}),
     Call("POST /v1/unban", {"limit": "tiers", "key": "nobody"}, 404),
     *(Call(f"GET {path}") for path in (
@@ -153,7 +171,9 @@ CALLS = [
         "/v1/usage/sold?over=50", "/v1/notices?limit=sold", "/v1/explain/sold?key=p", "/v1/plans", "/v1/plans?limit=metered",
         "/v1/usage/metered?key=m", "/v1/notices?limit=metered", "/v1/overrides/metered?key=m", "/v1/explain/metered?key=m",
         "/v1/limits/metered", "/v1/limits/predicted", "/v1/limits/servers", "/v1/buckets/servers", "/v1/limits/partner",
-        "/v1/bans?limit=partner", "/v1/explain/partner?key=a", "/readyz?caught_up=true")),
+        "/v1/bans?limit=partner", "/v1/explain/partner?key=a", "/readyz?caught_up=true", "/v1/limits/rateless", "/v1/limits/logins")),
+    Call("GET /v1/explain/rateless", depth=1),
+    Call("GET /v1/history/rateless", depth=1),
     Call("GET /v1/explain/servers", depth=1),
     Call("DELETE /v1/block?key=m"),
     Call("DELETE /v1/plan?key=m&at_period_end=true"),
@@ -175,6 +195,16 @@ CALLS = [
     Call("POST /v1/recover", {"shard": 0, "confirmed": False}, 409),
     Call("POST /v1/remove", {"node": "nosuch", "certify_stopped": True}, 404),
 ]
+GUEST_CALLS = [
+    Call("POST /v1/acquire", {"limit": "rateless", "route": ROUTE}),
+    Call("POST /v1/acquire", {"limit": "exact"}),
+    Call("POST /v1/acquire", {"limit": "quota", "key": "visiting"}),
+    Call("GET /v1/check/keyed&key=visiting"),
+    Call("PUT /v1/limits/one", {"rate": "2/s"}),
+    Call("GET /v1/limits/api"),
+    Call("GET /v1/usage/quota", depth=1),
+    Call("GET /v1/status", depth=1),
+]
 REDIS_COMMANDS = [
     "CL.THROTTLE user 15 30 60", "CL.THROTTLE user 15 30 60 99", "BRIGADE.ACQUIRE api", "BRIGADE.ACQUIRE nosuch",
     "BRIGADE.ACQUIRE api COST 2 WAIT 100 PRIORITY low RESERVE", "BRIGADE.ACQUIRE keyed KEY r",
@@ -189,7 +219,10 @@ REDIS_COMMANDS = [
     "BRIGADE.RENEW $SLOT", "BRIGADE.ACQUIRE slots SLOT mine", "BRIGADE.SETTLE SLOT mine slots",
     "BRIGADE.ACQUIRE metered KEY r COST 5 ID r CALL r", "BRIGADE.USED metered 3 CALL r AGE 9 KEY r COST 5 ID r",
     "BRIGADE.USED metered 1 CALL lost AGE 9 KEY r UNCHARGED", "BRIGADE.PAUSE partner 1000 KEY r", "CLIENT REMOTE",
-    "BRIGADE.ACQUIRE servers", "BRIGADE.REPORT servers left 1000",
+    "BRIGADE.ACQUIRE servers", "BRIGADE.REPORT servers left 1000", "BRIGADE.RESET logins KEY r", "BRIGADE.PEEK api QUEUE",
+    "BRIGADE.ACQUIRE api WAIT 100 WAITED 10 AGE 20 STAY 1000", "BRIGADE.ACQUIREALL api WAIT 100 WAITED 10 AGE 20 STAY 1000 AND keyed KEY w",
+    *(f"BRIGADE.{verb} rateless ROUTE {ROUTE} QUEUED 1 STAMPED -5 BUSY 2" for verb in ("ACQUIRE", "PEEK")),
+    f"BRIGADE.ACQUIREALL rateless ROUTE {ROUTE} QUEUED 0 AND api", f"BRIGADE.REPORT rateless ROUTES ok 1500 2500 {ROUTE}",
 ]
 # Command lines, and the exit code by which a program shows that it offers them.
 COMMAND_LINES = [
@@ -213,7 +246,7 @@ COMMAND_LINES = [
         "block i --reason why --for 1h --json", "unblock i --json", "usage metered --key u --json", "forget i --force --json",
         "override set servers --node n3 --no-borrow --reason why", "unban partner --key a --json",
         "plan import plans.csv --key-column key --plan-column plan --starts-on-column starts_on --time-zone-column time_zone --json",
-        "forget i --force")),
+        "forget i --force", "override set logins --key c --rate 9/h --reason why")),
     *((line, 1) for line in (
         f"acquire api --cost {NEVER}", "settle $RESERVATION 2", "buckets nosuch", "limit delete nosuch",
         "limit apply one.yaml --diff --json", "remove nosuch", "remove nosuch --certify-stopped", "restore saved",

@@ -25,6 +25,7 @@ from lib.nodes import HOST, PATIENCE, free_ports
 from lib.shifted_clock import ShiftedClock, can_shift
 
 NODES = ("n1", "n2", "n3")
+GUEST = "g1"
 MID_MONTH = datetime.datetime(2027, 1, 13, 11, 5, tzinfo=datetime.UTC)
 # Recorded directories remember their peers' addresses, so these must be addresses where no test listens.
 RECORDING_HOST = "127.0.57.1"
@@ -88,13 +89,13 @@ def read_redis(stream: BinaryIO) -> Any:
 
 
 class Cluster:
-    """Three nodes whose files are all in one folder, under relative names."""
+    """Three nodes, and at times a guest, whose files are all in one folder, under relative names."""
 
     def __init__(self, program: Path, scratch: Path, token: str, host: str) -> None:
         self.program, self.folder, self.token, self.host = program, scratch / "files", token, host
         self.folder.mkdir()
         self.clock = ShiftedClock(scratch, f"{MID_MONTH:%FT%T}")
-        self.ports = {name: dict(zip(("peer", "redis", "http"), free_ports(3), strict=True)) for name in NODES}
+        self.ports = {name: dict(zip(("peer", "redis", "http"), free_ports(3), strict=True)) for name in (*NODES, GUEST)}
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
 
     def now(self) -> datetime.datetime:
@@ -142,6 +143,12 @@ class Cluster:
         if not until(lambda: all(self.is_ready(name) for name in self.processes)):
             raise Trouble(f"the nodes are not ready after {PATIENCE} s")
 
+    def start_guest(self) -> None:
+        shared = re.findall("(?m)^(?:seed|keys|users)=.*", (self.folder / "n1.conf").read_text())
+        own = [f'{port}="{self.address(GUEST, port)}"' for port in self.ports[GUEST]]
+        (self.folder / f"{GUEST}.conf").write_text("\n".join([f"name={GUEST}", f'data="{GUEST}"', "guest=true", *own, *shared, ""]))
+        self.start(GUEST)
+
     def is_ready(self, name: str) -> bool:
         code = self.processes[name].poll()
         if code is not None:
@@ -184,13 +191,13 @@ class Cluster:
             raise Trouble(f"GET {path}: {reply.status} {reply.text.strip()}")
         return reply.json()
 
-    def redis(self, *words: object) -> Any:
+    def redis(self, *words: object, node: str = "n1") -> Any:
         """One command on a connection of its own; repeated while it is undecided and a repetition cannot charge twice."""
-        repeatable = words[0] == "BRIGADE.PEEK" or "ID" in words
+        repeatable = words[0] in ("BRIGADE.PEEK", "BRIGADE.RESET") or "ID" in words
         undecided = ("UNAVAILABLE", "TRYAGAIN", *["UNCERTAIN"] * repeatable)
         commands = ([("AUTH", self.token)] if self.token else []) + [words]
         for _ in range(int(10 * PATIENCE)):
-            with socket.create_connection((self.host, self.ports["n1"]["redis"]), PATIENCE) as connection, connection.makefile("rb") as stream:
+            with socket.create_connection((self.host, self.ports[node]["redis"]), PATIENCE) as connection, connection.makefile("rb") as stream:
                 for command in commands:
                     parts = [str(word).encode() for word in command]
                     connection.sendall(b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(p), p) for p in parts))
