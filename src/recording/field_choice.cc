@@ -42,6 +42,12 @@ constexpr auto kAddressStems =
                                      "ipaddress",
                                      "xforwardedfor",
                                      "httpxforwardedfor"});
+// Objects in which loggers describe a request. An address in another, such as `host.ip` or
+// `req.headers.client-ip`, may be the server's, or whatever a visitor has sent.
+constexpr auto kRequestObjects = std::to_array<std::string_view>(
+    {"req", "request", "http", "httprequest", "network", "connection", "socket", "meta", "context",
+     "extra", "fields", "attributes", "properties", "span"});
+constexpr std::size_t kObjectsAroundMax = 3;
 constexpr auto kOtherKeyStems =
     std::to_array<std::string_view>({"client", "clientid", "apikey", "user", "userid", "username",
                                      "tenant", "tenantid", "customer", "customerid"});
@@ -72,6 +78,21 @@ std::string letters_of(std::string_view name) {
     return static_cast<unsigned char>(c) < 0x80 && !is_digit(c) && (c < 'a' || c > 'z');
   });
   return letters;
+}
+
+// The rank of a name for a client's address. It is worse for each request's object around it.
+std::optional<std::size_t> address_rank(std::string_view name) {
+  for (std::size_t depth = 0;; ++depth) {
+    if (const auto place = place_among(kAddressStems, name_stem(name))) {
+      return depth * kAddressStems.size() + *place;
+    }
+    const std::size_t dot = name.find('.');
+    if (dot == std::string_view::npos || depth == kObjectsAroundMax ||
+        !place_among(kRequestObjects, letters_of(name.substr(0, dot)))) {
+      return std::nullopt;
+    }
+    name.remove_prefix(dot + 1);
+  }
 }
 
 bool is_date_or_epoch(std::string_view text) {
@@ -111,11 +132,12 @@ std::optional<std::size_t> FieldChooser::rank(Role role, const Field& field) con
   if (stem == "key") {
     return 0;
   }
-  if (const auto place = place_among(kAddressStems, stem)) {
+  if (const auto place = address_rank(field.name)) {
     return 1 + *place;
   }
   const auto place = place_among(kOtherKeyStems, stem);
-  return place ? std::optional(1 + kAddressStems.size() + *place) : std::nullopt;
+  constexpr std::size_t kAddressRanks = (1 + kObjectsAroundMax) * kAddressStems.size();
+  return place ? std::optional(1 + kAddressRanks + *place) : std::nullopt;
 }
 
 std::optional<Match> FieldChooser::find(Role role, std::span<const Field> fields) const {
@@ -186,7 +208,7 @@ base::Duration unit_in_name(std::string_view name) {
 }
 
 bool is_address_field(std::string_view name) {
-  return place_among(kAddressStems, name_stem(name)).has_value();
+  return address_rank(name).has_value();
 }
 
 std::optional<std::size_t> position_in(std::string_view field) {

@@ -1,6 +1,9 @@
 #include "recording/log_layout.h"
 
 #include <algorithm>
+#include <array>
+#include <functional>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -56,6 +59,52 @@ bool add_json_log_fields(std::string_view line, std::span<const std::string> wan
   return true;
 }
 
+constexpr auto kRequestIdNames =
+    std::to_array<std::string_view>({"reqId", "req.id", "req_id", "requestId", "request_id"});
+constexpr auto kMessageNames = std::to_array<std::string_view>({"msg", "message", "event"});
+// Where ids are counted up, each process has the same ones.
+constexpr auto kOriginNames =
+    std::to_array<std::string_view>({"hostname", "pid", "req.remotePort"});
+
+// Applications log several messages for a request, each with its id. An id that comes again with
+// its first message is another request's: a client has repeated it, or the server has restarted.
+class RecentRequests {
+ public:
+  // Whether an earlier line has told of this line's request.
+  bool repeats(const std::vector<Field>& fields, std::string_view key) {
+    const std::string id = values_of(fields, kRequestIdNames);
+    if (id.find_first_not_of("-\n") == std::string::npos) {
+      return false;
+    }
+    if (newer_.size() == kKept) {
+      older_ = std::exchange(newer_, {});
+    }
+    const std::hash<std::string> hash;
+    const std::size_t request = hash((id + values_of(fields, kOriginNames)).append(key));
+    const std::size_t message = hash(values_of(fields, kMessageNames));
+    newer_.insert(older_.extract(request));
+    return newer_.try_emplace(request, message).first->second != message;
+  }
+
+ private:
+  static constexpr std::size_t kKept = 10'000;
+
+  static std::string values_of(const std::vector<Field>& fields,
+                               std::span<const std::string_view> names) {
+    std::string values;
+    for (const std::string_view name : names) {
+      if (const Field* const field = field_named(fields, name)) {
+        values.append(field->value).append("\n");
+      }
+    }
+    return values;
+  }
+
+  // The first message of each request, both as hashes.
+  std::unordered_map<std::size_t, std::size_t> newer_;
+  std::unordered_map<std::size_t, std::size_t> older_;
+};
+
 // Turns the lines of a log into fields.
 class LogParser {
  public:
@@ -65,6 +114,9 @@ class LogParser {
   // From now on other fields may be left out.
   void want_only(const FieldNames& names) {
     wanted_ = {names.time, names.key, names.amount, names.priority, names.time_of_day, "logger"};
+    wanted_.insert(wanted_.end(), kRequestIdNames.begin(), kRequestIdNames.end());
+    wanted_.insert(wanted_.end(), kMessageNames.begin(), kMessageNames.end());
+    wanted_.insert(wanted_.end(), kOriginNames.begin(), kOriginNames.end());
   }
 
   // False if the line is of another format, or no request.
@@ -111,7 +163,11 @@ class LogLayout : public Layout {
     parser_.want_only(names);
   }
 
-  std::optional<Problem> read(std::size_t, std::string_view line, RecordTexts& texts) override {
+  std::optional<Problem> read(std::size_t number, std::string_view line,
+                              RecordTexts& texts) override {
+    if (number == 1) {
+      requests_ = {};
+    }
     if (base::trim_blanks(line).empty()) {
       return Problem{};
     }
@@ -139,6 +195,10 @@ class LogLayout : public Layout {
     if (key != nullptr) {
       texts.key = key->value.empty() ? kNoClient : std::string_view(key->value);
     }
+    // A cost may be known only in a request's last line.
+    if (is_trace_ && requests_.repeats(parser_.fields(), texts.key) && amount == nullptr) {
+      return Problem{Problem::Kind::kNoRecord, "the same request again in " + excerpt(line)};
+    }
     if (amount != nullptr) {
       // The common log format writes "-" for no bytes.
       texts.amount = is_trace_ && amount->value == "-" ? "0" : base::trim_blanks(amount->value);
@@ -153,6 +213,7 @@ class LogLayout : public Layout {
  private:
   LogParser parser_;
   bool is_trace_;
+  RecentRequests requests_;
   std::string joined_time_;
 };
 

@@ -122,6 +122,69 @@ TEST_CASE("a server's own messages in JSON do not hide its access log") {
   CHECK(requests_in("{\"exported\":true}\nt_s,key\n0,a\n") == "0 a 1");
 }
 
+TEST_CASE("a client's address is found in the objects that describe a request, and in no others") {
+  for (const std::string fields : {
+           R"("req":{"remoteAddress":"CLIENT","headers":{"client-ip":"10.0.0.9"}})",
+           R"("meta":{"req":{"ip":"CLIENT"}},"host":{"ip":"10.0.0.9"})",
+           R"("network":{"client":{"ip":"CLIENT"}})",
+           R"("attributes":{"client.address":"CLIENT:4711"})",
+           R"("context":{"client_ip":"10.0.0.9"},"remote_addr":"CLIENT")",
+           R"("upstream":{"remote_addr":"10.0.0.9"},"user":"CLIENT")",
+       }) {
+    CAPTURE(fields);
+    CHECK(requests_in(log_of(R"({"time":18040581SS000,)" + fields + "}")) ==
+          "0 192.0.2.1 1|2 192.0.2.2 1");
+  }
+}
+
+// A line of the logger pino, at this second. `more` describes the request.
+std::string pino_line(int second, const std::string& more, const std::string& message) {
+  return R"({"level":30,"time":)" + std::to_string(1804058100 + second) + "000," + more +
+         R"(,"msg":")" + message + "\"}\n";
+}
+
+TEST_CASE("a request counts once, however many lines an application logs for it") {
+  const std::string start = pino_line(0, R"("pid":1)", "Server listening");
+  SUBCASE("Fastify names the client again with an error, and numbers anew after a restart") {
+    const std::string id = R"("reqId":"req-1")";
+    const std::string request = id + R"(,"req":{"remoteAddress":"192.0.2.1"})";
+    const std::string log =
+        start + pino_line(1, request, "incoming request") + pino_line(2, request, "no database") +
+        pino_line(2, id, "request completed") + start + pino_line(4, request, "incoming request");
+    CHECK(requests_in(log) == "0 192.0.2.1 1|3 192.0.2.1 1");
+    CHECK(warnings_about(log).ends_with("f: 4 lines skipped, 2 read\n"));
+  }
+  SUBCASE("pino-http names it in every line, and each process has its own numbers") {
+    const std::string first = R"("pid":1,"req":{"id":1,"remoteAddress":"192.0.2.1"})";
+    const std::string second = R"("pid":2,"req":{"id":1,"remoteAddress":"192.0.2.1"})";
+    CHECK(requests_in(start + pino_line(1, first, "loading") +
+                      pino_line(2, second, "request completed") + pino_line(3, first, "saving") +
+                      pino_line(4, first, "request completed")) == "0 192.0.2.1 1|1 192.0.2.1 1");
+  }
+  SUBCASE("also in a text log, and in one that exceeds the sample") {
+    std::string log;
+    for (int i = 0; i < 25'000; ++i) {
+      log += "t=1 ip=192.0.2.1 event=started request_id=" + std::to_string(i + 1) + "\n";
+      log += "t=1 ip=192.0.2.1 event=finished request_id=" + std::to_string(i) + "\n";
+    }
+    CHECK(warnings_about(log).find("24999 lines skipped, 25001 read") != std::string::npos);
+  }
+}
+
+TEST_CASE("lines with the same request id all count unless they are one request's") {
+  for (const char* second : {
+           R"("ip":"192.0.2.1","request_id":"7","msg":"a")",  // a client repeats its id
+           R"("ip":"192.0.2.2","request_id":"7","msg":"b")",
+           R"("ip":"192.0.2.1","request_id":"7","msg":"b","tokens":5)",
+       }) {
+    CAPTURE(second);
+    CHECK(warnings_about(pino_line(0, R"("ip":"192.0.2.1","request_id":"7")", "a") +
+                         R"({"time":1804058101000,)" + second + "}") == "");
+  }
+  const std::string no_id = R"("ip":"192.0.2.1","request_id":"-")";
+  CHECK(warnings_about(pino_line(0, no_id, "GET /a") + pino_line(1, no_id, "GET /b")) == "");
+}
+
 TEST_CASE("requests without a client are told") {
   CHECK(warnings_about(log_of(kEnvoy) + line_of(kEnvoy, "-", "13"))
             .starts_with("f: 1 of 3 requests name no client"));
