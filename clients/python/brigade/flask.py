@@ -8,7 +8,9 @@
     @RouteLimit(client, "export", lambda request: current_user.id)
 """
 
+import asyncio
 import functools
+import traceback
 
 from ._arrivals import UNMATCHED, wsgi_addresses, wsgi_wait
 from ._calls import end_calls, report_first_byte
@@ -80,45 +82,71 @@ class RouteLimit(RateLimit):
         Reserving.is_on = True
 
     def __call__(self, view):
-        from flask import current_app, make_response, request
+        from flask import current_app, request
 
         @functools.wraps(view)
         def limited(*args, **kwargs):
             def respond():
-                refusal = self._guard()
-                return make_response(refusal) if refusal else current_app.ensure_sync(view)(*args, **kwargs)
+                if refusal := self._guard():
+                    raise _refusing(*refusal)
+                is_awaited = asyncio._get_running_loop() is not None  # by an async decorator above
+                return (view if is_awaited else current_app.ensure_sync(view))(*args, **kwargs)
 
             return respond() if CALLS in request.environ else self._ending_calls(respond)
 
         return limited
 
     def _ending_calls(self, respond):
-        """In an application without RateLimit, which would do that."""
-        from flask import make_response, request
-        from werkzeug.exceptions import HTTPException
+        """In an application without RateLimit, which would do that. The view's value is no response yet."""
+        from flask import after_this_request, request
         calls = request.environ[CALLS] = []
-        try:
-            response = respond()
-            if not calls:
-                return response
-            response = make_response(response)
-        except BaseException as error:
+        failure = None
+
+        def end(response):
             for call in calls:
-                call.status = error.get_response().status_code if isinstance(error, HTTPException) else 500
-            end_calls(calls, error)
+                call.status = response.status_code
+            if calls and not failure and response.is_streamed and request.method != "HEAD" and response.status_code not in (204, 304):
+                report_first_byte(calls)
+                if self._serverless:  # its last byte must not complete it
+                    del response.headers["Content-Length"]
+                response.response = Body(response.response, calls.copy())
+                calls.clear()
+            end_calls(calls, failure)
+            return response
+
+        def close(close_request=request.close):
+            """Flask makes no response for an exception that it propagates."""
+            end_calls(calls, failure or RuntimeError())
+            close_request()
+
+        request.close = close
+        try:
+            return respond()
+        except BaseException as error:
+            failure = error
             raise
         finally:
-            del request.environ[CALLS]
-        for call in calls:
-            call.status = response.status_code
-        report_first_byte(calls)
-        if response.is_streamed and request.method != "HEAD" and response.status_code not in (204, 304):
-            if self._serverless:  # its last byte must not complete it
-                del response.headers["Content-Length"]
-            response.response = Body(response.response, calls)
-        else:
-            end_calls(calls)
+            after_this_request(end)
+
+
+def _refusing(body, status, headers):
+    """An exception, because a decorator above would take a response for the view's value. Whatever catches it, the visitor is refused."""
+    from flask import after_this_request, make_response
+    from werkzeug.exceptions import HTTPException
+    refusal = make_response(body, status, headers)
+    for frame, _ in traceback.walk_stack(None):  # @cross_origin adds its headers only to what is returned
+        if frame.f_globals.get("__name__") == "flask_cors.decorator" and "options" in frame.f_locals:
+            frame.f_globals["set_cors_headers"](refusal, frame.f_locals["options"])
+
+    @after_this_request
+    def restore(response):
+        response.status_code, response.direct_passthrough = status, False
+        response.set_data(body)
+        response.headers.remove("Content-Encoding")
+        response.headers.update(refusal.headers)
         return response
+
+    return HTTPException(response=refusal)  # without a code, it passes the application's error handlers
 
 
 def _discarding_upload(response):
