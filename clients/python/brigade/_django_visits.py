@@ -7,7 +7,7 @@ So the cancellation is held back from all but an async view, which gets it as us
 import asyncio
 import contextvars
 import functools
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Any
 
 import asgiref.sync
@@ -19,6 +19,10 @@ class Visit:
     def __init__(self) -> None:
         self.has_left = False
         self._view: asyncio.Task[Any] | None = None  # while an async view runs
+
+    @staticmethod
+    def of(request: Any) -> "Visit":
+        return getattr(request, "brigade_visit", None) or Visit()
 
     def respond(self, get_response: Callable[[Any], Any], request: Any) -> Any:
         """If the visitor has left, the caller must raise CancelledError, or Django would stream to nobody."""
@@ -59,6 +63,37 @@ class Visit:
             self._view.cancel()
 
 
+async def in_thread(work: Callable[[], Any]) -> tuple[Any, bool]:
+    """Returns its result, and whether this task was cancelled meanwhile."""
+    task, was_cancelled = asyncio.ensure_future(sync_to_async(work)()), False
+    while not task.done():
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError:
+            was_cancelled = True
+    return task.result(), was_cancelled
+
+
+async def begin_anyway(request: Any, decide: Callable[[], Any], view: Callable[[Any], Awaitable[Any]]) -> Any:
+    """The view is given what `decide` returns. It begins even if the task is cancelled meanwhile, since the request may be billed."""
+    decision, was_cancelled = await in_thread(decide)
+    if not (was_cancelled and (task := asyncio.current_task())):
+        return await view(decision)
+
+    def cancel_again() -> None:
+        getattr(task, "uncancel", int)()  # asyncio.timeout() counts cancellations, from Python 3.11 on
+        task.cancel()
+
+    later = asyncio.get_running_loop().call_soon(cancel_again)
+    try:
+        response = await view(decision)
+    finally:
+        later.cancel()
+    if not Visit.of(request).has_left:  # otherwise the middleware raises it, once it has seen the status
+        raise asyncio.CancelledError
+    return response
+
+
 def server_loop() -> asyncio.AbstractEventLoop | None:
     """The event loop that waits for this thread. asgiref does not document where it keeps that."""
     loop = getattr(getattr(asgiref.sync.SyncToAsync, "threadlocal", None), "main_event_loop", None)
@@ -69,17 +104,15 @@ def server_loop() -> asyncio.AbstractEventLoop | None:
 def watch_async_views() -> bool:
     """Returns whether it can: Django does not document this hook, and the asgiref of Django 4.1 is too old.
     process_view() would be too early: those of later middlewares, such as the CSRF check, come between it and the view."""
-    make_view_atomic = getattr(ASGIHandler, "make_view_atomic", None)
     iscoroutinefunction = getattr(asgiref.sync, "iscoroutinefunction", None)
-    if make_view_atomic is None or iscoroutinefunction is None:
+    if not hasattr(ASGIHandler, "make_view_atomic") or iscoroutinefunction is None:
         return False
 
     def make_view(handler: Any, callback: Any) -> Any:
-        view = make_view_atomic(handler, callback)
+        view = super(ASGIHandler, handler).make_view_atomic(callback)
 
         async def watched(request: Any, /, *args: Any, **kwargs: Any) -> Any:
-            visit = getattr(request, "brigade_visit", None) or Visit()
-            return await visit.run_view(lambda: view(request, *args, **kwargs))
+            return await Visit.of(request).run_view(lambda: view(request, *args, **kwargs))
 
         return watched if iscoroutinefunction(view) else view
 

@@ -14,11 +14,10 @@ import time
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from typing import Any, TypeVar, cast
 
-import asgiref.sync
-
 from ._arrivals import ENTERED, UNMATCHED, Wait, since_entered, since_stamp, wsgi_addresses, wsgi_wait
 from ._calls import Call, end_calls, is_serverless, report_first_byte
-from ._django_visits import Visit, server_loop
+from ._django_views import ROUTE_LIMITS, Respond, frame_views, framed, is_async
+from ._django_visits import Visit, begin_anyway, server_loop
 from ._exemptions import is_preflight
 from ._http import HttpLimit, Verdict
 from ._loop_lag import lag_of
@@ -59,16 +58,19 @@ class RateLimit(HttpLimit):
         note_verdict(request.META, verdict, beside_route=False)
         request.brigade_calls = verdict.calls
         visit = Visit()
-        return self._serve(request, verdict, visit, lambda: visit.respond(self._get_response, request))
+        return self._serve(request, verdict, lambda: visit.respond(self._get_response, request), visit)
 
-    def _serve(self, request: Any, verdict: Verdict, visit: Visit, respond: Callable[[], Any]) -> Any:
+    def _serve(self, request: Any, verdict: Verdict, respond: Respond, visit: Visit | None = None) -> Any:
         try:
             response = respond()
+            if not hasattr(response, "status_code"):  # a view that is called directly may return anything
+                end_calls(verdict.calls)
+                return response
             for call in verdict.calls:
                 call.status = response.status_code
                 if response.headers.get("Brigade-Reason") == BUSY:
                     call.outcome = "ignore"
-            if visit.has_left:
+            if visit and visit.has_left:
                 raise asyncio.CancelledError
         except BaseException as error:
             end_calls(verdict.calls, error)
@@ -138,29 +140,43 @@ class RouteLimit(RateLimit):
         HttpLimit.__init__(self, client, limit, key, **options)
         Reserving.is_on = True
         self._connect()
+        frame_views()
 
     def __call__(self, view: View) -> View:
         def limited(request: Any, /, *args: Any, **kwargs: Any) -> Any:
-            return self._guard(request, lambda: view(request, *args, **kwargs))
+            refusal = self._guard(request)
+            return view(request, *args, **kwargs) if refusal is None else refusal
 
         async def limited_async(request: Any, /, *args: Any, **kwargs: Any) -> Any:
-            return await asgiref.sync.sync_to_async(self._guard)(request, lambda: asgiref.sync.async_to_sync(view)(request, *args, **kwargs))
+            async def respond(refusal: Any) -> Any:
+                return await view(request, *args, **kwargs) if refusal is None else refusal
 
-        is_async = getattr(asgiref.sync, "iscoroutinefunction", None) or asyncio.iscoroutinefunction
-        return cast("View", functools.wraps(view)(limited_async if is_async(view) else limited))
+            return await begin_anyway(request, lambda: self._guard(request), respond)
 
-    def _guard(self, request: Any, view: Callable[[], Any]) -> Any:
-        def respond() -> Any:
+        return cast("View", functools.wraps(view)(framed(limited_async if is_async(view) else limited)))
+
+    def _guard(self, request: Any) -> Any:
+        """Returns the refusal, if any. The rest is done once the decorators above have made a response of the view's value."""
+        verdict = self._judge(request, request.path_info)
+        note_verdict(request.META, verdict, beside_route=True)
+        request.META[ROUTE_LIMITS].append(functools.partial(self._conclude, verdict))
+        return self._refuse(request, verdict) if verdict.status else None
+
+    def _conclude(self, verdict: Verdict, request: Any, respond: Respond) -> Any:
+        def noting_status() -> Any:
             try:
-                return view()
+                return respond()
             except Exception as error:
                 for call in verdict.calls:
                     call.status = _status_of(error)
                 raise
 
-        verdict = self._judge(request, request.path_info)
-        note_verdict(request.META, verdict, beside_route=True)
-        return self._refuse(request, verdict) if verdict.status else self._serve(request, verdict, Visit(), respond)
+        if not verdict.status:
+            return self._serve(request, verdict, noting_status)
+        with contextlib.suppress(Exception):  # a decorator above may have taken the refusal for the view's value
+            if (response := respond()).status_code == verdict.status:
+                return response
+        return self._refuse(request, verdict)
 
 
 def _status_of(error: Exception) -> int:

@@ -1,0 +1,79 @@
+"""Puts a frame around each view and all its decorators. Only there does a route's limit see the response that the view's value becomes."""
+
+import asyncio
+import functools
+from collections.abc import Callable
+from typing import Any
+
+import asgiref.sync
+from django.core.handlers.base import BaseHandler
+
+from ._django_visits import Visit, in_thread
+
+ROUTE_LIMITS = "brigade.route_limits"  # in a request's META, inside the frame: a Conclusion for each limit that was asked
+
+Respond = Callable[[], Any]  # returns the response, or raises what the view has raised
+Conclusion = Callable[[Any, Respond], Any]  # is given the request, and returns its response
+
+_is_coroutine_function = getattr(asgiref.sync, "iscoroutinefunction", None) or asyncio.iscoroutinefunction
+
+
+def is_async(view: Any) -> bool:
+    """The `dispatch` of a class with async handlers is a plain method that returns a coroutine. method_decorator binds it in a partial."""
+    method = getattr(view, "func", view)
+    is_dispatch = getattr(view, "__name__", "") == "dispatch"
+    return bool(_is_coroutine_function(view) or (is_dispatch and getattr(getattr(method, "__self__", None), "view_is_async", False)))
+
+
+def framed(view: Callable[..., Any]) -> Callable[..., Any]:
+    """Only the outermost frame of a request does anything."""
+    def run(request: Any, /, *args: Any, **kwargs: Any) -> Any:
+        if ROUTE_LIMITS in request.META:
+            return view(request, *args, **kwargs)
+        request.META[ROUTE_LIMITS] = []
+        try:
+            respond = _returning(view(request, *args, **kwargs))
+        except BaseException as error:  # noqa: BLE001 (it is raised again)
+            respond = _raising(error)
+        return _conclude(request, request.META.pop(ROUTE_LIMITS), respond)
+
+    async def run_async(request: Any, /, *args: Any, **kwargs: Any) -> Any:
+        if ROUTE_LIMITS in request.META:
+            return await view(request, *args, **kwargs)
+        request.META[ROUTE_LIMITS] = []
+        try:
+            respond = _returning(await view(request, *args, **kwargs))
+        except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001 (it is raised again)
+            respond = _raising(error)
+        if not (conclusions := request.META.pop(ROUTE_LIMITS)):
+            return respond()
+        response, was_cancelled = await in_thread(lambda: _conclude(request, conclusions, respond))  # the client blocks
+        if was_cancelled and not Visit.of(request).has_left:
+            raise asyncio.CancelledError
+        return response
+
+    return run_async if _is_coroutine_function(view) else run
+
+
+def _returning(value: object) -> Respond:
+    return lambda: value
+
+
+def _raising(error: BaseException) -> Respond:
+    def respond() -> Any:
+        raise error
+
+    return respond
+
+
+def _conclude(request: Any, conclusions: list[Conclusion], respond: Respond) -> Any:
+    for conclusion in reversed(conclusions):
+        respond = functools.partial(conclusion, request, respond)
+    return respond()
+
+
+@functools.cache
+def frame_views() -> None:
+    """Django does not document this hook. Without it, as for a view that a test calls directly, each RouteLimit is its own frame."""
+    if make_view_atomic := getattr(BaseHandler, "make_view_atomic", None):
+        BaseHandler.make_view_atomic = lambda handler, view: framed(make_view_atomic(handler, view))
