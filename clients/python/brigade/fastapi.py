@@ -25,6 +25,7 @@ from ._outcomes import BUSY
 from ._route_limits import Reserving, note_verdict
 
 _ROUTE_LIMITS = "brigade.route_limits"  # in a request's scope: takes the client and the Verdict of a RouteLimit that admits it
+_REFUSALS = "brigade.refusals"  # there too: a list for the Refusal of a RouteLimit
 _KEYS = "brigade.keys"  # there too: what the dependencies of a RouteLimit have returned
 _MAY_HAVE_LEFT_AFTER = 0.15  # seconds; a node takes no quicker request for a timeout
 
@@ -105,7 +106,7 @@ class RouteLimits:
     async def __call__(self, scope, receive, send):
         if scope["type"] != "http":
             return await self.app(scope, receive, _draining(self, self._clients, send) if scope["type"] == "lifespan" else send)
-        verdicts, calls = [], []
+        verdicts, calls, refusals = [], [], []
 
         def admit(client, verdict):
             if isinstance(client, BaseClient):
@@ -115,9 +116,12 @@ class RouteLimits:
                 call.status = 500
                 calls.append(call)
 
+        def pass_on(message):
+            return refusals[0].insist(message, answer) if refusals else answer(message)
+
         self._lifespan_recurs = "aws.event" in scope
-        scope[_ROUTE_LIMITS] = admit
-        return await _serve(calls, self.app, scope, receive, _adding(verdicts, send))
+        scope[_ROUTE_LIMITS], scope[_REFUSALS], answer = admit, refusals, _adding(verdicts, send)
+        return await _serve(calls, self.app, scope, receive, pass_on)
 
 
 class RouteLimit(HttpLimit):
@@ -148,7 +152,8 @@ class RouteLimit(HttpLimit):
         note_verdict(scope, verdict, beside_route=True)
         if verdict.status:
             from ._asgi_refusal import Refusal
-            raise Refusal(scope, verdict)
+            scope[_REFUSALS].append(refusal := Refusal(scope, verdict))
+            raise refusal
         scope[_ROUTE_LIMITS](self.client, verdict)
 
     def _wait_of(self, request):
