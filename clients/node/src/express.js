@@ -13,15 +13,14 @@ function routeLimit(options) {
 
 function middlewareOf(gate) {
   return async (req, res, next) => {
-    let verdict;
-    try {
-      verdict = await gate.judge(req, res, res);
+    try { // Express 4 does not catch what an async function throws
+      const {headers, refusal} = await gate.judge(req, res, res);
+      if (!res.headersSent) Object.entries(headers).forEach(([name, value]) => res.set(name, value));
+      if (refusal) return res.headersSent ? res : res.status(refusal.status).type(refusal.type).send(refusal.body);
     } catch (error) {
       return next(error);
     }
-    const {headers, refusal} = verdict;
-    if (!res.headersSent) Object.entries(headers).forEach(([name, value]) => res.set(name, value));
-    return refusal ? res.status(refusal.status).type(refusal.type).send(refusal.body) : next();
+    return next();
   };
 }
 

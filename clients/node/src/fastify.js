@@ -19,9 +19,9 @@ function hookOf(gate) {
   return (/** @type {any} */ request, /** @type {any} */ reply, /** @type {(error?: unknown) => void} */ done) => {
     gate.judge(request, reply, reply.raw).then(({headers, refusal}) => {
       reply.headers(headers);
-      if (refusal) reply.code(refusal.status).type(refusal.type).send(refusal.body);
-      else done();
-    }, done);
+      if (refusal && !reply.sent && !reply.raw.headersSent) reply.code(refusal.status).type(refusal.type).send(refusal.body);
+      return !refusal;
+    }).then((passes) => passes && done(), done);
   };
 }
 

@@ -299,6 +299,9 @@ public final class RateLimitFilter implements Filter {
         if (isForRoute) {
             Ending.refund(request);
         }
+        if (response.isCommitted()) { // a filter before this one has answered
+            return;
+        }
         boolean isLimited = (decisions.decided() || decisions.reason() != null) && !SERVER_BUSY.equals(decisions.reason());
         response.setStatus(isLimited ? TOO_MANY_REQUESTS : HttpServletResponse.SC_SERVICE_UNAVAILABLE);
         if (decisions.retryAfterMs() >= 0) {
