@@ -28,7 +28,7 @@ func (c *Client) WantsArrival(limit string) bool {
 
 // AcquireArrived is AcquireAll for a middleware, which must call Begin for each result. The arrival may be nil.
 func (c *Client) AcquireArrived(ctx context.Context, parts []Part, arrival *Arrival) (Decisions, error) {
-	return c.acquireAll(ctx, parts, 0, arrival)
+	return c.acquireAll(ctx, parts, 0, arrival, false)
 }
 
 func (a *Arrival) routeWord() string {

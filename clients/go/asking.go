@@ -21,6 +21,7 @@ type command struct {
 	arrival       *Arrival      // of a middleware's acquire, or nil
 	holds         bool          // its answer is likely to call for a settlement
 	attempts      []*attempt    // that may have arrived, but were not decided
+	answered      *attempt      // that a node has decided
 	goesOn        func() bool   // of a call that waits: whether it may ask again
 	lingersUntil  time.Time     // and until when an attempt that it gave up may be in its way
 	onSent        func()        // is also called if that has failed
@@ -90,6 +91,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		case []any:
 			c.failovers.Add(rejected.overrule())
 			node.setFailed(time.Time{})
+			asked.answered = tried
 			return node, answer, nil
 		case int: // of BRIGADE.REPORT, BRIGADE.RENEW, BRIGADE.PAUSE or BRIGADE.RESET
 			c.failovers.Add(rejected.overrule())

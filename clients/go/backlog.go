@@ -29,6 +29,7 @@ const (
 type taking struct {
 	limit, key, cost, id, priority string
 	reserve, charge                bool
+	refundable                     bool // it may be taken back in full
 }
 
 // attempt is an acquire as it is sent to one node. Its random name is its CALL if isNamed, and its SLOT if namesSlot.
@@ -107,7 +108,8 @@ func (j *job) reservation() string {
 
 func (j *job) dueAfter(now time.Time) time.Time {
 	words := j.words(now)
-	needsEnd := j.attempt.parts[j.index].reserve || words != nil && words[0] != reporting // a fixed cost does not
+	part := j.attempt.parts[j.index]
+	needsEnd := part.reserve || part.refundable || words != nil && words[0] != reporting // a fixed cost does not
 	if j.isUnclaimed || j.isHeld && needsEnd {
 		return j.since.Add(held)
 	} else if j.attempt.answer == nil {
@@ -173,8 +175,7 @@ func (b *backlog) settle(words []string, now time.Time) {
 // giveUp returns the names of the calls, for hold and end. Unless the attempt isServed, only these two make them count.
 func (b *backlog) giveUp(a *attempt, now time.Time, served bool) (names []string) {
 	for i, part := range a.parts {
-		call := &job{name: a.name + "/" + strconv.Itoa(i), since: a.sent, size: jobBytes + len(part.key) + len(part.id),
-			attempt: a, index: i, limit: part.limit, cost: "0", outcome: Ignore, awaitedUntil: now.Add(awaited)}
+		call := newCall(a, i, now)
 		if served {
 			call.served, call.isHeld, call.cost, call.claimedUntil = true, part.reserve, part.cost, now.Add(claimed)
 			call.isUnclaimed = !a.isServed.Load()
@@ -183,6 +184,31 @@ func (b *backlog) giveUp(a *attempt, now time.Time, served bool) (names []string
 		b.addCall(call, now)
 	}
 	return names
+}
+
+func newCall(a *attempt, index int, now time.Time) *job {
+	part := a.parts[index]
+	return &job{name: a.name + "/" + strconv.Itoa(index), since: a.sent, size: jobBytes + len(part.key) + len(part.id),
+		attempt: a, index: index, limit: part.limit, cost: "0", outcome: Ignore, awaitedUntil: now.Add(awaited)}
+}
+
+// keep is for a refundable part that a strict limit has admitted. If it is not reserved, it returns a name by which end can take it back.
+func (b *backlog) keep(a *attempt, index int, now time.Time) string {
+	call, part := newCall(a, index, now), a.parts[index]
+	if call.reservation() == "" {
+		call.served, call.isHeld, call.cost, call.claimedUntil = true, true, part.cost, now.Add(claimed)
+		b.add(call, call.dueAfter(now))
+		return call.name
+	}
+	if b.limits.of(part.limit).hasWindow == unknown { // the report of a free call changes no bill, and its answer tells
+		b.limits.noteWindow(part.limit, false)
+		words := []string{reporting, part.limit, "0", "CALL", newName(), "AGE", "0", "COST", "0"}
+		if part.key != "" {
+			words = append(words, "KEY", part.key)
+		}
+		b.add(&job{name: newName(), since: now, size: call.size, command: words, isGuess: true, limit: part.limit}, now)
+	}
+	return ""
 }
 
 // hear takes an answer that nobody waits for, or a silence if it is lost.
@@ -303,6 +329,7 @@ func (b *backlog) answered(j *job, answer any, now time.Time, n *node, hasOthers
 	case silence, unsent:
 		isFinal = false
 	case string:
+		b.limits.noteWindow(j.limit, answer != "no_quota")
 		if delete(b.noQuota, j.limit); answer == "no_quota" {
 			b.noQuota[j.limit] = now
 		}

@@ -48,7 +48,7 @@ type Decision struct {
 	Repeated bool `json:"repeated,omitempty"` // the limit had counted its ID before
 
 	reserved string // the cost of the reservation
-	call     string // names an undecided call in the backlog
+	call     string // names an undecided or refundable call in the backlog
 	route    string // under which a ceiling wants to hear of the first byte; empty: it does not
 }
 
@@ -185,7 +185,7 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, cos
 	}
 	asked := &command{words: c.withReason(words), timeout: timeout, wait: time.Duration(request.WaitMs) * time.Millisecond,
 		limit: limit, key: request.Key,
-		parts: []taking{{limit, keyWord(request.Key), cost, keyWord(request.ID), request.Priority, request.Reserve, request.Charge}}}
+		parts: []taking{{limit, keyWord(request.Key), cost, keyWord(request.ID), request.Priority, request.Reserve, request.Charge, false}}}
 	asked.once = request.ID == "" // a strict limit charges an id once, however often it comes
 	asked.holds = request.Reserve || asked.once && !request.Charge && c.limits.of(limit).mayHaveSlots()
 	if err := asked.choose(ctx); err != nil {

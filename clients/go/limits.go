@@ -12,6 +12,23 @@ type limitFacts struct {
 	source       string // local for a spread limit, home or strict for one with an owner; empty: unknown
 	withoutSlots bool
 	adapts       bool // it has asked for a report, or a ceiling has refused
+	isSlow       fact // it takes about an hour or more to refill, for any key so far
+	hasWindow    fact // only the answer to a report tells
+}
+
+type fact int
+
+const (
+	unknown fact = iota
+	no
+	yes
+)
+
+func factOf(is bool) fact {
+	if is {
+		return yes
+	}
+	return no
 }
 
 func (f limitFacts) mayHaveSlots() bool {
@@ -26,31 +43,48 @@ func (l *limits) of(name string) limitFacts {
 
 // note learns from a decision. showsSlot: an admission of its request has a reservation only if it took a slot.
 func (l *limits) note(name string, decision Decision, showsSlot bool) {
-	before := l.of(name)
-	facts := before
-	if decision.Source != "borrowed" && decision.Source != "shadow" { // those do not tell the limit's kind
-		facts.source = decision.Source
-	}
-	if showsSlot && decision.Admitted {
-		facts.withoutSlots = decision.Reservation == ""
-	}
-	if facts.adapts = facts.adapts || decision.WantsReport; facts != before {
-		l.set(name, facts)
-	}
+	l.learn(name, func(facts limitFacts) limitFacts {
+		if decision.Source != "borrowed" && decision.Source != "shadow" { // those do not tell the limit's kind
+			facts.source = decision.Source
+		}
+		if showsSlot && decision.Admitted {
+			facts.withoutSlots = decision.Reservation == ""
+		}
+		facts.adapts = facts.adapts || decision.WantsReport
+		return facts
+	})
 }
 
 func (l *limits) noteCeiling(name string) {
-	if facts := l.of(name); !facts.adapts {
+	l.learn(name, func(facts limitFacts) limitFacts {
 		facts.adapts = true
-		l.set(name, facts)
-	}
+		return facts
+	})
 }
 
-func (l *limits) set(name string, facts limitFacts) {
+func (l *limits) noteSlow(name string, is bool) {
+	l.learn(name, func(facts limitFacts) limitFacts {
+		facts.isSlow = factOf(is || facts.isSlow == yes) // another key may have the terms of a quota
+		return facts
+	})
+}
+
+func (l *limits) noteWindow(name string, has bool) {
+	l.learn(name, func(facts limitFacts) limitFacts {
+		facts.hasWindow = factOf(has)
+		return facts
+	})
+}
+
+// learn takes the write lock only for news.
+func (l *limits) learn(name string, change func(limitFacts) limitFacts) {
+	if before := l.of(name); change(before) == before {
+		return
+	}
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.known == nil || len(l.known) >= limitsMax {
 		l.known = map[string]limitFacts{}
 	}
-	l.known[name] = facts
+	l.known[name] = change(l.known[name])
 }

@@ -31,15 +31,15 @@ type Decisions struct {
 
 // AcquireAll takes the tokens of all parts, or of none. It waits for tokens for up to waitMs.
 func (c *Client) AcquireAll(ctx context.Context, parts []Part, waitMs int) (Decisions, error) {
-	return c.acquireAll(ctx, parts, waitMs, nil)
+	return c.acquireAll(ctx, parts, waitMs, nil, false)
 }
 
-func (c *Client) acquireAll(ctx context.Context, parts []Part, waitMs int, arrival *Arrival) (Decisions, error) {
+func (c *Client) acquireAll(ctx context.Context, parts []Part, waitMs int, arrival *Arrival, refundable bool) (Decisions, error) {
 	if len(parts) == 0 {
 		return Decisions{}, &RequestError{"ERR", "expected at least one part"}
 	}
 	if len(parts) > 1 || c.lacksAllUntil.Load() <= time.Now().UnixNano() {
-		decisions, err := c.decideAll(ctx, parts, waitMs, arrival)
+		decisions, err := c.decideAll(ctx, parts, waitMs, arrival, refundable)
 		var wrong *RequestError
 		if len(parts) > 1 || !errors.As(err, &wrong) || !strings.HasPrefix(wrong.Message, "unknown command") {
 			return decisions, err
@@ -112,9 +112,12 @@ func (c *Client) commandFor(parts []Part, waitMs int) *command {
 	return asked
 }
 
-func (c *Client) decideAll(ctx context.Context, parts []Part, waitMs int, arrival *Arrival) (Decisions, error) {
+func (c *Client) decideAll(ctx context.Context, parts []Part, waitMs int, arrival *Arrival, refundable bool) (Decisions, error) {
 	asked := c.commandFor(parts, waitMs)
 	asked.arrival = arrival
+	for i := range parts {
+		asked.parts[i].refundable = refundable
+	}
 	if err := asked.choose(ctx); err != nil {
 		return Decisions{}, err
 	}
@@ -136,6 +139,7 @@ func (c *Client) decideAll(ctx context.Context, parts []Part, waitMs int, arriva
 		one.route = routeToReport(each.([]any), arrival)
 		if decisions.Admitted {
 			c.limits.note(parts[i].Limit, one, !parts[i].Reserve)
+			c.keepCall(asked.answered, answer, i, &one)
 		} else if one.Reason == "server_busy" {
 			c.limits.noteCeiling(parts[i].Limit)
 		}

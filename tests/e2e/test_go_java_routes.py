@@ -78,11 +78,14 @@ def test_a_refused_request_is_not_billed(shop: Shop, node: Node, is_down: bool) 
     until(lambda: [billed(node, limit, key) for key in (bob, ann) for limit in ("calls", "plain")] == [1, 1, 3, 3], "the bills are right")
 
 
-def test_all_limits_are_shown_and_only_quotas_need_a_settlement(shop: Shop) -> None:
+def test_all_limits_are_shown_and_only_plain_quotas_need_a_settlement(shop: Shop) -> None:
+    def reserved() -> list[bool]:
+        relays.commands = []
+        visit(port, language)
+        return [b"RESERVE" in part for part in next(command for command in relays.commands if b"ACQUIREALL" in command).split(b"\r\nAND\r\n")]
+
     language, port, relays = shop
     for header in ("RateLimit", "RateLimit-Policy"):
-        relays.commands = []
         items = ", ".join(visit(port, language, "/export")[1].get_all(header))
         assert re.findall(r'"(\w+)"', items) == ["pace", "calls", "plain", "export"]
-    outer = next(command for command in relays.commands if b"ACQUIREALL" in command)
-    assert [b"RESERVE" in part for part in outer.split(b"\r\nAND\r\n")] == [False, True, False, True]
+    until(lambda: reserved() == [False, False, False, True], "the client knows its limits")

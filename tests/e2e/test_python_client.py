@@ -80,6 +80,9 @@ def limits_shown(reply: Any) -> list[str]:
 
 @pytest.mark.parametrize("site", SITES)
 def test_what_a_route_refuses_is_not_billed(site: str, relays: Relays, nodes: list[Node]) -> None:
+    def reserved() -> int:
+        return [command for command in relays.commands if b"ACQUIRE" in command and b"quick" in command][-1].count(b"RESERVE")
+
     spent, fresh, unheard = itertools.islice(KEYS, 3)
     nodes[0].cli("acquire", "once", "--key", spent)
     with serving(site, relays, OUTER="1") as visit:
@@ -88,8 +91,8 @@ def test_what_a_route_refuses_is_not_billed(site: str, relays: Relays, nodes: li
         assert all(limits_shown(reply) == ["quick", "quota", "bill", "words", "once"] for reply in replies)
         await_left(nodes[0], spent, quota=100, bill=100, words=100)
         await_left(nodes[0], fresh, quota=99, bill=99, words=99)
-        reserved = [command.count(b"RESERVE") for command in relays.commands if b"ACQUIRE" in command and b"quick" in command]
-        assert reserved[-1] == 3, "a short rate needs no settlement"
+        until(lambda: visit("/once", x_user=spent) and reserved() == 2, "a short rate and a strict quota need no settlement")
+        await_left(nodes[0], spent, quota=100, bill=100, words=100)
         relays.is_down = True
         assert [visit("/once", x_user=unheard).status for _ in range(3)] == [200, 429, 429]
         relays.is_down = False

@@ -11,10 +11,12 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"brigade"
+	"brigade/internal/policy"
 )
 
 const (
@@ -27,6 +29,9 @@ const (
 	// The reason of a refusal by the node's ceiling: this server is full, not the visitor's quota.
 	serverBusy = "server_busy"
 )
+
+// hasRouteLimits is the process's, because a route's limit may have another client than the middleware before it.
+var hasRouteLimits atomic.Bool
 
 // Limit is one limit of a middleware. Its functions are given the request.
 type Limit struct {
@@ -107,7 +112,7 @@ type gate struct {
 	Routing
 	client     *brigade.Client
 	said       atomic.Int64
-	quotas     quotas
+	keyless    sync.Map // limits that were asked without a key
 	freeing    freeing
 	preflights *preflights
 }
@@ -177,8 +182,8 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 		g.refuse(w, r, brigade.Decisions{Decided: true, RetryAfterMs: -2})
 		return
 	}
-	asked, wanted := time.Now(), g.quotas.refundable(parts, g.client.WantsArrival)
-	decisions, err := g.acquire(r.Context(), wanted, arrival)
+	asked := time.Now()
+	decisions, err := g.acquire(r.Context(), parts, arrival)
 	waited := sinceAdmission(asked, decisions)
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) { // the visitor is gone, or a deadline has passed: an empty answer would be a 200
 		g.refundOuter(r)
@@ -191,13 +196,19 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 		case mayBeChosen(err):
 			decisions = brigade.Decisions{Decided: true}
 		case len(parts) > 1: // the other limits still count it
-			decisions = g.client.NoDecisions(wanted)
+			served := append([]brigade.Part(nil), parts...)
+			for i := range served { // their reports wait for the end, since a route may refuse it
+				served[i].Reserve = served[i].Reserve || hasRouteLimits.Load()
+			}
+			decisions = g.client.NoDecisions(served)
 		default:
 			decisions = brigade.Decisions{Admitted: g.client.NoDecision().Admitted}
 		}
 	}
 	for _, part := range parts {
-		g.quotas.note(part, decisions.Headers["RateLimit-Policy"])
+		if part.Key == noKey {
+			g.warnOfMissingKey(part.Limit, decisions)
+		}
 	}
 	running, mustEnd := make([]*brigade.Running, len(decisions.Results)), false
 	for i, one := range decisions.Results {
@@ -253,10 +264,13 @@ func (g *gate) acquire(visit context.Context, parts []brigade.Part, arrival *bri
 		ctx, cancel = context.WithDeadline(ctx, deadline)
 		defer cancel()
 	}
-	ends := time.Now().Add(g.client.Timeout())
+	ends, acquire := time.Now().Add(g.client.Timeout()), g.client.AcquireArrived
+	if hasRouteLimits.Load() {
+		acquire = g.client.AcquireRefundable
+	}
 	for asks := 1; ; asks++ {
 		asked, isFreed := time.Now(), false
-		decisions, err := g.client.AcquireArrived(ctx, parts, arrival)
+		decisions, err := acquire(ctx, parts, arrival)
 		for _, part := range parts {
 			isFull := decisions.Reason == "no_slot" && decisions.RefusedBy == part.Limit
 			isFreed = isFreed || isFull && asks < asksMax && g.freeing.hasFreed(part, asked, ends)
@@ -312,6 +326,18 @@ func (g *gate) refuse(w http.ResponseWriter, r *http.Request, decisions brigade.
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(body)
+}
+
+func (g *gate) warnOfMissingKey(limit string, decisions brigade.Decisions) {
+	if _, isKnown := g.keyless.LoadOrStore(limit, true); isKnown {
+		return
+	}
+	kind := "bucket"
+	if isQuota, _ := policy.IsQuota(decisions.Headers["RateLimit-Policy"], limit); isQuota {
+		kind = "quota"
+	}
+	log.Printf("brigade: limit %s: requests without a key share one %s, and are all refused once it is used up: "+
+		"authenticate before the limiter, or skip them", limit, kind)
 }
 
 func (g *gate) complain(err error) {

@@ -26,6 +26,9 @@ func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http
 	defer func() {
 		r.MultipartForm = inner.MultipartForm // the server deletes the files of its own request
 		outcome := outcomeOf(r.Context(), g.client, response, returned && !costs.isRefused.Load())
+		if g.Serverless && costs.isRefused.Load() {
+			defer g.client.Flush() // a strict quota's refund is a report
+		}
 		for i, one := range running {
 			if cost, told := costs.of(parts[i].Limit); told {
 				one.Used(cost)

@@ -5,7 +5,8 @@ const {costWord} = require('./costs');
 const {Failure, Silence} = require('./resp');
 
 /**
- * @typedef {{limit: string, key: string | Buffer, cost: number, id: string | Buffer, reserve?: boolean, charge?: boolean}} Part
+ * @typedef {{limit: string, key: string | Buffer, cost: number, id: string | Buffer, reserve?: boolean, charge?: boolean,
+ *   refundable?: boolean}} Part
  * @typedef {unknown[]} Words
  */
 
@@ -107,14 +108,14 @@ class Call extends Job {
 
   // The command that frees what an unclaimed call holds. If it is claimed after all, it is one that no node has got.
   giveBack() {
-    const [part, reservation] = [this.attempt.parts[this.index], this.#reservation()];
+    const [part, reservation] = [this.attempt.parts[this.index], this.reservation()];
     if (!this.isUnclaimed || !reservation || part.id.length > 0) return undefined;
     this.attempt = Object.assign(new Attempt([part], this.since, this.attempt.isNamed, false), {answer: new Failure('UNAVAILABLE')});
     this.index = 0;
     return ['BRIGADE.SETTLE', reservation, 0, 'OUTCOME', 'ignore'];
   }
 
-  #reservation() {
+  reservation() {
     const {answer, parts} = this.attempt;
     const isTaken = Array.isArray(answer) && (answer[0] === 1 || parts[this.index].charge);
     return isTaken && (Array.isArray(answer[4]) ? answer[4][this.index] : answer)[4];
@@ -122,7 +123,8 @@ class Call extends Job {
 
   /** @param {number} now */
   dueAfter(now) {
-    const needsEnd = this.attempt.parts[this.index].reserve || this.words(now)[0] === 'BRIGADE.SETTLE'; // a fixed cost does not
+    const {reserve, refundable} = this.attempt.parts[this.index];
+    const needsEnd = reserve || refundable || this.words(now)[0] === 'BRIGADE.SETTLE'; // a fixed cost does not
     if (this.isUnclaimed || (this.isHeld && needsEnd)) return this.since + HELD_MS;
     return this.attempt.answer === undefined ? this.awaitedUntil : Math.max(now, this.claimedUntil);
   }
@@ -136,7 +138,7 @@ class Call extends Job {
     const used = stands && !reserve ? cost : this.cost;
     const isDecided = Array.isArray(answer);
     const isTaken = isDecided && (answer[0] === 1 || charge);
-    const reservation = this.#reservation();
+    const reservation = this.reservation();
     if (reservation && (this.served || id.length === 0)) { // an id's reservation may be that of a repeat, too
       return ['BRIGADE.SETTLE', reservation, costWord(this.cost), 'OUTCOME', this.outcome];
     }
@@ -186,6 +188,27 @@ class Backlog {
     attempt.calls = attempt.parts.map((_, index) => Object.assign(new Call(attempt, index, now, served), {isUnclaimed: served && !known}));
     for (const call of attempt.calls) this.#addCall(call, now);
     return attempt.calls.map(({name}) => name);
+  }
+
+  /**
+   * For a refundable part that a strict limit has admitted. If it is not reserved, returns a name by which end() can take it back.
+   * @param {Attempt} attempt
+   * @param {number} index
+   * @param {number} now
+   */
+  keep(attempt, index, now) {
+    const [call, {limit, key}] = [new Call(attempt, index, now, true), attempt.parts[index]];
+    if (!call.reservation()) {
+      call.isHeld = true;
+      this.#add(call, call.dueAfter(now));
+      return call.name;
+    }
+    if (!this.#limits.quotas.has(limit)) { // the report of a free call changes no bill, and its answer tells
+      this.#limits.quotas.set(limit, false);
+      const job = new Job(now, ['BRIGADE.USED', limit, 0, 'CALL', randomUUID(), 'AGE', 0, 'COST', 0, ...(key.length > 0 ? ['KEY', key] : [])]);
+      this.#add(Object.assign(job, {limit, isGuess: true, size: JOB_BYTES + key.length}), now);
+    }
+    return undefined;
   }
 
   /**
@@ -315,6 +338,7 @@ class Backlog {
     if (code === 'UNAVAILABLE' || isDoubted) job.copies--;
     if (answer === 'no_quota') this.#noQuota.set(job.limit, now);
     else if (typeof answer === 'string') this.#noQuota.delete(job.limit);
+    if (typeof answer === 'string') this.#limits.quotas.set(job.limit, answer !== 'no_quota');
     const isFinal = !isDoubted && !(answer instanceof Silence) && !['UNAVAILABLE', 'UNCERTAIN', 'TRYAGAIN'].includes(code);
     if (job.due === Infinity && this.#jobs.has(job.name)) { // otherwise its late answer has come meanwhile, or it was dropped
       if (!isFinal) this.#add(job, isDoubted ? now : now + REPEATED_MS);

@@ -18,6 +18,7 @@ const {Rejections} = require('./rejections');
 const {Renewal} = require('./renewals');
 const {Reports} = require('./reports');
 const {Failure, SHORTAGE, Silence, encode} = require('./resp');
+const {REFUNDABLE} = require('./route_limits');
 const {Routes} = require('./routes');
 const {Stop} = require('./stops');
 const {Undecided, checkChoice} = require('./undecided');
@@ -82,13 +83,14 @@ class Client {
   // Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were used
   // already, and are taken below zero, too. `signal`: cancels the call, which then rejects with its reason.
   async acquire(limit, {key, cost = 1, waitMs = 0, priority, reserve = false, id, charge = false, signal, undecided,
-    [ARRIVAL]: arrival} = {}) {
+    [ARRIVAL]: arrival, [REFUNDABLE]: refundable} = {}) {
+    if (refundable && this.#limits.isStrictQuota(limit)) reserve = false;
     const bucket = keyWord(key ?? '');
     const words = ['BRIGADE.ACQUIRE', limit, ...options(bucket, cost, priority, id), ...this.#reason];
     if (reserve) words.push('RESERVE');
     if (charge) words.push('CHARGE');
     const timeoutMs = charge ? Math.max(CHARGING_MS, this.timeoutMs) : this.timeoutMs;
-    const part = {limit, key: bucket, cost: cost ?? 1, priority, reserve, id: keyWord(id ?? ''), charge};
+    const part = {limit, key: bucket, cost: cost ?? 1, priority, reserve, id: keyWord(id ?? ''), charge, refundable};
     const once = part.id.length === 0; // a strict limit charges an id once, however often it comes
     const holds = reserve || (once && !charge && this.#limits.mayHaveSlots(limit));
     const request = {words, timeoutMs, limit, key: bucket, waitMs, once, holds, parts: [part], arrival, signal, undecided};
@@ -277,15 +279,25 @@ class Client {
   // `once`: each copy that arrives has its effect. An acquire has `parts`, and `holds`: its answer is likely to call for a
   // settlement.
   async #decide(request, read, showsSlot = false) {
-    const {node, answer, decision: own, results} = await this.#find(request);
+    const {node, answer, attempt, decision: own, results} = await this.#find(request);
     if (!node) return results[0] ?? own;
     const decision = read(answer, node.address, request.parts?.[0].cost, request.arrival);
     this.#limits.note(request.limit, decision, showsSlot);
+    if (decision.admitted) this.#keep(attempt, answer, 0, decision);
     return decision;
+  }
+
+  // Lets settle() take back the admission of a refundable part.
+  #keep(attempt, answer, index, decision) {
+    if (!(attempt?.parts[index].refundable && attempt.isNamed && decision.source === 'strict')) return;
+    attempt.answer = answer;
+    const call = this.#courier.change((backlog, now) => backlog.keep(attempt, index, now));
+    if (call) decision.call = call;
   }
 
   async #decideAll(requests, asked) {
     const parts = requests.map(partOf);
+    for (const part of parts) if (part.refundable && this.#limits.isStrictQuota(part.limit)) part.reserve = false;
     const words = ['BRIGADE.ACQUIREALL', ...parts.flatMap(({limit, key, cost, priority, reserve, id}) =>
       [limit, ...options(key, cost, priority, id), ...(reserve ? ['RESERVE'] : []), 'AND'])];
     words[words.length - 1] = 'EACH'; // for WAIT, SLOT and CALL
@@ -298,6 +310,7 @@ class Client {
     const [admitted, retryAfterMs, refusedBy, reason, each, policy, state] = found.answer;
     const results = each.map((one, i) => acquired(one, found.node.address, parts[i].cost, arrival));
     if (admitted) results.forEach((one, i) => this.#limits.note(parts[i].limit, one, !parts[i].reserve));
+    if (admitted) results.forEach((one, i) => this.#keep(found.attempt, found.answer, i, one));
     return {decided: true, admitted: admitted === 1, retryAfterMs, refusedBy, reason, results,
       headers: policy ? {'RateLimit-Policy': policy, 'RateLimit': state} : {}};
   }
@@ -388,7 +401,7 @@ class Client {
         this.counts.failovers += rejections.overrule();
         // A node that takes a report may still be too slow to decide.
         if (request.words[0] !== 'BRIGADE.REPORT') node.noteDecision();
-        return {node, answer};
+        return {node, answer, attempt};
       } else if (attempt && node.learnRelease(attempt, answer)) {
         budget.left = Math.max(budget.left, Math.min(left, request.timeoutMs)); // a wait goes on meanwhile
         nodes.splice(i + 1, 0, node);
@@ -519,8 +532,8 @@ function mayHaveArrived(answer) {
   return answer.sent || answer.code === 'UNCERTAIN';
 }
 
-function partOf({limit, key, cost, priority, reserve, id}) {
-  return {limit, key: keyWord(key ?? ''), cost: cost ?? 1, priority, reserve, id: keyWord(id ?? '')};
+function partOf({limit, key, cost, priority, reserve, id, [REFUNDABLE]: refundable}) {
+  return {limit, key: keyWord(key ?? ''), cost: cost ?? 1, priority, reserve, id: keyWord(id ?? ''), refundable};
 }
 
 function ownDecisions({decision: {decided, admitted, retryAfterMs, reason = null}, results, refusedBy = null}) {

@@ -9,7 +9,7 @@ const {forbidsKey, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
 const {Preflights, isPreflight} = require('./preflights');
 const {isMadeUp, watchHead, watchResponse} = require('./responses');
-const {Quotas, routeLimits} = require('./route_limits');
+const {Quotas, REFUNDABLE, routeLimits} = require('./route_limits');
 const {RareWarning, Warnings} = require('./warnings');
 
 /**
@@ -135,7 +135,9 @@ class Gate {
     if (adaptive) Object.assign(adaptive, {[ARRIVAL]: arrivalOf(await this.#route?.(request) || routeOf(request), request, await wait)});
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
-    if (routeLimits.exist) for (const one of wanted) one.reserve ||= this.#quotas.has(one.limit) ?? !this.#adaptive.has(one.limit);
+    for (const one of routeLimits.exist ? wanted : []) {
+      if (!one.reserve && (this.#quotas.has(one.limit) ?? !this.#adaptive.has(one.limit))) Object.assign(one, {reserve: true, [REFUNDABLE]: true});
+    }
     const asked = performance.now();
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
     const isLetIn = decisions.admitted && !decisions.decided; // its own report comes when it ends
@@ -169,7 +171,7 @@ class Gate {
           await settlement;
         },
       }));
-      const flush = () => isLetIn && this.#client.flush?.();
+      const flush = () => (isLetIn || routeLimits.refused.has(raw)) && this.#client.flush?.();
       watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses, serverless: this.#serverless, flush}, watchers);
     }
     return {headers};

@@ -4,6 +4,8 @@
 const LIMITS_MAX = 4096; // CL.THROTTLE makes a limit of every set of numbers; beyond this many, all are forgotten
 
 class Limits {
+  /** @type {Map<string, boolean>} whether a limit has `window`, which only the answer to a report tells */
+  quotas = new Map();
   /** @type {Map<string, {source?: string, withoutSlots?: boolean}>} */
   #known = new Map();
 
@@ -30,6 +32,11 @@ class Limits {
   /** @param {string} name */
   isStrict(name) {
     return this.#known.get(name)?.source === 'strict';
+  }
+
+  /** @param {string} name */
+  isStrictQuota(name) {
+    return this.isStrict(name) && this.quotas.get(name) === true;
   }
 
   /** @param {string} name */

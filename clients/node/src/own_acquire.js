@@ -1,6 +1,7 @@
 'use strict';
 // Lets an application's own `acquire` decide for a middleware: that of a subclass, a wrapper, a patch or a stub.
 const {ARRIVAL} = require('./arrivals');
+const {REFUNDABLE} = require('./route_limits');
 
 /**
  * @typedef {import('./client').Client} Client
@@ -22,7 +23,8 @@ async function acquireOne(client, request) {
   const all = (Object.hasOwn(client, 'acquireAll') ? client : Object.getPrototypeOf(client))?.acquireAll;
   // A mock has every method, but only those that its test has set up give an answer.
   const answer = all && !SHIPPED.has(all) && await client.acquireAll([request]);
-  const options = {key: request.key, ...(request.reserve && {reserve: true}), ...(ARRIVAL in request && {[ARRIVAL]: request[ARRIVAL]})};
+  const options = {key: request.key, ...(request.reserve && {reserve: true}), ...(ARRIVAL in request && {[ARRIVAL]: request[ARRIVAL]}),
+    ...(REFUNDABLE in request && {[REFUNDABLE]: true})};
   return answer || asDecisions(request.limit, await client.acquire(request.limit, options));
 }
 

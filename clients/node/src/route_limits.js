@@ -1,7 +1,9 @@
 'use strict';
-// Keeps a quota from billing a request that a route's limit refuses later. Only a reservation can be taken back, and it costs
-// a settlement. So a middleware reserves only what may be a quota, and only in a program that has a route limit.
+// Keeps a quota from billing a request that a route's limit refuses later. That can cost a settlement for each request. So a
+// middleware asks for it only of what may be a quota, and only in a program that has a route limit.
 
+// An option of an acquire, beside `reserve`: the cost is fixed, but may be taken back in full. A strict quota needs no reservation for that.
+const REFUNDABLE = Symbol('brigade.refundable');
 const QUOTA_SECONDS = 3590; // a limit that takes about an hour or more to refill is a quota
 
 const routeLimits = {
@@ -33,4 +35,4 @@ class Quotas {
   }
 }
 
-module.exports = {Quotas, routeLimits};
+module.exports = {Quotas, REFUNDABLE, routeLimits};

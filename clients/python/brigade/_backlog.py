@@ -80,20 +80,20 @@ class _Call(Job):
 
     def give_back(self) -> list[object]:
         """The command that frees what an unclaimed call holds. If it is claimed after all, it is one that no node has got."""
-        if not (self.is_unclaimed and (reservation := self._reservation())) or self._part.id:
+        if not (self.is_unclaimed and (reservation := self.reservation())) or self._part.id:
             return []
         self._attempt, self._index = Attempt([self._part], self.since, is_named=self._attempt.is_named), 0
         self._attempt.answer = UNSENT
         return ["BRIGADE.SETTLE", reservation, 0, "OUTCOME", "ignore"]
 
-    def _reservation(self) -> object:
+    def reservation(self) -> object:
         answer = self._attempt.answer
         if not (isinstance(answer, list) and len(answer) > 4 and (answer[0] == 1 or self._part.charge)):
             return None
         return (answer[4][self._index] if isinstance(answer[4], list) else answer)[4]
 
     def due_after(self, now: float) -> float:
-        needs_end = self._part.reserve or self.words(now)[:1] == ["BRIGADE.SETTLE"]  # a fixed cost does not
+        needs_end = self._part.reserve or self._part.refundable or self.words(now)[:1] == ["BRIGADE.SETTLE"]  # a fixed cost does not
         if self.is_unclaimed or (self.is_held and needs_end):
             return self.since + HELD
         return self._awaited_until if self._attempt.answer is None else max(now, self.claimed_until)
@@ -106,7 +106,7 @@ class _Call(Job):
         used = part.cost if stands and not part.reserve else self.cost
         is_decided = isinstance(answer, list) and len(answer) > 4
         is_taken = is_decided and (answer[0] == 1 or part.charge)
-        if (reservation := self._reservation()) and (self._served or not part.id):  # an id's may be that of a repeat, too
+        if (reservation := self.reservation()) and (self._served or not part.id):  # an id's may be that of a repeat, too
             return ["BRIGADE.SETTLE", reservation, cost_word(self.cost), "OUTCOME", self.outcome]
         is_uncharged = not is_taken if is_decided else isinstance(answer, Failure) and answer.code != "UNCERTAIN"
         if not self._attempt.is_named or (is_taken and stands) or (used == 0 and (is_uncharged or part.cost == 0)):
@@ -141,6 +141,19 @@ class Backlog:
         for call in attempt.calls:
             self._add_call(call, now)
         return [call.name for call in attempt.calls]
+
+    def keep(self, attempt: Attempt, index: int, now: float) -> str | None:
+        """For a refundable part that a strict limit has admitted. If it is not reserved, returns a name by which end() can take it back."""
+        call = _Call(attempt, index, now, served=True, known=True)
+        if not call.reservation():
+            call.is_held = True
+            self._add(call, call.due_after(now))
+            return call.name
+        if call.limit not in self._limits.quotas:  # the report of a free call changes no bill, and its answer tells
+            self._limits.quotas[call.limit], key = False, attempt.parts[index].key
+            words = ["BRIGADE.USED", call.limit, 0, "CALL", f"{attempt.name}?", "AGE", 0, "COST", 0, *(["KEY", key] if key else [])]
+            self._add(Job(now, words, JOB_BYTES + len(key), is_guess=True, limit=call.limit), now)
+        return None
 
     def hear(self, attempt: Attempt, answer: object, now: float) -> None:
         """Takes an answer that nobody waits for, or a Silence if it is lost."""
@@ -230,9 +243,10 @@ class Backlog:
         if code == "UNAVAILABLE" or is_doubted:
             job.copies -= 1
         if answer == "no_quota":
-            self._no_quota[job.limit] = now
+            self._no_quota[job.limit], self._limits.quotas[job.limit] = now, False
         elif answer in ("counted", "uncounted"):
             self._no_quota.pop(job.limit, None)
+            self._limits.quotas[job.limit] = True
         is_final = not (is_doubted or isinstance(answer, Silence)) and code not in ("UNAVAILABLE", "UNCERTAIN", "TRYAGAIN")
         if job.due == math.inf and job.name in self._jobs:  # otherwise its late answer has come meanwhile, or it was dropped
             if not is_final:

@@ -25,7 +25,7 @@ from ._outage import PATIENT, Outage
 from ._outcomes import OVERLOADED
 from ._rejections import Rejections
 from ._reports import Reports
-from ._requests import WATCHING, Ask, Charge, Part, Silence
+from ._requests import REFUNDABLE, WATCHING, Ask, Charge, Part, Silence
 from ._resp import Failure
 from ._routes import Routes
 from ._waiting import DECIDING, LEFT_ALONE, Watch, full_queue, with_full_queue_refused
@@ -160,6 +160,7 @@ class Request:
     hurried: bool = False  # it may have too little time to judge a node by
     undecided: object = None  # "admit" or "refuse", in place of the client's option
     waiter: object = None  # the WaitingCall that sends it
+    answered: object = None  # the Attempt that a node has decided
 
 
 class _Undecided(typing.NamedTuple):
@@ -215,7 +216,7 @@ class BaseClient:
     def acquire_all(self, requests, *, wait_ms=0, undecided=None):
         """Either all limits admit their request, or none is charged. Each request is a dict with `limit`, and perhaps `key`,
         `cost`, `priority`, `reserve` and `id`. Returns Decisions."""
-        return self._run(self._acquire_all([_part(**request) for request in requests], wait_ms, undecided))
+        return self._run(self._acquire_all([self._part(**request) for request in requests], wait_ms, undecided))
 
     def peek(self, limit, key=None, *, cost=1, priority=None):
         """What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans."""
@@ -313,7 +314,10 @@ class BaseClient:
     # _run() does what they ask.
 
     def _acquire(self, limit, key, cost, wait_ms=0, priority=None, reserve=False, id=None, charge=False, undecided=None):
-        part = Part(limit, _optional_key(key), 1 if cost is None else cost, priority, reserve, _optional_key(id), charge)
+        part = self._part(limit, key, cost, priority, reserve, id)
+        if charge:
+            part = part._replace(charge=True)
+        reserve = part.reserve
         words = ["BRIGADE.ACQUIRE", limit, *_options(part.key, cost, priority, part.id)]
         words += ["RESERVE"] * reserve + ["CHARGE"] * charge + self._reason
         timeout = max(CHARGING, self._timeout) if charge else self._timeout
@@ -332,7 +336,7 @@ class BaseClient:
                 if len(parts) > 1 or not str(error).startswith("unknown command"):
                     raise
                 self._lacks_all_until = time.monotonic() + OLD_NODE
-        limit, key, cost, priority, reserve, id, _ = parts[0]
+        limit, key, cost, priority, reserve, id = parts[0][:6]
         one = yield from self._acquire(limit, key, cost, wait_ms, priority, reserve, id, undecided=undecided)
         refused_by = limit if (one.decided or one.reason) and not one.admitted else None
         return Decisions(one.decided, one.admitted, one.retry_after_ms, refused_by, one.reason, (one,) * (one.decided or one.admitted))
@@ -353,6 +357,8 @@ class BaseClient:
         results = tuple(_acquired(one, address, part.cost) for one, part in zip(each, parts))
         for part, one in zip(parts, results if admitted else ()):
             self._learn(part.limit, one, not part.reserve)
+        if admitted and any(part.refundable for part in parts):
+            results = tuple(self._kept(request, answer, index, one) for index, one in enumerate(results))
         headers = {"RateLimit-Policy": policy, "RateLimit": state} if policy else {}
         return Decisions(True, admitted == 1, retry_after_ms, refused_by, reason, results, headers)
 
@@ -409,7 +415,20 @@ class BaseClient:
             return answer.alone
         decision = read(answer, address, request.parts[0].cost if request.parts else None)
         self._learn(request.limit, decision, shows_slot)
-        return decision
+        return self._kept(request, answer, 0, decision) if request.parts and decision.admitted else decision
+
+    def _part(self, limit, key=None, cost=1, priority=None, reserve=False, id=None):
+        refundable = reserve is REFUNDABLE
+        reserve = not self._limits.is_strict_quota(limit) if refundable else reserve
+        return Part(limit, _optional_key(key), 1 if cost is None else cost, priority, reserve, _optional_key(id), False, refundable)
+
+    def _kept(self, request, answer, index, decision):
+        """The admission of a refundable part, which settle() can take back."""
+        if not (request.parts[index].refundable and decision.source == "strict" and request.answered and request.answered.is_named):
+            return decision
+        request.answered.answer = answer
+        with self._backlog() as backlog:
+            return dataclasses.replace(decision, call=backlog.keep(request.answered, index, time.monotonic()))
 
     def _answer(self, request):
         """A node's address and its answer. Or else None, and the client's own refusal or an _Undecided."""
@@ -487,7 +506,7 @@ class BaseClient:
 
     def _let_in(self, decision, requests):
         """For a middleware that serves a request which acquire_all() has rejected."""
-        parts = [_part(**request) for request in requests]
+        parts = [self._part(**request) for request in requests]
         return _undecided_all(decision, self._give_up([self._unsent(parts, time.monotonic())], True))
 
     def _give_up(self, attempts, served, known=True):
@@ -599,6 +618,7 @@ class BaseClient:
                     self._count("failovers", overruled)
                 if request.words[0] != "BRIGADE.REPORT":  # a node that takes a report may still be too slow to decide
                     node.failed_until, node.late_since, node.trouble = 0.0, 0.0, ""
+                request.answered = attempt
                 return node, answer
             if attempt and node.learn_release(attempt, answer):
                 nodes.insert(i + 1, node)
@@ -719,10 +739,6 @@ def _check_undecided(undecided):
 
 def _optional_key(key):
     return b"" if key is None else key_bytes(key)
-
-
-def _part(limit, key=None, cost=1, priority=None, reserve=False, id=None):
-    return Part(limit, _optional_key(key), 1 if cost is None else cost, priority, reserve, _optional_key(id))
 
 
 def _undecided_all(decision, calls):

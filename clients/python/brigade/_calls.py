@@ -113,7 +113,7 @@ def is_serverless(calls: Sequence[Call]) -> bool:
 
 
 def must_flush(calls: Sequence[Call]) -> set[Any]:
-    """The clients that will have the report of an undecided call when these have ended, and may then be frozen."""
+    """The clients that may have the report of a call when these have ended, and may then be frozen."""
     return {call._client for call in calls if call._is_serverless and not call._ended and getattr(call.decision, "call", None)}
 
 

@@ -18,6 +18,7 @@ from ._exemptions import is_preflight, skips
 from ._freeing import Freeing
 from ._keys import is_pending, key_bytes, wait_for
 from ._outcomes import BUSY
+from ._requests import REFUNDABLE
 from ._route_limits import Reserving, is_quota
 
 SAID_AGAIN_AFTER = 60.0  # seconds
@@ -160,8 +161,9 @@ class HttpLimit:
             key = None if key is None and not limit.key else key_bytes(key or "-") or b"-"
             cost = (yield limit.cost(request)) if callable(limit.cost) else limit.cost
             priority = (yield limit.priority(request)) if callable(limit.priority) else limit.priority
+            is_refundable = self._reserving.applies_to(limit.name) and limit.name not in self._adaptive
             wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
-                           "reserve": limit.used is not None or (self._reserving.applies_to(limit.name) and limit.name not in self._adaptive)})
+                           "reserve": limit.used is not None or (is_refundable and REFUNDABLE)})
         if not wanted:
             return Verdict({})
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
@@ -231,7 +233,7 @@ class HttpLimit:
             # A mock has every method, but only those that its test has set up give an answer.
             if not asks_one or isinstance(getattr(answer, "admitted", None), bool):
                 return _as_decisions(answer) if isinstance(answer, Decision) else answer
-        options = {"reserve": True} if wanted[0]["reserve"] and _takes_reserve(self.client.acquire) else {}
+        options = {"reserve": wanted[0]["reserve"]} if wanted[0]["reserve"] and _takes_reserve(self.client.acquire) else {}
         answer = yield _Acquire(lambda: self.client.acquire(self.limit, wanted[0]["key"], **options), arrival)
         return answer if isinstance(answer, Decisions) else _as_decisions(answer, self.limit)
 

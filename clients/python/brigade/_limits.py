@@ -7,6 +7,7 @@ class Limits:
     def __init__(self) -> None:
         self._sources: dict[object, str] = {}
         self._without_slots: dict[object, bool] = {}
+        self.quotas: dict[object, bool] = {}  # whether a limit has `window`, which only the answer to a report tells
 
     def note_source(self, limit: object, source: str) -> None:
         if source in ("local", "home", "strict"):  # the others do not tell the limit's kind
@@ -24,6 +25,9 @@ class Limits:
 
     def is_strict(self, limit: object) -> bool:
         return self._sources.get(limit) == "strict"
+
+    def is_strict_quota(self, limit: object) -> bool:
+        return self.is_strict(limit) and self.quotas.get(limit, False)
 
     def may_have_slots(self, limit: object) -> bool:
         return not self._without_slots.get(limit) and not self.is_spread(limit)

@@ -52,6 +52,15 @@ class Part(typing.NamedTuple):
     reserve: bool
     id: bytes
     charge: bool = False
+    refundable: bool = False  # it was asked with REFUNDABLE
+
+
+class _Refundable(int):
+    """Equals True, so it passes through an application's own acquire()."""
+
+
+# A value of `reserve`: the cost is fixed, but may be taken back in full. A strict quota needs no reservation for that.
+REFUNDABLE = _Refundable(1)
 
 
 @dataclasses.dataclass(slots=True)

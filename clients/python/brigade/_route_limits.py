@@ -15,7 +15,7 @@ def is_quota(name: object, policy: object) -> bool | None:
 
 
 class Reserving:
-    """Which of a middleware's limits it reserves, since a quota refunds nothing else. Short rates are spared the settlement."""
+    """Which of a middleware's limits must be able to refund a request. Short rates are spared that, since it costs a settlement."""
 
     is_on = False  # this process has a route's limit
 

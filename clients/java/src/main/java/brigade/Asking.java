@@ -128,7 +128,8 @@ final class Asking<T> {
         List<Request> parts = command.effect().parts();
         Attempt attempt = parts.isEmpty() ? null // any limit may have got slots since the last call
                 : new Attempt(parts, now(), node.takesNames(), command.effect().once() && !parts.get(0).charge() && !node.isOld(),
-                        node.takesArrivals() ? command.effect().arrival() : null).served(cluster.own().surelyServes(command.effect()));
+                        node.takesArrivals() ? command.effect().arrival() : null).served(cluster.own().surelyServes(command.effect()))
+                        .refundable(command.effect().refundable());
         long left = ends - now();
         long waiting = waitLeft();
         Turn turn = new Turn(node, attempt, waiting, (left - waiting) / (hasNext() ? 2 : 1));
@@ -392,7 +393,9 @@ final class Asking<T> {
             giveUp();
             return;
         }
-        T value = command.read().apply(node, answer == null && command.isDecision() ? answerAlone() : answer);
+        T read = command.read().apply(node, answer == null && command.isDecision() ? answerAlone() : answer);
+        @SuppressWarnings("unchecked") // only an acquire of several limits is refundable
+        T value = answer != null && command.effect().refundable() ? (T) cluster.keep(undecided, (Decisions) read) : read;
         if (answer != null) {
             cluster.decided(command.target().limit());
         }
@@ -421,7 +424,8 @@ final class Asking<T> {
             return own;
         }
         if (undecided == null) {
-            undecided = cluster.unsent(parts, waits() ? now() : begun).served(cluster.own().surelyServes(command.effect()));
+            undecided = cluster.unsent(parts, waits() ? now() : begun).served(cluster.own().surelyServes(command.effect()))
+                    .refundable(command.effect().refundable());
         }
         return cluster.serve(undecided, own.results());
     }

@@ -55,7 +55,12 @@ public final class AsyncClient implements AutoCloseable {
     }
 
     CompletableFuture<Decisions> acquireAll(List<Request> requests, Arrival arrival) {
-        return cluster.decide(commands.acquireAll(List.copyOf(requests), arrival), executor);
+        return cluster.decide(commands.acquireAll(List.copyOf(requests), arrival, false), executor);
+    }
+
+    CompletableFuture<Decisions> acquireRefundable(List<Request> requests, Arrival arrival) {
+        List<Request> parts = requests.stream().map(one -> one.reserve(one.reserve() || cluster.limits().needsReservation(one.limit()))).toList();
+        return cluster.decide(commands.acquireAll(parts, arrival, true), executor);
     }
 
     boolean wantsArrival(String limit) {

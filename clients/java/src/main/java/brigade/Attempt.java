@@ -18,6 +18,7 @@ final class Attempt {
     private volatile long sent;
     private volatile boolean isNamed;
     private volatile boolean isServed;
+    private volatile boolean isRefundable;
     private volatile Object answer;
     private List<Job> calls = List.of();
 
@@ -75,6 +76,16 @@ final class Attempt {
 
     Attempt served(boolean value) {
         isServed = value;
+        return this;
+    }
+
+    /** Whether its parts may be taken back in full. */
+    boolean isRefundable() {
+        return isRefundable;
+    }
+
+    Attempt refundable(boolean value) {
+        isRefundable = value;
         return this;
     }
 

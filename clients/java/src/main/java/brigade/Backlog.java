@@ -58,6 +58,20 @@ final class Backlog {
         attempt.calls().forEach(call -> addCall(call, now));
     }
 
+    /** For a refundable part that a strict limit has admitted. Unless it is reserved, returns a name by which end can take it back. */
+    String keep(Attempt attempt, int index, long now) {
+        Job call = new Job(attempt, index, now, true);
+        if (call.reservation() == null) {
+            call.hold(now);
+            add(call, now);
+            return call.name();
+        }
+        if (limits.assumeNoWindow(call.limit())) {
+            add(Job.askingForWindow(attempt.parts().get(index), now), now);
+        }
+        return null;
+    }
+
     /** Takes an answer that nobody waits for, or a silence if it is lost. */
     void hear(Attempt attempt, Object answer, long now) {
         attempt.answered(answer);
@@ -153,6 +167,9 @@ final class Backlog {
             noQuota.put(job.limit(), now);
         } else if (answer instanceof String) {
             noQuota.remove(job.limit());
+        }
+        if (answer instanceof String result) {
+            limits.noteWindow(job.limit(), !result.equals("no_quota"));
         }
         boolean isFinal = !(isDoubted || answer instanceof Silence || answer == Connection.UNSENT
                 || List.of("UNAVAILABLE", "UNCERTAIN", "TRYAGAIN").contains(code));

@@ -59,6 +59,14 @@ public final class Client implements AutoCloseable {
         return Futures.await(direct.acquireAll(requests, arrival));
     }
 
+    /**
+     * The same, for a request that something later may still refuse. {@code used(0)} then takes it back from each quota, and from each
+     * rate that takes an hour or more to refill. All but strict quotas need a settlement for each request.
+     */
+    public Decisions acquireRefundable(List<Request> requests, Arrival arrival) {
+        return Futures.await(direct.acquireRefundable(requests, arrival));
+    }
+
     /** Whether the limit has shown that it may have ceilings. */
     public boolean wantsArrival(String limit) {
         return direct.wantsArrival(limit);

@@ -245,6 +245,19 @@ final class Cluster {
                 .mapToObj(i -> results.get(i).of(attempt.parts().get(i), attempt.calls().get(i).name())).toList());
     }
 
+    /** Lets a settlement take back what strict limits have admitted of a refundable attempt. */
+    Decisions keep(Attempt attempt, Decisions all) {
+        limits.notePolicy(all.headers().getOrDefault("RateLimit-Policy", ""));
+        List<Decision> results = new ArrayList<>(all.results());
+        for (int i = 0; i < results.size() && all.admitted() && attempt.isNamed(); i++) {
+            int index = i;
+            if (results.get(i).source().equals("strict") && limits.mayBeSlow(attempt.parts().get(i).limit())) {
+                courier.change(backlog -> results.set(index, results.get(index).named(backlog.keep(attempt.served(true), index, now()))));
+            }
+        }
+        return new Decisions(true, all.admitted(), all.retryAfterMs(), all.refusedBy(), all.reason(), List.copyOf(results), all.headers());
+    }
+
     void hear(Node node, Attempt attempt, Object answer) {
         node.learnRelease(attempt, answer);
         reports.addUnheard(node, attempt, answer);

@@ -32,10 +32,12 @@ record Command<T>(List<String> words, long timeout, Target target, Effect effect
      * @param parts of an acquire; otherwise empty
      * @param arrival of a middleware's acquire; otherwise null
      * @param undecided of an acquire that has its own; otherwise null
+     * @param refundable its parts may be taken back in full
      */
-    record Effect(boolean once, boolean holds, long waiting, List<Request> parts, Arrival arrival, Options.Undecided undecided) {
-        static final Effect NONE = new Effect(false, false, 0, List.of(), null, null);
-        static final Effect ONCE = new Effect(true, false, 0, List.of(), null, null);
+    record Effect(boolean once, boolean holds, long waiting, List<Request> parts, Arrival arrival, Options.Undecided undecided,
+            boolean refundable) {
+        static final Effect NONE = new Effect(false, false, 0, List.of(), null, null, false);
+        static final Effect ONCE = new Effect(true, false, 0, List.of(), null, null, false);
     }
 
     boolean isDecision() {

@@ -38,7 +38,7 @@ final class Commands {
             words.add("CHARGE");
         }
         return new Command<>(withReason(words), request.charge() ? Math.max(timeout, Command.SETTLING) : timeout, target(request),
-                effect(List.of(request), null), reader(request, !request.reserve() && !request.charge()), null);
+                effect(List.of(request), null, false), reader(request, !request.reserve() && !request.charge()), null);
     }
 
     Command<Decision> peek(Request request) {
@@ -55,7 +55,7 @@ final class Commands {
         return new Command<>(words, timeout, Target.NONE, Effect.NONE, (node, answer) -> answer, null);
     }
 
-    Command<Decisions> acquireAll(List<Request> parts, Arrival arrival) {
+    Command<Decisions> acquireAll(List<Request> parts, Arrival arrival, boolean refundable) {
         List<String> words = new ArrayList<>(List.of("BRIGADE.ACQUIREALL"));
         Request routed = null; // the first with a key, or else the first
         boolean hasCharge = false;
@@ -75,7 +75,7 @@ final class Commands {
             older = new Command<>(one.words(), timeout, one.target(), one.effect(),
                     one.read().andThen(decision -> Decisions.of(one.target().limit(), decision)), null);
         }
-        return new Command<>(words, timeout, target(routed), effect(parts, arrival),
+        return new Command<>(words, timeout, target(routed), effect(parts, arrival, refundable),
                 (node, answer) -> readAll(parts, arrival, node, answer), older);
     }
 
@@ -158,7 +158,7 @@ final class Commands {
         return new Target(request.limit(), Words.key(request.key()));
     }
 
-    private Effect effect(List<Request> parts, Arrival arrival) {
+    private Effect effect(List<Request> parts, Arrival arrival, boolean refundable) {
         boolean once = false;
         boolean reserves = false;
         boolean mayHaveSlots = false;
@@ -170,7 +170,7 @@ final class Commands {
             waitMs = Math.max(waitMs, part.waitMs());
         }
         boolean holds = reserves || once && !parts.get(0).charge() && mayHaveSlots;
-        return new Effect(once, holds, Background.ofMillis(waitMs), parts, arrival, undecided);
+        return new Effect(once, holds, Background.ofMillis(waitMs), parts, arrival, undecided, refundable);
     }
 
     private BiFunction<Node, Object, Decision> reader(Request request, boolean showsSlot) {

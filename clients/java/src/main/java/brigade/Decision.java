@@ -15,13 +15,18 @@ package brigade;
  * @param wantsReport whether the limit's rate follows the outcomes of its requests
  * @param cost what was asked for
  * @param repeated whether the limit had counted its id before
- * @param call names an undecided call for a settlement; otherwise null
+ * @param call names an undecided or refundable call for a settlement; otherwise null
  */
 public record Decision(boolean decided, boolean admitted, long remaining, long retryAfterMs, long resetAfterMs, String source,
         String reservation, String reason, String node, boolean wantsReport, double cost, boolean repeated, String call) {
     public Decision(boolean decided, boolean admitted, long remaining, long retryAfterMs, long resetAfterMs, String source,
             String reservation, String reason, String node, boolean wantsReport, double cost) {
         this(decided, admitted, remaining, retryAfterMs, resetAfterMs, source, reservation, reason, node, wantsReport, cost, false, null);
+    }
+
+    Decision named(String name) {
+        return new Decision(decided, admitted, remaining, retryAfterMs, resetAfterMs, source, reservation, reason, node, wantsReport, cost,
+                repeated, name);
     }
 
     /** This undecided answer, for a call that is served. */

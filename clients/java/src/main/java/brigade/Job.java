@@ -25,6 +25,7 @@ final class Job {
     private final String name;
     private final long since;
     private final int size;
+    private String limit = "";
     private List<String> command;
     private Attempt attempt;
     private int index;
@@ -52,6 +53,7 @@ final class Job {
         this.name = attempt.name() + "/" + index;
         this.since = attempt.sent();
         this.size = BYTES + part.key().length() + part.id().length();
+        this.limit = part.limit();
         this.attempt = attempt;
         this.index = index;
         this.served = served;
@@ -60,6 +62,18 @@ final class Job {
         this.claimedUntil = served ? now + CLAIMED : 0;
         this.isHeld = served && part.reserve();
         this.cost = served ? part.cost() : 0;
+    }
+
+    /** The report of a free call changes no bill, and its answer tells whether the limit has a window. */
+    static Job askingForWindow(Request part, long now) {
+        List<String> words = new ArrayList<>(List.of(REPORT, Words.of(part.limit()), "0", "CALL", UUID.randomUUID().toString()));
+        Collections.addAll(words, "AGE", "0", "COST", "0");
+        if (!part.key().isEmpty()) {
+            Collections.addAll(words, "KEY", Words.key(part.key()));
+        }
+        Job job = new Job(words, now);
+        job.limit = part.limit();
+        return job;
     }
 
     String name() {
@@ -76,12 +90,12 @@ final class Job {
 
     /** Empty for a settlement. */
     String limit() {
-        return attempt == null ? "" : attempt.parts().get(index).limit();
+        return limit;
     }
 
     /** Whether there may be nothing to settle. */
     boolean isGuess() {
-        return command != null && command.get(1).equals("SLOT");
+        return command != null && (command.get(1).equals("SLOT") || command.get(0).equals(REPORT));
     }
 
     /** Whether it is a call that was let in, but that the program may drop or ask for again. */
@@ -106,7 +120,7 @@ final class Job {
         return List.of("BRIGADE.SETTLE", reservation, "0", "OUTCOME", Outcome.IGNORE.word());
     }
 
-    private String reservation() {
+    String reservation() {
         if (attempt.answer() instanceof List<?> fields && fields.size() > 4
                 && ((Long) fields.get(0) == 1 || attempt.parts().get(index).charge())) {
             return (String) (fields.get(4) instanceof List<?> each ? ((List<?>) each.get(index)).get(4) : fields.get(4));
@@ -130,7 +144,8 @@ final class Job {
     void schedule(long earliest) {
         boolean awaits = attempt != null && attempt.answer() == null && copies == 0;
         // A fixed cost need not wait.
-        boolean needsEnd = isHeld && (attempt.parts().get(index).reserve() || words(earliest).indexOf("BRIGADE.SETTLE") == 0);
+        boolean needsEnd = isHeld
+                && (attempt.parts().get(index).reserve() || attempt.isRefundable() || words(earliest).indexOf("BRIGADE.SETTLE") == 0);
         due = Math.max(earliest, isUnclaimed || needsEnd ? since + HELD : awaits ? awaitedUntil : claimedUntil);
     }
 

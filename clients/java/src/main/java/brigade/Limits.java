@@ -3,11 +3,15 @@ package brigade;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
 
 /** What a client has learned about its limits from their decisions. */
 final class Limits {
     /** CL.THROTTLE makes a limit of every set of numbers. Beyond this many, all are forgotten. */
     static final int KNOWN_MAX = 4096;
+
+    private static final int QUOTA_SECONDS = 3590;
+    private static final Pattern POLICY = Pattern.compile("\"([^\"]+)\";q=\\d+;w=(\\d+)");
 
     private record Facts(String source, boolean lacksSlots) {
     }
@@ -15,6 +19,32 @@ final class Limits {
     private static final Facts UNKNOWN = new Facts("", false);
     private final Map<String, Facts> known = new ConcurrentHashMap<>();
     private final Set<String> adapting = ConcurrentHashMap.newKeySet(); // only declared limits can, so they are few
+    private final Map<String, Boolean> isSlow = new ConcurrentHashMap<>(); // it takes about an hour or more to refill, for any key so far
+    private final Map<String, Boolean> hasWindow = new ConcurrentHashMap<>(); // only the answer to a report tells
+
+    /** Whether a refund needs that, and is worth a settlement for each request. A ceiling may show no policy. */
+    boolean needsReservation(String limit) {
+        return mayBeSlow(limit) && !adapts(limit) && !(isStrict(limit) && hasWindow.getOrDefault(limit, false));
+    }
+
+    boolean mayBeSlow(String limit) {
+        return isSlow.getOrDefault(limit, true);
+    }
+
+    /** Takes the header RateLimit-Policy. */
+    void notePolicy(String policy) {
+        POLICY.matcher(policy).results()
+                .forEach(item -> isSlow.merge(item.group(1), Double.parseDouble(item.group(2)) >= QUOTA_SECONDS, Boolean::logicalOr));
+    }
+
+    /** Returns whether that was unknown. */
+    boolean assumeNoWindow(String limit) {
+        return hasWindow.putIfAbsent(limit, false) == null;
+    }
+
+    void noteWindow(String limit, boolean has) {
+        hasWindow.put(limit, has);
+    }
 
     /** Whether it has asked for a report, or a ceiling has refused. */
     boolean adapts(String limit) {

@@ -178,7 +178,7 @@ final class Ending implements AsyncListener {
         }
         if (serverless) {
             settlements.forEach(CompletableFuture::join);
-            if (limits.stream().anyMatch(one -> !one.getValue().decision().decided())) {
+            if (isRefused || limits.stream().anyMatch(one -> !one.getValue().decision().decided())) {
                 client.flush();
             }
         }

@@ -40,6 +40,8 @@ public final class RateLimitFilter implements Filter {
     private static final long SAID_AGAIN_AFTER = Duration.ofMinutes(1).toNanos();
     private static final Decisions NEVER = new Decisions(true, false, -2, null, null, List.of(), Map.of());
     private static final Decisions UNCOUNTED = new Decisions(true, true, -1, null, null, List.of(), Map.of());
+    // For the whole program, because a route's limit may have another client than the filter before it.
+    private static volatile boolean hasRouteLimits;
 
     private final Client client;
     private final List<Limit> limits;
@@ -52,7 +54,7 @@ public final class RateLimitFilter implements Filter {
     private final String heldName = Held.class.getName() + System.identityHashCode(this); // of a request's attribute
     private final Freeing freeing = new Freeing();
     private final Preflights preflights = new Preflights();
-    private final Quotas quotas = new Quotas();
+    private final MissingKeys missingKeys = new MissingKeys();
     private final AtomicLong saidAt = new AtomicLong(System.nanoTime() - SAID_AGAIN_AFTER);
 
     public RateLimitFilter(Client client, List<Limit> limits) {
@@ -104,7 +106,7 @@ public final class RateLimitFilter implements Filter {
 
     /** Makes it the limit of the routes for which it is registered: the quotas of earlier filters do not bill a request that it refuses. */
     public RateLimitFilter forRoute() {
-        Quotas.expectRouteLimits();
+        hasRouteLimits = true;
         return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, true);
     }
 
@@ -148,8 +150,8 @@ public final class RateLimitFilter implements Filter {
             }
         }
         long begun = System.nanoTime();
-        Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(quotas.refundable(requests, client::wantsArrival), arrival);
-        quotas.note(requests, decisions);
+        Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(requests, arrival);
+        missingKeys.note(requests, decisions);
         if (serverless && (decisions.decided() || !decisions.admitted())) { // a request that is let in undecided does so when it ends
             client.flush();
         }
@@ -173,7 +175,7 @@ public final class RateLimitFilter implements Filter {
         Ending ending = Ending.attach(request, response, running, client, freeing, serverless);
         FilterChain rest = exempt.isEmpty() ? chain
                 : (in, out) -> tryOut(exempt, arrival, (HttpServletRequest) in, (HttpServletResponse) out, chain);
-        boolean holds = serverless && decisions.results().stream().anyMatch(one -> one.reservation() != null || !one.decided());
+        boolean holds = serverless && decisions.results().stream().anyMatch(one -> one.reservation() != null || one.call() != null || !one.decided());
         serve(request, response, rest, ending, holds);
     }
 
@@ -277,8 +279,9 @@ public final class RateLimitFilter implements Filter {
             if (isForbiddenKey || e.getMessage().startsWith("the PRIORITY is none")) {
                 return NEVER;
             }
-            // The other limits still count it.
-            return requests.size() > 1 ? client.undecidedAll(requests) : Decisions.of(null, client.undecided());
+            // The other limits still count it. Their reports wait for its end if a route may refuse it.
+            List<Request> served = requests.stream().map(one -> one.reserve(one.reserve() || hasRouteLimits)).toList();
+            return requests.size() > 1 ? client.undecidedAll(served) : Decisions.of(null, client.undecided());
         }
     }
 
@@ -287,7 +290,7 @@ public final class RateLimitFilter implements Filter {
         long ends = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(client.options().timeoutMs());
         for (int asks = 1;; asks++) {
             long asked = System.nanoTime();
-            Decisions decisions = client.acquireArrived(requests, arrival);
+            Decisions decisions = hasRouteLimits ? client.acquireRefundable(requests, arrival) : client.acquireArrived(requests, arrival);
             if (asks == ASKS_MAX || !"no_slot".equals(decisions.reason())
                     || requests.stream().noneMatch(one -> one.limit().equals(decisions.refusedBy()) && freeing.hasFreed(one, asked, ends))) {
                 return decisions;
