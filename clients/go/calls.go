@@ -111,16 +111,8 @@ func (c *Client) Call(ctx context.Context, limit string, request Request, work f
 		return &RefusedError{limit, decision}
 	}
 	running, outcome := c.Begin(limit, decision), Ignore
-	var endRenewals func() func()
-	if decision.Reservation != "" {
-		endRenewals = c.keep(limit, request, decision)
-	}
-	defer func() {
-		if endRenewals != nil {
-			defer endRenewals()()
-		}
-		<-running.End(outcome)
-	}()
+	running.KeepSlot(request.Key, request.Priority)
+	defer func() { <-running.End(outcome) }()
 	status, err := work()
 	outcome = c.outcomeOfCall(status, err)
 	return err
@@ -138,6 +130,8 @@ type Running struct {
 	decision Decision
 	begun    time.Time
 	reported sync.Once
+
+	endRenewals func() (wait func()) // nil: it renews nothing
 }
 
 // Begin notes the start of an admitted request. It returns nil if the limit need not know the end; End accepts that.
@@ -182,7 +176,14 @@ func (r *Running) report(outcome Outcome) {
 func (r *Running) End(outcome Outcome) <-chan struct{} {
 	r.FirstByte(outcome)
 	if r != nil && (r.decision.Reservation != "" || r.decision.call != "") {
-		return r.client.ending.start(func() { r.release(outcome) })
+		wait := func() {}
+		if r.endRenewals != nil {
+			wait = r.endRenewals()
+		}
+		return r.client.ending.start(func() {
+			r.release(outcome)
+			wait()
+		})
 	}
 	if r != nil {
 		r.report(outcome)

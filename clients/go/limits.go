@@ -1,6 +1,9 @@
 package brigade
 
-import "sync"
+import (
+	"sync"
+	"time"
+)
 
 // limits is what a client has learned about its limits from their decisions. It does no I/O.
 type limits struct {
@@ -14,6 +17,9 @@ type limitFacts struct {
 	adapts       bool // it has asked for a report, or a ceiling has refused
 	isSlow       fact // it takes about an hour or more to refill, for any key so far
 	hasWindow    fact // only the answer to a report tells
+
+	firstRenewal time.Duration // of a slot, as the answer to a renewal has told at renewedAt
+	renewedAt    time.Time
 }
 
 type fact int
@@ -72,6 +78,17 @@ func (l *limits) noteSlow(name string, is bool) {
 func (l *limits) noteWindow(name string, has bool) {
 	l.learn(name, func(facts limitFacts) limitFacts {
 		facts.hasWindow = factOf(has)
+		return facts
+	})
+}
+
+// noteHold takes 0 for a limit without slots.
+func (l *limits) noteHold(name string, hold time.Duration) {
+	now := time.Now()
+	l.learn(name, func(facts limitFacts) limitFacts {
+		if facts.firstRenewal, facts.renewedAt = shorter(hold/3, holdTrusted), now; hold == 0 {
+			facts.firstRenewal = holdTrusted
+		}
 		return facts
 	})
 }

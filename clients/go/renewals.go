@@ -7,8 +7,10 @@ import (
 	"time"
 )
 
-// firstRenewal is the time until a call's first renewal, whose answer tells the limit's `hold`.
-const firstRenewal = 250 * time.Millisecond
+const (
+	firstRenewal = 250 * time.Millisecond // until a call's first renewal, whose answer tells the limit's `hold`
+	holdTrusted  = 10 * time.Second       // for so long, that answer lets other slots wait longer
+)
 
 // Renew keeps the decision's slot for another `hold`, and returns that. It returns 0 if the decision has no slot, or no node
 // confirmed it. A *RequestError with the code GONE says that the slot has ended.
@@ -39,12 +41,22 @@ type renewal struct {
 	ended, done chan struct{}
 }
 
+// KeepSlot renews the request's slot until End, and takes another for that key and priority if a crash loses it. Call it once.
+func (r *Running) KeepSlot(key, priority string) {
+	if r != nil && r.decision.Reservation != "" {
+		r.endRenewals = r.client.keep(r.limit, Request{Key: key, Priority: priority}, r.decision)
+	}
+}
+
 // keep renews the decision's slot until `end` is called, which returns a function that waits for the last step. The call
 // settles that slot itself.
-func (c *Client) keep(limit string, request Request, decision Decision) (end func() (wait func())) {
-	r := &renewal{c, limit, Request{Key: request.Key, Priority: request.Priority}, decision, 10 * firstRenewal,
-		make(chan struct{}), make(chan struct{})}
-	timer := time.AfterFunc(firstRenewal, r.run)
+func (c *Client) keep(limit string, free Request, decision Decision) (end func() (wait func())) {
+	r := &renewal{c, limit, free, decision, 10 * firstRenewal, make(chan struct{}), make(chan struct{})}
+	pause := firstRenewal
+	if facts := c.limits.of(limit); time.Since(facts.renewedAt) < holdTrusted {
+		pause = facts.firstRenewal
+	}
+	timer := time.AfterFunc(pause, r.run)
 	return func() func() {
 		if timer.Stop() {
 			close(r.done)
@@ -87,6 +99,7 @@ func (r *renewal) step() time.Duration {
 	switch {
 	case hold > 0:
 		r.hold = hold
+		r.client.limits.noteHold(r.limit, hold)
 		return hold / 3
 	case errors.As(err, &wrong) && wrong.Code == "GONE":
 		r.slot = Decision{}
@@ -96,6 +109,7 @@ func (r *renewal) step() time.Duration {
 		}
 		return 0
 	case err != nil: // it is no slot, the limit is deleted, or the nodes are of an earlier release
+		r.client.limits.noteHold(r.limit, 0)
 		return 0
 	}
 	return r.hold / 10

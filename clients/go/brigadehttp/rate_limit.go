@@ -214,6 +214,9 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 	for i, one := range decisions.Results {
 		running[i] = g.client.Begin(parts[i].Limit, one)
 		running[i].Backdate(waited)
+		if decisions.Admitted {
+			running[i].KeepSlot(parts[i].Key, parts[i].Priority)
+		}
 		mustEnd = mustEnd || running[i] != nil
 	}
 	for name, value := range decisions.Headers {
@@ -235,7 +238,7 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 	case !decisions.Admitted:
 		g.refuse(w, r, decisions)
 	case mustEnd:
-		g.serve(parts, running, next, &watchedResponse{ResponseWriter: w, held: held}, r)
+		g.serve(parts, decisions.Results, running, next, &watchedResponse{ResponseWriter: w, held: held}, r)
 	default:
 		next.ServeHTTP(w, r)
 	}

@@ -15,7 +15,8 @@ import (
 const buffered = 4096
 
 // serve runs the handler, and ends its request when the handler returns or panics.
-func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http.Handler, response *watchedResponse, r *http.Request) {
+func (g *gate) serve(parts []brigade.Part, results []brigade.Decision, running []*brigade.Running, next http.Handler, response *watchedResponse,
+	r *http.Request) {
 	costs, returned := &usedCosts{}, false
 	response.onHead = func() {
 		for _, one := range running {
@@ -34,6 +35,10 @@ func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http
 				one.Used(cost)
 			} else if parts[i].Reserve && response.status >= 300 && response.status < 500 { // a router may have answered
 				one.Used(0)
+			}
+			if results[i].Reservation != "" && isOpen(response.hijacked) {
+				go g.endWhenClosed(response.hijacked, results[i], one)
+				continue
 			}
 			settled := one.End(outcome)
 			if one != nil && parts[i].Key != "" {
@@ -70,6 +75,7 @@ type watchedResponse struct {
 	http.ResponseWriter
 	status   int      // 0: none yet
 	held     *heldEnd // nil: the handler may complete the response
+	hijacked net.Conn // nil: the handler has not taken the connection
 	onHead   func()
 	headSent sync.Once
 	written  int
@@ -189,5 +195,7 @@ func (w hijackableResponse) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if w.headSent.Do(w.onHead); w.held != nil {
 		w.held.release()
 	}
-	return w.ResponseWriter.(http.Hijacker).Hijack()
+	connection, buffers, err := w.ResponseWriter.(http.Hijacker).Hijack()
+	w.hijacked = connection
+	return connection, buffers, err
 }

@@ -8,6 +8,7 @@ const {Freeing} = require('./freeing');
 const {forbidsKey, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
 const {Preflights, isPreflight} = require('./preflights');
+const {Renewal} = require('./renewals');
 const {isMadeUp, watchHead, watchResponse} = require('./responses');
 const {Quotas, REFUNDABLE, routeLimits} = require('./route_limits');
 const {RareWarning, Warnings} = require('./warnings');
@@ -161,10 +162,13 @@ class Gate {
       if (ends.some((end) => end?.firstByte)) {
         watchHead(raw, this.#client.overloadStatuses, (seen) => ends.forEach((end) => end?.firstByte?.(outcomeOf(seen))));
       }
+      const renewals = decisions.results.map((one, i) =>
+        (one.reservation ? new Renewal(this.#client, counting[i].name, {key: wanted[i].key, priority: wanted[i].priority}, one) : undefined));
       const watchers = ends.map((end, i) => ({
         needsCost: counting[i].used !== undefined,
         end: async (/** @type {import('./calls').Outcome} */ seen) => {
           const outcome = outcomeOf(seen);
+          renewals[i]?.end();
           const cost = routeLimits.refused.has(raw) ? Promise.resolve(0) : this.#used(counting[i], request, response, raw.statusCode);
           const settlement = cost.then((used) => end?.(outcome, used));
           if (wanted[i].key && decisions.results[i].reservation) this.#freeing.note(wanted[i], settlement);

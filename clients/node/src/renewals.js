@@ -6,6 +6,10 @@ const {clearTimeout, setTimeout} = require('node:timers');
 /** @typedef {import('./client').Decision} Decision */
 
 const FIRST_MS = 250; // until the first renewal, whose answer tells the limit's `hold`
+const TRUSTED_MS = 10_000; // for which that answer lets other slots wait longer
+
+/** @type {WeakMap<Client, Map<string, {firstMs: number, at: number}>>} what each client was told of its limits */
+const told = new WeakMap();
 
 class Renewal {
   #client;
@@ -32,7 +36,8 @@ class Renewal {
     this.#limit = limit;
     this.#free = {...asked, cost: 0};
     this.#first = this.#slot = decision;
-    this.#stepIn(FIRST_MS);
+    const known = told.get(client)?.get(limit);
+    this.#stepIn(known && performance.now() - known.at < TRUSTED_MS ? known.firstMs : FIRST_MS);
   }
 
   // The call settles its first slot itself. Never rejects.
@@ -58,15 +63,24 @@ class Renewal {
       const holdMs = this.#slot ? await this.#client.renew(this.#slot) : await this.#replace();
       if (holdMs) {
         this.#holdMs = holdMs;
+        this.#noteHold(holdMs);
         return holdMs / 3;
       }
     } catch (error) {
       // Otherwise it is no slot, the limit is deleted, or the nodes are of an earlier release.
-      if (/** @type {{code?: string}} */ (error).code !== 'GONE') return undefined;
+      if (/** @type {{code?: string}} */ (error).code !== 'GONE') return this.#noteHold(Infinity);
       if (!this.#ended) console.error(`brigade: limit ${this.#limit}: a call has lost its slot, and takes the next free one`);
       this.#slot = undefined;
     }
     return this.#holdMs / 10;
+  }
+
+  /**
+   * @param {number} ms
+   * @returns {undefined}
+   */
+  #noteHold(ms) {
+    told.set(this.#client, (told.get(this.#client) ?? new Map()).set(this.#limit, {firstMs: Math.min(ms / 3, TRUSTED_MS), at: performance.now()}));
   }
 
   // It peeks first, because refusals count towards a ban.

@@ -44,6 +44,7 @@ function watchResponse(res, {graceMs, overloaded, serverless, flush}, watchers) 
     if (!isAdapted) socket.off('close', closed);
     if (res.writableFinished) return endOnce(outcomeOfStatus(res.statusCode, false, overloaded));
     if (res.writableEnded) return endOnce('left');
+    if (isUpgrade(res.req)) return endOnce('ignore');
     if (res.headersSent) endOnce('left', watchers.filter(({needsCost}) => !needsCost));
     if (open.size === 0) return;
     grace = setTimeout(() => endOnce('left'), graceMs).unref();
@@ -68,6 +69,7 @@ function watchResponse(res, {graceMs, overloaded, serverless, flush}, watchers) 
  * @param {(outcome: import('./calls').Outcome) => void} begins
  */
 function watchHead(res, overloaded, begins) {
+  if (isUpgrade(res.req)) return begins('ignore');
   let hasBegun = false;
   for (const name of ['writeHead', 'write', 'end']) { // over HTTP/2, and once the visitor has left, the others do without writeHead()
     const own = res[name];
@@ -78,6 +80,14 @@ function watchHead(res, overloaded, begins) {
       return result;
     };
   }
+}
+
+/**
+ * Whether the server has handed its socket over, as for a WebSocket. Its handler writes to that, and not to the response.
+ * @param {any} request
+ */
+function isUpgrade(request) {
+  return request?.upgrade === true;
 }
 
 /**

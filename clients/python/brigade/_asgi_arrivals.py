@@ -50,7 +50,7 @@ def asgi_route(app: Any, scope: dict[str, Any], path: str) -> str:
         route = _matched_route(app, scope)
     except Exception:  # noqa: BLE001 (another framework's `routes`, or a converter that fails)
         route = None
-    return route or guessed_route(scope["method"], path)
+    return route or guessed_route(scope.get("method", "GET"), path)
 
 
 def _matched_route(app: Any, scope: dict[str, Any]) -> str | None:
@@ -69,7 +69,7 @@ def _matched_route(app: Any, scope: dict[str, Any]) -> str | None:
             return UNMATCHED
         pattern += route.path
         if route.inner_app is None:
-            return f"{scope['method']} {pattern}"
+            return f"{scope.get('method', 'GET')} {pattern}"
         app, scope = route.inner_app, {**scope, **inner}
     return None
 

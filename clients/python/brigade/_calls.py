@@ -3,6 +3,7 @@
 import asyncio
 import inspect
 import time
+import weakref
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -48,6 +49,7 @@ class Call:
         self._ended = False
         self._is_serverless = False  # its process may be frozen before the backlog can settle it
         self._telling: asyncio.Task[None] | None = None
+        self._stop_renewing: Callable[[], object] | None = None
         if getattr(decision, "call", None):
             client._begin_call(decision)
 
@@ -57,6 +59,8 @@ class Call:
         if not self._ended:
             self._announce_end()
             self._ended = True
+            if self._stop_renewing:
+                self._stop_renewing()
             self._report_first_byte(error)
             seconds = time.monotonic() - self._begun
             cost = self.cost if self._used is None else self._used(self.status)
@@ -65,6 +69,10 @@ class Call:
                 self._telling.add_done_callback(lambda _: bucket.note_freed(self))
             elif bucket:
                 bucket.note_freed(self)
+
+    def _keep_slot(self, key: object, priority: object) -> None:
+        """Until it ends, or a framework drops its response without ending it."""
+        self._stop_renewing = self._client._keep(Renewal(self._client, self._limit, (key, priority), self.decision, weakref.ref(self)))
 
     def _report_first_byte(self, error: BaseException | None = None) -> None:
         route, self._route = self._route, None
@@ -163,8 +171,8 @@ class Scope(_Scope):
         try:
             self._call.end(error)
         finally:
-            if self._renewal:
-                self._client._watcher().end(self._renewal)
+            if self._renewal and (thread := self._client._watcher().stop(self._renewal)):
+                thread.join()
         self._check_outcome()
 
 

@@ -187,7 +187,7 @@ class HttpLimit:
             self._adaptive.add(decisions.refused_by)
         headers = dict(decisions.headers) if self._headers and not is_busy else {}
         if decisions.admitted:
-            calls = [self._call_of(limit, asked["key"], one, request, arrival) for limit, asked, one in zip(counting, wanted, decisions.results)
+            calls = [self._call_of(limit, asked, one, request, arrival) for limit, asked, one in zip(counting, wanted, decisions.results)
                      if one.reservation is not None or one.wants_report or getattr(one, "call", None)]
             # A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
             if calls and all(getattr(one, "source", None) == "local" for one in decisions.results):
@@ -237,11 +237,14 @@ class HttpLimit:
         answer = yield _Acquire(lambda: self.client.acquire(self.limit, wanted[0]["key"], **options), arrival)
         return answer if isinstance(answer, Decisions) else _as_decisions(answer, self.limit)
 
-    def _call_of(self, limit, key, decision, request, arrival):
+    def _call_of(self, limit, asked, decision, request, arrival):
+        key = asked["key"]
         bucket = functools.partial(self._freeing.of, limit.name, key) if key and decision.reservation else None
         call = Call(self.client, limit.name, decision, outgoing=False, bucket=bucket)
         call._used = limit.used and functools.partial(self._used, limit, request)  # Call() would inspect it for each request
         call._is_serverless = self._serverless
+        if decision.reservation is not None and issubclass(type(self.client), BaseClient):
+            call._keep_slot(key, asked["priority"])
         if getattr(decision, "wants_report", False) is True:  # a mock has every attribute
             self._adaptive.add(limit.name)
         if arrival and getattr(decision, "wants_first_byte", False):
@@ -294,7 +297,7 @@ def _rules(skip):
 
 def _is_skipped(rules, request, paths):
     for rule in rules:
-        if (yield rule(request)) if callable(rule) else any(skips(rule, request.method, path) for path in paths):
+        if (yield rule(request)) if callable(rule) else any(skips(rule, getattr(request, "method", "GET"), path) for path in paths):
             return True
     return False
 

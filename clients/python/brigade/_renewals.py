@@ -6,21 +6,24 @@ import logging
 import os
 import threading
 import time
-from collections.abc import Generator
+import weakref
+from collections.abc import Callable, Generator
 from typing import Any
 
 from ._base import Decision, RequestError
+from ._limits import FIRST
 from ._requests import Ask, Steps
 
-FIRST = 0.25  # seconds until the first renewal, whose answer tells the limit's `hold`
-LOOKING = 0.05  # seconds after which the watcher looks for calls of that age
+LOOKING = 0.05  # seconds after which the watcher looks for calls that are due
 
 
 class Renewal:
     """What is asked, and when. Does no I/O."""
 
-    def __init__(self, client: Any, limit: str, bucket: tuple[object, object], decision: Decision) -> None:
-        self.client, self._limit = client, limit
+    def __init__(self, client: Any, limit: str, bucket: tuple[object, object], decision: Decision,
+                 is_running: Callable[[], object] = lambda: True) -> None:
+        self.client, self._limit, self._is_running = client, limit, is_running
+        self.first_after: float = client._limits.first_renewal(limit)
         self._key, self._priority = bucket
         self._first = decision
         self._slot: Decision | None = decision
@@ -29,14 +32,18 @@ class Renewal:
 
     def step(self) -> Generator[Ask, object, float | None]:
         """Returns the seconds until the next step, or None if there is nothing to renew."""
+        if not self._is_running():
+            return None
         try:
             if self._slot is None:
                 yield from self._replace()
             elif hold_ms := (yield from self.client._renew(self._slot)):
                 self._hold = float(hold_ms) / 1000
+                self.client._limits.note_hold(self._limit, self._hold)
                 return self._hold / 3
         except RequestError as error:
             if error.code != "GONE":  # it is no slot, the limit is deleted, or the nodes are of an earlier release
+                self.client._limits.note_hold(self._limit)
                 return None
             if not self.ended:
                 logging.getLogger("brigade").warning("limit %s: a call has lost its slot, and takes the next free one", self._limit)
@@ -67,9 +74,8 @@ class RenewingThread(threading.Thread):
             pause = self._renewal.client._run(self._renewal.step())
         self._renewal.client._run(self._renewal.finish())
 
-    def end(self) -> None:
+    def stop(self) -> None:
         self._woken.set()
-        self.join()
 
 
 class Watcher:
@@ -79,20 +85,23 @@ class Watcher:
         self.process = os.getpid()
         self._lock = threading.Lock()
         self._young: dict[Renewal, float] = {}  # with the time of its first renewal
-        self._threads: dict[Renewal, RenewingThread] = {}
+        self._threads: weakref.WeakValueDictionary[Renewal, RenewingThread] = weakref.WeakValueDictionary()
         self._watches = False
 
     def add(self, renewal: Renewal) -> None:
         with self._lock:
-            self._young[renewal] = time.monotonic() + FIRST - LOOKING
+            self._young[renewal] = time.monotonic() + renewal.first_after - LOOKING
             self._watches = self._watches or _started(threading.Thread(target=self._watch, daemon=True))
 
-    def end(self, renewal: Renewal) -> None:
+    def stop(self, renewal: Renewal) -> RenewingThread | None:
+        """Returns the thread that takes its last step, if there is one."""
+        renewal.ended = True
         with self._lock:
             self._young.pop(renewal, None)
             thread = self._threads.pop(renewal, None)
         if thread is not None:
-            thread.end()
+            thread.stop()
+        return thread
 
     def _watch(self) -> None:
         while True:
@@ -119,7 +128,7 @@ class RenewingTask:
     def __init__(self, renewal: Renewal) -> None:
         self._renewal, self._woken = renewal, asyncio.Event()
         self._task: asyncio.Task[None] | None = None
-        self._timer = asyncio.get_running_loop().call_later(FIRST, self._start)
+        self._timer = asyncio.get_running_loop().call_later(renewal.first_after, self._start)
 
     def stop(self) -> None:
         self._renewal.ended = True

@@ -9,6 +9,7 @@ from ._base import SETTLING, BaseClient
 from ._calls import AsyncScope
 from ._connection import keep_alive, silence_of
 from ._lines import Lines
+from ._renewals import RenewingTask
 from ._reports import COLLECTING
 from ._requests import CLAIMING, LISTENING, OPENING, REMOTE, TRUSTED, WATCHING, Silence, Sleep
 from ._resp import Failure, decode, encode
@@ -74,6 +75,10 @@ class AsyncClient(BaseClient):
         return task
 
     _spawn = _start
+
+    def _keep(self, renewal):
+        """Returns what stops it."""
+        return RenewingTask(renewal).stop
 
     def _screen(self, lines):
         pool = self._pool()

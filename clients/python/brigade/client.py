@@ -46,6 +46,11 @@ class Client(BaseClient):
             self._calls = Watcher()
         return self._calls
 
+    def _keep(self, renewal):
+        """Returns what stops it."""
+        (watcher := self._watcher()).add(renewal)
+        return lambda: watcher.stop(renewal)
+
     def _lines(self):
         if self._waiting.process != os.getpid():  # the threads that wait are the parent's
             self._waiting = Lines(threading.Event)

@@ -12,6 +12,7 @@ import contextlib
 import dataclasses
 import functools
 import inspect
+import logging
 import time
 
 from ._base import BaseClient
@@ -19,14 +20,15 @@ from ._arrivals import asgi_addresses
 from ._asgi_arrivals import asgi_route, asgi_wait
 from ._asgi_preflights import defer
 from ._calls import is_serverless, must_flush, report_first_byte
-from ._exemptions import is_preflight
+from ._exemptions import is_preflight, skips
 from ._http import HttpLimit
 from ._outcomes import BUSY
-from ._route_limits import Reserving, note_verdict
+from ._route_limits import ADMISSIONS, Reserving, note_verdict
 
 _ROUTE_LIMITS = "brigade.route_limits"  # in a request's scope: takes the client and the Verdict of a RouteLimit that admits it
 _REFUSALS = "brigade.refusals"  # there too: a list for the Refusal of a RouteLimit
 _KEYS = "brigade.keys"  # there too: what the dependencies of a RouteLimit have returned
+_TRY_AGAIN_LATER = 1013  # closes a WebSocket
 _MAY_HAVE_LEFT_AFTER = 0.15  # seconds; a node takes no quicker request for a timeout
 
 
@@ -54,10 +56,13 @@ class RateLimit(HttpLimit):
         super().__init__(client, limit, key, **options)
         self.app = RouteLimits(app) if Reserving.is_on else app
         self._lifespan_recurs = False  # Mangum begins and ends it around every request
+        self._told_of_sockets = False
 
     async def __call__(self, scope, receive, send):
         if scope["type"] == "lifespan" and isinstance(self.client, BaseClient):
             send = _draining(self, [self.client], send)
+        if scope["type"] == "websocket" and not self._told_of_sockets:
+            send = self._warning_of_socket(scope, send)
         if scope["type"] != "http":
             return await self.app(scope, receive, send)
         from starlette.requests import Request
@@ -67,6 +72,20 @@ class RateLimit(HttpLimit):
         if scope["method"] == "OPTIONS" and is_preflight(Request(scope)) and defer(self.app, scope, functools.partial(self._guard, paths)):
             return await self.app(scope, receive, send)
         return await self._guard(paths, self.app, scope, receive, send)
+
+    def _warning_of_socket(self, scope, send):
+        """Its functions are written for HTTP requests, and an HTTP middleware that signs users in does not see a WebSocket."""
+        admissions, paths = scope.setdefault(ADMISSIONS, []), (scope["path"], _routed_path(scope))
+        is_skipped = any(skips(rule, "GET", path) for rule in self._skip if isinstance(rule, str) for path in paths)
+
+        async def warn_and_send(message):
+            if message["type"] == "websocket.accept" and not (admissions or is_skipped or self._told_of_sockets):
+                self._told_of_sockets = True
+                logging.getLogger("brigade").warning("limit %s: the middleware does not count a WebSocket: give its route a RouteLimit, or skip its path",
+                                                     ", ".join(str(limit.name) for limit in self.limits))
+            await send(message)
+
+        return warn_and_send
 
     def _wait_of(self, request):
         return asgi_wait(request.scope, request.receive.__self__.receive)  # that of a _Replayed
@@ -104,7 +123,7 @@ class RouteLimits:
         self._lifespan_recurs = False
 
     async def __call__(self, scope, receive, send):
-        if scope["type"] != "http":
+        if scope["type"] not in ("http", "websocket"):
             return await self.app(scope, receive, _draining(self, self._clients, send) if scope["type"] == "lifespan" else send)
         verdicts, calls, refusals = [], [], []
 
@@ -143,13 +162,14 @@ class RouteLimit(HttpLimit):
 
     async def __call__(self, request, **keys):
         scope = request.scope
-        if scope["type"] != "http":
-            return
         if _ROUTE_LIMITS not in scope:
             raise RuntimeError("brigade: a RouteLimit needs a middleware: call app.add_middleware(brigade.fastapi.RouteLimits)")
         scope[_KEYS] = keys
         verdict = await self._judge_async(request, scope["path"], _routed_path(scope))
         note_verdict(scope, verdict, beside_route=True)
+        if verdict.status and scope["type"] == "websocket" and "websocket.http.response" not in scope.get("extensions", ()):
+            from starlette.exceptions import WebSocketException
+            raise WebSocketException(_TRY_AGAIN_LATER)  # this server can only answer 403
         if verdict.status:
             from ._asgi_refusal import Refusal
             scope[_REFUSALS].append(refusal := Refusal(scope, verdict))
@@ -241,6 +261,10 @@ async def _serve(calls, app, scope, receive, send):
             completes = scope["method"] == "HEAD" or message["status"] in (204, 304)
             if is_serverless(calls) and not completes:  # nor may its last byte
                 message = {**message, "headers": [line for line in message.get("headers", ()) if line[0].lower() != b"content-length"]}
+        elif not has_begun and scope["type"] == "websocket":
+            has_begun = True
+            tell("status", message.get("status", 403 if message["type"] == "websocket.close" else 200))
+            report_first_byte(calls)
         if completes and is_serverless(calls) and not held:  # the handler goes on: its own timeout must not take the answer back
             end()
             held = asyncio.ensure_future(send_when_ended(message))
@@ -273,9 +297,9 @@ def _routed_path(scope):
 
 def _adding(verdicts, send):
     async def send_with_headers(message):
-        if message["type"] == "http.response.start":
+        if message["type"] in ("http.response.start", "websocket.accept", "websocket.http.response.start"):
             lines = [(name.lower().encode(), value.encode()) for verdict in verdicts for name, value in verdict.headers.items()]
-            message = {**message, "headers": [*message.get("headers", ()), *lines]}
+            message = {**message, "headers": [*(message.get("headers") or ()), *lines]}
         await send(message)
 
     return send_with_headers

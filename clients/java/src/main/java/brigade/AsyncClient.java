@@ -143,9 +143,7 @@ public final class AsyncClient implements AutoCloseable {
             throw new RefusedException(request.limit(), decision);
         }
         Running running = begin(request.limit(), decision);
-        if (decision.reservation() != null) {
-            running.renewWith(new Renewal(this, request, decision));
-        }
+        running.keepSlot(request);
         return running;
     }
 
@@ -154,7 +152,7 @@ public final class AsyncClient implements AutoCloseable {
     }
 
     Running begin(String limit, Decision decision, Arrival arrival) {
-        return new Running(cluster, limit, decision, arrival);
+        return new Running(this, cluster, limit, decision, arrival);
     }
 
     void flush() {

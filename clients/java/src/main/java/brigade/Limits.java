@@ -13,6 +13,13 @@ final class Limits {
     private static final int QUOTA_SECONDS = 3590;
     private static final Pattern POLICY = Pattern.compile("\"([^\"]+)\";q=\\d+;w=(\\d+)");
 
+    // The answer to a slot's first renewal tells the limit's `hold`. For a while, that lets other slots wait longer.
+    static final long FIRST_RENEWAL = 250 * Background.MILLISECOND;
+    private static final long TRUSTED = 10 * Background.SECOND;
+
+    private record Told(long firstRenewal, long at) {
+    }
+
     private record Facts(String source, boolean lacksSlots) {
     }
 
@@ -21,6 +28,17 @@ final class Limits {
     private final Set<String> adapting = ConcurrentHashMap.newKeySet(); // only declared limits can, so they are few
     private final Map<String, Boolean> isSlow = new ConcurrentHashMap<>(); // it takes about an hour or more to refill, for any key so far
     private final Map<String, Boolean> hasWindow = new ConcurrentHashMap<>(); // only the answer to a report tells
+    private final Map<String, Told> holds = new ConcurrentHashMap<>();
+
+    /** Takes the largest number for a limit without slots. */
+    void noteHold(String limit, long hold) {
+        holds.put(limit, new Told(Math.min(hold / 3, TRUSTED), Background.now()));
+    }
+
+    long firstRenewal(String limit) {
+        Told told = holds.get(limit);
+        return told != null && Background.now() - told.at() < TRUSTED ? told.firstRenewal() : FIRST_RENEWAL;
+    }
 
     /** Whether a refund needs that, and is worth a settlement for each request. A ceiling may show no policy. */
     boolean needsReservation(String limit) {

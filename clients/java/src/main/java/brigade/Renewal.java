@@ -6,26 +6,25 @@ import java.util.function.Supplier;
 
 /** Keeps the slot of one call, and takes another if a crash loses it. The call settles its first slot itself. */
 final class Renewal {
-    // The answer to the first renewal tells the limit's `hold`.
-    private static final long FIRST = 250 * Background.MILLISECOND;
-
     private final AsyncClient client;
+    private final Limits limits;
     private final Request free; // for a slot in place of a lost one
     private final Decision first;
-    private volatile long hold = 10 * FIRST;
+    private volatile long hold = 10 * Limits.FIRST_RENEWAL;
     private Decision slot; // null while it is lost
     private Future<?> timer;
     private boolean ended;
 
-    Renewal(AsyncClient client, Request request, Decision decision) {
+    Renewal(AsyncClient client, Limits limits, Request request, Decision decision) {
         this.client = client;
+        this.limits = limits;
         this.free = Request.of(request.limit()).key(request.key()).priority(request.priority()).cost(0);
         this.first = decision;
     }
 
     void start() {
         keep(first);
-        after(FIRST, () -> renew(first));
+        after(limits.firstRenewal(free.limit()), () -> renew(first));
     }
 
     /** Completes when a slot that replaced the first is settled. */
@@ -51,9 +50,14 @@ final class Renewal {
     private CompletableFuture<?> renew(Decision held) {
         return client.renew(held).whenComplete((millis, error) -> {
             if (error == null) {
-                hold = millis > 0 ? Background.ofMillis(millis) : hold;
+                if (millis > 0) {
+                    hold = Background.ofMillis(millis);
+                    limits.noteHold(free.limit(), hold);
+                }
                 after(hold / (millis > 0 ? 3 : 10), () -> renew(held));
-            } else if (Futures.unchecked(error) instanceof RequestException wrong && wrong.code().equals("GONE") && keep(null)) {
+            } else if (!(Futures.unchecked(error) instanceof RequestException wrong && wrong.code().equals("GONE"))) {
+                limits.noteHold(free.limit(), Long.MAX_VALUE);
+            } else if (keep(null)) {
                 Background.LOG.log(System.Logger.Level.WARNING,
                         "limit " + free.limit() + ": a call has lost its slot, and takes the next free one");
                 after(0, this::replace);

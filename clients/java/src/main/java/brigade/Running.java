@@ -11,6 +11,7 @@ public final class Running {
     private static final int TOO_MANY_REQUESTS = 429;
     private static final int CAUSES_MAX = 20; // a chain of causes may be a cycle
 
+    private final AsyncClient client;
     private final Cluster cluster;
     private final String limit;
     private final Decision decision;
@@ -22,7 +23,8 @@ public final class Running {
     private volatile int status;
     private volatile Renewal renewal;
 
-    Running(Cluster cluster, String limit, Decision decision, Arrival arrival) {
+    Running(AsyncClient client, Cluster cluster, String limit, Decision decision, Arrival arrival) {
+        this.client = client;
         this.cluster = cluster;
         this.limit = limit;
         this.decision = decision;
@@ -83,9 +85,12 @@ public final class Running {
         return released.isDone() ? released : released.thenApplyAsync(nothing -> nothing, Background.THREADS);
     }
 
-    void renewWith(Renewal keeper) {
-        renewal = keeper;
-        keeper.start();
+    /** Renews its slot until it ends, and takes another for this request's key and priority if a crash loses it. Call it once. */
+    public void keepSlot(Request request) {
+        if (decision.reservation() != null) {
+            renewal = new Renewal(client, cluster.limits(), request, decision);
+            renewal.start();
+        }
     }
 
     /** Ends an outgoing call that has thrown this, or null. */

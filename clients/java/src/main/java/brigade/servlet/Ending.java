@@ -114,6 +114,12 @@ final class Ending implements AsyncListener {
         }
     }
 
+    /** Whether the connection goes on as a WebSocket, whose end the servlet API does not tell, and a limit may have given it a slot. */
+    boolean missesSocket() {
+        return response.getStatus() == HttpServletResponse.SC_SWITCHING_PROTOCOLS
+                && limits.stream().anyMatch(one -> one.getValue().decision().reservation() != null);
+    }
+
     /** For a request that has become asynchronous. */
     void follow(HttpServletRequest request) {
         context = request.getAsyncContext();

@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -55,6 +56,7 @@ public final class RateLimitFilter implements Filter {
     private final Freeing freeing = new Freeing();
     private final Preflights preflights = new Preflights();
     private final MissingKeys missingKeys = new MissingKeys();
+    private final AtomicBoolean toldOfSockets = new AtomicBoolean();
     private final AtomicLong saidAt = new AtomicLong(System.nanoTime() - SAID_AGAIN_AFTER);
 
     public RateLimitFilter(Client client, List<Limit> limits) {
@@ -173,6 +175,7 @@ public final class RateLimitFilter implements Filter {
             running.forEach(one -> one.getValue().backdate(Duration.ofNanos(System.nanoTime() - begun)));
         }
         Ending ending = Ending.attach(request, response, running, client, freeing, serverless);
+        running.forEach(one -> one.getValue().keepSlot(one.getKey()));
         FilterChain rest = exempt.isEmpty() ? chain
                 : (in, out) -> tryOut(exempt, arrival, (HttpServletRequest) in, (HttpServletResponse) out, chain);
         boolean holds = serverless && decisions.results().stream().anyMatch(one -> one.reservation() != null || one.call() != null || !one.decided());
@@ -188,6 +191,10 @@ public final class RateLimitFilter implements Filter {
                 kept.run(rest);
             } else {
                 rest.doFilter(request, response);
+            }
+            if (!request.isAsyncStarted() && ending.missesSocket() && !toldOfSockets.getAndSet(true)) {
+                log(System.Logger.Level.WARNING, "a filter sees only the handshake of a WebSocket, and frees any slot after it. "
+                        + "To bound the open ones, hold a slot in the endpoint, with Client.begin and keepSlot");
             }
             if (request.isAsyncStarted()) {
                 if (holds) {
@@ -324,8 +331,11 @@ public final class RateLimitFilter implements Filter {
         long now = System.nanoTime();
         long last = saidAt.get();
         if (now - last >= SAID_AGAIN_AFTER && saidAt.compareAndSet(last, now)) {
-            String names = String.join(", ", limits.stream().map(Limit::name).toList());
-            System.getLogger("brigade").log(System.Logger.Level.ERROR, "limit " + names + ": " + what);
+            log(System.Logger.Level.ERROR, what);
         }
+    }
+
+    private void log(System.Logger.Level level, String what) {
+        System.getLogger("brigade").log(level, "limit " + String.join(", ", limits.stream().map(Limit::name).toList()) + ": " + what);
     }
 }
