@@ -101,6 +101,11 @@ def test_go_takes_the_pattern_of_an_earlier_mux_unless_a_router_may_follow(serve
     assert server.told(f"/v1/{'x' * 25}/such/page")["ROUTE"] == "GET /*/*/such"
 
 
+@pytest.mark.parametrize("server", ["go"], indirect=True)
+def test_go_tells_the_routes_of_a_mounted_router_apart(server: Server) -> None:
+    assert [server.told(path)["ROUTE"] for path in ("/api/users/7", "/api/sized")] == ["GET /api/users/*", "GET /api/sized"]
+
+
 @pytest.mark.parametrize("server", ["fastapi"], indirect=True)
 def test_the_route_of_another_frameworks_router_is_guessed(server: Server) -> None:
     assert server.told("/foreign/7")["ROUTE"] == "GET /foreign/*"

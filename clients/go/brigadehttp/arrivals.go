@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"reflect"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -103,15 +104,24 @@ func routeOf(next http.Handler, r *http.Request) string {
 		if pattern == "" || reflect.TypeOf(next) == redirectType { // the pattern of a redirect may be the visitor's path
 			return ""
 		}
-	} else {
-		if hasPatternField {
-			pattern = reflect.ValueOf(r).Elem().FieldByIndex(patternField.Index).String()
-		}
-		if pattern == "" || strings.HasSuffix(pattern, "/") || strings.HasSuffix(pattern, "/*") { // another router may follow
-			return r.Method + " " + guessedPattern(r.URL.Path)
-		}
+	} else if hasPatternField {
+		pattern = reflect.ValueOf(r).Elem().FieldByIndex(patternField.Index).String()
+	}
+	isSubtree := strings.HasSuffix(pattern, "/") || strings.HasSuffix(pattern, "/*") || strings.HasSuffix(pattern, "...}")
+	if pattern == "" || isSubtree && mayRoute(next) {
+		return r.Method + " " + guessedPattern(r.URL.Path)
 	}
 	return r.Method + " " + pattern[strings.LastIndexAny(pattern, " \t")+1:] // it may have a method of its own
+}
+
+// mayRoute is false for a plain function. A closure, such as that of http.StripPrefix or of a middleware, may hide another router.
+func mayRoute(handler http.Handler) bool {
+	function, isFunction := handler.(http.HandlerFunc)
+	if !isFunction {
+		return true
+	}
+	name := runtime.FuncForPC(reflect.ValueOf(function).Pointer()).Name()
+	return strings.Contains(name, ".func") || strings.HasSuffix(name, "-fm") // a closure, or a method
 }
 
 func guessedPattern(path string) string {

@@ -164,6 +164,7 @@ func main() {
 	http.HandleFunc("/cors/paid", cors)
 	http.HandleFunc("/sized", sized)
 	http.HandleFunc("/users/", sized)
+	http.Handle("/api/", http.StripPrefix("/api", http.DefaultServeMux))
 	http.HandleFunc("/early", early)
 	http.HandleFunc("/page", page)
 	http.HandleFunc("/steps", steps)
