@@ -42,6 +42,11 @@ class Server:
         assert not any(one.answer.startswith(b"-") for one in self.shop[1].exchanges)
         return arrivals(self.shop[1])[-1]
 
+    def visitor(self, **headers: str) -> bytes:
+        self.told(**headers)
+        acquire = next(one for one in reversed(self.shop[1].commands.copy()) if b"ACQUIRE" in one)
+        return acquire.partition(b"@")[2].partition(b"\r\n")[0]
+
     @contextlib.contextmanager
     def blocked(self) -> Iterator[None]:
         name = next(NAMES)
@@ -83,15 +88,16 @@ def test_the_route_is_the_routers_pattern(server: Server) -> None:
 
 
 def test_the_visitor_is_the_last_forwarded_address_or_the_peer(server: Server) -> None:
-    def visitor(**headers: str) -> bytes:
-        server.told(**headers)
-        acquire = next(one for one in reversed(server.shop[1].commands.copy()) if b"ACQUIRE" in one)
-        return acquire.partition(b"@")[2].partition(b"\r\n")[0]
-
+    visitor = server.visitor
     assert b"127.0.0.1" in visitor()
     assert visitor(x_forwarded_for="192.0.2.1, 2001:db8::7") == b"2001:db8::7"
     assert visitor(x_forwarded_for="another@route") == b"route"
     assert visitor(x_forwarded_for="9" * 500, x_route="x" * 500) == b"9" * 55
+
+
+@pytest.mark.parametrize("server", ["tomcat/valve"], indirect=True)
+def test_a_visitor_cannot_choose_its_name_behind_tomcats_valve(server: Server) -> None:
+    assert server.visitor(x_forwarded_for="192.0.2.99, 198.51.100.7") == b"198.51.100.7"
 
 
 @pytest.mark.parametrize("server", ["go/inside"], indirect=True)

@@ -28,6 +28,7 @@ import org.apache.catalina.Wrapper;
 import org.apache.catalina.connector.Request;
 import org.apache.catalina.connector.Response;
 import org.apache.catalina.startup.Tomcat;
+import org.apache.catalina.valves.RemoteIpValve;
 import org.apache.catalina.valves.ValveBase;
 import org.apache.coyote.http2.Http2Protocol;
 import org.apache.tomcat.util.descriptor.web.FilterDef;
@@ -96,6 +97,9 @@ public final class Shop extends HttpServlet {
         }
         if (!"alone".equals(System.getenv("SERVER"))) {
             addEarlierFilter(context);
+        }
+        if ("valve".equals(System.getenv("SERVER"))) {
+            context.getPipeline().addValve(new RemoteIpValve());
         }
         context.addFilterDef(filter);
         context.addFilterMap(everywhere);

@@ -6,6 +6,7 @@ import brigade.Arrival;
 import jakarta.servlet.ServletContext;
 import jakarta.servlet.ServletRequestEvent;
 import jakarta.servlet.ServletRequestListener;
+import jakarta.servlet.ServletRequestWrapper;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.MappingMatch;
 import java.time.Duration;
@@ -21,6 +22,7 @@ import java.util.regex.Pattern;
 public final class Arrivals implements ServletRequestListener {
     private static final String ENTERED = Arrivals.class.getName();
     private static final String IS_ALONE = ENTERED + ".isAlone";
+    private static final String BEHIND_VALVE = "org.apache.tomcat.request.forwarded";
     private static final String HEADER = "X-Request-Start";
     private static final Pattern STAMP = Pattern.compile("(?:t=)?(\\d{1,20}(?:\\.\\d{1,9})?)");
     private static final double[] UNITS = {1e-3, 1, 1e3, 1e6}; // of a stamp, in a millisecond
@@ -43,10 +45,18 @@ public final class Arrivals implements ServletRequestListener {
         return new Arrival(own == null || own.isEmpty() ? request.getMethod() + " " + patternOf(request) : own, visitorOf(request), stampedMs);
     }
 
-    /** Only the last header counts, because a visitor can forge the others. */
-    private static String visitorOf(HttpServletRequest request) {
+    static HttpServletRequest unwrapped(HttpServletRequest request) {
+        return request instanceof ServletRequestWrapper wrapper && wrapper.getRequest() instanceof HttpServletRequest inner ? unwrapped(inner) : request;
+    }
+
+    /**
+     * Only the last address counts, because a visitor can forge the others. Tomcat's RemoteIpValve takes that out of the header, and
+     * Spring's wrapper believes the first.
+     */
+    private static String visitorOf(HttpServletRequest wrapped) {
+        HttpServletRequest request = unwrapped(wrapped);
         String visitor = request.getRemoteAddr();
-        Enumeration<String> forwarded = request.getHeaders("X-Forwarded-For");
+        Enumeration<String> forwarded = request.getAttribute(BEHIND_VALVE) == null ? request.getHeaders("X-Forwarded-For") : null;
         while (forwarded != null && forwarded.hasMoreElements()) {
             visitor = forwarded.nextElement();
         }

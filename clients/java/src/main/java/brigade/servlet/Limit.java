@@ -2,7 +2,6 @@ package brigade.servlet;
 
 import brigade.Request;
 import brigade.Visitors;
-import jakarta.servlet.ServletRequestWrapper;
 import jakarta.servlet.http.HttpServletRequest;
 import java.util.Collections;
 import java.util.List;
@@ -40,10 +39,7 @@ public record Limit(String name, Function<HttpServletRequest, String> key, ToDou
     /** The key is the visitor's address. Wrappers of the request are ignored, since Spring's believes what the visitor wrote. */
     public Limit key(Visitors visitors) {
         return key(wrapped -> {
-            HttpServletRequest request = wrapped;
-            while (request instanceof ServletRequestWrapper wrapper && wrapper.getRequest() instanceof HttpServletRequest inner) {
-                request = inner;
-            }
+            HttpServletRequest request = Arrivals.unwrapped(wrapped);
             return visitors.key(request.getRemoteAddr(), Collections.list(request.getHeaders("X-Forwarded-For")));
         });
     }
