@@ -1,10 +1,13 @@
 'use strict';
 // Turns what a program passes as a key into the text or bytes that name its bucket.
 const {createHash} = require('node:crypto');
+const {Warnings} = require('./warnings');
 
 const KEY_MAX = 64 * 1024; // bytes of one argument that a node accepts
 const NAME_MAX = 128; // bytes of a key that the client remembers as they are
 const KEPT_PREFIX = 256; // bytes of a longer key that stay readable, so that a user's `keys: ["eu:*"]` still matches
+
+const warnings = new Warnings('key');
 
 class KeyError extends TypeError {
   /**
@@ -68,7 +71,14 @@ function textOf(key) {
 /** @param {unknown} part */
 function requireText(part) {
   if (typeof part === 'function') throw new KeyError('a function is not a key: call it first', false);
-  if (typeof part !== 'object' || part === null || !/^\[object [^\]]*\]$/.test(String(part))) return;
+  if (typeof part !== 'object' || part === null) return;
+  if (!/^\[object [^\]]*\]$/.test(String(part))) {
+    // A record that never changes does work, so the key stays as it is.
+    if (ArrayBuffer.isView(part) || part instanceof String || !/[={]/.test(String(part))) return;
+    warnings.say(`a ${part.constructor?.name} object is used as a key: return its id instead. Its fields are shown in bills, `
+      + 'and it gets a new bucket whenever one of them changes');
+    return;
+  }
   if ('then' in part && typeof part.then === 'function') throw new KeyError('a promise is not a key: await it first', false);
   throw new KeyError(`${part} is not a key: pass a string, a number or bytes`, Object.getPrototypeOf(part) === Object.prototype);
 }

@@ -3,11 +3,15 @@
 import asyncio
 import hashlib
 import inspect
+import logging
+import numbers
 from collections.abc import Awaitable
 
 KEY_MAX = 64 * 1024  # bytes of one argument that a node accepts
 KEPT_PREFIX = 256  # bytes of a longer key that stay readable, so that a user's `keys: ["eu:*"]` still matches
 PLAIN = frozenset((type(None), bool, int, str, bytes))  # spares them the slow test for an abstract class
+
+_records: set[type] = set()  # that have been warned of
 
 
 def key_bytes(key: object) -> bytes:
@@ -16,6 +20,8 @@ def key_bytes(key: object) -> bytes:
         data = key.encode()
     else:
         data = bytes(key) if isinstance(key, (bytes, bytearray, memoryview)) else _utf8(key_text(key))
+        if key.__class__ not in PLAIN:
+            _warn_of_record(key)
     if len(data) <= KEY_MAX:
         return data
     return data[:KEPT_PREFIX] + b"#" + hashlib.sha256(data).hexdigest().encode()
@@ -63,6 +69,19 @@ def _require_text(key: object) -> None:
             raise TypeError(f"brigade: a {kind.__name__} is not a key: await it first")
         elif not _defines(kind, "__repr__") or inspect.isroutine(part) or f" at {id(part):#x}" in repr(part):
             raise TypeError(f"brigade: a {kind.__name__} object has no text that could be a key: pass a str, bytes or a number")
+
+
+def _warn_of_record(key: object) -> None:
+    """The key stays as it is, since a record that never changes does work."""
+    kind = key.__class__
+    for part in key if isinstance(key, (tuple, list)) and kind in (tuple, list) else (key,):
+        kind = part.__class__
+        if kind in PLAIN or kind in (tuple, list) or kind in _records or issubclass(kind, (str, bytearray, memoryview, numbers.Number)):
+            continue
+        if not _defines(kind, "__str__") or any(sign in str(part) for sign in "={"):
+            _records.add(kind)
+            logging.getLogger("brigade").warning("a %s object is used as a key: return its id instead. Its fields are shown in bills, "
+                                                 "and it gets a new bucket whenever one of them changes", kind.__name__)
 
 
 def _utf8(text: str) -> bytes:

@@ -33,6 +33,18 @@ test('a key has the bucket of its text', async () => {
   }
 });
 
+test('a record as a key is warned of once, without its fields', async (t) => {
+  class User {
+    toString() {
+      return '{ name: ann, hash: secret }';
+    }
+  }
+  const warnings = captureWarnings(t);
+  for (const key of [new Date(0), 'YQ==', ['a', 1], {toString: () => 'ann'}, new User(), [new User()]]) await client.peek('two', {key});
+  assert.match(warnings(), /^.* a User object is used as a key: return its id instead.*$/);
+  assert.doesNotMatch(warnings(), /secret/);
+});
+
 test('objects without text are no keys', async () => {
   for (const key of [{}, Object.create(null), Promise.resolve('a'), () => 'a', new Map(), ['a', [{}]]]) {
     await assert.rejects(client.acquire('two', {key}), TypeError);

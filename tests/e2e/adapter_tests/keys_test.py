@@ -1,6 +1,7 @@
 """Keys and costs of the Python client and its middlewares. Run by tests/e2e/client_adapters."""
 
 import asyncio
+import dataclasses
 import decimal
 import fractions
 import ipaddress
@@ -13,6 +14,7 @@ import brigade.fastapi
 import brigade.flask
 import fastapi
 import flask
+import pydantic
 from brigade import AsyncClient, Client, RequestError
 from werkzeug.local import LocalProxy
 
@@ -58,6 +60,14 @@ class ClientTest(unittest.TestCase):
                           (("py", 1), "('py', 1)"), (LocalProxy(lambda: Named("py-proxy")), "py-proxy")):
             self.client.acquire("two", key)
             self.assertEqual(self.client.peek("two", text).remaining, 1, text)
+
+    def test_a_record_as_a_key_is_warned_of_once_without_its_fields(self):
+        model, row = pydantic.create_model("Model", hash=str), dataclasses.make_dataclass("Row", ["hash"])
+        with self.assertLogs("brigade") as log:
+            for key in (uuid.uuid4(), ipaddress.ip_address("::1"), Named("ann"), 1.5, "YQ==", ("a", 1), model(hash="secret"),
+                        model(hash="other"), ("a", row("secret")), {"hash": "secret"}):
+                self.client.peek("two", key)
+        self.assertEqual([record.args for record in log.records], [("Model",), ("Row",), ("dict",)])
 
     def test_objects_without_text_are_no_keys(self):
         coroutine = asyncio.sleep(0)
