@@ -31,7 +31,7 @@ type command struct {
 	heldAt        time.Time     // its beginning, if it has several limits and was held
 	stay          time.Duration // of a visit
 	wasClosed     bool          // Close has ended its wait
-	lacksRoom     bool          // its last round met a shortage, or its turn never came
+	lacksRoom     bool          // it waits, and its last round met a shortage or its turn never came
 	obstacle      *obstacle     // why its turn never came, if that is known
 }
 
@@ -63,8 +63,8 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		asked.noteSent()
 		silent, _ := told.(silence)
 		if silent.isShort {
-			asked.lacksRoom = true
-			c.shortage.say(false, "this program cannot open a socket, so calls may be refused with queue_full: raise its limit of open files")
+			asked.lacksRoom = asked.wait > 0
+			c.shortage.say(false, "this program cannot open a socket, so calls may be undecided, or refused if they wait: raise its limit of open files")
 			continue
 		}
 		if asked.goesOn != nil {

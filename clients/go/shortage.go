@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A socket that this program cannot make says nothing about a node, and must admit no call.
+// A socket that this program cannot make says nothing about a node, and must admit no call that waits.
 
 const sparing = 5 * time.Second // after a shortage, requests make do with the connections that are open
 
@@ -40,13 +40,10 @@ func (c *connection) endShort(n *node) {
 	c.closeLocked(nil)
 }
 
-// queueFull is the refusal of a command for which the client has no room.
+// queueFull is the refusal of a call that waits, and for which the client has no room.
 func queueFull(asked *command) Decisions {
 	one := Decision{Decided: true, RetryAfterMs: queueRetryMs, ResetAfterMs: -1, Source: "none", Reason: "queue_full"}
-	all := Decisions{Decided: true, RetryAfterMs: queueRetryMs, Reason: one.Reason, Results: []Decision{one}}
-	if asked.parts != nil {
-		all.RefusedBy, all.Results = asked.parts[0].limit, nil
-	}
+	all := Decisions{Decided: true, RetryAfterMs: queueRetryMs, RefusedBy: asked.parts[0].limit, Reason: one.Reason}
 	if asked.obstacle != nil {
 		all.RefusedBy, all.Reason = asked.obstacle.limit, asked.obstacle.reason
 	}

@@ -33,7 +33,8 @@ def test_a_first_call_without_files_leaves_the_program_working(client: Driver, n
     try:
         new.do("open", nodes=addresses(nodes), timeout_ms=PATIENT_MS)
         with open_files(new, 3):
-            assert new.do("acquire", **part).items() >= QUEUE_FULL.items()
+            assert new.do("acquire", **part).items() >= {"decided": False, "admitted": True}.items()
+            assert new.do("acquire", **part, wait_ms=200).items() >= QUEUE_FULL.items()
         assert new.do("acquire", **part, wait_ms=PATIENT_MS).items() >= {"decided": True, "admitted": True}.items()
     finally:
         new.end()

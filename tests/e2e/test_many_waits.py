@@ -1,4 +1,4 @@
-"""In every language, any number of calls can wait on a bounded number of connections, and the client's own shortage admits none."""
+"""In every language, any number of calls can wait on a bounded number of connections, and the client's own shortage admits none of them."""
 
 import contextlib
 import resource
@@ -118,14 +118,15 @@ def test_a_wait_that_ends_in_the_client_is_undecided_while_the_nodes_fail(client
     assert {(one["decided"], one["admitted"]) for one in decisions} == {(False, True)}
 
 
-def test_a_client_without_files_refuses_and_blames_no_node(client: Driver, nodes: list[Node]) -> None:
+def test_a_client_without_files_refuses_only_calls_that_wait_and_blames_no_node(client: Driver, nodes: list[Node]) -> None:
     part = {"limit": "wait-rate", "key": next(KEYS)}
     client.do("open", nodes=addresses(nodes), timeout_ms=PATIENT_MS, undecided="admit")
     with open_files(client, 3):
-        for wait_ms in (0, 200):
-            assert client.do("acquire", **part, wait_ms=wait_ms).items() >= QUEUE_FULL.items()
-        assert client.do("acquire_all", parts=[part]).items() >= {**QUEUE_FULL, "refused_by": "wait-rate"}.items()
-        assert client.do("throttle", key="any", max_burst=1, count=1, period=1, quantity=1).items() >= QUEUE_FULL.items()
+        assert client.do("acquire", **part, wait_ms=200).items() >= QUEUE_FULL.items()
+        assert client.do("acquire_all", parts=[part], wait_ms=200).items() >= {**QUEUE_FULL, "refused_by": "wait-rate"}.items()
+        for answer in (client.do("acquire", **part), client.do("acquire_all", parts=[part]),
+                       client.do("throttle", key="any", max_burst=1, count=1, period=1, quantity=1)):
+            assert (answer["decided"], answer["admitted"]) == (False, True)
         client.do("begin_batch", limit="wait-rate", keys=[part["key"]] * 10, wait_ms=PATIENT_MS)
-        assert client.do("counts").items() >= {"failovers": 0, "undecided": 0}.items()
+        assert client.do("counts").items() >= {"failovers": 0, "undecided": 3}.items()
     assert have_their_turn(*client.do("end_batch")["decisions"])

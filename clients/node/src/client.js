@@ -325,9 +325,9 @@ class Client {
     try {
       const found = await (waitMs > 0 ? this.#waits.decide(request, attempts) : this.#askOwner(request, attempts));
       if (found?.node) return found;
-      if (found === NO_ROOM && !request.stop?.isStopped && !parts?.[0].charge) {
-        const {limit = parts?.[0].limit, reason = 'queue_full'} = request.obstacle ?? {};
-        const results = parts?.map((part) => ({...UNSENT, ...(part.limit === limit && {reason})})) ?? [];
+      if (found === NO_ROOM && !request.stop?.isStopped && !parts[0].charge) {
+        const {limit = parts[0].limit, reason = 'queue_full'} = request.obstacle ?? {};
+        const results = parts.map((part) => ({...UNSENT, ...(part.limit === limit && {reason})}));
         return {decision: {...UNSENT, reason}, results, refusedBy: limit};
       }
       return this.#undecided.decide(request, attempts, waitMs > 0 ? performance.now() : begun);
@@ -337,7 +337,7 @@ class Client {
     }
   }
 
-  // Asks each node once at most, the owner first. NO_ROOM: the request was not sent, for lack of a socket.
+  // Asks each node once at most, the owner first. NO_ROOM: a call that waits was not sent, for lack of a socket.
   async #askOwner(request, attempts) {
     const now = performance.now();
     const isHurried = !request.waits && request.timeoutMs < PROBING_MS;
@@ -348,8 +348,8 @@ class Client {
     const found = await this.#ask(nodes, request, owner, attempts);
     if (found) this.#routes?.decided(request.limit);
     if (found || !failures.includes(SHORTAGE) || failures.some(mayHaveArrived)) return found;
-    this.#shortage.say(`${SHORTAGE.cause}, so calls may be refused with queue_full: raise its limit of open files`);
-    return NO_ROOM;
+    this.#shortage.say(`${SHORTAGE.cause}, so calls may be undecided, or refused if they wait: raise its limit of open files`);
+    return request.waits ? NO_ROOM : undefined;
   }
 
   // The first node that answers, and its answer. Each but the last may take half of the time that is left, beside what

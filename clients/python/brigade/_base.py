@@ -449,8 +449,8 @@ class BaseClient:
                 self._give_up(attempts, False)
             return node.address, answer
         is_short = any(one.is_shortage for one in silences) and not any(one.sent for one in silences)
-        if not (attempts or is_charge) and (is_short or waiter and waiter.is_crowded_out):
-            obstacle = waiter and not is_short and waiter.obstacle() or [request.parts[0].limit if request.parts else None]
+        if waiter and not (attempts or is_charge) and (is_short or waiter.is_crowded_out):
+            obstacle = not is_short and waiter.obstacle() or [request.parts[0].limit]
             return None, full_queue(request.words[0], request.parts, *obstacle)
         return None, self._without_nodes(request, attempts, time.monotonic() if waiter else begun)
 
@@ -629,7 +629,7 @@ class BaseClient:
                 silences.append(answer)
             if silent and answer.is_shortage:
                 node.short_until = time.monotonic() + SHORT
-                self._shortage_warning.say(f"this process cannot open a connection, so calls may be refused: {answer.cause}")
+                self._shortage_warning.say(f"this process cannot open a connection, so calls may be undecided, or refused if they wait: {answer.cause}")
                 continue
             if waiter and (not silent or answer.sent):
                 waiter.queued_at = waiter.queued_at or begun

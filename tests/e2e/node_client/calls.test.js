@@ -20,7 +20,7 @@ function useUpFiles(t) {
   t.after(() => files.forEach((file) => closeSync(file)));
 }
 
-test('without open files, calls share a connection or are refused', {timeout: 60_000}, async (t) => {
+test('without open files, calls share a connection, or are refused if they wait', {timeout: 60_000}, async (t) => {
   const connected = newClient();
   await connected.peek('slots', {key: t.name});
   useUpFiles(t);
@@ -30,9 +30,9 @@ test('without open files, calls share a connection or are refused', {timeout: 60
   await connected.settle(served);
   while ((await connected.peek('bill', {key: t.name})).remaining !== 99) await sleep(20, null, {signal: t.signal}); // the backlog shares it too
   for (const client of [newClient(), new Client(process.env.TEST_NODE.replace(/.*:/, 'localhost:'), {timeoutMs: 60_000})]) {
-    for (const options of [{key: 'short'}, {key: 'short', waitMs: 100}]) {
-      const {admitted, reason} = await client.acquire('slots', options);
-      assert.deepEqual([admitted, reason, client.counts.failovers], [false, 'queue_full', 0], client.nodes[0].trouble);
+    for (const [waitMs, wanted] of [[0, [false, true, undefined]], [100, [true, false, 'queue_full']]]) {
+      const {decided, admitted, reason} = await client.acquire('slots', {key: 'short', waitMs});
+      assert.deepEqual([decided, admitted, reason, client.counts.failovers], [...wanted, 0], client.nodes[0].trouble);
     }
   }
 });

@@ -47,7 +47,7 @@ final class Asking<T> {
     private Command<T> command;
     private long ends;
     private int at;
-    private boolean lacksRoom; // this round has met a shortage, or its turn never came
+    private boolean lacksRoom; // it waits, and this round has met a shortage or its turn never came
     private Line.Obstacle obstacle; // why its turn never came, or null
     private volatile Connection.Sent awaited;
 
@@ -279,7 +279,7 @@ final class Asking<T> {
         }
         if (told == Connection.SHORTAGE) {
             cluster.warnOfShortage();
-            lacksRoom = true;
+            lacksRoom = waits();
             at++;
             next();
         } else if (rejections.note(node, told)) {

@@ -93,7 +93,7 @@ final class Cluster {
     }
 
     void warnOfShortage() {
-        shortage.say("this program cannot open a socket, so calls may be refused with queue_full: raise its limit of open files", false);
+        shortage.say("this program cannot open a socket, so calls may be undecided, or refused if they wait: raise its limit of open files", false);
     }
 
     void countFailover() {

@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.IntStream;
 
 /** What a client answers when no node decides. Each answer has at least one result. A command that is no acquire has no parts. */
 final class OwnAnswers {
@@ -45,11 +44,10 @@ final class OwnAnswers {
         return isCharge(asked.parts()) || (asked.undecided() != null ? admits(asked.undecided()) : options.servesUndecided());
     }
 
-    /** The refusal of a command for which the client has no room. {@code known} may be null. */
+    /** The refusal of a call that waits, and for which the client has no room. {@code known} may be null. */
     static Decisions queueFull(List<Request> parts, Line.Obstacle known) {
-        Line.Obstacle why = known != null ? known : new Line.Obstacle(parts.isEmpty() ? null : parts.get(0).limit(), "queue_full");
-        List<Decision> results = IntStream.range(0, Math.max(1, parts.size()))
-                .mapToObj(i -> parts.isEmpty() || parts.get(i).limit().equals(why.limit()) ? why.reason() : null)
+        Line.Obstacle why = known != null ? known : new Line.Obstacle(parts.get(0).limit(), "queue_full");
+        List<Decision> results = parts.stream().map(part -> part.limit().equals(why.limit()) ? why.reason() : null)
                 .map(reason -> new Decision(true, false, 0, Commands.QUEUE_RETRY_MS, -1, "none", null, reason, null, false, 0)).toList();
         return new Decisions(true, false, Commands.QUEUE_RETRY_MS, why.limit(), why.reason(), results, Map.of());
     }
