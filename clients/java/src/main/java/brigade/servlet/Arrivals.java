@@ -46,7 +46,8 @@ public final class Arrivals implements ServletRequestListener {
     }
 
     static HttpServletRequest unwrapped(HttpServletRequest request) {
-        return request instanceof ServletRequestWrapper wrapper && wrapper.getRequest() instanceof HttpServletRequest inner ? unwrapped(inner) : request;
+        return request instanceof ServletRequestWrapper wrapper && wrapper.getRequest() instanceof HttpServletRequest inner
+                ? unwrapped(inner) : request;
     }
 
     /**
