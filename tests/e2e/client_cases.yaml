@@ -293,3 +293,26 @@ forwarded:
   - [["2001:db8:0:0:1:0:0:1"], {proxies: 1, ipv6_prefix: 128}, "2001:db8::1:0:0:1"]
   - [[192.0.2.9], {proxies: 0}, 127.0.0.1]
   - [["192.0.2.9, unknown"], {proxies: *ours}, 127.0.0.1]
+
+# The contract of every middleware and route limit, at the sites of contract_sites/. An admitted request is answered as without
+# Brigade, here with `status`. A refusal reaches the visitor with its headers, and with `keeps` if a layer before it adds that.
+# `only` names the sites whose frameworks have such a route. With `answered`, the site answers before the route's limit decides.
+contract:
+  - {path: /plain, status: 201}
+  # A layer above the view hides a field of its value.
+  - {path: /serialised, status: 200}
+  - {path: /smorest, status: 200, only: [flask]}
+  - {path: /restx, status: 200, only: [flask]}
+  - {path: /rest, status: 200, only: [django, django-asgi]}
+  # Error handlers: a layer that catches every exception, and the site's own pages.
+  - {path: /guarded, status: 201}
+  - {path: /failing, status: 500}
+  - {path: /missing, status: 404}
+  - {path: /cors, status: 201, keeps: Access-Control-Allow-Origin, only: &decorated [flask, django, django-asgi]}
+  - {path: /async, status: 201, only: [flask, django, django-asgi, fastapi, express, express4, fastify, tomcat]}
+  - {path: /async-layer, status: 201, only: *decorated}
+  - {path: /class, status: 201, only: *decorated}
+  - {path: /async-class, status: 201, only: *decorated}
+  - {path: /stream, status: 200}
+  - {path: /socket, status: 101, only: [fastapi, fastify, go, tomcat]}
+  - {path: /late, status: 503, answered: true, only: [django, django-asgi, fastapi, express, express4, fastify, go, tomcat]}

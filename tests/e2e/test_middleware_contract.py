@@ -1,0 +1,240 @@
+"""No middleware or route limit harms its application: the contract of client_cases.yaml, at the sites of contract_sites/.
+Each site runs without Brigade, with a middleware, with route limits, and with both."""
+
+import contextlib
+import dataclasses
+import http.client
+import itertools
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+
+import pytest
+from lib import java_programs
+from lib.client_cases import CASES
+from lib.decisions import decided, peek
+from lib.faulty_relay import Relays
+from lib.frameworks import INSTALLED, REASON
+from lib.held_service import answers, begin_visit
+from lib.nodes import HOST, LIBRARIES, Node, cluster, free_ports, until
+from test_billing_shops import ENVIRONMENT
+
+HERE = pathlib.Path(__file__).resolve().parent / "contract_sites"
+HOLD_S = 1
+SIGN_IN_S = 0.3  # of /slow. With X-Slow, the key of the route's limit takes as long.
+LIMITS = f"""limits:
+  - {{name: outer, per: key, rate: 1/d, burst: 100, mode: strict}}
+  - {{name: outer-quota, per: key, window: year, burst: 100}}
+  - {{name: outer-bill, per: key, window: year, burst: 100, mode: strict}}
+  - {{name: outer-slot, per: key, in_flight: 1, hold: {HOLD_S}s}}
+  - {{name: inner, per: key, rate: 1/d, burst: 100}}
+  - {{name: inner-bill, per: key, window: year, burst: 100, mode: strict}}
+  - {{name: inner-slot, per: key, in_flight: 1, hold: {HOLD_S}s}}
+"""
+COUNTING = {"outer": ["outer", "outer-quota", "outer-bill"], "inner": ["inner", "inner-bill"]}
+MODES = {"none": [], "middleware": ["outer"], "route": ["inner"], "both": ["outer", "inner"]}  # with their limiters
+LIMITED = ["middleware", "route", "both"]
+SITES = {"flask": "python", "django": "python", "django-asgi": "python", "fastapi": "python", "express": "node", "express4": "node",
+         "fastify": "node", "go": "go", "tomcat": "java"}
+HANDSHAKE = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "c2l4dGVlbiBieXRlcyAuLg=="}
+USERS = (f"user{i}" for i in itertools.count())
+
+
+@dataclasses.dataclass
+class Site:
+    process: subprocess.Popen
+    port: int
+    relays: Relays
+    log: pathlib.Path
+
+    def begin(self, path: str, user: str, **headers: str) -> http.client.HTTPConnection:
+        return begin_visit(self.port, path, {"X-User": user, "Origin": "https://app.example", **headers, **(HANDSHAKE if path == "/socket" else {})})
+
+    def visit(self, path: str, user: str) -> tuple[int, dict[str, str], bytes]:
+        with contextlib.closing(self.begin(path, user)) as connection:
+            reply = connection.getresponse()
+            return reply.status, {name.lower(): ", ".join(reply.headers.get_all(name)) for name in reply.headers}, reply.read()
+
+    def runs(self, user: str) -> int:
+        return self.log.read_text().splitlines().count(f"ran {user}")
+
+
+def command_of(name: str, folder: pathlib.Path) -> list[object]:
+    """Its last word is followed by a port."""
+    if name == "go":
+        subprocess.run(["go", "build", "-o", folder / "app", "."], cwd=HERE, env=ENVIRONMENT, check=True)
+        return [folder / "app", ""]
+    if name == "tomcat":
+        java_programs.build()
+        parts = ("org/apache/tomcat/embed/tomcat-embed-core", "org/apache/tomcat/embed/tomcat-embed-websocket", "jakarta/annotation/*")
+        path = ":".join(map(str, [folder, java_programs.CLASS_PATH, *(max(LIBRARIES.glob(f"maven/{part}/*/*.jar")) for part in parts)]))
+        subprocess.run(["javac", *(f"-J{option}" for option in java_programs.QUICK), "-proc:none", "-cp", path, "-d", folder, HERE / "App.java"], check=True)
+        return ["java", *java_programs.QUICK, "-cp", path, "App", ""]
+    if SITES[name] == "node":
+        return ["node", HERE / "app.js", name, ""]
+    factory = f"app:{name.replace('-', '_')}_site"
+    if name in ("flask", "django"):
+        return [sys.executable, "-m", "gunicorn", f"--pythonpath={HERE}", f"{factory}()", "--threads=8", "--no-control-socket", "--timeout=0", f"--bind={HOST}:"]
+    return [sys.executable, "-m", "uvicorn", f"--app-dir={HERE}", "--factory", factory, "--no-access-log", "--port="]
+
+
+@pytest.fixture(scope="module")
+def node() -> Iterator[Node]:
+    with cluster(1, "--shards", "1", limits=LIMITS) as (one,):
+        until(lambda: peek(one, "outer-slot", "first")[0] and peek(one, "inner-slot", "first")[0], "the slots are served")
+        until(lambda: left(one, "both", "first") == {100}, "the tokens are there")
+        yield one
+
+
+@pytest.fixture(scope="module", params=SITES)
+def name(request: pytest.FixtureRequest) -> str:
+    if not INSTALLED[SITES[request.param]]:
+        pytest.skip(REASON)
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def sites(name: str, node: Node, tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Site]]:
+    folder = tmp_path_factory.mktemp(name)
+    *command, last = command_of(name, folder)
+    started = {}
+    with contextlib.ExitStack() as stack:
+        for mode, port in zip(MODES, free_ports(len(MODES)), strict=True):
+            relays, log = stack.enter_context(contextlib.closing(Relays([node.redis]))), folder / f"{mode}.log"
+            with log.open("w") as output:
+                process = subprocess.Popen([*command, f"{last}{port}"], cwd=folder, stdout=output, stderr=output, start_new_session=True,
+                                           env={**ENVIRONMENT, "MODE": mode, "PYTHONHASHSEED": "0", "NODES": relays.addresses[0]})
+            stack.callback(stop, site := Site(process, port, relays, log))
+            started[mode] = site
+        for site in started.values():
+            until(lambda site=site: site.process.poll() is not None or answers(site.port, "/missing"), f"{name} is up")
+        yield started
+        assert [mode for mode, site in started.items() if site.process.poll() is not None] == [], "every process lives"
+
+
+def stop(site: Site) -> None:
+    """With its workers."""
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(site.process.pid, signal.SIGKILL)
+    site.process.wait()
+    print(site.log.read_text()[-2000:])
+
+
+def cases_of(name: str) -> list[dict]:
+    return [case for case in CASES["contract"] if name in case.get("only", SITES)]
+
+
+def left(node: Node, mode: str, user: str) -> set[int]:
+    """The tokens of the site's rates and quotas."""
+    return {peek(node, limit, user)[1] for limiter in MODES[mode] for limit in COUNTING[limiter]}
+
+
+def free_slots(node: Node, mode: str, user: str) -> set[bool]:
+    return {peek(node, f"{limiter}-slot", user)[0] for limiter in MODES[mode]}
+
+
+def counts(name: str, mode: str, path: str) -> str:
+    """The mode as it is for this path. The middleware of FastAPI lets WebSockets pass."""
+    return {"middleware": "none", "both": "route"}.get(mode, mode) if (name, path) == ("fastapi", "/socket") else mode
+
+
+@pytest.mark.parametrize("mode", LIMITED)
+def test_an_admitted_request_is_answered_as_without_brigade(name: str, sites: dict[str, Site], node: Node, mode: str) -> None:
+    for case in cases_of(name):
+        user, path = next(USERS), case["path"]
+        usual, answer = (sites[one].visit(path, user) for one in ("none", mode))
+        shown = answer[1].get("ratelimit", "")
+        for _, headers, _ in (usual, answer):
+            for header in ("date", "ratelimit", "ratelimit-policy"):
+                headers.pop(header, None)
+        assert answer == usual and usual[0] == case["status"] and b"secret" not in usual[2], path
+        if limiters := not case.get("answered") and MODES[counts(name, mode, path)]:
+            until(lambda: left(node, counts(name, mode, path), user) == {99}, f"{path} is counted once")  # noqa: B023
+            writes_own_head = path == "/socket" and name in ("go", "fastify")
+            assert writes_own_head or case["status"] >= 400 or all(shown.count(f'"{limiter}"') == 1 for limiter in limiters), path
+
+
+@pytest.mark.parametrize(("mode", "limiter"), [(mode, limiter) for mode in LIMITED for limiter in MODES[mode]])
+def test_a_refusal_reaches_the_visitor_and_is_free(name: str, sites: dict[str, Site], node: Node, mode: str, limiter: str) -> None:
+    site, user = sites[mode], next(USERS)
+    assert decided(node, {"limit": limiter, "key": user, "cost": 100})[0] == 200
+    for case in cases_of(name):
+        path = case["path"]
+        if limiter not in MODES[counts(name, mode, path)]:
+            continue
+        site.relays.decisions = []
+        status, headers, body = site.visit(path, user)
+        if case.get("answered") and limiter == "inner":
+            assert (status, body) == sites["none"].visit(path, user)[::2], path
+            if SITES[name] == "node":  # the others cancel the request, or have decided already
+                until(lambda: any(b"empty" in decision for decision in site.relays.decisions), "the limit refuses")
+            continue
+        assert (status, body, headers["content-type"].replace(" ", "")) == (429, b"too many requests\n", "text/plain;charset=utf-8"), path
+        assert (headers["brigade-limit"], headers["brigade-reason"]) == (limiter, "empty") and int(headers["retry-after"]) > 1, path
+        assert all(headers[header].count(f'"{limiter}"') == 1 for header in ("ratelimit", "ratelimit-policy")), path
+        assert "keeps" not in case or limiter == "outer" or case["keeps"].lower() in headers, path
+        others = [limit for one in MODES[mode] for limit in COUNTING[one] if limit != limiter]
+        until(lambda others=others: {peek(node, limit, user)[1] for limit in others} == {100}, f"{path} is free")
+        until(lambda: free_slots(node, mode, user) == {True}, f"{path} frees its slot")
+    assert site.runs(user) == 0 and site.visit("/plain", next(USERS))[0] == 201
+
+
+def test_what_is_open_keeps_its_slot(name: str, sites: dict[str, Site], node: Node) -> None:
+    """A servlet filter cannot see the end of a WebSocket."""
+    paths = ["/endless", "/socket"] if name in ("fastapi", "fastify", "go") else ["/endless"]
+    visits = [(mode, path, next(USERS)) for mode in LIMITED for path in paths if counts(name, mode, path) != "none"]
+    with contextlib.ExitStack() as stack:
+        for mode, path, user in visits:
+            assert stack.enter_context(stack.enter_context(contextlib.closing(sites[mode].begin(path, user))).getresponse()).status < 300
+        time.sleep(2 * HOLD_S)
+        until(lambda: all(free_slots(node, counts(name, mode, path), user) == {False} for mode, path, user in visits), "the slots are taken")
+    until(lambda: all(free_slots(node, mode, user) == {True} for mode, _, user in visits), "the slots are free")
+
+
+@pytest.mark.parametrize("name", ["fastapi", "tomcat"], indirect=True)
+def test_a_limit_that_misses_a_websocket_says_so_once(sites: dict[str, Site]) -> None:
+    for _ in range(2):
+        assert sites["middleware"].visit("/socket", next(USERS))[0] == 101
+    until(lambda: "WebSocket" in sites["middleware"].log.read_text().replace('"WebSocket', ""), "it warns")
+    assert sum("limit outer" in line and "WebSocket" in line for line in sites["middleware"].log.read_text().splitlines()) == 1
+
+
+def test_a_short_request_sends_only_its_acquires_and_settlements(sites: dict[str, Site], node: Node) -> None:
+    """Repeats while the client learns its limits, and if a busy machine makes the request long."""
+    def commands() -> list[bytes]:
+        user, site.relays.commands = next(USERS), []
+        site.visit("/plain", user)
+        until(lambda: free_slots(node, "both", user) == {True}, "the slots are free")
+        return sorted(words[2] for words in map(bytes.split, site.relays.commands) if words[2].startswith(b"BRIGADE."))
+
+    site = sites["both"]  # it settles two slots, and reserves two daily rates and the quota that is not strict
+    until(lambda: commands() == [b"BRIGADE.ACQUIREALL"] * 2 + [b"BRIGADE.SETTLE"] * 5, "nothing more is sent")
+
+
+def test_a_route_limit_leaves_a_strict_bill_exact_while_a_request_runs(sites: dict[str, Site], node: Node) -> None:
+    """Repeats while the client learns that the limits are strict quotas."""
+    def is_exact() -> bool:
+        user = next(USERS)
+        with contextlib.closing(sites["both"].begin("/endless", user)) as connection, connection.getresponse():
+            bills = [one for limit in ("outer-bill", "inner-bill") for one in json.loads(node.cli("usage", limit, "--json"))["keys"] if one["key"] == user]
+            return [(bill["used"], bill["error"]) for bill in bills] == [(1, 0)] * 2
+
+    until(is_exact, "the bills have no error")
+
+
+@pytest.mark.parametrize("mode", LIMITED)
+def test_a_visitor_who_hangs_up_is_billed_only_if_the_view_runs(sites: dict[str, Site], node: Node, mode: str) -> None:
+    """One leaves during the sign-in between the limiters, and one while the route's limit decides."""
+    site, users = sites[mode], [next(USERS), next(USERS)]
+    with contextlib.closing(site.begin("/slow", users[1], **{"X-Slow": "yes"})):
+        with contextlib.closing(site.begin("/slow", users[0])):
+            time.sleep(SIGN_IN_S / 2)
+        time.sleep(SIGN_IN_S)
+    assert site.visit("/slow", next(USERS))[0] == 201  # it ends after them
+    for user in users:
+        until(lambda user=user: left(node, mode, user) == {100 - site.runs(user)} and free_slots(node, mode, user) == {True}, f"{user}'s bill is right")
