@@ -19,6 +19,7 @@ spec:
         runAsNonRoot: true
         seccompProfile: {type: RuntimeDefault}
       containers:
+        # Put the paths of its probes into the middleware's `skip`, or Kubernetes restarts a busy pod.
         - name: shop
           image: registry.example.com/shop
           env:
