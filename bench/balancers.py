@@ -26,7 +26,8 @@ def installed(name: str, need: str) -> str:
 def recipe(name: str, port: int, servers: Sequence[int]) -> str:
     text: str = (ROOT / "docs/balancers.md").read_text().split(f"```{name}\n")[1].split("```")[0]
     text, fronts = re.subn(r"(listen|bind) :?80\b", rf"\1 {HOST}:{port}", text)
-    text, backs = re.subn(r"10\.0\.0\.(\d):8080", lambda found: f"{HOST}:{servers[int(found[1]) - 1]}", text)
+    backs = len(set(re.findall(r"10\.0\.0\.\d:8080", text)))
+    text = re.sub(r"10\.0\.0\.(\d):8080", lambda found: f"{HOST}:{servers[int(found[1]) - 1]}", text)
     if (fronts, backs) != (1, len(servers)) or not re.search("least_?conn", text):
         raise CannotRun(f"the recipe for {name} must balance port 80 among {len(servers)} servers, by least connections")
     return text

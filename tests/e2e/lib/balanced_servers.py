@@ -1,28 +1,27 @@
-"""Three servers, each with its own node, that a test can make busy. The recipes of docs/proxies.md and docs/envoy.md, or the
+"""Three servers, each with its own node, of which the first is busy. The recipes of docs/proxies.md and docs/envoy.md, or the
 Flask middleware, guard their application."""
 
 import contextlib
-import os
 import pathlib
 import re
-import shutil
-import subprocess
 import sys
-import textwrap
 import threading
-from collections.abc import Callable, Iterator, Sequence
+import time
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import pytest
 
 from lib import proxy_recipes
+from lib.balanced_traffic import WORK
+from lib.balancer_recipes import ROOT, envoy_arguments, indented, proxy
 from lib.decisions import envoy_address
-from lib.envoy_recipe import DEPLOY, ENVOY
+from lib.envoy_recipe import DEPLOY
 from lib.held_service import answers
 from lib.nodes import HOST, PATIENCE, Node, free_ports, running, until
-from lib.proxy_recipes import NGINX_CHECK, blocks, filled, listens
+from lib.proxy_recipes import NGINX_CHECK, PAGE, blocks, filled
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "clients/python"))
+sys.path.insert(0, str(ROOT / "clients/python"))
 
 import brigade
 from brigade.flask import RateLimit
@@ -30,8 +29,8 @@ from brigade.flask import RateLimit
 flask = pytest.importorskip("flask")
 serving = pytest.importorskip("werkzeug.serving")
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
 ENVOY_PAGE = (ROOT / "docs/envoy.md").read_text()
+SKIPPED = re.findall(r'add_middleware\(RateLimit.*skip=\["(.*?)"\]', (ROOT / "docs/servers.md").read_text())
 # Only memory makes a server busy here, and not the speed of the machine.
 ADAPT = "per: node, watch: app, min: 1/h, latency: 60s"
 BLOCKED = "keys: {mallory: {rate: 0}}"
@@ -39,10 +38,7 @@ LIMITS = f"limits: [{{name: web, per: key, rate: 1000/s, burst: 1000, adapt: {{{
 CLIENT_RULE = f"- {{key: client, rate_limit: {{unit: second, requests_per_unit: 1000}}, metadata: {{brigade: {{{BLOCKED}}}}}}}\n"
 ENVOY_LIMIT = "envoy/edge/service:orders"
 CHECK = "/v1/check/web&by=X-Customer"
-
-
-def indented(text: str, columns: int) -> str:
-    return textwrap.indent(text, " " * columns)
+MEMORY = 1 << 30
 
 
 class Server:
@@ -51,15 +47,11 @@ class Server:
     def __init__(self, folder: pathlib.Path, name: str, seeds: str, ports: Sequence[int]) -> None:
         self.cgroup = folder / f"{name}-cgroup"
         self.cgroup.mkdir()
-        for file, text in {"cpu.stat": "usage_usec 0", "memory.max": "100", "memory.current": "10"}.items():
+        for file, text in {"cpu.stat": "usage_usec 0", "memory.max": str(MEMORY), "memory.current": "0"}.items():
             (self.cgroup / file).write_text(text)
         self.node = Node(folder, name, seeds, ports, "--watch", f"app={self.cgroup}", "--envoy", f"{HOST}:0",
                          "--envoy-config", folder / "rules", "--bms-term", "0s")
         self.served: list[bytes] = []  # the bodies of the requests that reached the application
-
-    def use_memory(self, percent: int) -> None:
-        (self.cgroup / "next").write_text(str(percent))
-        (self.cgroup / "next").replace(self.cgroup / "memory.current")
 
     def ceiling(self, limit: str) -> dict[str, Any]:
         ceilings = self.node.get(f"/v1/buckets/{limit.replace('/', '%2F')}")["ceilings"]
@@ -70,37 +62,37 @@ class Server:
         found = re.findall(r'^brigade_decisions_total.*result="(?:refused|never)".* (\S+)$', self.node.get("/metrics"), re.MULTILINE)
         return round(sum(map(float, found)))
 
-    def refuses(self, limit: str) -> bool:
-        """What it is admitted is never reported."""
-        return bool(answers(self.node.ports["http"], f"/v1/check/{limit.replace('/', '~')}&key=probe") == 503)
+    @contextlib.contextmanager
+    def leaking(self) -> Iterator[None]:
+        """A leak takes 6 % of the free memory each second, so the node refuses most requests. That lasts four minutes."""
+        over = threading.Event()
 
-    def set_busy(self, limit: str, busy: bool) -> None:
-        """Once reports have stopped, memory that is nearly full and then runs out lowers the ceiling to its floor."""
-        if not busy:
-            self.use_memory(10)
-            until(lambda: self.ceiling(limit)["rate_per_s"] is None, f"{self.node.name} has no ceiling")
-        elif not self._is_at_floor(limit):
-            self.use_memory(91)
-            until(lambda: self.refuses(limit) or self.ceiling(limit)["cause"] == "memory", f"{self.node.name} is short of memory")
-            self.use_memory(100)
-            until(lambda: self._is_at_floor(limit), f"{self.node.name} refuses all")
+        def leak() -> None:
+            begun = time.monotonic()
+            while not over.wait(0.1):
+                free = 0.1 * MEMORY * 0.94 ** (time.monotonic() - begun)
+                (self.cgroup / "next").write_text(str(MEMORY - int(free)))
+                (self.cgroup / "next").replace(self.cgroup / "memory.current")
 
-    def _is_at_floor(self, limit: str) -> bool:
-        ceiling = self.ceiling(limit)
-        return (ceiling["rate_per_s"] or 1) < 0.001 and ceiling["most_in_flight"] is None and self.refuses(limit)
+        threading.Thread(target=leak, daemon=True).start()
+        try:
+            yield
+        finally:
+            over.set()
 
     @contextlib.contextmanager
     def application(self, limited: bool) -> Iterator[int]:
         """Yields its port. It answers /N with the status N."""
         app = flask.Flask(__name__)
         client = brigade.Client([f"{HOST}:{self.node.ports['redis']}"], timeout_ms=1000 * PATIENCE)
-        client._nodes[0].unrouted_until = float("inf")  # a route promises reports, and steady memory then refuses nothing
         if limited:
-            RateLimit(app, client, "web", lambda request: request.headers.get("X-Customer"))
+            RateLimit(app, client, "web", lambda request: request.headers.get("X-Customer"), skip=SKIPPED)
+        app.add_url_rule("/health", "health", lambda: "served")
 
         @app.route("/<int:status>", methods=["GET", "POST", "PATCH", "PUT"])
         def serve(status: int) -> tuple[str, int]:
             self.served.append(flask.request.get_data())
+            time.sleep(WORK)
             return "served", status
 
         server = serving.make_server(HOST, 0, app, threaded=True)
@@ -118,42 +110,24 @@ def three_servers(folder: pathlib.Path) -> Iterator[list[Server]]:
     ports = free_ports(9)
     seeds = ",".join(f"{HOST}:{port}" for port in ports[:3])
     servers = [Server(folder, f"n{i + 1}", seeds, ports[i::3]) for i in range(3)]
-    with running([server.node for server in servers]) as nodes:
+    with running([server.node for server in servers]) as nodes, servers[0].leaking():
         nodes[0].cli("limit", "apply", "-", stdin=LIMITS)
         for node in nodes:
             envoy_address(node)  # waits for the rules
         yield servers
 
 
-@contextlib.contextmanager
-def proxy(name: str, folder: pathlib.Path, arguments: Callable[[pathlib.Path, int], Sequence[Any]]) -> Iterator[int]:
-    """Yields its port. `arguments` is given a new folder and that port."""
-    program = ENVOY if name == "envoy" else shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin")
-    if not program:
-        pytest.skip(f"{name} is not installed")
-    (port,) = free_ports(1)
-    own = folder / f"{name}-{port}"
-    own.mkdir()
-    homes = dict.fromkeys(("HOME", "XDG_DATA_HOME", "XDG_CONFIG_HOME"), str(own))
-    process = subprocess.Popen([program, *arguments(own, port)], stdout=sys.stderr, env=os.environ | homes)
-    try:
-        until(lambda: process.poll() is not None or listens(port), f"{name} listens")
-        assert process.poll() is None, f"{name} ended"
-        yield port
-    finally:
-        process.kill()
-        process.wait()
-
-
-def envoy_arguments(folder: pathlib.Path, text: str) -> list[Any]:
-    (folder / "envoy.yaml").write_text(text)
-    return ["-c", folder / "envoy.yaml", "--concurrency", "1", "--disable-hot-restart", "-l", "error"]
+def quoted(page: str, before: str) -> str:
+    """The code that follows these words."""
+    (code,) = re.findall(re.escape(before) + " `(.*?)`", page)
+    return code
 
 
 def own_envoy(folder: pathlib.Path, port: int, node: Node, application: int) -> list[Any]:
     _, replies, no_header = blocks("Beside each server", ENVOY_PAGE)
     by_key = "      - actions: [{request_headers: {header_name: x-customer, descriptor_key: client}}]\n"
-    route = "- match: {prefix: /}\n  route: {cluster: upstream}\n" + indented(blocks("Requests in flight", ENVOY_PAGE)[1] + by_key, 2)
+    route = f"- {quoted(ENVOY_PAGE, 'fails it. Make')}\n- match: {{prefix: /}}\n  route: {{cluster: upstream}}\n"
+    route += indented(blocks("Requests in flight", ENVOY_PAGE)[1] + by_key, 2)
     text = re.sub(r" +- match: .*?(?= +http_filters:)", lambda _: indented(route, 24) + indented(replies, 16),
                   (DEPLOY / "envoy.yaml").read_text(), flags=re.DOTALL)
     text = re.sub(r".*127\.0\.0\.[23].*\n", "", text)
@@ -170,18 +144,19 @@ def own_proxy(name: str, folder: pathlib.Path, port: int, nodes: Sequence[str], 
     if name == "nginx":
         _, check, action, done = blocks("Requests in flight")
         changes = {blocks("nginx")[0].partition("server {")[0]: maps + for_nginx.replace("7429", str(free_ports(1)[0])),
-                   NGINX_CHECK: check, "  location @limited {": f"{done}  location @limited {{\n{action}",
+                   NGINX_CHECK: check, "  location @limited {": f"{quoted(PAGE, 'nginx | Add')}\n{done}  location @limited {{\n{action}",
                    "auth_request /_brigade;": f"auth_request /_brigade;\n{action}",
                    "/orders&": "/web&by=X-Customer&priority=$brigade_class&route=$brigade_route&",
                    "proxy_pass_request_headers off;": "proxy_pass_request_headers off; proxy_set_header X-Customer $http_x_customer;"}
     elif name == "haproxy":
         changes = {"".join(re.findall(r"  server n\d.*\n", blocks("HAProxy")[1])): for_haproxy, "connect 100ms": "connect 30s",
                    "inter 1s": "inter 30s", "http-request lua.brigade web":
-                   "http-request set-var(txn.customer) hdr(x-customer)\n  http-request lua.brigade web&by=X-Customer"}
+                   f"http-request set-var(txn.customer) hdr(x-customer)\n  http-request lua.brigade web&by=X-Customer {quoted(PAGE, 'HAProxy | Append')}"}
     elif name == "caddy":
-        changes = {" 10.0.0.2:7422 10.0.0.3:7422": "", "/v1/check/web": CHECK}
+        changes = {" 10.0.0.2:7422 10.0.0.3:7422": "", "/v1/check/web": CHECK,
+                   "forward_auth": f"{quoted(PAGE, 'Caddy | Add')}\n{quoted(PAGE, 'to the site, and write')}"}
     else:
-        changes = {"/v1/check/web": CHECK}
+        changes = {"/v1/check/web": CHECK, "http:\n": "http:\n  routers: {health: {entryPoints: [web], rule: Path(`/health`), service: site, priority: 100}}\n"}
     changes |= {f"10.0.0.{i}:7422": node for i, node in enumerate(nodes[:1] if name == "caddy" else nodes, 1)}
     return getattr(proxy_recipes, name)(folder, changes | {"127.0.0.1:8000": f"{HOST}:{application}"}, port)
 
