@@ -252,7 +252,8 @@ final class Connection {
         synchronized (this) {
             if (isClosed || expiry != null || !pending.isEmpty() && pending.peekLast().waits()) { // two threads may choose it at once
                 sent.ended = true;
-                sent.answer.complete(refusal != null ? refusal : isShort ? SHORTAGE : UNSENT);
+                boolean neverOpened = !isOpen && (isShort || isClosedByNode);
+                sent.answer.complete(refusal != null ? refusal : neverOpened ? loss() : UNSENT);
                 return sent;
             }
             pending.add(sent);
@@ -314,7 +315,7 @@ final class Connection {
             if (expiry != null) {
                 expiry.cancel(false);
             }
-            lost = isShort ? SHORTAGE : isClosedByNode ? new Silence(isOpen, true, cause) : new Silence(isOpen, false);
+            lost = loss();
             unanswered = List.copyOf(pending);
             pending.clear();
         }
@@ -327,6 +328,10 @@ final class Connection {
                 sent.tell(lost);
             }
         }
+    }
+
+    private Silence loss() {
+        return isShort ? SHORTAGE : isClosedByNode ? new Silence(isOpen, true, cause) : new Silence(isOpen, false);
     }
 
     synchronized boolean isNew() {
