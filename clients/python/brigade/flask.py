@@ -146,7 +146,9 @@ def _refusing(body, status, headers):
         response.headers.update(refusal.headers)
         return response
 
-    return HTTPException(response=refusal)  # without a code, it passes the application's error handlers
+    error = HTTPException(response=refusal)  # without a code, it passes the application's error handlers
+    error.__reduce_ex__ = lambda _: (type(None), ())  # Flask-Caching pickles it for other visitors, and takes None for a miss
+    return error
 
 
 def _discarding_upload(response):
