@@ -55,6 +55,16 @@ def framed(view: Callable[..., Any]) -> Callable[..., Any]:
     return run_async if _is_coroutine_function(view) else run
 
 
+def deferred(view: Callable[..., Any], conclusion: Conclusion) -> Callable[..., Any]:
+    """For an async generator, which django-ninja takes as a view. Its body runs after the frame, so the frame can still refuse it."""
+    class Deferred(functools.partial[Any]):  # `inspect` sees through a partial, and still finds an async generator
+        def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
+            args[0].META.get(ROUTE_LIMITS, []).append(conclusion)
+            return view(*args, **kwargs)
+
+    return functools.wraps(view)(Deferred(view))
+
+
 def _returning(value: object) -> Respond:
     return lambda: value
 

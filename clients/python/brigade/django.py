@@ -9,6 +9,7 @@ import asyncio
 import contextlib
 import functools
 import importlib
+import inspect
 import threading
 import time
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
@@ -16,7 +17,7 @@ from typing import Any, TypeVar, cast
 
 from ._arrivals import ENTERED, UNMATCHED, Wait, since_entered, since_stamp, wsgi_addresses, wsgi_wait
 from ._calls import Call, end_calls, is_serverless, report_first_byte
-from ._django_views import ROUTE_LIMITS, Respond, frame_views, framed, is_async
+from ._django_views import ROUTE_LIMITS, Respond, deferred, frame_views, framed, is_async
 from ._django_visits import Visit, begin_anyway, server_loop
 from ._exemptions import is_preflight
 from ._http import HttpLimit, Verdict
@@ -153,12 +154,18 @@ class RouteLimit(RateLimit):
 
             return await begin_anyway(request, lambda: self._guard(request), respond)
 
+        if inspect.isasyncgenfunction(view):
+            return cast("View", deferred(view, lambda request, respond: self._conclude(self._ask(request), request, respond)))
         return cast("View", functools.wraps(view)(framed(limited_async if is_async(view) else limited)))
+
+    def _ask(self, request: Any) -> Verdict:
+        verdict = self._judge(request, request.path_info)
+        note_verdict(request.META, verdict, beside_route=True)
+        return verdict
 
     def _guard(self, request: Any) -> Any:
         """Returns the refusal, if any. The rest is done once the decorators above have made a response of the view's value."""
-        verdict = self._judge(request, request.path_info)
-        note_verdict(request.META, verdict, beside_route=True)
+        verdict = self._ask(request)
         request.META[ROUTE_LIMITS].append(functools.partial(self._conclude, verdict))
         return self._refuse(request, verdict) if verdict.status else None
 
