@@ -18,7 +18,7 @@ const {Rejections} = require('./rejections');
 const {Renewal} = require('./renewals');
 const {Reports} = require('./reports');
 const {Failure, SHORTAGE, Silence, encode} = require('./resp');
-const {REFUNDABLE} = require('./route_limits');
+const {CALL_OFF, REFUNDABLE} = require('./route_limits');
 const {Routes} = require('./routes');
 const {Stop} = require('./stops');
 const {Undecided, checkChoice} = require('./undecided');
@@ -311,8 +311,14 @@ class Client {
     const results = each.map((one, i) => acquired(one, found.node.address, parts[i].cost, arrival));
     if (admitted) results.forEach((one, i) => this.#limits.note(parts[i].limit, one, !parts[i].reserve));
     if (admitted) results.forEach((one, i) => this.#keep(found.attempt, found.answer, i, one));
-    return {decided: true, admitted: admitted === 1, retryAfterMs, refusedBy, reason, results,
-      headers: policy ? {'RateLimit-Policy': policy, 'RateLimit': state} : {}};
+    const headers = policy ? {'RateLimit-Policy': policy, 'RateLimit': state} : {};
+    const decisions = {decided: true, admitted: admitted === 1, retryAfterMs, refusedBy, reason, results, headers};
+    return Object.defineProperty(decisions, CALL_OFF, {value: () => this.#callOff(found)});
+  }
+
+  #callOff({node, attempt, answer}) {
+    this.#courier.change((backlog, now) => backlog.giveUp(attempt, now, false));
+    this.#hear(node, attempt, answer);
   }
 
   // The node and its answer, or else the client's own decision.

@@ -13,12 +13,17 @@ function routeLimit(options) {
 
 function middlewareOf(gate) {
   return async (req, res, next) => {
+    // Behind express-ws the socket is open already, and a message would be lost before the handler listens.
+    const held = req.ws && req.socket?.readableFlowing ? req.socket.pause() : undefined;
     try { // Express 4 does not catch what an async function throws
-      const {headers, refusal} = await gate.judge(req, res, res);
+      const {headers, refusal, isOver} = await gate.judge(req, res, res);
+      if (isOver) return res;
       if (!res.headersSent) Object.entries(headers).forEach(([name, value]) => res.set(name, value));
       if (refusal) return res.headersSent ? res : res.status(refusal.status).type(refusal.type).send(refusal.body);
     } catch (error) {
       return next(error);
+    } finally {
+      held?.resume();
     }
     return next();
   };

@@ -17,10 +17,10 @@ function routeLimit(options) {
 function hookOf(gate) {
   // After an async hook, Fastify would go on to the handler if the visitor left before the refusal was sent.
   return (/** @type {any} */ request, /** @type {any} */ reply, /** @type {(error?: unknown) => void} */ done) => {
-    gate.judge(request, reply, reply.raw).then(({headers, refusal}) => {
+    gate.judge(request, reply, reply.raw).then(({headers, refusal, isOver}) => {
       reply.headers(headers);
       if (refusal && !reply.sent && !reply.raw.headersSent) reply.code(refusal.status).type(refusal.type).send(refusal.body);
-      return !refusal;
+      return !refusal && !isOver;
     }).then((passes) => passes && done(), done);
   };
 }

@@ -10,14 +10,15 @@ const {acquireOne} = require('./own_acquire');
 const {Preflights, isPreflight} = require('./preflights');
 const {Renewal} = require('./renewals');
 const {isMadeUp, watchHead, watchResponse} = require('./responses');
-const {Quotas, REFUNDABLE, routeLimits} = require('./route_limits');
+const {CALL_OFF, Quotas, REFUNDABLE, routeLimits} = require('./route_limits');
 const {RareWarning, Warnings} = require('./warnings');
 
 /**
  * @typedef {import('./middleware').Limit} Limit
  * @typedef {import('./client').Decisions} Decisions
  * @typedef {Awaited<ReturnType<typeof requestOf>>[]} Wanted
- * @typedef {{headers: Record<string, string>, refusal?: {status: number, type: string, body: string | Buffer}}} Verdict
+ * @typedef {{headers: Record<string, string>, refusal?: {status: number, type: string, body: string | Buffer}, isOver?: boolean}} Verdict
+ *   `isOver`: something else has answered while the limit decided, so the request is free and goes no further
  */
 
 const COST_MAX = 1e12;
@@ -78,6 +79,7 @@ class Gate {
   async judge(request, response, raw) {
     // Being frozen is no queue.
     const wait = this.#adaptive.size > 0 && raw?.req && !this.#serverless && !isMadeUp(raw.req) ? waitOf(raw.req) : undefined;
+    const wasOpen = !raw?.writableEnded;
     if (await isSkipped(this.#skip, request)) return {headers: {}};
     /** @type {Wanted} */
     const wanted = [];
@@ -92,8 +94,8 @@ class Gate {
       (isExempt ? exempt : counting).push(limit);
       if (!isExempt) wanted.push(await requestOf(limit, key, request));
     }
-    const verdict = wanted.length > 0 ? await this.#count(counting, wanted, request, response, raw, wait) : {headers: {}};
-    if (exempt.length === 0 || verdict.refusal) return verdict;
+    const verdict = wanted.length > 0 ? await this.#count(counting, wanted, request, response, raw, wait, wasOpen) : {headers: {}};
+    if (exempt.length === 0 || verdict.refusal || verdict.isOver) return verdict;
     const countExempt = async () => {
       const late = await Promise.all(exempt.map((limit) => requestOf(limit, '-', request)));
       return this.#count(exempt, late, request, response, raw, wait);
@@ -129,9 +131,10 @@ class Gate {
    * @param {any} response
    * @param {import('node:http').ServerResponse} raw
    * @param {ReturnType<typeof waitOf>} [wait]
+   * @param {boolean} [wasOpen] whether the response had not ended when the request came here
    * @returns {Promise<Verdict>}
    */
-  async #count(counting, wanted, request, response, raw, wait) {
+  async #count(counting, wanted, request, response, raw, wait, wasOpen) {
     const adaptive = wanted.find(({limit}) => this.#adaptive.has(limit));
     if (adaptive) Object.assign(adaptive, {[ARRIVAL]: arrivalOf(await this.#route?.(request) || routeOf(request), request, await wait)});
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
@@ -141,6 +144,7 @@ class Gate {
     }
     const asked = performance.now();
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
+    if (decisions.admitted && wasOpen && raw?.writableEnded) return this.#callOff(counting, decisions);
     const isLetIn = decisions.admitted && !decisions.decided; // its own report comes when it ends
     if (!isLetIn && (this.#serverless || isMadeUp(raw?.req))) await this.#client.flush?.();
     for (const {limit, key} of wanted) {
@@ -179,6 +183,17 @@ class Gate {
       watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses, serverless: this.#serverless, flush}, watchers);
     }
     return {headers};
+  }
+
+  /**
+   * @param {Limit[]} counting
+   * @param {Decisions & {[CALL_OFF]?: () => void}} decisions
+   * @returns {Verdict}
+   */
+  #callOff(counting, decisions) {
+    if (decisions[CALL_OFF]) decisions[CALL_OFF]();
+    else decisions.results.forEach((one, i) => this.#client.begin?.(counting[i].name, one)?.('ignore', 0));
+    return {headers: {}, isOver: true};
   }
 
   /**

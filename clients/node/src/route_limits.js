@@ -4,6 +4,8 @@
 
 // An option of an acquire, beside `reserve`: the cost is fixed, but may be taken back in full. A strict quota needs no reservation for that.
 const REFUNDABLE = Symbol('brigade.refundable');
+// A method of an admission of acquireAll(): nobody is served, so the call is taken back like one that was cancelled.
+const CALL_OFF = Symbol('brigade.callOff');
 const QUOTA_SECONDS = 3590; // a limit that takes about an hour or more to refill is a quota
 
 const routeLimits = {
@@ -35,4 +37,4 @@ class Quotas {
   }
 }
 
-module.exports = {Quotas, REFUNDABLE, routeLimits};
+module.exports = {CALL_OFF, Quotas, REFUNDABLE, routeLimits};
