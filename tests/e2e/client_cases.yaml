@@ -314,5 +314,6 @@ contract:
   - {path: /class, status: 201, only: *decorated}
   - {path: /async-class, status: 201, only: *decorated}
   - {path: /stream, status: 200}
+  - {path: /ninja, status: 200, only: [django-asgi]}
   - {path: /socket, status: 101, only: [fastapi, fastify, go, tomcat]}
   - {path: /late, status: 503, answered: true, only: [django, django-asgi, fastapi, express, express4, fastify, go, tomcat]}

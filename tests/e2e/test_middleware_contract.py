@@ -53,7 +53,7 @@ class Site:
     log: pathlib.Path
 
     def begin(self, path: str, user: str, **headers: str) -> http.client.HTTPConnection:
-        return begin_visit(self.port, path, {"X-User": user, "Origin": "https://app.example", **headers, **(HANDSHAKE if path == "/socket" else {})})
+        return begin_visit(self.port, path, {"X-User": user, "Origin": "https://app.example", **headers, **(HANDSHAKE if path in ("/socket", "/echo") else {})})
 
     def visit(self, path: str, user: str) -> tuple[int, dict[str, str], bytes]:
         with contextlib.closing(self.begin(path, user)) as connection:
@@ -182,6 +182,36 @@ def test_a_refusal_reaches_the_visitor_and_is_free(name: str, sites: dict[str, S
         until(lambda others=others: {peek(node, limit, user)[1] for limit in others} == {100}, f"{path} is free")
         until(lambda: free_slots(node, mode, user) == {True}, f"{path} frees its slot")
     assert site.runs(user) == 0 and site.visit("/plain", next(USERS))[0] == 201
+
+
+@pytest.mark.parametrize("name", ["flask"], indirect=True)
+def test_a_cache_gives_no_refusal_to_another_visitor(sites: dict[str, Site], node: Node) -> None:
+    user = next(USERS)
+    assert decided(node, {"limit": "inner", "key": user, "cost": 100})[0] == 200
+    assert [sites["both"].visit("/cached", one)[0] for one in (user, next(USERS))] == [429, 201]
+
+
+@pytest.mark.parametrize("mode", LIMITED)
+@pytest.mark.parametrize("name", ["express", "express4", "fastify"], indirect=True)
+def test_a_request_that_is_answered_while_the_limit_decides_is_free(sites: dict[str, Site], node: Node, mode: str) -> None:
+    """Repeats while the client learns that the limits are strict quotas."""
+    site, limiter = sites[mode], MODES[mode][0]
+    for _ in range(3):
+        user, site.relays.decisions = next(USERS), []
+        assert site.visit("/overtaken", user)[0] == 503
+        until(lambda: site.relays.decisions, "the limit admits it")
+        until(lambda user=user: peek(node, f"{limiter}-bill", user)[1] == 100 and free_slots(node, mode, user) == {True}, "it is free")
+        assert site.runs(user) == 0
+
+
+@pytest.mark.parametrize("mode", LIMITED)
+@pytest.mark.parametrize("name", ["express", "express4", "fastify"], indirect=True)
+def test_a_websocket_keeps_its_first_message(sites: dict[str, Site], mode: str) -> None:
+    with contextlib.closing(sites[mode].begin("/echo", next(USERS), **{"X-Slow": "yes"})) as connection, connection.sock.makefile("rb") as stream:
+        while stream.readline().strip():  # the handshake's answer
+            pass
+        connection.sock.sendall(b"\x81\x82\0\0\0\0hi")  # a text frame, masked with zeros
+        assert stream.read(4) == b"\x81\x02hi"
 
 
 def test_what_is_open_keeps_its_slot(name: str, sites: dict[str, Site], node: Node) -> None:

@@ -19,10 +19,16 @@ const outer = ['middleware', 'both'].includes(MODE)
   && rateLimit({client, limits: ['outer', 'outer-quota', 'outer-bill', 'outer-slot'].map((name) => ({name, key: userOf}))});
 const inner = ['route', 'both'].includes(MODE)
   ? [routeLimit({client, limits: [{name: 'inner', key}, {name: 'inner-bill', key: userOf}, {name: 'inner-slot', key: userOf}]})] : [];
+const echo = (socket) => socket.on('message', (message) => socket.send(String(message)));
 const signIn = (request, response, next) => setTimeout(next, SIGN_IN_MS);
 
 function express() {
   const app = require(framework)();
+  require('express-ws')(app);
+  app.use((req, res, next) => {
+    next();
+    if (req.path === '/overtaken') res.sendStatus(503);
+  });
   if (outer) app.use(outer);
   const route = (path, handler, ...layers) => app.get(path, ...layers, ...inner, handler);
   function hello(req, res) {
@@ -47,6 +53,9 @@ function express() {
     next();
   }, signIn);
   route('/slow', hello, signIn);
+  route('/overtaken', hello);
+  if (inner.length > 0) app.use('/echo', ...inner);
+  app.ws('/echo', echo);
   app.use((error, req, res, next) => (res.headersSent ? next(error) : res.status(error.status ?? 500).send('sorry')));
   app.listen(Number(port), '127.0.0.1');
 }
@@ -54,6 +63,10 @@ function express() {
 async function fastify() {
   const app = require('fastify')();
   await app.register(require('@fastify/websocket'));
+  app.addHook('onRequest', (request, reply, done) => {
+    done();
+    if (request.url === '/overtaken') reply.code(503).send();
+  });
   if (outer) app.addHook('onRequest', outer);
   const route = (path, handler, {before = [], ...options} = {}) => app.get(path, {preHandler: [...before, ...inner], ...options}, handler);
   function hello(request, reply) {
@@ -77,7 +90,9 @@ async function fastify() {
     done();
   }, signIn]});
   route('/slow', hello, {before: [signIn]});
+  route('/overtaken', hello);
   route('/socket', () => {}, {websocket: true});
+  route('/echo', echo, {websocket: true});
   await app.listen({port: Number(port), host: '127.0.0.1'});
 }
 

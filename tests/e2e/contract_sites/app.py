@@ -79,6 +79,7 @@ def flask_site():
     from brigade.flask import RateLimit, RouteLimit
     from flask import Flask, abort, request
     from flask.views import MethodView
+    from flask_caching import Cache
     from flask_cors import cross_origin
     from werkzeug.exceptions import HTTPException
 
@@ -106,6 +107,7 @@ def flask_site():
     route("/async", hello_async)
     route("/async-layer", hello_async, async_layer(lambda view: view()))
     route("/cors", hello, guarded(lambda: ("sorry", 500)), cross_origin())
+    route("/cached", hello, Cache(app, config={"CACHE_TYPE": "SimpleCache"}).cached(60))
     route("/stream", lambda: iter(["one\n", "two\n"]))
     route("/endless", ticks)
     route("/slow", hello, layer(lambda view: time.sleep(SIGN_IN) or view()))
@@ -139,6 +141,8 @@ def django_site(is_async=False):
     from django.urls import path
     from django.utils.decorators import method_decorator
     from django.views import View
+    from ninja import NinjaAPI
+    from ninja.streaming import SSE
     from rest_framework.decorators import api_view, authentication_classes
     from rest_framework.response import Response
     limit = RouteLimit(client, limits=INNER) if HAS_ROUTES else lambda view: view
@@ -171,6 +175,15 @@ def django_site(is_async=False):
     def of_class(get):
         return method_decorator(limit, name="dispatch")(type("Page", (View,), {"get": get})).as_view()
 
+    api = NinjaAPI()
+
+    @api.get("/ninja", response=SSE[int])
+    @limit
+    async def events(request, count: int = 2):
+        note("ran", request)
+        for number in range(count):
+            yield number
+
     views = {
         "plain": limit(hello),
         "serialised": layer(lambda view: JsonResponse({"name": view()["name"]}))(limit(lambda _: USER)),
@@ -188,7 +201,7 @@ def django_site(is_async=False):
         "late": async_layer(time_out)(limit(hello_async)),
         "slow": limit(hello_async),
     }
-    globals()["urlpatterns"] = [path(name, view) for name, view in views.items()]
+    globals()["urlpatterns"] = [path(name, view) for name, view in views.items()] + [path("", api.urls)]
     return asgi.get_asgi_application() if is_async else wsgi.get_wsgi_application()
 
 
