@@ -48,7 +48,7 @@ jobs:
             ${{ matrix.piece }}-
             change-
       - uses: mamba-org/setup-micromamba@v2
-        if: contains(fromJSON('["clients", "proxies", "scripts"]'), matrix.piece)
+        if: contains(fromJSON('["change", "clients", "long_clients", "proxies", "deploy", "scripts"]'), matrix.piece)
         with: {init-shell: none, generate-run-shell: false}
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run
