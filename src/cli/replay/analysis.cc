@@ -115,7 +115,8 @@ void count(const std::vector<Attempt>& attempts, ReplayResult& results) {
 }
 
 // The yardsticks: runs the attempts in the order in which they were offered.
-void compare(const std::vector<Attempt>& attempts, const Terms& terms, ReplayResult& results) {
+void compare(const std::vector<Attempt>& attempts, const Terms& terms, std::int64_t nodes,
+             ReplayResult& results) {
   Indices order;
   for (std::size_t i = 0; i < attempts.size(); ++i) {
     if (attempts[i].outcome != Outcome::kNotSent) {
@@ -125,7 +126,6 @@ void compare(const std::vector<Attempt>& attempts, const Terms& terms, ReplayRes
   std::sort(order.begin(), order.end(), [&](std::uint32_t a, std::uint32_t b) {
     return std::pair(offered_at(attempts[a]), a) < std::pair(offered_at(attempts[b]), b);
   });
-  const auto nodes = static_cast<std::int64_t>(results.nodes.size());
   const Terms part{.rate = terms.rate.scaled(1, nodes),
                    .burst = terms.burst.scaled(1, nodes),
                    .per_key = terms.per_key};
@@ -220,12 +220,13 @@ void OutcomeCounts::add(const Attempt& attempt) {
   }
 }
 
-ReplayResult analyse(const std::vector<Attempt>& attempts, std::size_t nodes, const Terms& terms) {
+ReplayResult analyse(const std::vector<Attempt>& attempts, std::size_t nodes, const Terms& terms,
+                     std::size_t cluster_nodes) {
   BRIGADE_CHECK(nodes > 0);
   ReplayResult results;
   results.nodes.resize(nodes);
   count(attempts, results);
-  compare(attempts, terms, results);
+  compare(attempts, terms, static_cast<std::int64_t>(std::max(nodes, cluster_nodes)), results);
   find_worst(attempts, terms, results);
   return results;
 }

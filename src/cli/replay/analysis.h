@@ -65,8 +65,8 @@ struct ReplayResult {
   // were answered, and of all (those never sent at the time they were due).
   Count central_admitted;
   Count central_admitted_of_all;
-  // The same limit split into equal fixed parts, one per node: of the answered requests, each at
-  // the node that it was sent to.
+  // The same limit split into equal fixed parts, one per node of the cluster: of the answered
+  // requests, each at the node that it was sent to.
   Count static_admitted;
 
   OverAdmission worst;          // of all keys
@@ -78,7 +78,9 @@ struct ReplayResult {
 };
 
 // Attempts that were not sent (Fate::kNotSent) are left out. Requires: every node < nodes, nodes >
-// 0; answered attempts were received at or after their send.
-ReplayResult analyse(const std::vector<Attempt>& attempts, std::size_t nodes, const Terms& terms);
+// 0; answered attempts were received at or after their send. `cluster_nodes` counts those that were
+// not asked too, if they are known.
+ReplayResult analyse(const std::vector<Attempt>& attempts, std::size_t nodes, const Terms& terms,
+                     std::size_t cluster_nodes = 0);
 
 }  // namespace brigade::replay

@@ -134,6 +134,7 @@ Result<Target> find_target(const Flags& flags) {
     return Error{"more than " + std::to_string(kNodesMax) + " nodes"};
   }
   target.nodes = *nodes;
+  target.cluster_nodes = status ? live_members(*status) : 0;
   return target;
 }
 
@@ -230,7 +231,8 @@ Result<int> replay(const Flags& flags) {
   if (!status) {
     return status.error();
   }
-  const ReplayResult results = analyse(*attempts, target->nodes.size(), target->terms);
+  const ReplayResult results =
+      analyse(*attempts, target->nodes.size(), target->terms, target->cluster_nodes);
   const ReportContext context{.trace = flags.file,
                               .limit = flags.limit,
                               .terms = target->terms,

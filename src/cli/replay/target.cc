@@ -149,6 +149,11 @@ Result<std::vector<NodeTarget>> nodes_of(const json& status,
   return without_repeats(std::move(nodes));
 }
 
+std::size_t live_members(const json& status) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(cli::list_at(cli::at(status, "cluster"), "members"), &is_live));
+}
+
 Result<std::vector<NodeTarget>> nodes_by_address(const std::vector<std::string>& asked) {
   std::vector<NodeTarget> nodes;
   for (const std::string& text : asked) {

@@ -1,6 +1,7 @@
 // What a replay needs to know of a cluster, out of GET /v1/status. Knows no socket.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -13,7 +14,8 @@ namespace brigade::replay {
 
 struct Target {
   std::vector<NodeTarget> nodes;
-  Terms terms;  // as configured
+  Terms terms;                    // as configured
+  std::size_t cluster_nodes = 0;  // 0: the cluster was not asked
 };
 
 // The rate, burst and `per` of a limit. Errors: no such limit (says which there are).
@@ -24,7 +26,9 @@ base::Result<Terms> terms_of(const cli::json& status, const std::string& limit);
 // name, a member without a Redis address, a repeated node, no node at all.
 base::Result<std::vector<NodeTarget>> nodes_of(const cli::json& status,
                                                const std::vector<std::string>& asked);
-// The same where every node asked for is an address: nothing has to be known of the cluster.
+// The members that are alive or suspect, with guests.
+std::size_t live_members(const cli::json& status);
+// nodes_of() where every node asked for is an address: nothing has to be known of the cluster.
 base::Result<std::vector<NodeTarget>> nodes_by_address(const std::vector<std::string>& asked);
 bool are_addresses(const std::vector<std::string>& asked);
 

@@ -66,6 +66,8 @@ TEST_SUITE("app/replay/analysis") {
     const ReplayResult results = analyse(attempts, 2, terms(10, 8));
     CHECK(results.central_admitted.requests == 8);
     CHECK(results.static_admitted.requests == 5);
+    CHECK(analyse(attempts, 2, terms(10, 8), 4).static_admitted.requests ==
+          3);  // two were not asked
     CHECK(results.worst.over <= Tokens{});
   }
 
