@@ -190,6 +190,7 @@ bool HeldAdvances::on(NodeId from, const DecisionReply& reply, Instant now) {
     key.ask_again = now.fast + kAdvancePause;
     return true;
   }
+  const Tokens returned = key.held ? key.held->spendable(now.fast) : Tokens{};
   settle(key, now);
   const Bug bug = node_.config.rules.bug;
   const TimePoint sent = bug == Bug::kAdvanceFromReceipt ? now.fast : key.asked;
@@ -203,7 +204,7 @@ bool HeldAdvances::on(NodeId from, const DecisionReply& reply, Instant now) {
   ++holding_;
   key.held_id = key.request.id;
   key.low = key.held->spendable(now.fast).scaled(1, 2);
-  key.level = reply.remaining;
+  key.level = reply.remaining + returned;
   key.window_ends = now.fast + reply.window_left;
   // One that has nearly melted on its way is not worth another at once.
   key.ask_again = now.fast + (key.low < grant.amount.scaled(1, 8) ? kAdvancePause : Duration(0));

@@ -85,7 +85,7 @@ class HeldAdvances {
     std::optional<bucket::Advance> held = {};
     KeyHash held_id = {};
     Tokens low = {};    // of that, when the next is asked for
-    Tokens level = {};  // at the owner, when it gave that
+    Tokens level = {};  // of the rest of the bucket, when the owner gave that
     TimePoint window_ends = {};
 
     [[nodiscard]] Duration fill_time() const;

@@ -274,6 +274,22 @@ void GivenAdvances::review(const DecisionRequest& request, const ConfigRecord* p
   }
 }
 
+void GivenAdvances::add_to_level(NodeId from, const DecisionRequest& request,
+                                 const ConfigRecord* policy, DecisionReply& reply,
+                                 Instant now) const {
+  const bucket::LimitSpec* const spec = policy != nullptr ? &policy->spec : request.implicit.get();
+  if (!has(request.ledger.key) || spec == nullptr || reply.verdict != Verdict::kAdmitted) {
+    return;
+  }
+  Tokens level = reply.remaining;
+  for (const auto& [ids, given] : of_key(request.ledger.key)) {
+    level += given.open.node != from && given.until > now.slow ? given.open.amount : Tokens{};
+  }
+  // An advance melts while the bucket refills. With credit, more than the burst can remain.
+  const Tokens most = spec->burst - (request.peek ? Tokens{} : request.cost);
+  reply.remaining = std::max(reply.remaining, std::min(level, most));
+}
+
 SettlementReply GivenAdvances::settle(SettlementRequest request, Instant now) {
   SettlementReply reply{.ticket = request.ticket};
   const auto given = given_.extract({request.ledger.key, request.id});

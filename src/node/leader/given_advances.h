@@ -49,6 +49,10 @@ class GivenAdvances {
   // until the window's end if they may cover the cost.
   void review(const DecisionRequest& request, const ConfigRecord* policy, DecisionReply& reply,
               Instant now);
+  // Makes an admission's `remaining` an estimate for all regions: what others hold counts as
+  // unspent. `from` knows its own advance better, and adds that itself.
+  void add_to_level(NodeId from, const DecisionRequest& request, const ConfigRecord* policy,
+                    DecisionReply& reply, Instant now) const;
   // Requires: `request.melted` is set.
   SettlementReply settle(SettlementRequest request, Instant now);
 

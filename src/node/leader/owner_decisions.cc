@@ -45,12 +45,12 @@ std::optional<DecisionReply> OwnerDecisions::decide(NodeId from, DecisionRequest
   auto reply = request.advance ? parts_.advances.give(from, request, policy, now)
                                : parts_.owned.decide(request, now);
   if (reply) {
-    review(request, policy, *reply, now);
+    review(from, request, policy, *reply, now);
   }
   return reply;
 }
 
-void OwnerDecisions::review(const DecisionRequest& request, const ConfigRecord* policy,
+void OwnerDecisions::review(NodeId from, const DecisionRequest& request, const ConfigRecord* policy,
                             DecisionReply& reply, Instant now) {
   parts_.queues.review(request, reply);
   // A ban that began after another copy was charged does not take that admission back.
@@ -58,6 +58,7 @@ void OwnerDecisions::review(const DecisionRequest& request, const ConfigRecord* 
     parts_.bans.review(request, reply, now);
   }
   parts_.advances.review(request, policy, reply, now);
+  parts_.advances.add_to_level(from, request, policy, reply, now);
   // Of a client's id, it says that another request has paid.
   reply.again =
       is_clients(request.id) ? reply.call != 0 && reply.call != request.call.number : reply.again;
@@ -141,7 +142,7 @@ std::variant<Wait, DecisionReply> OwnerDecisions::decide_jointly(NodeId from, He
       reply = parts_.owned.decide(part, now, Pass::kAfterTrial)
                   .value_or(DecisionReply{.ticket = part.ticket, .verdict = Verdict::kNoRights});
     }
-    review(part, engine_of(part).policy, reply, now);
+    review(from, part, engine_of(part).policy, reply, now);
   }
   DecisionReply reply = std::move(replies.front());
   replies.erase(replies.begin());

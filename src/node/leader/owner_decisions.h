@@ -65,8 +65,8 @@ class OwnerDecisions {
   [[nodiscard]] bool passes(const DecisionRequest& part, const DecisionReply& trial) const;
   // Screens the part, and puts the reply to its trial into `out`.
   std::optional<Wait> try_part(NodeId from, DecisionRequest& part, Instant now, DecisionReply& out);
-  void review(const DecisionRequest& request, const ConfigRecord* policy, DecisionReply& reply,
-              Instant now);
+  void review(NodeId from, const DecisionRequest& request, const ConfigRecord* policy,
+              DecisionReply& reply, Instant now);
 
   const LeaderContext& context_;
   Parts parts_;

@@ -21,8 +21,10 @@ class Owner : public Alone {
     node().received(NodeId(7), message, now());
     run(50);
   }
-  std::int64_t level() {
-    return acquire({.limit = "api", .key = "ann", .peek = true}).remaining.floor();
+  // An admission counts advances as unspent, and a refusal does not.
+  std::int64_t level(std::int64_t cost = 100) {
+    return acquire({.limit = "api", .key = "ann", .cost = Tokens::whole(cost), .peek = true})
+        .remaining.floor();
   }
 };
 
@@ -38,6 +40,7 @@ std::int64_t level_after_late_advance(Bug bug) {
   request.advance.set({.unit = Tokens::whole(1), .holder = "ap1 in ap"});
   owner.receive(DecisionRequests{.all = {request}});
   REQUIRE(owner.level() == 90);
+  REQUIRE(owner.level(1) == 100);
   const SettlementRequest settlement{.ticket = 2,
                                      .ledger = request.ledger,
                                      .id = request.id,
