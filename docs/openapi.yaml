@@ -2222,6 +2222,7 @@ components:
         net_in_bps: {type: integer, format: int64}
         net_out_bps: {type: integer, format: int64}
         request_ms_p99: {type: number, format: double}
+        server_request_ms: {type: number, format: double, nullable: true, description: "The server's median request time, by its slowest limit with ceilings. Null while no request is reported."}
         request_ms_p99_by_door:
           type: object
           required: [redis, http]
@@ -2715,6 +2716,8 @@ components:
                   from: {type: number, format: double}
                   to: {type: number, format: double}
                   reason: {type: string, example: threshold_high}
+                  wanted: {type: number, format: double, nullable: true, description: "The size that `bucket.growth` or `bucket.shrink` asked for, before the shares were fitted into the limit."}
+                  why_wanted: {type: string, nullable: true}
                   why: {type: string}
         slots: {$ref: "#/components/schemas/SlotsState"}
         adapt: {$ref: "#/components/schemas/AdaptState"}

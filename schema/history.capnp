@@ -38,6 +38,9 @@ struct ExplainReport {
     demand @6 :Int64;
     threshold @7 :Int32;
     ago @8 :Int64;
+    rule @9 :UInt16;  # bucket::SizingRule
+    factor @10 :Int32;
+    wanted @11 :Int64;
   }
 }
 

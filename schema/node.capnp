@@ -59,6 +59,7 @@ struct NodeDigest {
     wrongTokens @24 :Bool;
     users @25 :UInt32;
     unknownLimit @26 :Text;  # null: none
+    serverRequestUs @27 :UInt32;
   }
 
   struct Lead {

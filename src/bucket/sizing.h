@@ -1,6 +1,8 @@
 // How much of a limit a node should want (protocol 7.2). Pure functions of integers.
 #pragma once
 
+#include <cstdint>
+
 #include "base/tokens.h"
 #include "bucket/limit_spec.h"
 
@@ -19,6 +21,15 @@ struct Load {
   // wander without end even under constant load.
   base::Rate wanted;
 };
+
+// Which term of want() gives the size. The numbers are sent between nodes.
+enum class SizingRule : std::uint8_t { kNone, kGrowth, kDemand, kShrink };
+struct WantedSize {
+  SizingRule rule = SizingRule::kNone;  // with kNone, the size stays
+  base::Rate rate;
+};
+// want() before its bounds.
+WantedSize unbounded_want(const SizingSpec& spec, const Load& load);
 
 // The size that a node should have, before fitting:
 //     p > s x high ? max(s x growth, p / mid) : p < s x low ? s x shrink : s,   mid = (high +

@@ -45,6 +45,7 @@ brigade_room(cli
     rollout_check.cc
     show_commands.cc
     show_tables.cc
+    server_load.cc
     status_text.cc
     table.cc
     terminal.cc

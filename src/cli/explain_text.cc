@@ -8,6 +8,7 @@
 
 #include "cli/adaptation_table.h"
 #include "cli/answer_text.h"
+#include "cli/server_load.h"
 #include "cli/table.h"
 
 namespace brigade::cli {
@@ -239,19 +240,6 @@ std::string explained_owner(const json& answer) {
   return (kind == "spread" ? "each node, from a share given by " : "") + who + suffix;
 }
 
-// CPU, memory, network in and out, and response time.
-std::vector<std::string> explained_load(const json& load) {
-  if (!load.is_object()) {
-    return {"-", "-", "-", "-", "-"};
-  }
-  const auto network = [&](const char* bits) {
-    return bytes_text(number_at(load, bits) / 8) + "/s";
-  };
-  return {percent_text(number_at(load, "cpu")), bytes_text(number_at(load, "memory_bytes")),
-          network("net_in_bps"), network("net_out_bps"),
-          number_text(number_at(load, "request_ms_p99"))};
-}
-
 std::string explained_resize(const json& resize, double as_of_ms) {
   return "Resized from " + number_text(number_at(resize, "from")) + " to " +
          number_text(number_at(resize, "to")) + ", " +
@@ -260,17 +248,13 @@ std::string explained_resize(const json& resize, double as_of_ms) {
 }
 
 std::string explained_shares(const json& answer) {
-  Table table({{"NODE"},
-               {"SIZE", Align::kRight},
-               {"RATE/S", Align::kRight},
-               {"LEVEL", Align::kRight},
-               {"DEMAND/S", Align::kRight},
-               {"FORECAST/S", Align::kRight},
-               {"CPU", Align::kRight},
-               {"MEMORY", Align::kRight},
-               {"NET IN", Align::kRight},
-               {"NET OUT", Align::kRight},
-               {"P99 MS", Align::kRight}});
+  Table table(with_load_columns({{"NODE"},
+                                 {"SIZE", Align::kRight},
+                                 {"RATE/S", Align::kRight},
+                                 {"LEVEL", Align::kRight},
+                                 {"DEMAND/S", Align::kRight},
+                                 {"FORECAST/S", Align::kRight}},
+                                {}));
   std::string reasons;
   for (const json& share : list_at(answer, "shares")) {
     const std::string node = text_at(share, "node");
@@ -278,8 +262,7 @@ std::string explained_shares(const json& answer) {
     for (const char* name : {"size", "rate_per_s", "level", "offered_per_s", "forecast"}) {
       cells.push_back(at(share, name).is_number() ? number_text(number_at(share, name)) : "-");
     }
-    std::ranges::move(explained_load(at(share, "load")), std::back_inserter(cells));
-    table.row(std::move(cells));
+    table.row(with_load_cells(std::move(cells), at(share, "load"), {}));
     const json& by_hand = at(share, "override");
     reasons += printable(node + ": " + text_at(share, "why") +
                          (by_hand.is_object() ? " It has " + explained_override(by_hand) : "")) +
@@ -287,6 +270,12 @@ std::string explained_shares(const json& answer) {
     if (const json& resize = at(share, "last_resize"); resize.is_object()) {
       reasons += std::string(printable(node).size() + 2, ' ') +
                  printable(explained_resize(resize, number_at(answer, "as_of_ms"))) + '\n';
+      if (const std::string rule = text_at(resize, "why_wanted"); !rule.empty()) {
+        reasons += std::string(printable(node).size() + 2, ' ') +
+                   printable("It wanted " + rule + ". Fitted into the limit, it got " +
+                             number_text(number_at(resize, "to")) + ".") +
+                   '\n';
+      }
     }
   }
   return table.empty() ? "" : '\n' + table.text() + '\n' + reasons;

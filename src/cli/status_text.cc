@@ -8,6 +8,7 @@
 
 #include "cli/adaptation_table.h"
 #include "cli/cluster_health.h"
+#include "cli/server_load.h"
 #include "cli/show_tables.h"
 #include "cli/table.h"
 #include "cli/verdict.h"
@@ -55,30 +56,19 @@ std::string busy_text(const json& load) {
 }
 
 Table members_table(const std::vector<json>& members) {
-  Table table({{"MEMBER"},
-               {"STATE"},
-               {"VOTES", Align::kRight},
-               {"PEER"},
-               {"REDIS"},
-               {"HTTP"},
-               {"PLACE"},
-               {"CPU", Align::kRight},
-               {"MEMORY", Align::kRight},
-               {"P99 MS", Align::kRight},
-               {"OFFERED/S", Align::kRight},
-               {"BUSY"}});
+  Table table(with_load_columns(
+      {{"MEMBER"}, {"STATE"}, {"VOTES", Align::kRight}, {"PEER"}, {"REDIS"}, {"HTTP"}, {"PLACE"}},
+      {{"OFFERED/S", Align::kRight}, {"BUSY"}}));
   static const json kGone;
   for (const json& member : members) {
     const json& addresses = at(member, "addresses");
     const std::string state = text_at(member, "state");
     const json& load = state == "dead" || state == "left" ? kGone : at(member, "load");
-    table.row(
+    table.row(with_load_cells(
         {text_at(member, "name"), state_text(member),
          is_guest(member) ? "-" : number_cell(member, "votes"), or_dash(text_at(addresses, "peer")),
-         or_dash(text_at(addresses, "redis")), or_dash(text_at(addresses, "http")), place(member),
-         at(load, "cpu").is_number() ? percent_text(number_at(load, "cpu")) : "-",
-         at(load, "memory_bytes").is_number() ? bytes_text(number_at(load, "memory_bytes")) : "-",
-         number_cell(load, "request_ms_p99"), number_cell(load, "offered_per_s"), busy_text(load)});
+         or_dash(text_at(addresses, "redis")), or_dash(text_at(addresses, "http")), place(member)},
+        load, {number_cell(load, "offered_per_s"), busy_text(load)}));
   }
   return table;
 }

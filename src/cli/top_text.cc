@@ -13,6 +13,7 @@
 #include "cli/adaptation_table.h"
 #include "cli/cluster_health.h"
 #include "cli/event_groups.h"
+#include "cli/server_load.h"
 #include "cli/show_tables.h"
 #include "cli/table.h"
 
@@ -286,28 +287,21 @@ Table nodes_table(const std::vector<json>& all, std::size_t most, double now_ms)
     std::copy_if(all.begin(), all.end(), std::back_inserter(members),
                  [&](const json& member) { return is_well(member) == well; });
   }
-  Table table({{"NODE"},
-               {"STATE"},
-               {"SINCE"},
-               {"CPU", Align::kRight},
-               {"MEMORY", Align::kRight},
-               {"P99 MS", Align::kRight},
-               {"OFFERED/S", Align::kRight},
-               {"HTTP"}});
+  Table table(with_load_columns({{"NODE"}, {"STATE"}, {"SINCE"}},
+                                {{"OFFERED/S", Align::kRight}, {"HTTP"}}));
   members.resize(std::min(members.size(), most));
   for (const json& member : members) {
     const std::string state = text_at(member, "state");
     const json& load = at(member, "load");
     const bool lives = state == "alive" && at(load, "cpu").is_number();
-    table.row({text_at(member, "name"), flag_at(member, "draining") ? "draining" : state,
-               at(member, "since_ms").is_number()
-                   ? moment_text(number_at(member, "since_ms"), now_ms, false)
-                   : "-",
-               lives ? percent_text(number_at(load, "cpu")) : "-",
-               lives ? bytes_text(number_at(load, "memory_bytes")) : "-",
-               lives ? measured_text(load, "request_ms_p99") : "-",
-               lives ? measured_text(load, "offered_per_s") : "-",
-               or_dash(text_at(at(member, "addresses"), "http"))});
+    table.row(
+        with_load_cells({text_at(member, "name"), flag_at(member, "draining") ? "draining" : state,
+                         at(member, "since_ms").is_number()
+                             ? moment_text(number_at(member, "since_ms"), now_ms, false)
+                             : "-"},
+                        lives ? load : json(),
+                        {lives ? measured_text(load, "offered_per_s") : "-",
+                         or_dash(text_at(at(member, "addresses"), "http"))}));
   }
   return table;
 }

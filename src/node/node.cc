@@ -192,6 +192,8 @@ void Node::loaded(const LoadReport& load, Instant now) {
                          now.slow);
   overload_.observe(load);
   load_.strained = ceilings_.follow_peers();
+  load_.server_request_ms =
+      std::chrono::duration<double, std::milli>(ceilings_.latency(now)).count();
   load_.pressed = overload_.pressed() || load_.strained;
   limits_.set_pressed(load_.pressed);
   load_.offered_per_s = limits_.offered(now).as_double();

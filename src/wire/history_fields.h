@@ -33,6 +33,9 @@ void fields(auto io, Is<node::ShareResize> auto& resize) {
   FIELD(Demand, resize.demand, rate);
   FIELD(Threshold, resize.threshold);
   FIELD(Ago, resize.ago, span);
+  CHOICE(Rule, resize.rule, bucket::SizingRule::kShrink, "rule");
+  FIELD(Factor, resize.factor);
+  FIELD(Wanted, resize.wanted, tokens);
 }
 
 void fields(auto io, Is<node::RequestCounts> auto& counts) {

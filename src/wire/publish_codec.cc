@@ -75,6 +75,7 @@ void fields(auto io, Is<node::LoadReport> auto& load) {
   THOUSANDTHS(ServerMemoryPermille, load.server.memory);
   THOUSANDTHS(ServerNetworkPermille, load.server.network);
   THOUSANDTHS(ServerStallsPermille, load.server.stalls);
+  THOUSANDTHS(ServerRequestUs, load.server_request_ms);
 }
 
 void fields(auto io, Is<node::NodeDigest> auto& digest) {

@@ -14,7 +14,8 @@ const char* const kStatus = R"({
  "cluster": {"id":"ff","name":"prod","members":[
    {"name":"n1","state":"alive","votes":2,"region":"eu","zone":"a",
     "addresses":{"peer":"a.b:7420","redis":"off","http":"a.b:7422","envoy":"off"},
-    "load":{"cpu":0.125,"memory_bytes":1572864,"net_in_bps":0,"net_out_bps":0,
+    "load":{"cpu":0.125,"memory_bytes":1572864,"net_in_bps":0,"net_out_bps":2500000,
+            "server":{"cpu":0.625,"memory":0.3},"server_request_ms":4.26,
             "request_ms_p99":0.5,"offered_per_s":1234.56,
             "pressed":true}},
    {"name":"n2","state":"suspect","votes":8,"region":"","zone":"","addresses":{},"load":null}]},
@@ -36,7 +37,8 @@ const char* const kStatus = R"({
 TEST_CASE("status --all has the verdict, then limits, buckets, members and shards") {
   const std::string text = whole_status_text(json::parse(kStatus));
   CHECK(text.starts_with("node n1 in eu/a, cluster prod, up 3m12s, version 1.2.3\nfailing: "));
-  CHECK(text.substr(text.find("\n\n")) == R"(
+  CHECK(text.substr(text.find("\n\n")) ==
+        R"(
 
 LIMIT  MODE    PER   RATE  BURST  EFF. RATE  EFF. BURST  SHARD  POOL LEVEL  KIND
 api    shared  -    100/s    200       60/s         120      1         2.5  spread
@@ -47,10 +49,14 @@ api     n1    50/s   100  12.25     1         2         3        4
 FAIRNESS OF  POLICY   JAIN  MAX-MIN GAP  LEND BALANCE
 api          maxmin  0.993         0.25           0.5
 
-MEMBER  STATE    VOTES  PEER      REDIS  HTTP      PLACE    CPU   MEMORY  P99 MS  OFFERED/S  BUSY
-n1      alive        2  a.b:7420  off    a.b:7422  eu/a   12.5%  1.5 MiB     0.5     1234.6  yes
-n2      suspect      8  -         -      -         -          -        -       -          -  -
-
+)"
+        "MEMBER  STATE    VOTES  PEER      REDIS  HTTP      PLACE"
+        "  CPU  MEMORY     NETWORK  REQUEST TIME  OFFERED/S  BUSY\n"
+        "n1      alive        2  a.b:7420  off    a.b:7422  eu/a "
+        "  63%     30%  2.5 Mbit/s        4.3 ms     1234.6  yes\n"
+        "n2      suspect      8  -         -      -         -    "
+        "    -       -           -             -          -  -\n"
+        R"(
 SHARD  LEADER  TERM  LEADER FOR  VOTERS      LEARNERS  OUTGOING  COMMIT  APPLIED
     0  n1         3        1m1s  n1, n2, n3  -         -             12       11
     1  none       4           -  n2          n3        n1             -        -
@@ -59,11 +65,11 @@ SHARD  LEADER  TERM  LEADER FOR  VOTERS      LEARNERS  OUTGOING  COMMIT  APPLIED
 
 TEST_CASE("a drained member says so, one that is gone has no load any more") {
   const std::string text = members_text(list_at(json::parse(R"({"members":[
-    {"name":"n1","state":"alive","draining":true,"load":{"cpu":0.69192}},
-    {"name":"n2","state":"dead","draining":true,"load":{"cpu":0.5}}]})"),
+    {"name":"n1","state":"alive","draining":true,"load":{"server":{"cpu":0.69192}}},
+    {"name":"n2","state":"dead","draining":true,"load":{"server":{"cpu":0.5}}}]})"),
                                                 "members"));
   CHECK(text.find("n1      draining") != std::string::npos);
-  CHECK(text.find("69.2%") != std::string::npos);
+  CHECK(text.find("69%") != std::string::npos);
   CHECK(text.find("n2      dead") != std::string::npos);
   CHECK(text.find("50%") == std::string::npos);
 }

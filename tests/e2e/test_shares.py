@@ -131,8 +131,26 @@ def test_explain_tells_which_threshold_a_share_crossed(shared_nodes):
         assert "is at the limit's" not in share["why"] or round(share["size"], 1) in (10, 50), share
     until(lambda: all((share["load"] or {}).get("memory_bytes") for share in shares(n2, "sized").values()), "all loads are known")
     text = n1.cli("explain", "sized")
-    assert re.search(r"^NODE .* DEMAND/S +FORECAST/S +CPU +MEMORY +NET IN +NET OUT", text, re.MULTILINE), text
+    assert re.search(r"^NODE .* DEMAND/S +FORECAST/S +CPU +MEMORY +NETWORK +REQUEST TIME", text, re.MULTILINE), text
     assert re.search(r"^    Resized from [\d.]+ to [\d.]+, \w+ ago: ", text, re.MULTILINE), text
+
+
+def test_explain_tells_the_size_that_a_factor_gave(shared_nodes):
+    n1, n2, _ = shared_nodes
+    # No estimate of the load exceeds this limit, so the thresholds apply, and not `fairness`.
+    n1.cli("limit", "apply", "-", stdin="limits: [{name: roomy, rate: 900/s, bucket: {threshold_high: 0.03, threshold_low: 0.02, shrink: 0.8}}]")
+    resizes = {}  # by reason
+
+    def resized():
+        resizes.update({one["reason"]: one for share in shares(n2, "roomy").values() if (one := share["last_resize"]) and one["wanted"]})
+        return {"threshold_high", "threshold_low"} <= resizes.keys()
+
+    until(lambda: len(shares(n2, "roomy")) == 3, "each node has a share")
+    with load(n1, "roomy"):
+        until(resized, "one share grows, and another shrinks")
+    grown, shrunk = resizes["threshold_high"], resizes["threshold_low"]
+    assert grown["wanted"] > grown["from"] and "1.5 (bucket.growth)" in grown["why_wanted"], grown
+    assert shrunk["wanted"] < shrunk["from"] and "x 0.8 (bucket.shrink)" in shrunk["why_wanted"], shrunk
 
 
 def test_a_resize_is_remembered_after_its_leader_has_handed_over():

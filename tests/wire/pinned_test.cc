@@ -90,7 +90,7 @@ constexpr std::array<std::uint64_t, 50> kMessages{
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
     17464958563921681070U,  // SurveyRequest
-    17463376277710205446U,  // SurveyReply
+    153332533316488904U,    // SurveyReply
     50066641168889973U,     // ReplicaGone
     14313447198215912095U,  // SnapshotPart
     18243687866992169539U,  // SnapshotHave
@@ -227,7 +227,7 @@ TEST_SUITE("wire/pinned") {
     CHECK(hash_of<gossip::Vote>(decode_vote) == 4006705658039948651U);
     CHECK(hash_of<gossip::Ballot>(decode_ballot) == 8254326230421419855U);
     CHECK(hash_of<node::MemberMeta>(decode_meta) == 2330655425053443742U);
-    CHECK(hash_of<node::NodeDigest>(decode_digest) == 11853221605602172218U);
+    CHECK(hash_of<node::NodeDigest>(decode_digest) == 8936078560489226903U);
   }
 }
 

@@ -37,6 +37,9 @@ constexpr auto last(bucket::Mode) {
 constexpr auto last(bucket::Fairness) {
   return bucket::Fairness::kKarma;
 }
+constexpr auto last(bucket::SizingRule) {
+  return bucket::SizingRule::kShrink;
+}
 constexpr auto last(bucket::Spread) {
   return bucket::Spread::kOnRequest;
 }

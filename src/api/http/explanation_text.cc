@@ -25,13 +25,14 @@ CauseWords words_of(node::ShareCause cause) {
               "there was hardly any demand to follow"};
     case ShareCause::kProportional:
       return {"proportional", "Demand exceeds the limit, which is divided in proportion to demand.",
-              "demand exceeded the limit, which was divided in proportion to demand"};
+              "the estimated demand exceeded the limit, which was divided in proportion to demand"};
     case ShareCause::kMaxMin:
-      return {"maxmin", "Demand exceeds the limit, so nodes get equal shares, up to their demand.",
-              "demand exceeded the limit, so nodes got equal shares, up to their demand"};
+      return {
+          "maxmin", "Demand exceeds the limit, so nodes get equal shares, up to their demand.",
+          "the estimated demand exceeded the limit, so nodes got equal shares, up to their demand"};
     case ShareCause::kPriority:
       return {"priority", "Demand exceeds the limit, and a higher class gets its demand first.",
-              "demand exceeded the limit, and a higher class got its demand first"};
+              "the estimated demand exceeded the limit, and a higher class got its demand first"};
     case ShareCause::kPinned:
       return {"pinned", "An override pins the share.", "an override pinned it"};
     case ShareCause::kFrozen:
@@ -243,13 +244,14 @@ std::string share_sentence(const node::ExplainedShare& share, const bucket::Sizi
     const std::string why = share.load ? pressed_clause(*share.load) : "";
     text = "The node is busy" + (why.empty() ? "" : ": " + why) + ". " + text;
   }
-  if (share.planned->has_rest && share.planned->cause == node::ShareCause::kDemand) {
+  // Smaller differences are usual: they are not worth a log entry.
+  const bool has_less = share.size + base::Tokens::whole(1) < share.planned->size.scaled(2, 3);
+  if (share.planned->has_rest && share.planned->cause == node::ShareCause::kDemand && !has_less) {
     text += " It also holds what no node needs, and lends it.";
   }
-  // Smaller differences are usual: they are not worth a log entry.
   if (share.size > share.planned->size.scaled(3, 2) + base::Tokens::whole(1)) {
     text += " It keeps more than planned until another node needs it.";
-  } else if (share.size + base::Tokens::whole(1) < share.planned->size.scaled(2, 3)) {
+  } else if (has_less) {
     text += " It has less than planned so far.";
   }
   return text;
@@ -261,6 +263,27 @@ const char* cause_name(node::ShareCause cause) {
 
 std::string resize_clause(const node::ShareResize& resize) {
   return words_of(resize).clause;
+}
+
+std::string wanted_clause(const node::ShareResize& resize) {
+  const std::string wanted = rounded_text(resize.wanted.as_double());
+  const double factor = resize.factor / 1000.0;
+  const auto product = [&](const std::string& field) {
+    return wanted + ": " + rounded_text(resize.wanted.as_double() / factor) + " x " +
+           rounded_text(factor) + " (bucket." + field + ")";
+  };
+  switch (resize.factor > 0 ? resize.rule : bucket::SizingRule::kNone) {
+    case bucket::SizingRule::kGrowth:
+      return product("growth");
+    case bucket::SizingRule::kShrink:
+      return product("shrink");
+    case bucket::SizingRule::kDemand:
+      return wanted + ", which puts that load midway between the thresholds: a factor of " +
+             rounded_text(factor) + " (bucket.growth) was too little";
+    case bucket::SizingRule::kNone:
+      break;
+  }
+  return {};
 }
 
 const char* resize_reason_name(const node::ShareResize& resize) {

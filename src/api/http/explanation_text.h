@@ -14,6 +14,8 @@ std::string share_sentence(const node::ExplainedShare& share, const bucket::Sizi
 const char* cause_name(node::ShareCause cause);
 // Why the share was resized, to follow a colon.
 std::string resize_clause(const node::ShareResize& resize);
+// The size that a threshold's rule gave, and how. Empty if none did.
+std::string wanted_clause(const node::ShareResize& resize);
 const char* resize_reason_name(const node::ShareResize& resize);
 
 }  // namespace brigade::api

@@ -168,11 +168,14 @@ ordered_json last_refusal_json(const Explanation& explanation) {
 }
 
 ordered_json resize_json(const node::ShareResize& resize, std::int64_t as_of_ms) {
+  const std::string why_wanted = wanted_clause(resize);
   return {{"at_ms", as_of_ms - resize.ago / base::milliseconds(1)},
           {"from", resize.from.as_double()},
           {"to", resize.to.as_double()},
           {"reason", resize_reason_name(resize)},
-          {"why", resize_clause(resize)}};
+          {"why", resize_clause(resize)},
+          {"wanted", why_wanted.empty() ? ordered_json() : ordered_json(resize.wanted.as_double())},
+          {"why_wanted", name_or_null(why_wanted)}};
 }
 
 ordered_json explained_share_json(const node::ExplainedShare& share,

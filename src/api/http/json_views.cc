@@ -231,7 +231,9 @@ ordered_json load_json(const node::LoadReport& load) {
           {"sync_ms", load.sync_ms},
           {"clock_offset_ms", load.clock_offset_ms},
           {"server", server_json(load.server)},
-          {"why_pressed", why.empty() ? ordered_json() : ordered_json(why)}};
+          {"why_pressed", why.empty() ? ordered_json() : ordered_json(why)},
+          {"server_request_ms",
+           load.server_request_ms > 0 ? ordered_json(load.server_request_ms) : ordered_json()}};
 }
 
 ordered_json members_json(const node::StatusView& status) {

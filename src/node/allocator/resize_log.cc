@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/allocator/share_measures.h"
+
 namespace brigade::node {
 namespace {
 
@@ -44,6 +46,17 @@ void add_shrink_trigger(ShareResize& resize, const ResizeFacts& facts) {
   }
 }
 
+void add_wanted(ShareResize& resize, const ResizeFacts& facts) {
+  const auto [rule, rate] = facts.target.wanted;
+  const bool shrinks = rule == bucket::SizingRule::kShrink;
+  if (resize.threshold != 0 && rule != bucket::SizingRule::kNone &&
+      shrinks == (resize.trigger == ResizeTrigger::kBelowLow)) {
+    resize.rule = rule;
+    resize.factor = shrinks ? facts.sizing.shrink : facts.sizing.growth;
+    resize.wanted = size_of(rate, facts.ledger);
+  }
+}
+
 // Whether `step` goes on with the move that `last` began.
 bool continues_move(const ShareResize& last, const ShareResize& step) {
   const bool only_completes = step.trigger == ResizeTrigger::kRest ||
@@ -80,6 +93,7 @@ ShareResize resize_of(const ShareChange& step, Account account, const ResizeFact
   } else {
     add_shrink_trigger(resize, facts);
   }
+  add_wanted(resize, facts);
   return resize;
 }
 
@@ -107,7 +121,12 @@ void ResizeLog::applied(const std::string& limit, Account account, const Ledger&
     entry.last.to = step->to;
   } else if (entry.epoch && now < entry.at + kOneMove && continues_move(entry.last, *step)) {
     entry.last.to = step->to;
-    entry.last.demand = step->trigger == entry.last.trigger ? step->demand : entry.last.demand;
+    if (step->trigger == entry.last.trigger) {
+      entry.last.demand = step->demand;
+      entry.last.rule = step->rule;
+      entry.last.factor = step->factor;
+      entry.last.wanted = step->wanted;
+    }
     entry.at = now;
   } else {
     entry.last = *step;

@@ -170,6 +170,7 @@ struct AccountDemand {
   std::int64_t want = 0;
   std::int64_t weight = 1;
   std::optional<std::int64_t> assured = {};  // as in LoadPart
+  bucket::WantedSize by_rule = {};
 };
 
 // The share that serves a load in full while others take all that it leaves.
@@ -221,9 +222,11 @@ AccountDemand wish_of(const PlanInput& in, const Load& load, Account account,
             .weight = proportional ? std::max<std::int64_t>(1, weight) : 1,
             .assured = load.holds_back(reported) ? std::optional(within(assured)) : std::nullopt};
   }
-  const Rate want =
-      bucket::want(in.spec.sizing, bounds, {.predicted = asked, .wanted = share.rate});
-  return {.min = least, .asked = within(asked), .want = std::max(within(asked), within(want))};
+  const bucket::Load own{.predicted = asked, .wanted = share.rate};
+  return {.min = least,
+          .asked = within(asked),
+          .want = std::max(within(asked), within(bucket::want(in.spec.sizing, bounds, own))),
+          .by_rule = bucket::unbounded_want(in.spec.sizing, own)};
 }
 
 // Whether it is worth a step: shares that follow every tremor of the load cost log entries.
@@ -425,7 +428,9 @@ SharePlan divide_rest(const PlanInput& in, SharePlan plan) {
   Rate rest = load.total;
   for (std::size_t i = 0; i < free.size(); ++i) {
     const Rate rate = Rate::nano_per_second(rates[i]);
-    plan.targets[free[i]] = {.rate = rate, .held_back = load.holds_back(in.reports.at(free[i]))};
+    plan.targets[free[i]] = {.rate = rate,
+                             .held_back = load.holds_back(in.reports.at(free[i])),
+                             .wanted = wishes[i].by_rule};
     rest -= rate;
   }
   if (in.leader) {

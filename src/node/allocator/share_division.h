@@ -14,6 +14,7 @@
 
 #include "base/time.h"
 #include "bucket/limit_spec.h"
+#include "bucket/sizing.h"
 #include "node/types/ledger.h"
 #include "node/types/messages.h"
 
@@ -45,11 +46,12 @@ bool note_details(Reported& reported, const DemandReport& report, Rate rate);
 struct Target {
   Rate rate;
   Tokens size;
-  bool exact = false;      // an operator's word, or nothing: met to the last token
-  bool lacks = false;      // its share is too small for its load
-  bool spares = false;     // others may have what is above the target
-  bool sheds = false;      // it gives that up although nobody lacks it
-  bool held_back = false;  // it is pressed, and some other node is not
+  bool exact = false;              // an operator's word, or nothing: met to the last token
+  bool lacks = false;              // its share is too small for its load
+  bool spares = false;             // others may have what is above the target
+  bool sheds = false;              // it gives that up although nobody lacks it
+  bool held_back = false;          // it is pressed, and some other node is not
+  bucket::WantedSize wanted = {};  // before bounds and fitting, if the thresholds apply
 };
 struct SharePlan {
   std::map<Account, Target> targets;

@@ -15,6 +15,7 @@ struct LocalCeiling {
   adapt::Ceiling rule;
   std::uint64_t refused = 0;  // requests
   std::string problem = {};   // why there is no sample of the watched service
+  base::TimePoint reported_at = {};
 
   [[nodiscard]] static base::Rate as_rate(double per_second) {
     constexpr auto kMost = static_cast<double>(base::Rate::kMaxNano) / 2;

@@ -258,6 +258,7 @@ bool ServerCeilings::report(std::string_view limit, std::span<const Completion> 
     served->ceiling->rule.report(end_of(one), now.slow);
   }
   served->ceiling->rule.advance(now.slow);
+  served->ceiling->reported_at = now.slow;
   return true;
 }
 
@@ -296,6 +297,18 @@ bool ServerCeilings::follow_peers() {
     strained = strained || (served.ceiling->rule.strained() && !served.config.spec.shadow);
   }
   return strained;
+}
+
+Duration ServerCeilings::latency(Instant now) const {
+  constexpr Duration kShownFor = base::seconds(10);
+  Duration longest{0};
+  for (const std::string& name : names_) {
+    const LocalCeiling& ceiling = *parts_.limits.find(name)->ceiling;
+    if (now.slow < ceiling.reported_at + kShownFor) {
+      longest = std::max(longest, ceiling.rule.status().latency);
+    }
+  }
+  return longest;
 }
 
 }  // namespace brigade::node

@@ -49,6 +49,8 @@ class ServerCeilings {
   void sampled(std::string_view service, const WatchSample& sample, Instant now);
   // Call about once a second: notes which peers are in trouble. Returns whether this server is.
   bool follow_peers();
+  // How long this server takes for a request, by its slowest limit. Zero while nothing is reported.
+  [[nodiscard]] Duration latency(Instant now) const;
 
  private:
   // Null if no ceiling applies to the request.

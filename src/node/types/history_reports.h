@@ -8,6 +8,7 @@
 
 #include "adapt/ceiling_status.h"
 #include "bucket/purse.h"
+#include "bucket/sizing.h"
 #include "node/types/advances.h"
 #include "node/types/reason.h"
 #include "node/types/rights.h"
@@ -86,6 +87,10 @@ struct ShareResize {
   Rate demand;                     // with kForecast: the forecast
   bucket::Permille threshold = 0;  // that was crossed, if any
   base::Duration ago{0};
+  // With a threshold: the size that its rule gave, before the shares were fitted into the limit.
+  bucket::SizingRule rule = bucket::SizingRule::kNone;
+  bucket::Permille factor = 0;  // `growth` or `shrink`
+  Tokens wanted = {};
 };
 
 struct ExplainReport {

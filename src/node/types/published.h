@@ -62,6 +62,7 @@ struct LoadReport {
   bool wrong_tokens = false;
   std::uint32_t users = 0;  // a hash of its users and their tokens; 0: it has none, or does not say
   std::string unknown_limit = {};  // with `unknown_limits`: the latest such name, made harmless
+  double server_request_ms = 0;    // the highest latency that a ceiling is told; 0: none is
 
   [[nodiscard]] bool lags() const { return slow_disk || slow_loop; }
   [[nodiscard]] bool is_slow() const { return lags() || slow_network; }

@@ -14,7 +14,7 @@ using ClusterVersion = std::uint16_t;
 constexpr ClusterVersion kOldestVersion = 1;
 // Raise it with whatever an older program could not read, and add the commands that need it to the
 // table in needed_version.cc.
-constexpr ClusterVersion kNewestVersion = 13;
+constexpr ClusterVersion kNewestVersion = 14;
 
 // From this one on limits may have windows or charge overdrafts.
 constexpr ClusterVersion kDebtsVersion = 2;
@@ -131,5 +131,8 @@ constexpr ClusterVersion kPacedTurnsVersion = 13;
 constexpr ClusterVersion kOwnPartsVersion = 13;
 // From this one on a limit with `adapt.per` needs no rate, and limits may have `client_reset`.
 constexpr ClusterVersion kOnlyCeilingsVersion = 13;
+
+// From 14 on nodes tell their server's request time, and leaders the size that a share wanted.
+// Older programs skip both.
 
 }  // namespace brigade::node

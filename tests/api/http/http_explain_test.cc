@@ -145,14 +145,18 @@ TEST_CASE("a share has its node's forecast and load, and its last resize") {
                                    .rate = base::Rate::per_second(100).scaled(1, 3),
                                    .demand = base::Rate::per_second(1250),
                                    .threshold = 850,
-                                   .ago = base::seconds(4)};
+                                   .ago = base::seconds(4),
+                                   .rule = bucket::SizingRule::kGrowth,
+                                   .factor = 2500,
+                                   .wanted = Tokens::whole(75)};
   auto json = told(explanation);
   CHECK(json["cause"] == "priority");
   CHECK(json["forecast"] == 70);
   CHECK(json["load"]["net_in_bps"] == 8000);
   CHECK(json["last_resize"].dump() ==
         R"({"at_ms":6000,"from":30.0,"to":60.0,"reason":"threshold_high","why":"its demand, )"
-        R"-(1250/s, was above 85% of its rate, 33.3/s (bucket.threshold_high)"})-");
+        R"-(1250/s, was above 85% of its rate, 33.3/s (bucket.threshold_high)","wanted":75.0,)-"
+        R"-("why_wanted":"75: 30 x 2.5 (bucket.growth)"})-");
 
   // The load follows the traffic of all limits.
   const auto seen = std::get<Explanation>(seen_by({.name = "a", .limits = {"api"}}, explanation));
