@@ -139,11 +139,10 @@ def test_the_page_plots_each_server_and_its_ceiling(page: Page, terms: str, kind
             return admitted == [True, True] and bool(each(page, "#servers polyline.ceiling", "tagName"))
 
         until(is_plotted, "both servers admit, and one has a ceiling")
-        page.shows("n1 no ceiling", "n2 ceiling ", f"{name} {kind} adapts at each node")
-        assert "Shares and loans" not in page.text()
+        page.shows("n1 no ceiling", "n2 ceiling ", f"{name} {kind} adapts at each node", "Shares and loans")
         page.fits()
         page.click("#limits summary")
-        page.shows("Ceilings", *["Shares and loans"] * bool(terms))
+        page.shows("Ceilings")
         assert not any(word in page.text() for word in ("NaN", "undefined", "null"))
         page.fits()
         page.open("about:blank")

@@ -1,6 +1,8 @@
 #include "api/metrics/cluster_history.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <iterator>
 #include <utility>
 
 #include "bucket/limit_kind.h"
@@ -14,6 +16,8 @@ constexpr std::int64_t kSettlesInMs = 10'000;
 constexpr double kKnownDeadInS = 3;
 // Whoever asks for the status all the time must not make this work as often.
 constexpr std::int64_t kCountsEveryMs = 900;
+constexpr std::int64_t kHourMs = ClusterHistory::kPoints * ClusterHistory::kPointMs;
+constexpr std::size_t kPointsMost = 500;  // of one limit
 
 // A node that started again counts from zero.
 template <class Total>
@@ -46,6 +50,10 @@ LimitTotals counted_by(const node::BucketReport& bucket) {
 
 bool has_tokens(const LimitTotals& totals) {
   return totals.admitted + totals.refused + totals.would_refuse > node::Tokens();
+}
+
+bool is_nothing(const LimitTotals& totals) {
+  return !has_tokens(totals) && totals.requests == node::RequestCounts();
 }
 
 }  // namespace
@@ -182,21 +190,18 @@ bool ClusterHistory::wants_status(std::int64_t wall_ms) const {
 
 void ClusterHistory::saw(const node::StatusView& status, std::int64_t wall_ms) {
   saw_leaders(status, wall_ms);
-  const Span span = spans_[current_];
   const bool all = !status.limits_total;
-  const std::int64_t last_ms = all ? saw_all_ms_ : span.until_ms;
+  const std::int64_t last_ms = all ? saw_all_ms_ : counted_ms_;
   // Without limits, a status is worth counting only in a cluster that has just CL.THROTTLE.
   const bool only_throttle = status.throttle && limits_.empty();
   if ((!all && status.limits.empty() && !only_throttle) ||
       (wall_ms >= last_ms && wall_ms < last_ms + kCountsEveryMs)) {
     return;
   }
-  if (span.until_ms == 0 || wall_ms < span.until_ms || span.until_ms - span.from_ms >= kPointMs) {
-    begin_point(wall_ms);
-  }
-  spans_[current_].until_ms = wall_ms;
+  counted_ms_ = wall_ms;
+  recent_ms_ = status.limits.size() <= kLevelsMost ? kRecentMs : 0;
   if (status.throttle) {
-    count(*status.throttle);
+    count(*status.throttle, wall_ms);
   }
   const bool settled = saw_all_ms_ != 0 && wall_ms - started_ms_ > kSettlesInMs;
   if (!all) {
@@ -207,58 +212,72 @@ void ClusterHistory::saw(const node::StatusView& status, std::int64_t wall_ms) {
     }
     return;
   }
-  saw_all_ms_ = wall_ms;
   for (auto& [name, series] : limits_) {
     series.declared = false;
   }
   for (const node::LimitView& limit : status.limits) {
     count(limit, settled, wall_ms);
   }
+  saw_all_ms_ = wall_ms;
   std::erase_if(limits_, [](const auto& limit) { return !limit.second.declared; });
   std::erase_if(levels_, [this](const auto& limit) { return !limits_.contains(limit.first); });
   std::erase_if(servers_, [this](const auto& limit) { return !limits_.contains(limit.first); });
   std::erase_if(shares_, [this](const auto& limit) { return !limits_.contains(limit.first); });
 }
 
-// It begins where the last one ended.
-void ClusterHistory::begin_point(std::int64_t wall_ms) {
-  const std::int64_t ended_ms = spans_[current_].until_ms;
-  current_ = (current_ + 1) % spans_.size();
-  spans_[current_].from_ms = ended_ms == 0 || wall_ms < ended_ms ? wall_ms : ended_ms;
-  for (auto& [name, series] : limits_) {
-    if (!series.amounts.empty()) {
-      series.amounts[current_] = {};
+// A limit's first point begins when it was last seen to be missing.
+void ClusterHistory::add_point(Series& series, const LimitTotals& more,
+                               std::int64_t wall_ms) const {
+  std::vector<Point>& points = series.points;
+  const std::int64_t from_ms =
+      points.empty() ? std::max(saw_all_ms_, started_ms_) : points.back().until_ms;
+  points.push_back({.from_ms = from_ms == 0 ? wall_ms : std::min(from_ms, wall_ms),
+                    .until_ms = wall_ms,
+                    .amount = more});
+  const auto joins = [&](const Point& first, const Point& next) {
+    return first.from_ms == first.until_ms ||
+           (first.until_ms == next.from_ms &&
+            ((is_nothing(first.amount) && is_nothing(next.amount)) ||
+             (next.until_ms - first.from_ms <= kPointMs && next.until_ms + recent_ms_ <= wall_ms)));
+  };
+  std::size_t kept = 0;
+  for (std::size_t i = 0; i < points.size(); ++i) {
+    const Point point = points[i];
+    // A clock that was set back has left points in the future.
+    if (std::abs(wall_ms - point.until_ms) > kHourMs || points.size() - i > kPointsMost) {
+      continue;
+    }
+    if (kept > 0 && joins(points[kept - 1], point)) {
+      points[kept - 1].until_ms = point.until_ms;
+      add_totals(points[kept - 1].amount, point.amount);
+    } else {
+      points[kept++] = point;
     }
   }
-  if (!throttled_.amounts.empty()) {
-    throttled_.amounts[current_] = {};
-  }
+  points.resize(kept);
 }
 
 LimitTotals ClusterHistory::count(Series& series, const std::string& node, const LimitTotals& now,
                                   bool from_zero) {
   const auto known = series.counted.try_emplace(node, from_zero ? LimitTotals() : now).first;
   const LimitTotals before = std::exchange(known->second, now);
-  const LimitTotals more{.admitted = grown(now.admitted, before.admitted),
-                         .refused = grown(now.refused, before.refused),
-                         .would_refuse = grown(now.would_refuse, before.would_refuse),
-                         .requests = grown(now.requests, before.requests)};
-  if (has_tokens(more) || more.requests != node::RequestCounts()) {
-    series.amounts.resize(spans_.size());
-    add_totals(series.amounts[current_], more);
-  }
-  return more;
+  return {.admitted = grown(now.admitted, before.admitted),
+          .refused = grown(now.refused, before.refused),
+          .would_refuse = grown(now.would_refuse, before.would_refuse),
+          .requests = grown(now.requests, before.requests)};
 }
 
-void ClusterHistory::count(const node::ThrottleView& throttle) {
+void ClusterHistory::count(const node::ThrottleView& throttle, std::int64_t wall_ms) {
+  LimitTotals more;
   for (const auto& [node, report] : throttle.nodes) {
-    count(throttled_, node,
-          {.admitted = report.admitted,
-           .refused = report.refused,
-           .would_refuse = {},
-           .requests = report.requests},
-          node == self_);
+    add_totals(more, count(throttled_, node,
+                           {.admitted = report.admitted,
+                            .refused = report.refused,
+                            .would_refuse = {},
+                            .requests = report.requests},
+                           node == self_));
   }
+  add_point(throttled_, more, wall_ms);
   if (throttled_.counted.size() > members_.size()) {
     std::erase_if(throttled_.counted, [this](const auto& one) {
       return std::ranges::none_of(
@@ -276,15 +295,16 @@ void ClusterHistory::count(const node::LimitView& limit, bool settled, std::int6
   }
   Series& series = limits_[limit.spec.name];
   series.declared = true;
-  node::Tokens admitted;
+  LimitTotals more;
   for (const node::BucketView& bucket : limit.buckets) {
     const bool all = (settled && is_new) || bucket.node == self_;
-    admitted += count(series, bucket.node, counted_by(bucket.report), all).admitted;
+    add_totals(more, count(series, bucket.node, counted_by(bucket.report), all));
   }
+  add_point(series, more, wall_ms);
   if (!LimitLevels::is_for(limit.spec)) {
     levels_.erase(limit.spec.name);
   } else if (levels_.size() < kLevelsMost || levels_.contains(limit.spec.name)) {
-    levels_[limit.spec.name].add(limit, admitted, wall_ms);
+    levels_[limit.spec.name].add(limit, more.admitted, wall_ms);
   }
   keep_by_node(limit, series, wall_ms);
 }
@@ -326,8 +346,8 @@ std::vector<LimitLevels::Sample> ClusterHistory::levels(const std::string& limit
 
 LimitTotals ClusterHistory::Series::sum() const {
   LimitTotals sum;
-  for (const LimitTotals& amount : amounts) {
-    add_totals(sum, amount);
+  for (const Point& point : points) {
+    add_totals(sum, point.amount);
   }
   return sum;
 }
@@ -348,14 +368,9 @@ std::vector<ClusterHistory::Point> ClusterHistory::points(const std::string& lim
   const Series* const series = found != limits_.end()           ? &found->second
                                : limit == bucket::kThrottleName ? &throttled_
                                                                 : nullptr;
-  const bool any = series != nullptr && !series->amounts.empty();
-  for (std::size_t i = 1; any && i <= spans_.size(); ++i) {
-    const std::size_t at = (current_ + i) % spans_.size();
-    const Span& span = spans_[at];
-    if (span.until_ms > span.from_ms) {
-      points.push_back(
-          {.from_ms = span.from_ms, .until_ms = span.until_ms, .amount = series->amounts[at]});
-    }
+  if (series != nullptr && !is_nothing(series->sum())) {
+    std::ranges::copy_if(series->points, std::back_inserter(points),
+                         [](const Point& point) { return point.until_ms > point.from_ms; });
   }
   return points;
 }

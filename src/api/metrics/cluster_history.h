@@ -4,7 +4,6 @@
 // Threads: single-threaded (the loop's). Limits: kEventsKept events, kLimitsMost limits.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -43,6 +42,8 @@ class ClusterHistory {
  public:
   static constexpr std::int64_t kPointMs = 60'000;
   static constexpr std::size_t kPoints = 60;  // whole ones, and one that is under way
+  // For so long, each count is a point of its own. Older ones are joined into minutes.
+  static constexpr std::int64_t kRecentMs = 300'000;
   static constexpr std::size_t kEventsKept = 100;
   static constexpr std::size_t kLimitsMost = 10'000;
   static constexpr std::size_t kLevelsMost = 500;   // limits whose levels are kept
@@ -85,12 +86,8 @@ class ClusterHistory {
   [[nodiscard]] const LimitServers* servers(const std::string& limit) const;
 
  private:
-  struct Span {
-    std::int64_t from_ms = 0;
-    std::int64_t until_ms = 0;
-  };
   struct Series {
-    std::vector<LimitTotals> amounts;            // as spans_; empty until there are any
+    std::vector<Point> points;                   // each begins where the one before it ends
     std::map<std::string, LimitTotals> counted;  // by node, since its start
     bool declared = true;
 
@@ -103,12 +100,12 @@ class ClusterHistory {
   // 0: not known.
   [[nodiscard]] std::int64_t gone_since(const std::string& name) const;
   void moved(const node::ShardView& shard, const std::string& from, std::int64_t at_ms);
-  void begin_point(std::int64_t wall_ms);
   void count(const node::LimitView& limit, bool settled, std::int64_t wall_ms);
-  // Adds what a node's totals have grown by, and returns it. `from_zero`: all of a first reading.
-  LimitTotals count(Series& series, const std::string& node, const LimitTotals& now,
-                    bool from_zero);
-  void count(const node::ThrottleView& throttle);
+  // Returns what a node's totals have grown by. `from_zero`: all of a first reading.
+  static LimitTotals count(Series& series, const std::string& node, const LimitTotals& now,
+                           bool from_zero);
+  void count(const node::ThrottleView& throttle, std::int64_t wall_ms);
+  void add_point(Series& series, const LimitTotals& more, std::int64_t wall_ms) const;
   void keep_by_node(const node::LimitView& limit, const Series& series, std::int64_t wall_ms);
   void keep(ClusterEvent event);
 
@@ -118,8 +115,8 @@ class ClusterHistory {
   std::map<node::NodeId, SeenMember> members_;
   std::vector<std::string> leaders_;  // of shards; empty: not known yet
   std::deque<ClusterEvent> events_;
-  std::array<Span, kPoints + 1> spans_{};
-  std::size_t current_ = 0;  // in spans_, which is a ring
+  std::int64_t counted_ms_ = 0;  // the last status that was counted
+  std::int64_t recent_ms_ = 0;   // kRecentMs, or 0 if that status had too many limits for it
   std::map<std::string, Series> limits_;
   Series throttled_;
   std::map<std::string, LimitLevels> levels_;

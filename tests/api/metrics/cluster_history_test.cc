@@ -168,6 +168,40 @@ TEST_CASE("an hour of what a limit admitted and refused, of all nodes") {
   CHECK(told(history, "none").empty());
 }
 
+TEST_CASE("while somebody watches there is a point a second, and later a point a minute") {
+  ClusterHistory history;
+  const auto watch = [&](int second, int admitted) {
+    node::StatusView view = status({{"n2", totals(admitted)}});
+    view.limits_total = 1;
+    history.saw(view, kStart + 1000L * second);
+  };
+  for (int second = 0; second <= 12; ++second) {
+    watch(second, 40 * std::max(0, second - 6));
+  }
+  const json points = told(history, "api");
+  REQUIRE(points.size() == 7);  // the idle seconds are one
+  CHECK(points[0]["admitted_per_s"] == 0);
+  CHECK(points[1]["from_ms"] == kStart + 6000);
+  CHECK(points[1]["admitted_per_s"] == 40);
+  for (int second = 13; second <= 1800; ++second) {
+    watch(second, 40 * (second - 6));
+  }
+  CHECK(told(history, "api").size() == 300 + 25);
+  CHECK(told(history, "api")[1]["admitted_per_s"] == 40);
+  CHECK(told(history)["limits"][0]["admitted"] == 40 * 1794);
+}
+
+TEST_CASE("a limit that is not watched has no peak in the second of its count") {
+  ClusterHistory history;
+  history.saw(status({{"n2", totals(0)}}), kStart);
+  node::StatusView other = status({{"n2", totals(0)}});
+  other.limits[0].spec.name = "other";
+  other.limits_total = 2;
+  history.saw(other, kStart + kMinute - 1000);
+  history.saw(status({{"n2", totals(60)}}), kStart + kMinute);
+  CHECK(told(history, "api").back()["admitted_per_s"] == 1);
+}
+
 TEST_CASE("what this node counted since it started counts, however early") {
   ClusterHistory history;
   history.saw(member(1, "n1"), {}, kStart);

@@ -19,6 +19,7 @@ import {SharesOverview} from './dashboard/shares.js';
 const EVERY_MS = 1000;
 const HISTORY_EVERY = 5;  // answers
 const RATED_OVER = 10;  // answers
+const SHARES_RATED_OVER = 3;  // answers, since a share moves within seconds
 const HOURS_MOST = 500;  // limits in the history
 const NAMED_MOST = 20;  // limits of the address that are asked for one by one
 
@@ -117,7 +118,7 @@ function draw() {
   by('traffic').hidden = !seesTraffic;
   traffic.draw(limits, history);
   servers.draw(limits);
-  shares.draw(status, limits);
+  shares.draw(status, measuredLimits(answers.slice(-SHARES_RATED_OVER), history));
   drawNearest(checked, nearest);
   limitList.draw(status, limits, history);
   drawEvents([...status.events, ...history.events], isExpanded('all-events'));

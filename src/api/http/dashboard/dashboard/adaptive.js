@@ -13,6 +13,12 @@ export function ceilingCell(ceiling) {
   return typeof ceiling?.rate_per_s === 'number' ? element('span', ceiling.idle ? 'faint' : 'alarm', number(ceiling.rate_per_s)) : element('span', 'faint', 'none');
 }
 
+/** How long a node's server takes for a request of this limit. @param {Ceiling[]} ceilings @param {string} name */
+export function requestTime(ceilings, name, unit = '') {
+  const ceiling = ceilings.find(({node}) => node === name);
+  return ceiling?.latency_ms ? element('span', throttled([ceiling]).length ? 'alarm' : '', number(ceiling.latency_ms) + unit) : '';
+}
+
 /** "41/44 slots (4..400), 132 ms, unloaded 101". @param {Limit} limit */
 export function presentText({slots, adapt, ceilings, per}) {
   if (ceilings) return joined(['adapts at each node', throttled(ceilings).length && count(throttled(ceilings).length, 'ceiling', 'ceilings')]);

@@ -17,9 +17,10 @@ import {isIdle} from './rates.js';
 
 const HOUR_MS = 3600e3;
 const RECENT_MS = 300e3;  // for which a node keeps every sample of a limit's level
-const SHORTEST_MS = 5000;  // a point that has just begun would show a chance value
+const LONG_MS = 5000;  // a longer point is drawn as a step, and shaded in the last minutes
 const LIMITS_SUMMED = 20;  // each takes a request
-const SUMMED_EVERY_MS = 10e3;
+const SUMMED_EVERY_MS = 1000;
+const MS_PER_LIMIT = 250;  // many limits are summed less often
 /** @type {Kind[]} */
 const KINDS = ['admitted', 'refused', 'would_refuse'];
 
@@ -46,11 +47,27 @@ function plot(title, ...shapes) {
       svgElement('path', {class: 'grid', d: 'M0 0H100M0 50H100M0 100H100'}), ...shapes);
 }
 
+/** The stretches between samples that are far apart. In the whole hour, all are. @param {number[]} times @param {boolean} wholeHour */
+function gapsOf(times, wholeHour) {
+  return wholeHour ? [] : times.slice(1).map((at, i) => [times[i], at]).filter(([from, until]) => until - from > LONG_MS);
+}
+
+/** @param {number[][]} gaps @param {number} from @param {number} until */
+function shades(gaps, from, until) {
+  const x = (/** @type {number} */ at) => 100 * Math.max(0, (at - from) / (until - from));
+  return gaps.map(([begin, end]) => svgElement('path', {class: 'gap', d: `M${x(begin).toFixed(2)} 0V100H${x(end).toFixed(2)}V0`}));
+}
+
+/** @param {number[][]} gaps */
+function gapLegend(gaps) {
+  return gaps.length ? element('span', 'gap faint', 'not sampled each second') : '';
+}
+
 /**
  * `units` are left, then right. `top` is that of the left axis. A series without a label continues another.
- * @param {{title: string, series: Series[], from: number, until: number, units: string[], top?: number}} chart
+ * @param {{title: string, series: Series[], from: number, until: number, units: string[], top?: number, gaps?: number[][]}} chart
  */
-function lineChart({title, series, from, until, units, top}) {
+function lineChart({title, series, from, until, units, top, gaps = []}) {
   const sides = [series.filter((one) => !one.right), series.filter((one) => one.right)];
   const tops = [top ?? axisTop(sides[0]), axisTop(sides[1])];
   const [left, right] = sides.map((side, i) => !side.length ? [] :
@@ -65,36 +82,56 @@ function lineChart({title, series, from, until, units, top}) {
   });
   return element('figure', 'chart',
       labels('scale', left),
-      plot(title, ...curves),
+      plot(title, ...curves, ...shades(gaps, from, until)),
       labels('scale right', right),
       times(from, until),
-      element('figcaption', 'legend', ...series.map(({style, label}) => label && element('span', style, label))));
+      element('figcaption', 'legend', ...series.map(({style, label}) => label && element('span', style, label)), gapLegend(gaps)));
 }
 
 /**
- * The rates of the last hour, or of as much of it as is known.
- * @param {Point[]} all @param {'Tokens' | 'Requests'} unit
+ * The rates of the last hour or the last minutes, as far as they are known.
+ * @param {Point[]} all @param {'Tokens' | 'Requests'} unit @param {boolean} wholeHour
  */
-export function trafficChart(all, unit) {
-  const points = all.filter((point, i) => i === 0 || point.until_ms - point.from_ms >= SHORTEST_MS);
-  if (!points.length) return '';
+export function trafficChart(all, unit, wholeHour = true) {
+  if (!all.length) return '';
+  const until = all[all.length - 1].until_ms;
+  const from = Math.max(all[0].from_ms, until - (wholeHour ? HOUR_MS : RECENT_MS));
+  const points = all.filter((point) => point.until_ms > from).map((point) => ({...point, from_ms: Math.max(from, point.from_ms)}));
   const [first, last] = [points[0], points[points.length - 1]];
+  /** @param {Point} point */
+  const moments = (point) => point.until_ms - point.from_ms > LONG_MS ? [point.from_ms, point.until_ms] : [(point.from_ms + point.until_ms) / 2];
   const series = KINDS.flatMap((kind) => {
     const rate = (/** @type {Point} */ point) => point[`${kind}_per_s`];
-    const total = all.reduce((sum, one) => sum + rate(one) * (one.until_ms - one.from_ms) / 1e3, 0);
+    const total = points.reduce((sum, one) => sum + rate(one) * (one.until_ms - one.from_ms) / 1e3, 0);
     return kind === 'would_refuse' && !total ? [] : {
       style: kind,
       label: `${kind.replace('would_refuse', 'would be refused')} (${number(total)} in all)`,
       filled: kind !== 'would_refuse',
       points: [[first.from_ms, rate(first)],
-               ...points.map((point) => [(point.from_ms + point.until_ms) / 2, rate(point)]),
+               ...points.flatMap((point) => moments(point).map((at) => [at, rate(point)])),
                [last.until_ms, rate(last)]],
     };
   });
-  const until = last.until_ms;
-  const from = Math.max(first.from_ms, until - HOUR_MS);
   const title = `${unit} admitted and refused per second`;
-  return lineChart({title, series, from, until, units: ['/s']});
+  const gaps = points.filter((point) => KINDS.some((kind) => point[`${kind}_per_s`] > 0))
+      .flatMap((point) => gapsOf([point.from_ms, point.until_ms], wholeHour));
+  return lineChart({title, series, from, until, units: ['/s'], gaps});
+}
+
+/** The points of several limits need not begin at the same times. @param {Point[][]} limits @returns {Point[]} */
+function summed(limits) {
+  const edges = [...new Set(limits.flat().flatMap((point) => [point.from_ms, point.until_ms]))].sort((a, b) => a - b);
+  const sums = edges.slice(1).map((until, i) => ({from_ms: edges[i], until_ms: until, admitted_per_s: 0, refused_per_s: 0, would_refuse_per_s: 0}));
+  const indexOf = new Map(edges.map((at, i) => [at, i]));
+  for (const point of limits.flat()) {
+    for (const sum of sums.slice(indexOf.get(point.from_ms), indexOf.get(point.until_ms))) {
+      for (const kind of KINDS) sum[`${kind}_per_s`] += point[`${kind}_per_s`];
+    }
+  }
+  // The limits are read one after the other, so the later ones may have a newer point.
+  const newest = edges[edges.length - 1];
+  const ends = limits.flatMap((points) => points.at(-1)?.until_ms ?? []).filter((until) => newest - until < LONG_MS);
+  return sums.filter((sum) => sum.until_ms <= Math.min(...ends));
 }
 
 /**
@@ -103,6 +140,7 @@ export function trafficChart(all, unit) {
  */
 export class TrafficOverview {
   #choice = /** @type {HTMLSelectElement} */ (by('charted'));
+  #wholeHour = /** @type {HTMLInputElement} */ (by('traffic-hour'));
   #chosen = '';
   /** @type {string[]} */
   #names = [];
@@ -111,28 +149,23 @@ export class TrafficOverview {
   /** @param {() => void} redraw */
   constructor(redraw) {
     this.#sum = new Cached(() => this.#load(), redraw);
+    this.#wholeHour.addEventListener('change', redraw);
     this.#choice.addEventListener('change', () => {
       this.#chosen = this.#choice.value;
       redraw();
     });
   }
 
-  /** A node's points begin at the same times for all limits. @returns {Promise<Reply<Point[]>>} */
+  /** @returns {Promise<Reply<Point[]>>} */
   async #load() {
-    /** @type {Map<number, Point>} */
-    const sums = new Map();
+    const limits = [];
     for (const name of this.#names) {
       /** @type {Reply<LimitHistory>} */
       const {value, problem} = await get(pathOf('history', name));
       if (!value) return {problem};
-      for (const {from_ms: from, until_ms: until, requests} of value.points) {
-        const point = {from_ms: from, until_ms: until, ...requests};
-        const sum = sums.get(point.from_ms);
-        for (const kind of KINDS) point[`${kind}_per_s`] += sum?.[`${kind}_per_s`] ?? 0;
-        sums.set(point.from_ms, point);
-      }
+      limits.push(value.points.map(({from_ms: from, until_ms: until, requests}) => ({from_ms: from, until_ms: until, ...requests})));
     }
-    return {value: [...sums.values()].sort((a, b) => a.from_ms - b.from_ms)};
+    return {value: summed(limits)};
   }
 
   /** @param {MeasuredLimit[]} limits @param {ClusterHistory} history */
@@ -147,12 +180,12 @@ export class TrafficOverview {
     update(this.#choice, ...names.map((name) => new Option(name || all, name)));
     if (this.#choice.value !== this.#chosen) this.#choice.value = this.#chosen;
     this.#names = [...new Set(charted.map(({name}) => name))].sort();
-    const reply = this.#sum.read(SUMMED_EVERY_MS, joined([this.#chosen, this.#names.length]));
+    const reply = this.#sum.read(Math.max(SUMMED_EVERY_MS, MS_PER_LIMIT * this.#names.length), joined([this.#chosen, this.#names.length]));
     const figures = KINDS.slice(0, 2).map((kind) => element('p', kind,
         element('b', '', exact(charted.reduce((sum, {requests}) => sum + requests[kind], 0))),
         ` ${kind}/s now`));
     update(by('traffic-chart'), element('div', 'figures', ...figures),
-        trafficChart(reply?.value ?? [], 'Requests') ||
+        trafficChart(reply?.value ?? [], 'Requests', this.#wholeHour.checked) ||
             element('p', 'empty faint', reply?.problem ?? 'No requests to show yet.'),
         note('Whatever its cost, a request counts once in each limit that it names.'));
   }
@@ -175,16 +208,17 @@ export function levelChart(all, limit, wholeHour) {
     points: levels.filter((level) => level[field] !== null).map((level) => [level.at_ms, Number(level[field])]),
   })).filter(({points}) => points.length);
   const from = Math.min(levels[0].at_ms, until - RECENT_MS / 10);
-  return lineChart({title: 'Limit, use and latency', series, from, until, units: [limit.slots ? ' slots' : '/s', ' ms']});
+  const gaps = gapsOf(levels.map((level) => level.at_ms), wholeHour);
+  return lineChart({title: 'Limit, use and latency', series, from, until, units: [limit.slots ? ' slots' : '/s', ' ms'], gaps});
 }
 
-/** One series for each stretch with a ceiling, from the sample before it. @param {ServerHistory['samples']} samples @returns {Series[]} */
+/** One series for each stretch with a ceiling, from the sample before it if that is near. @param {ServerHistory['samples']} samples @returns {Series[]} */
 function ceilingSeries(samples) {
   /** @type {number[][][]} */
   const stretches = [];
   samples.forEach(({at_ms: at, ceiling_per_s: ceiling}, i) => {
     if (ceiling === null) return;
-    if (i === 0 || samples[i - 1].ceiling_per_s === null) stretches.push([[samples[i - 1]?.at_ms ?? at, ceiling]]);
+    if (i === 0 || samples[i - 1].ceiling_per_s === null) stretches.push([[Math.max(samples[i - 1]?.at_ms ?? at, at - LONG_MS), ceiling]]);
     stretches[stretches.length - 1].push([at, ceiling]);
   });
   return stretches.map((points, i) => ({style: 'ceiling', label: i ? '' : 'ceiling', points}));
@@ -196,11 +230,13 @@ export function serverCharts(servers, wholeHour) {
   const recent = servers.map(({samples}) => samples.filter(({at_ms: at}) => until - at <= (wholeHour ? HOUR_MS : RECENT_MS)));
   const from = Math.min(until - RECENT_MS / 10, ...recent.map((samples) => samples[0]?.at_ms ?? until));
   const all = recent.map((samples) => !samples.length ? [] : [
-    {style: 'admitted', label: 'admitted', filled: true, points: samples.map((one) => [one.at_ms, one.admitted_per_s])},
+    {style: 'admitted', label: 'admitted', filled: true, points: samples.flatMap((one, i) => // the mean since the sample before
+      [...gapsOf([samples[i - 1]?.at_ms ?? one.at_ms, one.at_ms], false).map(([begin]) => begin), one.at_ms].map((at) => [at, one.admitted_per_s]))},
     ...ceilingSeries(samples)]);
   const top = axisTop(all.flat());
   return all.map((series, i) =>
-    lineChart({title: `Tokens that ${servers[i].node} admits, and its ceiling`, series, from, until, units: ['/s'], top}));
+    lineChart({title: `Tokens that ${servers[i].node} admits, and its ceiling`, series, from, until, units: ['/s'], top,
+               gaps: gapsOf(recent[i].map((one) => one.at_ms), wholeHour)}));
 }
 
 /**
@@ -221,6 +257,8 @@ export function sharesChart({nodes, samples: all}, styleOf, wholeHour) {
   const edges = Array.from({length: nodes.length + 1}, (_, node) => edge(node));
   const bands = nodes.map((node, i) => svgElement('polygon',
       {class: `band ${styleOf(node)}`, points: [...edges[i], ...[...edges[i + 1]].reverse()].join(' ')}));
+  const gaps = gapsOf(samples.map((sample) => sample.at_ms), wholeHour);
   return element('figure', 'chart', labels('scale', ['100 %', '50 %', '0 %']),
-      plot('The share of each node over time', ...bands), labels('scale right', []), times(from, until));
+      plot('The share of each node over time', ...bands, ...shades(gaps, from, until)), labels('scale right', []), times(from, until),
+      element('figcaption', 'legend', gapLegend(gaps)));
 }

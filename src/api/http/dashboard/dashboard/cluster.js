@@ -4,7 +4,7 @@
 import {throttled} from './adaptive.js';
 import {fragment} from './address.js';
 import {by, element, link, separated, table, update} from './dom.js';
-import {clock, count, exact, joined, stateText} from './format.js';
+import {clock, count, exact, joined, number, stateText} from './format.js';
 import {isThrottle} from './rates.js';
 
 const NAMED = 4;  // nodes or limits in a health mark
@@ -185,8 +185,8 @@ function memberCells(member) {
   const {load} = member;
   const state = member.draining ? 'draining' : member.state;
   const figures = member.state !== 'alive' ? ['', '', '', ''] :
-      [(100 * load.cpu).toFixed(0), exact(Math.round(load.memory_bytes / 2 ** 20)),
-       load.request_ms_p99.toFixed(1), exact(load.offered_per_s)];
+      [(100 * load.server.cpu).toFixed(0), (100 * load.server.memory).toFixed(0), number(Math.max(load.net_in_bps, load.net_out_bps) / 1e6),
+       load.server_request_ms ? marked(number(load.server_request_ms), load.pressed) : '-'];
   return [memberLink(member), marked(stateText(state) ?? '', state !== 'alive' && state !== 'left'),
           joined([member.region, member.zone], ' / '),
           member.guest ? 'guest' : String(member.votes), ...figures];
@@ -195,13 +195,14 @@ function memberCells(member) {
 /** @param {Member[]} members @param {boolean} all */
 export function drawMembers(members, all) {
   const few = byUrgency(members)
-      .filter(({guest, state, draining, troubles}) => !guest || (state !== 'left' && (state !== 'alive' || draining || troubles.length)))
+      .filter(({guest, state, draining, troubles, load}) =>
+        !guest || (state !== 'left' && (state !== 'alive' || draining || troubles.length || load.pressed)))
       .slice(0, MEMBERS_SHOWN);
   update(by('members'), table(
       [['node', 'wraps'], ['state', 'word'],
        [members.some((one) => one.region || one.zone) ? 'region / zone' : '', 'wraps wide'],
-       ['stores', 'wide', 'shards'], ['CPU', '', '%'], ['memory', '', 'MiB'], ['p99', '', 'ms'],
-       ['asked', 'wide', 'tokens/s']],
+       ['stores', 'wide', 'shards'], ['CPU', '', '%'], ['memory', '', '%'], ['network', 'wide', 'Mbit/s'],
+       ['request', '', 'ms']],
       (all ? byUrgency(members) : few).map(memberCells)));
   by('all-members').hidden = members.length === few.length;
   update(by('all-members'), all ? 'show fewer' : `show all ${members.length}`);

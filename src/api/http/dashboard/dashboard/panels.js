@@ -66,11 +66,11 @@ export function nodesPanel(limit) {
   /** @type {NodeColumn[]} */
   const columns = [
     ['node', 'wraps', ({node}) => node], ...limit.spread ? shares : [],
-    ['asked/s', 'wide', (bucket) => number(bucket.offered_per_s)],
+    ['asked/s', 'wide', (bucket) => number(bucket.asked)],
     ['admitted/s', '', ({admitted}) => number(admitted)], ['refused/s', '', ({refused}) => number(refused)], ...limit.spread ? loans : []];
   const made = panel('Nodes',
       table(columns.map(([title, className]) => [title, className]),
-          heaviest(limit.buckets, (bucket) => bucket.offered_per_s).map((bucket) => columns.map(([, , cell]) => cell(bucket)))),
+          heaviest(limit.buckets, (bucket) => bucket.asked).map((bucket) => columns.map(([, , cell]) => cell(bucket)))),
       restNote(limit.buckets.length, 'brigade status --all'),
       limit.uncounted?.length ? note(`Not counted on ${limit.uncounted.join(', ')} (older program).`) : '');
   made.classList.toggle('whole', Boolean(limit.spread));

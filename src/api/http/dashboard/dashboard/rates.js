@@ -1,9 +1,6 @@
 // Turns the totals in recent status replies into rates. Totals count from each node's start.
 /** @import {Amounts, Bucket, ClusterHistory, Kind, Limit, MeasuredLimit, Status} from './types.js' */
 
-/** @type {Amounts} */
-const NOTHING = {admitted: 0, refused: 0, would_refuse: 0};
-
 /** @param {Limit} limit @param {Limit | undefined} before @param {number} seconds @param {Partial<Amounts>} [hour] @returns {MeasuredLimit} */
 function measure(limit, before, seconds, hour) {
   const earlier = new Map(before?.buckets.map((bucket) => [bucket.node, bucket]));
@@ -21,7 +18,8 @@ function measure(limit, before, seconds, hour) {
     const loans = (bucket.lent_to ?? []).map(({node, total}) => ({
       lender: bucket.node, borrower: node, total,
       rate: growth(bucket, (one) => one.lent_to?.find((loan) => loan.node === node)?.total)}));
-    return {...bucket, admitted: rate('admitted_total'), refused: rate('refused_total'), would_refuse: rate('would_refuse_total'),
+    const [admitted, refused, wouldRefuse] = [rate('admitted_total'), rate('refused_total'), rate('would_refuse_total')];
+    return {...bucket, admitted, refused, would_refuse: wouldRefuse, asked: admitted + refused + wouldRefuse,
             lent: rate('lent_total'), borrowed: rate('borrowed_total'), loans};
   });
   /** @param {Kind} kind */
@@ -31,7 +29,9 @@ function measure(limit, before, seconds, hour) {
   const count = (kind) => limit.buckets.reduce(
       (total, bucket) => total + growth(bucket, (one) => one.requests?.[`${kind}_total`]), 0);
   const requests = {admitted: count('admitted'), refused: count('refused'), would_refuse: count('would_refuse')};
-  return {...limit, buckets, now, requests, hour: {...NOTHING, ...hour}};
+  /** The history is asked for less often, and may lack what the rates have seen. @param {Kind} kind */
+  const inHour = (kind) => Math.max(hour?.[kind] ?? 0, now[kind] * seconds);
+  return {...limit, buckets, now, requests, hour: {admitted: inHour('admitted'), refused: inHour('refused'), would_refuse: inHour('would_refuse')}};
 }
 
 /** @type {((limit: MeasuredLimit) => number)[]} */

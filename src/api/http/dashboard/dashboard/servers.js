@@ -1,6 +1,6 @@
 // One limit with ceilings: what each server admits over time, and its ceiling.
 /** @import {MeasuredLimit, ServerHistory} from './types.js' */
-import {throttled} from './adaptive.js';
+import {requestTime, throttled} from './adaptive.js';
 import {serverCharts} from './charts.js';
 import {LimitChoice} from './choice.js';
 import {by, element, note, update} from './dom.js';
@@ -12,7 +12,7 @@ const CHARTS_MOST = 12;
 function heading({buckets, ceilings}, name) {
   const bucket = buckets.find(({node}) => node === name);
   const ceiling = throttled(ceilings).find(({node}) => node === name);
-  return element('header', '', element('h3', '', name),
+  return element('header', '', element('h3', '', name), requestTime(ceilings ?? [], name, ' ms'),
       ceiling ? element('span', 'alarm', `ceiling ${number(ceiling.rate_per_s ?? 0)}/s`) :
           element('span', 'faint', bucket ? 'no ceiling' : 'no answer'));
 }

@@ -1,6 +1,6 @@
 // One spread limit: its shares over time, and who lends to whom.
 /** @import {Breaker, Loan, MeasuredLimit, Status} from './types.js' */
-import {address} from './address.js';
+import {requestTime} from './adaptive.js';
 import {sharesChart} from './charts.js';
 import {LimitChoice} from './choice.js';
 import {by, element, note, table, update} from './dom.js';
@@ -22,12 +22,14 @@ function moreNote(total, limit) {
 }
 
 /** Of many nodes, those with the largest shares. @param {MeasuredLimit} limit @param {StyleOf} styleOf */
-function sharesTable({name, buckets, effective}, styleOf) {
+function sharesTable({name, buckets, effective, ceilings}, styleOf) {
   const rows = heaviest(buckets, ({size = 0}) => size).map((bucket) => [
     nodeName(bucket.node, styleOf), (100 * (bucket.size ?? 0) / (effective?.burst || 1)).toFixed(0),
-    number(bucket.offered_per_s), number(bucket.admitted), number(bucket.borrowed)]);
+    number(bucket.asked), number(bucket.admitted), number(bucket.borrowed), ...ceilings ? [requestTime(ceilings, bucket.node)] : []]);
+  /** @type {import('./dom.js').Column[]} */
+  const ofServers = ceilings ? [['request', '', 'ms']] : [];
   return [table([['node', 'wraps'], ['share', '', '%'], ['asked', '', 'tokens/s'],
-                 ['admitted', '', 'tokens/s'], ['borrowed', '', 'tokens/s']], rows),
+                 ['admitted', '', 'tokens/s'], ['borrowed', ceilings ? 'wide' : '', 'tokens/s'], ...ofServers], rows),
           moreNote(buckets.length, name)];
 }
 
@@ -66,9 +68,7 @@ export class SharesOverview {
 
   /** @param {Status} status @param {MeasuredLimit[]} limits */
   draw(status, limits) {
-    // The shares of a limit with ceilings would be taken for its servers' traffic, so they are shown only on request.
-    const {limit, history, wholeHour} = this.#choice.among(status.cluster.members.length < 2 ? [] :
-        limits.filter(({name, spread, ceilings}) => spread && (!ceilings || address().limits.includes(name))));
+    const {limit, history, wholeHour} = this.#choice.among(status.cluster.members.length < 2 ? [] : limits.filter(({spread}) => spread));
     if (!limit) return;
     const shares = history?.shares;
     const names = [...new Set(status.cluster.members.map(({name}) => name))];

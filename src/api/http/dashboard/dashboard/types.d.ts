@@ -16,7 +16,7 @@ export interface Member {
   region: string;
   zone: string;
   addresses: {http: string};
-  load: {cpu: number, memory_bytes: number, request_ms_p99: number, offered_per_s: number,
+  load: {net_in_bps: number, net_out_bps: number, server_request_ms: number | null, offered_per_s: number, pressed: boolean,
          sync_ms: number, clock_offset_ms: number, server: Server};
   troubles: ('overloaded' | 'slow_disk' | 'slow_loop' | 'slow_network' | 'wrong_clock' |
              'undecided' | 'unknown_limits' | 'wrong_tokens' | 'other_users' | 'no_users')[];
@@ -103,7 +103,7 @@ export interface Limit {
 }
 
 export type Loan = {lender: string, borrower: string, total: number, rate: number};
-export type MeasuredBucket = Bucket & Amounts & {lent: number, borrowed: number, loans: Loan[]};
+export type MeasuredBucket = Bucket & Amounts & {asked: number, lent: number, borrowed: number, loans: Loan[]};
 
 /** A limit with its rates now, and its tokens of the last hour. */
 export interface MeasuredLimit extends Limit {
