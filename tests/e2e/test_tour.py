@@ -18,6 +18,16 @@ TOUR = "docs/tour.md"
 ELSEWHERE = ("The demo", "The simulator")
 
 
+def gives_way_and_recovers(text):
+    before, during, after = ([int(size) for size in line.split()[-3:]] for line in text.splitlines()[-3:])
+    return during[1] < min(before[1], after[1]) and during[0] + during[2] > before[0] + before[2]
+
+
+def beats_fixed_buckets(text):
+    ours, fixed = (int(re.search(rf"^{row} +(\d+)", text, re.MULTILINE)[1]) for row in ("admitted", "static parts admit"))
+    return ours > fixed
+
+
 def is_bounded_and_largest_at_n2(text):
     sizes = by_node(text, "SIZE")
     return max(sizes, key=sizes.get) == "n2" and all(50 <= size <= 150 for size in sizes.values())
@@ -46,19 +56,24 @@ CLAIMS = {
     "Initial buckets": [("brigade buckets", shares_are_equal_and_full)],
     "Borrowing tokens": [("brigade buckets", n1_has_borrowed_from_both)],
     "Sizing by demand": [("brigade buckets", lambda text: by_node(text, "SIZE")["n1"] > 150)],
-    "Thresholds, minimum and maximum": [("brigade buckets", is_bounded_and_largest_at_n2)],
+    "Sizing by a server's load": [("scripts/one_slow_server", gives_way_and_recovers)],
+    "The sizing rule": [("brigade explain", is_bounded_and_largest_at_n2)],
+    "Circuit breakers": [("brigade replay", beats_fixed_buckets)],
     "Manual rules and transfers": [("brigade buckets", lambda text: by_node(text, "SIZE")["n3"] == 120 and by_node(text, "LEVEL")["n3"] >= 10),
                                    ("brigade transfer", lambda text: text == "moved 10 tokens\n")],
     "Fairness": [("scripts/workload", serves_quiet_nodes_first)],
     "Weighted tokens": [("scripts/batch_flood", lambda text: column(text, "class", "passed")["important"] > 90)],
     "Queue and refill": [("for ", has_waited)],
     "Predictive scaling": [("brigade explain", lambda text: by_node(text, "FORECAST/S")["n1"] > 100)],
-    "Sizing by a server's load": [("scripts/slow_server", keeps_important_requests), ("scripts/slow_service", follows_the_workers)],
+    "A limit that follows a service": [("scripts/slow_service", follows_the_workers)],
     "Management service and token store": [("brigade shards", has_leaders_at_several_nodes),
                                            ("brigade acquire", lambda text: "remaining 600," in text),
                                            ("brigade status", lambda text: "2 of 3 nodes" in text and "n2 is dead" in text),
                                            ("brigade acquire", lambda text: "remaining 200," in text)],
-    "Regions": [("brigade explain", lambda text: len(set(re.findall(r"went to n\d in (\w+)", text))) > 1)],
+    "Rotating leaders": [("for ", lambda text: len(set(re.findall(r"given by (n\d)", text))) > 1)],
+    "Regions": [("brigade buckets", lambda text: set(by_node(text, "SIZE").values()) == set(by_node(text, "LEVEL").values()) == {100}),
+                ("brigade buckets", lambda text: by_node(text, "LENT")["n3"] >= 50),
+                ("for ", lambda text: min(map(int, re.findall(r"remaining (\d+)", text))) >= 96)],
 }
 
 
@@ -67,6 +82,16 @@ def test_the_table_has_each_section_in_order_and_names_folders_that_exist():
     assert [title for title, _ in rows] == [title for title in sections(TOUR) if title not in (*ELSEWHERE, "From an application")]
     for _, folders in rows:
         assert all((ROOT / "src" / folder).is_dir() for folder in re.findall(r"`(.*?)`", folders)), folders
+
+
+def test_the_scene_of_the_main_path_keeps_important_requests():
+    with terminal() as shell:
+        shell.follow("""
+    $ export PATH=$PWD/build/release:$PATH
+    $ scripts/cluster up 3 --fresh
+    $ echo 'limits: [{name: site, adapt: {per: node}, priorities: {batch: 0.5}}]' | brigade limit apply -
+    $ scripts/slow_server site 127.0.0.{1,2,3}:7421
+""", [("scripts/slow_server", keeps_important_requests)])
 
 
 def test_the_commands_do_what_the_tour_says():
