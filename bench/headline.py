@@ -1,12 +1,7 @@
-"""The figures that the README repeats: a table of servers, and the items of a list."""
-from balancer_rows import ALL_SLOW, BATCH_BALANCER, ONE_SLOW, OVERLOAD, SLOW_PARTNER
+"""The figures that the README repeats: those of its first screen, and the items of a list."""
 from figures import Figures, baseline
 from modest_rows import ANY, OWNER
-from tables import SINGLE, keyed, servers
-
-
-def shedding(figures: Figures) -> str:
-    return servers(figures, [scene.name for scene in (BATCH_BALANCER, SLOW_PARTNER, ALL_SLOW, OVERLOAD, ONE_SLOW)])
+from tables import SINGLE, keyed
 
 
 def many_keys(figures: Figures) -> str:
@@ -29,13 +24,13 @@ def paid(figures: Figures) -> str:
             f"  At 2,000 a second, its median is {figures.ours(*median)} (durable Redis: {figures.theirs(*median)}).")
 
 
-def utilisation(figures: Figures) -> str:
+def traces(figures: Figures) -> str:
     calm, crashes = ([figures.line("utilisation", f"{case}: util*") for case in figures.cases("utilisation", f"(.*{faults}):")]
                      for faults in ("no faults", "crashes"))
-    return (f"**On two production traces,** five unevenly loaded nodes admit at least {min(line.ours for line in calm):.1f} % "
-            f"of what one ideal central bucket would,\n  and {min(line.ours for line in crashes):.1f} % when nodes crash. "
+    return (f"On two production traces, five unevenly loaded nodes admit at least {min(line.ours for line in calm):.1f} % "
+            f"of what one ideal central bucket would, and {min(line.ours for line in crashes):.1f} % when nodes crash.\n"
             f"Five fixed buckets admit at most {max(map(baseline, calm + crashes)):.1f} %. "
             "[Burstier traffic gets less](docs/performance.md#utilisation).")
 
 
-ITEMS = [many_keys, modest_rate, paid, utilisation]
+ITEMS = [many_keys, modest_rate, paid]

@@ -38,7 +38,7 @@ FLAGS = {
     "guests": "",
 }
 PAGE, README = "docs/performance.md", "README.md"
-MARKS = {PAGE: ["setting", *TABLES, "other-rows"], README: ["shedding", "headline"]}
+MARKS = {PAGE: ["setting", *TABLES, "other-rows"], README: ["traces", "headline"]}
 WRITTEN = [*MARKS, *(f"docs/{name}" for name in CHARTS)]
 UNMEASURED = "This was not measured at that commit."
 BLOCK = re.compile(r"^(<!-- bench: (\S+) -->\n).*?^(<!-- /bench -->)$", re.MULTILINE | re.DOTALL)
@@ -62,7 +62,7 @@ def measured_blocks(figures: Figures, note: str = "") -> dict[str, str]:
         with contextlib.suppress(NotMeasured):
             texts[name] = f"{commands(rows)}\n\n{text(figures)}{note}"
     with contextlib.suppress(NotMeasured):
-        texts["shedding"] = headline.shedding(figures)
+        texts["traces"] = headline.traces(figures)
     return texts
 
 
@@ -75,7 +75,7 @@ def blocks(figures: Figures, setting: Setting) -> dict[str, str]:
     return {"setting": f"Unless a table says otherwise, figures are of commit {setting.commit} with the `{setting.build}` build, "
                        f"beside Redis {setting.redis}. The machine had {setting.machine}.",
             "other-rows": ", ".join(f"`{row.name}`" for row in ROWS.values() if row.name not in FLAGS) + ".",
-            "headline": "\n".join(items), "shedding": UNMEASURED,
+            "headline": "\n".join(items), "traces": UNMEASURED,
             **{name: f"{commands(rows)}\n\n{UNMEASURED}" for name, (rows, _) in TABLES.items()}, **measured_blocks(figures)}
 
 
