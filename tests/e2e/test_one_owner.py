@@ -44,7 +44,7 @@ def test_a_backup_carries_the_rule(tmp_path, monkeypatch):
         spend(node, 990)
         spend(node, 980)
         code, _, warned = node.run("restore", "--replace", tmp_path / "new")
-        assert code == 1 and "needs version 13" in warned, warned
+        assert code == 1 and "this backup needs version" in warned, warned
         monkeypatch.delenv("BRIGADE_TEST_VERSION")
         node.end()
         node.start()
