@@ -63,7 +63,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		asked.noteSent()
 		silent, _ := told.(silence)
 		if silent.isShort {
-			asked.lacksRoom = asked.wait > 0
+			asked.lacksRoom = asked.goesOn != nil // its last round has no wait left
 			c.shortage.say(false, "this program cannot open a socket, so calls may be undecided, or refused if they wait: raise its limit of open files")
 			continue
 		}
