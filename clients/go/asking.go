@@ -30,6 +30,7 @@ type command struct {
 	queuedAt      time.Time     // its arrival, for the nodes' queues; zero: that of its next request
 	heldAt        time.Time     // its beginning, if it has several limits and was held
 	stay          time.Duration // of a visit
+	isRejected    bool          // a middleware has logged its error, and serves it if it is admitted
 	wasClosed     bool          // Close has ended its wait
 	lacksRoom     bool          // it waits, and its last round met a shortage or its turn never came
 	obstacle      *obstacle     // why its turn never came, if that is known

@@ -76,12 +76,9 @@ func takings(parts []Part) []taking {
 
 // NoDecisions is for a middleware: the answer for parts that AcquireAll has rejected. If it admits them, they are reported as served.
 func (c *Client) NoDecisions(parts []Part) Decisions {
-	if !c.NoDecision().Admitted {
-		return undecidedAll(false, 0)
-	}
-	all := undecidedAll(true, len(parts))
-	for i, call := range c.giveUp(&command{parts: takings(parts), undecided: Admit}, time.Now(), true) {
-		all.Results[i].call = call
+	all := c.answerAlone(&command{parts: takings(parts), isRejected: true}, time.Now())
+	if !all.Admitted || len(parts) == 0 {
+		all.Results = nil
 	}
 	return all
 }

@@ -26,7 +26,7 @@ func (c *command) choose(ctx context.Context) error {
 }
 
 func (c *command) isCharge() bool {
-	return c.parts != nil && c.parts[0].charge
+	return len(c.parts) > 0 && c.parts[0].charge
 }
 
 func (c *Client) choiceFor(asked *command) Undecided {
@@ -43,7 +43,7 @@ func (c *Client) serves(asked *command) bool {
 }
 
 func (c *Client) surelyServes(asked *command) bool {
-	return c.choiceFor(asked) == Admit || asked.isCharge()
+	return c.choiceFor(asked) == Admit || asked.isCharge() || asked.isRejected
 }
 
 func undecidedAll(isAdmitted bool, results int) Decisions {
@@ -61,14 +61,14 @@ func (c *Client) answerAlone(asked *command, begun time.Time) Decisions {
 	}
 	c.undecided.Add(1)
 	all := undecidedAll(c.choiceFor(asked).admits() && !asked.wasClosed, 1)
-	if c.serves(asked) && !asked.isCharge() {
+	if c.serves(asked) && !asked.isCharge() && len(asked.parts) > 0 {
 		all = c.local.take(asked.parts, time.Now())
 	}
 	fate := map[bool]string{true: "admitted", false: "refused"}[all.Admitted]
 	if all.Results[0].Source == localSource {
 		fate = "held to their local rates"
 	}
-	if !asked.wasClosed {
+	if !asked.wasClosed && !asked.isRejected {
 		c.warning.say(false, "no node decided, so calls are %s: %s", fate, troubles(c.nodes))
 	}
 	for i, call := range c.giveUp(asked, begun, all.Admitted && asked.parts != nil || asked.isCharge()) {

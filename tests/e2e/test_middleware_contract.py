@@ -214,6 +214,16 @@ def test_a_websocket_keeps_its_first_message(sites: dict[str, Site], mode: str) 
         assert stream.read(4) == b"\x81\x02hi"
 
 
+def test_a_request_that_the_nodes_reject_keeps_to_the_local_rate(sites: dict[str, Site]) -> None:
+    site, user = sites["middleware"], next(USERS)
+    site.relays.arm("rejected")
+    try:
+        replies = [site.visit("/plain", user) for _ in range(3)]
+    finally:
+        site.relays.faults.clear()
+    assert [status for status, _, _ in replies] == [201, 201, 429] and replies[2][1]["brigade-limit"] == "outer"
+
+
 def test_what_is_open_keeps_its_slot(name: str, sites: dict[str, Site], node: Node) -> None:
     """A servlet filter cannot see the end of a WebSocket."""
     paths = ["/endless", "/socket"] if name in ("fastapi", "fastify", "go") else ["/endless"]

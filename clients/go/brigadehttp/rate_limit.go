@@ -192,17 +192,14 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 	}
 	if err != nil { // a limit that somebody deleted must not take the whole site down
 		g.complain(err)
-		switch {
-		case mayBeChosen(err):
+		if mayBeChosen(err) {
 			decisions = brigade.Decisions{Decided: true}
-		case len(parts) > 1: // the other limits still count it
+		} else {
 			served := append([]brigade.Part(nil), parts...)
 			for i := range served { // their reports wait for the end, since a route may refuse it
 				served[i].Reserve = served[i].Reserve || hasRouteLimits.Load()
 			}
 			decisions = g.client.NoDecisions(served)
-		default:
-			decisions = brigade.Decisions{Admitted: g.client.NoDecision().Admitted}
 		}
 	}
 	for _, part := range parts {

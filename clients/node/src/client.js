@@ -247,9 +247,7 @@ class Client {
 
   // For a middleware: the answer for requests that acquireAll() has rejected. If it admits them, they are reported as served.
   undecidedAll(requests) {
-    const calls = this.admitUndecided ? this.#undecided.serve(requests.map(partOf), true) : [];
-    const decision = this.undecided();
-    return ownDecisions({decision, results: calls.map((call) => ({...decision, call}))});
+    return ownDecisions(this.#undecided.decide({parts: requests.map(partOf), isRejected: true}, [], performance.now()));
   }
 
   // For a middleware whose process may be frozen: tries to deliver the backlog, for `timeoutMs` at most. Never rejects.

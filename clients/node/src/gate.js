@@ -157,7 +157,7 @@ class Gate {
     if (!decisions.admitted) return this.#refuse(request, decisions, headers);
     // A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
     const begun = decisions.results.every(({source}) => source === 'local') ? asked : undefined;
-    const ends = decisions.results.map((one, i) => this.#client.begin?.(counting[i].name, one, begun));
+    const ends = decisions.results.map((one, i) => raw && this.#client.begin?.(counting[i].name, one, begun));
     if (ends.some(Boolean)) {
       decisions.results.forEach(({wantsReport}, i) => wantsReport && this.#adaptive.add(counting[i].name));
       // The refusal of a later limiter is no outcome.
@@ -239,8 +239,7 @@ class Gate {
     if (!(error instanceof RequestError)) throw error;
     this.#complain(error.message);
     if (forbidsKey(error) || error.message.startsWith('the PRIORITY is none')) return NEVER;
-    if (wanted.length > 1 && this.#client.undecidedAll) return this.#client.undecidedAll(wanted); // the other limits still count it
-    return {...NEVER, decided: false, admitted: this.#client.undecided().admitted, retryAfterMs: -1};
+    return this.#client.undecidedAll?.(wanted) ?? {...NEVER, decided: false, admitted: this.#client.undecided().admitted, retryAfterMs: -1};
   }
 
   /**

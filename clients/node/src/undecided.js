@@ -8,7 +8,8 @@ const {RareWarning} = require('./warnings');
  * @typedef {import('./backlog').Part} Part
  * @typedef {import('./client').Decision} Decision
  * @typedef {'admit' | 'refuse' | undefined} Choice
- * @typedef {{parts?: Part[], undecided?: Choice, signal?: AbortSignal, stop?: import('./stops').Stop, isOverRate?: boolean}} Request
+ * @typedef {{parts?: Part[], undecided?: Choice, signal?: AbortSignal, stop?: import('./stops').Stop, isOverRate?: boolean,
+ *   isRejected?: boolean}} Request `isRejected`: a middleware has logged its error, and serves it if it is admitted
  */
 
 class Undecided {
@@ -43,12 +44,12 @@ class Undecided {
     const limited = parts && !isCharge(request) && this.#admits(request) ? parts : [];
     const {marks, refusal} = this.#rates.take(limited, performance.now());
     request.isOverRate = refusal !== undefined;
-    const calls = parts && this.serves(request) ? this.serve(parts, this.surelyServes(request), begun, attempts.pop()) : [];
+    const calls = parts && this.serves(request) ? this.#serve(parts, this.surelyServes(request), begun, attempts.pop()) : [];
     if (signal?.aborted) throw signal.reason;
     const usual = this.#client.undecided();
     const isLocal = marks.some(Boolean);
     const decision = isLocal || request.undecided || stop?.isStopped ? {...usual, admitted: this.#admits(request)} : usual;
-    if (!stop?.isStopped) this.#warn(isLocal ? 'held to their local rates' : decision.admitted ? 'admitted' : 'refused');
+    if (!stop?.isStopped && !request.isRejected) this.#warn(isLocal ? 'held to their local rates' : decision.admitted ? 'admitted' : 'refused');
     if (!refusal) return {decision, results: calls.map((call, i) => ({...decision, ...marks[i], call}))};
     const {refusedBy, ...why} = refusal;
     return {decision: {...decision, ...marks[0], ...why}, results: [], refusedBy};
@@ -67,15 +68,16 @@ class Undecided {
    * @param {Request} request
    */
   surelyServes(request) {
-    return isCharge(request) || ((request.undecided ?? this.#choice) === 'admit' && this.#admits(request));
+    return isCharge(request) || ((request.isRejected || (request.undecided ?? this.#choice) === 'admit') && this.#admits(request));
   }
 
   /**
    * Returns a name for each part, by which it can be settled.
    * @param {Part[]} parts
    * @param {boolean} isSure
+   * @param {number} begun
    */
-  serve(parts, isSure, begun = performance.now(), attempt = this.#unsent(parts, begun)) {
+  #serve(parts, isSure, begun, attempt = this.#unsent(parts, begun)) {
     return this.#courier.change((backlog, now) => backlog.giveUp(attempt, now, true, isSure));
   }
 
@@ -105,7 +107,7 @@ class Undecided {
 
 /** @param {Request} request */
 function isCharge({parts}) {
-  return Boolean(parts?.[0].charge);
+  return Boolean(parts?.[0]?.charge);
 }
 
 /** @param {Choice} choice */

@@ -466,8 +466,9 @@ class BaseClient:
             self._routes.decided(request.limit)
         return node, answer
 
-    def _without_nodes(self, request, attempts, now):
-        decision, local = self.undecided(), {}
+    def _without_nodes(self, request, attempts, now, is_rejected=False):
+        """Answers every call that no node decides. A middleware has counted and logged one that `is_rejected`."""
+        decision, local = Decision(decided=False, admitted=False) if is_rejected else self.undecided(), {}
         if request.parts and not request.parts[0].charge and self._admits(request):
             local = self._local_rates.take(request.parts, time.monotonic())
         longest = max(local.values(), key=lambda one: one.wait, default=None)
@@ -475,7 +476,8 @@ class BaseClient:
             decision = dataclasses.replace(decision, admitted=not longest.wait if local else request.undecided == "admit")
         fate = "held to their local rates" if local else "admitted" if decision.admitted else "refused"
         causes = "; ".join(f"{one.address}: {one.trouble}" for one in self._nodes if one.trouble) or "no answer in time"
-        self._warning.say(f"no node decided, so calls are {fate}: {causes}")
+        if not is_rejected:
+            self._warning.say(f"no node decided, so calls are {fate}: {causes}")
         if local and longest.wait:
             self._give_up(attempts, False)
             refusal = dataclasses.replace(decision, **longest.fields())
@@ -504,10 +506,11 @@ class BaseClient:
         attempt.answer = UNSENT
         return attempt
 
-    def _let_in(self, decision, requests):
-        """For a middleware that serves a request which acquire_all() has rejected."""
-        parts = [self._part(**request) for request in requests]
-        return _undecided_all(decision, self._give_up([self._unsent(parts, time.monotonic())], True))
+    def _answer_rejected(self, requests, admits):
+        """For a middleware whose request acquire_all() has rejected. Local rates overrule only the client's own refusal."""
+        choice = "admit" if admits else "refuse" if self._admit_undecided else None
+        request = Request([], 0, parts=tuple(self._part(**one) for one in requests), undecided=choice)
+        return self._without_nodes(request, [], time.monotonic(), is_rejected=True).together
 
     def _give_up(self, attempts, served, known=True):
         """If the call is served, the last attempt bears its cost, and the names of its calls are returned."""
@@ -739,10 +742,6 @@ def _check_undecided(undecided):
 
 def _optional_key(key):
     return b"" if key is None else key_bytes(key)
-
-
-def _undecided_all(decision, calls):
-    return Decisions(False, decision.admitted, results=tuple(dataclasses.replace(decision, call=call) for call in calls))
 
 
 def _options(key, cost, priority, id=b""):

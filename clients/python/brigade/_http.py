@@ -99,7 +99,8 @@ class HttpLimit:
 
     def _rejected(self, error):
         decision = self.undecided(error)
-        return _Rejected(getattr(decision, "decided", True), True) if decision.admitted else _as_decisions(decision)
+        is_plain = decision.admitted or decision == Decision(decided=False, admitted=False)
+        return _Rejected(getattr(decision, "decided", True), bool(decision.admitted)) if is_plain else _as_decisions(decision)
 
     def _judge(self, request, *paths):
         """For a Client."""
@@ -173,8 +174,8 @@ class HttpLimit:
             arrival = Arrival(self._adaptive, route_word(route, self._addresses_of(request)), wait)
         begun = time.monotonic()
         decisions = (yield from self._decide_patiently(wanted, arrival)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
-        if len(wanted) > 1 and isinstance(decisions, _Rejected) and isinstance(self.client, BaseClient):
-            decisions = self.client._let_in(Decision(decided=False, admitted=True), wanted)  # the other limits still count it
+        if isinstance(decisions, _Rejected) and issubclass(type(self.client), BaseClient):
+            decisions = self.client._answer_rejected(wanted, decisions.admitted)
         if self._serverless and issubclass(type(self.client), BaseClient) and (decisions.decided or not decisions.admitted):
             yield _Flush  # a request that is let in undecided does so when it ends
         for one in wanted:
@@ -288,7 +289,7 @@ class _Flush:
 
 
 class _Rejected(Decisions):
-    """Lets a request pass for which the client has raised RequestError."""
+    """The middleware's answer to a RequestError, before any local rate."""
 
 
 def _rules(skip):

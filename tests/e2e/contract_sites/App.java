@@ -48,6 +48,7 @@ public final class App extends HttpServlet {
 
     private static void build(ServletContext site) {
         Client client = new Client(System.getenv("NODES"), Options.DEFAULT.timeoutMs(60_000));
+        client.setLocalRate("outer", "2/d");
         var servlet = site.addServlet("app", new App());
         servlet.setAsyncSupported(true);
         servlet.addMapping("/");

@@ -97,6 +97,7 @@ func limiter(client *brigade.Client, mode string, limits []brigadehttp.Limit) la
 
 func main() {
 	client, _ := brigade.NewClient(os.Getenv("NODES"), brigade.Options{TimeoutMs: 60000})
+	_ = client.SetLocalRate("outer", "2/d")
 	outer := limiter(client, "middleware", []brigadehttp.Limit{
 		{Name: "outer", Key: userOf}, {Name: "outer-quota", Key: userOf}, {Name: "outer-bill", Key: userOf}, {Name: "outer-slot", Key: userOf}})
 	inner := limiter(client, "route", []brigadehttp.Limit{

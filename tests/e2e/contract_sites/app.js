@@ -9,7 +9,7 @@ const {MODE, NODES} = process.env;
 const USER = {name: 'ann', password_hash: 'secret'};
 const SIGN_IN_MS = 300;
 
-const client = new Client(NODES, {timeoutMs: 60_000});
+const client = new Client(NODES, {timeoutMs: 60_000, localRates: {outer: '2/d'}});
 const userOf = (request) => request.headers['x-user'];
 const key = (request) => (request.headers['x-slow'] ? sleep(SIGN_IN_MS, userOf(request)) : userOf(request));
 const note = (what, request) => console.log(`${what} ${userOf(request)}`);

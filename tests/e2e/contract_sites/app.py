@@ -27,7 +27,7 @@ def note(what, request):
 
 
 def connect(kind):
-    return kind(os.environ["NODES"], timeout_ms=60_000)
+    return kind(os.environ["NODES"], timeout_ms=60_000, local_rates={"outer": "2/d"})
 
 
 OUTER = [Limit(name, user_of) for name in ("outer", "outer-quota", "outer-bill", "outer-slot")]

@@ -237,7 +237,7 @@ final class Asking<T> {
             cluster.noteArrival(turn.node());
         }
         Connection.Late late = attempt == null ? null
-                : new Connection.Late(effect.holds(), cluster.own().serves(effect), waits(), attempt::isServed,
+                : new Connection.Late(effect.holds(), cluster.own().serves(effect.parts(), effect.undecided()), waits(), attempt::isServed,
                         told -> cluster.hear(turn.node(), attempt, told));
         cluster.fetchRoute(connection, turn.node(), command.target().limit(), turn.patience());
         Connection.Sent sent = connection.send(words, late);
@@ -415,7 +415,7 @@ final class Asking<T> {
         if (lacksRoom && undecided == null && !isCharge && !wasClosed) {
             return OwnAnswers.queueFull(parts, obstacle);
         }
-        Decisions own = cluster.own().answer(command.effect(), wasClosed);
+        Decisions own = cluster.own().answer(parts, command.effect().undecided(), wasClosed);
         if (!wasClosed && !result.isDone()) {
             cluster.warnOfUndecided(own.results().get(0));
         }

@@ -1,6 +1,5 @@
 package brigade;
 
-import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -165,11 +164,11 @@ public final class AsyncClient implements AutoCloseable {
 
     public Decisions undecidedAll(List<Request> requests) {
         List<Request> parts = List.copyOf(requests);
-        Decision one = cluster.own().plain(commands.undecided(), false);
-        if (!one.admitted() || parts.isEmpty()) {
-            return Decisions.of(null, one);
+        Decisions own = cluster.own().answer(parts, commands.undecided(), false);
+        if (!own.admitted() || parts.isEmpty()) {
+            return Decisions.of(own.refusedBy(), own.results().get(0));
         }
-        return cluster.serve(cluster.unsent(parts, Background.now()).served(true), Collections.nCopies(parts.size(), one));
+        return cluster.serve(cluster.unsent(parts, Background.now()).served(true), own.results());
     }
 
     public Options options() {

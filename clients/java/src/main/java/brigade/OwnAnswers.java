@@ -35,9 +35,9 @@ final class OwnAnswers {
     }
 
     /** Whether the call of an acquire is let in, unless a local rate refuses it. */
-    boolean serves(Effect asked) {
-        return !asked.parts().isEmpty() && (isCharge(asked.parts()) || admits(asked.undecided())
-                || asked.undecided() == null && asked.parts().stream().allMatch(part -> rates.containsKey(part.limit())));
+    boolean serves(List<Request> parts, Undecided choice) {
+        return !parts.isEmpty() && (isCharge(parts) || admits(choice)
+                || choice == null && parts.stream().allMatch(part -> rates.containsKey(part.limit())));
     }
 
     boolean surelyServes(Effect asked) {
@@ -58,9 +58,9 @@ final class OwnAnswers {
         return new Decision(false, admits(choice) && !wasClosed, 0, -1, -1, "none", null, null, null, false, 0);
     }
 
-    Decisions answer(Effect asked, boolean wasClosed) {
-        Decision plain = plain(asked.undecided(), wasClosed);
-        return serves(asked) && !isCharge(asked.parts()) && !wasClosed ? take(asked.parts(), plain) : Decisions.own(null, List.of(plain));
+    Decisions answer(List<Request> parts, Undecided choice, boolean wasClosed) {
+        Decision plain = plain(choice, wasClosed);
+        return serves(parts, choice) && !isCharge(parts) && !wasClosed ? take(parts, plain) : Decisions.own(null, List.of(plain));
     }
 
     /** Takes the tokens of all parts that have a rate, or of none. A refusal has only the result with the longest wait. */

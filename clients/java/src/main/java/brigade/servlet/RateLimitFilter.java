@@ -286,9 +286,9 @@ public final class RateLimitFilter implements Filter {
             if (isForbiddenKey || e.getMessage().startsWith("the PRIORITY is none")) {
                 return NEVER;
             }
-            // The other limits still count it. Their reports wait for its end if a route may refuse it.
+            // Its reports wait for its end if a route may refuse it.
             List<Request> served = requests.stream().map(one -> one.reserve(one.reserve() || hasRouteLimits)).toList();
-            return requests.size() > 1 ? client.undecidedAll(served) : Decisions.of(null, client.undecided());
+            return client.undecidedAll(served);
         }
     }
 
