@@ -253,7 +253,7 @@ func (c *Client) settle(ctx context.Context, decision Decision, cost string, out
 	if outcome != "" {
 		words = append(words, "OUTCOME", string(outcome))
 	}
-	_, answer, err := c.ask(ctx, nodes, &command{words: words, timeout: settling})
+	_, answer, err := c.ask(ctx, awake(nodes, c.Timeout()), &command{words: words, timeout: settling})
 	switch wrong, isWrong := err.(*RequestError); {
 	case isWrong && wrong.Code == "CONFLICT":
 		return Settlement{}, nil

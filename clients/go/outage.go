@@ -36,16 +36,20 @@ func (o *outage) noteTimeout(replies int64) {
 	}
 }
 
-// askUnlessSilent is for a decision that does not wait. Whoever has a long timeout wants all nodes asked.
+// askUnlessSilent is for a decision that does not wait.
 func (c *Client) askUnlessSilent(ctx context.Context, asked *command) (*node, []any, error) {
-	all := c.inOrder(c.owner(asked), true)
+	return c.ask(ctx, awake(c.inOrder(c.owner(asked), true), asked.timeout), asked)
+}
+
+// awake removes the nodes that stay silent. Whoever has a long timeout wants all asked.
+func awake(all []*node, timeout time.Duration) []*node {
 	nodes := all[:0]
 	for _, n := range all {
-		if asked.timeout >= probing || !n.outage.isSilent.Load() || !n.outage.skips(n) {
+		if timeout >= probing || !n.outage.isSilent.Load() || !n.outage.skips(n) {
 			nodes = append(nodes, n)
 		}
 	}
-	return c.ask(ctx, nodes, asked)
+	return nodes
 }
 
 // skips begins a probe if one is due.

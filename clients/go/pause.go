@@ -32,7 +32,7 @@ func (c *Client) Reset(ctx context.Context, limit, key string) (bool, error) {
 func (c *Client) control(ctx context.Context, action, key string, arguments ...string) (int, error) {
 	words := append([]string{"BRIGADE." + strings.ToUpper(action)}, arguments...)
 	words = append(words, Request{Key: key}.options()...)
-	_, answer, err := c.ask(ctx, c.inOrder(nil, true), &command{words: words, timeout: longer(settling, c.Timeout())})
+	_, answer, err := c.ask(ctx, awake(c.inOrder(nil, true), c.Timeout()), &command{words: words, timeout: longer(settling, c.Timeout())})
 	var wrong *RequestError
 	if errors.As(err, &wrong) && strings.HasPrefix(wrong.Message, "unknown command") {
 		return 0, &RequestError{"ERR", "this node is too old for a " + action + ": upgrade the cluster"}

@@ -24,7 +24,7 @@ func (c *Client) Renew(ctx context.Context, decision Decision) (time.Duration, e
 			giver = n
 		}
 	}
-	_, answer, err := c.ask(ctx, c.inOrder(giver, true), &command{words: []string{"BRIGADE.RENEW", decision.Reservation}, timeout: settling})
+	_, answer, err := c.ask(ctx, awake(c.inOrder(giver, true), c.Timeout()), &command{words: []string{"BRIGADE.RENEW", decision.Reservation}, timeout: settling})
 	if answer == nil {
 		return 0, err
 	}

@@ -119,6 +119,8 @@ def test_silent_nodes_are_skipped_and_found_again_and_the_bill_is_exact(client: 
             until(lambda: not client.do("peek", limit="wait-bill", key="first")["decided"], "the nodes are silent")
             until(asks_no_node, "the client skips the nodes")
             assert [client.do("acquire", limit="wait-bill", key="flood")["admitted"] for _ in range(30)] == [True] * 3 + [False] * 27
+            asked = client.do("counts")["failovers"]
+            assert not client.do("reset", limit="wait-bill", key="other")["reset"] and client.do("counts")["failovers"] == asked
             assert client.do("acquire", limit="wait-rate", key="any", wait_ms=500)["ms"] >= 490, "a call that waits is not skipped"
         finally:
             for node in nodes:

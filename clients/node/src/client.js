@@ -146,7 +146,7 @@ class Client {
     const words = ['BRIGADE.SETTLE', decision.reservation, ...(cost === undefined ? [] : [costWord(cost)])];
     if (outcome !== undefined || cost === undefined) words.push('OUTCOME', outcome ?? 'ok');
     try {
-      const found = await this.#ask(nodes, {words, timeoutMs: SETTLING_MS});
+      const found = await this.#ask(this.#awake(nodes), {words, timeoutMs: SETTLING_MS});
       if (found) return {settled: true, refunded: found.answer[0], overdraft: found.answer[1]};
       this.#courier.change((backlog, now) => backlog.settle(words, now));
     } catch (error) {
@@ -161,7 +161,7 @@ class Client {
   async renew(decision) {
     if (decision.reservation === null) return 0;
     const nodes = this.#inOrder(performance.now(), this.nodes.find((node) => node.address === decision.node));
-    return (await this.#ask(nodes, {words: ['BRIGADE.RENEW', decision.reservation], timeoutMs: SETTLING_MS}))?.answer ?? 0;
+    return (await this.#ask(this.#awake(nodes), {words: ['BRIGADE.RENEW', decision.reservation], timeoutMs: SETTLING_MS}))?.answer ?? 0;
   }
 
   // Makes the limit, or its key, admit nothing for so long, for all clients. The limit needs `max_pause`. Returns the
@@ -181,7 +181,8 @@ class Client {
 
   async #change(what, words) {
     try {
-      return (await this.#ask(this.#inOrder(performance.now()), {words, timeoutMs: Math.max(SETTLING_MS, this.timeoutMs)}))?.answer ?? 0;
+      const nodes = this.#awake(this.#inOrder(performance.now()));
+      return (await this.#ask(nodes, {words, timeoutMs: Math.max(SETTLING_MS, this.timeoutMs)}))?.answer ?? 0;
     } catch (error) {
       if (!error.message.startsWith('unknown command')) throw error;
       throw new RequestError(new Failure(`ERR this node is too old for a ${what}: upgrade the cluster`));
@@ -344,9 +345,8 @@ class Client {
   // Asks each node once at most, the owner first. NO_ROOM: a call that waits was not sent, for lack of a socket.
   async #askOwner(request, attempts) {
     const now = performance.now();
-    const isHurried = !request.waits && request.timeoutMs < PROBING_MS;
     const owner = request.lineNode ?? this.#routes?.owner(request.limit, request.key, now);
-    const nodes = this.#inOrder(now, owner, !request.waits).filter((node) => !(isHurried && node.outage.skips(now, this.connecting)));
+    const nodes = this.#awake(this.#inOrder(now, owner, !request.waits), request.waits ? Infinity : request.timeoutMs);
     if (nodes.length === 0) return nextTurn(); // a loop of calls must not starve the probes
     const failures = request.failures = [];
     const found = await this.#ask(nodes, request, owner, attempts);
@@ -354,6 +354,12 @@ class Client {
     if (found || !failures.includes(SHORTAGE) || failures.some(mayHaveArrived)) return found;
     this.#shortage.say(`${SHORTAGE.cause}, so calls may be undecided, or refused if they wait: raise its limit of open files`);
     return request.waits ? NO_ROOM : undefined;
+  }
+
+  // Leaves out the nodes that stay silent. Whoever has a long timeout wants all asked.
+  #awake(nodes, timeoutMs = this.timeoutMs) {
+    const now = performance.now();
+    return nodes.filter((node) => timeoutMs >= PROBING_MS || !node.outage.skips(now, this.connecting));
   }
 
   // The first node that answers, and its answer. Each but the last may take half of the time that is left, beside what

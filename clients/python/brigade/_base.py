@@ -388,7 +388,7 @@ class BaseClient:
             return 0
         giver = next((node for node in self._nodes if node.address == decision.node), None)
         request = Request(["BRIGADE.RENEW", decision.reservation], SETTLING)
-        _, hold_ms = yield from self._ask(self._in_order(time.monotonic(), giver), request)
+        _, hold_ms = yield from self._ask(self._awake(self._in_order(time.monotonic(), giver)), request)
         return hold_ms or 0
 
     def _pause(self, limit, for_ms, key):
@@ -402,7 +402,7 @@ class BaseClient:
         """The number that a node answers, or 0."""
         request = Request(words + (["KEY", key] if key else []), max(SETTLING, self._timeout))
         try:
-            _, answer = yield from self._ask(self._in_order(time.monotonic(), None), request)
+            _, answer = yield from self._ask(self._awake(self._in_order(time.monotonic(), None)), request)
         except RequestError as error:
             if str(error).startswith("unknown command"):
                 raise RequestError(f"ERR this node is too old for a {name}: upgrade the cluster") from error
@@ -459,12 +459,17 @@ class BaseClient:
         now = time.monotonic()
         owner = request.waiter and request.waiter.line_node() or self._routes and self._routes.owner(request.limit, request.key, now)
         nodes = self._in_order(now, owner, probes=not request.waiter)
-        if skips_silent and not (nodes := [node for node in nodes if not node.outage.skips(now, self._spawn)]):
+        if skips_silent and not (nodes := self._awake(nodes)):
             yield None  # a loop of such calls must not starve the probes
         node, answer = yield from self._ask(nodes, request, owner, attempts, silences)
         if node and self._routes:
             self._routes.decided(request.limit)
         return node, answer
+
+    def _awake(self, nodes):
+        """Leaves out those that stay silent, unless the client has a long timeout, and so wants all asked."""
+        now = time.monotonic()
+        return [node for node in nodes if self._timeout >= PATIENT or not node.outage.skips(now, self._spawn)]
 
     def _without_nodes(self, request, attempts, now, is_rejected=False):
         """Answers every call that no node decides. A middleware has counted and logged one that `is_rejected`."""
@@ -556,7 +561,7 @@ class BaseClient:
                 backlog.end(decision.call, cost, outcome or "ok", time.monotonic())
         if decision.reservation is None:
             return Settlement(settled=False)
-        nodes = sorted(self._nodes, key=lambda node: node.address != decision.node)
+        nodes = self._awake(sorted(self._nodes, key=lambda node: node.address != decision.node))
         cost = decision.reserved if cost is None else cost
         words = ["BRIGADE.SETTLE", decision.reservation] + ([] if cost is None else [cost_word(cost)])
         if outcome is not None or cost is None:

@@ -93,7 +93,7 @@ public final class AsyncClient implements AutoCloseable {
         }
         Command<Long> command = new Command<>(List.of("BRIGADE.RENEW", decision.reservation()), Command.SETTLING, Command.Target.NONE,
                 Command.Effect.NONE, (node, answer) -> answer == null ? 0 : (Long) answer, null);
-        return Asking.start(cluster, cluster.inOrder(node -> node.address().equals(decision.node()), true), command, executor);
+        return Asking.start(cluster, cluster.awake(cluster.inOrder(node -> node.address().equals(decision.node()), true)), command, executor);
     }
 
     public CompletableFuture<Long> pause(String limit, long forMs) {
@@ -101,12 +101,12 @@ public final class AsyncClient implements AutoCloseable {
     }
 
     public CompletableFuture<Long> pause(String limit, long forMs, String key) {
-        return Asking.start(cluster, cluster.inOrder(node -> false, true), commands.pause(limit, forMs, key), executor);
+        return Asking.start(cluster, cluster.awake(cluster.inOrder(node -> false, true)), commands.pause(limit, forMs, key), executor);
     }
 
     public CompletableFuture<Boolean> reset(String limit, String key) {
         cluster.own().reset(limit, key);
-        return Asking.start(cluster, cluster.inOrder(node -> false, true), commands.reset(limit, key), executor);
+        return Asking.start(cluster, cluster.awake(cluster.inOrder(node -> false, true)), commands.reset(limit, key), executor);
     }
 
     /** As {@link Client#call}. The call lasts until the future of its work completes. Cancelling the result cancels that future. */

@@ -119,10 +119,13 @@ final class Cluster {
 
     <T> CompletableFuture<T> decide(Command<T> command, Executor executor) {
         List<Node> order = command.effect().waiting() > 0 ? List.of() : ownerFirst(command.target(), true);
-        if (Outage.concerns(command)) {
-            order.removeIf(node -> node.outage().skips());
-        }
-        return Asking.start(this, order, command, executor);
+        return Asking.start(this, Outage.concerns(command) ? awake(order) : order, command, executor);
+    }
+
+    /** Leaves out the nodes that stay silent, unless the client has a long timeout, and so wants all asked. */
+    List<Node> awake(List<Node> order) {
+        boolean isPatient = options.timeoutMs() * Background.MILLISECOND >= Outage.PROBING;
+        return order.stream().filter(node -> isPatient || !node.outage().skips()).toList();
     }
 
     List<Node> ownerFirst(Command.Target target, boolean probes) {
@@ -208,7 +211,7 @@ final class Cluster {
             Collections.addAll(words, "OUTCOME", outcome.word());
         }
         List<Node> order = nodes.stream().sorted(Comparator.comparing(node -> !node.address().equals(decision.node()))).toList();
-        return awaitedAtClose(Asking.start(this, order, Command.plain(words, Effect.NONE), Runnable::run).handle((answer, error) -> {
+        return awaitedAtClose(Asking.start(this, awake(order), Command.plain(words, Effect.NONE), Runnable::run).handle((answer, error) -> {
             if (answer instanceof List<?> fields) {
                 return new Settlement(true, (Long) fields.get(0), (Long) fields.get(1));
             }

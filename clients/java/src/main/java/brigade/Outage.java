@@ -9,7 +9,7 @@ import java.util.List;
 /** Spares calls their timeout at a node that stays silent. Probes in the background find out when that is over. */
 final class Outage {
     // Of silence before a probe, between two probes, and for their answers.
-    private static final long PROBING = SECOND;
+    static final long PROBING = SECOND;
     // After a probe that found silence.
     private static final long SKIPPING = 2 * SECOND;
 
