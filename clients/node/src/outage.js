@@ -38,8 +38,9 @@ class Outage {
    */
   async #probe(now, connecting) {
     this.#probeDue = Infinity;
+    if (now < this.#skipsUntil) this.#skipsUntil = Infinity; // in a busy program, its time runs slower than the clock
     const pong = await this.#node.connection(connecting, PROBING_MS, false).probe(PROBING_MS);
-    if (this.#node.heardAt < now && pong?.isTimeout) this.#skipsUntil = performance.now() + SKIPPING_MS;
+    this.#skipsUntil = this.#node.heardAt < now && pong?.isTimeout ? performance.now() + SKIPPING_MS : 0;
     this.#probeDue = now + PROBING_MS;
   }
 }

@@ -6,6 +6,7 @@ const net = require('node:net');
 const {test} = require('node:test');
 const {setTimeout: sleep} = require('node:timers/promises');
 const {Client} = require('../../../clients/node');
+const {Outage, PROBING_MS} = require('../../../clients/node/src/outage');
 const {Failure, decode} = require('../../../clients/node/src/resp');
 const {newClient} = require('../adapter_tests/support');
 
@@ -109,4 +110,18 @@ test('an answer is read only when it is whole', () => {
   for (let end = 1; end < data.length; end++) assert.equal(decode(data.subarray(0, end), 0), undefined);
   assert.deepEqual(decode(Buffer.from(`:1\r\n${data}:2`), 4),
     [[-12, null, [0, '\r\né'], 'OK', new Failure('ERR no'), Number.MAX_SAFE_INTEGER, ':1'], 4 + data.length]);
+});
+
+test('a silent node stays skipped while a busy program makes its probe take long', async () => {
+  const probes = [];
+  const outage = new Outage({heardAt: -1, connection: () => ({probe: () => new Promise((resolve) => probes.push(resolve))})});
+  outage.noteTimeout(0);
+  const first = performance.now() + PROBING_MS;
+  assert.equal(outage.skips(first, {}), false);
+  probes[0]({isTimeout: true});
+  await sleep(1);
+  assert.deepEqual([first + PROBING_MS, first + 60_000].map((now) => outage.skips(now, {})), [true, true]);
+  probes[1]({isTimeout: false});
+  await sleep(1);
+  assert.equal(outage.skips(first + 60_000, {}), false);
 });
