@@ -19,8 +19,8 @@ const (
 )
 
 var (
-	rateForm    = regexp.MustCompile(`^(\d+(?:\.\d+)?)/(\d*)(ms|s|m|h|d)$`)
-	unitSeconds = map[string]float64{"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
+	rateForm    = regexp.MustCompile(`^(\d+(?:\.\d+)?)(k?)(?: ?/ ?| per | every )(\d*) ?(ms|s|m|h|d|w|(?:sec|second|min|minute|hr|hour|day|week)s?)$`)
+	unitSeconds = map[string]float64{"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800} // by the first letter, except for ms
 )
 
 // SetLocalRate holds each key of the limit to a rate, such as "100/m" or "5/10s", whenever no node decides. Each client counts by
@@ -28,9 +28,14 @@ var (
 func (c *Client) SetLocalRate(limit, rate string) error {
 	var tokens, seconds float64
 	if found := rateForm.FindStringSubmatch(rate); found != nil {
-		tokens, _ = strconv.ParseFloat(found[1], 64)
-		if seconds = unitSeconds[found[3]]; found[2] != "" {
-			units, _ := strconv.ParseFloat(found[2], 64)
+		if tokens, _ = strconv.ParseFloat(found[1], 64); found[2] != "" {
+			tokens *= 1000
+		}
+		if seconds = unitSeconds[found[4]]; seconds == 0 {
+			seconds = unitSeconds[found[4][:1]]
+		}
+		if found[3] != "" {
+			units, _ := strconv.ParseFloat(found[3], 64)
 			seconds *= units
 		}
 	}

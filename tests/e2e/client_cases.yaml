@@ -138,7 +138,18 @@ outages:
     - [{parts: [{limit: api}, {limit: other}]}, {admitted: false, retry_after_ms: -1}]
     - [{limit: api}, {admitted: true, source: client}]
 
-wrong local rates: ["", "100", 0/s, -1/s, 1/0s, 1/week, many/s, 1/s/s]
+# A local rate, its burst, and the seconds in which that refills.
+local rates:
+  - [600/min, 600, 60]
+  - [100 per minute, 100, 60]
+  - [5k per hour, 5000, 3600]
+  - [5 every 15 minutes, 5, 900]
+  - [1.5k / day, 1500, 86400]
+  - [7/week, 7, 604800]
+  - [2/90sec, 2, 90]
+  - [2/90000ms, 2, 90]
+
+wrong local rates: ["", "100", 0/s, -1/s, 1/0s, 1/month, many/s, 1/s/s]
 
 # A client asks three nodes with a token. The first node has an older users file. `others` says what is in place of the other two.
 # It gets a decision, none, or an error with this code.

@@ -46,6 +46,13 @@ def test_a_local_rate_forgets_the_key_that_was_asked_longest_ago(client: Driver)
     client.do("close")
 
 
+def test_a_local_rate_has_the_units_of_the_limits_file(client: Driver) -> None:
+    for rate, burst, seconds in CASES["local rates"]:
+        client.do("open", nodes=NOWHERE, local_rates={"api": rate})
+        waits = [client.do("acquire", limit="api", cost=cost)["retry_after_ms"] for cost in (burst + 1, burst, burst)]
+        assert waits[:2] == [-2, -1] and 0.5 < waits[2] / (1000 * seconds) <= 1.001, (rate, waits)
+
+
 def test_a_wrong_local_rate_is_an_error(client: Driver) -> None:
     for rate in CASES["wrong local rates"]:
         assert "invalid" in client.do("open", nodes=NOWHERE, local_rates={"api": rate}), rate

@@ -4,9 +4,9 @@ const {Fifo} = require('./fifo');
 const {keyName} = require('./keys');
 
 const BUCKETS_MAX = 10_000; // of a limit; the one that was asked least recently is dropped
-const RATE = /^(\d+(?:\.\d+)?)\/(\d*)(ms|s|m|h|d)$/;
+const RATE = /^(\d+(?:\.\d+)?)(k?)(?: ?\/ ?| per | every )(\d*) ?(ms|s|m|h|d|w|(?:sec|second|min|minute|hr|hour|day|week)s?)$/;
 /** @type {Record<string, number>} */
-const UNIT_MS = {ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000};
+const UNIT_MS = {ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000}; // by the first letter, except for ms
 const ROUNDING = 1e-9; // of a token, which sums of fractions may lack
 
 /**
@@ -26,9 +26,10 @@ class LocalRate {
    * @param {string} text
    */
   constructor(limit, text) {
-    const [, count, units, unit] = RATE.exec(text) ?? [];
-    this.size = Math.max(1, Number(count));
-    this.tokenMs = Number(units || 1) * UNIT_MS[unit] / Number(count);
+    const [, count, thousands, units, unit = ''] = RATE.exec(text) ?? [];
+    const tokens = Number(count) * (thousands ? 1000 : 1);
+    this.size = Math.max(1, tokens);
+    this.tokenMs = Number(units || 1) * (UNIT_MS[unit] ?? UNIT_MS[unit[0]]) / tokens;
     if (!(this.tokenMs > 0 && this.tokenMs < Infinity)) {
       throw new TypeError(`localRates: limit ${limit}: expected a rate above 0, such as '100/m' or '5/10s': ${text}`);
     }

@@ -14,8 +14,8 @@ from ._requests import Part
 
 KEYS_MAX = 10_000  # of one limit
 KEY_MAX = 128  # bytes of a key that is kept as it is
-SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
-RATE = re.compile(r"(\d{1,13}(?:\.\d+)?)/([1-9]\d{0,9})?(ms|s|m|h|d)", re.ASCII)
+SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}  # by the first letter of a unit, except for ms
+RATE = re.compile(r"(\d{1,13}(?:\.\d+)?)(k?)(?: ?/ ?| per | every )([1-9]\d{0,9})? ?(ms|s|m|h|d|w|(?:sec|second|min|minute|hr|hour|day|week)s?)", re.ASCII)
 ROUNDING = 1e-9  # tokens
 
 
@@ -37,8 +37,9 @@ class _Rate:
         found = RATE.fullmatch(str(text))
         if not (found and float(found[1])):
             raise ValueError(f'local_rates: limit {limit}: expected a rate above 0, such as "100/m" or "5/15m": {text!r}')
-        self.size = max(1.0, float(found[1]))
-        self.per_second = float(found[1]) / (int(found[2] or 1) * SECONDS[found[3]])
+        tokens = float(found[1]) * (1000 if found[2] else 1)
+        self.size = max(1.0, tokens)
+        self.per_second = tokens / (int(found[3] or 1) * SECONDS.get(found[4], SECONDS[found[4][0]]))
         self.buckets: collections.OrderedDict[bytes, tuple[float, float]] = collections.OrderedDict()  # tokens, and their time
 
     def add(self, key: bytes, tokens: float, now: float) -> float:

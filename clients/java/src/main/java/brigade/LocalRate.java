@@ -12,8 +12,10 @@ final class LocalRate {
     private static final int BUCKETS_MAX = 10_000;
     private static final int KEY_MAX = 128; // bytes of a key that is stored as it is
     private static final double ROUNDING = 1e-9; // tokens that sums of fractions may lose
-    private static final Pattern FORM = Pattern.compile("(\\d+(?:\\.\\d+)?)/(\\d*)(ms|s|m|h|d)");
-    private static final Map<String, Integer> UNIT_MS = Map.of("ms", 1, "s", 1000, "m", 60_000, "h", 3_600_000, "d", 86_400_000);
+    private static final Pattern FORM = Pattern.compile(
+            "(\\d+(?:\\.\\d+)?)(k?)(?: ?/ ?| per | every )(\\d*) ?(ms|s|m|h|d|w|(?:sec|second|min|minute|hr|hour|day|week)s?)");
+    // By the first letter of a unit, except for ms.
+    private static final Map<String, Integer> UNIT_MS = Map.of("ms", 1, "s", 1000, "m", 60_000, "h", 3_600_000, "d", 86_400_000, "w", 604_800_000);
 
     private final double size;
     private final double perMs;
@@ -26,9 +28,10 @@ final class LocalRate {
 
     LocalRate(String limit, String rate) {
         Matcher found = FORM.matcher(rate);
-        double tokens = found.matches() ? Double.parseDouble(found.group(1)) : 0;
+        double tokens = found.matches() ? Double.parseDouble(found.group(1)) * (found.group(2).isEmpty() ? 1 : 1000) : 0;
         size = Math.max(tokens, 1);
-        perMs = tokens == 0 ? 0 : tokens / UNIT_MS.get(found.group(3)) / (found.group(2).isEmpty() ? 1 : Double.parseDouble(found.group(2)));
+        perMs = tokens == 0 ? 0 : tokens / UNIT_MS.getOrDefault(found.group(4), UNIT_MS.get(found.group(4).substring(0, 1)))
+                / (found.group(3).isEmpty() ? 1 : Double.parseDouble(found.group(3)));
         if (perMs == 0 || !Double.isFinite(perMs)) {
             throw new IllegalArgumentException("limit " + limit + ": expected a local rate such as 100/m or 5/10s, not \"" + rate + "\"");
         }
