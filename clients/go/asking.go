@@ -103,8 +103,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		case failure:
 			switch code := answer.code(); {
 			case code == "UNAVAILABLE":
-				node.noteFailure(answer.moves())
-				if answer.moves() && isOnlyAddress(node, nodes) {
+				moves := answer.moves() && !(node.isOwn.Load() && answer.lacksRights()) // it can still shed load
+				node.noteFailure(moves)
+				if moves && isOnlyAddress(node, nodes) {
 					nodes = append(nodes[:i+1:i+1], nodes[i:]...) // asks it again
 				}
 			case asked.goesOn != nil && strings.HasPrefix(string(answer), "ERR unknown option 'WAITED'"):

@@ -18,7 +18,11 @@ const full = "ERR max number of clients reached" // Redis's words for it
 
 // moves: its node is drained, cut off or full, and another connection to the same address may lead to one that is not.
 func (f failure) moves() bool {
-	return f == full || strings.Contains(string(f), "is drained") || strings.HasPrefix(string(f), "UNAVAILABLE no rights")
+	return f == full || strings.Contains(string(f), "is drained") || f.lacksRights()
+}
+
+func (f failure) lacksRights() bool {
+	return strings.HasPrefix(string(f), "UNAVAILABLE no rights")
 }
 
 var byUsersOrLimits = regexp.MustCompile("^(WRONGPASS|NOAUTH|NOPERM|ERR (no such limit|expected KEY|expected no |the PRIORITY))")

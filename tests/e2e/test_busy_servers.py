@@ -215,13 +215,15 @@ def test_a_late_own_node_keeps_the_requests_until_it_stays_silent(folder: pathli
         until(lambda: asks(own) and not asks(far), "the own node decides")
         fault = own.arm(kind)
         asks(own)
+        is_repeated = kind == "no rights" and sum(b"ACQUIRE" in one for one in own.commands) > 1  # a success would put the node first again
         own.faults.clear()
-        return fault.release() and asks(own)
+        return fault.release() and not is_repeated and asks(own)
 
     with contextlib.closing(Relays([healthy[1].redis])) as far, \
             open_shop(folder, healthy[:1], TIMEOUT_MS, "shop-one", FALLBACK=far.addresses[0]) as (port, own):
         until(lambda: stays_after("late"), "a timeout leaves the own node first")
         until(lambda: stays_after("unavailable"), "UNAVAILABLE leaves the own node first")
+        until(lambda: stays_after("no rights"), "so does a lost majority")
         until(lambda: not stays_after("dropped"), "a closed connection puts it last")
         until(lambda: asks(own), "the client returns")
         own.arm("unavailable")

@@ -405,8 +405,9 @@ class Client {
       if (answer instanceof Silence || answer.code === 'UNAVAILABLE') {
         const isFar = answer instanceof Silence && node.isFallback && i > 0; // the nodes before it may have left too little time
         const hasWaited = waits && answer.sent && !answer.closed; // its Watch judges the node
-        if (!isFar && !hasWaited) node.noteFailure(answer instanceof Silence ? answer.closed : answer.moves);
-        if (answer.moves && nodes.filter((one) => one.isFallback === node.isFallback).length === 1) nodes.splice(i + 1, 0, node);
+        const moves = answer.moves && !(node.isOwn && answer.lacksRights); // it can still shed load
+        if (!isFar && !hasWaited) node.noteFailure(answer instanceof Silence ? answer.closed : moves);
+        if (moves && nodes.filter((one) => one.isFallback === node.isFallback).length === 1) nodes.splice(i + 1, 0, node);
       } else if (!(answer instanceof Failure)) {
         this.counts.failovers += rejections.overrule();
         // A node that takes a report may still be too slow to decide.

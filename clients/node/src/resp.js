@@ -17,8 +17,9 @@ class Failure {
     // Redis's words for it: another node may have room.
     const full = text === 'ERR max number of clients reached';
     this.code = full ? 'UNAVAILABLE' : text.split(' ', 1)[0];
+    this.lacksRights = text.startsWith('UNAVAILABLE no rights');
     // Its node is drained, cut off or full: another connection to the same address may lead to one that is not.
-    this.moves = full || text.includes('is drained') || text.startsWith('UNAVAILABLE no rights');
+    this.moves = full || text.includes('is drained') || this.lacksRights;
     this.mayBeOutdated = BY_USERS_OR_LIMITS.test(text); // it depends on its node's copy of the users or the limits
   }
 }

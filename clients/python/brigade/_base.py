@@ -653,9 +653,10 @@ class BaseClient:
             if silent or answer.code == "UNAVAILABLE":
                 is_far = silent and node.is_fallback and i  # the nodes before it may have left too little time
                 has_waited = silent and waiter and answer.sent and not answer.closed  # its Watch judges the node
+                moves = not silent and answer.moves and not (node.is_own and answer.lacks_rights)  # it can still shed load
                 if not (is_far or has_waited):
-                    node.note_failure(is_gone=answer.closed if silent else answer.moves)
-                if (answer.was_idle if silent else answer.moves) and sum(one.is_fallback == node.is_fallback for one in nodes) == 1:
+                    node.note_failure(is_gone=answer.closed if silent else moves)
+                if (answer.was_idle if silent else moves) and sum(one.is_fallback == node.is_fallback for one in nodes) == 1:
                     nodes.insert(i + 1, node)
             elif answer.code not in ("UNCERTAIN", "TRYAGAIN"):
                 raise RequestError(answer)

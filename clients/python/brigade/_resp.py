@@ -18,7 +18,11 @@ class Failure(str):
     @property
     def moves(self):
         """Its node is drained, cut off or full: another connection to the same address may lead to one that is not."""
-        return "is drained" in self or self.startswith("UNAVAILABLE no rights") or self == "ERR max number of clients reached"
+        return "is drained" in self or self.lacks_rights or self == "ERR max number of clients reached"
+
+    @property
+    def lacks_rights(self):
+        return self.startswith("UNAVAILABLE no rights")
 
     @property
     def may_be_outdated(self):

@@ -12,7 +12,7 @@ from lib.nodes import HOST, PATIENCE
 
 CHARGING = (b"BRIGADE.ACQUIRE", b"CL.THROTTLE")
 INSTEAD = {"unavailable": b"-UNAVAILABLE no leader\r\n", "rejected": b"-ERR no such limit\r\n",
-           "behind": b"-ERR no such limit\r\n",
+           "no rights": b"-UNAVAILABLE no rights\r\n", "behind": b"-ERR no such limit\r\n",
            "busy": b"*7\r\n:0\r\n:100\r\n$8\r\nshop-one\r\n$11\r\nserver_busy\r\n*0\r\n$-1\r\n$-1\r\n",
            "full queue": b"-UNAVAILABLE too many requests wait for this limit: this is not charged, ask another node (limit wait-slots)\r\n"}
 PROMISE = b"*8\r\n:0\r\n:0\r\n:1\r\n$4\r\nnone\r\n$-1\r\n$-1\r\n$-1\r\n$5\r\nempty\r\n"
@@ -26,6 +26,7 @@ class Fault:
     late crash: the relay ends in place of the answer. late loss: the connection is closed at release(), in place of the answer.
     dropped: the connection is closed, and the request never arrives. unavailable, rejected: the relays answer -UNAVAILABLE or
     -ERR by themselves until release(). behind: one relay does the latter once, as a node that has not heard of a new limit.
+    no rights: one relay answers once as a node without a majority does.
     frozen: the relay answers nothing more until release(), on any connection.
     frozen late: the same, after the node has decided. full queue: the relay answers as a node of an earlier release does.
     busy: the relay refuses a BRIGADE.ACQUIREALL as a ceiling does.

@@ -348,8 +348,9 @@ final class Asking<T> {
         } else if (CONTROLS.containsKey(command.words().get(0)) && failure.text().startsWith("ERR unknown command")) {
             fail(new RequestException("ERR", "this node is too old for a " + CONTROLS.get(command.words().get(0)) + ": upgrade the cluster"));
         } else if (failure.code().equals("UNAVAILABLE")) {
-            turn.node().noteFailure(failure.moves());
-            if (failure.moves()) {
+            boolean moves = failure.moves() && !(turn.node().isOwn() && failure.lacksRights()); // it can still shed load
+            turn.node().noteFailure(moves);
+            if (moves) {
                 askAgainIfAlone(turn.node());
             }
             failOver(false);

@@ -107,6 +107,10 @@ final class Node {
         isOwn = true;
     }
 
+    boolean isOwn() {
+        return isOwn;
+    }
+
     /** A server's own node keeps its place while it may only be late, because the fallback applies no ceiling. */
     void noteFailure(boolean isGone) {
         long until = graceUntil;

@@ -23,8 +23,11 @@ final class Resp {
     record Failure(String text) {
         /** Whether its node is drained, cut off or full. Another connection to the same address may reach one that is not. */
         boolean moves() {
-            return text.equals(FULL) || text.startsWith("UNAVAILABLE no rights")
-                    || text.startsWith("UNAVAILABLE") && text.contains("is drained");
+            return text.equals(FULL) || lacksRights() || text.startsWith("UNAVAILABLE") && text.contains("is drained");
+        }
+
+        boolean lacksRights() {
+            return text.startsWith("UNAVAILABLE no rights");
         }
 
         /** Whether it depends on its node's copy of the users or the limits. */
