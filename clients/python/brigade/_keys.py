@@ -80,8 +80,8 @@ def _warn_of_record(key: object) -> None:
             continue
         if not _defines(kind, "__str__") or any(sign in str(part) for sign in "={"):
             _records.add(kind)
-            logging.getLogger("brigade").warning("a %s object is used as a key: return its id instead. Its fields are shown in bills, "
-                                                 "and it gets a new bucket whenever one of them changes", kind.__name__)
+            logging.getLogger("brigade").error("a %s object is used as a key: return its id instead. Its fields are shown in bills, "
+                                               "and it gets a new bucket whenever one of them changes", kind.__name__)
 
 
 def _utf8(text: str) -> bytes:
