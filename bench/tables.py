@@ -1,5 +1,5 @@
 """The tables and charts of docs/performance.md."""
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 
 import charts
 from balancer_rows import LIMITERS
@@ -163,12 +163,12 @@ def by_case(row: str, head: str, columns: list[str]) -> Callable[[Figures], str]
                                                     for case in figures.cases(row, "(.*):")))
 
 
-def servers(figures: Figures, scenes: Sequence[str] = ()) -> str:
+def servers(figures: Figures) -> str:
     def cell(scene: str, limiter: str) -> str:
         return " / ".join(f"{figures.line('servers', f'{scene}: {limiter}, {which}').ours:.0f}" for which in ("all", "important"))
 
     return table(["% in time: all / important", *LIMITERS],
-                 ([scene, *(cell(scene, limiter) for limiter in LIMITERS)] for scene in scenes or figures.cases("servers", "(.*):")))
+                 ([scene, *(cell(scene, limiter) for limiter in LIMITERS)] for scene in figures.cases("servers", "(.*):")))
 
 
 def regions(figures: Figures) -> str:
