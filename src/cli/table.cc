@@ -136,16 +136,6 @@ std::string percent_text(double part) {
   return std::isfinite(part) ? fixed(100 * part, 1) + "%" : "-";
 }
 
-std::string bytes_text(double bytes) {
-  constexpr std::array<const char*, 5> kUnits{"B", "KiB", "MiB", "GiB", "TiB"};
-  std::size_t unit = 0;
-  while (bytes >= 1024 && unit + 1 < kUnits.size()) {
-    bytes /= 1024;
-    ++unit;
-  }
-  return fixed(bytes, unit == 0 ? 0 : 1) + " " + kUnits.at(unit);
-}
-
 std::string span_text(double seconds) {
   if (!std::isfinite(seconds) || seconds < 0 || seconds > 1e12) {
     return "-";

@@ -55,8 +55,6 @@ std::string number_text(double value);
 std::string grouped_text(double value);
 // "12.5%" of a part.
 std::string percent_text(double part);
-// "512 B", "1.5 MiB".
-std::string bytes_text(double bytes);
 // "45s", "3m12s", "2h5m", "4d3h".
 std::string span_text(double seconds);
 // "150ms", "1.5s", "2m1s": to the millisecond below a minute, seconds rounded up above.
