@@ -11,12 +11,21 @@ struct QueueAsk {
   group @2 :UInt64;
 }
 
+struct HeldLine {
+  group @0 :UInt64;
+  calls @1 :UInt32;
+  cost @2 :Int64;
+  sent @3 :Int64;
+  age @4 :Int64;
+}
+
 struct QueueUpdate {
   shard @0 :UInt32;
   process @1 :UInt64;
   number @2 :UInt64;
   farthest @3 :Int64;
   places @4 :List(Place);
+  held @5 :List(HeldLine);
 
   struct Place {
     keyHigh @0 :UInt64;
@@ -45,6 +54,7 @@ struct QueueNews {
   era @4 :UInt64;
   heard @5 :List(UInt64);
   words @6 :List(One);
+  held @7 :List(HeldLine);
 
   struct One {
     keyHigh @0 :UInt64;

@@ -55,6 +55,7 @@ brigade_room(api
     http/http_pause.cc
     http/http_report.cc
     http/http_request_reader.cc
+    redis/redis_replies.cc
     redis/redis_report.cc
     http/http_routes.cc
     http/http_server.cc
@@ -92,6 +93,7 @@ brigade_room(api
     redis/redis_limit_commands.cc
     redis/redis_server.cc
     redis/redis_session.cc
+    redis/redis_tags.cc
     socket/client_socket.cc
     socket/intake.cc
     socket/intake_queue.cc

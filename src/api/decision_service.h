@@ -52,6 +52,8 @@ class DecisionReceiver {
   virtual void decided(std::uint64_t token, const node::Decision& decision) = 0;
   // The same for a settlement.
   virtual void settled(std::uint64_t token, const node::SettleReply& reply) = 0;
+  // A queue has let in the tagged request or held call with this token.
+  virtual void queued(std::uint64_t /*token*/) {}
   // A proxy asks no other node, so one that drains has a peer decide. A request that was parked
   // before the drain may still get Verdict::kDraining, and should then be asked again.
   [[nodiscard]] virtual bool asks_for_proxy() const { return false; }
@@ -83,6 +85,12 @@ class DecisionService {
                                                     std::span<const node::AcquireRequest> requests,
                                                     DecisionReceiver& receiver,
                                                     std::uint64_t token) = 0;
+  // Counts a call that its client holds, and calls receiver.decided(token) if it is refused.
+  // False: it is not counted.
+  virtual bool hold(std::span<const node::AcquireRequest> /*requests*/,
+                    DecisionReceiver& /*receiver*/, std::uint64_t /*token*/) {
+    return false;
+  }
   virtual std::optional<node::Decision> throttle(Protocol protocol,
                                                  const node::ThrottleRequest& request,
                                                  DecisionReceiver& receiver,
@@ -115,6 +123,8 @@ class DecisionService {
   // The receiver is gone: nothing will be called on it any more; decisions that it waited for are
   // given up, settlements go on.
   virtual void abandon(DecisionReceiver& receiver) = 0;
+  // The same for one of its requests or held calls.
+  virtual void cancel(DecisionReceiver& /*receiver*/, std::uint64_t /*token*/) {}
 
   // Who may do what; null when everybody may do everything. The same for as long as this lives.
   [[nodiscard]] virtual const access::AccessControl* access_control() const { return nullptr; }

@@ -136,7 +136,7 @@ void Gateway::count_parked(const Waiting& waiting, const node::Decision& decisio
   for (std::size_t i = 0; decision.waited > base::Duration::zero() && i < parts.size(); ++i) {
     const bucket::LimitSpec* const spec = declared_limit(parts[i].limit);
     if (parts[i].would_wait && spec != nullptr && spec->queue.max_wait > base::Duration::zero()) {
-      metrics_.waited(parts[i].limit, decision.waited);
+      metrics_.waited(parts[i].limit, decision.waited + parts[i].age);
     }
   }
 }
@@ -165,11 +165,13 @@ void Gateway::park(const RequestContext& context, std::size_t parts, const Parts
                   .arrived = context.arrived};
   for (std::size_t i = 0; i < parts; ++i) {
     const Part one = part(i);
-    waiting.parts.push_back(
-        {.limit = std::string(one.limit), .cost = one.cost, .would_wait = one.would_wait});
+    waiting.parts.push_back({.limit = std::string(one.limit),
+                             .cost = one.cost,
+                             .would_wait = one.would_wait,
+                             .age = one.age});
   }
   waiting_.emplace(context.ticket, std::move(waiting));
-  tickets_[&context.receiver].insert(context.ticket);
+  tickets_[&context.receiver].emplace(context.token, context.ticket);
   calls_.touch();
 }
 
@@ -251,6 +253,18 @@ std::optional<node::Decision> Gateway::acquire_all(api::Protocol protocol,
       context(protocol, receiver, token), requests.size(),
       [&](std::size_t i) { return part_of(requests[i]); },
       [&](const RequestContext& one) { return node_->acquire_all(requests, one.ticket, one.now); });
+}
+
+bool Gateway::hold(std::span<const node::AcquireRequest> requests, api::DecisionReceiver& receiver,
+                   std::uint64_t token) {
+  const RequestContext held = context(api::Protocol::kRedis, receiver, token);
+  if (node_ == nullptr || !node_->hold(requests, held.ticket, held.now)) {
+    return false;
+  }
+  page_.invalidate();
+  park(held, requests.size(), [&](std::size_t i) { return part_of(requests[i]); });
+  waiting_.at(held.ticket).is_held = true;
+  return true;
 }
 
 std::optional<node::Decision> Gateway::throttle(api::Protocol protocol,
@@ -354,7 +368,7 @@ std::optional<node::Decision> Gateway::reset(std::string_view limit, std::string
 void Gateway::await_uncounted(node::Ticket ticket, api::DecisionReceiver& receiver,
                               std::uint64_t token) {
   waiting_.emplace(ticket, Waiting{.receiver = &receiver, .token = token, .parts = {}});
-  tickets_[&receiver].insert(ticket);
+  tickets_[&receiver].emplace(token, ticket);
 }
 
 std::optional<node::SettleReply> Gateway::settle(const node::SettleRequest& request,
@@ -380,7 +394,7 @@ std::optional<Gateway::Waiting> Gateway::end_wait(node::Ticket ticket) {
     return std::nullopt;
   }
   const auto tickets = tickets_.find(found.mapped().receiver);
-  tickets->second.erase(ticket);
+  tickets->second.erase({found.mapped().token, ticket});
   if (tickets->second.empty()) {
     tickets_.erase(tickets);
   }
@@ -401,6 +415,14 @@ void Gateway::deliver(const std::vector<node::SettleAnswer>& answers) {
   }
 }
 
+void Gateway::deliver_queued(const std::vector<node::Ticket>& tickets) {
+  for (const node::Ticket ticket : tickets) {
+    if (const auto found = waiting_.find(ticket); found != waiting_.end()) {
+      found->second.receiver->queued(found->second.token);
+    }
+  }
+}
+
 void Gateway::deliver(std::vector<node::Answer>& answers) {
   if (relay_) {
     relay_->collect(answers, clock_.now().slow);
@@ -412,8 +434,11 @@ void Gateway::deliver(std::vector<node::Answer>& answers) {
       continue;
     }
     const Waiting& waiting = *ended;
-    if (!waiting.parts.empty()) {
+    if (!waiting.parts.empty() && !(waiting.is_held && answer.decision.is_undecided())) {
       const base::Instant now = clock_.now();
+      if (waiting.is_held) {
+        answer.decision.waited = now.slow - waiting.arrived;
+      }
       check_still_valid(answer.decision, answer.ticket, now.fast);
       count_parked(waiting, answer.decision, now.slow);
     }
@@ -465,10 +490,25 @@ void Gateway::abandon(api::DecisionReceiver& receiver) {
   if (!found) {
     return;
   }
-  for (const node::Ticket ticket : found.mapped()) {
+  for (const auto& [token, ticket] : found.mapped()) {
     waiting_.erase(ticket);
     node_->abandon(ticket, clock_.now());
   }
+  calls_.touch();
+}
+
+void Gateway::cancel(api::DecisionReceiver& receiver, std::uint64_t token) {
+  const auto tickets = tickets_.find(&receiver);
+  if (tickets == tickets_.end()) {
+    return;
+  }
+  const auto found = tickets->second.lower_bound({token, 0});
+  if (found == tickets->second.end() || found->first != token) {
+    return;
+  }
+  const node::Ticket ticket = found->second;
+  end_wait(ticket);
+  node_->abandon(ticket, clock_.now());
   calls_.touch();
 }
 

@@ -63,6 +63,7 @@ class Gateway final : public api::DecisionService {
   }
   [[nodiscard]] bool owes_proxy() const;
   // What a settled turn answered.
+  void deliver_queued(const std::vector<node::Ticket>& tickets);
   void deliver(std::vector<node::Answer>& answers);
   void deliver(const std::vector<node::SettleAnswer>& answers);
   // The latency of all protocols together since the last call.
@@ -87,6 +88,8 @@ class Gateway final : public api::DecisionService {
                                             std::span<const node::AcquireRequest> requests,
                                             api::DecisionReceiver& receiver,
                                             std::uint64_t token) override;
+  bool hold(std::span<const node::AcquireRequest> requests, api::DecisionReceiver& receiver,
+            std::uint64_t token) override;
   std::optional<node::Decision> throttle(api::Protocol protocol,
                                          const node::ThrottleRequest& request,
                                          api::DecisionReceiver& receiver,
@@ -104,6 +107,7 @@ class Gateway final : public api::DecisionService {
   node::AssignmentReply assign(const node::AssignmentRequest& request) override;
   void end_assignment(std::string_view limit, node::ProxyId proxy) override;
   void abandon(api::DecisionReceiver& receiver) override;
+  void cancel(api::DecisionReceiver& receiver, std::uint64_t token) override;
   const access::AccessControl* access_control() const override { return access_control_; }
   void denied(api::Protocol protocol, api::Denial reason) override {
     page_.invalidate();
@@ -149,6 +153,7 @@ class Gateway final : public api::DecisionService {
     Name limit = {};
     node::Tokens cost = {};
     bool would_wait = false;
+    base::Duration age{0};  // in its client
   };
   using Part = PartOf<std::string_view>;
   struct Waiting {
@@ -157,11 +162,13 @@ class Gateway final : public api::DecisionService {
     api::Protocol protocol = api::Protocol::kRedis;
     std::vector<PartOf<std::string>> parts;  // none: it is no decision, but a pause or a settlement
     base::TimePoint arrived;
+    bool is_held = false;
   };
   static Part part_of(const node::AcquireRequest& request) {
     return {.limit = request.limit,
             .cost = request.peek ? node::Tokens() : request.cost,
-            .would_wait = request.wait > base::Duration::zero() && !request.peek};
+            .would_wait = request.wait > base::Duration::zero() && !request.peek,
+            .age = request.holding.age};
   }
   // A request on its way through: where it came from and when.
   struct RequestContext {
@@ -223,7 +230,9 @@ class Gateway final : public api::DecisionService {
   base::TimePoint batch_arrived_;
   base::Instant last_;  // the clock's last reading, current within a batch
   std::unordered_map<node::Ticket, Waiting> waiting_;
-  std::unordered_map<api::DecisionReceiver*, std::set<node::Ticket>> tickets_;
+  // Of each receiver, with their tokens.
+  std::unordered_map<api::DecisionReceiver*, std::set<std::pair<std::uint64_t, node::Ticket>>>
+      tickets_;
   std::map<std::pair<api::Protocol, std::string>, base::TimePoint>
       warn_again_;  // of refused clients
   base::TimePoint warn_undecided_again_{};

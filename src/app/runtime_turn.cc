@@ -134,6 +134,7 @@ void Runtime::perform() {
   for (const node::RaftSend& send : actions_.raft) {
     peers_->send(send);
   }
+  gateway_.deliver_queued(actions_.queued);
   gateway_.deliver(actions_.answers);
   gateway_.deliver(actions_.settled);
   admin_.deliver(actions_.admin);

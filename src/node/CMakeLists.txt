@@ -56,6 +56,7 @@ brigade_room(node
     decide/held_advances.cc
     decide/held_slots.cc
     decide/limit_reporter.cc
+    decide/held_calls.cc
     decide/moved_waiters.cc
     decide/price.cc
     decide/priced_requests.cc
@@ -73,6 +74,7 @@ brigade_room(node
     leader/changed_keys.cc
     leader/given_advances.cc
     leader/leader_memory.cc
+    leader/queues/held_lines.cc
     leader/queues/queue_server.cc
     leader/queues/token_supply.cc
     leader/queues/turn_queue.cc

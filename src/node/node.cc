@@ -628,6 +628,7 @@ void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
   std::move(outward.begin(), outward.end(), std::back_inserter(out.sends));
   outbox_.flush(out);
   path_.finish(out.answers, now);
+  outbox_.flush_queued(out);
   deputies_.collect(out.answers, now);
   std::ranges::move(outbox_.take_sends(), std::back_inserter(out.sends));
   admin_.collect_peeks(out.answers);

@@ -73,6 +73,10 @@ class Node {
   }
   // Nobody waits for this ticket any more.
   void abandon(Ticket ticket, Instant now) { path_.abandon(ticket, now); }
+  // Counts a call that its client holds, until it is abandoned. See HeldCalls::add.
+  bool hold(std::span<const AcquireRequest> requests, Ticket ticket, Instant now) {
+    return waiters_.held().add(requests, ticket, now.slow);
+  }
   // Like an acquire. If it is decided, `ban_left` is the rest of the pause. kBadRequest: the limit
   // has no `max_pause`.
   std::optional<Decision> pause(const PauseRequest& request, Ticket ticket, Instant now);

@@ -32,12 +32,21 @@ void fields(auto io, Is<node::QueuePlace> auto& place) {
   FIELD_IF_ANY(Priority, place.priority);
 }
 
+void fields(auto io, Is<node::HeldLine> auto& line) {
+  FIELD(Group, line.group);
+  FIELD(Calls, line.calls);
+  FIELD(Cost, line.cost, held);
+  FIELD(Sent, line.sent, held);
+  FIELD(Age, line.age, span);
+}
+
 void fields(auto io, Is<node::QueueUpdate> auto& message) {
   FIELD(Shard, message.shard);
   FIELD(Process, message.process);
   FIELD(Number, message.number);
   FIELD(Farthest, message.farthest, span);
   LIST(Places, message.places);
+  LIST_IF_ANY(Held, message.held);
 }
 
 void fields(auto io, Is<node::QueueNews::One> auto& one) {
@@ -54,6 +63,7 @@ void fields(auto io, Is<node::QueueNews> auto& message) {
   FIELD(Era, message.era);
   LIST(Heard, message.heard);
   LIST(Words, message.words);
+  LIST_IF_ANY(Held, message.held);
 }
 
 void fields(auto io, Is<node::QueueNotice> auto& message) {

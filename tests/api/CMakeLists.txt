@@ -31,6 +31,7 @@ brigade_test(api
     redis/redis_http_test.cc
     redis/redis_route_test.cc
     redis/redis_settle_test.cc
+    redis/redis_tags_test.cc
     redis/redis_throttle_test.cc
     redis/redis_users_test.cc
     socket/connection_limiter_test.cc

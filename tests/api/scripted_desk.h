@@ -107,6 +107,16 @@ class ScriptedService : public DecisionService, public AdminService {
     abandoned.push_back(&receiver);
     std::erase_if(parked, [&](const Waiting& one) { return one.receiver == &receiver; });
   }
+  bool hold(std::span<const node::AcquireRequest>, DecisionReceiver& receiver,
+            std::uint64_t token) override {
+    parked.push_back({.receiver = &receiver, .token = token});
+    return true;
+  }
+  void cancel(DecisionReceiver& receiver, std::uint64_t token) override {
+    std::erase_if(parked, [&](const Waiting& one) {
+      return one.receiver == &receiver && one.token == token;
+    });
+  }
   void admin(node::AdminRequest request, const std::string& who,
              std::function<void(node::AdminReply&&)> answer) override {
     admins.push_back(std::move(request));

@@ -119,8 +119,8 @@ constexpr std::array<std::uint64_t, 50> kMessages{
     7808084106996721716U,   // DeputyReplies
     5673374765705559883U,   // ClockQuery
     6358421636630454744U,   // ClockReply
-    13175328188265879412U,  // QueueUpdate
-    13205908116819383038U,  // QueueNews
+    8495170366931066591U,   // QueueUpdate
+    6506311993051150766U,   // QueueNews
     8966935907759736058U,   // QueueNotice
     7030715291724183531U,   // WaitersMoved
 };

@@ -22,9 +22,11 @@ enum class Option : std::uint8_t {
   kCost,
   kPriority,
   kReason,
+  kTerms,
   kWait,
   kWaited,
   kAge,
+  kHeld,
   kStay,
   kReserve,
   kId,
@@ -36,9 +38,9 @@ enum class Option : std::uint8_t {
   kStamped,
   kBusy
 };
-constexpr std::array<std::string_view, 17> kOptions{
-    "KEY", "COST",   "PRIORITY", "REASON", "WAIT",  "WAITED", "AGE",     "STAY", "RESERVE",
-    "ID",  "CHARGE", "SLOT",     "CALL",   "ROUTE", "QUEUED", "STAMPED", "BUSY"};
+constexpr std::array<std::string_view, 19> kOptions{
+    "KEY",     "COST", "PRIORITY", "REASON", "TERMS", "WAIT",  "WAITED", "AGE",     "HELD", "STAY",
+    "RESERVE", "ID",   "CHARGE",   "SLOT",   "CALL",  "ROUTE", "QUEUED", "STAMPED", "BUSY"};
 
 std::optional<Option> option_named(std::string_view word) {
   for (std::size_t i = 0; i < kOptions.size(); ++i) {
@@ -95,15 +97,6 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
     case Option::kStamped:
       request.arrival.stamped = to_measured(value, base::milliseconds(1));
       return request.arrival.stamped ? nullptr : "STAMPED: expected whole milliseconds";
-    case Option::kReserve:
-      request.reserve = true;
-      return nullptr;
-    case Option::kCharge:
-      request.charge = true;
-      return nullptr;
-    case Option::kReason:
-      own.with_reason = true;
-      return nullptr;
     case Option::kCost:
       return to_tokens(value, request.cost)
                  ? nullptr
@@ -112,10 +105,11 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
       return read_time(value, request.waited) ? nullptr
                                               : "WAITED: expected whole milliseconds from 0";
     case Option::kAge:
-      return read_time(value, own.age) ? nullptr : "AGE: expected whole milliseconds from 0";
+      return read_time(value, request.holding.age) ? nullptr
+                                                   : "AGE: expected whole milliseconds from 0";
     case Option::kStay:
       return read_time(value, own.stay) ? nullptr : "STAY: expected whole milliseconds from 0";
-    case Option::kWait:
+    default:  // WAIT
       break;
   }
   std::int64_t ms = 0;
@@ -127,7 +121,16 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
 }
 
 bool has_value(Option option) {
-  return option != Option::kReserve && option != Option::kCharge && option != Option::kReason;
+  return option != Option::kReserve && option != Option::kCharge && option != Option::kReason &&
+         option != Option::kTerms && option != Option::kHeld;
+}
+
+void set_flag(Option option, node::AcquireRequest& request, SessionOptions& own) {
+  request.reserve = request.reserve || option == Option::kReserve;
+  request.charge = request.charge || option == Option::kCharge;
+  request.holding.was_held = request.holding.was_held || option == Option::kHeld;
+  own.with_reason = own.with_reason || option == Option::kReason;
+  own.with_terms = own.with_terms || option == Option::kTerms;
 }
 
 // Takes the options of one limit from `words`. A value may be the word AND or EACH.
@@ -198,11 +201,14 @@ bool to_tokens(std::string_view text, Tokens& out) {
 }
 
 const char* acquire_form(bool peek) {
-  return peek ? "BRIGADE.PEEK limit [KEY k] [COST n] [PRIORITY c] [REASON] [ROUTE name] [QUEUED "
+  return peek ? "BRIGADE.PEEK limit [KEY k] [COST n] [PRIORITY c] [REASON] [TERMS] [ROUTE name] "
+                "[QUEUED "
                 "ms] [STAMPED ms] [BUSY ms]"
-              : "BRIGADE.ACQUIRE limit [KEY k] [COST n] [WAIT ms] [WAITED ms] [AGE ms] [STAY ms] "
+              : "BRIGADE.ACQUIRE limit [KEY k] [COST n] [WAIT ms] [WAITED ms] [AGE ms] [HELD] "
+                "[STAY ms] "
                 "[PRIORITY c] "
-                "[RESERVE] [ID id] [CHARGE] [REASON] [SLOT name] [CALL name] [ROUTE name] [QUEUED "
+                "[RESERVE] [ID id] [CHARGE] [REASON] [TERMS] [SLOT name] [CALL name] [ROUTE name] "
+                "[QUEUED "
                 "ms] [STAMPED ms] [BUSY ms]";
 }
 
@@ -226,14 +232,11 @@ std::optional<std::string> read_options(std::span<const std::string_view> words,
       return name + " is not valid for a peek, which takes nothing; expected " +
              acquire_form(request.peek);
     }
-    std::string_view value;
-    if (has_value(*option)) {
-      if (++i == words.size()) {
-        return name + ": expected a value after it";
-      }
-      value = words[i];
-    }
-    if (const char* wrong = read_value(*option, value, request, own)) {
+    if (!has_value(*option)) {
+      set_flag(*option, request, own);
+    } else if (++i == words.size()) {
+      return name + ": expected a value after it";
+    } else if (const char* wrong = read_value(*option, words[i], request, own)) {
       return wrong;
     }
   }

@@ -33,7 +33,7 @@ inline constexpr const char* kChargeAlone =
 // The options that the session carries out itself.
 struct SessionOptions {
   bool with_reason = false;
-  base::Duration age{0};   // of the call, with the time for which its client has held it
+  bool with_terms = false;
   base::Duration stay{0};  // after which it is withdrawn; 0: never
 };
 // How BRIGADE.ACQUIRE, or BRIGADE.PEEK, is written.

@@ -182,6 +182,8 @@ void RedisSession::client() {
   } else if (is_what("REMOTE") && args_.size() == 2) {
     remote_ = true;
     add("+OK\r\n");
+  } else if (is_what("TAGS") && args_.size() == 2) {
+    add_number(kTagsMax);
   } else if (is_what("GETREDIR")) {
     add_number(-1);
   } else if (std::any_of(kIdleSettings.begin(), kIdleSettings.end(), is_what) ||
@@ -190,7 +192,7 @@ void RedisSession::client() {
   } else {
     add_error("ERR unknown subcommand or wrong number of arguments for 'CLIENT " +
               std::string(what.substr(0, 64)) +
-              "'; expected ID, GETNAME, SETNAME name, INFO, REMOTE or ROUTE limit");
+              "'; expected ID, GETNAME, SETNAME name, INFO, REMOTE, TAGS or ROUTE limit");
   }
 }
 

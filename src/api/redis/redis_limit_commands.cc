@@ -2,6 +2,7 @@
 // (docs/reference/redis.md).
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <optional>
 #include <span>
 #include <string>
@@ -192,8 +193,21 @@ std::array<std::int64_t, 5> queue_outlook(const node::Decision& peeked,
           spec.queue.max_wait / base::milliseconds(1), is_bounded ? spec.queue.max_waiting : 0};
 }
 
+struct Terms {
+  Tokens burst;
+  base::Rate rate;
+};
+
+std::string decimal(double value) {
+  std::array<char, 32> text{};
+  const auto written =
+      std::to_chars(text.begin(), text.end(), value, std::chars_format::general, 12);
+  return {text.data(), written.ptr};
+}
+
 // Unlike `waited`, an age does not move the request forward in its queue.
-void deduct_age(node::AcquireRequest& request, base::Duration age, const DecisionService& service) {
+void deduct_age(node::AcquireRequest& request, const DecisionService& service) {
+  const base::Duration age = request.holding.age;
   if (age == base::Duration::zero()) [[likely]] {
     return;
   }
@@ -250,20 +264,27 @@ void RedisSession::acquire(bool peek) {
   if (caller_.restricted() && !claim(request, own_id_)) {
     return;
   }
-  deduct_age(request, own.age, service_);
-  const std::uint64_t token = next_token_++;
-  if (const auto decision = service_.acquire(Protocol::kRedis, request, *this, token)) {
-    of_queue ? reply_queue(*decision, std::string(request.limit))
-             : reply_acquire(*decision, caller_.number(), own.with_reason, !request.call.empty());
-  } else if (of_queue) {
-    await({.token = token, .shape = Shape::kQueue, .limits = {std::string(request.limit)}});
+  request.holding.line = tag_.token != 0 ? static_cast<std::uint64_t>(id_) : 0;
+  Awaited command{.token = new_token(),
+                  .shape = of_queue ? Shape::kQueue : Shape::kAcquire,
+                  .user = caller_.number(),
+                  .with_reason = own.with_reason || tag_.holds,
+                  .with_terms = own.with_terms,
+                  .is_tagged = tag_.token != 0,
+                  .named = request.call.empty() ? 0U : 1U};
+  if (of_queue || own.with_terms) {
+    command.limits.emplace_back(request.limit);
+  }
+  if (tag_.holds) {
+    return hold({&request, 1}, std::move(command));
+  }
+  deduct_age(request, service_);
+  line_up({&request, 1}, command);
+  if (const auto decision = service_.acquire(Protocol::kRedis, request, *this, command.token)) {
+    tag_.is_admitted = decision->admitted();
+    reply_decision(*decision, command);
   } else {
-    await({.token = token,
-           .shape = Shape::kAcquire,
-           .user = caller_.number(),
-           .with_reason = own.with_reason,
-           .named = request.call.empty() ? 0U : 1U},
-          own.stay);
+    await(std::move(command), own.stay);
   }
 }
 
@@ -274,31 +295,49 @@ void RedisSession::acquire_all() {
     add_error("ERR " + *wrong);
     return;
   }
-  Awaited command{.token = next_token_++, .shape = Shape::kAcquireAll, .user = caller_.number()};
+  Awaited command{.token = new_token(),
+                  .shape = Shape::kAcquireAll,
+                  .user = caller_.number(),
+                  .with_reason = true,
+                  .with_terms = own.with_terms,
+                  .is_tagged = tag_.token != 0};
+  // These two are the call's, whichever part has them.
+  node::Holding holding{.line = command.is_tagged ? static_cast<std::uint64_t>(id_) : 0};
+  for (const node::AcquireRequest& request : requests) {
+    holding.age = std::max(holding.age, request.holding.age);
+    holding.was_held = holding.was_held || request.holding.was_held;
+  }
   std::vector<std::string> ids(caller_.restricted() ? requests.size() : 0);
   for (std::size_t i = 0; i < requests.size(); ++i) {
     if (caller_.restricted() && !claim(requests[i], ids[i])) {
       return;
     }
-    deduct_age(requests[i], own.age, service_);
+    requests[i].holding = holding;
+    if (!tag_.holds) {
+      deduct_age(requests[i], service_);
+    }
     requests[i].remote = remote_;
     command.limits.emplace_back(requests[i].limit);
     command.named |= requests[i].call.empty() ? 0U : 1U << i;
   }
+  if (tag_.holds) {
+    return hold(requests, std::move(command));
+  }
+  line_up(requests, command);
   // One limit has nothing to give back, and takes the faster way.
   const auto decision =
       requests.size() == 1
           ? service_.acquire(Protocol::kRedis, requests.front(), *this, command.token)
           : service_.acquire_all(Protocol::kRedis, requests, *this, command.token);
   if (decision) {
-    reply_acquire_all(*decision, command);
+    tag_.is_admitted = decision->admitted();
+    reply_decision(*decision, command);
   } else {
     await(std::move(command), own.stay);
   }
 }
 
-void RedisSession::reply_queue(const node::Decision& peeked, const std::string& limit) {
-  const bucket::LimitSpec* const spec = service_.declared_limit(limit);
+void RedisReplies::reply_queue(const node::Decision& peeked, const bucket::LimitSpec* spec) {
   const char* const error = refusal_text(peeked.verdict);
   error == nullptr&& spec != nullptr ? add_numbers(queue_outlook(peeked, *spec))
                                      : add_error(error != nullptr ? error : kLimitNotKnown);
@@ -324,7 +363,7 @@ void RedisSession::pause_limit() {
   }
 }
 
-void RedisSession::reply_pause(const node::Decision& decision) {
+void RedisReplies::reply_pause(const node::Decision& decision) {
   const std::string error = pause_error(decision);
   error.empty() ? add_number(paused_ms(decision)) : add_error(error);
 }
@@ -346,7 +385,7 @@ void RedisSession::reset_key() {
   }
 }
 
-void RedisSession::reply_reset(node::Verdict verdict) {
+void RedisReplies::reply_reset(node::Verdict verdict) {
   const char* const error = reset_error(verdict);
   error == nullptr ? add_number(verdict == node::Verdict::kAdmitted ? 1 : 0) : add_error(error);
 }
@@ -371,7 +410,7 @@ void RedisSession::settle() {
   }
 }
 
-void RedisSession::reply_settle(const node::SettleReply& settled) {
+void RedisReplies::reply_settle(const node::SettleReply& settled) {
   if (const char* const error = settle_error(settled.verdict)) {
     return add_error(error);
   }
@@ -402,7 +441,7 @@ void RedisSession::report_use() {
   }
 }
 
-void RedisSession::reply_used(const node::SettleReply& reported) {
+void RedisReplies::reply_used(const node::SettleReply& reported) {
   const auto [word, error] = report_result(reported.verdict);
   error == nullptr ? add_bulk(word) : add_error(std::string(word) + ' ' + error);
 }
@@ -422,12 +461,12 @@ void RedisSession::renew_slot() {
   }
 }
 
-void RedisSession::reply_renew(const node::SettleReply& renewed) {
+void RedisReplies::reply_renew(const node::SettleReply& renewed) {
   const std::string error = renew_error(renewed.verdict);
   error.empty() ? add_number(renewed.hold / base::milliseconds(1)) : add_error(error);
 }
 
-void RedisSession::reply_throttle(const node::Decision& decision, const Refill& refill) {
+void RedisReplies::reply_throttle(const node::Decision& decision, const Refill& refill) {
   if (decision.verdict == node::Verdict::kBadRequest) {
     add_error(
         "ERR BAN and BLOCK need cluster version 9, and a member runs an older program: see "
@@ -448,14 +487,12 @@ void RedisSession::reply_throttle(const node::Decision& decision, const Refill& 
                decision.refused() ? wait_seconds(decision.retry_after) : -1, seconds_up(full)});
 }
 
-void RedisSession::reply_acquire(const node::Decision& decision, std::uint64_t user,
-                                 bool with_reason, bool named) {
+void RedisSession::reply_acquire(const node::Decision& decision, const Awaited& command) {
   if (const char* refusal = refusal_text(decision.verdict)) {
     add_error(refusal);
     return;
   }
-  add_decision(decision, user, with_reason || named ? std::optional(decision.why()) : std::nullopt,
-               named);
+  add_decision(decision, command, 0, decision.why());
 }
 
 void RedisSession::reply_acquire_all(const node::Decision& decision, const Awaited& command) {
@@ -473,19 +510,36 @@ void RedisSession::reply_acquire_all(const node::Decision& decision, const Await
   const std::span each = decision.each.empty() ? std::span(&decision, 1) : decision.each;
   add("*" + std::to_string(each.size()) + "\r\n");
   for (std::size_t i = 0; i < each.size(); ++i) {
-    add_decision(each[i], command.user, each[i].had_enough() ? node::Reason::kNone : each[i].why(),
-                 (command.named >> i & 1U) != 0);
+    add_decision(each[i], command, i, each[i].had_enough() ? node::Reason::kNone : each[i].why());
   }
   const LimitHeaders headers = limit_headers(command.limits, decision, &service_);
   add_bulk_or_null(headers.policy);
   add_bulk_or_null(headers.state);
 }
 
-void RedisSession::add_decision(const node::Decision& decision, std::uint64_t user,
-                                std::optional<node::Reason> reason, bool named) {
-  const bool with_reason = reason.has_value();
+void RedisSession::add_decision(const node::Decision& decision, const Awaited& command,
+                                std::size_t index, node::Reason reason) {
+  std::string reservation;
+  if (decision.reservation.sequence != 0) {
+    expects_settlements_ = true;
+    node::ReservationId id = node::made_for(command.user, decision.reservation);
+    veil_reservation(id, command.user, caller_, service_);
+    reservation = node::to_text(id);
+  }
+  add_elements(decision, command, index, reason, reservation);
+  if (command.with_terms) {
+    add_terms(decision, service_.declared_limit(command.limits[index]));
+  }
+}
+
+void RedisReplies::add_elements(const node::Decision& decision, const Awaited& command,
+                                std::size_t index, node::Reason reason,
+                                std::string_view reservation) {
+  const bool named = (command.named >> index & 1U) != 0 || command.with_terms;
+  const bool with_reason = command.with_reason || named;
   // Clients may depend on the number of elements, so only those that ask get the reason.
-  add(named                   ? "*9\r\n"
+  add(command.with_terms      ? "*10\r\n"
+      : named                 ? "*9\r\n"
       : with_reason           ? "*8\r\n"
       : decision.wants_report ? "*7\r\n"
       : decision.overdraft    ? "*6\r\n"
@@ -500,14 +554,7 @@ void RedisSession::add_decision(const node::Decision& decision, std::uint64_t us
     add_number(wait_milliseconds(decision.retry_after));
   }
   add_bulk(node::to_text(decision.source));
-  if (decision.reservation.sequence != 0) {
-    expects_settlements_ = true;
-    node::ReservationId id = node::made_for(user, decision.reservation);
-    veil_reservation(id, user, caller_, service_);
-    add_bulk(node::to_text(id));
-  } else {
-    add_null();
-  }
+  add_bulk_or_null(reservation);
   if (decision.overdraft) {
     add_number(decision.overdraft->floor());
   } else if (decision.wants_report || with_reason) {
@@ -518,11 +565,33 @@ void RedisSession::add_decision(const node::Decision& decision, std::uint64_t us
   } else if (with_reason) {
     add_null();
   }
-  if (reason) {
-    add_bulk_or_null(to_text(*reason));
+  if (with_reason) {
+    add_bulk_or_null(to_text(reason));
   }
   if (named) {
     add_number(decision.repeated ? 1 : 0);
+  }
+}
+
+void RedisReplies::add_terms(const node::Decision& decision, const bucket::LimitSpec* spec) {
+  if (spec == nullptr || spec->rate == base::Rate{}) {
+    return add_null();
+  }
+  const Terms most{.burst = Tokens::micro(Tokens::kMaxMicro),
+                   .rate = base::Rate::nano_per_second(base::Rate::kMaxNano)};
+  const Terms of_limit = spec->shadow ? most : Terms{.burst = spec->burst, .rate = spec->rate};
+  // An adaptive rate follows a load that no client can see in an outage.
+  const bool has_own = spec->per_key && !spec->shadow && !spec->adapts_rate();
+  const Terms of_key = decision.exempt ? most
+                       : has_own       ? Terms{.burst = decision.burst, .rate = decision.rate}
+                                       : of_limit;
+  if (of_key.rate == base::Rate{} || of_key.burst == Tokens{}) {
+    return add_null();  // the key is blocked, or its bucket was not asked
+  }
+  add("*4\r\n");
+  for (const Terms& terms : {of_key, of_limit}) {
+    add_bulk(decimal(terms.burst.as_double()));
+    add_bulk(decimal(terms.rate.as_double()));
   }
 }
 

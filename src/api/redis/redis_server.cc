@@ -158,6 +158,9 @@ class RedisServer::Connection final : public ClientConnection,
     if (!socket_.is_open()) {
       return;
     }
+    if (session_.holds_replies()) [[unlikely]] {
+      tick_soon();
+    }
     std::string& output = session_.output();
     if (writing_) {
       if (output.size() >= kPieceBytes) {
@@ -234,7 +237,7 @@ class RedisServer::Connection final : public ClientConnection,
     if (progress() == 0 && !is_queued()) {
       return std::nullopt;
     }
-    const bool busy = writing_ || is_queued() || session_.waiting();
+    const bool busy = writing_ || is_queued() || session_.waiting() || session_.has_tags();
     return busy || progress() != progress_ ? now : progressed_at_;
   }
 
@@ -251,6 +254,20 @@ class RedisServer::Connection final : public ClientConnection,
       if (const auto self = weak.lock(); self && !stopped && !self->alive_.expired()) {
         self->session_.end_stay(token);
         self->server_.flush();
+      }
+    });
+  }
+
+  void tick_soon() {
+    if (std::exchange(is_ticking_, true)) {
+      return;
+    }
+    tick_.expires_after(ReplyOrder::kTick);
+    tick_.async_wait([weak = weak_from_this()](std::error_code stopped) {
+      if (const auto self = weak.lock(); self && !stopped && !self->alive_.expired()) {
+        self->is_ticking_ = false;
+        self->session_.tick();
+        self->write();
       }
     });
   }
@@ -328,6 +345,7 @@ class RedisServer::Connection final : public ClientConnection,
   ClientSocket socket_;
   RedisSession session_;
   asio::steady_timer stay_{server_.io_};
+  asio::steady_timer tick_{server_.io_};
   MemoryBudget::Part part_;
   std::array<char, kReadBytes> buffer_{};
   std::string sending_;
@@ -348,6 +366,7 @@ class RedisServer::Connection final : public ClientConnection,
   bool gone_ = false;      // the client is, but its settlements and charges have yet to run
   bool has_more_ = false;  // the last read filled the buffer
   bool is_answered_ = false;
+  bool is_ticking_ = false;
 };
 
 RedisServer::RedisServer(asio::io_context& io, asio::ip::tcp::acceptor acceptor,

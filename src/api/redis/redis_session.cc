@@ -1,9 +1,6 @@
 #include "api/redis/redis_session.h"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
-#include <iterator>
 #include <string>
 #include <utility>
 
@@ -12,24 +9,9 @@
 namespace brigade::api {
 namespace {
 
-// The longest line of put_line().
-constexpr std::size_t kLineMax = 24;
 // Awaited commands between two looks at the node's room.
 constexpr std::size_t kBegunAtOnce = 8;
 constexpr std::string_view kSettleCommand = "BRIGADE.SETTLE";
-
-// A line of a whole number; returns its end.
-inline char* put_line(char* at, char kind, std::int64_t value) {
-  *at++ = kind;
-  if (value >= 0 && value <= 9) {
-    *at++ = static_cast<char>('0' + value);
-  } else {
-    at = std::to_chars(at, at + kLineMax - 3, value).ptr;
-  }
-  *at++ = '\r';
-  *at++ = '\n';
-  return at;
-}
 
 // What is no length: not all of it is here, or it is none.
 constexpr std::int64_t kIncompleteLength = -1;
@@ -74,43 +56,6 @@ void RedisSession::end() {
   }
 }
 
-void RedisSession::add_number(std::int64_t value) {
-  std::array<char, kLineMax> line;
-  const char* const end = put_line(line.data(), ':', value);
-  out_->append(line.data(), static_cast<std::size_t>(end - line.data()));
-}
-
-// In one piece: every append costs as much as the digits of a number.
-void RedisSession::add_numbers(const Numbers& values) {
-  std::array<char, (1 + std::tuple_size_v<std::array<std::int64_t, 5>>)*kLineMax> lines;
-  char* end = put_line(lines.data(), '*', static_cast<std::int64_t>(values.size()));
-  for (const std::int64_t value : values) {
-    end = put_line(end, ':', value);
-  }
-  out_->append(lines.data(), static_cast<std::size_t>(end - lines.data()));
-}
-
-void RedisSession::add_bulk(std::string_view text) {
-  *out_ += '$';
-  *out_ += std::to_string(text.size());
-  *out_ += "\r\n";
-  *out_ += text;
-  *out_ += "\r\n";
-}
-
-void RedisSession::add_error(std::string_view text) {
-  *out_ += '-';
-  // A client's own words may be quoted in it: they must not end the line.
-  std::replace_copy_if(
-      text.begin(), text.end(), std::back_inserter(*out_),
-      [](char c) { return c == '\r' || c == '\n'; }, ' ');
-  *out_ += "\r\n";
-}
-
-void RedisSession::add_null() {
-  *out_ += resp3_ ? "_\r\n" : "$-1\r\n";
-}
-
 bool RedisSession::is_at_settlement(std::string_view more) const {
   return begins_settlement(std::string_view(input_).substr(at_), more);
 }
@@ -141,9 +86,10 @@ void RedisSession::run(bool only_settles) {
 
 void RedisSession::run_batch(bool only_settles) {
   paused_ = false;
-  std::size_t looks_at = awaited_.size() + kBegunAtOnce;
+  const auto begun = [this] { return awaited_.size() + tagged_.size() - held_; };
+  std::size_t looks_at = begun() + kBegunAtOnce;
   while (!closing_ && awaited_.size() < kAwaitedMax && at_ < input_.size()) {
-    if (awaited_.size() >= looks_at) {
+    if (begun() >= looks_at) {
       looks_at += kBegunAtOnce;
       if (service_.room_taken() >= 1) {
         paused_ = true;
@@ -262,6 +208,10 @@ RedisSession::Parsed RedisSession::parse_array() {
 
 void RedisSession::execute() {
   const std::string_view name = args_.front();
+  if (const bool holds = same(name, "BRIGADE.HOLD"); holds || same(name, "BRIGADE.TAG")) {
+    execute_tagged(holds);
+    return;
+  }
   if (std::any_of(args_.begin(), args_.end(),
                   [](std::string_view one) { return one.size() > kArgMax; })) {
     add_error("ERR expected arguments of at most 64 KiB");
@@ -284,6 +234,8 @@ void RedisSession::execute() {
     acquire(true);
   } else if (same(name, kSettleCommand)) {
     settle();
+  } else if (same(name, "BRIGADE.CANCEL")) {
+    cancel();
   } else if (same(name, "BRIGADE.USED")) {
     report_use();
   } else if (same(name, "BRIGADE.RENEW")) {
@@ -302,10 +254,14 @@ void RedisSession::execute() {
 // ---- awaited decisions ----
 
 void RedisSession::await(Awaited command, base::Duration stay) {
+  command.resp3 = resp3_;
+  if (command.is_tagged) {
+    tagged_.emplace(tag_.token, std::move(command));
+    return;
+  }
   if (stay > base::Duration::zero() && staying_) {
     staying_(command.token, stay);
   }
-  command.resp3 = resp3_;
   awaited_.push_back(std::move(command));
   out_ = &awaited_.back().behind;
 }
@@ -348,27 +304,33 @@ void RedisSession::answer(std::uint64_t token, const Reply& reply) {
   }
 }
 
+void RedisSession::reply_decision(const node::Decision& decision, const Awaited& command) {
+  if (command.is_tagged && decision.verdict == node::Verdict::kTooManyWaiting) {
+    add_error("TRYAGAIN this node has no room for the call: this is not charged");
+  } else if (command.shape == Shape::kThrottle) {
+    reply_throttle(decision, command.refill);
+  } else if (command.shape == Shape::kAcquireAll) {
+    reply_acquire_all(decision, command);
+  } else if (command.shape == Shape::kQueue) {
+    reply_queue(decision, service_.declared_limit(command.limits.front()));
+  } else if (command.shape == Shape::kPause) {
+    reply_pause(decision);
+  } else if (command.shape == Shape::kReset) {
+    reply_reset(decision.verdict);
+  } else {
+    reply_acquire(decision, command);
+  }
+}
+
 void RedisSession::decided(std::uint64_t token, const node::Decision& decision) {
-  answer(token, [&](const Awaited& command) {
-    if (command.shape == Shape::kThrottle) {
-      reply_throttle(decision, command.refill);
-    } else if (command.shape == Shape::kAcquireAll) {
-      reply_acquire_all(decision, command);
-    } else if (command.shape == Shape::kQueue) {
-      reply_queue(decision, command.limits.front());
-    } else if (command.shape == Shape::kPause) {
-      reply_pause(decision);
-    } else if (command.shape == Shape::kReset) {
-      reply_reset(decision.verdict);
-    } else {
-      reply_acquire(decision, command.user, command.with_reason, command.named != 0);
-    }
-  });
+  if (!answer_tagged(token, decision)) {
+    answer(token, [&](const Awaited& command) { reply_decision(decision, command); });
+  }
 }
 
 void RedisSession::end_stay(std::uint64_t token) {
   if (!ended_ && awaited_.size() == 1 && awaited_.front().token == token) {
-    service_.abandon(*this);
+    service_.cancel(*this, token);
     answer(token, [this](const Awaited& /*command*/) {
       add("*5\r\n:0\r\n:0\r\n:-1\r\n$4\r\nnone\r\n");
       add_null();

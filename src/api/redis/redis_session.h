@@ -1,17 +1,17 @@
 // One client of the Redis protocol (RESP2, RESP3, inline commands): bytes in, bytes out, no socket.
 //
 // Commands run as they arrive, also while others still wait for another node or for the log;
-// answers keep the order of their commands. Malformed input is answered with -ERR and ends the
-// connection. Limits: kFrameMax, kArgsMax, kArgMax, kAwaitedMax. Source: the Redis serialization
-// protocol specification; CL.THROTTLE as in redis-cell.
+// answers keep the order of their commands, unless they are tagged (redis_tags.cc). Malformed input
+// is answered with -ERR and ends the connection. Limits: kFrameMax, kArgsMax, kArgMax, kAwaitedMax,
+// kTagsMax. Source: the Redis serialization protocol specification; CL.THROTTLE as in redis-cell.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,18 +19,21 @@
 
 #include "access/access_control.h"
 #include "api/decision_service.h"
+#include "api/redis/redis_replies.h"
 
 namespace brigade::api {
 
 class SlotMap;
 
-class RedisSession final : public DecisionReceiver {
+class RedisSession final : public DecisionReceiver, private RedisReplies {
  public:
   static constexpr std::size_t kFrameMax = std::size_t{256} << 10U;
   static constexpr std::size_t kArgsMax = 2 + 2 * node::Completion::kBatchMax;  // BRIGADE.REPORT
   static constexpr std::size_t kArgMax = std::size_t{64} << 10U;
   // Decisions that are awaited at once; the next command waits for one of them.
   static constexpr std::size_t kAwaitedMax = 1024;
+  // Tagged calls that are awaited at once, besides held ones; a further one gets an error.
+  static constexpr std::size_t kTagsMax = 65'536;
 
   // `info`: what INFO prints, in sections that begin with "# Name". Both outlive the session. `id`:
   // what CLIENT ID answers.
@@ -49,6 +52,9 @@ class RedisSession final : public DecisionReceiver {
   void on_stay(Staying staying) { staying_ = std::move(staying); }
   // Withdraws the acquire as a hang-up would, if it is the only command that is awaited.
   void end_stay(std::uint64_t token);
+  // While this holds, call tick() every ReplyOrder::kTick.
+  [[nodiscard]] bool holds_replies() const { return order_.holds_replies(); }
+  void tick() { order_.tick(output_); }
   // Takes bytes from the client and runs what is complete, unless too many decisions are awaited.
   // With `only_settles` it pauses at any other command.
   void feed(std::string_view bytes, bool only_settles = false);
@@ -74,6 +80,7 @@ class RedisSession final : public DecisionReceiver {
   [[nodiscard]] std::size_t backlog() const { return input_.size() - at_; }
   // A decision is awaited.
   [[nodiscard]] bool waiting() const { return !awaited_.empty(); }
+  [[nodiscard]] bool has_tags() const { return !tagged_.empty(); }
   [[nodiscard]] std::size_t awaited() const { return awaited_.size(); }
   // Answers that the client does not have yet, in bytes: output(), and those whose turn comes
   // later.
@@ -84,40 +91,11 @@ class RedisSession final : public DecisionReceiver {
            output_.capacity() + unsent() - output_.size();
   }
 
+  void queued(std::uint64_t token) override;
   void decided(std::uint64_t token, const node::Decision& decision) override;
   void settled(std::uint64_t token, const node::SettleReply& reply) override;
 
  private:
-  enum class Shape : std::uint8_t {
-    kThrottle,
-    kAcquire,
-    kAcquireAll,
-    kQueue,
-    kPause,
-    kReset,
-    kSettle,
-    kRenew,
-    kUsed
-  };
-  // How many tokens come in so many seconds.
-  struct Refill {
-    std::int64_t count = 1;
-    std::int64_t period_s = 1;
-  };
-  // A command whose decision is awaited.
-  struct Awaited {
-    std::uint64_t token = 0;
-    Shape shape = Shape::kThrottle;
-    Refill refill = {};                    // of kThrottle
-    std::uint64_t user = 0;                // whose kAcquire's reservation is
-    bool with_reason = false;              // of kAcquire
-    std::uint32_t named = 0;               // a bit for each limit that has CALL
-    std::vector<std::string> limits = {};  // of kAcquireAll and kQueue
-    bool resp3 = false;
-    bool answered = false;
-    std::string answer = {};
-    std::string behind = {};  // answers to commands after it
-  };
   enum class Parsed : std::uint8_t { kCommand, kIncomplete, kBroken };
 
   void run(bool only_settles = false);
@@ -157,6 +135,13 @@ class RedisSession final : public DecisionReceiver {
   void acquire_all();
   // Whether the caller may make the request, which becomes its own. `id` keeps the new id.
   bool claim(node::AcquireRequest& request, std::string& id);
+  void execute_tagged(bool holds);
+  void hold(std::span<const node::AcquireRequest> requests, Awaited command);
+  void cancel();
+  // False: it is not the token of a tagged call.
+  bool answer_tagged(std::uint64_t token, const node::Decision& decision);
+  // The token for the command that is running.
+  std::uint64_t new_token() { return tag_.token != 0 ? tag_.token : next_token_++; }
   void pause_limit();
   void reset_key();
   void settle();
@@ -164,29 +149,12 @@ class RedisSession final : public DecisionReceiver {
   void report_use();
   void report();
   void execute_in_transaction(std::string_view name);
-  void reply_throttle(const node::Decision& decision, const Refill& refill);
-  void reply_acquire(const node::Decision& decision, std::uint64_t user, bool with_reason,
-                     bool named);
+  void reply_decision(const node::Decision& decision, const Awaited& command);
+  void reply_acquire(const node::Decision& decision, const Awaited& command);
   void reply_acquire_all(const node::Decision& decision, const Awaited& command);
-  void add_decision(const node::Decision& decision, std::uint64_t user,
-                    std::optional<node::Reason> reason, bool named);
-  void reply_queue(const node::Decision& peeked, const std::string& limit);
-  void reply_reset(node::Verdict verdict);
-  void reply_pause(const node::Decision& decision);
-  void reply_settle(const node::SettleReply& settled);
-  void reply_used(const node::SettleReply& reported);
-  void reply_renew(const node::SettleReply& renewed);
-
-  void add(std::string_view text) { *out_ += text; }
-  void add_array(std::size_t size) { add("*" + std::to_string(size) + "\r\n"); }
-  void add_number(std::int64_t value);
-  // An array of them.
-  using Numbers = std::array<std::int64_t, 5>;
-  void add_numbers(const Numbers& values);
-  void add_bulk(std::string_view text);
-  void add_error(std::string_view text);
-  void add_null();
-  void add_bulk_or_null(std::string_view text) { text.empty() ? add_null() : add_bulk(text); }
+  // That of the command's limit with this index.
+  void add_decision(const node::Decision& decision, const Awaited& command, std::size_t index,
+                    node::Reason reason);
 
   bool ended_ = false;
   DecisionService& service_;
@@ -204,8 +172,6 @@ class RedisSession final : public DecisionReceiver {
     std::ptrdiff_t bytes = 0;
   } checked_;
   std::vector<std::string_view> args_;  // point into input_ while a command runs
-  std::string output_;
-  std::string* out_ = &output_;  // where the next answer goes: output_, or behind an awaited one
   std::function<void()> answered_ = [] {};
   Staying staying_;
   bool closing_ = false;
@@ -213,7 +179,6 @@ class RedisSession final : public DecisionReceiver {
   bool expects_settlements_ = false;
   bool met_http_ = false;
   bool met_unknown_ = false;
-  bool resp3_ = false;
   bool remote_ = false;          // CLIENT REMOTE: its requests are for another server
   bool follows_moves_ = false;   // it may be a client of Redis Cluster
   bool in_transaction_ = false;  // MULTI was refused: nothing is run until EXEC or DISCARD

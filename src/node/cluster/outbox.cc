@@ -137,4 +137,9 @@ void Outbox::flush(Actions& out) {
   move_all(admin_, out.admin);
 }
 
+void Outbox::flush_queued(Actions& out) {
+  out.queued.insert(out.queued.end(), queued_.begin(), queued_.end());
+  queued_.clear();
+}
+
 }  // namespace brigade::node

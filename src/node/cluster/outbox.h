@@ -54,6 +54,7 @@ class Outbox {
   void answer(Answer answer) { answers_.push_back(std::move(answer)); }
   void answer(SettleAnswer answer) { settled_.push_back(std::move(answer)); }
   void answer(AdminAnswer answer);
+  void tell_queued(Ticket ticket) { queued_.push_back(ticket); }
 
   [[nodiscard]] Backpressure& backpressure() { return backpressure_; }
   [[nodiscard]] LeaderCache& leaders() { return leaders_; }
@@ -67,6 +68,7 @@ class Outbox {
   std::vector<Send> take_sends();
   // Everything else goes to `out`.
   void flush(Actions& out);
+  void flush_queued(Actions& out);
 
  private:
   static constexpr std::size_t kRefusedMax = 1024;
@@ -89,6 +91,7 @@ class Outbox {
   std::vector<Send> sends_;
   std::map<NodeId, std::vector<PeerMessage>> deferred_;  // by receiver
   std::vector<RaftSend> raft_;
+  std::vector<Ticket> queued_;
   std::vector<Answer> answers_;
   std::vector<SettleAnswer> settled_;
   std::vector<AdminAnswer> admin_;

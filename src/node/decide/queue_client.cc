@@ -26,6 +26,11 @@ void QueueClient::set(ShardId shard, QueuePlace place, base::TimePoint until) {
   link.places.insert_or_assign(id, Held{.place = std::move(place), .until = until});
 }
 
+void QueueClient::tell_held(ShardId shard, std::uint64_t group, std::vector<HeldLine> lines) {
+  links_[shard].held[group] =
+      lines.empty() ? std::vector<HeldLine>{{.group = group}} : std::move(lines);
+}
+
 void QueueClient::heard(Link& link, std::uint64_t number) {
   const auto sent = link.unheard.extract(number);
   for (std::size_t i = 0; sent && i < sent.mapped().places.size(); ++i) {
@@ -109,6 +114,10 @@ void QueueClient::send(ShardId shard, Link& link, base::Duration farthest, base:
     sent.places.push_back(held.place.id);
     update.places.push_back(held.place);
   }
+  while (!link.is_lost && !link.held.empty() && update.held.size() < QueueUpdate::kMost) {
+    const auto group = link.held.extract(link.held.begin());
+    update.held.insert(update.held.end(), group.mapped().begin(), group.mapped().end());
+  }
   node_.outbox.send_to_leader(shard, std::move(update));
 }
 
@@ -127,7 +136,7 @@ void QueueClient::run(base::Duration farthest, base::TimePoint now) {
       link.due = now + kUpdateEvery;
       send(shard, link, farthest, now);
     }
-    while (!link.is_lost && !link.changed.empty()) {
+    while (link.has_news()) {
       send(shard, link, farthest, now);
     }
   }
@@ -137,7 +146,7 @@ void QueueClient::run(base::Duration farthest, base::TimePoint now) {
 base::TimePoint QueueClient::next_deadline() const {
   base::TimePoint next = base::kNever;
   for (const auto& [shard, link] : links_) {
-    next = std::min(next, link.is_lost || link.changed.empty() ? link.due : base::TimePoint{});
+    next = std::min(next, link.has_news() ? base::TimePoint{} : link.due);
   }
   return next;
 }

@@ -20,6 +20,8 @@ class QueueClient {
 
   // Says what has become of a place. `until`: the end of its wait.
   void set(ShardId shard, QueuePlace place, base::TimePoint until);
+  // Tells the leader a group's lines of held calls, once. Empty: there are none any more.
+  void tell_held(ShardId shard, std::uint64_t group, std::vector<HeldLine> lines);
   void on(NodeId from, const QueueNews& news, base::TimePoint now);
   void new_leader(ShardId shard);
   void run(base::Duration farthest, base::TimePoint now);
@@ -40,11 +42,14 @@ class QueueClient {
     std::map<PlaceId, Held> places;
     std::set<PlaceId> changed;
     std::set<PlaceId> moving;  // gone and heard, but a next leader must hear of them too
-    std::map<std::uint64_t, Sent> unheard;  // by number
+    std::map<std::uint64_t, Sent> unheard;                // by number
+    std::map<std::uint64_t, std::vector<HeldLine>> held;  // by group, until the next update
     std::uint64_t era = 0;
     bool is_lost = false;  // no leader answers, so only empty updates are sent
     base::TimePoint heard_at{};
     base::TimePoint due{};
+
+    [[nodiscard]] bool has_news() const { return !is_lost && !(changed.empty() && held.empty()); }
   };
 
   void send(ShardId shard, Link& link, base::Duration farthest, base::TimePoint now);

@@ -209,6 +209,9 @@ void RequestPath::run(Instant now) {
   while (OpenRequest* const open = stages_.waiters.next_due(now)) {
     resume(*open, now);
   }
+  stages_.waiters.held().judge(now, [&](const OpenRequest& like, const Decision& refusal) {
+    history_.note(like, refusal, now);
+  });
   stages_.waiters.send(now);
 }
 
@@ -269,6 +272,8 @@ void RequestPath::abandon(Ticket ticket, Instant now) {
     Decision none;
     conclude(*open, kFirstStage, none, now);
     requests_.close(*open);
+  } else {
+    stages_.waiters.held().erase(ticket);
   }
 }
 

@@ -44,6 +44,7 @@ struct Waiter {
   base::TimePoint awaits_own_from;  // earlier than that if a draining node has said so
   bool has_moved = false;           // it has waited at another node
   bool awaits_dates = false;        // from that node, before its first try
+  bool was_held = false;            // a node has counted it while its client held it
   // A quota's owner remembers a call only if it is reserved (protocol 15.8).
   bool reserves_single_limit = false;
   std::vector<WaiterPlace> places = {};  // empty until its first refusal

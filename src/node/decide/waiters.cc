@@ -67,6 +67,10 @@ bool may_lack_refund(const OpenRequest& open, const RequestPart& part, LocalLimi
          served->has_owner && !served->config.spec.ban.enabled();
 }
 
+bool is_tagged(const OpenRequest& open) {
+  return open.parts.front().request.holding.line != 0;
+}
+
 bool shares_a_limit(const OpenRequest& open) {
   return std::ranges::any_of(open.parts,
                              [](const RequestPart& part) { return part.queue.is_shared; });
@@ -117,7 +121,7 @@ bool would_pass_its_group(const OpenRequest& open, const auto& by_arrival) {
 }  // namespace
 
 Waiters::Waiters(const NodeContext& node, Parts parts)
-    : node_(node), parts_(std::move(parts)), queues_(node) {}
+    : node_(node), parts_(std::move(parts)), queues_(node), held_(node, parts_.limits, queues_) {}
 
 bool Waiters::has_version(ClusterVersion version) {
   if (version_ < version && parts_.has_version(version)) {
@@ -180,6 +184,7 @@ Flow Waiters::enter(OpenRequest& open, Instant now) {
                  .begun = now.slow,
                  .awaits_own_from = now.slow,
                  .has_moved = waited > Duration::zero() && !node_.members.peers().empty(),
+                 .was_held = first.holding.was_held,
                  .reserves_single_limit =
                      !is_several && has_queues() &&
                      needs_reservation(parts_.limits.find(first.limit)->config.spec, first)};
@@ -446,29 +451,43 @@ bool Waiters::goes_on(OpenRequest& open, Decision& decision, Instant now) {
     });
   }
   const RequestPart& awaited = choose_awaited(open, decision, parts_.limits);
-  if (!count_in(open, open.place_of(awaited))) {
-    COVERED("a request finds its queue full");
-    refuse_as_full(open, awaited, decision);
+  if (!count_in(open, awaited, decision)) {
     return false;
   }
   wait_for(open, awaited, decision, now);
   return true;
 }
 
-bool Waiters::count_in(OpenRequest& open, const WaiterPlace& place) {
+bool Waiters::count_in(OpenRequest& open, const RequestPart& awaited, Decision& decision) {
   Waiter& waiter = *open.waiter;
   WaitingCounts& counts = parts_.limits.waiting();
+  const WaiterPlace& place = open.place_of(awaited);
   const ServedLimit* const served = parts_.limits.find(place.told.limit);
-  WaitingCounts::Stay stay{
-      .ledger = place.ledger(), .since = waiter.begun, .bytes = bytes_of(open)};
-  stay.bytes *= node_.config.rules.bug == Bug::kWaiterOvercounted ? 10 : 1;
+  const Bug bug = node_.config.rules.bug;
+  WaitingCounts::Stay stay{.ledger = place.ledger(),
+                           .since = waiter.begun - awaited.request.holding.age,
+                           .bytes = bytes_of(open)};
+  stay.bytes *= bug == Bug::kWaiterOvercounted ? 10 : 1;
   // In a rolling restart each other node may send its requests here, and fill up again.
-  stay.rooms += waiter.has_moved ? 2 * node_.members.peers().size() : 0;
+  stay.rooms += waiter.has_moved || waiter.was_held ? 2 * node_.members.peers().size() : 0;
+  stay.rooms += waiter.was_held ? 1 : 0;
   if (waiter.counted) {
     counts.remove(*waiter.counted);
-  } else if (served != nullptr &&
-             !counts.has_room(served->config.spec, stay, node_.config.rules.bug)) {
+  } else if (served != nullptr && !counts.has_room(served->config.spec, stay, bug)) {
+    COVERED("a request finds its queue full");
+    if (is_tagged(open) && !counts.is_full(served->config.spec, stay)) {
+      // Only this node lacks room, and the client can keep the call.
+      decision = {.verdict = Verdict::kTooManyWaiting, .refused_by = open.index_of(awaited)};
+    } else {
+      refuse_as_full(open, awaited, decision);
+    }
     return false;
+  }
+  if (is_tagged(open)) {
+    held_.note_waiting(open, open.index_of(awaited), served != nullptr && is_queued(*served));
+    if (!waiter.counted) {
+      node_.outbox.tell_queued(open.ticket);
+    }
   }
   counts.add(waiter.counted.emplace(std::move(stay)));
   return true;
@@ -554,7 +573,7 @@ void Waiters::tell(const Waiter& waiter, WaiterPlace& place, PlaceState state, I
   place.told.state = state;
   // The room for slots is the leader's, and a newcomer may have taken this request's meanwhile.
   const ServedLimit* const served =
-      waiter.has_moved ? parts_.limits.find(place.told.limit) : nullptr;
+      waiter.has_moved || waiter.was_held ? parts_.limits.find(place.told.limit) : nullptr;
   place.told.is_accepted =
       waiter.tries > 1 || (served != nullptr && served->config.spec.has_slots());
   if (state != PlaceState::kGone) {
@@ -583,6 +602,9 @@ void Waiters::remove(OpenRequest& open, Instant now) {
   }
   if (waiter.counted) {
     parts_.limits.waiting().remove(*waiter.counted);
+    if (is_tagged(open)) {
+      held_.note_end(open);
+    }
   }
   due_.erase(open.ticket);
   by_arrival_.erase(waiter.arrival);
@@ -646,6 +668,7 @@ bool Waiters::on(NodeId from, const QueueNews& news, Instant now) {
     return false;
   }
   queues_.on(from, news, now.slow);
+  held_.on(news.held, now.slow);
   return true;
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/schedule.h"
 #include "node/cluster/agreed_clock.h"
+#include "node/decide/held_calls.h"
 #include "node/decide/local_limits.h"
 #include "node/decide/moved_waiters.h"
 #include "node/decide/open_requests.h"
@@ -51,11 +52,13 @@ class Waiters {
   OpenRequest* hear(ShardId shard, const QueueNews::One& told, Instant now);
   OpenRequest* next_due(Instant now);
 
+  [[nodiscard]] HeldCalls& held() { return held_; }
+
   void new_leader(ShardId shard) { queues_.new_leader(shard); }
   // Tells the leaders of changed places.
   void send(Instant now) { queues_.run(parts_.limits.peers().farthest(), now.slow); }
   [[nodiscard]] TimePoint next_deadline() const {
-    return std::min(due_.next(), queues_.next_deadline());
+    return std::min({due_.next(), queues_.next_deadline(), held_.next_deadline()});
   }
 
  private:
@@ -73,7 +76,8 @@ class Waiters {
   void tell_dates();
   // False: the refusal is final, and may have got another reason.
   bool goes_on(OpenRequest& open, Decision& decision, Instant now);
-  bool count_in(OpenRequest& open, const WaiterPlace& place);
+  // False: there is no room, and `decision` says so.
+  bool count_in(OpenRequest& open, const RequestPart& awaited, Decision& decision);
   void wait_for(OpenRequest& open, const RequestPart& lacking, const Decision& refusal,
                 Instant now);
   void keep_or_yield(Waiter& waiter, WaiterPlace& place, Duration wait, Instant now);
@@ -89,6 +93,7 @@ class Waiters {
   NodeContext node_;
   Parts parts_;
   QueueClient queues_;
+  HeldCalls held_;
   MovedWaiters moved_;
   std::map<QueueArrival, OpenRequest*> by_arrival_;
   base::Schedule<Ticket> due_;

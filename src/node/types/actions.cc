@@ -38,6 +38,7 @@ void Actions::clear() {
   sends.clear();
   raft.clear();
   writes.clear();
+  queued.clear();
   answers.clear();
   settled.clear();
   admin.clear();

@@ -92,6 +92,7 @@ struct Actions {
   std::vector<Send> sends;
   std::vector<RaftSend> raft;
   std::vector<GroupWrite> writes;
+  std::vector<Ticket> queued;  // tagged requests and held calls that a queue has let in
   std::vector<Answer> answers;
   std::vector<SettleAnswer> settled;
   std::vector<AdminAnswer> admin;

@@ -17,6 +17,11 @@ void append_hex(std::string& out, std::uint64_t value) {
 
 }  // namespace
 
+std::uint64_t with_bucket(std::uint64_t hash, const AcquireRequest& part) {
+  const std::uint64_t limit = base::hash_key(part.limit, hash).low;
+  return base::hash_key(part.key, base::hash_key(part.priority, limit).low).low;
+}
+
 ReservationId made_for(std::uint64_t user, ReservationId id) {
   if (user != 0 && !id.is_slot() && !id.is_kept()) {  // those are bound when they are taken
     std::string name;

@@ -52,6 +52,16 @@ enum class Verdict : std::uint8_t {
   kIdCostlier,       // the quota has admitted this id with a smaller cost: nothing was taken
 };
 
+// The answer to a held call that its client must now send, without a wait.
+inline constexpr Verdict kSendAtOnce = Verdict::kOverloaded;
+
+// What a client that holds calls itself tells of one (protocol 15.10).
+struct Holding {
+  std::uint64_t line = 0;  // names its connection, if it has a tag; otherwise 0
+  Duration age{0};         // since the call began
+  bool was_held = false;   // a node has counted it, so `max_waiting` does not refuse it again
+};
+
 // One acquire. Views live only for the call.
 struct AcquireRequest {
   std::string_view limit;
@@ -75,7 +85,11 @@ struct AcquireRequest {
   const Queueing* queueing = nullptr;  // only Waiters sets it
   Arrival arrival = {};
   Duration waited{0};  // at a node that has sent it away or has died; it keeps its place
+  Holding holding = {};
 };
+
+// Adds a part's limit, key and class to the hash that names a request's buckets. That begins at 0.
+std::uint64_t with_bucket(std::uint64_t hash, const AcquireRequest& part);
 
 // Refuses all requests of a limit, or of one key, for a while. Views live only for the call.
 struct PauseRequest {

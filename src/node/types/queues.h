@@ -83,6 +83,19 @@ struct QueuePlace {
   }
 };
 
+// The calls that one client holds for the same buckets (protocol 15.10). In a message, the lines of
+// a group are neighbours, and replace the earlier ones.
+struct HeldLine {
+  static constexpr std::size_t kMostOfGroup = 64;
+  static constexpr base::Duration kLasts = base::seconds(3);
+
+  std::uint64_t group = 0;
+  std::uint32_t calls = 0;  // 0: the group has no lines
+  Tokens cost = {};
+  Tokens sent = {};  // in a node's first line: the cost of the group's requests that wait there
+  base::Duration age{0};  // since its node told it
+};
+
 // Sent whenever places have changed, and every 200 ms while the node has any.
 struct QueueUpdate {
   static constexpr std::size_t kMost = 512;
@@ -92,6 +105,7 @@ struct QueueUpdate {
   std::uint64_t number = 0;    // ascends; a leader ignores one that another has overtaken
   base::Duration farthest{0};  // the sender's longest round trip
   std::vector<QueuePlace> places = {};
+  std::vector<HeldLine> held = {};
 };
 
 // What a leader has to tell one process.
@@ -109,6 +123,7 @@ struct QueueNews {
   std::uint64_t era = 0;                  // if it changes, the leader lacks the earlier places
   std::vector<std::uint64_t> heard = {};  // numbers of updates
   std::vector<One> words = {};
+  std::vector<HeldLine> held = {};  // of other processes, for the groups that this one has told of
 };
 
 // Tells all nodes that requests wait for a spread limit, so that no newcomer takes their tokens.

@@ -133,6 +133,6 @@ constexpr ClusterVersion kOwnPartsVersion = 13;
 constexpr ClusterVersion kOnlyCeilingsVersion = 13;
 
 // From 14 on nodes tell their server's request time, and leaders the size that a share wanted.
-// Older programs skip both.
+// Nodes also tell each other of held calls. Older programs skip all three.
 
 }  // namespace brigade::node

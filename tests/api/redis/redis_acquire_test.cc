@@ -88,10 +88,11 @@ TEST_CASE("each wrong option is told, with what was expected, and nobody is aske
   CHECK(wrong("COST 1 cost 2") == "-ERR COST is given twice\r\n");
   CHECK(wrong("RESERVE RESERVE") == "-ERR RESERVE is given twice\r\n");
   CHECK(wrong("KEY cost KEY key") == "-ERR KEY is given twice\r\n");
-  CHECK(asking.say("BRIGADE.PEEK api COST 1 RESERVE") ==
-        "-ERR RESERVE is not valid for a peek, which takes nothing; expected BRIGADE.PEEK limit "
-        "[KEY k] "
-        "[COST n] [PRIORITY c] [REASON] [ROUTE name] [QUEUED ms] [STAMPED ms] [BUSY ms]\r\n");
+  CHECK(
+      asking.say("BRIGADE.PEEK api COST 1 RESERVE") ==
+      "-ERR RESERVE is not valid for a peek, which takes nothing; expected BRIGADE.PEEK limit "
+      "[KEY k] "
+      "[COST n] [PRIORITY c] [REASON] [TERMS] [ROUTE name] [QUEUED ms] [STAMPED ms] [BUSY ms]\r\n");
   CHECK(asking.say("BRIGADE.PEEK api WAIT 5").starts_with("-ERR WAIT is not valid for a peek"));
   CHECK(asking.say("BRIGADE.PEEK").starts_with("-ERR expected BRIGADE.PEEK limit [KEY k]"));
   CHECK(asking.say("BRIGADE.ACQUIRE").starts_with("-ERR expected BRIGADE.ACQUIRE limit [KEY k]"));

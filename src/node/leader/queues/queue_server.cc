@@ -356,6 +356,7 @@ void QueueServer::on(NodeId from, const QueueUpdate& update, Instant now) {
   sender.number = update.number;
   sender.ends = now.slow + kQueueSilence + farthest;
   sender.news.heard.push_back(update.number);
+  held_.exchange(update.process, update.held, sender.news.held, now.slow);
   for (const QueuePlace& place : update.places) {
     if (place.id.arrival.process != update.process) {
       continue;
@@ -471,12 +472,20 @@ void QueueServer::send_news() {
       context_.work.sends.push_back({.to = sender.node, .message = news});
       news.heard.clear();
       news.words.clear();
+      news.held.clear();
     }
   }
 }
 
 void QueueServer::drop_silent(Instant now) {
-  if (std::erase_if(senders_, [&](const auto& one) { return one.second.ends <= now.slow; }) == 0) {
+  const auto drops = [&](const auto& one) {
+    const bool is_silent = one.second.ends <= now.slow;
+    if (is_silent) {
+      held_.drop(one.first);
+    }
+    return is_silent;
+  };
+  if (std::erase_if(senders_, drops) == 0) {
     return;
   }
   for (auto& [key, queue] : queues_) {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/schedule.h"
+#include "node/leader/queues/held_lines.h"
 #include "node/leader/queues/movers.h"
 #include "node/leader/queues/token_supply.h"
 #include "node/leader/queues/turn_pace.h"
@@ -166,7 +167,8 @@ class QueueServer {
   std::map<std::uint64_t, Sender> senders_;  // by process
   std::map<KeyHash, QueueNotice> notices_;   // those that stand
   std::map<NodeId, TimePoint> listeners_;    // get notices until then, also without a session
-  std::uint64_t numbered_;                   // eras and notices; the term is in the high half
+  HeldLines held_;
+  std::uint64_t numbered_;  // eras and notices; the term is in the high half
   bool completed_ = false;
 };
 

@@ -1,0 +1,377 @@
+#include "node/decide/held_calls.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/coverage.h"
+#include "node/decide/open_request.h"
+
+namespace brigade::node {
+namespace {
+
+// A client sends so many calls of a line at a time, so the lines take turns in such rounds.
+constexpr std::size_t kRound = 4;
+constexpr Duration kJudgedEvery = base::milliseconds(250);
+// A long queue is judged less often, so that this takes a small part of the node's time.
+constexpr Duration kRestPerCall = std::chrono::microseconds(20);
+// But it is judged at once when one in so many of its calls is new.
+constexpr std::size_t kNewAmong = 8;
+// In the records of the connection, of the gateway and here.
+constexpr std::size_t kCallBytes = 640;
+constexpr std::size_t kPartBytes = 128;
+
+std::uint64_t group_id_of(const OpenRequest& open) {
+  std::uint64_t group = 0;
+  for (const RequestPart& part : open.parts) {
+    group = with_bucket(group, part.request);
+  }
+  return group;
+}
+
+Duration time_for(double cost, Rate rate) {
+  const double seconds = rate > Rate{} ? cost / rate.as_double() : 0;
+  return std::chrono::duration_cast<Duration>(std::min<std::chrono::duration<double>>(
+      std::chrono::duration<double>(seconds), bucket::kBanTimeMax));
+}
+
+Tokens tokens_of(double cost) {
+  return Tokens::micro(static_cast<std::int64_t>(
+      std::min(cost * Tokens::kMicro, static_cast<double>(Tokens::kMaxMicro))));
+}
+
+// What the lines of other nodes take in their round with that number.
+double cost_in_round(std::span<const HeldLine> lines, std::size_t round) {
+  double cost = 0;
+  for (const HeldLine& line : lines) {
+    if (line.calls > round * kRound) {
+      const std::size_t calls = std::min(kRound, line.calls - (round * kRound));
+      cost += line.cost.as_double() * static_cast<double>(calls) / line.calls;
+    }
+  }
+  return cost;
+}
+
+}  // namespace
+
+// What a group waits for. Its times are the shortest that can be foreseen.
+struct HeldCalls::Outlook {
+  OpenRequest& open;  // its latest request that waits
+  const RequestPart& part;
+  const bucket::LimitSpec& spec;
+  Decision refusal;  // of that part
+  Tokens sent;       // the cost of its requests that wait here
+  Duration start;    // until all that wait have had their turn
+  Rate rate;         // zero: the tokens do not come one by one
+  std::span<const HeldLine> others;
+  Duration others_age;
+};
+
+// ---- calls and requests come and go ----
+
+bool HeldCalls::add(std::span<const AcquireRequest> parts, Ticket ticket, TimePoint now) {
+  const Holding& holding = parts.front().holding;
+  Call call{.costs = {}, .since = now - holding.age, .until = now, .was_held = holding.was_held};
+  std::size_t bytes = kCallBytes;
+  std::uint64_t id = 0;
+  for (const AcquireRequest& part : parts) {
+    const ServedLimit* const served = limits_.find(part.limit);
+    if (limits_.refusal(served, part)) {
+      return false;  // it will be told why when it is sent
+    }
+    const Duration most = served->config.spec.queue.max_wait - holding.age;
+    call.until = std::max(call.until, now + std::min(part.wait, most));
+    call.costs.push_back(part.cost);
+    bytes += kPartBytes + (2 * part.limit.size());
+    id = with_bucket(id, part);
+  }
+  const std::size_t memory_max = node_.config.memory_max;
+  if (calls_.size() >= kMost || (memory_max > 0 && bytes_ + bytes > memory_max / 8)) {
+    return false;
+  }
+  call.ends_sooner = call.until < now + parts.front().wait;
+  call.bytes = static_cast<std::uint32_t>(bytes);
+  bytes_ += bytes;
+  calls_[ticket] = {.group = id, .line = holding.line};
+  Group& group = groups_[id];
+  group.lines[holding.line].emplace(ticket, std::move(call));
+  const std::size_t fresh = ++group.calls - group.counted;
+  plan(id, group, now + kRestPerCall * (group.calls - std::min(group.calls, kNewAmong * fresh)));
+  return true;
+}
+
+void HeldCalls::erase(Ticket ticket) {
+  const auto found = calls_.empty() ? calls_.end() : calls_.find(ticket);
+  if (found == calls_.end()) {
+    return;
+  }
+  const Where where = found->second;
+  calls_.erase(found);
+  Group& group = groups_.at(where.group);
+  Line& line = group.lines.at(where.line);
+  const Call call = std::move(line.extract(ticket).mapped());
+  if (line.empty()) {
+    group.lines.erase(where.line);
+  }
+  bytes_ -= call.bytes;
+  --group.calls;
+  if (call.is_counted) {
+    --group.counted;
+    recount(group);
+  }
+  drop_if_unused(where.group, group);
+}
+
+void HeldCalls::note_waiting(OpenRequest& open, std::uint32_t part, bool is_queued) {
+  const std::uint64_t id = group_id_of(open);
+  Group& group = groups_[id];
+  group.waiting[open.ticket] = {.open = &open, .part = part, .is_queued = is_queued};
+  if (group.calls > 0 && group.due == base::kNever) {
+    plan(id, group, TimePoint{});
+  }
+}
+
+void HeldCalls::note_end(const OpenRequest& open) {
+  if (const auto found = groups_.find(group_id_of(open)); found != groups_.end()) {
+    found->second.waiting.erase(open.ticket);
+    drop_if_unused(found->first, found->second);
+  }
+}
+
+void HeldCalls::plan(std::uint64_t id, Group& group, TimePoint due) {
+  if (due < group.due) {
+    due_.set(id, group.due = due);
+  }
+}
+
+void HeldCalls::drop_if_unused(std::uint64_t id, Group& group) {
+  if (group.calls > 0) {
+    return;
+  }
+  if (const auto shard = std::exchange(group.told_to, std::nullopt)) {
+    queues_.tell_held(*shard, id, {});
+  }
+  if (group.waiting.empty()) {
+    due_.erase(id);
+    groups_.erase(id);
+  }
+}
+
+void HeldCalls::recount(Group& group) {
+  limits_.waiting().remove(*group.stay);
+  group.stay->held = group.counted;
+  if (group.counted == 0) {
+    group.stay.reset();
+  } else {
+    limits_.waiting().add(*group.stay);
+  }
+}
+
+// ---- other nodes ----
+
+void HeldCalls::tell_others(std::uint64_t id, Group& group, const Outlook& outlook) {
+  std::vector<HeldLine> told;
+  for (const auto& [connection, line] : group.lines) {
+    double cost = 0;
+    for (const auto& [ticket, call] : line) {
+      const Tokens one = call.costs[outlook.open.index_of(outlook.part)];
+      cost += one.as_double();
+    }
+    told.push_back({.group = id,
+                    .calls = static_cast<std::uint32_t>(line.size()),
+                    .cost = tokens_of(cost),
+                    .sent = told.empty() ? outlook.sent : Tokens{}});
+    if (told.size() == HeldLine::kMostOfGroup) {
+      break;
+    }
+  }
+  group.told_to = outlook.open.place_of(outlook.part).shard;
+  queues_.tell_held(*group.told_to, id, std::move(told));
+}
+
+void HeldCalls::on(std::span<const HeldLine> others, TimePoint now) {
+  for (auto line = others.begin(); line != others.end();) {
+    const auto next = std::find_if(line, others.end(),
+                                   [&](const HeldLine& one) { return one.group != line->group; });
+    if (const auto found = groups_.find(line->group); found != groups_.end()) {
+      Group& group = found->second;
+      if (group.others.empty() && group.calls > 0) {
+        plan(line->group, group, now);
+      }
+      group.others.assign(line, next);
+      group.others_at = now - std::ranges::max(group.others, {}, &HeldLine::age).age;
+    }
+    line = next;
+  }
+}
+
+// ---- judging ----
+
+HeldCalls::Outlook HeldCalls::outlook_of(Group& group, const ServedLimit& served,
+                                         TimePoint now) const {
+  const Waiting& latest = group.waiting.rbegin()->second;
+  const Waiter& waiter = *latest.open->waiter;
+  const RequestPart& part = latest.open->parts[latest.part];
+  const bucket::LimitSpec& spec = served.config.spec;
+  Decision refusal = latest.open->of_part(waiter.refusal, part);
+  refusal.each.clear();
+  refusal.refused_by = 0;
+  double sent = 0;
+  for (const auto& [ticket, one] : group.waiting) {
+    sent += one.open->parts[latest.part].cost.as_double();
+  }
+  // The tokens of the first request may all be there, at each node.
+  const double first = group.waiting.begin()->second.open->parts[latest.part].cost.as_double();
+  double before = sent - first;
+  const bool has_others = latest.is_queued && now < group.others_at + HeldLine::kLasts;
+  const std::span others = has_others ? std::span(group.others) : std::span<HeldLine>();
+  for (const HeldLine& line : others) {
+    before += std::max(0.0, line.sent.as_double() - first);
+  }
+  const Rate rate = refusal.why() == Reason::kEmpty && !spec.has_windows() ? refusal.rate : Rate{};
+  // A share tells its own wait, and nobody knows when a slot will be free.
+  const bool tells_time = served.has_owner && refusal.why() != Reason::kNoSlot;
+  const Duration told =
+      tells_time ? std::min(refusal.retry_after, bucket::kBanTimeMax) - (now - waiter.tried_at)
+                 : Duration::zero();
+  return {.open = *latest.open,
+          .part = part,
+          .spec = spec,
+          .refusal = std::move(refusal),
+          .sent = tokens_of(sent),
+          .start = std::max(told, time_for(before, rate)),
+          .rate = rate,
+          .others = others,
+          .others_age = has_others ? now - group.others_at : Duration::zero()};
+}
+
+// `ahead`: the cost of the held calls that come before it.
+std::optional<Decision> HeldCalls::refusal_of(Group& group, Call& call, const Outlook& outlook,
+                                              double ahead, TimePoint now) {
+  const Tokens cost = call.costs[outlook.open.index_of(outlook.part)];
+  const auto refusal = [&](Verdict verdict, Reason reason, Duration wait) {
+    Decision own = outlook.refusal;
+    own.verdict = verdict;
+    own.reason = reason;
+    own.retry_after = wait > Duration::zero() ? wait : Duration(base::seconds(1));
+    return own;
+  };
+  if (outlook.rate > Rate{} && cost > outlook.refusal.burst) {
+    return refusal(Verdict::kNever, Reason::kNone, {});
+  }
+  // An adaptive rate may rise again, so its low moments refuse no call that was let in.
+  const bool may_rise = call.is_counted && outlook.spec.adapts_rate();
+  const Duration wait = may_rise || cost == Tokens{}
+                            ? Duration::zero()
+                            : outlook.start + time_for(ahead + cost.as_double(), outlook.rate);
+  // At the end of its own wait, the client sends the call for its last try.
+  const bool is_hopeless =
+      now < call.until ? wait - outlook.others_age > call.until - now : call.ends_sooner;
+  if (is_hopeless && node_.config.rules.bug != Bug::kHeldCallsUnjudged) {
+    COVERED("a held call cannot get its turn in time");
+    return refusal(Verdict::kRefused, outlook.refusal.reason,
+                   wait > Duration::zero() ? wait : outlook.refusal.retry_after);
+  }
+  if (call.is_counted) {
+    return std::nullopt;
+  }
+  const WaiterPlace& place = outlook.open.place_of(outlook.part);
+  WaitingCounts::Stay stay{.ledger = place.ledger(), .since = call.since, .held = 1};
+  stay.rooms += call.was_held ? 1 + (2 * node_.members.peers().size()) : 0;
+  stay.is_shared = place.is_shared;
+  if (!place.is_shared && limits_.waiting().is_full(outlook.spec, stay)) {
+    COVERED("a held call finds its queue full");
+    return refusal(Verdict::kRefused, Reason::kQueueFull, outlook.start);
+  }
+  call.is_counted = true;
+  ++group.counted;
+  if (group.stay) {
+    recount(group);
+  } else {
+    limits_.waiting().add(group.stay.emplace(std::move(stay)));
+  }
+  return std::nullopt;
+}
+
+void HeldCalls::judge(std::uint64_t id, Group& group, Instant now, const Refused& refused) {
+  const Waiting& latest = group.waiting.rbegin()->second;
+  const ServedLimit* const served = limits_.find(latest.open->parts[latest.part].request.limit);
+  if (served == nullptr) {
+    return;
+  }
+  const Outlook outlook = outlook_of(group, *served, now.slow);
+  std::vector<std::pair<Line::iterator, Line::iterator>> lines;  // what is left of each
+  TimePoint since = now.slow;
+  for (auto& [connection, line] : group.lines) {
+    lines.emplace_back(line.begin(), line.end());
+    since = std::min(since, line.begin()->second.since);
+  }
+  if (group.stay) {  // with several limits, the group may now wait for another
+    limits_.waiting().remove(*group.stay);
+    const WaiterPlace& place = outlook.open.place_of(outlook.part);
+    group.stay = {.ledger = place.ledger(), .since = since, .held = group.counted};
+    group.stay->is_shared = place.is_shared;
+    limits_.waiting().add(*group.stay);
+  }
+  std::vector<Ticket> ended;
+  const auto refuse = [&](Ticket ticket, const Call& call, const Decision& own) {
+    ended.push_back(ticket);
+    // Only the owner counts towards a ban, so the client is asked to send the call at once.
+    if (outlook.spec.ban.enabled() && own.reason != Reason::kQueueFull) {
+      return node_.outbox.answer(Answer{.ticket = ticket, .decision = {.verdict = kSendAtOnce}});
+    }
+    Decision decision =
+        call.costs.size() > 1 ? outlook.open.refusal_by(outlook.part, own) : Decision(own);
+    AcquireRequest asked = outlook.part.request;
+    asked.cost = call.costs[latest.part];
+    limits_.count_refusal(asked, now);
+    refused(outlook.open, decision);
+    node_.outbox.answer(Answer{.ticket = ticket, .decision = std::move(decision)});
+  };
+  double ahead = 0;
+  for (std::size_t round = 0; !lines.empty(); ++round) {
+    double of_round = cost_in_round(outlook.others, round);
+    for (auto& [next, end] : lines) {
+      double own = 0;
+      for (std::size_t staying = 0; staying < kRound && next != end; ++next) {
+        auto& [ticket, call] = *next;
+        const bool is_new = !call.is_counted;
+        if (const auto refusal = refusal_of(group, call, outlook, ahead + own, now.slow)) {
+          refuse(ticket, call, *refusal);
+        } else {
+          own += call.costs[latest.part].as_double();
+          ++staying;
+          if (is_new) {
+            node_.outbox.tell_queued(ticket);
+          }
+        }
+      }
+      of_round += own;
+    }
+    ahead += of_round;
+    std::erase_if(lines, [](const auto& rest) { return rest.first == rest.second; });
+  }
+  for (const Ticket ticket : ended) {
+    erase(ticket);  // the group stays, since a request waits
+  }
+  if (group.calls == 0) {
+    return;
+  }
+  if (latest.is_queued && outlook.rate > Rate{} && now.slow >= group.tells_at) {
+    group.tells_at = now.slow + kJudgedEvery / 2;
+    tell_others(id, group, outlook);
+  }
+  plan(id, group, now.slow + std::max<Duration>(kJudgedEvery, kRestPerCall * group.calls));
+}
+
+void HeldCalls::judge(Instant now, const Refused& refused) {
+  while (const auto id = due_.pop(now.slow)) {
+    Group& group = groups_.at(*id);
+    group.due = base::kNever;
+    if (group.calls > 0 && !group.waiting.empty()) {
+      judge(*id, group, now, refused);
+    }
+  }
+}
+
+}  // namespace brigade::node
