@@ -2,7 +2,6 @@ package brigade
 
 import (
 	"context"
-	"strings"
 	"time"
 )
 
@@ -22,28 +21,14 @@ type command struct {
 	holds         bool          // its answer is likely to call for a settlement
 	attempts      []*attempt    // that may have arrived, but were not decided
 	answered      *attempt      // that a node has decided
-	goesOn        func() bool   // of a call that waits: whether it may ask again
-	lingersUntil  time.Time     // and until when an attempt that it gave up may be in its way
-	onSent        func()        // is also called if that has failed
-	line          *line         // of a call that waits
-	waitMax       time.Duration // for one of its requests
-	queuedAt      time.Time     // its arrival, for the nodes' queues; zero: that of its next request
-	heldAt        time.Time     // its beginning, if it has several limits and was held
-	stay          time.Duration // of a visit
+	waiter        *waiter       // of a call that waits
 	isRejected    bool          // a middleware has logged its error, and serves it if it is admitted
 	wasClosed     bool          // Close has ended its wait
-	lacksRoom     bool          // it waits, and its last round met a shortage or its turn never came
-	obstacle      *obstacle     // why its turn never came, if that is known
-}
-
-func (c *command) noteSent() {
-	if c.onSent != nil {
-		c.onSent()
-	}
+	lacksRoom     bool          // it waits, and its last round met a shortage
 }
 
 func (c *command) isClosing() bool {
-	return c.goesOn != nil && !c.goesOn()
+	return c.waiter != nil && !c.waiter.goesOn()
 }
 
 // ask returns the first node that answers, and its answer. Each but the last may take half of the time that is left, beside
@@ -53,26 +38,18 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 	asked.lacksRoom = false
 	for i := 0; i < len(nodes) && time.Now().Before(ends) && ctx.Err() == nil; i++ {
 		node := nodes[i]
-		if asked.line != nil {
-			asked.line.node.Store(node)
-		}
 		tried, replies := c.attemptAt(node, asked), node.outage.replies.Load()
 		told := c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
-		if silent, _ := told.(silence); silent.isShort && asked.wait == 0 { // now it shares a connection, if one is open
+		if silent, _ := told.(silence); silent.isShort && asked.waiter == nil { // now it shares a connection, if one is open
 			told = c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
 		}
-		asked.noteSent()
 		silent, _ := told.(silence)
 		if silent.isShort {
-			asked.lacksRoom = asked.goesOn != nil // its last round has no wait left
+			asked.lacksRoom = asked.waiter != nil
 			c.shortage.say(false, "this program cannot open a socket, so calls may be undecided, or refused if they wait: raise its limit of open files")
 			continue
 		}
-		if asked.goesOn != nil {
-			told = withFullQueueRefused(told, asked)
-			if asked.queuedAt.IsZero() && mayHaveQueued(told) {
-				asked.queuedAt = tried.written
-			}
+		if asked.waiter != nil {
 			tried.sent = tried.sent.Add(longer(0, time.Since(tried.sent)-deciding))
 		}
 		wrong, _ := told.(failure)
@@ -108,10 +85,6 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 				if moves && isOnlyAddress(node, nodes) {
 					nodes = append(nodes[:i+1:i+1], nodes[i:]...) // asks it again
 				}
-			case asked.goesOn != nil && strings.HasPrefix(string(answer), "ERR unknown option 'WAITED'"):
-				node.unwaitedUntil.Store(time.Now().Add(oldNode).UnixNano())
-				i--
-				continue
 			case tried != nil && node.learnRelease(tried, answer):
 				ends = ends.Add(time.Since(tried.sent))
 				i--
@@ -130,7 +103,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 				node.outage.noteTimeout(replies)
 			}
 			isFar := node.isFallback && i > 0                                 // the nodes before it may have left too little time
-			hasWaited := asked.goesOn != nil && silent.sent && !silent.closed // its watch judges the node
+			hasWaited := asked.waiter != nil && silent.sent && !silent.closed // its channel judges the node
 			if !isFar && !hasWaited {
 				node.noteFailure(silent.closed)
 			}
@@ -142,13 +115,13 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		}
 		node.noteTrouble(told)
 		c.failovers.Add(1)
-		if asked.goesOn != nil {
-			if !time.Now().Before(ends) || !asked.goesOn() {
+		if asked.waiter != nil {
+			if !time.Now().Before(ends) || asked.isClosing() {
 				break
 			}
 			for _, a := range asked.attempts {
 				c.courier.change(func(b *backlog, now time.Time) { b.replace(a, now) })
-				asked.lingersUntil = time.Now().Add(lingering)
+				asked.waiter.replacedAt = time.Now()
 			}
 			asked.attempts = nil
 		} else if asked.once && mayBeCharged {
@@ -169,10 +142,10 @@ func (c *Client) attemptAt(n *node, asked *command) *attempt {
 	if asked.parts == nil {
 		return nil
 	}
-	tried := &attempt{parts: asked.parts, name: newName(), sent: time.Now(), isNamed: n.takesNames(),
-		namesSlot: asked.once && !asked.isCharge() && !n.isOld()}
+	tried := &attempt{parts: asked.parts, name: newName(), sent: time.Now(), isNamed: n.knows("CALL"),
+		namesSlot: asked.once && !asked.isCharge() && n.knows("SLOT")}
 	tried.isServed.Store(c.surelyServes(asked))
-	if n.takesArrivals() {
+	if n.knows("ROUTE") {
 		tried.arrival = asked.arrival
 	}
 	if tried.arrival != nil && !n.isFallback && len(c.nodes) > 1 && c.nodes[1].isFallback {
@@ -207,9 +180,9 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 	var late *lateAnswer
 	if tried != nil {
 		words = tried.withOptions(words)
-		late = &lateAnswer{holds: asked.holds, serves: c.serves(asked), isServed: &tried.isServed, waits: asked.wait > 0}
-		if since := tried.sent; late.waits && len(c.nodes) > 1 {
-			late.isLost = func() bool { return n.isLost(since) }
+		late = &lateAnswer{holds: asked.holds, serves: c.serves(asked), isServed: &tried.isServed}
+		if c.local.needsTerms(asked.parts) && n.knows("TERMS") {
+			words = append(words, "TERMS")
 		}
 		late.hear = func(answer any) {
 			c.reportUnheard(n, tried, answer)
@@ -219,18 +192,22 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 			})
 		}
 	}
+	if asked.waiter != nil {
+		patience = longer(patience, shorter(waiting/4, watching))
+		c.fetchRoute(func() *connection { return n.connection(patience) }, n, asked.limit, patience)
+		return asked.waiter.exchange(ctx, n, words, late, patience)
+	}
 	var answer any = unsent{}
-	for tries := 0; tries < 2 && answer == (unsent{}) && !asked.isClosing(); tries++ { // its connection was closed or taken meanwhile
-		connection := n.connection(patience, asked.wait > 0)
-		isNew, isIdle := connection.age()
+	for tries := 0; tries < 2 && answer == (unsent{}); tries++ { // its connection was closed meanwhile
+		chosen := n.connection(patience)
+		isNew, isIdle := chosen.age()
 		// After a rejected token, the node would decide the request as an anonymous one.
-		if isIdle || isNew && (asked.once || tried != nil) && (hasNext || asked.wait > 0 || !n.failed().IsZero() || n.token != "") {
+		if isIdle || isNew && (asked.once || tried != nil) && (hasNext || !n.failed().IsZero() || n.token != "") {
 			begun, pinging := time.Now(), patience
 			if isIdle {
-				pinging = (left - waiting) / 2
+				pinging = left / 2
 			}
-			pinging = longer(pinging, shorter(waiting/4, watching)) // many calls that wait may open their connections at once
-			switch pong := connection.ping(ctx, pinging).(type) {
+			switch pong := chosen.ping(ctx, pinging).(type) {
 			case unsent:
 				continue
 			case silence:
@@ -246,23 +223,16 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 			if busy := time.Since(begun) - pinging; busy > 0 { // see await
 				*ends = ends.Add(busy)
 			}
-			if _, isFree := connection.load(); !isFree || asked.wait > 0 {
-				connection = n.connection(patience, asked.wait > 0)
+			if _, isFree := chosen.load(); !isFree {
+				chosen = n.connection(patience)
 			}
 		}
-		c.fetchRoute(connection, n, asked.limit, patience)
-		sending := words
-		if asked.goesOn != nil {
-			waiting = longer(0, time.Until(*ends)-asked.timeout)
-			sending, tried.written = append(sending, asked.waitWords(n, waiting)...), time.Now()
-		}
-		answering := waiting + patience
+		c.fetchRoute(func() *connection { return chosen }, n, asked.limit, patience)
+		answering := patience
 		if asked.once {
 			answering = time.Until(*ends)
 		}
-		sent := connection.send(sending, late)
-		asked.noteSent()
-		answer = connection.await(ctx, sent, answering)
+		answer = chosen.await(ctx, chosen.send(words, late), answering)
 	}
 	if answer == (unsent{}) {
 		return silence{}
@@ -293,7 +263,7 @@ func (c *Client) shareHasCrashed(ctx context.Context, limit string, n, other *no
 	if probe.ping(ctx, patience); !probe.wasClosedByNode() {
 		return false
 	}
-	connection := other.connection(patience, false)
+	connection := other.connection(patience)
 	peeked, _ := connection.await(ctx, connection.send([]string{"BRIGADE.PEEK", limit, "COST", "0"}, nil), patience).([]any)
 	return len(peeked) > 3 && peeked[3] == "local"
 }

@@ -37,7 +37,6 @@ type attempt struct {
 	parts              []taking
 	name               string
 	sent               time.Time
-	written            time.Time // of one that waits; zero: it got no further than the PING
 	isNamed, namesSlot bool
 	arrival            *Arrival    // nil: it tells none
 	answer             any         // nil: it may still come

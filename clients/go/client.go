@@ -121,7 +121,6 @@ func NewClient(nodes string, options Options) (*Client, error) {
 		options.TimeoutMs = 80
 	}
 	c := &Client{options: options, local: localRates{byLimit: map[string]*localRate{}}}
-	c.lines.byName, c.lines.unscreened = map[string]*line{}, map[*line]bool{}
 	c.courier.client, c.courier.backlog = c, newBacklog(&c.limits)
 	preferred, err := parseEndpoints(nodes, "address", options)
 	if err != nil {
@@ -144,6 +143,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 			c.nodes = append(c.nodes, newNode(at).remote)
 		}
 	}
+	c.lines.open(c.nodes)
 	return c, nil
 }
 
@@ -283,6 +283,7 @@ func (c *Client) Counts() Counts {
 // Calls that still wait for tokens are refused, whatever Options.Undecided says.
 func (c *Client) Close() {
 	c.closings.Add(1)
+	c.lines.close()
 	for _, target := range c.reports.targets() {
 		c.report(target)
 	}
@@ -294,6 +295,7 @@ func (c *Client) Close() {
 	}
 	c.ending.wait()
 	c.closings.Add(1) // for those that have begun to wait meanwhile
+	c.lines.close()
 	for _, node := range c.nodes {
 		node.close()
 		node.remote.close()
@@ -324,7 +326,9 @@ func (c *Client) decide(ctx context.Context, asked *command, read func([]any) De
 }
 
 func (d Decision) from(n *node, cost string) Decision {
-	d.Decided, d.Node = true, n.address
+	if d.Decided = true; n != nil { // otherwise the client had no socket for a call that waits
+		d.Node = n.address
+	}
 	if d.Reservation != "" {
 		d.reserved = cost
 	}
@@ -346,7 +350,13 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, De
 	if answer != nil && c.routes != nil {
 		c.routes.decided(asked.limit)
 	}
+	if answer != nil && asked.parts != nil {
+		c.local.learn(asked.parts, answer)
+	}
 	if answer == nil && err == nil {
+		if asked.lacksRoom && asked.attempts == nil && !asked.isCharge() && !asked.wasClosed && asked.waiter.local == nil {
+			return nil, fullQueue(asked, ""), Decisions{}, nil
+		}
 		return nil, nil, c.answerAlone(asked, now), nil
 	}
 	c.giveUp(asked, now, answer == nil && err == ctx.Err() && asked.isCharge())
@@ -355,19 +365,15 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, De
 
 // owner returns the node to ask first, or nil for any.
 func (c *Client) owner(asked *command) *node {
-	if asked.line != nil {
-		if n := c.lines.nodeOf(asked.line); n != nil {
-			return n
-		}
-	}
 	if c.routes == nil {
 		return nil
 	}
 	return c.routes.owner(asked.limit, asked.key, time.Now())
 }
 
-func (c *Client) fetchRoute(connection *connection, n *node, limit string, patience time.Duration) {
+func (c *Client) fetchRoute(choose func() *connection, n *node, limit string, patience time.Duration) {
 	if routes := c.routes; routes != nil && !n.isFallback && routes.beginQuery(limit, n, time.Now()) {
+		connection := choose()
 		query := connection.send([]string{"CLIENT", "ROUTE", limit}, nil)
 		go func() {
 			switch reply := connection.await(context.Background(), query, patience).(type) {

@@ -41,8 +41,6 @@ type lateAnswer struct {
 	serves   bool         // its call is let in if no answer comes
 	isServed *atomic.Bool // the program goes on with it
 	hear     func(any)    // gets it, or a silence if it is lost; called with the connection's mutex
-	waits    bool         // for tokens, so no request may be sent behind it
-	isLost   func() bool  // its node has stopped answering; nil: it is not watched
 }
 
 type request struct {
@@ -50,10 +48,6 @@ type request struct {
 	late   *lateAnswer // nil: it is no acquire
 	bytes  []byte      // while its connection opens
 	ended  bool
-}
-
-func (r *request) waits() bool {
-	return r.late != nil && r.late.waits
 }
 
 func (r *request) end(answer any) {
@@ -68,7 +62,6 @@ type connection struct {
 	mutex   sync.Mutex
 	conn    net.Conn // nil until it is open
 	pending []*request
-	alone   bool // its request may wait for long: others would wait for it
 	closed  bool
 	refused any   // the answer to a wrong token, or a shortage
 	leaves  bool  // its node is drained or full, or nobody waits for its answers
@@ -172,7 +165,6 @@ func (c *connection) receive(answer any, login *request) bool {
 		first.late.hear(answer)
 	}
 	first.end(answer)
-	c.alone = c.alone && len(c.pending) > 0
 	c.closed = (c.refused != nil || c.leaves) && len(c.pending) == 0 // the node may know the token by the next request
 	return !c.closed
 }
@@ -192,8 +184,7 @@ func (c *connection) send(words []string, late *lateAnswer) *request {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	r := &request{answer: make(chan any, 1), late: late}
-	// Two goroutines may have chosen this connection at once.
-	if last := len(c.pending) - 1; c.closed || c.expiry != nil || last >= 0 && c.pending[last].waits() {
+	if c.closed || c.expiry != nil {
 		if c.refused != nil {
 			r.end(c.refused)
 		} else {
@@ -202,7 +193,6 @@ func (c *connection) send(words []string, late *lateAnswer) *request {
 		return r
 	}
 	c.pending = append(c.pending, r)
-	c.alone = c.alone || r.waits() // the answer to a login or a route may have ended that
 	if c.conn == nil {
 		r.bytes = encode(words)
 		return r
@@ -217,11 +207,7 @@ func (c *connection) send(words []string, late *lateAnswer) *request {
 // await returns the answer, or a silence.
 func (c *connection) await(ctx context.Context, r *request, patience time.Duration) any {
 	for {
-		due, step := time.Now().Add(patience), patience
-		if r.late != nil && r.late.isLost != nil {
-			step = shorter(step, watching)
-		}
-		timer := time.NewTimer(step)
+		due, timer := time.Now().Add(patience), time.NewTimer(patience)
 		select {
 		case answer := <-r.answer:
 			timer.Stop()
@@ -240,11 +226,7 @@ func (c *connection) await(ctx context.Context, r *request, patience time.Durati
 			})
 			return <-r.answer
 		case <-timer.C:
-			if step < patience {
-				if patience -= step; !r.late.isLost() {
-					continue
-				}
-			} else if patience = time.Since(due); patience > late { // the answer may be there already: the time is not the node's fault
+			if patience = time.Since(due); patience > late { // the answer may be there already: the time is not the node's fault
 				continue
 			}
 		}
@@ -259,7 +241,6 @@ func (c *connection) stopWaiting(r *request) {
 	for i, other := range c.pending {
 		if other == r && c.conn == nil {
 			c.pending = append(c.pending[:i], c.pending[i+1:]...)
-			c.alone = c.alone && len(c.pending) > 0
 			return
 		}
 	}
@@ -284,7 +265,7 @@ func (c *connection) isUnanswered(r *request) bool {
 
 // giveUp abandons the connection if nobody waits for the answers that are still to come. Ending the sending side makes the node
 // withdraw what it has not decided, so a call that is served forbids it. Some proxies then drop its answers, so it is done only if
-// they hold nothing, or may take long.
+// they hold nothing.
 func (c *connection) giveUp(r *request) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -304,9 +285,9 @@ func (c *connection) giveUp(r *request) {
 		c.closeLocked(nil)
 		return
 	}
-	if mayWithdraw := !holds || c.alone; mayWithdraw && !serves {
+	if !holds && !serves {
 		_ = sender.CloseWrite()
-	} else if mayWithdraw {
+	} else if !holds {
 		time.AfterFunc(claiming, func() {
 			if !c.isServed() {
 				_ = sender.CloseWrite()
@@ -376,7 +357,7 @@ func (c *connection) expectsHolding() bool {
 func (c *connection) load() (int, bool) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	return len(c.pending), !c.closed && !c.alone && c.refused == nil && !c.leaves && (len(c.pending) == 0 || !c.pending[0].ended)
+	return len(c.pending), !c.closed && c.refused == nil && !c.leaves && (len(c.pending) == 0 || !c.pending[0].ended)
 }
 
 func (c *connection) isClosed() bool {

@@ -111,7 +111,7 @@ func (c *courier) bestFirst() []*node {
 	nodes := append([]*node{}, c.client.nodes...)
 	sort.SliceStable(nodes, func(i, j int) bool {
 		one, other := nodes[i].failed(), nodes[j].failed()
-		return one.Before(other) || one.Equal(other) && nodes[i].takesNames() && !nodes[j].takesNames()
+		return one.Before(other) || one.Equal(other) && nodes[i].knows("CALL") && !nodes[j].knows("CALL")
 	})
 	return nodes
 }
@@ -163,7 +163,7 @@ func (c *courier) deliver(n *node, jobs []*job, greeted time.Duration, ends time
 	}
 	var connection *connection
 	if n.isShort() {
-		connection = n.connection(greeted, false)
+		connection = n.connection(greeted)
 	} else {
 		connection = open(n, greeted)
 		defer connection.close(nil)

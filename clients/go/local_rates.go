@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	localBucketsMax = 10_000 // for one limit
+	localBucketsMax = 10_000 // keys of one limit that have a bucket, and as many that have terms of their own
 	localKeyMax     = 128    // bytes of a key that is stored as it is
 	localSource     = "client"
 	rounding        = 1e-9 // tokens that sums of fractions may lose
@@ -20,13 +20,17 @@ const (
 
 var (
 	rateForm    = regexp.MustCompile(`^(\d+(?:\.\d+)?)(k?)(?: ?/ ?| per | every )(\d*) ?(ms|s|m|h|d|w|(?:sec|second|min|minute|hr|hour|day|week)s?)$`)
+	percentForm = regexp.MustCompile(`^(\d{1,6}(?:\.\d+)?) ?%$`)
 	unitSeconds = map[string]float64{"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800} // by the first letter, except for ms
 )
 
-// SetLocalRate holds each key of the limit to a rate, such as "100/m" or "5/10s", whenever no node decides. Each client counts by
-// itself. Call it before the first request.
+// SetLocalRate holds each key of the limit to a rate, such as "100/m" or "5/10s", whenever no node decides. "50%" is that part
+// of what the nodes allow, and the limit "*" stands for all. Each client counts by itself. Call it before the first request.
 func (c *Client) SetLocalRate(limit, rate string) error {
-	var tokens, seconds float64
+	var tokens, seconds, percent float64
+	if found := percentForm.FindStringSubmatch(rate); found != nil {
+		percent, _ = strconv.ParseFloat(found[1], 64)
+	}
 	if found := rateForm.FindStringSubmatch(rate); found != nil {
 		if tokens, _ = strconv.ParseFloat(found[1], 64); found[2] != "" {
 			tokens *= 1000
@@ -39,65 +43,149 @@ func (c *Client) SetLocalRate(limit, rate string) error {
 			seconds *= units
 		}
 	}
-	if pace := tokens / seconds; !(pace > 0) || math.IsInf(pace, 1) {
-		return fmt.Errorf("limit %s: expected a local rate such as 100/m or 5/10s, not %q", limit, rate)
+	if pace := tokens / seconds; percent == 0 && (!(pace > 0) || math.IsInf(pace, 1)) {
+		return fmt.Errorf("limit %s: expected a local rate such as 100/m, 5/10s or 50%%, not %q", limit, rate)
 	}
-	c.local.byLimit[limit] = &localRate{size: math.Max(tokens, 1), perSecond: tokens / seconds, byKey: map[string]*list.Element{}}
+	c.local.byLimit[limit] = &localRate{share: percent / 100, usual: terms{tokens, tokens / seconds}, ofLimit: terms{1, 1}}
+	c.local.isUsed = true
 	return nil
+}
+
+// latest is a map that drops the entry that was set least recently.
+type latest[T any] struct {
+	byKey map[string]*list.Element
+	order list.List // of keyed[T]
+}
+
+type keyed[T any] struct {
+	key   string
+	value T
+}
+
+func (l *latest[T]) remove(key string) (value T, found bool) {
+	if entry := l.byKey[key]; entry != nil {
+		delete(l.byKey, key)
+		return l.order.Remove(entry).(keyed[T]).value, true
+	}
+	return value, false
+}
+
+// add needs a key that it does not have.
+func (l *latest[T]) add(key string, value T) {
+	if l.byKey == nil {
+		l.byKey = map[string]*list.Element{}
+	} else if len(l.byKey) >= localBucketsMax {
+		l.remove(l.order.Front().Value.(keyed[T]).key)
+	}
+	key = string([]byte(key)) // a part of a long header would keep all of it alive
+	l.byKey[key] = l.order.PushBack(keyed[T]{key, value})
+}
+
+func shortKey(key string) string {
+	if len(key) > localKeyMax {
+		return fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
+	}
+	return key
 }
 
 // localRates decides in place of the nodes. It does no I/O.
 type localRates struct {
+	isUsed  bool
+	mutex   sync.Mutex
 	byLimit map[string]*localRate
-	mutex   sync.Mutex // for the buckets
 }
 
+type terms struct{ size, perSecond float64 }
+
 type localRate struct {
-	size, perSecond float64
-	byKey           map[string]*list.Element
-	order           list.List // of *localBucket; the last was asked last
+	share   float64       // of the limit's terms; 0: the program has named a rate
+	usual   terms         // without a size until the nodes have told what a share is of
+	ofLimit terms         // this and those of the keys are as the nodes have told them
+	ofKeys  latest[terms] // only those that differ
+	buckets latest[*localBucket]
 }
 
 type localBucket struct {
-	key      string
+	terms
 	tokens   float64
 	filledAt time.Time
 }
 
-// bucket returns the key's, filled until now.
+// bucket returns the key's, filled until now. It has the key's own terms, scaled as the local rate is to the limit's.
 func (r *localRate) bucket(key string, now time.Time) *localBucket {
-	if len(key) > localKeyMax {
-		key = fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
+	key, own := shortKey(key), r.ofLimit
+	if entry := r.ofKeys.byKey[key]; entry != nil {
+		own = entry.Value.(keyed[terms]).value
 	}
-	if r.byKey[key] == nil {
-		if len(r.byKey) >= localBucketsMax {
-			delete(r.byKey, r.order.Remove(r.order.Front()).(*localBucket).key)
-		}
-		key = string([]byte(key)) // a part of a long header would keep all of it alive
-		r.byKey[key] = r.order.PushBack(&localBucket{key, r.size, now})
+	b, found := r.buckets.remove(key)
+	if !found {
+		b = &localBucket{tokens: math.Inf(1), filledAt: now}
 	}
-	r.order.MoveToBack(r.byKey[key])
-	b := r.byKey[key].Value.(*localBucket)
-	if now.After(b.filledAt) {
-		b.tokens, b.filledAt = math.Min(r.size, b.tokens+now.Sub(b.filledAt).Seconds()*r.perSecond), now
-	}
+	r.buckets.add(key, b)
+	b.terms = terms{math.Max(1, r.usual.size*(own.size/r.ofLimit.size)), r.usual.perSecond * (own.perSecond / r.ofLimit.perSecond)}
+	passed := longer(0, now.Sub(b.filledAt))
+	b.tokens, b.filledAt = math.Min(b.size, b.tokens+passed.Seconds()*b.perSecond), b.filledAt.Add(passed)
 	return b
 }
 
-func (l *localRates) covers(parts []taking) bool {
-	for _, part := range parts {
-		if l.byLimit[part.limit] == nil {
-			return false
-		}
+// of needs the mutex.
+func (l *localRates) of(limit string) *localRate {
+	if all := l.byLimit["*"]; all != nil && l.byLimit[limit] == nil {
+		l.byLimit[limit] = &localRate{share: all.share, usual: all.usual, ofLimit: all.ofLimit}
 	}
-	return true
+	return l.byLimit[limit]
 }
 
-func (l *localRates) reset(limit, key string, now time.Time) {
+func (l *localRates) count(parts []taking, counts func(*localRate) bool) (count int) {
+	if l.isUsed {
+		l.mutex.Lock()
+		defer l.mutex.Unlock()
+		for _, part := range parts {
+			if rate := l.of(part.limit); rate != nil && counts(rate) {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+func (l *localRates) needsTerms(parts []taking) bool {
+	return l.count(parts, func(*localRate) bool { return true }) > 0
+}
+
+func (l *localRates) covered(parts []taking) int {
+	return l.count(parts, func(rate *localRate) bool { return rate.usual.size > 0 })
+}
+
+func (l *localRates) learn(parts []taking, answer []any) {
+	if !l.isUsed {
+		return
+	}
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	for i, one := range resultsOf(answer) {
+		rate, fields, key := l.of(parts[i].limit), one.([]any), shortKey(parts[i].key)
+		if rate == nil || len(fields) < 10 || fields[9] == nil {
+			continue
+		}
+		var told [4]float64
+		for j := range told {
+			told[j], _ = strconv.ParseFloat(fields[9].([]any)[j].(string), 64)
+		}
+		if rate.ofLimit = (terms{told[2], told[3]}); rate.share > 0 {
+			rate.usual = terms{rate.share * told[2], rate.share * told[3]}
+		}
+		if rate.ofKeys.remove(key); (terms{told[0], told[1]}) != rate.ofLimit {
+			rate.ofKeys.add(key, terms{told[0], told[1]})
+		}
+	}
+}
+
+func (l *localRates) reset(limit, key string) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if rate := l.byLimit[limit]; rate != nil {
-		rate.bucket(key, now).tokens = rate.size
+		rate.buckets.remove(shortKey(key))
 	}
 }
 
@@ -108,8 +196,8 @@ func (l *localRates) take(parts []taking, now time.Time) Decisions {
 	all, left := undecidedAll(true, len(parts)), map[*localBucket]float64{}
 	var refusal Decisions
 	for i, part := range parts {
-		rate := l.byLimit[part.limit]
-		if rate == nil {
+		rate := l.of(part.limit)
+		if rate == nil || rate.usual.size == 0 {
 			continue
 		}
 		b := rate.bucket(part.key, now)
@@ -122,8 +210,8 @@ func (l *localRates) take(parts []taking, now time.Time) Decisions {
 		if cost >= 0 && left[b] >= -rounding {
 			all.Results[i].Source, all.Results[i].Remaining = localSource, int(left[b]+rounding)
 			continue
-		} else if cost >= 0 && cost <= rate.size {
-			one.Reason, one.RetryAfterMs = "empty", int(math.Ceil(-1000*left[b]/rate.perSecond))
+		} else if cost >= 0 && cost <= b.size+rounding {
+			one.Reason, one.RetryAfterMs = "empty", int(math.Ceil(-1000*left[b]/b.perSecond))
 		}
 		if uint(one.RetryAfterMs) > uint(refusal.RetryAfterMs) { // -2 is the longest
 			refusal = Decisions{RetryAfterMs: one.RetryAfterMs, RefusedBy: part.limit, Reason: one.Reason, Results: []Decision{one}}

@@ -1,6 +1,7 @@
 package brigade
 
 import (
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,14 +23,12 @@ type node struct {
 	lateSince   time.Time // its first failure since it last answered; zero: none
 	trouble     string    // why it last gave no decision
 	connections []*connection
-	watch       watch
 	outage      outage
 	isOwn       atomic.Bool // it is the only node before the fallback, and a middleware asks its ceiling
 
-	// In Unix nanoseconds: its release does not know the option SLOT, CALL, ROUTE or WAITED.
-	oldUntil, unnamedUntil, unroutedUntil, unwaitedUntil atomic.Int64
-	openingTook                                          atomic.Int64 // nanoseconds, for its latest connection
-	shortUntil                                           atomic.Int64 // in Unix nanoseconds: see sparing
+	rejectsUntil sync.Map     // a time.Time for each option that its release does not know
+	openingTook  atomic.Int64 // nanoseconds, for its latest connection
+	shortUntil   atomic.Int64 // in Unix nanoseconds: see sparing
 }
 
 func newNode(at endpoint) *node {
@@ -65,6 +64,12 @@ func (n *node) noteFailure(isGone bool) {
 	}
 }
 
+func (n *node) hasFailedFor(lasts time.Duration) bool {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	return !n.lateSince.IsZero() && time.Since(n.lateSince) >= lasts
+}
+
 func (n *node) noteTrouble(told any) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
@@ -91,33 +96,24 @@ func troubles(nodes []*node) string {
 	return strings.Join(causes, "; ")
 }
 
-func (n *node) isOld() bool {
-	return time.Now().UnixNano() < n.oldUntil.Load()
+func (n *node) knows(option string) bool {
+	until, was := n.rejectsUntil.Load(option)
+	return !was || time.Now().After(until.(time.Time))
 }
 
-func (n *node) takesNames() bool {
-	return time.Now().UnixNano() >= n.unnamedUntil.Load()
-}
-
-func (n *node) takesArrivals() bool {
-	return time.Now().UnixNano() >= n.unroutedUntil.Load()
-}
+var newerOption = regexp.MustCompile("^ERR unknown option '(SLOT|CALL|ROUTE|WAITED|TERMS)'")
 
 // learnRelease returns whether the node has rejected an option of the attempt that its release does not know.
 func (n *node) learnRelease(a *attempt, answer any) bool {
 	wrong, _ := answer.(failure)
-	until := time.Now().Add(oldNode).UnixNano()
-	if a.arrival != nil && strings.HasPrefix(string(wrong), "ERR unknown option 'ROUTE'") {
-		n.unroutedUntil.Store(until)
-		return true
-	}
-	if a.namesSlot && strings.HasPrefix(string(wrong), "ERR unknown option 'SLOT'") {
-		n.oldUntil.Store(until)
-	} else if !a.isNamed || !strings.HasPrefix(string(wrong), "ERR unknown option 'CALL'") {
+	found := newerOption.FindStringSubmatch(string(wrong))
+	if found == nil {
 		return false
 	}
-	n.unnamedUntil.Store(until)
-	a.isNamed = false
+	if n.rejectsUntil.Store(found[1], time.Now().Add(oldNode)); found[1] == "SLOT" || found[1] == "CALL" { // CALL is the newer one
+		n.rejectsUntil.Store("CALL", time.Now().Add(oldNode))
+		a.isNamed = false
+	}
 	return true
 }
 
@@ -133,8 +129,8 @@ func (n *node) expectsHolding() bool {
 	return false
 }
 
-// connection returns the one with the fewest requests; alone: for a request that may wait for long.
-func (n *node) connection(patience time.Duration, alone bool) *connection {
+// connection returns the one with the fewest requests.
+func (n *node) connection(patience time.Duration) *connection {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	var best *connection
@@ -145,10 +141,6 @@ func (n *node) connection(patience time.Duration, alone bool) *connection {
 			continue
 		}
 		load, can := c.load()
-		if can && load == 0 && free >= connectionsMax { // left by requests that waited
-			c.close(nil)
-			continue
-		}
 		kept = append(kept, c)
 		if can {
 			free++
@@ -158,17 +150,11 @@ func (n *node) connection(patience time.Duration, alone bool) *connection {
 		}
 	}
 	n.connections = kept
-	isLast := alone && free == 1 && len(kept) > 1 && n.isShort() // settlements need it, to free the slots that calls wait for
-	if best == nil || isLast || least > 0 && (alone || free < connectionsMax && !n.isShort()) {
+	if best == nil || least > 0 && free < connectionsMax && !n.isShort() {
 		n.connections = append(n.connections, open(n, patience))
-		if !isBestOpen || alone || n.openingTook.Load() < int64(patience/2) { // otherwise it is for later calls
+		if !isBestOpen || n.openingTook.Load() < int64(patience/2) { // otherwise it is for later calls
 			best = n.connections[len(n.connections)-1]
 		}
-	}
-	if alone {
-		best.mutex.Lock()
-		best.alone = true
-		best.mutex.Unlock()
 	}
 	return best
 }

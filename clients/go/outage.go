@@ -66,7 +66,7 @@ func (o *outage) skips(n *node) bool {
 
 func (o *outage) probe(n *node) {
 	replies := o.replies.Load()
-	silent, is := n.connection(probing, false).ping(context.Background(), probing).(silence)
+	silent, is := n.connection(probing).ping(context.Background(), probing).(silence)
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	if o.isProbing = false; is && !silent.closed && !silent.isShort && o.replies.Load() == replies {

@@ -23,7 +23,7 @@ func (c *Client) Pause(ctx context.Context, limit string, lasts time.Duration, k
 // Reset fills the key's bucket, and lifts its ban or pause. The limit needs client_reset. It returns false if an operator has blocked
 // the key, or no node confirmed it.
 func (c *Client) Reset(ctx context.Context, limit, key string) (bool, error) {
-	c.local.reset(limit, keyWord(key), time.Now())
+	c.local.reset(limit, keyWord(key))
 	done, err := c.control(ctx, "reset", key, limit)
 	return done == 1, err
 }

@@ -39,19 +39,3 @@ func (c *connection) endShort(n *node) {
 	}
 	c.closeLocked(nil)
 }
-
-// queueFull is the refusal of a call that waits, and for which the client has no room.
-func queueFull(asked *command) Decisions {
-	one := Decision{Decided: true, RetryAfterMs: queueRetryMs, ResetAfterMs: -1, Source: "none", Reason: "queue_full"}
-	all := Decisions{Decided: true, RetryAfterMs: queueRetryMs, RefusedBy: asked.parts[0].limit, Reason: one.Reason}
-	if asked.obstacle != nil {
-		all.RefusedBy, all.Reason = asked.obstacle.limit, asked.obstacle.reason
-	}
-	for _, part := range asked.parts {
-		if one.Reason = ""; part.limit == all.RefusedBy {
-			one.Reason = all.Reason
-		}
-		all.Results = append(all.Results, one)
-	}
-	return all
-}

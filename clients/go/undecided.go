@@ -38,8 +38,12 @@ func (c *Client) choiceFor(asked *command) Undecided {
 
 // serves is whether the call of an acquire is let in if no node decides, unless a local rate refuses it.
 func (c *Client) serves(asked *command) bool {
-	mayAdmit := c.choiceFor(asked).admits() || asked.undecided != Refuse && c.local.covers(asked.parts)
+	mayAdmit := c.choiceFor(asked).admits() || asked.undecided != Refuse && c.local.covered(asked.parts) == len(asked.parts)
 	return asked.isCharge() || asked.parts != nil && mayAdmit && !asked.wasClosed
+}
+
+func (c *Client) hasLocalRate(asked *command) bool {
+	return c.local.covered(asked.parts) > 0 && c.serves(asked) && !asked.isCharge()
 }
 
 func (c *Client) surelyServes(asked *command) bool {
@@ -56,12 +60,11 @@ func undecidedAll(isAdmitted bool, results int) Decisions {
 
 // answerAlone ends a command that no node has decided. Its answer has at least one result.
 func (c *Client) answerAlone(asked *command, begun time.Time) Decisions {
-	if asked.lacksRoom && asked.attempts == nil && !asked.isCharge() && !asked.wasClosed {
-		return queueFull(asked)
-	}
 	c.undecided.Add(1)
 	all := undecidedAll(c.choiceFor(asked).admits() && !asked.wasClosed, 1)
-	if c.serves(asked) && !asked.isCharge() && len(asked.parts) > 0 {
+	if asked.waiter != nil && asked.waiter.local != nil && !asked.wasClosed {
+		all = *asked.waiter.local
+	} else if c.serves(asked) && !asked.isCharge() && len(asked.parts) > 0 {
 		all = c.local.take(asked.parts, time.Now())
 	}
 	fate := map[bool]string{true: "admitted", false: "refused"}[all.Admitted]
@@ -100,7 +103,7 @@ func (c *Client) unsentAttempt(parts []taking, begun time.Time, isServed bool) *
 	a := &attempt{parts: parts, name: newName(), sent: begun, answer: failure("UNAVAILABLE")}
 	a.isServed.Store(isServed)
 	for _, n := range c.nodes {
-		a.isNamed = a.isNamed || n.takesNames()
+		a.isNamed = a.isNamed || n.knows("CALL")
 	}
 	return a
 }

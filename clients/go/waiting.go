@@ -5,103 +5,181 @@ import (
 	"math/rand"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 )
 
-// What a call with WaitMs needs to outlive its node.
+// A call with WaitMs, from its place in the client's line to its last round of the nodes (protocol 16.3).
 
 const (
-	watching   = time.Second           // between the PINGs to a node at which calls wait, and for their answers
 	deciding   = time.Minute           // before its end, in which a request that has waited can have taken its tokens
 	backOff    = 50 * time.Millisecond // after a round in which no node decided; it doubles
 	backOffMax = time.Second
 	lingering  = 2 * time.Second // a request that was given up may hold its tokens, or its place in the queue, for so long
-	pings      = 2               // that a node must miss in a row
+	// All nodes fail for so long before calls take turns at the local rate, and these then ask no node for so long.
+	cutOff = 2 * time.Second
 
-	queueRetryMs = 1000 // for a full queue at a node that tells no time
+	queueRetryMs = 1000 // for a full queue that tells no time
 )
 
-// askWhileWaiting asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
-func (c *Client) askWhileWaiting(ctx context.Context, asked *command, ends time.Time, waitMax time.Duration) (*node, []any, error) {
-	asked.waitMax = waitMax
-	for most := backOff; asked.goesOn(); most = shorter(2*most, backOffMax) {
-		asked.wait = longer(0, time.Until(ends))
-		n, answer, err := c.round(ctx, asked)
-		left := time.Until(ends)
-		sleep := shorter(most/2+time.Duration(rand.Int63n(int64(most/2))), left)
-		if answer != nil { // its own earlier request may be why it is refused
-			if sleep = time.Until(asked.lingersUntil); answer[0] != 0 || sleep >= left {
-				sleep = 0
-			}
-		}
-		if err != nil || sleep <= 0 || !asked.goesOn() {
-			return n, answer, err
-		}
-		select {
-		case <-time.After(sleep):
-		case <-ctx.Done():
-			return nil, nil, ctx.Err()
-		}
-	}
-	return nil, nil, nil
+type waiter struct {
+	place
+	client      *Client
+	asked       *command
+	closings    int64
+	begun, ends time.Time
+	wasHeld     bool
+	queuedAt    time.Time  // its arrival, for the nodes' queues; zero: that of its next request
+	replacedAt  time.Time  // when it last gave up a request that may have arrived
+	local       *Decisions // if it has had its turn at the local rates
 }
 
-// round asks each node once, for a call that waits. Those that are held learn from it how the nodes are.
-func (c *Client) round(ctx context.Context, asked *command) (*node, []any, error) {
-	n, answer, err := c.ask(ctx, c.inOrder(c.owner(asked), false), asked)
-	if answer != nil || err == nil && !asked.lacksRoom && !asked.isClosing() {
-		c.lines.noteRound(answer != nil, time.Now())
+func (w *waiter) goesOn() bool {
+	return w.client.closings.Load() == w.closings
+}
+
+func (c *Client) askInTurn(ctx context.Context, asked *command) (*node, []any, error) {
+	w := &waiter{client: c, asked: asked, closings: c.closings.Load(), begun: time.Now(), wasHeld: true}
+	w.ends, w.changed, asked.waiter = w.begun.Add(asked.wait), make(signal, 1), w
+	w.words = func(bool) []string { return w.withTimes(asked.words, true, true) }
+	c.lines.mutex.Lock()
+	defer c.lines.mutex.Unlock()
+	c.lines.join(&w.place, asked.parts)
+	w.wasHeld = !w.isSent
+	defer c.lines.leave(&w.place)
+	for !w.isSent && w.heldAnswer() == nil && ctx.Err() == nil && time.Now().Before(w.ends) {
+		w.changed.sleep(ctx, &c.lines.mutex, time.Until(w.ends))
+	}
+	if refusal, is := w.heldAnswer().([]any); is {
+		return w.hold.wire.channel.node, refusal, nil
+	} else if w.heldAnswer() != nil { // the node will refuse or reject it
+		w.ends = w.begun
+	}
+	c.lines.release(&w.place)
+	n, answer, err := w.askInRounds(ctx)
+	if answer != nil {
+		w.line.noteSpare(asked.parts, answer)
 	}
 	return n, answer, err
 }
 
-// waitWords lets a call that asks again keep its place in the queue. They begin with WAITED, so that an old node rejects all by that name.
-func (c *command) waitWords(n *node, wait time.Duration) (words []string) {
-	waited := int64(0)
-	if !c.queuedAt.IsZero() {
-		waited = time.Since(c.queuedAt).Milliseconds()
+// askInRounds asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
+func (w *waiter) askInRounds(ctx context.Context) (n *node, answer []any, err error) {
+	c, l := w.client, w.line
+	hasRate := c.hasLocalRate(w.asked)
+	for most := backOff; w.goesOn() && ctx.Err() == nil; most = shorter(2*most, backOffMax) {
+		if n, answer = nil, nil; !hasRate || !time.Now().Before(l.aloneUntil) {
+			n, answer, err = w.round(ctx, hasRate)
+			if l.aloneUntil = (time.Time{}); hasRate && answer == nil && c.isCutOff() {
+				l.aloneUntil = time.Now().Add(cutOff)
+			}
+		}
+		sleep, left := most/2+time.Duration(rand.Int63n(int64(most/2))), time.Until(w.ends)
+		if answer != nil { // its own earlier request may be why it is refused
+			sleep = time.Until(w.replacedAt.Add(lingering))
+		}
+		if err != nil || left <= 0 || answer != nil && (answer[0] != 0 || sleep <= 0 || sleep >= left) {
+			return n, answer, err
+		}
+		if hasRate && time.Now().Before(l.aloneUntil) && l.sent.Front() == w.entry && w.goesOn() {
+			if local := c.local.take(w.asked.parts, time.Now()); local.Admitted {
+				w.local = &local
+				return nil, nil, nil
+			} else if local.RetryAfterMs > 0 {
+				sleep = shorter(time.Duration(local.RetryAfterMs)*time.Millisecond, backOffMax)
+			}
+		}
+		if w.goesOn() {
+			w.changed.sleep(ctx, &c.lines.mutex, shorter(sleep, left))
+		}
 	}
-	if !c.heldAt.IsZero() {
-		words = append(words, "AGE", strconv.FormatInt(time.Since(c.heldAt).Milliseconds(), 10))
-	}
-	if c.stay > 0 {
-		words = append(words, "STAY", strconv.FormatInt(c.stay.Milliseconds(), 10))
-	}
-	if time.Now().UnixNano() < n.unwaitedUntil.Load() {
-		words = nil
-	} else if waited > 0 || words != nil {
-		words = append([]string{"WAITED", strconv.FormatInt(waited, 10)}, words...)
-	}
-	return append(words, "WAIT", strconv.FormatInt(shorter(wait, c.waitMax).Milliseconds(), 10))
+	return nil, nil, ctx.Err()
 }
 
-func mayHaveQueued(told any) bool {
-	if silent, is := told.(silence); is {
-		return silent.sent
+// round asks each node once. The first is where the calls before it wait, because only one node keeps their order exactly.
+func (w *waiter) round(ctx context.Context, skipsSilent bool) (*node, []any, error) {
+	c, first := w.client, w.line.node
+	if first == nil || first.isFallback || w.line.sent.Len() == 1 || w.line.width == widest {
+		first = c.owner(w.asked)
 	}
-	wrong, _ := told.(failure)
-	return !strings.HasPrefix(string(wrong), "ERR unknown option")
+	c.lines.mutex.Unlock()
+	defer c.lines.mutex.Lock()
+	nodes := c.inOrder(first, false)
+	if w.asked.wait = longer(0, time.Until(w.ends)); skipsSilent {
+		nodes = awake(nodes, 0)
+	}
+	return c.ask(ctx, nodes, w.asked)
 }
 
-// withFullQueueRefused returns the refusal that a node of an earlier release means by its error for a full queue, or else the answer.
-func withFullQueueRefused(answer any, asked *command) any {
+// exchange is one try at a node.
+func (w *waiter) exchange(ctx context.Context, n *node, words []string, late *lateAnswer, patience time.Duration) any {
+	all := &w.client.lines
+	all.mutex.Lock()
+	defer all.mutex.Unlock()
+	if w.line.node = n; !w.goesOn() {
+		return silence{}
+	}
+	e := &errand{words: func(hasTags bool) []string { return w.withTimes(words, hasTags || n.knows("WAITED"), hasTags) },
+		changed: w.changed, onQueued: w.line.follow}
+	answer := all.channels[n].exchange(ctx, e, late, patience, w.ends, w.asked.timeout)
 	wrong, _ := answer.(failure)
-	if !strings.HasPrefix(string(wrong), "UNAVAILABLE too many requests wait") {
-		return answer
+	if w.queuedAt.IsZero() && e.wire != nil && wrong.code() != "ERR" {
+		w.queuedAt = e.sentAt
 	}
+	if strings.HasPrefix(string(wrong), string(crowded)) {
+		return fullQueue(w.asked, wrong)
+	}
+	return answer
+}
+
+// withTimes begins with WAITED, so that an old node rejects both times by that name.
+func (w *waiter) withTimes(words []string, knowsTimes, hasTags bool) []string {
+	ms := func(d time.Duration) string { return strconv.FormatInt(longer(0, d).Milliseconds(), 10) }
+	words = words[:len(words):len(words)]
+	if waited := time.Duration(0); knowsTimes && (w.wasHeld || !w.queuedAt.IsZero()) {
+		if !w.queuedAt.IsZero() {
+			waited = time.Since(w.queuedAt)
+		}
+		words = append(words, "WAITED", ms(waited), "AGE", ms(time.Since(w.begun)))
+	}
+	if hasTags && w.hold != nil && w.hold.isQueued {
+		words = append(words, "HELD")
+	}
+	return append(words, "WAIT", ms(time.Until(w.ends)+time.Millisecond-1))
+}
+
+// isCutOff is whether each node stays silent, or has failed for long.
+func (c *Client) isCutOff() bool {
+	for _, n := range awake(append([]*node(nil), c.nodes...), 0) {
+		if !n.hasFailedFor(cutOff) {
+			return false
+		}
+	}
+	return true
+}
+
+// fullQueue is the refusal that an old node means by its error.
+func fullQueue(asked *command, wrong failure) []any {
 	limit, each := asked.parts[0].limit, []any{}
 	for _, part := range asked.parts {
-		var reason any
-		if len(asked.parts) == 1 || strings.HasSuffix(string(wrong), "(limit "+part.limit+")") {
-			limit, reason = part.limit, "queue_full"
+		if strings.HasSuffix(string(wrong), "(limit "+part.limit+")") {
+			limit = part.limit
 		}
-		each = append(each, []any{0, 0, queueRetryMs, "none", nil, nil, nil, reason})
+	}
+	for _, part := range asked.parts {
+		each = append(each, []any{0, 0, queueRetryMs, "none", nil, nil, nil, map[bool]any{true: "queue_full"}[part.limit == limit]})
 	}
 	if asked.words[0] == "BRIGADE.ACQUIRE" {
-		return each[0]
+		return each[0].([]any)
 	}
 	return []any{0, queueRetryMs, limit, "queue_full", each, nil, nil}
+}
+
+// resultsOf returns each limit's part of an acquire's answer.
+func resultsOf(answer []any) []any {
+	if each, several := answer[4].([]any); several {
+		return each
+	}
+	return []any{answer}
 }
 
 func shorter(a, b time.Duration) time.Duration {
@@ -113,40 +191,4 @@ func shorter(a, b time.Duration) time.Duration {
 
 func longer(a, b time.Duration) time.Duration {
 	return -shorter(-a, -b)
-}
-
-// watch finds out whether a node still answers. All calls that wait there share its PINGs.
-type watch struct {
-	mutex       sync.Mutex
-	isChecking  bool
-	due, lostAt time.Time
-}
-
-// isLost is whether a request of that time should leave the node. It begins a check if one is due.
-func (n *node) isLost(since time.Time) bool {
-	w := &n.watch
-	w.mutex.Lock()
-	defer w.mutex.Unlock()
-	isLost, now := w.lostAt.After(since), time.Now()
-	if !isLost && !w.isChecking && !now.Before(w.due) {
-		w.isChecking, w.due = true, now.Add(watching)
-		go n.check()
-	}
-	return isLost
-}
-
-func (n *node) check() {
-	isLost := true
-	for i := 0; i < pings && isLost; i++ {
-		silent, is := n.connection(watching, false).ping(context.Background(), watching).(silence)
-		isLost = is && !silent.isShort
-	}
-	if isLost {
-		n.setFailed(time.Now().Add(leftAlone))
-	}
-	n.watch.mutex.Lock()
-	defer n.watch.mutex.Unlock()
-	if n.watch.isChecking = false; isLost {
-		n.watch.lostAt = time.Now()
-	}
 }

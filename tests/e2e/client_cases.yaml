@@ -149,7 +149,7 @@ local rates:
   - [2/90sec, 2, 90]
   - [2/90000ms, 2, 90]
 
-wrong local rates: ["", "100", 0/s, -1/s, 1/0s, 1/month, many/s, 1/s/s]
+wrong local rates: ["", "100", 0/s, -1/s, 1/0s, 1/month, many/s, 1/s/s, 0%, "%"]
 
 # A client asks three nodes with a token. The first node has an older users file. `others` says what is in place of the other two.
 # It gets a decision, none, or an error with this code.

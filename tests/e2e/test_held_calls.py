@@ -1,24 +1,23 @@
 """In every language, the rules of a limit's queue also hold for the calls that wait in the client."""
 
 import asyncio
+import collections
 import concurrent.futures
 import contextlib
 import itertools
+import re
 import socket
-import statistics
 import sys
 import threading
-import time
 from collections.abc import Iterator
-from unittest import mock
 
 import pytest
+from lib import language_drivers
 from lib.decisions import decided
 from lib.faulty_relay import Relays
 from lib.language_drivers import ROOT, Driver
 from lib.nodes import HOST, PATIENCE, Node, Redis, ask, until
-from test_charged_once import BURST, CANCELLING, left
-from test_many_waits import LONG_MS, QUEUE_FULL, SEATS, have_their_turn, slots_taken
+from test_many_waits import LONG_MS, QUEUE_FULL, gauges, have_their_turn, slots_taken, waiting
 from test_waiting_calls import KEYS, PATIENT_MS, WIDTH, addresses, client, nodes, relays, waits_asked
 
 sys.path.insert(0, str(ROOT / "clients/python"))
@@ -43,17 +42,32 @@ def admitted_keys(relays: Relays) -> list[str]:
     return [words[words.index("KEY") + 2] for words in asked]
 
 
-def screenings(relays: Relays) -> int:
-    return sum(b"\nQUEUE\r" in command for command in relays.commands.copy())
+def declare(nodes: list[Node], name: str, terms: str) -> None:
+    nodes[0].cli("limit", "apply", "-", stdin=f"limits: [{{name: {name}, {terms}}}]")
+    for node in nodes:
+        until(lambda node=node: ask(node, {"limit": name, "cost": 0})[0] in (200, 400), f"{node.name} knows {name}")
 
 
-@contextlib.contextmanager
-def screened(relays: Relays) -> Iterator[None]:
-    """Leaves the client some time to act on the answer."""
-    before = screenings(relays)
-    yield
-    until(lambda: screenings(relays) > before, "the client screens the new calls")
-    time.sleep(0.2)
+@pytest.fixture
+def workers(client: Driver) -> Iterator[list[Driver]]:
+    """Three processes in the client's language."""
+    others = [language_drivers.start(client.name) for _ in range(2)]
+    yield [client, *others]
+    for one in [client, *others]:
+        one.do("close")
+    for one in others:
+        one.end()
+
+
+def test_a_node_withdraws_a_request_after_its_stay(nodes: list[Node]) -> None:
+    for node, key in zip(nodes, KEYS, strict=False):
+        redis, words = Redis(node.redis), ["wait-one", "KEY", key, "WAIT", str(LONG_MS), "STAY", "50"]
+        with slots_taken(node, [key]):
+            for command in ("BRIGADE.ACQUIRE", "BRIGADE.ACQUIREALL"):
+                assert b"".join(redis.ask(command, *words, lines=6)) == b"*5\r\n:0\r\n:0\r\n:-1\r\n$4\r\nnone\r\n$-1\r\n"
+        assert redis.ask("BRIGADE.ACQUIRE", *words[:-1], str(PATIENT_MS), lines=1)[1] == b":1\r\n"
+    for option in ("AGE", "STAY"):
+        assert Redis(nodes[0].redis).ask("BRIGADE.ACQUIRE", *words[:3], option, "-1", lines=0)[0].startswith(f"-ERR {option}: expected".encode())
 
 
 def test_a_peek_tells_the_terms_of_a_queue(nodes: list[Node]) -> None:
@@ -70,29 +84,67 @@ def test_a_peek_tells_the_terms_of_a_queue(nodes: list[Node]) -> None:
         assert Redis(nodes[0].redis).ask("BRIGADE.PEEK", *words, lines=0)[0].startswith(b"-ERR")
 
 
-def test_time_in_the_client_counts_towards_max_wait(client: Driver, relays: Relays, nodes: list[Node]) -> None:
-    key = next(KEYS)
-    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
-    with slots_taken(nodes[0], [key], "wait-brief"):
-        client.do("begin_batch", limit="wait-brief", keys=[key] * 200, wait_ms=LONG_MS)
-        assert {one["reason"] for one in client.do("end_batch")["decisions"]} == {"no_slot"}
-    assert sum(wait > 1000 for wait in waits_asked(relays)) < 100
-
-
-def test_time_in_the_client_counts_towards_the_max_wait_of_several_limits(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+def test_time_in_the_client_counts_towards_max_wait(client: Driver, nodes: list[Node]) -> None:
     """If each call got a whole max_wait at a node, they would take longer than the test's patience."""
-    def refusals() -> int:
-        return sum(b"no_slot" in one.answer for one in relays.exchanges.copy() if b"ACQUIREALL" in one.command)
-
-    key, count = next(KEYS), 2 * WIDTH * int(PATIENCE)
-    parts = [{"limit": "wait-rate", "key": key}, {"limit": "wait-brief", "key": key}]
-    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    key = next(KEYS)
+    client.do("open", nodes=addresses(nodes), timeout_ms=PATIENT_MS)
     with slots_taken(nodes[0], [key], "wait-brief"):
-        for _ in range(count):
+        client.do("begin_batch", limit="wait-brief", keys=[key] * 2 * WIDTH * int(PATIENCE), wait_ms=LONG_MS)
+        batch = client.do("end_batch")
+    assert {one["reason"] for one in batch["decisions"]} == {"no_slot"} and batch["ms"] < PATIENT_MS
+
+
+def test_time_in_the_client_counts_towards_the_max_wait_of_several_limits(client: Driver, nodes: list[Node]) -> None:
+    key = next(KEYS)
+    parts = [{"limit": "wait-rate", "key": key}, {"limit": "wait-brief", "key": key}]
+    client.do("open", nodes=addresses(nodes), timeout_ms=PATIENT_MS)
+    with slots_taken(nodes[0], [key], "wait-brief"):
+        for _ in range(2 * WIDTH * int(PATIENCE)):
             client.do("begin_all", parts=parts, wait_ms=LONG_MS)
-        until(lambda: refusals() >= count, "all are refused")
-        # A call that leaves a stalled node is refused there too, and asks the next one twice (protocol 16.3).
-        assert refusals() <= count + 2 * client.do("counts")["failovers"]
+        last = client.do("acquire_all", parts=parts, wait_ms=LONG_MS)
+    assert last["reason"] == "no_slot" and last["ms"] < PATIENT_MS
+
+
+def test_the_views_show_the_held_calls_of_all_workers(workers: list[Driver], nodes: list[Node]) -> None:
+    declare(nodes, limit := f"shown-{workers[0].name}", "per: key, rate: 1/s, burst: 1, queue: {max_wait: 10m}")
+    for worker, address in zip(workers, addresses(nodes), strict=True):
+        worker.do("open", nodes=[address], timeout_ms=PATIENT_MS)
+        worker.do("begin_batch", limit=limit, keys=["one"] * 100, wait_ms=600_000)
+    until(lambda: 200 < waiting(nodes, limit) <= 300 and min(gauges(nodes, "brigade_longest_wait_seconds", limit)) > 2, "the metrics show them")
+    until(lambda: re.search(r"\nwaiting +2\d\d requests, the longest for \d", nodes[0].cli("explain", limit)), "explain shows them")
+    exempt(nodes[0], limit, "one")
+    assert all(have_their_turn(*worker.do("end_batch")["decisions"]) for worker in workers)
+    until(lambda: waiting(nodes, limit) == 0, "none is left")
+
+
+@pytest.mark.parametrize("spread", [False, True], ids=["one owner", "spread"])
+@pytest.mark.parametrize("apart", [False, True], ids=["at one node", "at three nodes"])
+def test_hopeless_calls_of_several_workers_are_refused_at_once(workers: list[Driver], nodes: list[Node], apart: bool, spread: bool) -> None:
+    """Each worker's calls alone would fit into their wait. Together, about half do."""
+    limit = f"hopeless-{workers[0].name}-{apart}-{spread}"
+    declare(nodes, limit, f"rate: 60/m, burst: 6, spread: {str(spread).lower()}, queue: {{max_wait: 10m}}")
+    for worker, address in zip(workers, addresses(nodes) if apart else addresses(nodes)[:1] * 3, strict=True):
+        worker.do("open", nodes=[address], timeout_ms=PATIENT_MS)
+        worker.do("begin_batch", limit=limit, keys=[""] * 200, wait_ms=300_000)
+    until(lambda: all(one > 1 for one in gauges(nodes, "brigade_longest_wait_seconds", limit)[:3 if apart else 1]) and waiting(nodes, limit) < 330,
+          "the hopeless calls have left")
+    nodes[0].cli("limit", "apply", "-", stdin=f"limits: [{{name: {limit}, rate: 900/s, spread: {str(spread).lower()}, queue: {{max_wait: 10m}}}}]")
+    decisions = [one for worker in workers for one in worker.do("end_batch")["decisions"]]
+    assert sum(one["admitted"] for one in decisions) >= 295, "no call is refused that could have had its turn"
+    assert {one["reason"] for one in decisions if not one["admitted"]} == {"empty"}
+
+
+def test_max_waiting_bounds_the_calls_of_several_workers(workers: list[Driver], nodes: list[Node]) -> None:
+    declare(nodes, limit := f"full-{workers[0].name}", "rate: 50/s, burst: 1, max_pause: 10m, queue: {max_wait: 1h, max_waiting: 20}")
+    until(lambda: ask(nodes[0], {"limit": limit, "for_ms": 600_000}, "/v1/pause")[0] == 200, "the limit is paused")
+    for worker in workers:
+        worker.do("open", nodes=addresses(nodes)[:1], timeout_ms=PATIENT_MS)
+        worker.do("begin_batch", limit=limit, keys=[""] * 18, wait_ms=HOUR_MS)
+    until(lambda: gauges(nodes, "brigade_longest_wait_seconds", limit)[0] > 3, "the calls have waited for a while")
+    assert 20 <= (let_in := waiting(nodes, limit)) <= 20 + len(workers) * WIDTH  # a held call is not counted during its first try
+    nodes[0].cli("unban", limit)
+    reasons = collections.Counter(one.get("reason") or None for worker in workers for one in worker.do("end_batch")["decisions"])
+    assert reasons == {None: let_in, "queue_full": 54 - let_in}
 
 
 def test_a_declared_max_waiting_counts_held_calls(client: Driver, relays: Relays, nodes: list[Node]) -> None:
@@ -131,32 +183,11 @@ def test_a_tenants_backlog_is_not_capped_by_a_shared_limit(client: Driver, relay
         until(lambda node=node: decided(node, {"limit": shared})[0] == 429, "the shared limit is empty")
     parts = [{"limit": "wait-rate", "key": next(KEYS)}, {"limit": shared}]
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
-    with screened(relays):
-        for _ in range(3 * WIDTH):
-            client.do("begin_all", parts=parts, wait_ms=LONG_MS)
+    for _ in range(2 * WIDTH):
+        client.do("begin_all", parts=parts, wait_ms=600_000)
+    until(lambda: waiting(nodes, shared) == 2 * WIDTH, "all calls wait")
     assert client.do("acquire_all", parts=parts, wait_ms=1000)["reason"] == "empty"
     client.do("close")
-
-
-def test_tenants_without_seats_keep_their_order_in_a_shared_queue(client: Driver, relays: Relays, nodes: list[Node]) -> None:
-    shared = f"ordered-{client.name}"
-    nodes[0].cli("limit", "apply", "-", stdin=f"limits: [{{name: {shared}, rate: 40/s, burst: 1, max_pause: 1m, queue: {{max_wait: 10m}}}}]")
-    until(lambda: ask(nodes[0], {"limit": shared, "for_ms": 60_000}, "/v1/pause")[0] == 200, "the shared limit is paused")
-    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
-    # The second wave arrives only when its tenants' first calls have ended. The last two get no seat at all.
-    first, *others = [[next(KEYS) for _ in range(SEATS // 2)] for _ in range(4)]
-    waves = [first, first[:SEATS // 4], *others]
-    for wave, sent in zip(waves, [SEATS // 2, 0, SEATS, 0, 0], strict=True):
-        with contextlib.nullcontext() if sent else screened(relays):
-            for key in wave:
-                client.do("begin_all", parts=[{"limit": "wait-rate", "key": key}, {"limit": shared}], wait_ms=LONG_MS)
-            until(lambda sent=sent: len(waits_asked(relays)) >= sent, "the calls with seats are sent")
-    nodes[0].cli("unban", shared)
-    until(lambda: len(admitted_keys(relays)) == sum(map(len, waves)), "all have had their turn")
-    turns = {key: iter([turn for turn, one in enumerate(admitted_keys(relays)) if one == key]) for key in admitted_keys(relays)}
-    quartiles = [statistics.quantiles(next(turns[key]) for key in wave) for wave in waves]
-    quartiles.append(quartiles.pop(1))
-    assert all(earlier[-1] < later[0] for earlier, later in itertools.pairwise(quartiles))
 
 
 def test_tenants_with_backlogs_take_turns_at_a_shared_limit(client: Driver, relays: Relays, nodes: list[Node]) -> None:
@@ -182,28 +213,18 @@ def test_a_hopeless_call_does_not_wait_for_the_front(client: Driver, relays: Rel
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
     assert have_their_turn(client.do("acquire", **part))
     client.do("begin_batch", limit="wait-minute", keys=[part["key"]] * 30, wait_ms=wait_ms)
-    until(lambda: waits_asked(relays).count(0) >= 10, "the hopeless calls have had their last try")
+    until(lambda: len(relays.holds) >= 30 - WIDTH and waiting(nodes, "wait-minute") in (9, 10), "the hopeless calls have left")
     exempt(nodes[0], **part)
     decisions = client.do("end_batch")["decisions"]
     refusals = [one for one in decisions if not one["admitted"]]
     assert len(refusals) <= 21 and all(one["reason"] == "empty" and one["retry_after_ms"] > 450_000 for one in refusals)
 
 
-def test_a_limit_that_is_short_for_a_while_does_not_cut_the_wait_for_several(client: Driver, relays: Relays, nodes: list[Node]) -> None:
-    key = next(KEYS)
-    parts = [{"limit": "wait-never", "key": key}, {"limit": "wait-rate", "key": key}]
-    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
-    decided(nodes[0], {**parts[0], "cost": 10})
-    faults = []
-    for _ in range(WIDTH):
-        faults.append(relays.arm("late"))
-        client.do("begin_all", parts=parts, wait_ms=600_000)
-        until(faults[-1].struck.is_set, "the call keeps its seat")
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        with screened(relays):
-            held = pool.submit(client.do, "acquire_all", parts=parts, wait_ms=600_000)
-        exempt(nodes[0], "wait-never", key)
-        assert all(fault.release() for fault in faults) and have_their_turn(held.result())
+def test_a_hopeless_call_counts_towards_a_ban(client: Driver, nodes: list[Node]) -> None:
+    declare(nodes, limit := f"banning-{client.name}", "per: key, rate: 1/m, burst: 1, ban: {after: 10, within: 1h, for: 1h}, queue: {max_wait: 10m}")
+    client.do("open", nodes=addresses(nodes), timeout_ms=PATIENT_MS)
+    client.do("begin_batch", limit=limit, keys=["one"] * 30, wait_ms=600_000)
+    assert "banned" in {one.get("reason") for one in client.do("end_batch")["decisions"]}
 
 
 @pytest.mark.parametrize("costs", [[50], [1, 4]], ids=["alone", "behind another"])
@@ -214,8 +235,8 @@ def test_a_cost_above_the_burst_does_not_count_against_later_calls(client: Drive
     client.do("begin_batch", **batch, keys=[key] * WIDTH)
     until(lambda: len(waits_asked(relays)) >= WIDTH, "the first calls wait at a node")
     for held in (costs, [1, 1, 1]):
-        with screened(relays):
-            client.do("begin_batch", **batch, keys=[key] * len(held), costs=held)
+        client.do("begin_batch", **batch, keys=[key] * len(held), costs=held)
+    until(lambda: len(relays.holds) == len(costs) + 3 and waiting(nodes, "wait-minute") == WIDTH + costs.count(1) + 3, "the others wait")
     exempt(nodes[0], "wait-minute", key)
     assert have_their_turn(*client.do("end_batch")["decisions"])
 
@@ -227,57 +248,13 @@ def test_asyncio_closes_while_workers_keep_calling(relays: Relays, nodes: list[N
 
     async def run() -> None:
         workers = [asyncio.create_task(work()) for _ in range(200)]
-        await asyncio.to_thread(until, lambda: screenings(relays), "calls are held")
+        await asyncio.to_thread(until, lambda: len(waits_asked(relays)) > 200, "the workers run")
         await asyncio.wait_for(shared.close(), PATIENCE)
         assert not any(worker.done() for worker in workers)
 
     key, shared = next(KEYS), brigade.AsyncClient(relays.addresses, timeout_ms=PATIENT_MS)
     exempt(nodes[0], "wait-rate", key)
     asyncio.run(run())
-
-
-def test_asyncio_screens_again_after_all_tasks_were_cancelled(relays: Relays, nodes: list[Node]) -> None:
-    async def run() -> None:
-        async with brigade.AsyncClient(relays.addresses, timeout_ms=PATIENT_MS) as shared:
-            for cancels_at_once in (True, False):
-                calls = [asyncio.create_task(shared.acquire("wait-one", key, wait_ms=LONG_MS)) for _ in range(2 * WIDTH)]
-                await (asyncio.sleep(0) if cancels_at_once else asyncio.to_thread(until, lambda: screenings(relays), "the client screens"))
-                for task in asyncio.all_tasks() - {asyncio.current_task()}:
-                    task.cancel()
-                await asyncio.wait(calls)
-
-    with slots_taken(nodes[0], [key := next(KEYS)]):
-        asyncio.run(run())
-
-
-def test_python_screens_again_after_it_had_no_thread_left(relays: Relays, nodes: list[Node]) -> None:
-    def start(thread: threading.Thread) -> None:
-        if threading.current_thread() is threading.main_thread():
-            raise RuntimeError("can't start new thread")
-        real_start(thread)
-
-    key, real_start = next(KEYS), threading.Thread.start
-    decided(nodes[0], {"limit": "wait-one", "key": key})
-    with brigade.Client(relays.addresses, timeout_ms=PATIENT_MS) as shared, concurrent.futures.ThreadPoolExecutor(WIDTH + 1) as pool:
-        try:
-            for _ in range(WIDTH):
-                pool.submit(shared.acquire, "wait-one", key, wait_ms=LONG_MS)
-            until(lambda: len(waits_asked(relays)) >= WIDTH, "the first calls wait at a node")
-            with mock.patch.object(threading.Thread, "start", start):
-                assert not any(shared.acquire("wait-one", key, wait_ms=50).admitted for _ in range(3))
-            with screened(relays):
-                pool.submit(shared.acquire, "wait-one", key, wait_ms=LONG_MS)
-        finally:
-            exempt(nodes[0], "wait-one", key)
-
-
-def test_an_old_node_serves_all_held_calls(client: Driver, relays: Relays, nodes: list[Node]) -> None:
-    key, relays.rejects_queue = next(KEYS), True
-    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
-    with slots_taken(nodes[0], [key], "wait-ten"):
-        client.do("begin_batch", limit="wait-ten", keys=[key] * 20, wait_ms=LONG_MS)
-        until(lambda: screenings(relays), "the client asks for the terms")
-    assert have_their_turn(*client.do("end_batch")["decisions"])
 
 
 def test_a_large_batch_returns_in_order(client: Driver, nodes: list[Node]) -> None:
@@ -312,33 +289,24 @@ def test_an_admitted_call_passes_one_whose_answer_is_late(client: Driver, relays
     assert fault.release() and have_their_turn(*client.do("end_batch")["decisions"])
 
 
-@pytest.mark.parametrize("client", CANCELLING, indirect=True)
-def test_a_call_that_is_cancelled_behind_a_late_answer_is_not_billed(client: Driver, relays: Relays, nodes: list[Node]) -> None:
-    key, fault = next(KEYS), relays.arm("late")
-    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
-    client.do("begin_batch", limit="wait-bill", keys=[key], wait_ms=LONG_MS)
-    until(fault.struck.is_set, "the first call is sent")
-    is_cancelled = client.do("cancel", after_ms=40, limit="wait-bill", key=key, wait_ms=LONG_MS)["cancelled"]
-    assert fault.release() and have_their_turn(*client.do("end_batch")["decisions"])
-    client.do("close")
-    until(lambda: left(nodes[0], "wait-bill", key) == BURST - 2 + is_cancelled, "only the calls that returned are billed")
-
-
-def test_another_process_cannot_starve_a_key_without_a_seat(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+def test_another_process_cannot_starve_a_key_beside_many_others(client: Driver, nodes: list[Node]) -> None:
     def compete() -> None:
         while not ended.is_set():
-            ask(nodes[0], part)
+            if reservation := ask(nodes[0], part)[2].get("reservation"):
+                turns.append(ended.wait(0.05))
+                ask(nodes[0], {"reservation": reservation}, "/v1/settle")
 
-    keys, part, ended = [next(KEYS) for _ in range(SEATS)], {"limit": "wait-turn", "key": next(KEYS), "wait_ms": PATIENT_MS}, threading.Event()
-    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
-    with slots_taken(nodes[0], keys), concurrent.futures.ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack:
+    part, ended, turns = {"limit": "wait-one", "key": next(KEYS), "wait_ms": PATIENT_MS}, threading.Event(), []
+    stuck = [next(KEYS) for _ in range(128)]
+    client.do("open", nodes=addresses(nodes), timeout_ms=PATIENT_MS)
+    with slots_taken(nodes[0], stuck), concurrent.futures.ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack:
         stack.callback(ended.set)
-        client.do("begin_batch", limit="wait-one", keys=keys, wait_ms=LONG_MS)
-        until(lambda: len(waits_asked(relays)) >= SEATS, "all seats are taken")
-        for _ in range(2):
+        client.do("begin_batch", limit="wait-one", keys=stuck, wait_ms=LONG_MS)
+        for _ in range(4):
             pool.submit(compete)
-        until(lambda: outlook(nodes[0], "wait-turn", str(part["key"]))[1] > 1100, "the others wait")
-        assert have_their_turn(client.do("acquire", **part))
+        until(lambda: len(turns) > 4, "the others wait")
+        assert have_their_turn(client.do("acquire", **part, reserve=True))
+        client.do("settle")
     assert have_their_turn(*client.do("end_batch")["decisions"])
 
 

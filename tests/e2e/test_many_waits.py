@@ -1,6 +1,7 @@
-"""In every language, any number of calls can wait on a bounded number of connections, and the client's own shortage admits none of them."""
+"""In every language, any number of calls can wait on one connection, and the client's own shortage admits none of them."""
 
 import contextlib
+import re
 import resource
 import statistics
 from collections.abc import Iterator
@@ -16,7 +17,7 @@ from test_waiting_calls import KEYS, PATIENT_MS, WIDTH, addresses, client, nodes
 
 __all__ = ["client", "nodes", "relays"]  # fixtures
 
-SEATS = 64  # calls of one client that wait at the nodes
+OLD_WIRES = 96  # connections of one client to nodes that know no tags
 LONG_MS = 5 * PATIENT_MS
 QUEUE_FULL = {"decided": True, "admitted": False, "reason": "queue_full", "retry_after_ms": 1000}
 
@@ -46,12 +47,21 @@ def _closing(client: Driver) -> Iterator[None]:
     client.do("close")
 
 
+def gauges(nodes: list[Node], name: str, limit: str) -> list[float]:
+    return [float(found[1]) for node in nodes if (found := re.search(rf'\n{name}{{limit="{limit}"}} (\S+)', node.get("/metrics")))]
+
+
+def waiting(nodes: list[Node], limit: str) -> float:
+    return sum(gauges(nodes, "brigade_waiting_requests", limit))
+
+
 def have_their_turn(*decisions: dict[str, Any]) -> bool:
     return all(one["decided"] and one["admitted"] for one in decisions)
 
 
-def test_a_batch_beyond_the_open_files_runs_in_order_and_delays_no_other_key(client: Driver, relays: Relays, nodes: list[Node]) -> None:
-    key = next(KEYS)
+@pytest.mark.parametrize("is_old", [False, True], ids=["new node", "old node"])
+def test_a_batch_beyond_the_open_files_runs_in_order_and_delays_no_other_key(client: Driver, relays: Relays, nodes: list[Node], is_old: bool) -> None:
+    key, relays.rejects_tags = next(KEYS), is_old
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
     with open_files(client, 256):
         with slots_taken(nodes[0], [key]):
@@ -86,18 +96,31 @@ def test_more_busy_keys_than_open_files_delay_no_other_key(client: Driver, nodes
         assert have_their_turn(*client.do("end_batch")["decisions"])
 
 
+def test_old_nodes_get_a_bounded_number_of_connections(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    keys, relays.rejects_tags = [next(KEYS) for _ in range(OLD_WIRES + 30)], True
+    client.do("open", nodes=relays.addresses[:1], timeout_ms=1000)
+    with slots_taken(nodes[0], keys):
+        client.do("begin_batch", limit="wait-one", keys=keys, wait_ms=LONG_MS)
+        until(lambda: len(waits_asked(relays)) >= OLD_WIRES, "all connections are taken")
+        assert client.do("acquire", limit="wait-rate", key=next(KEYS), wait_ms=100).items() >= QUEUE_FULL.items()
+        assert len(waits_asked(relays)) <= OLD_WIRES + client.do("counts")["failovers"]
+    assert have_their_turn(*client.do("end_batch")["decisions"]) and not relays.holds
+
+
 @pytest.mark.parametrize("client", CANCELLING, indirect=True)
-def test_calls_without_a_connection_can_be_cancelled_or_closed(client: Driver, relays: Relays, nodes: list[Node]) -> None:
-    *keys, last = [next(KEYS) for _ in range(SEATS + 10)]
+@pytest.mark.parametrize("is_old", [False, True], ids=["new node", "old node"])
+def test_sent_and_held_calls_can_be_cancelled_or_closed(client: Driver, relays: Relays, nodes: list[Node], is_old: bool) -> None:
+    busy, quiet, relays.rejects_tags = next(KEYS), next(KEYS), is_old
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS, undecided="admit")
-    with slots_taken(nodes[0], [*keys, last]):
-        client.do("begin_batch", limit="wait-one", keys=keys * 2, wait_ms=LONG_MS)
-        until(lambda: len(waits_asked(relays)) >= SEATS, "all seats are taken")
-        for key in (keys[0], last):
-            assert client.do("cancel", after_ms=200, limit="wait-one", key=key, cost=777, wait_ms=LONG_MS)["cancelled"]
+    with slots_taken(nodes[0], [busy, quiet]):
+        client.do("begin_batch", limit="wait-one", keys=[busy] * 10, wait_ms=LONG_MS)
+        until(lambda: waiting(nodes, "wait-one") == (WIDTH if is_old else 10), "the calls wait")
+        for key in (busy, quiet):
+            assert client.do("cancel", after_ms=200, limit="wait-one", key=key, wait_ms=LONG_MS)["cancelled"]
+        until(lambda: waiting(nodes, "wait-one") == (WIDTH if is_old else 10), "only the cancelled calls have left")
         client.do("close")
         assert {(one["decided"], one["admitted"]) for one in client.do("end_batch")["decisions"]} == {(False, False)}
-    assert all(last.encode() in words and b"STAY" in words for words in map(bytes.split, relays.commands) if {b"BRIGADE.ACQUIRE", b"777"} <= {*words[::2]})
+        until(lambda: waiting(nodes, "wait-one") == 0, "all have left")
 
 
 def test_a_wait_that_ends_in_the_client_is_refused(client: Driver, relays: Relays, nodes: list[Node]) -> None:

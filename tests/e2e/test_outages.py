@@ -64,6 +64,43 @@ def test_a_local_rate_does_not_apply_while_nodes_decide(client: Driver, nodes: l
     assert all(client.do("acquire", limit="wait-rate", key=key)["admitted"] for _ in range(3))
 
 
+@pytest.mark.parametrize(("rates", "sizes"), [({"plans": "2/d"}, [2, 10, 1, 2]), ({"*": "50%"}, [4, 20, 2, 4])], ids=["a rate", "a percentage"])
+def test_a_key_keeps_its_terms_in_an_outage(client: Driver, relays: Relays, nodes: list[Node], rates: dict[str, str], sizes: list[int]) -> None:
+    def passes(key: str) -> int:
+        return sum(client.do("acquire_all", parts=[{"limit": "plans", "key": key}])["admitted"] for _ in range(25))
+
+    nodes[0].cli("limit", "apply", "-", stdin="""limits:
+      - {name: plans, per: key, rate: 8/d, plans: {gold: {rate: 40/d}, trial: {rate: 4/d}}, keys: {acme: gold, new: trial}}""")
+    nodes[0].cli("override", "set", "plans", "--key", "staff", "--exempt", "--reason", "test")
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS, undecided="refuse", local_rates=rates)
+    for key in ("ann", "acme", "new", "staff"):
+        until(lambda key=key: client.do("acquire", limit="plans", key=key).get("decided"), "a node tells the terms")
+    client.do("each", limit="plans", keys=[next(KEYS) for _ in range(50)], workers=1)
+    relays.is_down = True
+    assert [passes(key) for key in ("ann", "acme", "new", "unseen", "staff")] == [*sizes, 25]
+    assert not client.do("acquire", limit="never asked")["admitted"], "a percentage needs the terms first"
+
+
+def test_an_old_node_tells_no_terms(client: Driver, relays: Relays) -> None:
+    relays.rejects_tags = True
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS, local_rates={"wait-rate": "1/d"})
+    assert client.do("acquire", limit="wait-rate", key="first")["decided"]
+    relays.is_down = True
+    assert [client.do("acquire", limit="wait-rate", key="first")["admitted"] for _ in range(2)] == [True, False]
+
+
+@pytest.mark.parametrize("is_silent", [False, True], ids=["closed ports", "silent nodes"])
+def test_waiting_calls_take_turns_at_the_local_rate(client: Driver, is_silent: bool) -> None:
+    with socket.create_server((HOST, 0)) as silent:
+        client.do("open", nodes=[f"{HOST}:{silent.getsockname()[1]}"] if is_silent else NOWHERE, undecided="refuse", local_rates={"api": "10/s"})
+        begun = time.monotonic()
+        client.do("begin_batch", limit="api", keys=["any"] * 40, wait_ms=5 * PATIENT_MS)
+        batch = client.do("end_batch")
+    assert {(one["decided"], one["admitted"], one["source"]) for one in batch["decisions"]} == {(False, True, "client")}
+    assert 3 <= time.monotonic() - begun < PATIENT_MS / 1000
+    assert client.name not in ("asyncio", "node") or batch["order"] == sorted(batch["order"])
+
+
 def test_a_call_is_billed_by_its_own_undecided(client: Driver, relays: Relays, nodes: list[Node]) -> None:
     part = {"limit": "wait-bill", "key": next(KEYS)}
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)

@@ -154,7 +154,7 @@ def test_waiting_calls_leave_other_calls_and_a_healthy_node_alone(client: Driver
     client.do("begin_waiting", requests=20, limit="wait-slots", key=key, wait_ms=4500)
     assert client.do("each", limit="wait-rate", keys=[next(KEYS)] * 40, workers=4)["nodes"] == {node: 40}
     assert [(one["decided"], one["admitted"], one["node"]) for one in client.do("end_waiting")["decisions"]] == [(True, False, node)] * 20
-    assert (len(waits_asked(relays)), client.do("counts")["failovers"]) == (20, 0)
+    assert WIDTH <= len(waits_asked(relays)) <= 20 and client.do("counts")["failovers"] == 0
 
 
 @pytest.mark.parametrize(("client", "ending"), [*((name, "close") for name in DRIVERS if name != "python"),

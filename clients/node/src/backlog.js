@@ -23,8 +23,6 @@ const JOB_BYTES = 512; // besides a key and an id
 // An acquire as it is sent to one node. Its random name is its CALL if `isNamed`, and its SLOT if `namesSlot`.
 class Attempt {
   name = randomUUID();
-  /** @type {(string | number)[] | undefined} WAITED, and the options that came with it */
-  waited;
   isClaimed = false; // the program has shown that it serves the call
   /** @type {any} undefined: it may still come */
   answer;

@@ -5,7 +5,8 @@ const {addressKey} = require('./addresses');
 const {ARRIVAL} = require('./arrivals');
 const {Attempt} = require('./backlog');
 const {Call, OVERLOADED, RefusedError} = require('./calls');
-const {LEFT, Node, OLD_NODE_MS, SETTLING_MS} = require('./connection');
+const {WATCHING_MS} = require('./channel');
+const {LEFT, LEFT_ALONE_MS, Node, OLD_NODE_MS, SETTLING_MS} = require('./connection');
 const {costWord} = require('./costs');
 const {Courier} = require('./courier');
 const {endpoints} = require('./endpoints');
@@ -22,14 +23,12 @@ const {CALL_OFF, REFUNDABLE} = require('./route_limits');
 const {Routes} = require('./routes');
 const {Stop} = require('./stops');
 const {Undecided, checkChoice} = require('./undecided');
-const {DECIDING_MS, LEFT_ALONE_MS, LINGERING_MS, NO_ROOM, QUEUE_RETRY_MS, WATCHING_MS, waitedWords, withFullQueueRefused} = require('./waiting');
-const {Waits} = require('./waits');
+const {Waits, fullQueue} = require('./waits');
 const {RareWarning} = require('./warnings');
 
 const CHARGING_MS = 2000; // for a cost that was used already
 const UNANSWERED_MS = 30_000; // after which a handler whose visitor has left is taken to answer no more
-const UNSENT = {decided: true, admitted: false, remaining: 0, retryAfterMs: QUEUE_RETRY_MS, resetAfterMs: -1, source: 'none',
-  reservation: null, node: null, repeated: false};
+const DECIDING_MS = 60_000; // before its end, in which a request that has waited can have taken its tokens
 
 // The caller's mistake, which every node would answer alike: no such limit, a key that is missing, a wrong token.
 // `code` is the first word of the node's answer.
@@ -51,7 +50,7 @@ class Client {
   #undecided;
   #toldOfCost = false;
   #shortage = new RareWarning();
-  #waits = new Waits(this, (request, attempts) => this.#askOwner(request, attempts));
+  #waits;
   #lacksAllUntil = 0; // a node does not know BRIGADE.ACQUIREALL
   #reports = new Reports((address, words) => this.#report(address, words));
 
@@ -62,7 +61,8 @@ class Client {
   // `routeKeys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek() ask why a
   // request was refused; nodes of earlier releases reject that. `overloadStatuses`: the HTTP statuses that tell an adaptive
   // limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed.
-  // `localRates`: by limit, a rate such as '100/m' that holds for each key in this process when no node decides.
+  // `localRates`: by limit, a rate such as '100/m' that holds for each key in this process when no node decides. Or
+  // {'*': '50%'}: that part of what the nodes allow, for every limit.
   constructor(nodes, {timeoutMs = 80, undecided, token, tls, routeKeys = true, reasons = false,
     overloadStatuses = OVERLOADED, fallback, localRates} = {}) {
     this.#localRates = new LocalRates(localRates ?? {});
@@ -74,7 +74,8 @@ class Client {
     this.timeoutMs = timeoutMs;
     this.overloadStatuses = [...overloadStatuses];
     this.admitUndecided = undecided !== 'refuse';
-    this.connecting = {token, tls};
+    this.connecting = {token: token || undefined, tls};
+    this.#waits = new Waits(this, this.#undecided, (request, attempts) => this.#askOwner(request, attempts));
     // Decisions that no node took; requests that one node did not answer, or could not decide; settlements, and
     // reports of undecided calls, that no node took.
     this.counts = {undecided: 0, failovers: 0, unsettled: 0};
@@ -279,8 +280,8 @@ class Client {
   // settlement.
   async #decide(request, read, showsSlot = false) {
     const {node, answer, attempt, decision: own, results} = await this.#find(request);
-    if (!node) return results[0] ?? own;
-    const decision = read(answer, node.address, request.parts?.[0].cost, request.arrival);
+    if (!answer) return results[0] ?? own;
+    const decision = read(answer, node?.address ?? null, request.parts?.[0].cost, request.arrival);
     this.#limits.note(request.limit, decision, showsSlot);
     if (decision.admitted) this.#keep(attempt, answer, 0, decision);
     return decision;
@@ -305,9 +306,9 @@ class Client {
     const {limit, key} = parts.find((one) => one.key.length > 0) ?? parts[0]; // its owner is asked
     const arrival = requests.find((one) => one[ARRIVAL])?.[ARRIVAL];
     const found = await this.#find({words, timeoutMs: this.timeoutMs, limit, key, once, holds, parts, arrival, ...asked});
-    if (!found.node) return ownDecisions(found);
+    if (!found.answer) return ownDecisions(found);
     const [admitted, retryAfterMs, refusedBy, reason, each, policy, state] = found.answer;
-    const results = each.map((one, i) => acquired(one, found.node.address, parts[i].cost, arrival));
+    const results = each.map((one, i) => acquired(one, found.node?.address ?? null, parts[i].cost, arrival));
     if (admitted) results.forEach((one, i) => this.#limits.note(parts[i].limit, one, !parts[i].reserve));
     if (admitted) results.forEach((one, i) => this.#keep(found.attempt, found.answer, i, one));
     const headers = policy ? {'RateLimit-Policy': policy, 'RateLimit': state} : {};
@@ -329,12 +330,8 @@ class Client {
     if (signal || waitMs > 0) request.stop = new Stop(signal);
     try {
       const found = await (waitMs > 0 ? this.#waits.decide(request, attempts) : this.#askOwner(request, attempts));
-      if (found?.node) return found;
-      if (found === NO_ROOM && !request.stop?.isStopped && !parts[0].charge) {
-        const {limit = parts[0].limit, reason = 'queue_full'} = request.obstacle ?? {};
-        const results = parts.map((part) => ({...UNSENT, ...(part.limit === limit && {reason})}));
-        return {decision: {...UNSENT, reason}, results, refusedBy: limit};
-      }
+      if (found?.node && parts) this.#localRates.learn(parts, found.answer);
+      if (found?.node || (found && !request.stop.isStopped && !parts[0].charge && attempts.length === 0)) return found;
       return this.#undecided.decide(request, attempts, waitMs > 0 ? performance.now() : begun);
     } finally {
       request.stop?.release();
@@ -342,18 +339,18 @@ class Client {
     }
   }
 
-  // Asks each node once at most, the owner first. NO_ROOM: a call that waits was not sent, for lack of a socket.
+  // Asks each node once at most, the owner first. A call that waits is refused without a node if it finds no socket.
   async #askOwner(request, attempts) {
     const now = performance.now();
-    const owner = request.lineNode ?? this.#routes?.owner(request.limit, request.key, now);
-    const nodes = this.#awake(this.#inOrder(now, owner, !request.waits), request.waits ? Infinity : request.timeoutMs);
+    const owner = request.waits?.line.keptNode ?? this.#routes?.owner(request.limit, request.key, now);
+    const nodes = this.#awake(this.#inOrder(now, owner, !request.waits), request.waits ? (request.waits.hasRate ? 0 : Infinity) : request.timeoutMs);
     if (nodes.length === 0) return nextTurn(); // a loop of calls must not starve the probes
     const failures = request.failures = [];
     const found = await this.#ask(nodes, request, owner, attempts);
     if (found) this.#routes?.decided(request.limit);
     if (found || !failures.includes(SHORTAGE) || failures.some(mayHaveArrived)) return found;
     this.#shortage.say(`${SHORTAGE.cause}, so calls may be undecided, or refused if they wait: raise its limit of open files`);
-    return request.waits ? NO_ROOM : undefined;
+    return request.waits ? {answer: fullQueue(request)} : undefined;
   }
 
   // Leaves out the nodes that stay silent. Whoever has a long timeout wants all asked.
@@ -377,20 +374,16 @@ class Client {
       const batch = i > 0 || limit === undefined ? undefined : node === owner ? `to owner ${limit}` : limit;
       const now = performance.now();
       // Any limit may have got slots since the last call.
-      const attempt = parts && new Attempt(parts, now, node.unnamedUntil <= now, request.once && !parts[0].charge && node.oldUntil <= now);
-      if (attempt && node.unroutedUntil <= now) attempt.arrival = request.arrival;
+      const attempt = parts && new Attempt(parts, now, node.knows('CALL'), request.once && !parts[0].charge && node.knows('SLOT'));
+      if (attempt && node.knows('ROUTE')) attempt.arrival = request.arrival;
       if (attempt?.arrival && !node.isFallback && this.nodes[1]?.isFallback) node.isOwn = true;
-      if (waits) request.line.node = node.isFallback ? undefined : node;
-      if (waits && node.unwaitedUntil <= now) attempt.waited = waitedWords(request, now);
       const {left} = budget;
-      const told = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
-      request.onSent?.(); // also if that has failed
-      const answer = waits ? withFullQueueRefused(told, request) : told;
+      const answer = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
       if (waits) attempt.sent = Math.max(now, performance.now() - DECIDING_MS);
       const mayBeCharged = mayHaveArrived(answer);
       if (attempt && mayBeCharged) attempts.push(attempt);
       if (attempt && answer instanceof Failure) attempt.answer = answer;
-      if (waits && answer.sent !== false && answer.code !== 'ERR') request.queuedAt ??= now;
+      if (waits && answer.sent !== false && answer.code !== 'ERR') waits.queuedAt ??= now;
       if (stop?.isStopped && answer instanceof Silence) break; // that is not the node's fault
       if (answer instanceof Silence || answer instanceof Failure) request.failures?.push(answer);
       if (answer.isTimeout) node.outage.noteTimeout(now);
@@ -404,7 +397,7 @@ class Client {
       }
       if (answer instanceof Silence || answer.code === 'UNAVAILABLE') {
         const isFar = answer instanceof Silence && node.isFallback && i > 0; // the nodes before it may have left too little time
-        const hasWaited = waits && answer.sent && !answer.closed; // its Watch judges the node
+        const hasWaited = waits && answer.sent && !answer.closed; // its Channel judges the node
         const moves = answer.moves && !(node.isOwn && answer.lacksRights); // it can still shed load
         if (!isFar && !hasWaited) node.noteFailure(answer instanceof Silence ? answer.closed : moves);
         if (moves && nodes.filter((one) => one.isFallback === node.isFallback).length === 1) nodes.splice(i + 1, 0, node);
@@ -424,7 +417,7 @@ class Client {
       this.counts.failovers++;
       if (waits) {
         if (budget.left <= 0 || stop.isStopped) break;
-        if (attempts.length > 0) request.lingersUntil = performance.now() + LINGERING_MS;
+        if (attempts.length > 0) waits.replacedAt = performance.now();
         for (const one of attempts.splice(0)) this.#courier.change((backlog, at) => backlog.replace(one, at));
       } else if (request.once && mayBeCharged) {
         const mayGoOn = answer.closed && budget.left > 0 && i + 1 < nodes.length && !(parts?.length > 1);
@@ -438,31 +431,35 @@ class Client {
 
   // Takes its time out of `budget`. The route of the limit is fetched on the way when it is due.
   async #try(node, request, {budget, hasNext, batch, attempt}) {
-    const {limit, waitMs = 0, waitMaxMs = Infinity, once, holds, stop} = request;
+    const {limit, once, holds, stop, waits} = request;
     const waiting = Math.max(0, budget.left - request.timeoutMs);
     const patience = (budget.left - waiting) / (hasNext ? 2 : 1);
-    const greeting = Math.min(waiting / 4, WATCHING_MS); // many calls that wait may open their connections at once
     const words = [...request.words];
     if (attempt?.namesSlot) words.push('SLOT', attempt.name);
     if (attempt?.isNamed) words.push('CALL', attempt.name);
     if (attempt?.arrival) words.push(...attempt.arrival.words);
-    if (attempt?.waited) words.push(...attempt.waited);
-    const command = (ms) => encode(waitMs || request.waits ? [...words, 'WAIT', Math.floor(Math.min(Math.max(0, ms), waitMaxMs))] : words);
-    let bytes = request.hasAges ? command : command(waiting); // may throw: then no connection waits for an answer
-    const choose = () => node.connection(this.connecting, patience, waitMs > 0, batch);
-    let connection = choose();
+    if (attempt && this.#localRates.needsTerms(request.parts) && node.knows('TERMS')) words.push('TERMS');
+    const late = attempt && {holds, serves: () => this.#undecided.serves(request), hear: (answer) => this.#hear(node, attempt, answer),
+      isServed: () => this.#undecided.surelyServes(request) || attempt.isClaimed};
+    const choose = () => node.connection(this.connecting, patience, batch);
     let begun = performance.now();
-    let spent = 0;
+    if (waits) {
+      const greeting = Math.max(patience, Math.min(waiting / 4, WATCHING_MS));
+      this.#fetchRoute(node, limit, () => node.connection(this.connecting, greeting), greeting);
+      const answer = await this.#waits.exchange(node, request, {words, late, patience: greeting});
+      budget.left -= Math.min(performance.now() - begun, answer.sent === false ? greeting : Infinity);
+      return answer;
+    }
+    const bytes = request.hasAges ? () => encode(words) : encode(words); // may throw: then no connection waits for an answer
+    let connection = choose();
     const {isIdle} = connection;
     // After a rejected token, the node would decide the request as an anonymous one.
-    if (isIdle || (connection.isNew && (once || attempt) && (hasNext || waitMs > 0 || node.failedUntil > 0 || this.connecting.token || node.password))) {
-      const pinging = Math.max(isIdle ? (budget.left - waiting) / 2 : patience, greeting);
+    if (isIdle || (connection.isNew && (once || attempt) && (hasNext || node.failedUntil > 0 || this.connecting.token || node.password))) {
+      const pinging = isIdle ? budget.left / 2 : patience;
       const pinged = connection.ping(pinging, holds ? '' : bytes, stop);
       const {clock} = connection;
       const pong = await pinged;
-      const took = Math.min(connection.clock - clock, pinging);
-      budget.left -= took;
-      if (waitMs > 0) [spent, bytes] = [Math.min(took, waiting), command(waiting - took)];
+      budget.left -= Math.min(connection.clock - clock, pinging);
       if (pong instanceof Failure || pong === LEFT || pong === SHORTAGE) return pong;
       if (stop?.isStopped) return new Silence(false, false);
       if (pong instanceof Silence) {
@@ -470,31 +467,28 @@ class Client {
         if (isIdle) for (const one of this.nodes) one.closeIdle();
         return Object.assign(new Silence(false, pong.closed, pong.cause), {moves: isIdle}); // a new connection may work
       }
-      if (!connection.isFree || waitMs > 0) connection = choose();
+      if (!connection.isFree) connection = choose();
       begun = performance.now();
     }
-    if (!node.isFallback && this.#routes?.beginQuery(limit, node, begun)) {
-      connection.ask(encode(['CLIENT', 'ROUTE', limit]), patience)
-        .then((reply) => reply instanceof Silence || this.#routes.learn(limit, node, reply));
-    }
-    const ms = once ? budget.left : waiting - spent + patience;
-    const watch = waitMs > 0 && this.nodes.length > 1 ? node.watch : undefined;
-    const late = attempt && {holds, serves: () => this.#undecided.serves(request), hear: (answer) => this.#hear(node, attempt, answer),
-      isServed: () => (this.#undecided.surelyServes(request) || attempt.isClaimed) && !watch?.hasLost(begun),
-      waits: waitMs > 0, isLost: watch && (() => watch.poll(begun, this.connecting))};
-    request.onSent?.();
+    this.#fetchRoute(node, limit, () => connection, patience);
+    const ms = once ? budget.left : patience;
     const answer = await connection.ask(bytes, ms, late, stop);
     budget.left -= Math.min(performance.now() - begun, ms); // more is the time of a program that was busy
     return answer;
+  }
+
+  #fetchRoute(node, limit, choose, ms) {
+    if (node.isFallback || !this.#routes?.beginQuery(limit, node, performance.now())) return;
+    choose().ask(encode(['CLIENT', 'ROUTE', limit]), ms).then((reply) => reply instanceof Silence || this.#routes.learn(limit, node, reply));
   }
 
   // Whether the node refuses connections, and the limit is still spread: then the node has forwarded nothing.
   async #shareHasCrashed(limit, node, other, budget) {
     if (!this.#limits.isSpread(limit)) return false;
     const [begun, ms] = [performance.now(), budget.left / 3];
-    const pong = await node.connection(this.connecting, ms, false, undefined, true).ping(ms);
+    const pong = await node.connection(this.connecting, ms, undefined, true).ping(ms);
     if (!(pong instanceof Silence && pong.closed)) return false;
-    const peeked = await other.connection(this.connecting, ms, false).ask(encode(['BRIGADE.PEEK', limit, 'COST', 0]), ms);
+    const peeked = await other.connection(this.connecting, ms).ask(encode(['BRIGADE.PEEK', limit, 'COST', 0]), ms);
     budget.left -= Math.min(performance.now() - begun, 2 * ms);
     return Array.isArray(peeked) && peeked[3] === 'local';
   }

@@ -5,7 +5,6 @@ const tls = require('node:tls');
 const {Outage} = require('./outage');
 const {Failure, SHORTAGE, Silence, decode, encode} = require('./resp');
 const {isShortage} = require('./shortage');
-const {LEFT_ALONE_MS, WATCHING_MS, Watch} = require('./waiting');
 
 // To one node. Requests share them when there are more: a thousand at once must not open a thousand.
 const CONNECTIONS_MAX = 16;
@@ -16,20 +15,25 @@ const OPENING_MS = 5000; // for which a connection goes on opening, for later ca
 const LISTENING_MS = 600_000; // for which a connection is kept for a late answer: as long as a reservation can be settled
 const SETTLING_MS = 2000; // for which such an answer may delay the end of the program
 const CLAIMING_MS = 50; // in which a program can show that it serves an undecided call, before its request is withdrawn
-const OLD_NODE_MS = 60_000; // for which a node that rejected the option CALL, SLOT, ROUTE or WAITED, or BRIGADE.ACQUIREALL, is asked without it
-const SHARING_MS = 5000; // after a shortage, in which requests share the open connections, and waits leave one to settlements
+const OLD_NODE_MS = 60_000; // for which a node that rejected a newer option, or BRIGADE.ACQUIREALL, is asked without it
+const SHARING_MS = 5000; // after a shortage, in which requests share the open connections
 const GRACE_MS = 1000; // for which a server's own node may decide nothing before it counts as failed
+const LEFT_ALONE_MS = 2000; // for which a node that failed is asked last
 const PING = encode(['PING']);
 const REMOTE = encode(['CLIENT', 'REMOTE']); // this server is not the one beside the node; the error of an earlier release does no harm
 
 const LEFT = new Silence(true, false, 'the client was closed');
+
+function openSocket({host, port, isSealed}, trust, onOpen) {
+  const to = {host, port, noDelay: true};
+  return (trust || isSealed ? tls.connect({...trust, ...to}, onOpen) : net.connect(to, onOpen)).unref();
+}
 
 class Connection {
   #unsent = []; // requests of this turn of the event loop
   #timer; // undefined: the clock stands still, since nothing is awaited
   #clock = 0; // milliseconds in which answers could be read
   #tickedAt = 0;
-  #stepMs = STEP_MS; // longer while a request waits for tokens: thousands may
   #opening; // the timer that ends it unless it opens
   #hasAdvanced = false; // its opening, since the last tick
   #openedAt;
@@ -37,19 +41,15 @@ class Connection {
 
   constructor(node, {token, tls: trust}, connectingMs) {
     this.pending = []; // requests in the order of their answers
-    this.alone = false; // one that may wait for long: answers keep their order, others would wait for it
     this.batch = undefined; // what its unsent requests have in common, see Node.connection()
     this.isOpen = false;
     this.closed = false;
     this.data = null;
     this.refused = null; // the answer to a wrong token
     this.leaves = false; // its node is drained or full, or nobody waits for its answers
-    const to = {host: node.host, port: node.port, noDelay: true};
-    const isSealed = trust || node.isSealed;
-    this.socket = isSealed ? tls.connect({...trust, ...to}) : net.connect(to);
     const begun = performance.now();
     this.#opening = setTimeout(() => this.close(), Math.max(OPENING_MS, connectingMs)).unref();
-    this.socket.unref().on(isSealed ? 'secureConnect' : 'connect', () => {
+    this.socket = openSocket(node, trust, () => {
       node.openingMs = performance.now() - begun;
       this.#open(token || node.password, node.isFallback);
     });
@@ -121,7 +121,6 @@ class Connection {
   // The answer, or a Silence. All requests of one turn of the event loop are written together. An acquire has `late`:
   // {hear, holds, serves, isServed}. hear() gets the answer if nobody waits for it any more, or a Silence if it is lost. `holds`: that
   // answer may call for a settlement. serves(): the call is let in if no answer comes. isServed(): the program goes on with it.
-  // If it waits for tokens, it also has `waits`, and perhaps isLost(): its node has stopped answering.
   // `bytes` may be a function, which is called when they are written. `stop` can end the wait for the answer.
   ask(bytes, ms, late, stop) {
     return new Promise((resolve) => {
@@ -129,22 +128,14 @@ class Connection {
       if (this.pending.length === 0 || this.pending[0].isProbe) this.socket.ref();
       const request = {resolve, answered: false, until: this.#deadline(ms), late, bytes};
       this.pending.push(request);
-      if (stop) stop.interrupt = () => this.#cancel(request);
+      if (stop) stop.interrupt = () => this.#end(request, new Silence(this.isOpen, false));
       if (this.isOpen ? this.#unsent.push(bytes) === 1 : this.batch !== undefined) setImmediate(() => this.#flush());
     });
   }
 
-  #cancel(request) {
-    if (request.answered) return;
-    this.#end(request, new Silence(this.isOpen, false));
-    if (!this.alone) return; // the next tick is near
-    clearTimeout(this.#timer);
-    this.#tick();
-  }
-
   // Whether it may be asked more: an answer that is late holds up those behind it.
   get isFree() {
-    return !this.closed && !this.alone && !this.refused && !this.leaves && !this.pending[0]?.answered;
+    return !this.closed && !this.refused && !this.leaves && !this.pending[0]?.answered;
   }
 
   // `cause`: how the other side has refused or closed it.
@@ -172,7 +163,6 @@ class Connection {
     for (const request of this.pending) this.#end(request, LEFT);
     this.leaves = true;
     this.#flush();
-    if (this.alone) this.socket.end();
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.close(), SETTLING_MS);
   }
@@ -199,34 +189,31 @@ class Connection {
   // not read the answers, and must not take its nodes for dead. Each stage of opening takes it a turn, which does not count.
   #tick() {
     const now = performance.now();
-    if (!(this.#hasAdvanced && now - this.#tickedAt > 2 * STEP_MS)) this.#clock += Math.min(now - this.#tickedAt, this.#stepMs);
+    if (!(this.#hasAdvanced && now - this.#tickedAt > 2 * STEP_MS)) this.#clock += Math.min(now - this.#tickedAt, STEP_MS);
     this.#hasAdvanced = false;
     this.#tickedAt = now;
     let next = Infinity;
     for (const request of this.pending) {
-      if (request.until <= this.#clock || request.late?.isLost?.()) this.#end(request, new Silence(this.isOpen, false));
+      if (request.until <= this.#clock) this.#end(request, new Silence(this.isOpen, false));
       else next = Math.min(next, request.until);
     }
     if (!this.isOpen) this.pending = this.pending.filter(({answered}) => !answered); // they are never sent
-    if (this.pending.length === 0) this.#rest();
+    if (this.pending.length === 0) this.socket.unref();
     if (this.pending.length > 0 && this.pending.every(({answered}) => answered)) return this.#abandon();
-    const waits = this.isOpen && this.pending[0]?.late?.waits;
-    this.#stepMs = waits ? Math.max(STEP_MS, Math.min((next - this.#clock) / 8, WATCHING_MS)) : STEP_MS;
-    const wait = Math.min(next - this.#clock, this.#stepMs);
+    const wait = Math.min(next - this.#clock, STEP_MS);
     this.#timer = this.pending.length > 0 ? setTimeout(() => this.#tick(), Math.ceil(wait)) : undefined;
     this.#restIfProbing();
   }
 
   // Nobody waits for the answers that are still to come. Ending the sending side makes the node withdraw what it has not
-  // decided, so a call that is served forbids it. Some proxies then drop its answers, so it is done only if they hold nothing,
-  // or may take long.
+  // decided, so a call that is served forbids it. Some proxies then drop its answers, so it is done only if they hold nothing.
   #abandon() {
     const acquires = this.pending.filter(({late}) => late);
     if (acquires.length === 0) return this.close();
     const holds = acquires.some(({late}) => late.holds);
     this.leaves = true;
     this.#flush();
-    if (!holds || this.alone) {
+    if (!holds) {
       const withdraw = () => this.closed || acquires.some(({late}) => late.isServed()) || this.socket.end();
       if (acquires.some(({late}) => late.serves())) setTimeout(withdraw, CLAIMING_MS).unref();
       else withdraw();
@@ -255,17 +242,8 @@ class Connection {
     this.data = at < this.data.length ? this.data.subarray(at) : null;
     if (this.pending.length === 0) {
       if (this.refused || this.leaves) return this.close(); // the node may know the token by the next request
-      this.#rest();
+      this.socket.unref(); // an idle connection keeps no program from ending
     }
-  }
-
-  #rest() {
-    if (this.#stepMs > STEP_MS) {
-      clearTimeout(this.#timer);
-      [this.#timer, this.#stepMs] = [undefined, STEP_MS];
-    }
-    this.alone = false;
-    this.socket.unref(); // an idle connection keeps no program from ending
   }
 
   #end(request, answer) {
@@ -276,6 +254,7 @@ class Connection {
 
 class Node {
   #remote;
+  #rejectsUntil = new Map(); // by option, which its release does not know
   #password; // private, so that printing a client does not show it
 
   constructor(endpoint, isFallback = false) {
@@ -293,13 +272,8 @@ class Node {
     this.trouble = ''; // why it last gave no decision
     this.id = ''; // this and idExpires are kept by Routes
     this.idExpires = 0;
-    this.oldUntil = 0; // its release does not know the option SLOT
-    this.unnamedUntil = 0; // nor CALL
-    this.unroutedUntil = 0; // nor ROUTE
-    this.unwaitedUntil = 0; // nor WAITED
     this.shortUntil = 0; // this process could open no socket
     this.openingMs = 0; // that its latest connection took
-    this.watch = new Watch(this);
     this.outage = new Outage(this);
     this.connections = [];
   }
@@ -325,48 +299,38 @@ class Node {
     if (isGone || !this.isOwn || now - this.lateSince >= GRACE_MS) this.failedUntil = now + LEFT_ALONE_MS;
   }
 
+  knows(option) {
+    return !this.#rejectsUntil.has(option) || this.#rejectsUntil.get(option) <= performance.now();
+  }
+
   // Returns whether it has rejected an option of the attempt that its release does not know.
   learnRelease(attempt, answer) {
-    const until = performance.now() + OLD_NODE_MS;
-    if (attempt.arrival && answer.text?.startsWith("ERR unknown option 'ROUTE'")) {
-      this.unroutedUntil = until;
-      return true;
-    }
-    if (attempt.waited && answer.text?.startsWith("ERR unknown option 'WAITED'")) {
-      this.unwaitedUntil = until;
-      return true;
-    }
-    if (attempt.namesSlot && answer.text?.startsWith("ERR unknown option 'SLOT'")) this.oldUntil = until;
-    else if (!(attempt.isNamed && answer.text?.startsWith("ERR unknown option 'CALL'"))) return false;
-    this.unnamedUntil = until;
-    attempt.isNamed = false;
+    const [, option] = /^ERR unknown option '(SLOT|CALL|ROUTE|WAITED|TERMS)'/.exec(answer.text) ?? [];
+    if (!option) return false;
+    for (const one of option === 'SLOT' ? ['SLOT', 'CALL'] : [option]) this.#rejectsUntil.set(one, performance.now() + OLD_NODE_MS); // CALL is newer
+    attempt.isNamed &&= this.knows('CALL');
     return true;
   }
 
-  // `alone`: for a request that may wait for long. Requests with the same `batch` in one turn of the event loop share a
-  // connection and a write. Answers keep their order, so these must be requests that take about equally long.
-  connection(options, connectingMs, alone, batch, fresh = false) {
-    const shared = batch !== undefined && !alone && this.connections.find((one) => one.batch === batch && one.isFree);
+  // Requests with the same `batch` in one turn of the event loop share a connection and a write.
+  // Answers keep their order, so these must be requests that take about equally long.
+  connection(options, connectingMs, batch, fresh = false) {
+    const shared = batch !== undefined && this.connections.find((one) => one.batch === batch && one.isFree);
     if (shared) return shared;
     const [first] = this.connections;
-    if (this.connections.length <= CONNECTIONS_MAX && !alone && !fresh && first?.isOpen && first.isFree && first.pending.length === 0) {
+    if (this.connections.length <= CONNECTIONS_MAX && !fresh && first?.isOpen && first.isFree && first.pending.length === 0) {
       first.batch = batch;
       return first;
     }
     this.connections = this.connections.filter(({closed}) => !closed);
     const free = this.connections.filter(({isFree}) => isFree);
-    const idle = free.filter(({pending}) => pending.length === 0);
-    for (const surplus of idle.slice(CONNECTIONS_MAX)) surplus.close(); // left by requests that waited
     const open = free.filter(({isOpen}) => isOpen);
     let best = (open.length > 0 ? open : free).reduce((a, b) => (b.pending.length < a.pending.length ? b : a), open[0] ?? free[0]);
-    const isShort = this.shortUntil > performance.now();
-    const hasRoom = free.length < CONNECTIONS_MAX && !isShort;
-    if (!best || fresh || (alone && isShort && free.length === 1) || (best.pending.length > 0 && (alone || hasRoom))) {
+    if (!best || fresh || (best.pending.length > 0 && free.length < CONNECTIONS_MAX && this.shortUntil <= performance.now())) {
       this.connections.push(new Connection(this, options, connectingMs));
       // Otherwise it is for later calls.
-      if (!best?.isOpen || fresh || alone || this.openingMs < connectingMs / 2) best = this.connections.at(-1);
+      if (!best?.isOpen || fresh || this.openingMs < connectingMs / 2) best = this.connections.at(-1);
     }
-    best.alone = alone;
     best.batch = batch;
     return best;
   }
@@ -381,4 +345,4 @@ class Node {
   }
 }
 
-module.exports = {Connection, LEFT, Node, OLD_NODE_MS, OPENING_MS, SETTLING_MS};
+module.exports = {CLAIMING_MS, Connection, KEEPALIVE_MS, LEFT, LEFT_ALONE_MS, Node, OLD_NODE_MS, OPENING_MS, REMOTE, SETTLING_MS, TRUSTED_MS, openSocket};

@@ -78,7 +78,7 @@ class Courier {
   }
 
   #bestFirst() {
-    return [...this.#client.nodes].sort((a, b) => a.failedUntil - b.failedUntil || a.unnamedUntil - b.unnamedUntil);
+    return [...this.#client.nodes].sort((a, b) => a.failedUntil - b.failedUntil || Number(b.knows('CALL')) - Number(a.knows('CALL')));
   }
 
   async #run() {
@@ -120,7 +120,7 @@ class Courier {
   async #deliver(node, jobs, greetedMs, ends) {
     const within = (/** @type {number} */ ms) => Math.min(ms, ends - performance.now());
     const [{connecting}, borrows] = [this.#client, node.shortUntil > performance.now()]; // this process has no socket to spare
-    const connection = borrows ? node.connection(connecting, within(greetedMs), false) : new Connection(node, connecting, within(greetedMs));
+    const connection = borrows ? node.connection(connecting, within(greetedMs)) : new Connection(node, connecting, within(greetedMs));
     this.#connections.add(connection);
     const pong = await connection.ping(within(greetedMs));
     const taken = pong === 'PONG' ? this.change((backlog, now) => backlog.take(jobs, now)) : [];

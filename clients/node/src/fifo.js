@@ -20,6 +20,14 @@ class Fifo {
     return this.#ends.after.item;
   }
 
+  get size() {
+    return this.#links.size;
+  }
+
+  get items() {
+    return this.#links.keys();
+  }
+
   /** @param {T} item */
   has(item) {
     return this.#links.has(item);

@@ -3,23 +3,56 @@
 const {Fifo} = require('./fifo');
 const {keyName} = require('./keys');
 
-const BUCKETS_MAX = 10_000; // of a limit; the one that was asked least recently is dropped
+const KEYS_MAX = 10_000; // of one limit that have a bucket, and as many that have terms of their own
 const RATE = /^(\d+(?:\.\d+)?)(k?)(?: ?\/ ?| per | every )(\d*) ?(ms|s|m|h|d|w|(?:sec|second|min|minute|hr|hour|day|week)s?)$/;
+const PERCENT = /^(\d{1,6}(?:\.\d+)?) ?%$/;
 /** @type {Record<string, number>} */
 const UNIT_MS = {ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000}; // by the first letter, except for ms
 const ROUNDING = 1e-9; // of a token, which sums of fractions may lack
 
 /**
  * @typedef {{limit: string, key: string | Buffer, cost: number}} Part
+ * @typedef {number[]} Terms a burst, and tokens per second
  * @typedef {{source: 'client', remaining: number}} Mark
  * @typedef {{refusedBy: string, reason: 'empty' | 'too_costly', retryAfterMs: number}} Refusal
  */
 
-class LocalRate {
-  /** @type {Map<string, {tokens: number, at: number}>} */
-  #buckets = new Map();
+/**
+ * A map that drops the entry that was set least recently.
+ * @template T
+ * @extends {Map<string, T>}
+ */
+class Latest extends Map {
   /** @type {Fifo<string>} */
-  #asked = new Fifo();
+  #order = new Fifo();
+
+  /**
+   * @param {string} name
+   * @param {T} value
+   */
+  set(name, value) {
+    this.#order.delete(name);
+    this.#order.add(name);
+    if (this.#order.size > KEYS_MAX) this.delete(String(this.#order.first));
+    return super.set(name, value);
+  }
+
+  /** @param {string} name */
+  delete(name) {
+    this.#order.delete(name);
+    return super.delete(name);
+  }
+}
+
+class LocalRate {
+  /** @type {Latest<{tokens: number, at: number}>} */
+  buckets = new Latest();
+  /** @type {Terms | undefined} a percentage needs the limit's terms first */
+  usual;
+  #share;
+  #ofLimit = [1, 1]; // this and those of the keys are as the nodes have told them
+  /** @type {Latest<Terms>} */
+  #ofKeys = new Latest();
 
   /**
    * @param {string} limit
@@ -28,31 +61,36 @@ class LocalRate {
   constructor(limit, text) {
     const [, count, thousands, units, unit = ''] = RATE.exec(text) ?? [];
     const tokens = Number(count) * (thousands ? 1000 : 1);
-    this.size = Math.max(1, tokens);
-    this.tokenMs = Number(units || 1) * (UNIT_MS[unit] ?? UNIT_MS[unit[0]]) / tokens;
-    if (!(this.tokenMs > 0 && this.tokenMs < Infinity)) {
-      throw new TypeError(`localRates: limit ${limit}: expected a rate above 0, such as '100/m' or '5/10s': ${text}`);
-    }
+    const perSecond = 1000 * tokens / (Number(units || 1) * (UNIT_MS[unit] ?? UNIT_MS[unit[0]]));
+    this.text = text;
+    this.#share = Number(PERCENT.exec(text)?.[1]) / 100;
+    if (perSecond > 0 && perSecond < Infinity) this.usual = [tokens, perSecond];
+    else if (!this.#share) throw new TypeError(`localRates: limit ${limit}: expected a rate above 0, such as '100/m', '5/10s' or '50%': ${text}`);
   }
 
   /**
-   * @param {Part['key']} key
-   * @param {number} now
+   * @param {string} name
+   * @param {number[]} told the key's terms, and the limit's
    */
-  refilled(key, now) {
-    const name = keyName(key);
-    const bucket = this.#buckets.get(name) ?? {tokens: this.size, at: now};
-    this.#buckets.set(name, bucket);
-    this.#asked.delete(name);
-    this.#asked.add(name);
-    if (this.#buckets.size > BUCKETS_MAX) this.drop(String(this.#asked.first));
-    return Object.assign(bucket, {tokens: Math.min(this.size, bucket.tokens + (now - bucket.at) / this.tokenMs), at: now});
+  learn(name, told) {
+    this.#ofLimit = told.slice(2);
+    if (this.#share) this.usual = this.#ofLimit.map((one) => this.#share * one);
+    if (told[0] === told[2] && told[1] === told[3]) this.#ofKeys.delete(name);
+    else this.#ofKeys.set(name, told);
   }
 
-  /** @param {string} name */
-  drop(name) {
-    this.#buckets.delete(name);
-    this.#asked.delete(name);
+  /**
+   * Its terms are the key's own, scaled as the local rate is to the limit's.
+   * @param {string} name
+   * @param {number} now
+   */
+  refilled(name, now) {
+    const own = this.#ofKeys.get(name) ?? this.#ofLimit;
+    const [scaled, perSecond] = (this.usual ?? []).map((usual, i) => usual * (own[i] / this.#ofLimit[i]));
+    const [size, tokenMs] = [Math.max(1, scaled), 1000 / perSecond];
+    const bucket = this.buckets.get(name) ?? {tokens: size, at: now};
+    this.buckets.set(name, bucket);
+    return Object.assign(bucket, {tokens: Math.min(size, bucket.tokens + (now - bucket.at) / tokenMs), at: now, size, tokenMs});
   }
 }
 
@@ -65,9 +103,32 @@ class LocalRates {
     this.#rates = new Map(Object.entries(texts).map(([limit, text]) => [limit, new LocalRate(limit, text)]));
   }
 
+  /** @param {string} limit */
+  #rateOf(limit) {
+    const all = this.#rates.get('*');
+    if (all && !this.#rates.has(limit)) this.#rates.set(limit, new LocalRate(limit, all.text));
+    return this.#rates.get(limit);
+  }
+
   /** @param {Part[]} parts */
-  coverAll(parts) {
-    return parts.every(({limit}) => this.#rates.has(limit));
+  needsTerms(parts) {
+    return this.#rates.size > 0 && parts.some(({limit}) => this.#rateOf(limit));
+  }
+
+  /**
+   * @param {Part[]} parts
+   * @param {any[]} answer
+   */
+  learn(parts, answer) {
+    if (this.#rates.size === 0) return;
+    for (const [i, one] of (Array.isArray(answer[4]) ? answer[4] : [answer]).entries()) {
+      if (one[9]) this.#rateOf(parts[i].limit)?.learn(keyName(parts[i].key), one[9].map(Number));
+    }
+  }
+
+  /** @param {Part} part */
+  covers({limit}) {
+    return this.#rateOf(limit)?.usual !== undefined;
   }
 
   /**
@@ -79,10 +140,10 @@ class LocalRates {
   take(parts, now) {
     let [longest, refusedBy] = [0, ''];
     const buckets = parts.map(({limit, key, cost}) => {
-      const rate = this.#rates.get(limit);
-      if (!rate) return undefined;
-      const bucket = rate.refilled(key, now);
-      const ms = cost >= 0 && cost <= rate.size ? (cost - bucket.tokens - ROUNDING) * rate.tokenMs : Infinity;
+      const rate = this.#rateOf(limit);
+      if (!rate?.usual) return undefined;
+      const bucket = rate.refilled(keyName(key), now);
+      const ms = cost >= 0 && cost <= bucket.size + ROUNDING ? (cost - bucket.tokens - ROUNDING) * bucket.tokenMs : Infinity;
       if (ms > longest) [longest, refusedBy] = [ms, limit];
       return bucket;
     });
@@ -99,7 +160,7 @@ class LocalRates {
    * @param {Part['key']} key
    */
   reset(limit, key) {
-    this.#rates.get(limit)?.drop(keyName(key));
+    this.#rates.get(limit)?.buckets.delete(keyName(key));
   }
 }
 

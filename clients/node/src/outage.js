@@ -39,7 +39,7 @@ class Outage {
   async #probe(now, connecting) {
     this.#probeDue = Infinity;
     if (now < this.#skipsUntil) this.#skipsUntil = Infinity; // in a busy program, its time runs slower than the clock
-    const pong = await this.#node.connection(connecting, PROBING_MS, false).probe(PROBING_MS);
+    const pong = await this.#node.connection(connecting, PROBING_MS).probe(PROBING_MS);
     this.#skipsUntil = this.#node.heardAt < now && pong?.isTimeout ? performance.now() + SKIPPING_MS : 0;
     this.#probeDue = now + PROBING_MS;
   }

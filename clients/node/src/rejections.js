@@ -1,7 +1,7 @@
 'use strict';
 // Tells the caller's mistake from a node whose users or limits are out of date. Does no I/O.
+const {LEFT_ALONE_MS} = require('./connection');
 const {Failure, Silence} = require('./resp');
-const {LEFT_ALONE_MS} = require('./waiting');
 
 /** @typedef {import('./connection').Node} Node */
 

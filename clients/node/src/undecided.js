@@ -9,13 +9,12 @@ const {RareWarning} = require('./warnings');
  * @typedef {import('./client').Decision} Decision
  * @typedef {'admit' | 'refuse' | undefined} Choice
  * @typedef {{parts?: Part[], undecided?: Choice, signal?: AbortSignal, stop?: import('./stops').Stop, isOverRate?: boolean,
- *   isRejected?: boolean}} Request `isRejected`: a middleware has logged its error, and serves it if it is admitted
+ *   isRejected?: boolean, local?: any}} Request `isRejected`: a middleware has logged its error, and serves it if it is admitted
  */
 
 class Undecided {
   #client;
   #courier;
-  #rates;
   #choice;
   #warning = new RareWarning();
 
@@ -29,7 +28,7 @@ class Undecided {
     checkChoice(choice);
     this.#client = client;
     this.#courier = courier;
-    this.#rates = rates;
+    this.rates = rates;
     this.#choice = choice;
   }
 
@@ -41,8 +40,7 @@ class Undecided {
    */
   decide(request, attempts, begun) {
     const {parts, signal, stop} = request;
-    const limited = parts && !isCharge(request) && this.#admits(request) ? parts : [];
-    const {marks, refusal} = this.#rates.take(limited, performance.now());
+    const {marks, refusal} = request.local ?? this.rates.take(parts && this.hasRate(request) ? parts : [], performance.now());
     request.isOverRate = refusal !== undefined;
     const calls = parts && this.serves(request) ? this.#serve(parts, this.surelyServes(request), begun, attempts.pop()) : [];
     if (signal?.aborted) throw signal.reason;
@@ -53,6 +51,11 @@ class Undecided {
     if (!refusal) return {decision, results: calls.map((call, i) => ({...decision, ...marks[i], call}))};
     const {refusedBy, ...why} = refusal;
     return {decision: {...decision, ...marks[0], ...why}, results: [], refusedBy};
+  }
+
+  /** @param {Request} request */
+  hasRate(request) {
+    return Boolean(request.parts?.some((part) => this.rates.covers(part))) && !isCharge(request) && this.#admits(request);
   }
 
   /**
@@ -85,7 +88,7 @@ class Undecided {
   #admits({parts, undecided, stop, isOverRate}) {
     if (stop?.isStopped || isOverRate) return false;
     if (undecided) return undecided === 'admit';
-    return this.#client.admitUndecided || (parts !== undefined && this.#rates.coverAll(parts));
+    return this.#client.admitUndecided || (parts !== undefined && parts.every((part) => this.rates.covers(part)));
   }
 
   /**
@@ -94,7 +97,7 @@ class Undecided {
    * @returns {Attempt}
    */
   #unsent(parts, begun) {
-    const attempt = new Attempt(parts, begun, this.#client.nodes.some((node) => node.unnamedUntil <= begun), false);
+    const attempt = new Attempt(parts, begun, this.#client.nodes.some((node) => node.knows('CALL')), false);
     return Object.assign(attempt, {answer: new Failure('UNAVAILABLE')});
   }
 

@@ -1,244 +1,156 @@
 'use strict';
-// Takes a call with `waitMs` through its line, and then through its rounds at the nodes.
-const {costWord} = require('./costs');
-const {LATE_MS} = require('./line');
+// Takes a call with `waitMs` through its line, and then through its rounds at the nodes (protocol 16.3).
+const {CROWDED, Channel} = require('./channel');
 const {Lines} = require('./lines');
-const {Screening} = require('./screening');
-const {Stop} = require('./stops');
-const {NO_ROOM, backOff} = require('./waiting');
+const {Failure, encode} = require('./resp');
 
-const ORDER_STEPS = 10; // in which an admitted call awaits earlier ones; a step counts as one however busy the program is
-const ORDER_STEP_MS = 5;
-const PEEKING_MS = 1000;
-const POLLED_WAIT_MS = 100; // for which a call without a seat waits at a node
-const VISIT_MS = 1000; // after which the node ends a visit, without counting a refusal
-const FAILING_MS = 5000; // for which a round without a decision stands for the calls that were never sent
-const WORKING_MS = 1000; // for which a decision does
+const BACK_OFF_MS = 50; // after a round in which no node decided; it doubles
+const BACK_OFF_MAX_MS = 1000;
+const LINGERING_MS = 2000; // for which a request that was given up may still hold its tokens, or its place in the queue
+const OUTAGE_MS = 2000; // for which all nodes fail before calls take turns at the local rate, and for which these then ask no node
+const QUEUE_RETRY_MS = 1000; // for a full queue that tells no time
+const OLD_WIRES = 96; // to all nodes that know no tags
 
 /**
+ * @typedef {import('./connection').Node} Node
  * @typedef {import('./backlog').Attempt} Attempt
- * @typedef {import('./line').Part} Part
- * @typedef {{parts: Part[], waitMs: number, timeoutMs: number, stop: Stop, obstacle?: object, queuedAt?: number, heldAt?: number}} Request
- * @typedef {{answer?: any[]} | undefined} Found a node's answer, NO_ROOM, or nothing
- * @typedef {{request: Request, attempts: Attempt[], place: import('./line').Place, ends: number, expires: number, wasHeld: boolean}} Wait
+ * @typedef {import('./lines').Line} Line
+ * @typedef {{words: unknown[], parts: import('./backlog').Part[], waitMs: number, timeoutMs: number, stop: import('./stops').Stop, waits?: Wait,
+ *   local?: object}} Request `local`: what the local rates have admitted at its turn
+ * @typedef {{node?: Node, answer: any[]} | undefined} Found without a node, it is the refusal of a call that found no socket
+ * @typedef {object} Wait
+ * @property {Line} line
+ * @property {import('./lines').Place} place
+ * @property {number} begun
+ * @property {number} ends
+ * @property {boolean} wasHeld
+ * @property {boolean} hasRate a local one
+ * @property {number} replacedAt when it last gave up a request that may have arrived
+ * @property {number} [queuedAt] its arrival, for the nodes' queues
  */
 
 class Waits {
   #lines = new Lines();
-  /** @type {Set<Stop>} */
-  #stops = new Set();
+  #channels;
+  #client;
+  #undecided;
   #askNodes;
-  #screening;
-  #screeningStop = new Stop();
-  #decidedAt = -Infinity;
-  #failedAt = -Infinity;
 
   /**
-   * @param {{timeoutMs: number}} client
-   * @param {(request: object, attempts?: Attempt[]) => Promise<Found>} askNodes asks each node once at most
+   * @param {{nodes: Node[], connecting: object}} client
+   * @param {import('./undecided').Undecided} undecided
+   * @param {(request: Request, attempts: Attempt[]) => Promise<Found>} askNodes asks each node once at most
    */
-  constructor(client, askNodes) {
+  constructor(client, undecided, askNodes) {
+    this.#channels = new Map(client.nodes.map((node) => [node, new Channel(node, client.connecting, Math.ceil(OLD_WIRES / client.nodes.length))]));
+    this.#client = client;
+    this.#undecided = undecided;
     this.#askNodes = askNodes;
-    this.#screening = new Screening(async (part) =>
-      this.#round({...peekOf(part, 'QUEUE'), timeoutMs: client.timeoutMs, stop: this.#screeningStop}));
   }
 
   /**
    * @param {Request} request
    * @param {Attempt[]} attempts
+   * @returns {Promise<Found>}
    */
   async decide(request, attempts) {
-    const {parts, stop} = request;
-    const place = this.#lines.join(request, performance.now(), () => stop.wake?.());
-    if (!place.isSeated) this.#screening.add(place.line);
-    if (!place.isSeated && parts.length > 1) request.heldAt = place.begun;
-    this.#stops.add(stop);
-    let found;
+    const {words, parts, stop} = request;
+    const begun = performance.now();
+    encode(words); // may throw: then it has no place
+    const wait = /** @type {Wait} */ ({begun, ends: begun + request.waitMs, hasRate: this.#undecided.hasRate(request), replacedAt: -Infinity, wasHeld: true});
+    const place = wait.place = /** @type {Wait['place']} */ ({words: () => [...words, ...timeWords(wait, true, true)], stop});
+    const line = wait.line = this.#lines.join(place, parts);
+    wait.wasHeld = line.held.has(place);
     try {
-      found = await this.#wait({request, attempts, place, ends: place.cutoff, expires: Infinity, wasHeld: !place.isSeated});
-      const answer = found?.answer ?? [];
-      const at = Array.isArray(answer[4]) ? 1 : 2;
-      if (answer[at] >= 0) answer[at] = Math.max(answer[at], Math.ceil(place.due - performance.now())); // the node has not counted the held calls
-      for (let steps = 0; answer[0] === 1 && !stop.isStopped && !place.line.mayReturn(place, steps >= ORDER_STEPS); steps++) {
-        await stop.sleep(ORDER_STEP_MS);
-      }
+      while (line.held.has(place) && !place.hold?.answer && !stop.isStopped && performance.now() < wait.ends) await stop.sleep(wait.ends - performance.now());
+      if (Array.isArray(place.hold?.answer) && !stop.isStopped) return {node: place.hold.wire?.node, answer: place.hold.answer};
+      if (place.hold?.answer) wait.ends = begun; // the node will refuse or reject it
+      this.#lines.release(line, place);
+      const found = await this.#askInRounds(request, request.waits = wait, attempts);
+      if (found?.node) line.noteSpare(parts, found.answer);
       return found;
     } finally {
-      this.#stops.delete(stop);
-      this.#lines.leave(place, found?.answer && spareOf(found.answer, parts), performance.now());
+      this.#lines.leave(line, place);
     }
+  }
+
+  /**
+   * One try at a node.
+   * @param {Node} node
+   * @param {Request & {waits: Wait}} request
+   * @param {{words: unknown[], late: import('./channel').Late, patience: number}} asked
+   */
+  async exchange(node, request, {words, late, patience}) {
+    const {waits: wait, stop, timeoutMs} = request;
+    wait.line.node = node.isFallback ? undefined : node;
+    /** @type {import('./channel').Errand} */
+    const errand = {words: (hasTags) => [...words, ...timeWords(wait, hasTags || node.knows('WAITED'), hasTags)], stop, onQueued: (wire) => wait.line.follow(wire)};
+    const answer = await this.#channels.get(node)?.exchange(errand, late, {patience, ends: wait.ends, timeoutMs});
+    if (!(answer instanceof Failure && answer.text.startsWith(CROWDED.text))) return answer;
+    return fullQueue(request, request.parts.find(({limit}) => answer.text.endsWith(`(limit ${limit})`))?.limit);
   }
 
   close() {
-    for (const stop of [...this.#stops, this.#screeningStop]) stop.stop();
-    this.#screeningStop = new Stop();
-  }
-
-  /**
-   * @param {Wait} wait
-   * @returns {Promise<Found>}
-   */
-  async #wait(wait) {
-    const {request, place, ends} = wait;
-    const {lanes, visits} = this.#lines;
-    let pollsSince;
-    let promised = Infinity;
-    while (await this.#mayAsk(wait)) {
-      if (place.isSeated) {
-        this.#lines.leavePools(place);
-        return this.#askInRounds(wait, Infinity);
-      }
-      if (visits.users.has(place)) {
-        lanes.leave(place);
-        const found = await this.#askInRounds(wait, Infinity, VISIT_MS);
-        if (found?.answer?.[0] !== 0 || found.answer[2] !== -1) return found;
-        visits.leave(place);
-        lanes.want(place);
-        continue;
-      }
-      pollsSince ??= performance.now();
-      let answer = performance.now() < place.cutoff ? await this.#peek(wait) : [1];
-      if (answer && isFinal(answer, place.cutoff)) {
-        const found = await this.#askInRounds(wait, POLLED_WAIT_MS);
-        answer = found?.answer;
-        if (!answer || isFinal(answer, place.cutoff)) return found;
-      }
-      const now = performance.now();
-      if (!answer && now >= ends) break;
-      lanes.leave(place);
-      // Only a node knows each limit's max_wait.
-      if (answer && (retryOf(answer) < 0 || (promised === Infinity && place.parts.length > 1))) visits.want(place);
-      if (answer && retryOf(answer) >= 0) {
-        if (now >= promised) this.#lines.wantSpareSeat(place);
-        promised = Math.min(promised, now + retryOf(answer));
-      }
-      if (!this.#hasConnection(place)) await request.stop.sleep(Math.min(pauseOf(answer, now - pollsSince), place.cutoff - now));
-      lanes.want(place);
-    }
-    const now = performance.now();
-    const nodesFail = this.#failedAt > Math.max(this.#decidedAt, now - FAILING_MS) && this.#decidedAt < Math.max(place.begun, now - WORKING_MS);
-    request.obstacle = place.surplusAt ? {limit: place.surplusAt.limit} : place.line.obstacle;
-    return nodesFail && !place.surplusAt ? undefined : NO_ROOM;
-  }
-
-  /** @param {import('./line').Place} place */
-  #hasConnection(place) {
-    return place.isSeated || this.#lines.lanes.users.has(place) || this.#lines.visits.users.has(place);
-  }
-
-  /**
-   * Waits for a connection. The timeout begins when the call sees that its wait is over, since the program may have been blocked.
-   * @param {Wait} wait
-   */
-  async #mayAsk(wait) {
-    const {request: {stop, timeoutMs}, place, ends} = wait;
-    while (!stop.isStopped && !this.#hasConnection(place)) {
-      const now = performance.now();
-      if (now >= wait.expires || place.surplusAt) return false;
-      if (now >= ends) wait.expires = Math.min(wait.expires, now + timeoutMs);
-      if (now >= place.cutoff) this.#lines.lanes.want(place); // for its last try
-      if (!this.#hasConnection(place)) await stop.sleep(([place.cutoff, ends].find((time) => now < time) ?? wait.expires) - now);
-    }
-    return !stop.isStopped;
-  }
-
-  /**
-   * The first refusal, or else an admission. Unlike a refused acquire, a peek does not count towards a ban.
-   * @param {Wait} wait
-   */
-  async #peek({request: {parts, timeoutMs, stop}, place}) {
-    const admitted = {answer: [1]};
-    for (const part of parts) {
-      // The acquire will meet the same error, unless it is an old node's for REASON.
-      const found = await this.#round({...peekOf(part, 'REASON'), timeoutMs: Math.max(timeoutMs, PEEKING_MS), stop}).catch(() => admitted);
-      place.line.noteAnswer(found?.answer, part.limit);
-      if (found?.answer?.[0] !== 1) return found?.answer;
-    }
-    return admitted.answer;
+    this.#lines.close();
+    for (const channel of this.#channels.values()) channel.close();
   }
 
   /**
    * Asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
+   * @param {Request} request
    * @param {Wait} wait
-   * @param {number} mostMs
-   * @param {number} [stayMs] of a visit
+   * @param {Attempt[]} attempts
    */
-  async #askInRounds({request, attempts, place, ends, wasHeld}, mostMs, stayMs) {
-    const waitMaxMs = Math.max(0, Math.min(mostMs, Math.ceil(place.cutoff - performance.now())));
-    if (wasHeld && performance.now() > place.arrival + LATE_MS) request.queuedAt = place.arrival;
-    const onSent = () => this.#lines.noteSent(place);
-    const asked = Object.assign(request, {waits: true, line: place.line, waitMaxMs, stayMs, lingersUntil: 0, onSent});
-    for (let rounds = 0; !request.stop.isStopped; rounds++) {
-      asked.waitMs = Math.max(0, Math.ceil(ends - performance.now()));
-      const found = await this.#round(Object.assign(asked, {lineNode: this.#lines.nodeOf(place)}), attempts);
-      place.line.noteAnswer(found?.answer, request.parts[0].limit);
-      const now = performance.now();
+  async #askInRounds(request, wait, attempts) {
+    const {line, place, ends, hasRate} = wait;
+    for (let most = BACK_OFF_MS; !request.stop.isStopped; most = Math.min(2 * most, BACK_OFF_MAX_MS)) {
+      let found;
+      if (!hasRate || performance.now() >= line.aloneUntil) {
+        request.waitMs = Math.max(0, ends - performance.now());
+        found = await this.#askNodes(request, attempts);
+        line.aloneUntil = hasRate && !found && this.#isCutOff() ? performance.now() + OUTAGE_MS : 0;
+      }
+      const [now, goneAt] = [performance.now(), wait.replacedAt + LINGERING_MS];
       // Its own earlier request may be why it is refused.
-      if (found?.answer ? found.answer[0] !== 0 || now >= asked.lingersUntil || asked.lingersUntil >= ends : now >= ends) return found;
-      await request.stop.sleep(found?.answer ? asked.lingersUntil - now : Math.min(backOff(rounds), ends - now));
+      if (found?.node ? found.answer[0] !== 0 || now >= goneAt || goneAt >= ends : now >= ends) return found;
+      let ms = found?.node ? goneAt - now : most * (1 + Math.random()) / 2;
+      if (hasRate && now < line.aloneUntil && line.sent.first === place && !request.stop.isStopped) {
+        const local = this.#undecided.rates.take(request.parts, now);
+        if (!local.refusal) return void (request.local = local);
+        if (local.refusal.retryAfterMs > 0) ms = Math.min(local.refusal.retryAfterMs, BACK_OFF_MAX_MS);
+      }
+      await request.stop.sleep(Math.min(ms, ends - now));
     }
     return undefined;
   }
 
-  /**
-   * @param {{stop: Stop} & Record<string, unknown>} request
-   * @param {Attempt[]} [attempts]
-   */
-  async #round(request, attempts) {
-    const found = await this.#askNodes(request, attempts);
-    if (found?.answer) this.#decidedAt = performance.now();
-    else if (!found && !request.stop.isStopped) this.#failedAt = performance.now();
-    return found;
+  // Whether each node stays silent, or has failed for long.
+  #isCutOff() {
+    const now = performance.now();
+    return this.#client.nodes.every(({lateSince, outage}) => (lateSince > 0 && lateSince <= now - OUTAGE_MS) || outage.skips(now, this.#client.connecting));
   }
 }
 
 /**
- * @param {Part} part
- * @param {string} form
+ * The times begin with WAITED, so that an old node rejects both by that name.
+ * @param {Wait} wait
+ * @param {boolean} knowsTimes
+ * @param {boolean} hasTags
  */
-function peekOf({limit, key, cost, priority}, form) {
-  const options = [...(key.length > 0 ? ['KEY', key] : []), ...(priority ? ['PRIORITY', priority] : [])];
-  return {words: ['BRIGADE.PEEK', limit, form, 'COST', costWord(cost), ...options], limit, key};
+function timeWords({begun, ends, queuedAt, wasHeld, place}, knowsTimes, hasTags) {
+  const now = performance.now();
+  const times = knowsTimes && (wasHeld || queuedAt) ? ['WAITED', Math.floor(now - (queuedAt ?? now)), 'AGE', Math.floor(now - begun)] : [];
+  return [...times, ...(hasTags && place.hold?.isQueued ? ['HELD'] : []), 'WAIT', Math.ceil(Math.max(0, ends - now))];
 }
 
 /**
- * The wait that a refusal tells: -2 for ever, and -1 if nobody knows.
- * @param {any[]} answer for one limit, or for several
- * @returns {number}
+ * The refusal with which a node would answer.
+ * @param {Request} request
+ * @param {string} [limit]
  */
-function retryOf(answer) {
-  const [ms, reason] = Array.isArray(answer[4]) ? [answer[1], answer[3]] : [answer[2], answer[7]];
-  return reason === 'no_slot' && ms !== -2 ? -1 : ms;
+function fullQueue({words, parts}, limit = parts[0].limit) {
+  const each = parts.map((part) => [0, 0, QUEUE_RETRY_MS, 'none', null, null, null, part.limit === limit ? 'queue_full' : null]);
+  return words[0] === 'BRIGADE.ACQUIRE' ? each[0] : [0, QUEUE_RETRY_MS, limit, 'queue_full', each, null, null];
 }
 
-/**
- * Whether polling on would change nothing.
- * @param {any[]} answer
- * @param {number} ends
- */
-function isFinal(answer, ends) {
-  const [ms, left] = [retryOf(answer), ends - performance.now()];
-  return answer[0] === 1 || ms === -2 || left <= 0 || ms > left;
-}
-
-/**
- * Until the next poll. It grows with the call's age, so that thousands of long waits cost little.
- * @param {any[] | undefined} answer
- * @param {number} ageMs
- */
-function pauseOf(answer, ageMs) {
-  const ms = answer ? retryOf(answer) : -1;
-  return ms < 0 ? Math.min(Math.max(50, ageMs / 4), 5000) : Math.min(Math.max(10, ms), Math.max(1000, ageMs));
-}
-
-/**
- * @param {any[]} answer
- * @param {Part[]} parts
- */
-function spareOf(answer, parts) {
-  const each = Array.isArray(answer[4]) ? answer[4] : [answer];
-  if (answer[0] !== 1) return parts.map(() => 0);
-  return parts.map(({cost}, i) => (cost > 0 ? Math.floor(each[i][1] / cost) : Infinity));
-}
-
-module.exports = {Waits};
+module.exports = {Waits, fullQueue};

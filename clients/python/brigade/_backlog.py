@@ -33,7 +33,6 @@ class Attempt:
         self.name = os.urandom(12).hex()
         self.answer: typing.Any = None  # None: it may still come
         self.arrival: Arrival | None = None  # what it tells a ceiling
-        self.waited: list[object] = []  # WAITED, and the options that came with it
         self.is_claimed = False  # the program has shown that it serves the call
         self.calls: list[_Call] = []  # one for each part, once nobody waits for the answer
 

@@ -9,6 +9,7 @@ import math
 import operator
 import os
 import random
+import re
 import threading
 import time
 import typing
@@ -25,18 +26,17 @@ from ._outage import PATIENT, Outage
 from ._outcomes import OVERLOADED
 from ._rejections import Rejections
 from ._reports import Reports
-from ._requests import REFUNDABLE, WATCHING, Ask, Charge, Part, Silence
+from ._requests import LEFT_ALONE, REFUNDABLE, WATCHING, Ask, Charge, Part, Silence
 from ._resp import Failure
 from ._routes import Routes
-from ._waiting import DECIDING, LEFT_ALONE, Watch, full_queue, with_full_queue_refused
-from ._waiting_call import Closed, WaitingCall
+from ._waiting_call import DECIDING, Closed, WaitingCall, full_queue
 from ._warnings import RareWarning
 
 SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
 CHARGING = 2.0  # seconds for a cost that was used already
 GRACE = 1.0  # seconds for which a server's own node may decide nothing before it counts as failed
-SHORT = 5.0  # seconds for which a shortage of files is remembered
-OLD_NODE = 60.0  # seconds for which a node that rejected the option CALL, SLOT, ROUTE or WAITED, or BRIGADE.ACQUIREALL, is asked without it
+OLD_NODE = 60.0  # seconds for which a node that rejected a newer option, or BRIGADE.ACQUIREALL, is asked without it
+_NEWER_OPTION = re.compile("ERR unknown option '(SLOT|CALL|ROUTE|WAITED|TERMS)'")
 _FAILED_UNTIL = operator.attrgetter("failed_until")
 
 
@@ -105,13 +105,9 @@ class Node:
         self.late_since = 0.0  # its first failure since it last answered; 0: none
         self.trouble = ""  # why it last gave no decision
         self.id, self.id_expires = "", 0.0  # kept by Routes
-        self.old_until = 0.0  # its release does not know the option SLOT
-        self.unnamed_until = 0.0  # nor CALL
-        self.unrouted_until = 0.0  # nor ROUTE
-        self.unwaited_until = 0.0  # nor WAITED
-        self.short_until = 0.0  # this process lacks files, so calls that wait leave the last connection to settlements
+        self.rejects_until = {}  # by option, which its release does not know
         self.opening_took = 0.0  # AsyncClient: seconds, for its latest connection
-        self.watch, self.outage = Watch(self), Outage(self)
+        self.outage = Outage(self)
         self.connections = []  # Client: those that wait for a request
 
     def note_failure(self, is_gone: bool) -> None:
@@ -121,22 +117,16 @@ class Node:
         if is_gone or not self.is_own or now - since >= GRACE:
             self.failed_until = now + LEFT_ALONE
 
+    def knows(self, option, now):
+        return self.rejects_until.get(option, 0.0) <= now
+
     def learn_release(self, attempt, answer):
         """Returns whether it has rejected an option of the attempt that its release does not know."""
-        if not isinstance(answer, Failure):
+        if not (found := isinstance(answer, Failure) and _NEWER_OPTION.match(answer)):
             return False
-        if attempt.arrival and answer.startswith("ERR unknown option 'ROUTE'"):
-            self.unrouted_until = time.monotonic() + OLD_NODE
-            return True
-        if attempt.waited and answer.startswith("ERR unknown option 'WAITED'"):
-            self.unwaited_until = time.monotonic() + OLD_NODE
-            return True
-        if attempt.names_slot and answer.startswith("ERR unknown option 'SLOT'"):
-            self.old_until = time.monotonic() + OLD_NODE
-        elif not (attempt.is_named and answer.startswith("ERR unknown option 'CALL'")):
-            return False
-        self.unnamed_until = time.monotonic() + OLD_NODE
-        attempt.is_named = False
+        self.rejects_until[found[1]] = time.monotonic() + OLD_NODE
+        if found[1] in ("SLOT", "CALL"):  # CALL is the newer one
+            self.rejects_until["CALL"], attempt.is_named = time.monotonic() + OLD_NODE, False
         return True
 
     def close(self):
@@ -181,7 +171,8 @@ class BaseClient:
     in the clear. `route_keys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek()
     ask why a request was refused; nodes of earlier releases reject that. `overload_statuses`: the HTTP statuses that
     tell an adaptive limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed.
-    `local_rates`: such as {"api": "100/m"}, what this process admits for each key of a limit while no node decides."""
+    `local_rates`: such as {"api": "100/m"}, what this process admits for each key of a limit while no node decides. Or
+    {"*": "50%"}: that part of what the nodes allow, for every limit."""
 
     def __init__(self, nodes, *, timeout_ms=80, undecided="admit", token=None, tls=None, route_keys=True, reasons=False,
                  overload_statuses=OVERLOADED, fallback=None, local_rates=None):
@@ -367,22 +358,6 @@ class BaseClient:
         words = ["BRIGADE.PEEK", limit, *_options(key, cost, priority), *self._reason]
         return self._decide(Request(words, self._timeout, limit, key), _acquired)
 
-    def _poll(self, part, timeout, ask):
-        """A peek's answer, or None. A mistake counts as an admission, so that the acquire raises it: old nodes reject REASON."""
-        words = ["BRIGADE.PEEK", part.limit, *_options(part.key, part.cost, part.priority), "REASON"]
-        try:
-            return (yield from ask(Request(words, max(timeout, self._timeout), part.limit, part.key)))[1]
-        except RequestError:
-            return [1]
-
-    def _peek_queue(self, part, silences):
-        """The answer, a RequestError, or None."""
-        words = ["BRIGADE.PEEK", part.limit, "QUEUE", *_options(part.key, part.cost, part.priority)]
-        try:
-            return (yield from self._ask_owner(Request(words, self._timeout, part.limit, part.key), [], silences))[1]
-        except RequestError as error:
-            return error
-
     def _renew(self, decision):
         if decision.reservation is None:
             return 0
@@ -447,19 +422,20 @@ class BaseClient:
         if node:
             if attempts:
                 self._give_up(attempts, False)
+            if self._local_rates and request.parts:
+                self._local_rates.learn(request.parts, answer[4] if isinstance(answer[4], list) else [answer])
             return node.address, answer
         is_short = any(one.is_shortage for one in silences) and not any(one.sent for one in silences)
-        if waiter and not (attempts or is_charge) and (is_short or waiter.is_crowded_out):
-            obstacle = not is_short and waiter.obstacle() or [request.parts[0].limit]
-            return None, full_queue(request.words[0], request.parts, *obstacle)
-        return None, self._without_nodes(request, attempts, time.monotonic() if waiter else begun)
+        if waiter and is_short and not (attempts or is_charge or waiter.local):
+            return None, full_queue(request.words[0], request.parts)
+        return None, self._without_nodes(request, attempts, time.monotonic() if waiter else begun, local=waiter and waiter.local)
 
     def _ask_owner(self, request, attempts, silences, skips_silent=False):
         """One round of the nodes."""
         now = time.monotonic()
         owner = request.waiter and request.waiter.line_node() or self._routes and self._routes.owner(request.limit, request.key, now)
         nodes = self._in_order(now, owner, probes=not request.waiter)
-        if skips_silent and not (nodes := self._awake(nodes)):
+        if skips_silent and not (nodes := [node for node in nodes if not node.outage.skips(now, self._spawn)]):
             yield None  # a loop of such calls must not starve the probes
         node, answer = yield from self._ask(nodes, request, owner, attempts, silences)
         if node and self._routes:
@@ -471,11 +447,19 @@ class BaseClient:
         now = time.monotonic()
         return [node for node in nodes if self._timeout >= PATIENT or not node.outage.skips(now, self._spawn)]
 
-    def _without_nodes(self, request, attempts, now, is_rejected=False):
-        """Answers every call that no node decides. A middleware has counted and logged one that `is_rejected`."""
-        decision, local = Decision(decided=False, admitted=False) if is_rejected else self.undecided(), {}
-        if request.parts and not request.parts[0].charge and self._admits(request):
-            local = self._local_rates.take(request.parts, time.monotonic())
+    def _is_cut_off(self, seconds):
+        """Whether each node stays silent, or has failed for so long."""
+        now = time.monotonic()
+        return all(0 < node.late_since <= now - seconds or node.outage.skips(now, self._spawn) for node in self._nodes)
+
+    def _fetch_route(self, node, limit):
+        yield Ask(node, ["PING"], WATCHING, WATCHING, limit)
+
+    def _without_nodes(self, request, attempts, now, is_rejected=False, local=None):
+        """Answers every call that no node decides. A middleware has counted and logged one that `is_rejected`. `local`: what the local
+        rates have admitted at its turn."""
+        decision = Decision(decided=False, admitted=False) if is_rejected else self.undecided()
+        local = local or (self._local_rates.take(request.parts, time.monotonic()) if self._has_local_rate(request) else {})
         longest = max(local.values(), key=lambda one: one.wait, default=None)
         if local or request.undecided:
             decision = dataclasses.replace(decision, admitted=not longest.wait if local else request.undecided == "admit")
@@ -494,11 +478,14 @@ class BaseClient:
         results = tuple(dataclasses.replace(decision, call=call, **(local[i].fields() if i in local else {})) for i, call in enumerate(calls))
         return _Undecided(results[0], Decisions(False, decision.admitted, results=results))
 
+    def _has_local_rate(self, request):
+        return any(map(self._local_rates.covers, request.parts)) and not request.parts[0].charge and self._admits(request)
+
     def _admits(self, request):
         """If no node decides, and no local rate refuses."""
         if request.undecided:
             return request.undecided == "admit"
-        return self._admit_undecided or self._local_rates.cover(request.parts)
+        return self._admit_undecided or bool(request.parts) and all(map(self._local_rates.covers, request.parts))
 
     def _serves(self, request):
         return self._admits(request) or request.parts[0].charge
@@ -507,7 +494,7 @@ class BaseClient:
         return (request.undecided == "admit" if request.undecided else self._serves_all) or request.parts[0].charge
 
     def _unsent(self, parts, now):
-        attempt = Attempt(parts, now, is_named=any(node.unnamed_until <= now for node in self._nodes))
+        attempt = Attempt(parts, now, is_named=any(node.knows("CALL", now) for node in self._nodes))
         attempt.answer = UNSENT
         return attempt
 
@@ -599,24 +586,19 @@ class BaseClient:
             attempt = None
             if request.parts:
                 names_slot = request.once and not request.parts[0].charge  # any limit may have got slots since the last call
-                attempt = Attempt(request.parts, begun, is_named=node.unnamed_until <= begun,
-                                  names_slot=names_slot and node.old_until <= begun)
-                if (arrival := ARRIVAL.get()) and node.unrouted_until <= begun and any(part.limit in arrival.limits for part in request.parts):
+                attempt = Attempt(request.parts, begun, is_named=node.knows("CALL", begun), names_slot=names_slot and node.knows("SLOT", begun))
+                if (arrival := ARRIVAL.get()) and node.knows("ROUTE", begun) and any(part.limit in arrival.limits for part in request.parts):
                     attempt.arrival = arrival
                     node.is_own = not node.is_fallback and len(self._nodes) > 1 and self._nodes[1].is_fallback
-                if waiter and node.unwaited_until <= begun:
-                    attempt.waited = waiter.options(begun)
                 attempts.append(attempt)
             ask = self._try(node, request, left, i + 1 < len(nodes), batch, attempt)
-            answer = yield ask
+            answer = (yield from waiter.exchange(ask)) if waiter else (yield ask)
             if not isinstance(answer, Silence):
                 node.outage.note_reply()
             elif answer.is_timeout:
                 node.outage.note_timeout(begun)
             if waiter:
-                waiter.note_sent()
-                waiter.latest, attempt.sent = attempt, max(begun, time.monotonic() - DECIDING)
-                answer = with_full_queue_refused(answer, request.words[0], request.parts)
+                attempt.sent = max(begun, time.monotonic() - DECIDING)
             if attempt and isinstance(answer, Failure) and answer.code == "UNCERTAIN":
                 attempt.answer = answer
             elif attempt and not (isinstance(answer, Silence) and answer.sent):
@@ -636,7 +618,6 @@ class BaseClient:
             if silent and silences is not None:
                 silences.append(answer)
             if silent and answer.is_shortage:
-                node.short_until = time.monotonic() + SHORT
                 self._shortage_warning.say(f"this process cannot open a connection, so calls may be undecided, or refused if they wait: {answer.cause}")
                 continue
             if waiter and (not silent or answer.sent):
@@ -652,7 +633,7 @@ class BaseClient:
                 continue
             if silent or answer.code == "UNAVAILABLE":
                 is_far = silent and node.is_fallback and i  # the nodes before it may have left too little time
-                has_waited = silent and waiter and answer.sent and not answer.closed  # its Watch judges the node
+                has_waited = silent and waiter and answer.sent and not answer.closed  # its Channel judges the node
                 moves = not silent and answer.moves and not (node.is_own and answer.lacks_rights)  # it can still shed load
                 if not (is_far or has_waited):
                     node.note_failure(is_gone=answer.closed if silent else moves)
@@ -683,29 +664,21 @@ class BaseClient:
         now = time.monotonic()
         waiting = max(0.0, left - request.timeout)
         patience = (left - waiting) / (2 if has_next else 1)
-        greeting = min(waiting / 4, WATCHING)  # many calls that wait may open their connections at once
-        words, is_watched = request.words, request.wait > 0 and len(self._nodes) > 1
+        greeting, words = min(waiting / 4, WATCHING), request.words
         route = request.limit if self._routes and not node.is_fallback and self._routes.begin_query(request.limit, node, now) else None
         # After a rejected token, the node would decide the request as an anonymous one.
-        charge, checks_new = None, has_next or node.failed_until > 0 or bool(node.token or request.wait)
+        charge, checks_new = None, has_next or node.failed_until > 0 or bool(node.token)
         if attempt:
             name = attempt.name.encode()
             words = words + ["SLOT", name] * attempt.names_slot + ["CALL", name] * attempt.is_named
             words += attempt.arrival.words() if attempt.arrival else ()
-            words += attempt.waited
-            charge = Charge(checks_new, functools.partial(self._hear, node, attempt), request.holds,
-                            self._serves(request),
-                            lambda: (self._surely_serves(request) or attempt.is_claimed) and not (is_watched and node.watch.has_lost(now)))
+            words += ["TERMS"] if self._local_rates and self._local_rates.needs_terms(request.parts) and node.knows("TERMS", now) else ()
+            charge = Charge(checks_new, functools.partial(self._hear, node, attempt), request.holds, self._serves(request),
+                            lambda: self._surely_serves(request) or attempt.is_claimed)
         elif request.once:
             charge = Charge(checks_new, None, False, False)
-        ask = Ask(node, words, max(patience, greeting), left if request.once else waiting + patience, request.wait > 0, route, batch,
-                  charge, False, max((left - waiting) / 2, greeting))
-        if waiter := request.waiter:
-            waiter.note_node(node)
-            ask.wait, ask.longest_wait, ask.on_sent = waiting, waiter.longest_wait, waiter.note_sent
-        if is_watched:
-            ask.is_lost = functools.partial(node.watch.poll, now, self._spawn)
-        return ask
+        return Ask(node, words, max(patience, greeting), left if request.once else waiting + patience, route, batch, charge, False,
+                   max((left - waiting) / 2, greeting))
 
     def _share_has_crashed(self, limit, node, other, seconds):
         """Whether the node refuses connections, and the limit is still spread: then the node has forwarded nothing."""

@@ -39,10 +39,8 @@ class Clock:
     """Counts the seconds that a node was waited for. A step counts as one however late it ends: a program that is busy itself, in
     other threads or greenlets, must not take its nodes for dead."""
 
-    def __init__(self, is_lost: Callable[[], bool] | None = None) -> None:
-        """`is_lost` is asked after each step, and ends the wait early."""
+    def __init__(self) -> None:
         self.spent = 0.0
-        self._is_lost = is_lost
 
     def wait(self, until: float, step: Callable[[float], Result]) -> Result:
         """Repeats `step` while it raises TimeoutError after the seconds that it is given."""
@@ -54,7 +52,7 @@ class Clock:
                 result = step(seconds)
             except TimeoutError:
                 self.spent += seconds
-                if self.spent >= until or (self._is_lost and self._is_lost()):
+                if self.spent >= until:
                     raise
             else:
                 self.spent += min(time.monotonic() - begun, seconds)
@@ -105,7 +103,7 @@ class Connection:
 
     def is_closed(self) -> bool:
         """A connection without requests is readable only then."""
-        return self._is_ready(0, writable=False)
+        return self.await_either(0, writes=False)
 
     def send(self, request: bytes, commands: int, clock: Clock, until: float) -> None:
         self.is_new = False
@@ -124,6 +122,22 @@ class Connection:
         self.unanswered -= 1
         self._heard_at = time.monotonic()
         return found[0]
+
+    def send_some(self, data: bytearray) -> int:
+        """As many bytes as fit at once. A failure shows when reading."""
+        try:
+            return int(self._within(0).send(data))
+        except OSError:
+            return 0
+
+    def receive_some(self) -> bytes:
+        try:
+            data: bytes = self._within(0).recv(1 << 16)
+        except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
+            return b""
+        if not data:
+            raise ConnectionError("closed by the node")
+        return data
 
     def stop_sending(self) -> None:
         with contextlib.suppress(OSError):
@@ -150,17 +164,18 @@ class Connection:
 
     def _await_connection(self, seconds: float) -> None:
         if self._error in (errno.EINPROGRESS, errno.EWOULDBLOCK):
-            if not self._is_ready(seconds, writable=True):
+            if not self.await_either(seconds, writes=True):
                 raise TimeoutError("no connection in time")
             self._error = self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
         if self._error:
             raise ConnectionError(self._error, os.strerror(self._error))
 
-    def _is_ready(self, seconds: float, *, writable: bool) -> bool:
+    def await_either(self, seconds: float, *, writes: bool) -> bool:
+        """Returns whether it can read or, if it `writes`, write."""
         if not hasattr(select, "poll"):  # Windows
-            return any(select.select([self._socket] * (not writable), [self._socket] * writable, [self._socket], seconds))
+            return any(select.select([self._socket], [self._socket] * writes, [self._socket], seconds))
         poll = select.poll()
-        poll.register(self._socket, select.POLLOUT if writable else select.POLLIN)
+        poll.register(self._socket, select.POLLIN | select.POLLOUT * writes)
         return bool(poll.poll(1000 * seconds))
 
     def _within(self, seconds: float) -> Any:

@@ -1,213 +1,124 @@
-"""Which of a client's waiting calls may use a connection. Does no I/O.
+"""A client's waiting calls, in one line for the same limits, keys and classes (protocol 16.4). Does no I/O.
 
-Replies keep their order, so a call that waits at a node needs a connection of its own: a *seat*. The calls for the same buckets form
-a *line*, and only its first few are seated. If no seat is left for a line, its first call polls, in one of a few *lanes*. A poll does
-not find a slot that others wait for, so such a call also takes turns at *visiting* the node's queue.
+Only the first few calls of a line are sent, so that a batch does not stand before other processes. The rest are *held*. The node at
+which the first ones wait is told of them, counts them, and refuses those that cannot wait.
 """
 
-import bisect
 import collections
-import math
-import operator
 import os
-import threading
-from collections.abc import Callable, Hashable
+import typing
+from collections.abc import Callable, Hashable, Sequence
 
-from ._line import WIDEST, Line, Outlook, Place, Places
-from ._requests import Event
+from ._channel import Channel, Errand, Host, Wire
+from ._requests import Event, Part
 
-SEATS = 64
-SHARED_SEATS = WIDEST  # once so many are taken, a line gets only one
-SPARE_SEATS = 16  # more, for polling calls whose tokens others have taken
-LANES = VISITS = 16
-NEWCOMERS = 64  # the latest ones, which may pass other calls
-FAILING = 5.0  # seconds for which a round without a decision shows that the nodes fail
-WORKING = 1.0  # seconds for which a decision shows that they do not
-ARRIVAL = operator.attrgetter("arrival")
+WIDTH = 4  # calls that a line sends while its limits have no tokens to spare
+WIDEST = 32  # otherwise; once a client has sent so many, each line sends one
+OLD_WIRES = 96  # to all nodes that know no tags
 
 
-class Queue:
-    """Calls that want a connection. The latest newcomer passes the others, but at most at every other turn."""
+class Place:
+    """A call in its line. `event` is set whenever it has to look at it again."""
 
-    def __init__(self, newcomers: collections.deque[Place]) -> None:
-        self.places, self._newcomers = Places(), newcomers
-        self._passing: Place | None = None
+    line: "Line"
 
-    def pop(self) -> Place:
-        self._passing = None if self._passing else next((one for one in reversed(self._newcomers) if one in self.places), None)
-        del self.places[place := self._passing or next(iter(self.places))]
-        return place
+    def __init__(self, words: Callable[[bool], list[object]], event: Event) -> None:
+        self.words, self.event = words, event
+        self.is_sent = False  # it may ask the nodes
+        self.hold: Errand | None = None  # that has told a node of it
+
+    def is_queued(self) -> bool:
+        """Whether a node has let it into its queue while it was held."""
+        return bool(self.hold and self.hold.is_queued)
+
+    def tell(self, wire: Wire | None) -> None:
+        """Withdraws what another node was told."""
+        if self.hold and self.hold.wire:
+            self.hold.wire.cancel(self.hold)
+        if wire and not wire.leaves and not (self.hold and self.hold.answer is not None):
+            wire.send(hold := Errand(self.words, self.event))
+            self.hold, hold.is_queued = hold, self.is_queued()
 
 
-class Pool:
-    """Connections that held calls use for a short while."""
+class Line:
+    def __init__(self, name: Hashable, parts: Sequence[Part]) -> None:
+        self.name = name
+        self.is_tenant = len({bool(part.key) for part in parts}) > 1  # it shares its limits without a key
+        self.width = 1 if self.is_tenant else WIDTH
+        self.sent, self.held = collections.OrderedDict[Place, None](), collections.OrderedDict[Place, None]()
+        self.node: typing.Any = None  # that was asked last
+        self.wire: Wire | None = None  # on which a call was queued last
+        self.alone_until = 0.0  # its calls take turns at the local rate
 
-    def __init__(self, size: int, queue: Queue, lock: threading.RLock) -> None:
-        self._size, self._queue, self._lock = size, queue, lock
-        self.users: set[Place] = set()
+    def follow(self, wire: Wire) -> None:
+        self.alone_until = wire.node.failed_until = wire.node.late_since = 0.0
+        if wire is not self.wire:
+            self.wire = wire
+            for place in self.held:
+                place.tell(wire)
 
-    def want(self, place: Place) -> None:
-        with self._lock:
-            if place not in self.users:
-                self._queue.places[place] = None
-                self._fill()
-
-    def leave(self, place: Place) -> None:
-        """Also if it has not got one."""
-        with self._lock:
-            self._queue.places.pop(place, None)
-            self.users.discard(place)
-            self._fill()
-
-    def _fill(self) -> None:
-        if self._queue.places and len(self.users) < self._size:
-            self.users.add(place := self._queue.pop())
-            place.event.set()
+    def note_spare(self, parts: Sequence[Part], spare: list[float]) -> None:
+        """`spare`: how many more such calls each limit would admit. A tenant that lacks only shared tokens sends one, so tenants take turns."""
+        lacking = {bool(part.key) for part, more in zip(parts, spare, strict=False) if more < 1}
+        self.width = 1 if self.is_tenant and lacking == {False} else int(max(WIDTH, min([WIDEST, *spare])))
 
 
 class Lines:
-    def __init__(self, new_event: Callable[[], Event]) -> None:
-        self.process = os.getpid()
-        self.closings: int = 0
-        self.new_event = new_event
-        self._lock = threading.RLock()  # the collector may end a call in any thread
+    def __init__(self, host: Host, nodes: Sequence[object]) -> None:
+        self.host, self.process = host, os.getpid()
+        self.closings = 0
+        self.channels = {node: Channel(node, host, max(1, OLD_WIRES // len(nodes))) for node in nodes}
         self._lines: dict[Hashable, Line] = {}
-        self._newcomers = collections.deque[Place](maxlen=NEWCOMERS)  # among the polling calls
-        self._polling: list[Place] = []  # by arrival, in which order they get seats
-        self._overdue = Queue(self._newcomers)  # for a spare seat
-        self.lanes, self.visits = (Pool(size, Queue(self._newcomers), self._lock) for size in (LANES, VISITS))
-        self._in_spare_seats: set[Place] = set()
-        self._unscreened: dict[Line, None] = {}
-        self.is_screening = False
-        self._seats = 0  # that are taken, without the spare seats
-        self._decided_at = self._failed_at = -math.inf
+        self._sent = 0
 
-    def join(self, place: Place) -> bool:
-        """Returns whether the call is held."""
-        name = tuple((str(part.limit), part.key, str(part.priority or "")) for part in place.parts)
-        with self._lock:
-            place.is_newcomer = name not in self._lines
-            line = place.line = self._lines[name] = self._lines.get(name) or Line(name, place.parts)
-            line.held[place] = line.unscreened[place] = None
+    def join(self, place: Place, parts: Sequence[Part]) -> None:
+        name = tuple((str(part.limit), part.key, str(part.priority or "")) for part in parts)
+        with self.host.lock:
+            line = place.line = self._lines[name] = self._lines.get(name) or Line(name, parts)
+            line.held[place] = None
             self._advance(line)
-            if place.is_seated:
-                return False
-            self._unscreened[line] = None
-            return True
+            if not place.is_sent:
+                place.tell(line.wire)
 
-    def claim_screening(self) -> bool:
-        """Returns whether the caller must start a thread for it."""
-        with self._lock:
-            was_screening, self.is_screening = self.is_screening, True
-            return not was_screening
+    def release(self, place: Place) -> None:
+        """Lets it ask the nodes, also out of its turn."""
+        with self.host.lock:
+            if not place.is_sent:
+                del place.line.held[place]
+                place.line.sent[place], place.is_sent = None, True
+                self._sent += 1
+                place.tell(None)
+                place.event.set()
 
-    def unscreened(self) -> list[Line]:
-        """If there are none, the screening ends."""
-        with self._lock:
-            self._unscreened = {line: None for line in self._unscreened if line.unscreened}
-            self.is_screening = bool(self._unscreened)
-            return list(self._unscreened)
-
-    def first_unscreened(self, line: Line) -> Place | None:
-        with self._lock:
-            return next(iter(line.unscreened), None)
-
-    def screen(self, line: Line, outlook: Outlook) -> None:
-        with self._lock:
-            line.screen(outlook)
-
-    def note_sent(self, place: Place) -> None:
-        with self._lock:
-            if place in place.line.unsent:
-                place.line.unsent.remove(place)
-                self._advance(place.line)
-
-    def may_return(self, place: Place, *, passes: bool) -> bool:
-        with self._lock:
-            return place.line.may_return(place, passes=passes)
-
-    def want_spare_seat(self, place: Place) -> None:
-        with self._lock:
-            if place.polls and not place.is_seated:
-                self._overdue.places[place] = None
-                self._fill_spare_seat()
-
-    def leave(self, place: Place, spare: list[float] | None, now: float) -> None:
-        """`spare`: how many more such calls each limit would admit now, if a node has said so."""
-        with self._lock:
-            line = place.line
-            if spare is not None:
-                line.note_spare(place.parts, spare)
-            if place.is_seated or place.polls:
-                line.left_at = now
-            if place.is_seated:
-                line.unseat(place)
-                self._advance(line)  # its next call may be the earliest of all
-                self._pass_seat(place)
-            else:
-                self._unlist(place)
+    def leave(self, place: Place) -> None:
+        with self.host.lock:
+            self.release(place)
+            del (line := place.line).sent[place]
+            self._sent -= 1
             self._advance(line)
-            if not (line.seated or line.held):
+            if not line.sent:
                 del self._lines[line.name]
+            elif line.alone_until:
+                next(iter(line.sent)).event.set()
+
+    def is_first(self, place: Place) -> bool:
+        with self.host.lock:
+            return next(iter(place.line.sent)) is place
 
     def close(self) -> None:
-        with self._lock:
+        with self.host.lock:
             self.closings += 1
             for line in self._lines.values():
-                for place in line.held:
+                for place in [*line.sent, *line.held]:
                     place.event.set()
+            for channel in self.channels.values():
+                channel.close()
 
-    def note_round(self, now: float, *, decided: bool) -> None:
-        if decided:
-            self._decided_at = now
-        else:
-            self._failed_at = now
-
-    def nodes_fail(self, begun: float, now: float) -> bool:
-        """Whether an outage holds up a call of that time, and not a backlog."""
-        return self._failed_at > now - FAILING and self._decided_at < min(self._failed_at, max(begun, now - WORKING))
+    def close_idle(self) -> None:
+        with self.host.lock:
+            if not self._lines:
+                self.close()
 
     def _advance(self, line: Line) -> None:
-        while line.held and line.seated < line.width and self._seats < (SHARED_SEATS if line.seated else SEATS):
-            if line.unsent and line.width < SHARED_SEATS:  # it could take the last token before them
-                break
-            self._seat(next(iter(line.held)))
-        if line.held and not line.seated and not (first := next(iter(line.held))).polls:
-            line.date(first)
-            first.polls = True
-            bisect.insort(self._polling, first, key=ARRIVAL)
-            if first.is_newcomer:
-                self._newcomers.append(first)
-            first.event.set()
-
-    def _pass_seat(self, leaving: Place) -> None:
-        if leaving in self._in_spare_seats:
-            self._in_spare_seats.remove(leaving)
-            self._fill_spare_seat()
-            return
-        self._seats -= 1
-        if self._polling:
-            self._seat(self._polling[0])
-
-    def _fill_spare_seat(self) -> None:
-        if self._overdue.places and len(self._in_spare_seats) < SPARE_SEATS:
-            self._in_spare_seats.add(place := self._overdue.pop())
-            self._seat(place)
-
-    def _unlist(self, place: Place) -> None:
-        place.line.unlist(place)
-        if place.polls:
-            del self._polling[self._polling.index(place, bisect.bisect_left(self._polling, place.arrival, key=ARRIVAL))]
-            self._overdue.places.pop(place, None)
-            if place in self._newcomers:
-                self._newcomers.remove(place)
-
-    def _seat(self, place: Place) -> None:
-        place.line.date(place)
-        self._unlist(place)
-        self._seats += place not in self._in_spare_seats
-        place.line.seated += 1
-        place.line.order.append(place)
-        place.line.unsent.add(place)
-        place.is_seated = True
-        place.event.set()
+        while line.held and len(line.sent) < (line.width if self._sent < WIDEST else 1):
+            self.release(next(iter(line.held)))

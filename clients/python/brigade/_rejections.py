@@ -3,9 +3,8 @@
 import time
 from typing import Any
 
-from ._requests import Silence
+from ._requests import LEFT_ALONE, Silence
 from ._resp import Failure
-from ._waiting import LEFT_ALONE
 
 
 class Rejections:

@@ -1,8 +1,6 @@
 """What the logic of _base.py and the connections of the two clients say to each other."""
 
 import dataclasses
-import math
-import time
 import typing
 from collections.abc import Callable, Generator
 
@@ -10,6 +8,7 @@ LISTENING = 600.0  # seconds for which a connection is kept for a late answer: a
 OPENING = 5.0  # seconds for which a connection goes on opening, for later calls
 TRUSTED = 1.0  # seconds after its last answer in which a connection gets a request without a PING first
 CLAIMING = 0.05  # seconds in which a program can show that it serves an undecided call, before its request is withdrawn
+LEFT_ALONE = 2.0  # seconds for which a node that failed is asked last
 WATCHING = 1.0  # seconds between the PINGs to a node at which calls wait, and for their answers
 KEEPALIVE = 30  # seconds after which TCP probes an idle connection, so that gateways remember it
 REMOTE = ["CLIENT", "REMOTE"]  # this server is not the one beside the node; the error of an earlier release does no harm
@@ -80,26 +79,11 @@ class Ask:
     words: list[object]
     connecting: float
     answering: float
-    alone: bool = False  # it may wait for long: no other request should wait behind it
     route: object = None  # a limit for which CLIENT ROUTE is sent before the words
     batch: object = None  # requests with equal values take about equally long, and may share a write; None: with no other
     charge: Charge | None = None  # None: it may be repeated
     fresh: bool = False  # it needs a new connection
     pinging: float = 0.0  # seconds for the PING of an idle connection; 0: it gets none
-    wait: float | None = None  # seconds for which the node may keep it
-    is_lost: Callable[[], bool] | None = None  # whether its node has stopped answering; call it at least every WATCHING
-    longest_wait: float = math.inf  # bounds `wait`
-    on_sent: Callable[[], None] | None = None
-
-    def command(self, spent: float) -> list[object]:
-        """The words, for sending after so many seconds of the try."""
-        if self.wait is None:
-            return self.words
-        return [*self.words, "WAIT", math.ceil(1000 * max(0.0, min(self.wait - spent, self.longest_wait)))]
-
-    def spared(self) -> int:
-        """How many of its node's free connections it must leave to others."""
-        return int(self.alone and self.node.short_until > time.monotonic())
 
     def stays_open(self, *, cancelled: bool, waited: bool = False) -> bool:
         """Whether the connection stays open both ways when nobody waits for the answer. Otherwise the client ends its sending
@@ -107,4 +91,4 @@ class Ask:
         if self.charge is None:
             return False
         serves = self.charge.is_served() if waited else self.charge.serves
-        return (serves and not cancelled) or (self.charge.holds and not self.alone)
+        return (serves and not cancelled) or self.charge.holds

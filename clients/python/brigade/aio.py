@@ -3,17 +3,17 @@
 import asyncio
 import collections
 import contextlib
-import socket
 
 from ._base import SETTLING, BaseClient
 from ._calls import AsyncScope
+from ._channel import Host
 from ._connection import keep_alive, silence_of
 from ._lines import Lines
+from ._links import LoopLink, end_sending
 from ._renewals import RenewingTask
 from ._reports import COLLECTING
-from ._requests import CLAIMING, LISTENING, OPENING, REMOTE, TRUSTED, WATCHING, Silence, Sleep
+from ._requests import CLAIMING, LISTENING, OPENING, REMOTE, TRUSTED, Silence, Sleep
 from ._resp import Failure, decode, encode
-from ._screening import screen
 
 # To one node. Requests share them when there are more: a thousand at once must not open a thousand.
 CONNECTIONS_MAX = 16
@@ -37,7 +37,6 @@ class AsyncClient(BaseClient):
     async def _close_pool(self):
         pool = self._pool()
         pool.lines.close()
-        pool.end_screening()
         for target in self._reports.targets():
             self._start(self._report(target))
         await pool.close()
@@ -55,7 +54,7 @@ class AsyncClient(BaseClient):
             for other in self._pools.copy():
                 if other.is_closed():
                     self._pools.pop(other, None)
-            pool = self._pools[loop] = _Pool()
+            pool = self._pools[loop] = _Pool(loop, self._nodes)
         return pool
 
     async def _close_with_loop(self):
@@ -79,11 +78,6 @@ class AsyncClient(BaseClient):
     def _keep(self, renewal):
         """Returns what stops it."""
         return RenewingTask(renewal).stop
-
-    def _screen(self, lines):
-        pool = self._pool()
-        if pool.screening is None or pool.screening.done():
-            pool.screening = asyncio.create_task(self._run(screen(self, lines)))
 
     def _lines(self):
         return self._pool().lines
@@ -111,7 +105,7 @@ class AsyncClient(BaseClient):
             if ask is None or isinstance(ask, Sleep):
                 answer = await (_sleep(ask) if ask else asyncio.sleep(0))
                 continue
-            request = encode(ask.command(0))  # may raise: then no connection waits for an answer
+            request = encode(ask.words)  # may raise: then no connection waits for an answer
             answer = await self._exchange(pool, pool.connection(ask), ask, request)
             if isinstance(answer, Silence) and answer.is_shortage and (shared := pool.open_connection(ask)):
                 answer = await self._exchange(pool, shared, ask, request)
@@ -129,28 +123,23 @@ class AsyncClient(BaseClient):
             if isinstance(answer, (Silence, Failure)):
                 return answer
             seconds -= connection.clock - begun
-            request = encode(ask.command(connection.clock - begun))
             connection = connection if connection.is_free() else pool.connection(ask)
-            connection.alone = ask.alone
         if pool.in_flight and ask.batch is not None:  # a lone caller does not wait for the end of the turn
             connection.gather(ask.batch)
         if ask.route is not None:
-            self._fetch_route(connection, ask)
+            self._ask_route(connection, ask)
         pool.in_flight += 1
         reply = connection.ask(request, seconds, ask if ask.charge and ask.charge.late else None)
-        if ask.on_sent:
-            ask.on_sent()
         try:
             return await reply
         except asyncio.CancelledError:
-            connection.hurry()
             if reply.done() and not reply.cancelled() and isinstance(reply.result(), list):  # it came just before
                 connection.give_back(ask, reply.result())
             raise
         finally:
             pool.in_flight -= 1
 
-    def _fetch_route(self, connection, ask):
+    def _ask_route(self, connection, ask):
         def learn(reply):
             if not isinstance(reply.result(), Silence):
                 self._routes.learn(ask.route, ask.node, reply.result())
@@ -161,20 +150,12 @@ class AsyncClient(BaseClient):
 class _Pool:
     """What a client has in one event loop."""
 
-    def __init__(self):
+    def __init__(self, loop, nodes):
         self.connections = collections.defaultdict(list)  # by node
         self.tasks = set()  # settlements and reports; the loop keeps only weak references
         self.in_flight = 0  # requests
         self.closer = None
-        self.lines = Lines(asyncio.Event)
-        self.screening = None  # a task that lasts as long as calls keep coming
-
-    def end_screening(self):
-        """close() awaits this task, but not one that later calls start."""
-        task, self.screening = self.screening, None
-        if task and task.cancel():
-            self.tasks.add(task)
-            task.add_done_callback(self.tasks.discard)
+        self.lines = Lines(Host(contextlib.nullcontext(), asyncio.Event, LoopLink, loop.call_later), nodes)
 
     def connection(self, ask):
         if ask.batch is not None:
@@ -182,24 +163,21 @@ class _Pool:
                 if connection.batch == ask.batch and connection.is_free():
                     return connection
         connections = self.connections[ask.node]
-        if 0 < len(connections) <= CONNECTIONS_MAX and not (ask.alone or ask.fresh):
+        if 0 < len(connections) <= CONNECTIONS_MAX and not ask.fresh:
             if (first := connections[0]).transport and not first.pending and first.is_free():
                 return first
         connections = self.connections[ask.node] = [c for c in self.connections[ask.node] if not c.closed]
         free = [c for c in connections if c.is_free()]
-        for surplus in [c for c in free if not c.pending][CONNECTIONS_MAX:]:  # left by requests that waited
-            surplus.close()
         best = min(free, key=lambda c: (not c.transport, len(c.pending)), default=None)
-        if len(free) <= ask.spared() or ask.fresh or best.pending and (ask.alone or len(free) < CONNECTIONS_MAX):
+        if best is None or ask.fresh or best.pending and len(free) < CONNECTIONS_MAX:
             connections.append(_Connection(ask))
-            if best is None or ask.fresh or ask.alone or not best.transport or ask.node.opening_took < ask.connecting / 2:
+            if best is None or ask.fresh or not best.transport or ask.node.opening_took < ask.connecting / 2:
                 best = connections[-1]  # otherwise it is for later calls
-        best.alone = ask.alone
         return best
 
     def open_connection(self, ask):
         """One that the request can share, or None."""
-        usable = (c for c in self.connections[ask.node] if c.transport and c.is_free() and not (ask.alone or ask.fresh))
+        usable = (c for c in self.connections[ask.node] if c.transport and c.is_free() and not ask.fresh)
         return min(usable, key=lambda c: len(c.pending), default=None)
 
     def close_idle(self):
@@ -226,8 +204,8 @@ class _Connection(asyncio.Protocol):
     def __init__(self, ask):
         # As they were asked: a future, the clock at which it ends without an answer, and the Ask of an acquire.
         self.pending = collections.deque()
-        self.alone = self.closed = False
-        self.transport = self.socket = None
+        self.closed = False
+        self.transport = None
         self.unsent = self.unread = b""
         self.held = {}  # while it opens: the request for each future
         self.batch = None  # not None: requests are collected until the end of this turn of the loop
@@ -235,7 +213,7 @@ class _Connection(asyncio.Protocol):
         self.leaves = False  # its node is drained or full, or the client has ended its sending side
         self.loop = asyncio.get_running_loop()
         self.clock = 0.0  # seconds in which answers could be read, see _tick()
-        self.ticking, self.step = None, STEP
+        self.ticking = None
         # It ends a connection that does not open, or on which only late answers are awaited.
         self.expiry = self.loop.call_later(max(OPENING, ask.connecting), self.close)
         self.asked_at = 0.0  # on that clock, the latest request
@@ -274,12 +252,6 @@ class _Connection(asyncio.Protocol):
             self._write()
         return answer
 
-    def hurry(self):
-        """Ends the long steps of a request that waited for tokens."""
-        if self.step > STEP:
-            self.ticking.cancel()
-            self.ticking, self.step = self.loop.call_later(STEP, self._tick), STEP
-
     def gather(self, batch):
         """Collects the requests of this turn of the loop for one write."""
         if self.batch is None:
@@ -294,7 +266,7 @@ class _Connection(asyncio.Protocol):
 
     def is_free(self):
         """Whether it may be asked more: an answer that is late holds up those behind it."""
-        return not (self.closed or self.alone or self.refused or self.leaves or self.pending and self.pending[0][0].done())
+        return not (self.closed or self.refused or self.leaves or self.pending and self.pending[0][0].done())
 
     def close(self, error=None):
         """`error`: the other side has refused or closed it."""
@@ -337,43 +309,37 @@ class _Connection(asyncio.Protocol):
 
     def _withdraw(self, acquires, waited=False):
         if not (self.closed or any(acquire.stays_open(cancelled=cancelled, waited=waited) for acquire, cancelled in acquires)):
-            # A transport with TLS has no write_eof(), and uvloop's sockets have no shutdown().
-            with contextlib.suppress(OSError), socket.socket(fileno=socket.dup(self.socket.fileno())) as copy:
-                copy.shutdown(socket.SHUT_WR)
+            end_sending(self.transport)
         elif not waited:
             self.loop.call_later(CLAIMING, self._withdraw, acquires, True)
 
     def _tick(self):
         """A step counts as one however late it comes: a program that is busy itself must not take its nodes for dead."""
-        self.clock += self.step
-        self.ticking, self.step = None, STEP
-        for answer, until, acquire in self.pending:
-            if self.clock >= until or acquire and acquire.is_lost and acquire.is_lost():
+        self.clock += STEP
+        self.ticking = None
+        for answer, until, _ in self.pending:
+            if self.clock >= until:
                 _end(answer, Silence(sent=self.transport is not None, closed=False))
         if not self.transport:
             self._forget_ended()
         if self._is_abandoned():
             self._abandon()
         elif self.pending:
-            answer, until, acquire = self.pending[0]
-            if self.transport and acquire and acquire.alone and not answer.done():  # thousands may wait for tokens
-                self.step = max(STEP, min((until - self.clock) / 8, WATCHING))
-            self.ticking = self.loop.call_later(self.step, self._tick)
+            self.ticking = self.loop.call_later(STEP, self._tick)
 
     def _forget_ended(self):
         """Their requests are never sent."""
         self.pending = collections.deque(one for one in self.pending if not one[0].done())
         self.held = {answer: self.held[answer] for answer, _, _ in self.pending}
-        self.alone = self.alone and bool(self.pending)
 
     # What the loop calls.
 
     def connection_made(self, transport):
-        self.transport, self.socket = transport, transport.get_extra_info("socket")
+        self.transport = transport
         if self.closed:
             transport.abort()
             return
-        keep_alive(self.socket)
+        keep_alive(transport.get_extra_info("socket"))
         self.expiry.cancel()
         self.opened_at = self.loop.time()
         self.node.opening_took = self.opened_at - self.begun
@@ -393,7 +359,6 @@ class _Connection(asyncio.Protocol):
 
     def data_received(self, data):
         heard_before, self.heard_at = self.heard_at or 0.0, self.loop.time()
-        self.hurry()
         self.unread += data
         at = 0
         while at < len(self.unread):
@@ -417,7 +382,6 @@ class _Connection(asyncio.Protocol):
             self.ticking = None
         if (self.refused or self.leaves) and not self.pending:
             self.close()  # the node may know the token by the next request
-        self.alone = self.alone and bool(self.pending)
 
 
 async def _sleep(sleep):

@@ -7,13 +7,14 @@ import time
 
 from ._base import BaseClient
 from ._calls import Scope
+from ._channel import Host
 from ._connection import Clock, Connection, silence_of
 from ._lines import Lines
+from ._links import ThreadLink
 from ._renewals import Watcher
 from ._reports import COLLECTING
 from ._requests import CLAIMING, LISTENING, REMOTE, Silence, Sleep
 from ._resp import Failure, encode
-from ._screening import screen
 
 IDLE_MAX = 64  # connections to a node that are kept while nobody needs them
 
@@ -26,7 +27,7 @@ class Client(BaseClient):
         super().__init__(nodes, **options)
         self._process = os.getpid()
         self._calls = Watcher()
-        self._waiting = Lines(threading.Event)
+        self._waiting = self._new_lines()
 
     def close(self):
         for target in self._reports.targets():
@@ -34,6 +35,7 @@ class Client(BaseClient):
         self._own_courier().drain()
         for node in self._nodes:
             node.close()
+        self._lines().close_idle()
 
     def __enter__(self):
         return self
@@ -53,8 +55,12 @@ class Client(BaseClient):
 
     def _lines(self):
         if self._waiting.process != os.getpid():  # the threads that wait are the parent's
-            self._waiting = Lines(threading.Event)
+            self._waiting = self._new_lines()
         return self._waiting
+
+    def _new_lines(self):
+        lock = threading.RLock()  # the collector may end a call in any thread
+        return Lines(Host(lock, threading.Event, ThreadLink, _later), self._nodes)
 
     def _start(self, steps):
         self._run(steps)
@@ -62,18 +68,9 @@ class Client(BaseClient):
     def _spawn(self, steps):
         with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
             threading.Thread(target=self._run, args=[steps], daemon=True).start()
-            return True
-        return False
-
-    def _screen(self, lines):
-        if lines.claim_screening() and not self._spawn(screen(self, lines)):
-            lines.is_screening = False
 
     def _report_later(self, target):
-        timer = threading.Timer(COLLECTING, self._run, [self._report(target)])
-        timer.daemon = True
-        with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
-            timer.start()
+        _later(COLLECTING, lambda: self._run(self._report(target)))
 
     def _run(self, steps):
         answer = None
@@ -96,11 +93,11 @@ class Client(BaseClient):
             for node in self._nodes:
                 node.close()
             self._process = os.getpid()
-        clock = Clock(ask.is_lost)
-        request = encode(ask.command(0))
+        clock = Clock()
+        request = encode(ask.words)
         if ask.route is not None:
             request = encode(["CLIENT", "ROUTE", ask.route]) + request
-        if len(ask.node.connections) > ask.spared() and not ask.fresh:
+        if ask.node.connections and not ask.fresh:
             try:
                 connection = ask.node.connections.pop()
             except IndexError:  # another thread took the last one
@@ -123,12 +120,8 @@ class Client(BaseClient):
             connection.open(clock, ask.pinging if is_idle else ask.connecting)
             answer = self._greet(connection, ask, clock, is_idle)
             if answer is None:
-                if ask.wait:  # the greeting has used some of it
-                    request = request.removesuffix(encode(ask.command(0))) + encode(ask.command(clock.spent))
                 sent = True
                 connection.send(encode(REMOTE) + request if marks else request, 1 + marks + (ask.route is not None), clock, ask.answering)
-                if ask.on_sent:
-                    ask.on_sent()
                 if marks:
                     connection.receive(clock, ask.answering)
                 if ask.route is not None:
@@ -195,3 +188,10 @@ class Client(BaseClient):
             answer = lost
         connection.close()
         ask.charge.late(answer)
+
+
+def _later(seconds, action):
+    timer = threading.Timer(seconds, action)
+    timer.daemon = True
+    with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
+        timer.start()

@@ -251,7 +251,9 @@ func beginBatch(asked *brigade.Client, c call) func() any {
 			}
 		}(i)
 		<-begun
-		time.Sleep(time.Millisecond)
+		if len(c.Keys) <= 2000 { // so that they begin in order
+			time.Sleep(time.Millisecond)
+		}
 	}
 	return func() any {
 		jobs.Wait()

@@ -1,6 +1,7 @@
 """Relays in front of the nodes' Redis ports, which can hold back, drop or replace the answer to one request."""
 
 import contextlib
+import queue
 import re
 import select
 import socket
@@ -15,7 +16,8 @@ INSTEAD = {"unavailable": b"-UNAVAILABLE no leader\r\n", "rejected": b"-ERR no s
            "no rights": b"-UNAVAILABLE no rights\r\n", "behind": b"-ERR no such limit\r\n",
            "busy": b"*7\r\n:0\r\n:100\r\n$8\r\nshop-one\r\n$11\r\nserver_busy\r\n*0\r\n$-1\r\n$-1\r\n",
            "full queue": b"-UNAVAILABLE too many requests wait for this limit: this is not charged, ask another node (limit wait-slots)\r\n"}
-PROMISE = b"*8\r\n:0\r\n:0\r\n:1\r\n$4\r\nnone\r\n$-1\r\n$-1\r\n$-1\r\n$5\r\nempty\r\n"
+TAGGED = re.compile(rb"\*(\d+)\r\n\$\d+\r\nBRIGADE\.TAG\r\n\$\d+\r\n(\d+)\r\n")
+TAG = b"*3\r\n+TAG\r\n:%s\r\n"
 
 
 class Fault:
@@ -56,11 +58,40 @@ class Exchange(typing.NamedTuple):
     answer: bytes
 
 
+class _Upstream:
+    """A relay's connection to its node. What no command waits for goes straight to the client."""
+
+    def __init__(self, node: socket.socket, client: socket.socket) -> None:
+        self.node, self.client, self.is_remote, self.has_ended = node, client, False, False
+        self.answers: dict[bytes, queue.SimpleQueue[bytes]] = {b"": queue.SimpleQueue()}  # by tag
+        self.writing = threading.Lock()
+        self.faults: list[Fault] = []  # whose requests the node must decide even if the client has gone
+        threading.Thread(target=self._read, daemon=True).start()
+
+    def _read(self) -> None:
+        with contextlib.suppress(OSError):
+            for answer in _values(self.node.makefile("rb")):
+                found = re.fullmatch(rb"\*3\r\n\+TAG\r\n:(\d+)\r\n(.*)", answer, re.DOTALL)
+                tag, answer = found.groups() if found else (b"", answer)
+                if tag in self.answers and answer != b"+QUEUED\r\n":
+                    self.answers[tag].put(answer)
+                else:
+                    self.reply(tag, answer)
+        self.has_ended = True
+        for answers in list(self.answers.values()):
+            answers.put(b"")
+
+    def reply(self, tag: bytes, answer: bytes) -> None:
+        with self.writing:
+            self.client.sendall(TAG % tag + answer if tag else answer)
+
+
 class Relays:
     def __init__(self, targets: list[tuple[str, int]]) -> None:
         self.faults: list[Fault] = []
         self.decisions: list[bytes] = []  # of the nodes, about the acquires and throttles since arm()
-        self.commands: list[bytes] = []  # all that clients have sent
+        self.commands: list[bytes] = []  # all that clients have sent, without their tags, but for the next
+        self.holds: list[bytes] = []  # each BRIGADE.HOLD
         self.exchanges: list[Exchange] = []  # all that nodes have answered
         self.settles = threading.Event()  # while it is clear, settlements are held
         self.settles.set()
@@ -73,8 +104,7 @@ class Relays:
         self.hung_up = 0  # connections that were closed for either reason
         self._frozen: dict[str, Fault] = {}  # by address
         self.rejects_call = self.rejects_slot = self.rejects_several = self.rejects_pause = False  # as a node of an earlier release does
-        self.rejects_route = self.rejects_reset = self.rejects_waited = self.rejects_queue = False  # likewise
-        self.promises_slots = False  # a peek that finds no slot is told that its tokens are there in 1 ms
+        self.rejects_route = self.rejects_reset = self.rejects_waited = self.rejects_tags = False  # likewise
         self.is_queued = False  # each acquire says that it has waited for a minute at its server
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
         self._servers = [socket.create_server((HOST, 0)) for _ in targets]
@@ -96,93 +126,111 @@ class Relays:
                 threading.Thread(target=self._serve, args=(server, server.accept()[0], target), daemon=True).start()
 
     def _serve(self, server: socket.socket, client: socket.socket, target: tuple[str, int]) -> None:
-        """One command at a time: the tests do not pipeline acquires."""
+        """One command at a time, unless it has a tag: the tests do not pipeline other acquires."""
         with contextlib.suppress(OSError), client, socket.create_connection(target) as node:
-            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            answers, address, is_remote = node.makefile("rb"), f"{HOST}:{client.getsockname()[1]}", False
-            for command in _values(client.makefile("rb")):
-                if self.is_down or address in self.unreachable:
-                    self.hung_up += 1
-                    break
-                if address in self._frozen:
-                    self._frozen[address].released.wait(PATIENCE)
-                self.commands.append(command)
-                if b"BRIGADE.SETTLE" in command:
-                    self.settles.wait(PATIENCE)
-                if b"BRIGADE.USED" in command:
-                    self.reports.wait(PATIENCE)
-                if b"PING" in command:
-                    self.greets.wait(PATIENCE)
-                if self.rejects_call and b"\r\nCALL\r\n" in command:
-                    client.sendall(b"-ERR unknown command 'BRIGADE.USED'\r\n" if b"BRIGADE.USED" in command
-                                   else b"-ERR unknown option 'CALL'; expected BRIGADE.ACQUIRE limit\r\n")
-                    continue
-                fault, decisions = None, []
-                if any(word in command for word in CHARGING):
-                    decisions = self.decisions
-                    with contextlib.suppress(IndexError):
-                        fault = self.faults.pop()
-                        fault.client = client
-                        fault.struck.set()
-                kind = fault and fault.kind
-                if kind == "crash":
-                    _end(server)
-                    break
-                if kind == "dropped":
-                    break
-                if kind in INSTEAD:
-                    if kind in ("unavailable", "rejected") and not fault.released.is_set():
-                        self.faults.append(fault)
-                    client.sendall(INSTEAD[kind])
-                    continue
-                if kind in ("frozen", "frozen late"):
-                    self._frozen[address] = fault
-                if kind in ("stalled", "frozen"):
-                    fault.released.wait(PATIENCE)
-                if self.rejects_slot and b"\r\nSLOT\r\n" in command:
-                    client.sendall(b"-ERR unknown option 'SLOT'; expected BRIGADE.ACQUIRE limit\r\n")
-                    continue
-                if self.rejects_route and b"\r\nQUEUED\r\n" in command:
-                    client.sendall(b"-ERR unknown option 'ROUTE'; expected BRIGADE.ACQUIRE limit\r\n")
-                    continue
-                if self.rejects_several and b"ACQUIREALL" in command:
-                    client.sendall(b"-ERR unknown command 'BRIGADE.ACQUIREALL'; Brigade is a rate limiter\r\n")
-                    continue
-                if self.rejects_pause and b"BRIGADE.PAUSE" in command:
-                    client.sendall(b"-ERR unknown command or wrong number of arguments for 'BRIGADE.PAUSE'\r\n")
-                    continue
-                if self.rejects_reset and b"BRIGADE.RESET" in command:
-                    client.sendall(b"-ERR unknown command 'BRIGADE.RESET'; Brigade is a rate limiter\r\n")
-                    continue
-                if self.rejects_waited and b"\r\nWAITED\r\n" in command:
-                    client.sendall(b"-ERR unknown option 'WAITED'; expected BRIGADE.ACQUIRE limit\r\n")
-                    continue
-                if self.rejects_queue and b"\r\nQUEUE\r\n" in command:
-                    client.sendall(b"-ERR unknown option 'QUEUE'; expected BRIGADE.PEEK limit\r\n")
-                    continue
-                node.sendall(_queued(command) if self.is_queued and b"BRIGADE.ACQUIRE" in command else command)
-                answer = next(_values(answers), b"")
-                if not answer:  # the node has ended
-                    break
-                self.exchanges.append(Exchange(address, is_remote, command, answer))
-                is_remote = is_remote or b"\r\nREMOTE\r\n" in command
-                if answer.startswith(b"*"):
-                    decisions.append(answer)
-                if fault:
-                    fault.answer = answer
-                    fault.answered.set()
-                if kind in ("late", "late loss", "frozen late"):
-                    fault.released.wait(PATIENCE)
-                if kind == "late crash":
-                    _end(server)
-                if kind in ("lost", "late crash", "late loss"):
-                    break
-                if self.promises_slots and b"BRIGADE.PEEK" in command and b"no_slot" in answer:
-                    answer = PROMISE
-                if self.leader and b"\r\nROUTE\r\n" in command:
-                    answer = b"\r\n".join([*answer.split(b"\r\n")[:7], b"$%d" % len(self.leader), self.leader, b""])
-                client.sendall(b"-UNCERTAIN may have been charged\r\n" if kind == "uncertain" else answer)
-            client.shutdown(socket.SHUT_RDWR)
+            for one in (client, node):
+                one.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            upstream, address = _Upstream(node, client), f"{HOST}:{client.getsockname()[1]}"
+            try:
+                for command in _values(client.makefile("rb")):
+                    if self.is_down or address in self.unreachable:
+                        self.hung_up += 1
+                        break
+                    if address in self._frozen:
+                        self._frozen[address].released.wait(PATIENCE)
+                    if b"\nBRIGADE.HOLD\r" in command or b"\nBRIGADE.CANCEL\r" in command:
+                        self.holds += [command] * (b"HOLD" in command)
+                        node.sendall(command)
+                    elif not self._pass_on(server, upstream, address, command):
+                        break
+                client.shutdown(socket.SHUT_RDWR)
+            finally:
+                for fault in upstream.faults:
+                    fault.answered.wait(PATIENCE)
+                node.shutdown(socket.SHUT_RDWR)
+
+    def _rejection(self, command: bytes) -> bytes | None:
+        """As a node of an earlier release answers."""
+        is_old = self.rejects_tags or self.rejects_waited or self.rejects_call or self.rejects_slot or self.rejects_route
+        rejections = [(is_old, b"\r\nTAGS\r\n", b"subcommand or wrong number of arguments for 'CLIENT TAGS'"),
+                      (self.rejects_slot, b"\r\nSLOT\r\n", b"option 'SLOT'; expected BRIGADE.ACQUIRE limit"),
+                      (self.rejects_route, b"\r\nQUEUED\r\n", b"option 'ROUTE'; expected BRIGADE.ACQUIRE limit"),
+                      (self.rejects_several, b"ACQUIREALL", b"command 'BRIGADE.ACQUIREALL'; Brigade is a rate limiter"),
+                      (self.rejects_pause, b"BRIGADE.PAUSE", b"command or wrong number of arguments for 'BRIGADE.PAUSE'"),
+                      (self.rejects_reset, b"BRIGADE.RESET", b"command 'BRIGADE.RESET'; Brigade is a rate limiter"),
+                      (self.rejects_waited, b"\r\nWAITED\r\n", b"option 'WAITED'; expected BRIGADE.ACQUIRE limit"),
+                      (is_old, b"\r\nTERMS\r\n", b"option 'TERMS'; expected BRIGADE.ACQUIRE limit")]
+        return next((b"-ERR unknown %s\r\n" % text for rejects, word, text in rejections if rejects and word in command), None)
+
+    def _pass_on(self, server: socket.socket, upstream: _Upstream, address: str, sent: bytes) -> bool:
+        """Returns whether the connection goes on."""
+        found = TAGGED.match(sent)
+        tag, command = (found[2], b"*%d\r\n" % (int(found[1]) - 2) + sent[found.end():]) if found else (b"", sent)
+        self.commands.append(command)
+        for word, gate in [(b"BRIGADE.SETTLE", self.settles), (b"BRIGADE.USED", self.reports), (b"PING", self.greets), (b"\nTAGS\r", self.greets)]:
+            if word in command:
+                gate.wait(PATIENCE)
+        if self.rejects_call and b"\r\nCALL\r\n" in command:
+            upstream.reply(tag, b"-ERR unknown command 'BRIGADE.USED'\r\n" if b"BRIGADE.USED" in command
+                           else b"-ERR unknown option 'CALL'; expected BRIGADE.ACQUIRE limit\r\n")
+            return True
+        fault, decisions = None, []
+        if any(word in command for word in CHARGING):
+            decisions = self.decisions
+            with contextlib.suppress(IndexError):
+                fault = self.faults.pop()
+                fault.client = upstream.client
+                fault.struck.set()
+        kind = fault and fault.kind
+        if kind == "crash":
+            _end(server)
+        if kind in ("crash", "dropped"):
+            return False
+        if kind in ("unavailable", "rejected") and not fault.released.is_set():
+            self.faults.append(fault)
+        if kind in ("frozen", "frozen late"):
+            self._frozen[address] = fault
+        if kind in ("stalled", "frozen"):
+            fault.released.wait(PATIENCE)
+        if instead := INSTEAD.get(kind) or self._rejection(command):
+            upstream.reply(tag, instead)
+            return True
+        upstream.faults += [fault] if fault else []
+        answers = upstream.answers.setdefault(tag, queue.SimpleQueue())
+        if upstream.has_ended:
+            return False
+        upstream.node.sendall(_queued(sent) if self.is_queued and b"BRIGADE.ACQUIRE" in command else sent)
+
+        def pass_back() -> bool:
+            if not (answer := answers.get()):  # the node has ended
+                return False
+            self.exchanges.append(Exchange(address, upstream.is_remote, command, answer))
+            upstream.is_remote = upstream.is_remote or b"\r\nREMOTE\r\n" in command
+            if answer.startswith(b"*"):
+                decisions.append(answer)
+            if fault:
+                fault.answer = answer
+                fault.answered.set()
+            if kind in ("late", "late loss", "frozen late"):
+                fault.released.wait(PATIENCE)
+            if kind == "late crash":
+                _end(server)
+            if kind in ("lost", "late crash", "late loss"):
+                return False
+            if self.leader and b"\r\nROUTE\r\n" in command:
+                answer = b"\r\n".join([*answer.split(b"\r\n")[:7], b"$%d" % len(self.leader), self.leader, b""])
+            upstream.reply(tag, b"-UNCERTAIN may have been charged\r\n" if kind == "uncertain" else answer)
+            return True
+
+        def pass_back_or_end() -> None:
+            with contextlib.suppress(OSError):
+                if not pass_back():
+                    upstream.client.shutdown(socket.SHUT_RDWR)
+
+        if not (tag or b"\nWAIT\r" in command):
+            return pass_back()
+        threading.Thread(target=pass_back_or_end, daemon=True).start()  # the client may cancel it meanwhile
+        return True
 
 
 def _queued(command: bytes) -> bytes:

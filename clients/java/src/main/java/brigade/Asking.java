@@ -12,23 +12,17 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * Takes one command from node to node until one answers. Each but the last may use half of the time that is left. A command that
- * must arrive only once keeps to the node that it was sent to, unless it waits for tokens: then it asks round after round while its
- * time lasts. Its steps run one after the other, and none blocks.
+ * must arrive only once keeps to the node that it was sent to, unless it waits for tokens: then its {@link Waiter} begins round
+ * after round. Its steps run one after the other, and none blocks.
  */
 final class Asking<T> {
     // A program's first requests load classes, which can take longer than the timeout. They have time until then.
     private static final long WARM = now() + Background.SECOND;
-    // After a round in which no node decided; it doubles.
-    private static final long BACK_OFF = 50 * Background.MILLISECOND;
-    private static final long BACK_OFF_MAX = Background.SECOND;
     // A request that has waited can have taken its tokens for so long before its end.
     private static final long DECIDING = 60 * Background.SECOND;
-    // A request that was given up may hold its tokens, or its place in the queue, for so long.
-    private static final long LINGERING = 2 * Background.SECOND;
     private static final Map<String, String> CONTROLS = Map.of("BRIGADE.PAUSE", "pause", "BRIGADE.RESET", "reset");
 
     private final Cluster cluster;
@@ -38,17 +32,12 @@ final class Asking<T> {
     private final long begun = now();
     private final long closings;
     private final Waiter waiter; // null unless it waits
-    private long waitMax; // for one of its requests
-    private long backOff = BACK_OFF;
-    private long lingersUntil;
-    private long queuedAt; // its arrival, for the nodes' queues; 0: that of its next request
     private Attempt undecided; // the latest that may have arrived
     private Rejections rejections = new Rejections(); // of this round
     private Command<T> command;
     private long ends;
     private int at;
-    private boolean lacksRoom; // it waits, and this round has met a shortage or its turn never came
-    private Line.Obstacle obstacle; // why its turn never came, or null
+    private boolean lacksRoom; // it waits, and this round has met a shortage
     private volatile Connection.Sent awaited;
 
     private Asking(Cluster cluster, List<Node> nodes, Command<T> command, Executor executor) {
@@ -57,8 +46,8 @@ final class Asking<T> {
         this.command = command.older() != null && cluster.lacksAcquireAll() ? command.older() : command;
         this.executor = executor;
         this.closings = cluster.closings();
-        this.ends = Math.max(now() + command.timeout(), WARM) + command.effect().waiting();
-        this.waiter = waits() ? new Waiter(cluster, this, command) : null;
+        this.ends = Math.max(now() + command.timeout(), WARM);
+        this.waiter = command.effect().waiting() > 0 ? new Waiter(cluster, this, this.command) : null;
     }
 
     /** The executor completes the result. Whoever completes it first cancels the command. */
@@ -73,24 +62,15 @@ final class Asking<T> {
         return asking.result;
     }
 
-    /** Lets a call that waits ask the nodes, also if its wait is over. An earlier turn has ended in a refusal, which took nothing. */
-    void takeTurn(long most) {
-        waitMax = most;
-        ends = Math.max(ends, now() + command.timeout());
-        undecided = null;
-        beginRound();
-    }
-
-    void setQueuedAt(long time) {
-        queuedAt = time;
-    }
-
-    /** Ends a call that waits outside its turn. */
-    void endUnsent(boolean isQueueFull, Line.Obstacle known) {
-        obstacle = known;
-        lacksRoom = isQueueFull;
-        undecided = null;
-        complete(null, null);
+    /** For a call that waits. */
+    void beginRound(List<Node> order, long waitLeft) {
+        nodes.clear();
+        nodes.addAll(order);
+        ends = Math.max(now() + command.timeout(), WARM) + waitLeft;
+        rejections = new Rejections();
+        at = 0;
+        lacksRoom = false;
+        next();
     }
 
     private void cancel() {
@@ -110,75 +90,40 @@ final class Asking<T> {
             fail(mistake.get().exception());
             return;
         }
-        if (isRoundOver && waits() && !lacksRoom) {
-            waiter.onFailedRound();
-        }
-        if (at == nodes.size() && goesOn() && waitLeft() > 0) {
-            nextRound(Math.min(ThreadLocalRandom.current().nextLong(backOff / 2, backOff), waitLeft())); // the last begins as the wait ends
-            return;
-        }
-        if (isRoundOver || result.isDone() || waits() && !goesOn()) {
+        if (isRoundOver || isOver()) {
             finish(null, null);
             return;
         }
         Node node = nodes.get(at);
-        if (waits()) {
-            waiter.line().noteNode(node);
-        }
         List<Request> parts = command.effect().parts();
-        Attempt attempt = parts.isEmpty() ? null // any limit may have got slots since the last call
-                : new Attempt(parts, now(), node.takesNames(), command.effect().once() && !parts.get(0).charge() && !node.isOld(),
-                        node.takesArrivals() ? command.effect().arrival() : null).served(cluster.own().surelyServes(command.effect()))
-                        .refundable(command.effect().refundable());
-        long left = ends - now();
-        long waiting = waitLeft();
-        Turn turn = new Turn(node, attempt, waiting, (left - waiting) / (hasNext() ? 2 : 1));
-        send(turn)
-                .thenCompose(told -> told == Connection.UNSENT && !isClosing() ? send(turn) : completedFuture(told))
-                .thenCompose(told -> told == Connection.SHORTAGE && waiting == 0 ? send(turn) : completedFuture(told)) // now it shares
-                .thenApply(told -> waits() ? Commands.withFullQueueRefused(told, command) : told)
+        boolean namesSlot = command.effect().once() && !OwnAnswers.isCharge(parts) && node.knows("SLOT"); // any limit may have got slots
+        Attempt attempt = parts.isEmpty() ? null
+                : new Attempt(parts, now(), node.knows("CALL"), namesSlot, node.knows("ROUTE") ? command.effect().arrival() : null)
+                        .served(cluster.own().surelyServes(command.effect())).refundable(command.effect().refundable());
+        long waiting = waits() ? Math.max(0, ends - Math.max(now() + command.timeout(), WARM)) : 0;
+        Turn turn = new Turn(node, attempt, (ends - now() - waiting) / (hasNext() ? 2 : 1));
+        (waits() ? exchange(turn, Math.max(turn.patience(), Math.min(waiting / 4, Channel.WATCHING))) : send(turn)
+                .thenCompose(told -> told == Connection.UNSENT ? send(turn) : completedFuture(told))
+                .thenCompose(told -> told == Connection.SHORTAGE ? send(turn) : completedFuture(told))) // now it shares
                 .thenAccept(told -> judge(turn, told == Connection.UNSENT ? new Silence(false, false) : told))
                 .exceptionally(this::fail);
     }
 
     private boolean waits() {
-        return command.effect().waiting() > 0;
+        return waiter != null;
     }
 
-    long timeLeft() {
-        return ends - now();
+    /** Whether it was cancelled, or closing the client has ended its wait. */
+    boolean isOver() {
+        return result.isDone() || isClosing();
     }
 
-    long waitLeft() {
-        return Math.max(0, Math.min(ends - now() - command.timeout(), command.effect().waiting()));
-    }
-
-    boolean goesOn() {
-        return waits() && now() < ends && !result.isDone() && !isClosing();
-    }
-
-    /** Whether closing the client ends its wait. */
     private boolean isClosing() {
         return waits() && cluster.closings() != closings;
     }
 
-    private void nextRound(long sleep) {
-        backOff = Math.min(2 * backOff, BACK_OFF_MAX);
-        Background.after(sleep, () -> CompletableFuture.runAsync(this::beginRound, Background.THREADS).exceptionally(this::fail));
-    }
-
-    private void beginRound() {
-        nodes.clear();
-        Node kept = waiter.line().node();
-        nodes.addAll(kept != null ? cluster.inOrder(node -> node == kept, false) : cluster.ownerFirst(command.target(), false));
-        rejections = new Rejections();
-        at = 0;
-        lacksRoom &= now() >= ends; // a round that begins too late learns nothing
-        next();
-    }
-
     /** One node's. Only an acquire has an attempt. */
-    private record Turn(Node node, Attempt attempt, long waiting, long patience) {
+    private record Turn(Node node, Attempt attempt, long patience) {
     }
 
     private boolean hasNext() {
@@ -187,16 +132,14 @@ final class Asking<T> {
 
     private CompletableFuture<Object> send(Turn turn) {
         Node node = turn.node();
-        boolean waits = waits() && (turn.waiting() > 0 || !node.isShort());
-        Connection connection = node.connection(turn.patience(), waits);
+        Connection connection = node.connection(turn.patience());
         boolean isIdle = connection.isIdle();
         boolean takes = command.effect().once() || turn.attempt() != null;
         // After a rejected token, the node would decide the request as an anonymous one.
-        if (!isIdle && !(takes && connection.isNew() && (hasNext() || waits || node.failedUntil() != 0 || node.endpoint().token() != null))) {
+        if (!isIdle && !(takes && connection.isNew() && (hasNext() || node.failedUntil() != 0 || node.endpoint().token() != null))) {
             return sendOn(connection, turn);
         }
-        long greeting = Math.min(turn.waiting() / 4, Watch.WATCHING); // many calls that wait may open their connections at once
-        long pinging = Math.max(isIdle && !hasNext() ? turn.patience() / 2 : turn.patience(), greeting);
+        long pinging = isIdle && !hasNext() ? turn.patience() / 2 : turn.patience();
         long due = now() + pinging;
         return await(connection.send(List.of("PING"), null), pinging).thenCompose(pong -> {
             if (isIdle && pong instanceof Silence && !result.isDone()) {
@@ -207,24 +150,30 @@ final class Asking<T> {
                 return completedFuture(pong instanceof Silence lost && lost.sent() ? new Silence(false, lost.closed(), lost.cause()) : pong);
             }
             ends += Math.max(0, now() - due); // this program was held up, not the node
-            return sendOn(waits || connection.load() < 0 ? node.connection(turn.patience(), waits) : connection, turn);
+            return sendOn(connection.load() < 0 ? node.connection(turn.patience()) : connection, turn);
         });
     }
 
     private CompletableFuture<Object> sendOn(Connection connection, Turn turn) {
-        if (result.isDone() || isClosing()) {
+        if (result.isDone()) {
             return completedFuture(new Silence(false, false));
         }
-        Command.Effect effect = command.effect();
+        cluster.fetchRoute(() -> connection, turn.node(), command.target().limit(), turn.patience());
+        return await(connection.send(wordsOf(turn), lateOf(turn)), command.effect().once() ? ends - now() : turn.patience());
+    }
+
+    private CompletableFuture<Object> exchange(Turn turn, long patience) {
+        cluster.fetchRoute(() -> turn.node().connection(patience), turn.node(), command.target().limit(), patience);
+        return waiter.exchange(turn.node(), wordsOf(turn), lateOf(turn), patience, Math.max(command.timeout(), WARM - now())).thenApply(told -> {
+            if (told == Channel.WAS_IDLE) {
+                askAgainIfAlone(turn.node());
+            }
+            return Commands.withFullQueueRefused(told, command);
+        });
+    }
+
+    private List<String> wordsOf(Turn turn) {
         List<String> words = new ArrayList<>(command.words());
-        long waiting = waitLeft();
-        long sentAt = now();
-        if (waits() && turn.node().takesWaited()) { // it keeps its place
-            words.addAll(waiter.options(queuedAt == 0 ? 0 : sentAt - queuedAt));
-        }
-        if (waits()) {
-            Collections.addAll(words, "WAIT", Long.toString(Math.min(waiting, waitMax) / Background.MILLISECOND));
-        }
         Attempt attempt = turn.attempt();
         if (attempt != null && attempt.namesSlot()) {
             Collections.addAll(words, "SLOT", attempt.name());
@@ -236,27 +185,16 @@ final class Asking<T> {
             words.addAll(attempt.arrival().words());
             cluster.noteArrival(turn.node());
         }
-        Connection.Late late = attempt == null ? null
-                : new Connection.Late(effect.holds(), cluster.own().serves(effect.parts(), effect.undecided()), waits(), attempt::isServed,
-                        told -> cluster.hear(turn.node(), attempt, told));
-        cluster.fetchRoute(connection, turn.node(), command.target().limit(), turn.patience());
-        Connection.Sent sent = connection.send(words, late);
-        if (waits()) {
-            waiter.onSent();
+        if (attempt != null && cluster.own().needsTerms(attempt.parts()) && turn.node().knows("TERMS")) {
+            words.add("TERMS");
         }
-        if (waits() && cluster.size() > 1) {
-            turn.node().watch().follow(sent, now());
-        }
-        return await(sent, effect.once() ? ends - now() : waiting + turn.patience()).thenApply(told -> {
-            if (waits() && queuedAt == 0 && mayHaveQueued(told)) {
-                queuedAt = sentAt;
-            }
-            return told;
-        });
+        return words;
     }
 
-    private static boolean mayHaveQueued(Object told) {
-        return told instanceof Failure failure ? !failure.text().startsWith("ERR unknown") : told != Connection.UNSENT && mayHaveArrived(told);
+    private Connection.Late lateOf(Turn turn) {
+        Command.Effect effect = command.effect();
+        return turn.attempt() == null ? null : new Connection.Late(effect.holds(), cluster.own().serves(effect.parts(), effect.undecided()),
+                turn.attempt()::isServed, told -> cluster.hear(turn.node(), turn.attempt(), told));
     }
 
     private CompletableFuture<Object> await(Connection.Sent sent, long patience) {
@@ -270,7 +208,6 @@ final class Asking<T> {
     private void judge(Turn turn, Object told) {
         Node node = turn.node();
         if (waits()) {
-            waiter.onSent();
             turn.attempt().setSent(Math.max(turn.attempt().sent(), now() - DECIDING));
         }
         if (turn.attempt() != null && mayHaveArrived(told)) {
@@ -297,14 +234,8 @@ final class Asking<T> {
                 node.setFailed(false);
                 node.setTrouble(null);
             }
-            long lingers = lingersUntil - now();
-            if (lingers > 0 && lingers < waitLeft() && goesOn() && told instanceof List<?> fields && fields.get(0).equals(0L)) {
-                undecided = null;
-                nextRound(lingers); // its own earlier request may be why it is refused
-            } else {
-                finish(node, told);
-            }
-        } else if (result.isDone() || isClosing()) { // neither is the node's fault
+            finish(node, told);
+        } else if (isOver()) { // neither is the node's fault
             finish(null, null);
         } else {
             node.setTrouble(silence.cause());
@@ -312,7 +243,7 @@ final class Asking<T> {
                 node.outage().noteTimeout(begun);
             }
             boolean isFar = node.isFallback() && at > 0; // the nodes before it may have left too little time
-            boolean hasWaited = waits() && silence.sent() && !silence.closed(); // its watch judges the node
+            boolean hasWaited = waits() && silence.sent() && !silence.closed(); // its channel judges the node
             if (!isFar && !hasWaited) {
                 node.noteFailure(silence.closed());
             }
@@ -339,7 +270,7 @@ final class Asking<T> {
 
     private void judgeFailure(Turn turn, Failure failure) {
         if (turn.attempt() != null && turn.node().learnRelease(turn.attempt(), failure)) {
-            ends += waitLeft() > 0 ? 0 : now() - turn.attempt().sent();
+            ends += now() - turn.attempt().sent();
             next();
         } else if (command.older() != null && failure.text().startsWith("ERR unknown command")) {
             cluster.setLacksAcquireAll();
@@ -370,8 +301,8 @@ final class Asking<T> {
 
     private void failOver(boolean mayBeCharged) {
         cluster.countFailover();
-        if (undecided != null && goesOn()) {
-            lingersUntil = now() + LINGERING;
+        if (undecided != null && waits() && now() < ends && !isOver()) {
+            waiter.onReplaced();
             Attempt replaced = undecided;
             undecided = null;
             cluster.courier().change(backlog -> backlog.replace(replaced, now()));
@@ -382,23 +313,28 @@ final class Asking<T> {
 
     private void finish(Node node, Object answer) {
         if (waits()) {
-            waiter.onAnswer(answer, told -> complete(node, told));
+            if (answer instanceof List<?> fields && fields.get(0).equals(0L)) {
+                undecided = null; // a refusal has taken nothing
+            }
+            waiter.onRound(node, answer);
         } else {
-            complete(node, answer);
+            complete(node, answer, null);
         }
     }
 
-    private void complete(Node node, Object answer) {
+    /** {@code local} is what the local rates have admitted at the turn of a call that waits, or null. */
+    void complete(Node node, Object answer, Decisions local) {
         boolean isCharge = OwnAnswers.isCharge(command.effect().parts());
         if (answer == null && result.isDone() && !isCharge) {
             giveUp();
             return;
         }
-        T read = command.read().apply(node, answer == null && command.isDecision() ? answerAlone() : answer);
+        T read = command.read().apply(node, answer == null && command.isDecision() ? answerAlone(local) : answer);
         @SuppressWarnings("unchecked") // only an acquire of several limits is refundable
         T value = answer != null && command.effect().refundable() ? (T) cluster.keep(undecided, (Decisions) read) : read;
         if (answer != null) {
             cluster.decided(command.target().limit());
+            cluster.own().learn(command.effect().parts(), answer);
         }
         Attempt last = undecided;
         executor.execute(() -> {
@@ -409,14 +345,14 @@ final class Asking<T> {
         });
     }
 
-    private Decisions answerAlone() {
+    private Decisions answerAlone(Decisions local) {
         List<Request> parts = command.effect().parts();
         boolean isCharge = OwnAnswers.isCharge(parts);
         boolean wasClosed = isClosing();
-        if (lacksRoom && undecided == null && !isCharge && !wasClosed) {
-            return OwnAnswers.queueFull(parts, obstacle);
+        if (lacksRoom && undecided == null && !isCharge && !wasClosed && local == null) {
+            return OwnAnswers.queueFull(parts);
         }
-        Decisions own = cluster.own().answer(parts, command.effect().undecided(), wasClosed);
+        Decisions own = cluster.own().answer(parts, command.effect().undecided(), wasClosed, local);
         if (!wasClosed && !result.isDone()) {
             cluster.warnOfUndecided(own.results().get(0));
         }
@@ -433,7 +369,7 @@ final class Asking<T> {
 
     Void fail(Throwable error) {
         if (waits()) {
-            waiter.onAnswer(null, told -> { });
+            waiter.leave();
         }
         giveUp();
         executor.execute(() -> result.completeExceptionally(error));

@@ -164,7 +164,7 @@ public final class AsyncClient implements AutoCloseable {
 
     public Decisions undecidedAll(List<Request> requests) {
         List<Request> parts = List.copyOf(requests);
-        Decisions own = cluster.own().answer(parts, commands.undecided(), false);
+        Decisions own = cluster.own().answer(parts, commands.undecided(), false, null);
         if (!own.admitted() || parts.isEmpty()) {
             return Decisions.of(own.refusedBy(), own.results().get(0));
         }

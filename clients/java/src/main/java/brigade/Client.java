@@ -40,7 +40,10 @@ public final class Client implements AutoCloseable {
         return new Client(async.withUndecided(choice));
     }
 
-    /** Holds each key of the limit to a rate, such as 100/m or 5/10s, whenever no node decides. Call it before the first request. */
+    /**
+     * Holds each key of the limit to a rate, such as 100/m or 5/10s, whenever no node decides. 50% is that part of what the nodes allow,
+     * and the limit * stands for all. Call it before the first request.
+     */
     public void setLocalRate(String limit, String rate) {
         async.setLocalRate(limit, rate);
     }

@@ -15,6 +15,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -26,8 +27,7 @@ final class Cluster {
     private final Limits limits = new Limits();
     private final Set<CompletableFuture<?>> underWay = ConcurrentHashMap.newKeySet();
     private final OwnAnswers own;
-    private final Lines lines = new Lines();
-    private final Screening screening = new Screening(this);
+    private final Lines lines;
     private final AtomicLong failovers = new AtomicLong();
     private final AtomicLong unsettled = new AtomicLong();
     private final AtomicLong closings = new AtomicLong();
@@ -47,6 +47,7 @@ final class Cluster {
         if (options.fallback() != null) {
             Endpoint.parseAll(options.fallback(), "fallback address", options).forEach(one -> nodes.add(new Node(one, true)));
         }
+        lines = new Lines(nodes);
         courier = new Courier(nodes, new Backlog(limits), unsettled);
     }
 
@@ -74,10 +75,6 @@ final class Cluster {
         return lines;
     }
 
-    Screening screening() {
-        return screening;
-    }
-
     OwnAnswers own() {
         return own;
     }
@@ -88,8 +85,9 @@ final class Cluster {
         warning.say("no node decided, so calls are " + fate + ": " + (causes.isEmpty() ? "no answer in time" : String.join("; ", causes)), false);
     }
 
-    boolean isShort() {
-        return nodes.stream().anyMatch(Node::isShort);
+    /** Whether each node stays silent, or has failed for so long. */
+    boolean isCutOff(long time) {
+        return nodes.stream().allMatch(node -> node.hasFailedFor(time) || node.outage().skips());
     }
 
     void warnOfShortage() {
@@ -172,9 +170,9 @@ final class Cluster {
         }
     }
 
-    void fetchRoute(Connection connection, Node node, String limit, long patience) {
+    void fetchRoute(Supplier<Connection> connection, Node node, String limit, long patience) {
         if (routes != null && !node.isFallback() && routes.beginQuery(limit, node, now())) {
-            connection.send(List.of("CLIENT", "ROUTE", Words.of(limit)), null).within(patience).thenAccept(reply -> {
+            connection.get().send(List.of("CLIENT", "ROUTE", Words.of(limit)), null).within(patience).thenAccept(reply -> {
                 if (reply != Connection.UNSENT && !(reply instanceof Connection.Silence)) {
                     routes.learn(limit, node, reply);
                 }
@@ -193,7 +191,7 @@ final class Cluster {
             if (!probe.isClosedByNode()) {
                 return completedFuture(false);
             }
-            return other.connection(patience, false).send(List.of("BRIGADE.PEEK", Words.of(limit), "COST", "0"), null).within(patience)
+            return other.connection(patience).send(List.of("BRIGADE.PEEK", Words.of(limit), "COST", "0"), null).within(patience)
                     .thenApply(peeked -> peeked instanceof List<?> fields && fields.size() > 3 && "local".equals(fields.get(3)));
         });
     }
@@ -233,7 +231,7 @@ final class Cluster {
 
     /** Stands for an acquire that no node has got. */
     Attempt unsent(List<Request> parts, long begun) {
-        return new Attempt(parts, begun, nodes.stream().anyMatch(Node::takesNames), false, null).answered(new Resp.Failure("UNAVAILABLE"));
+        return new Attempt(parts, begun, nodes.stream().anyMatch(node -> node.knows("CALL")), false, null).answered(new Resp.Failure("UNAVAILABLE"));
     }
 
     /** Leaves an attempt to the backlog. Its call is not served. */
@@ -278,15 +276,26 @@ final class Cluster {
         return answer;
     }
 
-    void close() {
+    /** Returns when the calls that were sent have joined the backlog. */
+    private void endWaits() {
+        CompletableFuture<Void> ended = new CompletableFuture<>();
         closings.incrementAndGet();
+        Background.after(0, () -> {
+            lines.close();
+            Background.after(0, () -> ended.complete(null));
+        });
+        ended.join();
+    }
+
+    void close() {
+        endWaits();
         reports.send();
         long ends = now() + Command.SETTLING;
         while (connections().stream().anyMatch(Connection::expectsHolding) && now() < ends) {
             LockSupport.parkNanos(Connection.LATE);
         }
         CompletableFuture.allOf(underWay.toArray(CompletableFuture<?>[]::new)).exceptionally(error -> null).join();
-        closings.incrementAndGet(); // for those that have begun to wait meanwhile
+        endWaits(); // for those that have begun to wait meanwhile
         connections().forEach(connection -> connection.close(false));
         courier.drain();
     }

@@ -47,14 +47,6 @@ final class Commands {
         return new Command<>(withReason(words), timeout, target(request), Effect.NONE, reader(request, false), null);
     }
 
-    /** The peek of a call that waits. Its result is the answer, or null. */
-    static Command<Object> poll(Request request, String form, long timeout) {
-        List<String> words = new ArrayList<>(List.of("BRIGADE.PEEK"));
-        addAsking(words, request);
-        words.add(2, form);
-        return new Command<>(words, timeout, Target.NONE, Effect.NONE, (node, answer) -> answer, null);
-    }
-
     Command<Decisions> acquireAll(List<Request> parts, Arrival arrival, boolean refundable) {
         List<String> words = new ArrayList<>(List.of("BRIGADE.ACQUIREALL"));
         Request routed = null; // the first with a key, or else the first
@@ -116,7 +108,7 @@ final class Commands {
 
     /** A node of an earlier release answers a full queue with an error. Returns the refusal that it means, or else the answer. */
     static Object withFullQueueRefused(Object answer, Command<?> command) {
-        if (!(answer instanceof Resp.Failure failure) || !failure.text().startsWith("UNAVAILABLE too many requests wait")) {
+        if (!(answer instanceof Resp.Failure failure) || !failure.text().startsWith(Channel.CROWDED.text())) {
             return answer;
         }
         List<String> names = command.effect().parts().stream().map(Request::limit).toList();
@@ -125,6 +117,11 @@ final class Commands {
                 Arrays.<Object>asList(0L, 0L, QUEUE_RETRY_MS, "none", null, null, null, name.equals(limit) ? "queue_full" : null)).toList();
         return command.words().get(0).equals("BRIGADE.ACQUIRE") ? each.get(0)
                 : Arrays.<Object>asList(0L, QUEUE_RETRY_MS, limit, "queue_full", each, null, null);
+    }
+
+    /** Each limit's part of an acquire's answer. */
+    static List<?> resultsOf(List<?> answer) {
+        return answer.get(4) instanceof List<?> each ? each : List.of(answer);
     }
 
     private static void addAsking(List<String> words, Request request) {

@@ -19,7 +19,7 @@ import java.util.function.Consumer;
 
 /** One connection, shared by requests: answers keep their order. Futures are completed outside its lock. */
 final class Connection {
-    /** The answer of a connection that had ended before the request, or has got one that waits for tokens. */
+    /** The answer of a connection that had ended before the request. */
     static final Object UNSENT = new Object();
     /** The answer of a connection that got no socket. It says nothing about the node, and must admit no call. */
     static final Silence SHORTAGE = new Silence(false, false, "no socket");
@@ -29,13 +29,13 @@ final class Connection {
     static final long LATE = 10 * MILLISECOND;
     /** A connection goes on opening for so long, for later calls. */
     static final long OPENING = 5 * SECOND;
+    /** For so long after an answer, a request is sent without a PING first. */
+    static final long TRUSTED = SECOND;
+    /** For so long, a program can show that it serves an undecided call, before its request is withdrawn. */
+    static final long CLAIMING = 50 * MILLISECOND;
 
     // How long the answer to a cancelled request may take before the connection is given up.
     private static final long UNDER_WAY = 20 * MILLISECOND;
-    // For so long after an answer, a request is sent without a PING first.
-    private static final long TRUSTED = SECOND;
-    // For so long, a program can show that it serves an undecided call, before its request is withdrawn.
-    private static final long CLAIMING = 50 * MILLISECOND;
     // A late answer is awaited for as long as a reservation can be settled.
     private static final long LISTENING = 600 * SECOND;
 
@@ -48,9 +48,9 @@ final class Connection {
 
     /**
      * Hears an acquire's answer, or its silence, when nobody waits for it. {@code holds}: it may call for a settlement.
-     * {@code serves}: its call is let in if no answer comes. {@code isServed}: the program goes on with it. {@code waits}: for tokens.
+     * {@code serves}: its call is let in if no answer comes. {@code isServed}: the program goes on with it.
      */
-    record Late(boolean holds, boolean serves, boolean waits, BooleanSupplier isServed, Consumer<Object> hear) {
+    record Late(boolean holds, boolean serves, BooleanSupplier isServed, Consumer<Object> hear) {
     }
 
     /** A request on this connection. */
@@ -82,19 +82,6 @@ final class Connection {
                 timer.cancel(false);
             }
             return answer;
-        }
-
-        /** Ends it as if its time were over. */
-        void abandon() {
-            giveUp(this);
-        }
-
-        boolean isEnded() {
-            return answer.isDone();
-        }
-
-        private boolean waits() {
-            return late != null && late.waits();
         }
 
         /** Does nothing once the request has ended: an undecided call may be served. */
@@ -131,7 +118,6 @@ final class Connection {
     private long pendingBytes;
     private long openedAt;
     private long heardAt;
-    private boolean isAlone; // its request may wait for long, and would hold up others
     private volatile boolean isOpen;
     private boolean isClosed;
     private boolean isClosedByNode;
@@ -209,7 +195,6 @@ final class Connection {
     private synchronized Silence stopWaiting(Sent sent) {
         if (!isOpen && pending.remove(sent)) {
             pendingBytes -= sent.bytes.length;
-            isAlone &= !pending.isEmpty();
         }
         return sent.end() ? new Silence(isOpen, false) : null;
     }
@@ -233,7 +218,6 @@ final class Connection {
             answer = refusal != null ? refusal : received;
             leaves |= answer instanceof Failure told && told.moves();
             waited = first.end();
-            isAlone &= !pending.isEmpty();
             isDone = (refusal != null || leaves) && pending.isEmpty(); // the node may know the token by the next request
             isClosed |= isDone;
         }
@@ -250,14 +234,13 @@ final class Connection {
         Sent sent = new Sent(late, bytes);
         boolean fits;
         synchronized (this) {
-            if (isClosed || expiry != null || !pending.isEmpty() && pending.peekLast().waits()) { // two threads may choose it at once
+            if (isClosed || expiry != null) {
                 sent.ended = true;
                 boolean neverOpened = !isOpen && (isShort || isClosedByNode);
                 sent.answer.complete(refusal != null ? refusal : neverOpened ? loss() : UNSENT);
                 return sent;
             }
             pending.add(sent);
-            isAlone |= sent.waits(); // the answer to a login or a route may have ended that
             pendingBytes += bytes.length;
             fits = pendingBytes <= BUFFERED;
             if (isOpen) {
@@ -270,8 +253,7 @@ final class Connection {
 
     /**
      * Abandons the connection if nobody waits for its answers. Ending the sending side makes the node withdraw what it has not
-     * decided, so a call that is served forbids it. Some proxies then drop its answers, so it is done only if they hold nothing, or
-     * may take long.
+     * decided, so a call that is served forbids it. Some proxies then drop its answers, so it is done only if they hold nothing.
      */
     private void giveUp(Sent sent) {
         Silence silence;
@@ -283,7 +265,7 @@ final class Connection {
                 leaves = true;
                 expiry = Background.after(LISTENING, () -> close(false));
                 boolean serves = pending.stream().anyMatch(other -> other.late != null && other.late.serves() && !other.isCancelled);
-                boolean mayWithdraw = !closes && (isAlone || !expectsHolding());
+                boolean mayWithdraw = !closes && !expectsHolding();
                 if (mayWithdraw && serves) {
                     Background.after(CLAIMING, this::withdrawUnlessServed);
                 } else if (mayWithdraw) {
@@ -350,12 +332,8 @@ final class Connection {
 
     /** How many requests await their answers, or -1 if it takes no more. A late answer holds up those behind it. */
     synchronized int load() {
-        boolean isHeldUp = isAlone || !pending.isEmpty() && pending.peek().ended;
+        boolean isHeldUp = !pending.isEmpty() && pending.peek().ended;
         return isClosed || leaves || refusal != null || isHeldUp ? -1 : pending.size();
-    }
-
-    synchronized void setAlone() {
-        isAlone = true;
     }
 
     boolean isOpen() {

@@ -94,7 +94,7 @@ final class Courier {
 
     private List<Node> bestFirst() {
         List<Node> sorted = new ArrayList<>(nodes);
-        sorted.sort(Comparator.comparingLong(Node::failedUntil).thenComparing(one -> !one.takesNames()));
+        sorted.sort(Comparator.comparingLong(Node::failedUntil).thenComparing(one -> !one.knows("CALL")));
         return sorted;
     }
 
@@ -156,7 +156,7 @@ final class Courier {
     private int deliver(Node node, List<Job> jobs, long greeted, long ends) {
         long greeting = Math.max(0, Math.min(greeted, ends - now()));
         boolean borrows = node.isShort();
-        Connection connection = borrows ? node.connection(greeting, false) : Connection.open(node, greeting);
+        Connection connection = borrows ? node.connection(greeting) : Connection.open(node, greeting);
         Map<Job, CompletableFuture<Object>> answers = new LinkedHashMap<>();
         if ("PONG".equals(connection.send(List.of("PING"), null).within(greeting).join())) {
             for (Job job : jobs) {

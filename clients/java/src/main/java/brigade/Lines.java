@@ -1,194 +1,138 @@
 package brigade;
 
-import java.util.ArrayDeque;
-import java.util.Comparator;
-import java.util.Deque;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableSet;
 import java.util.Set;
-import java.util.TreeSet;
-import java.util.function.Consumer;
+import java.util.stream.Stream;
 
-/** Lets a bounded number of calls wait at the nodes, and holds the others in order. Only the timer's thread uses it. */
+/**
+ * A client's waiting calls, in one line for the same limits, keys and classes (protocol 16.4). Only the first few of a line are sent, so
+ * that a batch does not stand before other processes. The rest are held. The node at which the first ones wait is told of them, counts
+ * them, and refuses those that cannot wait. Only the timer's thread uses them.
+ */
 final class Lines {
-    /** The seats of a line whose bucket has nothing to spare. */
-    static final int WIDTH_MIN = 4;
-    /** Once so many seats are taken, the rest are for lines that have none. */
-    static final int WIDTH_MAX = 32;
-
-    private static final int SEATS_MAX = 64; // calls that wait at the nodes, each on its own connection
-    private static final int SPARE_SEATS = 16; // more, for polling calls whose tokens others have taken
-    private static final int POOL_SIZE = 16;
-    private static final int NEWCOMERS_MAX = 64; // the latest ones, which may pass other calls
-    // For so long, a round without a decision speaks for the calls that were never sent, unless a decision is recent.
-    private static final long FAILURE_LASTS = 5 * Background.SECOND;
-    private static final long DECISION_LASTS = Background.SECOND;
+    private static final int WIDTH = 4; // calls that a line sends while its limits have no tokens to spare
+    private static final int WIDEST = 32; // otherwise; once a client has sent so many, each line sends one
+    private static final int OLD_WIRES = 96; // to all nodes that know no tags
 
     private final Map<List<String>, Line> byName = new HashMap<>();
-    private final Set<Waiter> seated = new HashSet<>();
-    private final Set<Waiter> inSpareSeats = new HashSet<>(); // among those
-    // The first of each line that has no seat. They get seats in this order.
-    private final NavigableSet<Waiter> polling = new TreeSet<>(Comparator.comparingLong(Waiter::arrival).thenComparingLong(Waiter::number));
-    private final Deque<Waiter> newcomers = new ArrayDeque<>(); // the polling calls that have begun their lines, the latest first
-    private final Queue overdue = new Queue(); // the polling calls that want a spare seat
-    private final Pool lanes = new Pool(Waiter::onLane);
-    private final Pool visits = new Pool(Waiter::onVisit);
-    private long failedAt = -FAILURE_LASTS;
-    private long decidedAt = -DECISION_LASTS;
+    private final Map<Node, Channel> channels = new HashMap<>();
+    private int allSent;
 
-    /** Calls that want a connection. The latest newcomer passes the others, but at most at every other turn. */
-    private final class Queue {
-        private final Set<Waiter> waiters = new LinkedHashSet<>();
-        private Waiter passing;
-
-        Waiter pop() {
-            passing = passing != null ? null : newcomers.stream().filter(waiters::contains).findFirst().orElse(null);
-            Waiter next = passing != null ? passing : waiters.iterator().next();
-            waiters.remove(next);
-            return next;
-        }
+    Lines(List<Node> nodes) {
+        nodes.forEach(node -> channels.put(node, new Channel(node, 1 + (OLD_WIRES - 1) / nodes.size())));
     }
 
-    /** Connections that held calls use for a short while. */
-    final class Pool {
-        private final Queue queue = new Queue();
-        private final Set<Waiter> users = new HashSet<>();
-        private final Consumer<Waiter> onTurn;
+    Line lineOf(List<Request> parts) {
+        List<String> name = parts.stream().flatMap(part -> Stream.of(part.limit(), part.key(), part.priority())).toList();
+        return byName.computeIfAbsent(name, unused -> new Line(name, parts));
+    }
 
-        private Pool(Consumer<Waiter> onTurn) {
-            this.onTurn = onTurn;
+    /** Wakes the calls that were sent. Each that leaves releases the next. */
+    void close() {
+        byName.values().forEach(line -> line.sent.forEach(Waiter::wake));
+        channels.values().forEach(Channel::close);
+    }
+
+    /** The calls for the same buckets. */
+    final class Line {
+        private final List<String> name;
+        private final Set<Waiter> sent = new LinkedHashSet<>();
+        private final Set<Waiter> held = new LinkedHashSet<>();
+        private final boolean isTenant; // it shares its limits without a key
+        private int width;
+        private Node node; // that was asked last
+        private Wire wire; // on which a call was queued last
+        private long aloneUntil; // its calls take turns at the local rate
+
+        private Line(List<String> name, List<Request> parts) {
+            this.name = name;
+            isTenant = parts.stream().map(part -> part.key().isEmpty()).distinct().count() > 1;
+            width = isTenant ? 1 : WIDTH;
         }
 
-        boolean has(Waiter waiter) {
-            return users.contains(waiter);
+        /** Returns whether it is held. */
+        boolean join(Waiter waiter) {
+            held.add(waiter);
+            advance();
+            if (held.contains(waiter)) {
+                waiter.tell(wire);
+            }
+            return held.contains(waiter);
         }
 
-        void want(Waiter waiter) {
-            if (!seated.contains(waiter) && !has(waiter)) {
-                queue.waiters.add(waiter);
-                fill();
+        /** Lets it ask the nodes, also out of its turn. */
+        void release(Waiter waiter) {
+            if (held.remove(waiter)) {
+                sent.add(waiter);
+                allSent++;
+                waiter.tell(null);
+                waiter.wake();
             }
         }
 
-        /** Also if it has not got one. */
         void leave(Waiter waiter) {
-            queue.waiters.remove(waiter);
-            users.remove(waiter);
-            fill();
-        }
-
-        private void fill() {
-            if (users.size() < POOL_SIZE && !queue.waiters.isEmpty()) {
-                Waiter next = queue.pop();
-                users.add(next);
-                onTurn.accept(next);
+            release(waiter);
+            allSent -= sent.remove(waiter) ? 1 : 0;
+            advance();
+            if (sent.isEmpty()) {
+                byName.remove(name, this);
+            } else if (aloneUntil != 0) {
+                first().wake();
             }
         }
-    }
 
-    /** For one poll, or a last try. */
-    Pool lanes() {
-        return lanes;
-    }
-
-    /** For a short wait in the node's queue, since a poll does not find a slot that others wait for. */
-    Pool visits() {
-        return visits;
-    }
-
-    Line join(Waiter waiter) {
-        Line line = byName.computeIfAbsent(waiter.lineName(), name -> new Line(waiter));
-        line.hold(waiter);
-        advance(line);
-        return line;
-    }
-
-    void leave(Waiter waiter, long now) {
-        boolean wasFirst = seated.contains(waiter) || polling.contains(waiter);
-        Line line = unlist(waiter);
-        if (wasFirst) {
-            line.noteDeparture(now);
-        }
-        if (seated.contains(waiter)) {
-            line.unseat(waiter);
-            advance(line); // its next call may be the earliest of all
-            seated.remove(waiter);
-            if (inSpareSeats.remove(waiter)) {
-                fillSpareSeat();
-            } else if (!polling.isEmpty()) {
-                seat(polling.first());
+        private void advance() {
+            while (!held.isEmpty() && sent.size() < (allSent < WIDEST ? width : 1)) {
+                release(held.iterator().next());
             }
         }
-        advance(line);
-        if (!line.hasSeat() && line.first() == null) {
-            byName.remove(waiter.lineName());
-        }
-    }
 
-    void advance(Line line) {
-        while (line.wantsSeat() && seated.size() - inSpareSeats.size() < (line.hasSeat() ? WIDTH_MAX : SEATS_MAX)) {
-            line.date(line.first());
-            seat(line.first());
+        Waiter first() {
+            return sent.iterator().next();
         }
-        if (!line.hasSeat() && line.first() != null && !polling.contains(line.first())) {
-            line.date(line.first());
-            polling.add(line.first());
-            if (line.beganWith(line.first())) {
-                newcomers.addFirst(line.first());
+
+        /** Where the calls that were sent wait, or null. Only one node keeps their order exactly. */
+        Node keptNode() {
+            return sent.size() > 1 && width < WIDEST && node != null && !node.isFallback() ? node : null;
+        }
+
+        Channel turnTo(Node asked) {
+            node = asked;
+            return channels.get(asked);
+        }
+
+        boolean isAlone() {
+            return Background.now() < aloneUntil;
+        }
+
+        void setAloneUntil(long time) {
+            aloneUntil = time;
+        }
+
+        void follow(Wire queuedOn) {
+            aloneUntil = 0;
+            queuedOn.node().setFailed(false);
+            if (wire != queuedOn) {
+                wire = queuedOn;
+                held.forEach(one -> one.tell(wire));
             }
-            if (newcomers.size() > NEWCOMERS_MAX) {
-                newcomers.removeLast();
+        }
+
+        /** A tenant that lacks only shared tokens sends one call, so tenants take turns. */
+        void noteSpare(List<Request> parts, List<?> answer) {
+            List<?> each = Commands.resultsOf(answer);
+            double least = WIDEST;
+            boolean lacksOwn = false;
+            for (int i = 0; i < each.size(); i++) {
+                double cost = parts.get(i).cost();
+                double spare = cost > 0 ? (Long) answer.get(0) * (Long) ((List<?>) each.get(i)).get(1) / cost : WIDEST;
+                least = Math.min(least, spare);
+                lacksOwn |= spare < 1 && !parts.get(i).key().isEmpty();
             }
-            lanes.want(line.first());
+            width = isTenant && least < 1 && !lacksOwn ? 1 : (int) Math.max(WIDTH, least);
         }
-    }
-
-    void wantSpareSeat(Waiter waiter) {
-        if (polling.contains(waiter)) {
-            overdue.waiters.add(waiter);
-            fillSpareSeat();
-        }
-    }
-
-    private void fillSpareSeat() {
-        if (!overdue.waiters.isEmpty() && inSpareSeats.size() < SPARE_SEATS) {
-            Waiter first = overdue.pop();
-            inSpareSeats.add(first);
-            seat(first);
-        }
-    }
-
-    private void seat(Waiter waiter) {
-        unlist(waiter).seat(waiter);
-        seated.add(waiter);
-        waiter.onSeat();
-    }
-
-    private Line unlist(Waiter waiter) {
-        Line line = byName.get(waiter.lineName());
-        line.unlist(waiter);
-        polling.remove(waiter);
-        newcomers.remove(waiter);
-        overdue.waiters.remove(waiter);
-        lanes.leave(waiter);
-        visits.leave(waiter);
-        return line;
-    }
-
-    void noteRound(boolean isDecided, long now) {
-        if (isDecided) {
-            decidedAt = now;
-        } else {
-            failedAt = now;
-        }
-    }
-
-    /** Whether the nodes are why a call has not had its turn. */
-    boolean nodesFail(long begun, long now) {
-        return now - failedAt < FAILURE_LASTS && decidedAt < failedAt && decidedAt < Math.max(begun, now - DECISION_LASTS);
     }
 }

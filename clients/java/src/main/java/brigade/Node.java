@@ -6,12 +6,15 @@ import static brigade.Background.now;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** One configured address, its connections, and how it has answered lately. */
 final class Node {
@@ -26,12 +29,13 @@ final class Node {
     private static final long GRACE = SECOND;
     // After a shortage of sockets, requests make do with the connections that are open.
     private static final long SPARING = 5 * SECOND;
+    private static final Pattern NEWER_OPTION = Pattern.compile("ERR unknown option '(SLOT|CALL|ROUTE|WAITED|TERMS)'");
 
     private final Endpoint endpoint;
     private final boolean isFallback;
     private final Node remote;
     private final List<Connection> connections = new CopyOnWriteArrayList<>(); // changed under the lock of this node
-    private final Watch watch = new Watch(this);
+    private final Map<String, Long> rejectsUntil = new ConcurrentHashMap<>(); // by option, which its release does not know
     private final Outage outage = new Outage(this);
     private final AtomicReference<CompletableFuture<List<InetSocketAddress>>> lookup = new AtomicReference<>();
     private volatile long failedUntil; // 0: it answered last time
@@ -41,10 +45,6 @@ final class Node {
     private volatile long openingTook; // for its latest connection
     private volatile long heardAt; // its latest reply of any kind
     private volatile long shortUntil;
-    private volatile long oldUntil;
-    private volatile long unnamedUntil;
-    private volatile long unroutedUntil;
-    private volatile long unwaitedUntil;
 
     Node(Endpoint endpoint, boolean isFallback) {
         this.endpoint = endpoint;
@@ -59,10 +59,6 @@ final class Node {
     /** The same address as a fallback, whose connections say CLIENT REMOTE. It is for the outcomes of another node's requests. */
     Node remote() {
         return remote;
-    }
-
-    Watch watch() {
-        return watch;
     }
 
     Outage outage() {
@@ -123,6 +119,11 @@ final class Node {
         }
     }
 
+    boolean hasFailedFor(long time) {
+        long until = graceUntil;
+        return until != 0 && now() >= until - GRACE + time;
+    }
+
     long heardAt() {
         return heardAt;
     }
@@ -155,51 +156,29 @@ final class Node {
         trouble = value;
     }
 
-    /** Whether its release lacks the option SLOT. */
-    boolean isOld() {
-        return now() < oldUntil;
-    }
-
-    /** Whether its release has the option CALL. */
-    boolean takesNames() {
-        return now() >= unnamedUntil;
-    }
-
-    /** Whether its release has the option ROUTE. */
-    boolean takesArrivals() {
-        return now() >= unroutedUntil;
-    }
-
-    /** Whether its release has the option WAITED. */
-    boolean takesWaited() {
-        return now() >= unwaitedUntil;
+    /** Whether its release has the option. */
+    boolean knows(String option) {
+        return rejectsUntil.isEmpty() || now() >= rejectsUntil.getOrDefault(option, 0L);
     }
 
     /** Returns whether it has rejected an option of the attempt that its release does not know. */
     boolean learnRelease(Attempt attempt, Object answer) {
-        String text = answer instanceof Resp.Failure failure ? failure.text() : "";
-        if (text.startsWith("ERR unknown option 'WAITED'")) {
-            unwaitedUntil = now() + OLD;
-            return true;
-        }
-        if (attempt.arrival() != null && text.startsWith("ERR unknown option 'ROUTE'")) {
-            unroutedUntil = now() + OLD;
-            return true;
-        }
-        if (attempt.namesSlot() && text.startsWith("ERR unknown option 'SLOT'")) {
-            oldUntil = now() + OLD;
-        } else if (!attempt.isNamed() || !text.startsWith("ERR unknown option 'CALL'")) {
+        Matcher found = NEWER_OPTION.matcher(answer instanceof Resp.Failure failure ? failure.text() : "");
+        if (!found.lookingAt()) {
             return false;
         }
-        unnamedUntil = now() + OLD;
-        attempt.setUnnamed();
+        rejectsUntil.put(found.group(1), now() + OLD);
+        if (List.of("SLOT", "CALL").contains(found.group(1))) { // CALL is the newer one
+            rejectsUntil.put("CALL", now() + OLD);
+            attempt.setUnnamed();
+        }
         return true;
     }
 
-    /** The one with the fewest requests. {@code alone} is for a request that may wait for long. */
-    Connection connection(long patience, boolean alone) {
-        Connection ready = alone || connections.size() > CONNECTIONS_MAX ? null : readyConnection();
-        return ready != null ? ready : tendConnections(patience, alone);
+    /** The one with the fewest requests. */
+    Connection connection(long patience) {
+        Connection ready = connections.size() > CONNECTIONS_MAX ? null : readyConnection();
+        return ready != null ? ready : tendConnections(patience);
     }
 
     /** Null if another should be opened. It takes no common lock, at which all threads of a busy server would queue. */
@@ -221,8 +200,7 @@ final class Node {
         return usable == CONNECTIONS_MAX ? best : null;
     }
 
-    private Connection tendConnections(long patience, boolean alone) {
-        List<Connection> spare = new ArrayList<>(); // left by requests that waited
+    private Connection tendConnections(long patience) {
         Connection best = null;
         Connection added = null;
         synchronized (this) {
@@ -231,9 +209,7 @@ final class Node {
             int usable = 0;
             for (Connection one : connections) {
                 int load = one.load();
-                if (load == 0 && usable >= CONNECTIONS_MAX) {
-                    spare.add(one);
-                } else if (load >= 0) {
+                if (load >= 0) {
                     usable++;
                     if (best == null || (one.isOpen() == best.isOpen() ? load < least : one.isOpen())) {
                         best = one;
@@ -241,24 +217,17 @@ final class Node {
                     }
                 }
             }
-            connections.removeAll(spare);
-            // Settlements need the last one, to free the slots that calls wait for.
-            boolean isLast = alone && usable == 1 && connections.size() > 1 && isShort();
-            if (best == null || isLast || least > 0 && (alone || usable < CONNECTIONS_MAX && !isShort())) {
+            if (best == null || least > 0 && usable < CONNECTIONS_MAX && !isShort()) {
                 added = new Connection();
                 connections.add(added);
-                if (best == null || !best.isOpen() || alone || openingTook < patience / 2) { // otherwise it is for later calls
+                if (best == null || !best.isOpen() || openingTook < patience / 2) { // otherwise it is for later calls
                     best = added;
                 }
-            }
-            if (alone) {
-                best.setAlone();
             }
         }
         if (added != null) { // outside the lock, since it may have to start a thread
             added.connect(this, patience);
         }
-        spare.forEach(one -> one.close(false));
         return best;
     }
 

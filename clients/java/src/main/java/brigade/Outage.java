@@ -55,7 +55,7 @@ final class Outage {
 
     private void probe() {
         long begun = now();
-        Object pong = node.connection(PROBING, false).send(List.of("PING"), null).within(PROBING).join();
+        Object pong = node.connection(PROBING).send(List.of("PING"), null).within(PROBING).join();
         boolean timedOut = pong instanceof Silence silence && !silence.closed() && silence != Connection.SHORTAGE;
         synchronized (this) {
             probeAt = begun + PROBING;

@@ -22,6 +22,34 @@ final class OwnAnswers {
         rates.put(limit, new LocalRate(limit, rate));
     }
 
+    private LocalRate rateOf(Request part) {
+        LocalRate all = rates.get("*");
+        return all == null ? rates.get(part.limit()) : rates.computeIfAbsent(part.limit(), all::copyFor);
+    }
+
+    private boolean covers(Request part) {
+        return rateOf(part) != null && rateOf(part).isKnown();
+    }
+
+    boolean needsTerms(List<Request> parts) {
+        return !rates.isEmpty() && parts.stream().anyMatch(part -> rateOf(part) != null);
+    }
+
+    void learn(List<Request> parts, Object answer) {
+        List<?> each = needsTerms(parts) ? Commands.resultsOf((List<?>) answer) : List.of();
+        for (int i = 0; i < each.size(); i++) {
+            if (each.get(i) instanceof List<?> fields && fields.size() > 9 && fields.get(9) instanceof List<?> told && rateOf(parts.get(i)) != null) {
+                synchronized (this) {
+                    rateOf(parts.get(i)).learn(parts.get(i).key(), told.stream().mapToDouble(one -> Double.parseDouble((String) one)).toArray());
+                }
+            }
+        }
+    }
+
+    boolean hasRate(Effect asked) {
+        return asked.parts().stream().anyMatch(this::covers) && serves(asked.parts(), asked.undecided()) && !isCharge(asked.parts());
+    }
+
     long count() {
         return count.get();
     }
@@ -37,41 +65,46 @@ final class OwnAnswers {
     /** Whether the call of an acquire is let in, unless a local rate refuses it. */
     boolean serves(List<Request> parts, Undecided choice) {
         return !parts.isEmpty() && (isCharge(parts) || admits(choice)
-                || choice == null && parts.stream().allMatch(part -> rates.containsKey(part.limit())));
+                || choice == null && parts.stream().allMatch(this::covers));
     }
 
     boolean surelyServes(Effect asked) {
         return isCharge(asked.parts()) || (asked.undecided() != null ? admits(asked.undecided()) : options.servesUndecided());
     }
 
-    /** The refusal of a call that waits, and for which the client has no room. {@code known} may be null. */
-    static Decisions queueFull(List<Request> parts, Line.Obstacle known) {
-        Line.Obstacle why = known != null ? known : new Line.Obstacle(parts.get(0).limit(), "queue_full");
-        List<Decision> results = parts.stream().map(part -> part.limit().equals(why.limit()) ? why.reason() : null)
+    /** The refusal of a call that waits, and for which the client has no socket. */
+    static Decisions queueFull(List<Request> parts) {
+        String limit = parts.get(0).limit();
+        List<Decision> results = parts.stream().map(part -> part.limit().equals(limit) ? "queue_full" : null)
                 .map(reason -> new Decision(true, false, 0, Commands.QUEUE_RETRY_MS, -1, "none", null, reason, null, false, 0)).toList();
-        return new Decisions(true, false, Commands.QUEUE_RETRY_MS, why.limit(), why.reason(), results, Map.of());
+        return new Decisions(true, false, Commands.QUEUE_RETRY_MS, limit, "queue_full", results, Map.of());
     }
 
     /** Counts a call, and answers it without a local rate. */
     Decision plain(Undecided choice, boolean wasClosed) {
         count.incrementAndGet();
-        return new Decision(false, admits(choice) && !wasClosed, 0, -1, -1, "none", null, null, null, false, 0);
+        return undecided(admits(choice) && !wasClosed);
     }
 
-    Decisions answer(List<Request> parts, Undecided choice, boolean wasClosed) {
+    private static Decision undecided(boolean admitted) {
+        return new Decision(false, admitted, 0, -1, -1, "none", null, null, null, false, 0);
+    }
+
+    /** {@code local} is what the local rates have admitted already, or null. */
+    Decisions answer(List<Request> parts, Undecided choice, boolean wasClosed, Decisions local) {
         Decision plain = plain(choice, wasClosed);
-        return serves(parts, choice) && !isCharge(parts) && !wasClosed ? take(parts, plain) : Decisions.own(null, List.of(plain));
+        return local != null ? local : serves(parts, choice) && !isCharge(parts) && !wasClosed ? take(parts) : Decisions.own(null, List.of(plain));
     }
 
     /** Takes the tokens of all parts that have a rate, or of none. A refusal has only the result with the longest wait. */
-    private synchronized Decisions take(List<Request> parts, Decision plain) {
+    synchronized Decisions take(List<Request> parts) {
         long now = Background.now();
         List<Decision> results = new ArrayList<>();
         List<Request> taken = new ArrayList<>();
         Decisions refusal = null;
         for (Request part : parts) {
-            LocalRate rate = rates.get(part.limit());
-            Decision one = rate == null ? plain : rate.take(part, now);
+            LocalRate rate = covers(part) ? rateOf(part) : null;
+            Decision one = rate == null ? undecided(true) : rate.take(part, now);
             results.add(one);
             if (rate != null && one.admitted()) {
                 taken.add(part);
@@ -88,7 +121,7 @@ final class OwnAnswers {
 
     synchronized void reset(String limit, String key) {
         if (key != null && rates.containsKey(limit)) {
-            rates.get(limit).reset(key, Background.now());
+            rates.get(limit).reset(key);
         }
     }
 }

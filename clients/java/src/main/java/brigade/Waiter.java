@@ -5,398 +5,211 @@ import static brigade.Background.SECOND;
 import static brigade.Background.now;
 
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BiConsumer;
-import java.util.function.Consumer;
-import java.util.stream.Stream;
+import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Gets a call that waits its turn: by a seat, or else by polling, so that the backlogs of other keys do not hold it up. All its steps run
- * in the timer's thread. It needs no signal from closing: that ends the seated calls, and each passes its seat on.
+ * Takes a call that waits through its line, and then through its rounds of the nodes (protocol 16.3). The last round begins as the wait
+ * ends. All its steps run in the timer's thread.
  */
 final class Waiter {
-    private static final long POLLING_WAIT = 100 * MILLISECOND; // for which a call without a seat may wait at a node
-    private static final long VISITING = SECOND; // after which the node ends a visit, without counting a refusal
-    private static final long PEEKING = SECOND; // the shortest timeout of its peeks
-    private static final long ORDERING = 50 * MILLISECOND; // for which an admitted call waits for the answers of earlier ones
-    private static final long NAP_MIN = 10 * MILLISECOND;
-    // While nothing tells when a slot will be free.
-    private static final long BLIND_NAP_MIN = 50 * MILLISECOND;
-    private static final long BLIND_NAP_MAX = 5 * SECOND;
-    private static final String NO_SLOT = "no_slot";
-    private static final AtomicLong NUMBERS = new AtomicLong();
-
-    /** What one limit, or several, have answered. A missing reason is null. */
-    private record Told(boolean admitted, long retryAfterMs, Object reason, List<?> results) {
-        static Told of(List<?> fields) {
-            boolean admitted = fields.get(0).equals(1L);
-            return fields.get(4) instanceof List<?> each ? new Told(admitted, (Long) fields.get(1), fields.get(3), each)
-                    : new Told(admitted, (Long) fields.get(2), fields.size() > 7 ? fields.get(7) : null, List.of(fields));
-        }
-    }
+    // After a round in which no node decided; it doubles.
+    private static final long BACK_OFF = 50 * MILLISECOND;
+    private static final long BACK_OFF_MAX = SECOND;
+    // A request that was given up may hold its tokens, or its place in the queue, for so long.
+    private static final long LINGERING = 2 * SECOND;
+    // All nodes fail for so long before calls take turns at the local rate, and these then ask no node for so long.
+    private static final long CUT_OFF = 2 * SECOND;
 
     private final Cluster cluster;
-    private final Lines lines;
     private final Asking<?> asking;
-    private final List<Request> parts;
-    private final List<String> lineName;
-    private final long timeout;
+    private final Command<?> command;
+    private final boolean hasRate; // a local one
     private final long begun = now();
-    private final long number = NUMBERS.incrementAndGet();
-    private long arrival = Long.MAX_VALUE; // when it would have joined the nodes' queues, if seats were never short
-    private long cutoff; // the time of its last try
-    private long due; // the turn of a hopeless call
-    private long promised = Long.MAX_VALUE; // the earliest time that a refusal has told
-    private Line line;
-    private Future<?> expiry;
-    private Future<?> lastTry;
-    private Future<?> napping;
-    private Runnable admission; // that waits for earlier calls
-    private long pollsSince;
-    private boolean isSeated;
-    private boolean wasHeld;
-    private boolean isAsking;
-    private boolean isVisiting;
-    private boolean hasLeft;
-    private boolean mayPollOn; // after a refusal of the request that is under way
-    private boolean peekAdmitted;
+    private long ends;
+    private long backOff = BACK_OFF;
+    private long lingersUntil;
+    private long queuedAt; // its arrival, for the nodes' queues; 0: that of its next request
+    private long sentAt; // its latest request
+    private boolean wasHeld = true; // unless its line lets it pass at once
+    private boolean isQueued; // a node has let it in while it was held
+    private Lines.Line line;
+    private Errand hold; // that has told a node of it
+    private Channel.Exchange exchange;
+    private Future<?> sleep; // null while it asks, and after its end
 
     Waiter(Cluster cluster, Asking<?> asking, Command<?> command) {
         this.cluster = cluster;
-        this.lines = cluster.lines();
         this.asking = asking;
-        this.parts = command.effect().parts();
-        this.lineName = parts.stream().flatMap(part -> Stream.of(part.limit(), part.key(), part.priority())).toList();
-        this.timeout = command.timeout();
-        this.cutoff = begun + command.effect().waiting();
+        this.command = command;
+        this.hasRate = cluster.own().hasRate(command.effect());
+        this.ends = begun + command.effect().waiting();
     }
 
-    /** A tenant's backlog takes no places of such a limit. */
-    boolean isShared(int part) {
-        return parts.get(part).key().isEmpty() && isTenant();
+    void start() {
+        Background.after(0, () -> {
+            sleep(ends - now());
+            line = cluster.lines().lineOf(command.effect().parts());
+            wasHeld = line.join(this);
+        });
     }
 
-    /** It names limits with a key, and limits without one. */
-    boolean isTenant() {
-        return parts.stream().map(part -> part.key().isEmpty()).distinct().count() > 1;
+    void cancel() {
+        Background.after(0, () -> {
+            wake();
+            if (exchange != null) {
+                exchange.cancel();
+            }
+        });
     }
 
-    Line line() {
-        return line;
+    /** Also withdraws what another node was told. */
+    void tell(Wire wire) {
+        if (hold != null) {
+            hold.withdraw();
+        }
+        hold = wire != null && wire.isFree() ? new Hold() : null;
+        if (hold != null) {
+            wire.send(hold, true);
+        }
     }
 
-    long number() {
-        return number;
+    private final class Hold extends Errand {
+        @Override
+        List<String> words(boolean hasTags) {
+            return withTimes(command.words(), true, true);
+        }
+
+        @Override
+        void onQueued() {
+            isQueued = true;
+        }
+
+        @Override
+        void hear(Object answer) {
+            ends = begun; // after an error, the node will refuse or reject it
+            if (answer instanceof List) {
+                end(wire().node(), answer, null);
+            } else {
+                wake();
+            }
+        }
     }
 
-    long arrival() {
-        return arrival;
+    void wake() {
+        if (sleep != null) {
+            sleep(0);
+        }
     }
 
-    /** Only the first such time counts. */
-    void arriveAfter(long time) {
-        arrival = arrival == Long.MAX_VALUE ? Math.max(begun, time) : arrival;
-    }
-
-    List<String> lineName() {
-        return lineName;
-    }
-
-    int parts() {
-        return parts.size();
-    }
-
-    /** 0 for one that the node will reject. */
-    double cost(int part) {
-        double cost = parts.get(part).cost();
-        return cost > 0 && Double.isFinite(cost) ? cost : 0;
-    }
-
-    private long waitLeft() {
-        return Math.max(0, cutoff - now());
-    }
-
-    private Future<?> after(long delay, Runnable step) {
-        return Background.after(delay, () -> {
+    private void sleep(long delay) {
+        if (sleep != null) {
+            sleep.cancel(false);
+        }
+        sleep = Background.after(Math.max(0, delay), () -> {
             try {
-                step.run();
+                goOn();
             } catch (RuntimeException | Error e) { // the timer would hide it
                 asking.fail(e);
             }
         });
     }
 
-    void start() {
-        after(0, () -> {
-            expiry = after(asking.timeLeft(), this::endIfHeld);
-            lastTry = after(waitLeft(), this::awaitLane);
-            line = lines.join(this);
-            wasHeld = !isSeated;
-            if (wasHeld) {
-                cluster.screening().add(line);
+    private void goOn() {
+        sleep = null;
+        line.release(this);
+        if (asking.isOver()) {
+            end(null, null, null);
+        } else if (hasRate && line.isAlone()) {
+            planNext(null, null);
+        } else {
+            Node kept = line.keptNode();
+            List<Node> nodes = kept != null ? cluster.inOrder(node -> node == kept, false) : cluster.ownerFirst(command.target(), false);
+            asking.beginRound(hasRate ? nodes.stream().filter(node -> !node.outage().skips()).toList() : nodes, Math.max(0, ends - now()));
+        }
+    }
+
+    /** One try at a node. */
+    CompletableFuture<Object> exchange(Node node, List<String> words, Connection.Late late, long patience, long timeout) {
+        exchange = line.turnTo(node).new Exchange(late, ends, timeout) {
+            @Override
+            List<String> words(boolean hasTags) {
+                sentAt = now();
+                return withTimes(words, hasTags || node.knows("WAITED"), hasTags);
             }
+
+            @Override
+            void onQueued() {
+                line.follow(wire());
+            }
+        };
+        sentAt = 0;
+        return exchange.begin(patience).thenApply(told -> {
+            if (queuedAt == 0 && !(told instanceof Resp.Failure failure && failure.code().equals("ERR"))) {
+                queuedAt = sentAt;
+            }
+            return told;
         });
     }
 
-    /** Returns when the wait ends. */
-    long shortenWait(long most) {
-        if (most < cutoff - begun) {
-            cutoff = begun + most;
-            lastTry.cancel(false);
-            lastTry = after(waitLeft(), this::awaitLane);
+    /** The times begin with WAITED, so that an old node rejects both by that name. */
+    private List<String> withTimes(List<String> first, boolean knowsTimes, boolean hasTags) {
+        List<String> words = new ArrayList<>(first);
+        long now = now();
+        if (knowsTimes && (wasHeld || queuedAt != 0)) {
+            Collections.addAll(words, "WAITED", "" + (queuedAt == 0 ? 0 : now - queuedAt) / MILLISECOND, "AGE", "" + (now - begun) / MILLISECOND);
         }
-        return cutoff;
-    }
-
-    void onHopeless(long turn) {
-        due = turn;
-        shortenWait(0);
-    }
-
-    void onSurplus(int part) {
-        after(0, () -> endIfHeld(true, new Line.Obstacle(parts.get(part).limit(), "queue_full")));
-    }
-
-    private void awaitLane() {
-        if (isHeld()) {
-            lines.lanes().want(this);
+        if (hasTags && isQueued) {
+            words.add("HELD");
         }
+        Collections.addAll(words, "WAIT", "" + Math.max(0, ends - now + MILLISECOND - 1) / MILLISECOND);
+        return words;
     }
 
-    void cancel() {
-        after(0, this::endIfHeld);
+    /** It has given up a request that may have arrived. */
+    void onReplaced() {
+        lingersUntil = now() + LINGERING;
     }
 
-    private boolean isHeld() {
-        return !isAsking && !hasLeft && !isAdmitted();
+    /** Takes the answer of a round, or null. */
+    void onRound(Node node, Object answer) {
+        line.setAloneUntil(hasRate && answer == null && cluster.isCutOff(CUT_OFF) ? now() + CUT_OFF : 0);
+        planNext(node, answer);
     }
 
-    private void endIfHeld() {
-        endIfHeld(!lines.nodesFail(begun, now()), line.obstacle());
-    }
-
-    private void endIfHeld(boolean isQueueFull, Line.Obstacle obstacle) {
-        if (isHeld()) {
-            leave();
-            asking.endUnsent(isQueueFull, obstacle);
-        }
-    }
-
-    private void leave() {
-        if (!hasLeft) {
-            hasLeft = true;
-            expiry.cancel(false);
-            lastTry.cancel(false);
-            lines.leave(this, now());
-        }
-    }
-
-    void onSeat() {
-        isSeated = true;
-        after(0, this::ask);
-    }
-
-    private void ask() {
-        if (isHeld()) {
-            isAsking = true;
-            isVisiting = lines.visits().has(this);
-            mayPollOn = !isSeated && !isVisiting && !OwnAnswers.isCharge(parts);
-            if (wasHeld && now() - Line.LATE > arrival) {
-                asking.setQueuedAt(arrival);
-            }
-            asking.takeTurn(isSeated || isVisiting ? waitLeft() : Math.min(POLLING_WAIT, waitLeft()));
-        }
-    }
-
-    /** They begin with WAITED, so that an old node rejects all by that name. */
-    List<String> options(long waited) {
-        List<String> words = new ArrayList<>(List.of("WAITED", Long.toString(waited / MILLISECOND)));
-        if (wasHeld && parts.size() > 1) {
-            Collections.addAll(words, "AGE", Long.toString((now() - begun) / MILLISECOND));
-        }
-        if (isVisiting) {
-            Collections.addAll(words, "STAY", Long.toString(VISITING / MILLISECOND));
-        }
-        return waited >= MILLISECOND || words.size() > 2 ? words : List.of();
-    }
-
-    /** A poll that is under way ends first. */
-    void onVisit() {
-        after(0, () -> {
-            if (lines.visits().has(this) && !lines.lanes().has(this)) {
-                napping.cancel(false);
-                lines.lanes().leave(this);
-                ask();
-            }
-        });
-    }
-
-    void onLane() {
-        pollsSince = pollsSince == 0 ? now() : pollsSince;
-        after(0, () -> peek(0));
-    }
-
-    /** Until its last try it peeks before it asks, because refusals count towards a ban. */
-    private void peek(int index) {
-        if (isHeld() && !asking.goesOn()) {
-            endIfHeld();
-        } else if (waitLeft() == 0) {
-            ask();
-        } else if (isHeld()) {
-            peek(index, "REASON", Math.max(timeout, PEEKING), (fields, isWrong) -> onPeek(index, fields == null ? null : Told.of(fields), isWrong));
-        }
-    }
-
-    /** Passes on the answer, or null, and whether an error came in its place. */
-    void peek(int index, String form, long patience, BiConsumer<List<?>, Boolean> then) {
-        Request part = parts.get(index);
-        Asking.start(cluster, cluster.ownerFirst(Commands.target(part), false), Commands.poll(part, form, patience), Runnable::run)
-                .whenComplete((answer, error) -> after(0, () -> {
-                    if (answer != null || error == null && !cluster.isShort()) {
-                        lines.noteRound(answer != null, now());
-                    }
-                    then.accept(answer instanceof List<?> fields ? fields : null, error != null);
-                }));
-    }
-
-    private void onPeek(int index, Told told, boolean isWrong) {
-        if (!isHeld()) {
+    private void planNext(Node node, Object answer) {
+        long left = ends - now();
+        long delay = answer != null ? lingersUntil - now() : ThreadLocalRandom.current().nextLong(backOff / 2, backOff);
+        backOff = Math.min(2 * backOff, BACK_OFF_MAX);
+        // Its own earlier request may be why it is refused.
+        if (left <= 0 || asking.isOver() || answer instanceof List<?> fields && (fields.get(0).equals(1L) || delay <= 0 || delay >= left)) {
+            end(node, answer, null);
             return;
         }
-        peekAdmitted = told != null && told.admitted();
-        if (told != null && !peekAdmitted) {
-            line.noteRefusal(parts.get(index).limit(), told.reason());
-        }
-        if (peekAdmitted && index + 1 < parts.size()) {
-            peek(index + 1);
-        } else if (peekAdmitted || isWrong || told != null && isHopeless(told)) {
-            ask();
+        Decisions local = hasRate && line.isAlone() && line.first() == this ? cluster.own().take(command.effect().parts()) : null;
+        if (local != null && local.admitted()) {
+            end(null, null, local);
         } else {
-            nap(told);
+            sleep(Math.min(left, local != null && local.retryAfterMs() > 0 ? Math.min(local.retryAfterMs() * MILLISECOND, BACK_OFF_MAX) : delay));
         }
     }
 
-    /** Without a reason after a peek that admitted, the next peek tells the real one. */
-    private boolean tellsTime(Told refusal) {
-        return refusal != null && refusal.retryAfterMs() >= 0 && (refusal.reason() == null ? !peekAdmitted : !NO_SLOT.equals(refusal.reason()));
-    }
-
-    private boolean isHopeless(Told refusal) {
-        long left = waitLeft();
-        return left == 0 || refusal.retryAfterMs() == -2 || tellsTime(refusal) && refusal.retryAfterMs() > left / MILLISECOND;
-    }
-
-    /** A nap grows with the time for which the call has polled, so that many calls do not keep the nodes busy. */
-    private void nap(Told refusal) {
-        lines.lanes().leave(this);
-        if (refusal != null && (!tellsTime(refusal) || promised == Long.MAX_VALUE && parts.size() > 1)) { // only a node knows each limit's max_wait
-            lines.visits().want(this);
+    private void end(Node node, Object answer, Decisions local) {
+        if (answer instanceof List<?> fields) {
+            line.noteSpare(command.effect().parts(), fields);
         }
-        if (tellsTime(refusal) && now() >= promised) {
-            lines.wantSpareSeat(this);
-        } else if (tellsTime(refusal)) {
-            promised = Math.min(promised, now() + refusal.retryAfterMs() * MILLISECOND);
+        leave();
+        asking.complete(node, answer, local);
+    }
+
+    void leave() {
+        line.leave(this);
+        if (sleep != null) {
+            sleep.cancel(false);
+            sleep = null;
         }
-        long age = now() - pollsSince;
-        long nap = tellsTime(refusal) ? Math.min(Math.max(refusal.retryAfterMs() * MILLISECOND, NAP_MIN), Math.max(SECOND, age))
-                : Math.min(Math.max(age / 4, BLIND_NAP_MIN), BLIND_NAP_MAX);
-        napping = after(Math.min(nap, waitLeft()), this::awaitLane);
-        if (!asking.goesOn() || refusal == null && asking.waitLeft() == 0) {
-            endIfHeld();
-        } else if (isSeated) {
-            ask();
-        } else if (lines.visits().has(this)) {
-            onVisit();
-        }
-    }
-
-    /** Also if that has failed. */
-    void onSent() {
-        after(0, () -> {
-            line.noteSent(this);
-            lines.advance(line);
-        });
-    }
-
-    void onFailedRound() {
-        after(0, () -> lines.noteRound(false, now()));
-    }
-
-    /** Takes a node's answer, or null. Unless the call polls on, it leaves its line, and {@code end} gets the answer. */
-    void onAnswer(Object answer, Consumer<Object> end) {
-        after(0, () -> {
-            Told told = answer instanceof List<?> fields ? Told.of(fields) : null;
-            isAsking = false;
-            if (told != null) {
-                lines.noteRound(true, now());
-            }
-            if (told != null && !told.admitted()) {
-                line.noteRefusal(((List<?>) answer).get(2) instanceof String named ? named : parts.get(0).limit(), told.reason());
-            }
-            if (told != null && !told.admitted() && told.retryAfterMs() == -1) { // its visit is over
-                pollAgain();
-            } else if (told != null && !told.admitted() && mayPollOn && !isHopeless(told)) {
-                nap(told);
-            } else if (told == null || !told.admitted()) {
-                if (told != null) {
-                    line.noteSpare(this, new double[parts.size()]);
-                }
-                leave();
-                end.accept(told == null || told.retryAfterMs() < 0 ? answer : withHeldCalls((List<?>) answer, told));
-            } else {
-                admission = () -> {
-                    line.noteSpare(this, spareAfter(told));
-                    leave();
-                    end.accept(answer);
-                };
-                if (line.mayReturn(this)) {
-                    admission.run();
-                } else {
-                    after(ORDERING, () -> line.pass(this));
-                }
-            }
-        });
-    }
-
-    private void pollAgain() {
-        lines.visits().leave(this);
-        lines.lanes().leave(this);
-        if (!asking.goesOn()) {
-            endIfHeld();
-        } else if (isSeated) {
-            ask();
-        } else {
-            awaitLane();
-        }
-    }
-
-    boolean isAdmitted() {
-        return admission != null;
-    }
-
-    void onFirst() {
-        after(0, () -> {
-            if (!hasLeft) {
-                admission.run();
-            }
-        });
-    }
-
-    /** The node has not counted them in the wait that it tells. */
-    private List<?> withHeldCalls(List<?> refusal, Told told) {
-        List<Object> fields = new ArrayList<>(refusal);
-        fields.set(fields.get(4) instanceof List ? 1 : 2, Math.max(told.retryAfterMs(), (due - now()) / MILLISECOND));
-        return fields;
-    }
-
-    /** How many calls like this one each bucket has tokens for. */
-    private double[] spareAfter(Told told) {
-        double[] spare = new double[parts.size()];
-        Arrays.setAll(spare, i -> cost(i) > 0 ? (Long) ((List<?>) told.results().get(i)).get(1) / cost(i) : Double.POSITIVE_INFINITY);
-        return spare;
     }
 }
