@@ -17,6 +17,8 @@ struct HeldLine {
   cost @2 :Int64;
   sent @3 :Int64;
   age @4 :Int64;
+  fresh @5 :UInt32;
+  settled @6 :UInt32;
 }
 
 struct QueueUpdate {

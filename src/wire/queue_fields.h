@@ -38,6 +38,8 @@ void fields(auto io, Is<node::HeldLine> auto& line) {
   FIELD(Cost, line.cost, held);
   FIELD(Sent, line.sent, held);
   FIELD(Age, line.age, span);
+  FIELD(Fresh, line.fresh);
+  FIELD(Settled, line.settled);
 }
 
 void fields(auto io, Is<node::QueueUpdate> auto& message) {

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 
 import pytest
 from lib import language_drivers
-from lib.decisions import decided
+from lib.decisions import decided, peek
 from lib.faulty_relay import Relays
 from lib.language_drivers import ROOT, Driver
 from lib.nodes import HOST, PATIENCE, Node, Redis, ask, until
@@ -145,6 +145,27 @@ def test_max_waiting_bounds_the_calls_of_several_workers(workers: list[Driver], 
     nodes[0].cli("unban", limit)
     reasons = collections.Counter(one.get("reason") or None for worker in workers for one in worker.do("end_batch")["decisions"])
     assert reasons == {None: let_in, "queue_full": 54 - let_in}
+
+
+def test_max_waiting_of_slots_holds_for_workers_at_several_nodes(workers: list[Driver], nodes: list[Node]) -> None:
+    declare(nodes, limit := f"pool-{workers[0].name}", "per: key, in_flight: 1, hold: 10m, queue: {max_wait: 10m, max_waiting: 30}")
+    with slots_taken(nodes[0], ["one"], limit):
+        for worker, address in zip(workers, addresses(nodes), strict=True):
+            worker.do("open", nodes=[address], timeout_ms=PATIENT_MS)
+            worker.do("begin_batch", limit=limit, keys=["one"] * 25, wait_ms=600_000)
+        until(lambda: min(gauges(nodes, "brigade_longest_wait_seconds", limit)) > 3, "the calls have waited for a while")
+        assert 30 <= (let_in := waiting(nodes, limit)) <= 30 + len(workers) * WIDTH
+        until(lambda: any(one.get("slots", {}).get("waiting") == let_in for one in nodes[0].get("/v1/status")["limits"]), "the slots' view counts them")
+    reasons = collections.Counter(one.get("reason") or None for worker in workers for one in worker.do("end_batch")["decisions"])
+    assert reasons == {None: let_in, "queue_full": 75 - let_in}
+
+
+def test_a_batch_gets_the_whole_burst_of_a_spread_limit(client: Driver, nodes: list[Node]) -> None:
+    declare(nodes, limit := f"burst-{client.name}", "rate: 10/s, burst: 300, spread: true, queue: {max_wait: 10m}")
+    until(lambda: all(peek(node, limit)[1] > 280 for node in nodes), "the shares are full")
+    client.do("open", nodes=addresses(nodes)[:1], timeout_ms=PATIENT_MS)
+    client.do("begin_batch", limit=limit, keys=[""] * 270, wait_ms=5000)
+    assert have_their_turn(*client.do("end_batch")["decisions"])
 
 
 def test_a_declared_max_waiting_counts_held_calls(client: Driver, relays: Relays, nodes: list[Node]) -> None:

@@ -119,8 +119,8 @@ constexpr std::array<std::uint64_t, 50> kMessages{
     7808084106996721716U,   // DeputyReplies
     5673374765705559883U,   // ClockQuery
     6358421636630454744U,   // ClockReply
-    8495170366931066591U,   // QueueUpdate
-    6506311993051150766U,   // QueueNews
+    12259144508435754657U,  // QueueUpdate
+    3922117433101142229U,   // QueueNews
     8966935907759736058U,   // QueueNotice
     7030715291724183531U,   // WaitersMoved
 };

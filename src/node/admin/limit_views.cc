@@ -155,7 +155,10 @@ void LimitViews::add(const bucket::LimitSpec& spec) {
   limit.slots.allowed = reports.slots.keys > 0 ? 0 : limit.slots.allowed;  // else it is idle
   limit.slots.add(reports.slots);
   limit.buckets.reserve(reports.buckets.size());
+  std::uint64_t waiting = 0;  // a leader does not count the calls that clients hold
   for (const auto& [id, bucket] : reports.buckets) {
+    waiting += spec.has_slots() ? bucket->waits.waiting : 0;
+    limit.slots.waiting = std::max(limit.slots.waiting, waiting);
     const bucket::LendFlow flow{.lent = bucket->totals.lent, .borrowed = bucket->totals.borrowed};
     limit.lend_balance = std::max(limit.lend_balance, bucket::lend_imbalance(flow));
     limit.buckets.push_back({.node = members_.name_of(id), .report = *bucket});

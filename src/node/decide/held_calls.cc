@@ -17,6 +17,8 @@ constexpr Duration kJudgedEvery = base::milliseconds(250);
 constexpr Duration kRestPerCall = std::chrono::microseconds(20);
 // But it is judged at once when one in so many of its calls is new.
 constexpr std::size_t kNewAmong = 8;
+// By then a node knows what the others held when a call came.
+constexpr Duration kFresh = base::seconds(1);
 // In the records of the connection, of the gateway and here.
 constexpr std::size_t kCallBytes = 640;
 constexpr std::size_t kPartBytes = 128;
@@ -30,9 +32,10 @@ std::uint64_t group_id_of(const OpenRequest& open) {
 }
 
 Duration time_for(double cost, Rate rate) {
-  const double seconds = rate > Rate{} ? cost / rate.as_double() : 0;
-  return std::chrono::duration_cast<Duration>(std::min<std::chrono::duration<double>>(
-      std::chrono::duration<double>(seconds), bucket::kBanTimeMax));
+  using Seconds = std::chrono::duration<double>;
+  const Seconds time(rate > Rate{} ? cost / rate.as_double() : 0);
+  return std::chrono::duration_cast<Duration>(
+      std::clamp<Seconds>(time, -bucket::kBanTimeMax, bucket::kBanTimeMax));
 }
 
 Tokens tokens_of(double cost) {
@@ -52,6 +55,23 @@ double cost_in_round(std::span<const HeldLine> lines, std::size_t round) {
   return cost;
 }
 
+// `max_waiting` of slots holds for the whole cluster. Returns how many fresh calls of each line
+// fit, so that all nodes share the room alike.
+std::size_t fresh_that_fit(std::vector<HeldLine> lines, std::span<const HeldLine> others,
+                           std::size_t room) {
+  lines.insert(lines.end(), others.begin(), others.end());
+  std::ranges::sort(lines, {}, &HeldLine::fresh);
+  for (const HeldLine& line : lines) {
+    room -= std::min<std::size_t>(room, line.settled);
+  }
+  for (std::size_t i = 0; i < lines.size(); room -= lines[i++].fresh) {
+    if (const std::size_t left = lines.size() - i; lines[i].fresh * left > room) {
+      return (room + left - 1) / left;
+    }
+  }
+  return SIZE_MAX;
+}
+
 }  // namespace
 
 // What a group waits for. Its times are the shortest that can be foreseen.
@@ -65,13 +85,26 @@ struct HeldCalls::Outlook {
   Rate rate;         // zero: the tokens do not come one by one
   std::span<const HeldLine> others;
   Duration others_age;
+
+  [[nodiscard]] Tokens cost_of(const Call& call) const { return call.costs[open.index_of(part)]; }
+  [[nodiscard]] Decision refusal_as(Verdict verdict, Reason reason, Duration wait) const {
+    Decision own = refusal;
+    own.verdict = verdict;
+    own.reason = reason;
+    own.retry_after = wait > Duration::zero() ? wait : Duration(base::seconds(1));
+    return own;
+  }
 };
 
 // ---- calls and requests come and go ----
 
 bool HeldCalls::add(std::span<const AcquireRequest> parts, Ticket ticket, TimePoint now) {
   const Holding& holding = parts.front().holding;
-  Call call{.costs = {}, .since = now - holding.age, .until = now, .was_held = holding.was_held};
+  Call call{.costs = {},
+            .since = now - holding.age,
+            .until = now,
+            .fresh_until = holding.was_held ? now : now + kFresh,
+            .was_held = holding.was_held};
   std::size_t bytes = kCallBytes;
   std::uint64_t id = 0;
   for (const AcquireRequest& part : parts) {
@@ -169,24 +202,24 @@ void HeldCalls::recount(Group& group) {
 
 // ---- other nodes ----
 
-void HeldCalls::tell_others(std::uint64_t id, Group& group, const Outlook& outlook) {
-  std::vector<HeldLine> told;
-  for (const auto& [connection, line] : group.lines) {
+std::vector<HeldLine> HeldCalls::lines_of(std::uint64_t id, const Group& group,
+                                          const Outlook& outlook, TimePoint now) {
+  std::vector<HeldLine> lines;
+  std::size_t settled = group.waiting.size() + group.calls;
+  for (const auto& [connection, calls] : group.lines) {
+    HeldLine line{.group = id, .calls = static_cast<std::uint32_t>(calls.size())};
     double cost = 0;
-    for (const auto& [ticket, call] : line) {
-      const Tokens one = call.costs[outlook.open.index_of(outlook.part)];
-      cost += one.as_double();
+    for (const auto& [ticket, call] : calls) {
+      cost += outlook.cost_of(call).as_double();
+      line.fresh += now < call.fresh_until ? 1U : 0U;
     }
-    told.push_back({.group = id,
-                    .calls = static_cast<std::uint32_t>(line.size()),
-                    .cost = tokens_of(cost),
-                    .sent = told.empty() ? outlook.sent : Tokens{}});
-    if (told.size() == HeldLine::kMostOfGroup) {
-      break;
-    }
+    line.cost = tokens_of(cost);
+    settled -= line.fresh;
+    lines.push_back(line);
   }
-  group.told_to = outlook.open.place_of(outlook.part).shard;
-  queues_.tell_held(*group.told_to, id, std::move(told));
+  lines.front().sent = outlook.sent;
+  lines.front().settled = static_cast<std::uint32_t>(settled);
+  return lines;
 }
 
 void HeldCalls::on(std::span<const HeldLine> others, TimePoint now) {
@@ -207,8 +240,7 @@ void HeldCalls::on(std::span<const HeldLine> others, TimePoint now) {
 
 // ---- judging ----
 
-HeldCalls::Outlook HeldCalls::outlook_of(Group& group, const ServedLimit& served,
-                                         TimePoint now) const {
+HeldCalls::Outlook HeldCalls::outlook_of(Group& group, const ServedLimit& served, TimePoint now) {
   const Waiting& latest = group.waiting.rbegin()->second;
   const Waiter& waiter = *latest.open->waiter;
   const RequestPart& part = latest.open->parts[latest.part];
@@ -222,7 +254,8 @@ HeldCalls::Outlook HeldCalls::outlook_of(Group& group, const ServedLimit& served
   }
   // The tokens of the first request may all be there, at each node.
   const double first = group.waiting.begin()->second.open->parts[latest.part].cost.as_double();
-  double before = sent - first;
+  // A spread limit may have more, which its node has yet to borrow.
+  double before = sent - std::max(first, served.has_owner ? 0 : refusal.remaining.as_double());
   const bool has_others = latest.is_queued && now < group.others_at + HeldLine::kLasts;
   const std::span others = has_others ? std::span(group.others) : std::span<HeldLine>();
   for (const HeldLine& line : others) {
@@ -233,7 +266,7 @@ HeldCalls::Outlook HeldCalls::outlook_of(Group& group, const ServedLimit& served
   const bool tells_time = served.has_owner && refusal.why() != Reason::kNoSlot;
   const Duration told =
       tells_time ? std::min(refusal.retry_after, bucket::kBanTimeMax) - (now - waiter.tried_at)
-                 : Duration::zero();
+                 : Duration::min();
   return {.open = *latest.open,
           .part = part,
           .spec = spec,
@@ -246,18 +279,11 @@ HeldCalls::Outlook HeldCalls::outlook_of(Group& group, const ServedLimit& served
 }
 
 // `ahead`: the cost of the held calls that come before it.
-std::optional<Decision> HeldCalls::refusal_of(Group& group, Call& call, const Outlook& outlook,
-                                              double ahead, TimePoint now) {
-  const Tokens cost = call.costs[outlook.open.index_of(outlook.part)];
-  const auto refusal = [&](Verdict verdict, Reason reason, Duration wait) {
-    Decision own = outlook.refusal;
-    own.verdict = verdict;
-    own.reason = reason;
-    own.retry_after = wait > Duration::zero() ? wait : Duration(base::seconds(1));
-    return own;
-  };
+std::optional<Decision> HeldCalls::refusal_of(Group& group, Ticket ticket, Call& call,
+                                              const Outlook& outlook, double ahead, TimePoint now) {
+  const Tokens cost = outlook.cost_of(call);
   if (outlook.rate > Rate{} && cost > outlook.refusal.burst) {
-    return refusal(Verdict::kNever, Reason::kNone, {});
+    return outlook.refusal_as(Verdict::kNever, Reason::kNone, {});
   }
   // An adaptive rate may rise again, so its low moments refuse no call that was let in.
   const bool may_rise = call.is_counted && outlook.spec.adapts_rate();
@@ -269,8 +295,8 @@ std::optional<Decision> HeldCalls::refusal_of(Group& group, Call& call, const Ou
       now < call.until ? wait - outlook.others_age > call.until - now : call.ends_sooner;
   if (is_hopeless && node_.config.rules.bug != Bug::kHeldCallsUnjudged) {
     COVERED("a held call cannot get its turn in time");
-    return refusal(Verdict::kRefused, outlook.refusal.reason,
-                   wait > Duration::zero() ? wait : outlook.refusal.retry_after);
+    return outlook.refusal_as(Verdict::kRefused, outlook.refusal.reason,
+                              wait > Duration::zero() ? wait : outlook.refusal.retry_after);
   }
   if (call.is_counted) {
     return std::nullopt;
@@ -281,9 +307,10 @@ std::optional<Decision> HeldCalls::refusal_of(Group& group, Call& call, const Ou
   stay.is_shared = place.is_shared;
   if (!place.is_shared && limits_.waiting().is_full(outlook.spec, stay)) {
     COVERED("a held call finds its queue full");
-    return refusal(Verdict::kRefused, Reason::kQueueFull, outlook.start);
+    return outlook.refusal_as(Verdict::kRefused, Reason::kQueueFull, outlook.start);
   }
   call.is_counted = true;
+  node_.outbox.tell_queued(ticket);
   ++group.counted;
   if (group.stay) {
     recount(group);
@@ -293,6 +320,20 @@ std::optional<Decision> HeldCalls::refusal_of(Group& group, Call& call, const Ou
   return std::nullopt;
 }
 
+void HeldCalls::refuse(Ticket ticket, const Call& call, const Decision& own, const Outlook& outlook,
+                       Instant now, const Refused& refused) {
+  // Only the owner counts towards a ban, so the client is asked to send the call at once.
+  if (outlook.spec.ban.enabled() && own.reason != Reason::kQueueFull) {
+    return node_.outbox.answer(Answer{.ticket = ticket, .decision = {.verdict = kSendAtOnce}});
+  }
+  Decision decision = call.costs.size() > 1 ? outlook.open.refusal_by(outlook.part, own) : own;
+  AcquireRequest asked = outlook.part.request;
+  asked.cost = outlook.cost_of(call);
+  limits_.count_refusal(asked, now);
+  refused(outlook.open, decision);
+  node_.outbox.answer(Answer{.ticket = ticket, .decision = std::move(decision)});
+}
+
 void HeldCalls::judge(std::uint64_t id, Group& group, Instant now, const Refused& refused) {
   const Waiting& latest = group.waiting.rbegin()->second;
   const ServedLimit* const served = limits_.find(latest.open->parts[latest.part].request.limit);
@@ -300,56 +341,52 @@ void HeldCalls::judge(std::uint64_t id, Group& group, Instant now, const Refused
     return;
   }
   const Outlook outlook = outlook_of(group, *served, now.slow);
-  std::vector<std::pair<Line::iterator, Line::iterator>> lines;  // what is left of each
+  const WaiterPlace& place = outlook.open.place_of(outlook.part);
+  const bool shares_room = outlook.spec.has_slots() && !place.is_shared;
+  const std::size_t fit = shares_room && !outlook.others.empty()
+                              ? fresh_that_fit(lines_of(id, group, outlook, now.slow),
+                                               outlook.others, outlook.spec.queue.max_waiting)
+                              : SIZE_MAX;
+  struct Rest {
+    Line::iterator next;
+    Line::iterator end;
+    std::size_t fresh = 0;  // so far
+  };
+  std::vector<Rest> lines;
   TimePoint since = now.slow;
   for (auto& [connection, line] : group.lines) {
-    lines.emplace_back(line.begin(), line.end());
+    lines.push_back({.next = line.begin(), .end = line.end()});
     since = std::min(since, line.begin()->second.since);
   }
   if (group.stay) {  // with several limits, the group may now wait for another
     limits_.waiting().remove(*group.stay);
-    const WaiterPlace& place = outlook.open.place_of(outlook.part);
     group.stay = {.ledger = place.ledger(), .since = since, .held = group.counted};
     group.stay->is_shared = place.is_shared;
     limits_.waiting().add(*group.stay);
   }
   std::vector<Ticket> ended;
-  const auto refuse = [&](Ticket ticket, const Call& call, const Decision& own) {
-    ended.push_back(ticket);
-    // Only the owner counts towards a ban, so the client is asked to send the call at once.
-    if (outlook.spec.ban.enabled() && own.reason != Reason::kQueueFull) {
-      return node_.outbox.answer(Answer{.ticket = ticket, .decision = {.verdict = kSendAtOnce}});
-    }
-    Decision decision =
-        call.costs.size() > 1 ? outlook.open.refusal_by(outlook.part, own) : Decision(own);
-    AcquireRequest asked = outlook.part.request;
-    asked.cost = call.costs[latest.part];
-    limits_.count_refusal(asked, now);
-    refused(outlook.open, decision);
-    node_.outbox.answer(Answer{.ticket = ticket, .decision = std::move(decision)});
-  };
   double ahead = 0;
   for (std::size_t round = 0; !lines.empty(); ++round) {
     double of_round = cost_in_round(outlook.others, round);
-    for (auto& [next, end] : lines) {
+    for (auto& [next, end, fresh] : lines) {
       double own = 0;
       for (std::size_t staying = 0; staying < kRound && next != end; ++next) {
         auto& [ticket, call] = *next;
-        const bool is_new = !call.is_counted;
-        if (const auto refusal = refusal_of(group, call, outlook, ahead + own, now.slow)) {
-          refuse(ticket, call, *refusal);
+        if (const auto refusal =
+                now.slow < call.fresh_until && ++fresh > fit
+                    ? outlook.refusal_as(Verdict::kRefused, Reason::kQueueFull, {})
+                    : refusal_of(group, ticket, call, outlook, ahead + own, now.slow)) {
+          refuse(ticket, call, *refusal, outlook, now, refused);
+          ended.push_back(ticket);
         } else {
-          own += call.costs[latest.part].as_double();
+          own += outlook.cost_of(call).as_double();
           ++staying;
-          if (is_new) {
-            node_.outbox.tell_queued(ticket);
-          }
         }
       }
       of_round += own;
     }
     ahead += of_round;
-    std::erase_if(lines, [](const auto& rest) { return rest.first == rest.second; });
+    std::erase_if(lines, [](const Rest& rest) { return rest.next == rest.end; });
   }
   for (const Ticket ticket : ended) {
     erase(ticket);  // the group stays, since a request waits
@@ -357,9 +394,11 @@ void HeldCalls::judge(std::uint64_t id, Group& group, Instant now, const Refused
   if (group.calls == 0) {
     return;
   }
-  if (latest.is_queued && outlook.rate > Rate{} && now.slow >= group.tells_at) {
+  if (latest.is_queued && (outlook.rate > Rate{} || shares_room) && now.slow >= group.tells_at) {
     group.tells_at = now.slow + kJudgedEvery / 2;
-    tell_others(id, group, outlook);
+    std::vector<HeldLine> told = lines_of(id, group, outlook, now.slow);
+    told.resize(std::min(told.size(), HeldLine::kMostOfGroup));
+    queues_.tell_held(group.told_to.emplace(place.shard), id, std::move(told));
   }
   plan(id, group, now.slow + std::max<Duration>(kJudgedEvery, kRestPerCall * group.calls));
 }

@@ -58,6 +58,7 @@ class HeldCalls {
     std::vector<Tokens> costs;
     TimePoint since;
     TimePoint until;
+    TimePoint fresh_until;  // the lines of other nodes may still show that its queue was full
     std::uint32_t bytes = 0;
     bool ends_sooner = false;  // than its client thinks, because of `max_wait`
     bool was_held = false;     // at another node
@@ -87,13 +88,16 @@ class HeldCalls {
   };
   struct Outlook;
 
-  [[nodiscard]] Outlook outlook_of(Group& group, const ServedLimit& served, TimePoint now) const;
+  [[nodiscard]] static Outlook outlook_of(Group& group, const ServedLimit& served, TimePoint now);
   void judge(std::uint64_t id, Group& group, Instant now, const Refused& refused);
   // Nothing: it may wait on.
-  std::optional<Decision> refusal_of(Group& group, Call& call, const Outlook& outlook, double ahead,
-                                     TimePoint now);
+  std::optional<Decision> refusal_of(Group& group, Ticket ticket, Call& call,
+                                     const Outlook& outlook, double ahead, TimePoint now);
   void recount(Group& group);
-  void tell_others(std::uint64_t id, Group& group, const Outlook& outlook);
+  [[nodiscard]] static std::vector<HeldLine> lines_of(std::uint64_t id, const Group& group,
+                                                      const Outlook& outlook, TimePoint now);
+  void refuse(Ticket ticket, const Call& call, const Decision& own, const Outlook& outlook,
+              Instant now, const Refused& refused);
   void plan(std::uint64_t id, Group& group, TimePoint due);
   void drop_if_unused(std::uint64_t id, Group& group);
 

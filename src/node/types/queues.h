@@ -93,7 +93,9 @@ struct HeldLine {
   std::uint32_t calls = 0;  // 0: the group has no lines
   Tokens cost = {};
   Tokens sent = {};  // in a node's first line: the cost of the group's requests that wait there
-  base::Duration age{0};  // since its node told it
+  std::uint32_t fresh = 0;    // of its calls, which have only just come
+  std::uint32_t settled = 0;  // in a first line: all other calls and requests of the group there
+  base::Duration age{0};      // since its node told it
 };
 
 // Sent whenever places have changed, and every 200 ms while the node has any.
