@@ -65,9 +65,9 @@ func (c *Client) askInTurn(ctx context.Context, asked *command) (*node, []any, e
 // askInRounds asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
 func (w *waiter) askInRounds(ctx context.Context) (n *node, answer []any, err error) {
 	c, l := w.client, w.line
-	hasRate := c.hasLocalRate(w.asked)
 	for most := backOff; w.goesOn() && ctx.Err() == nil; most = shorter(2*most, backOffMax) {
-		if n, answer = nil, nil; !hasRate || !time.Now().Before(l.aloneUntil) {
+		hasRate := c.hasLocalRate(w.asked) // a percentage needs the answer to some call first
+		if n, answer = nil, nil; !(hasRate && time.Now().Before(l.aloneUntil) && c.isCutOff()) {
 			n, answer, err = w.round(ctx, hasRate)
 			if l.aloneUntil = (time.Time{}); hasRate && answer == nil && c.isCutOff() {
 				l.aloneUntil = time.Now().Add(cutOff)
@@ -147,7 +147,7 @@ func (w *waiter) withTimes(words []string, knowsTimes, hasTags bool) []string {
 	return append(words, "WAIT", ms(time.Until(w.ends)+time.Millisecond-1))
 }
 
-// isCutOff is whether each node stays silent, or has failed for long.
+// isCutOff is whether each node stays silent, or has failed for long. It keeps all probes going.
 func (c *Client) isCutOff() bool {
 	for _, n := range awake(append([]*node(nil), c.nodes...), 0) {
 		if !n.hasFailedFor(cutOff) {

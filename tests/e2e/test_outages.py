@@ -101,6 +101,17 @@ def test_waiting_calls_take_turns_at_the_local_rate(client: Driver, is_silent: b
     assert client.name not in ("asyncio", "node") or batch["order"] == sorted(batch["order"])
 
 
+def test_a_batch_that_began_before_the_terms_were_known_goes_on_at_a_percentage(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    nodes[0].cli("limit", "apply", "-", stdin="limits: [{name: paced, per: key, rate: 10/s, burst: 1, queue: {max_wait: 10m}}]")
+    until(lambda: all(left(node, "paced", "first") for node in nodes), "the nodes know the limit")
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS, undecided="refuse", local_rates={"*": "100%"})
+    client.do("begin_batch", limit="paced", keys=[next(KEYS)] * 60, wait_ms=5 * PATIENT_MS)
+    until(lambda: len(relays.decisions) > 2, "the first calls are admitted")
+    relays.is_down = True
+    decisions = client.do("end_batch")["decisions"]
+    assert all(one["admitted"] for one in decisions) and "client" in {one["source"] for one in decisions}
+
+
 def test_a_call_is_billed_by_its_own_undecided(client: Driver, relays: Relays, nodes: list[Node]) -> None:
     part = {"limit": "wait-bill", "key": next(KEYS)}
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)

@@ -57,7 +57,7 @@ class Waits {
     const {words, parts, stop} = request;
     const begun = performance.now();
     encode(words); // may throw: then it has no place
-    const wait = /** @type {Wait} */ ({begun, ends: begun + request.waitMs, hasRate: this.#undecided.hasRate(request), replacedAt: -Infinity, wasHeld: true});
+    const wait = /** @type {Wait} */ ({begun, ends: begun + request.waitMs, replacedAt: -Infinity, wasHeld: true});
     const place = wait.place = /** @type {Wait['place']} */ ({words: () => [...words, ...timeWords(wait, true, true)], stop});
     const line = wait.line = this.#lines.join(place, parts);
     wait.wasHeld = line.held.has(place);
@@ -102,10 +102,11 @@ class Waits {
    * @param {Attempt[]} attempts
    */
   async #askInRounds(request, wait, attempts) {
-    const {line, place, ends, hasRate} = wait;
+    const {line, place, ends} = wait;
     for (let most = BACK_OFF_MS; !request.stop.isStopped; most = Math.min(2 * most, BACK_OFF_MAX_MS)) {
       let found;
-      if (!hasRate || performance.now() >= line.aloneUntil) {
+      const hasRate = wait.hasRate = this.#undecided.hasRate(request); // a percentage needs the answer to some call first
+      if (!(hasRate && performance.now() < line.aloneUntil && this.#isCutOff())) {
         request.waitMs = Math.max(0, ends - performance.now());
         found = await this.#askNodes(request, attempts);
         line.aloneUntil = hasRate && !found && this.#isCutOff() ? performance.now() + OUTAGE_MS : 0;
@@ -127,7 +128,8 @@ class Waits {
   // Whether each node stays silent, or has failed for long.
   #isCutOff() {
     const now = performance.now();
-    return this.#client.nodes.every(({lateSince, outage}) => (lateSince > 0 && lateSince <= now - OUTAGE_MS) || outage.skips(now, this.#client.connecting));
+    const awake = this.#client.nodes.filter(({outage}) => !outage.skips(now, this.#client.connecting)); // this keeps all probes going
+    return awake.every(({lateSince}) => lateSince > 0 && lateSince <= now - OUTAGE_MS);
   }
 }
 

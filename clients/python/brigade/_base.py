@@ -450,7 +450,8 @@ class BaseClient:
     def _is_cut_off(self, seconds):
         """Whether each node stays silent, or has failed for so long."""
         now = time.monotonic()
-        return all(0 < node.late_since <= now - seconds or node.outage.skips(now, self._spawn) for node in self._nodes)
+        awake = [node for node in self._nodes if not node.outage.skips(now, self._spawn)]  # this keeps all probes going
+        return all(0 < node.late_since <= now - seconds for node in awake)
 
     def _fetch_route(self, node, limit):
         yield Ask(node, ["PING"], WATCHING, WATCHING, limit)

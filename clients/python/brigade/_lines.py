@@ -116,8 +116,8 @@ class Lines:
 
     def close_idle(self) -> None:
         with self.host.lock:
-            if not self._lines:
-                self.close()
+            for channel in () if self._lines else self.channels.values():
+                channel.close()
 
     def _advance(self, line: Line) -> None:
         while line.held and len(line.sent) < (line.width if self._sent < WIDEST else 1):

@@ -102,12 +102,12 @@ class WaitingCall:
     def _ask_in_rounds(self) -> Generator[Any, Any, Answered]:
         """Asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends."""
         client, line, most = self._client, self._place.line, BACK_OFF
-        has_rate = client._has_local_rate(self._request)
         self._place.event.clear()
         while self.goes_on():
             node: Any = None
             answer: Any = None
-            if not has_rate or time.monotonic() >= line.alone_until:
+            has_rate = client._has_local_rate(self._request)  # a percentage needs the answer to some call first
+            if not (has_rate and time.monotonic() < line.alone_until and client._is_cut_off(OUTAGE)):
                 self._silences.clear()
                 request = dataclasses.replace(self._request, waiter=self, wait=max(0.0, self._ends - time.monotonic()))
                 node, answer = yield from client._ask_owner(request, self._attempts, self._silences, has_rate)

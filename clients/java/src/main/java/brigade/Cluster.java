@@ -85,9 +85,9 @@ final class Cluster {
         warning.say("no node decided, so calls are " + fate + ": " + (causes.isEmpty() ? "no answer in time" : String.join("; ", causes)), false);
     }
 
-    /** Whether each node stays silent, or has failed for so long. */
+    /** Whether each node stays silent, or has failed for so long. It keeps all probes going. */
     boolean isCutOff(long time) {
-        return nodes.stream().allMatch(node -> node.hasFailedFor(time) || node.outage().skips());
+        return nodes.stream().filter(node -> !node.outage().skips()).toList().stream().allMatch(node -> node.hasFailedFor(time));
     }
 
     void warnOfShortage() {

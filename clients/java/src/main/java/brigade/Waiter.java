@@ -27,8 +27,8 @@ final class Waiter {
     private final Cluster cluster;
     private final Asking<?> asking;
     private final Command<?> command;
-    private final boolean hasRate; // a local one
     private final long begun = now();
+    private boolean hasRate; // a local one
     private long ends;
     private long backOff = BACK_OFF;
     private long lingersUntil;
@@ -45,7 +45,6 @@ final class Waiter {
         this.cluster = cluster;
         this.asking = asking;
         this.command = command;
-        this.hasRate = cluster.own().hasRate(command.effect());
         this.ends = begun + command.effect().waiting();
     }
 
@@ -121,9 +120,10 @@ final class Waiter {
     private void goOn() {
         sleep = null;
         line.release(this);
+        hasRate = cluster.own().hasRate(command.effect()); // a percentage needs the answer to some call first
         if (asking.isOver()) {
             end(null, null, null);
-        } else if (hasRate && line.isAlone()) {
+        } else if (hasRate && line.isAlone() && cluster.isCutOff(CUT_OFF)) {
             planNext(null, null);
         } else {
             Node kept = line.keptNode();
