@@ -141,7 +141,8 @@ def test_max_waiting_bounds_the_calls_of_several_workers(workers: list[Driver], 
         worker.do("open", nodes=addresses(nodes)[:1], timeout_ms=PATIENT_MS)
         worker.do("begin_batch", limit=limit, keys=[""] * 18, wait_ms=HOUR_MS)
     until(lambda: gauges(nodes, "brigade_longest_wait_seconds", limit)[0] > 3, "the calls have waited for a while")
-    assert 20 <= (let_in := waiting(nodes, limit)) <= 20 + len(workers) * WIDTH  # a held call is not counted during its first try
+    let_in = waiting(nodes, limit)
+    assert 20 <= let_in <= 20 + len(workers) * WIDTH  # a held call is not counted during its first try
     nodes[0].cli("unban", limit)
     reasons = collections.Counter(one.get("reason") or None for worker in workers for one in worker.do("end_batch")["decisions"])
     assert reasons == {None: let_in, "queue_full": 54 - let_in}
@@ -154,7 +155,8 @@ def test_max_waiting_of_slots_holds_for_workers_at_several_nodes(workers: list[D
             worker.do("open", nodes=[address], timeout_ms=PATIENT_MS)
             worker.do("begin_batch", limit=limit, keys=["one"] * 25, wait_ms=600_000)
         until(lambda: min(gauges(nodes, "brigade_longest_wait_seconds", limit)) > 3, "the calls have waited for a while")
-        assert 30 <= (let_in := waiting(nodes, limit)) <= 30 + len(workers) * WIDTH
+        let_in = waiting(nodes, limit)
+        assert 30 <= let_in <= 30 + len(workers) * WIDTH
         until(lambda: any(one.get("slots", {}).get("waiting") == let_in for one in nodes[0].get("/v1/status")["limits"]), "the slots' view counts them")
     reasons = collections.Counter(one.get("reason") or None for worker in workers for one in worker.do("end_batch")["decisions"])
     assert reasons == {None: let_in, "queue_full": 75 - let_in}
