@@ -285,11 +285,11 @@ std::optional<Decision> HeldCalls::refusal_of(Group& group, Ticket ticket, Call&
   if (outlook.rate > Rate{} && cost > outlook.refusal.burst) {
     return outlook.refusal_as(Verdict::kNever, Reason::kNone, {});
   }
-  // An adaptive rate may rise again, so its low moments refuse no call that was let in.
-  const bool may_rise = call.is_counted && outlook.spec.adapts_rate();
-  const Duration wait = may_rise || cost == Tokens{}
-                            ? Duration::zero()
-                            : outlook.start + time_for(ahead + cost.as_double(), outlook.rate);
+  // Later estimates refuse no call that was let in: they may count a crashed node's calls twice.
+  const bool is_new = now < call.fresh_until || !(call.is_counted || call.was_held);
+  const Duration wait = is_new && cost > Tokens{}
+                            ? outlook.start + time_for(ahead + cost.as_double(), outlook.rate)
+                            : Duration::zero();
   // At the end of its own wait, the client sends the call for its last try.
   const bool is_hopeless =
       now < call.until ? wait - outlook.others_age > call.until - now : call.ends_sooner;

@@ -58,7 +58,7 @@ class HeldCalls {
     std::vector<Tokens> costs;
     TimePoint since;
     TimePoint until;
-    TimePoint fresh_until;  // the lines of other nodes may still show that its queue was full
+    TimePoint fresh_until;  // the lines of other nodes may still show that it cannot wait
     std::uint32_t bytes = 0;
     bool ends_sooner = false;  // than its client thinks, because of `max_wait`
     bool was_held = false;     // at another node
