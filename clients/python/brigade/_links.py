@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import os
 import socket
 import threading
 import typing
@@ -19,6 +20,7 @@ class ThreadLink:
     def __init__(self, wire: Wire) -> None:
         self._wire, self._unsent, self._is_closed = wire, bytearray(), False
         self._connection: Connection | None = None
+        self._process = os.getpid()  # under gevent, a fork also copies the reader and the timers
         with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left: the node will seem silent
             threading.Thread(target=self._read, daemon=True).start()
 
@@ -27,7 +29,7 @@ class ThreadLink:
             with contextlib.closing(Connection(self._wire.node.host, self._wire.node.port, self._wire.node.tls)) as connection:
                 connection.open(Clock(), OPENING)
                 self._connection = connection
-                while not self._is_closed:
+                while not self._is_closed and self._process == os.getpid():
                     with self._wire.lock:
                         self.write(b"")
                         data = connection.receive_some()
@@ -40,11 +42,11 @@ class ThreadLink:
 
     def write(self, data: bytes) -> None:
         self._unsent += data
-        if self._connection and self._unsent:
+        if self._connection and self._unsent and self._process == os.getpid():
             del self._unsent[:self._connection.send_some(self._unsent)]
 
     def stop_sending(self) -> None:
-        if self._connection:
+        if self._connection and self._process == os.getpid():
             self._connection.stop_sending()
 
     def close(self) -> None:
