@@ -107,7 +107,7 @@ class Wire {
     Object.assign(errand, {wire: this, tag});
     (errand.onQueued ? this.calls : this.#held).set(tag, errand);
     if (errand.onQueued) this.deciding.add(errand);
-    this.#socket.ref();
+    if (errand.onQueued) this.#socket.ref();
     this.#write(encode([...(this.hasTags ? [errand.onQueued ? 'BRIGADE.TAG' : 'BRIGADE.HOLD', tag] : []), ...errand.words(this.hasTags)]));
   }
 
