@@ -20,6 +20,10 @@ class Fifo {
     return this.#ends.after.item;
   }
 
+  get last() {
+    return this.#ends.before.item;
+  }
+
   get size() {
     return this.#links.size;
   }
