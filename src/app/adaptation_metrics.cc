@@ -63,7 +63,9 @@ void add_declared(const node::Node& node, Families& families) {
 
 void add_slots(const node::Node& node, base::Instant now, Families& families) {
   const LimitFamily slots(families, "brigade_slots",
-                          "Slots in the shards that this node leads, summed over keys.", "kind");
+                          "Slots in the shards that this node leads, summed over keys. `waiting` "
+                          "omits the calls that clients hold.",
+                          "kind");
   const LimitFamily totals(families, "brigade_slots_total",
                            "What became of slots while this node led their shards.", "event");
   for (const node::SlotsStatus& one : node.slots(now)) {

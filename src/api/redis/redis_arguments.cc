@@ -202,14 +202,10 @@ bool to_tokens(std::string_view text, Tokens& out) {
 
 const char* acquire_form(bool peek) {
   return peek ? "BRIGADE.PEEK limit [KEY k] [COST n] [PRIORITY c] [REASON] [TERMS] [ROUTE name] "
-                "[QUEUED "
-                "ms] [STAMPED ms] [BUSY ms]"
+                "[QUEUED ms] [STAMPED ms] [BUSY ms]"
               : "BRIGADE.ACQUIRE limit [KEY k] [COST n] [WAIT ms] [WAITED ms] [AGE ms] [HELD] "
-                "[STAY ms] "
-                "[PRIORITY c] "
-                "[RESERVE] [ID id] [CHARGE] [REASON] [TERMS] [SLOT name] [CALL name] [ROUTE name] "
-                "[QUEUED "
-                "ms] [STAMPED ms] [BUSY ms]";
+                "[STAY ms] [PRIORITY c] [RESERVE] [ID id] [CHARGE] [REASON] [TERMS] [SLOT name] "
+                "[CALL name] [ROUTE name] [QUEUED ms] [STAMPED ms] [BUSY ms]";
 }
 
 std::optional<std::string> read_options(std::span<const std::string_view> words,
