@@ -81,7 +81,8 @@ struct HeldCalls::Outlook {
   const bucket::LimitSpec& spec;
   Decision refusal;  // of that part
   Tokens sent;       // the cost of its requests that wait here
-  Duration start;    // until all that wait have had their turn
+  Duration start;    // until those and the ones at other nodes have had their turn
+  Duration told;     // the same, as its leader told the latest request
   Rate rate;         // zero: the tokens do not come one by one
   std::span<const HeldLine> others;
   Duration others_age;
@@ -272,7 +273,8 @@ HeldCalls::Outlook HeldCalls::outlook_of(Group& group, const ServedLimit& served
           .spec = spec,
           .refusal = std::move(refusal),
           .sent = tokens_of(sent),
-          .start = std::max(told, time_for(before, rate)),
+          .start = time_for(before, rate),
+          .told = told,
           .rate = rate,
           .others = others,
           .others_age = has_others ? now - group.others_at : Duration::zero()};
@@ -285,14 +287,20 @@ std::optional<Decision> HeldCalls::refusal_of(Group& group, Ticket ticket, Call&
   if (outlook.rate > Rate{} && cost > outlook.refusal.burst) {
     return outlook.refusal_as(Verdict::kNever, Reason::kNone, {});
   }
-  // Later estimates refuse no call that was let in: they may count a crashed node's calls twice.
+  // A call that was let in is judged by the lines alone, and only if their word lasts: after a
+  // crash they count some calls twice. An adaptive rate may rise again.
   const bool is_new = now < call.fresh_until || !(call.is_counted || call.was_held);
-  const Duration wait = is_new && cost > Tokens{}
-                            ? outlook.start + time_for(ahead + cost.as_double(), outlook.rate)
+  const bool is_timed = cost > Tokens{} && (is_new || !outlook.spec.adapts_rate());
+  const Duration wait = is_timed
+                            ? (is_new ? std::max(outlook.told, outlook.start) : outlook.start) +
+                                  time_for(ahead + cost.as_double(), outlook.rate)
                             : Duration::zero();
+  const bool is_late = wait - outlook.others_age > call.until - now;
+  call.late_since = is_late ? std::min(call.late_since, now) : base::kNever;
   // At the end of its own wait, the client sends the call for its last try.
-  const bool is_hopeless =
-      now < call.until ? wait - outlook.others_age > call.until - now : call.ends_sooner;
+  const bool is_hopeless = now < call.until
+                               ? is_late && (is_new || now - call.late_since > HeldLine::kLasts)
+                               : call.ends_sooner;
   if (is_hopeless && node_.config.rules.bug != Bug::kHeldCallsUnjudged) {
     COVERED("a held call cannot get its turn in time");
     return outlook.refusal_as(Verdict::kRefused, outlook.refusal.reason,
@@ -307,7 +315,8 @@ std::optional<Decision> HeldCalls::refusal_of(Group& group, Ticket ticket, Call&
   stay.is_shared = place.is_shared;
   if (!place.is_shared && limits_.waiting().is_full(outlook.spec, stay)) {
     COVERED("a held call finds its queue full");
-    return outlook.refusal_as(Verdict::kRefused, Reason::kQueueFull, outlook.start);
+    return outlook.refusal_as(Verdict::kRefused, Reason::kQueueFull,
+                              std::max(outlook.told, outlook.start));
   }
   call.is_counted = true;
   node_.outbox.tell_queued(ticket);

@@ -59,6 +59,7 @@ class HeldCalls {
     TimePoint since;
     TimePoint until;
     TimePoint fresh_until;  // the lines of other nodes may still show that it cannot wait
+    TimePoint late_since = base::kNever;  // every estimate since then was beyond its wait
     std::uint32_t bytes = 0;
     bool ends_sooner = false;  // than its client thinks, because of `max_wait`
     bool was_held = false;     // at another node
