@@ -11,7 +11,7 @@ from lib.faulty_relay import Relays
 from lib.language_drivers import Driver
 from lib.nodes import HOST, Node, Redis, cluster, free_ports, until
 from test_charged_once import BURST, left
-from test_waiting_calls import KEYS, PATIENT_MS, addresses, client, nodes, relays, serving
+from test_waiting_calls import KEYS, PATIENT_MS, WIDTH, addresses, client, nodes, relays, serving
 
 __all__ = ["client", "nodes", "relays"]  # fixtures
 
@@ -110,6 +110,22 @@ def test_a_batch_that_began_before_the_terms_were_known_goes_on_at_a_percentage(
     relays.is_down = True
     decisions = client.do("end_batch")["decisions"]
     assert all(one["admitted"] for one in decisions) and "client" in {one["source"] for one in decisions}
+
+
+def test_a_batch_keeps_to_the_local_rate_while_all_nodes_are_frozen(client: Driver) -> None:
+    """A call stalls for a second at each frozen node that it asks, and that counts as a failover."""
+    with serving() as nodes, contextlib.ExitStack() as stack:
+        client.do("open", nodes=addresses(nodes), undecided="refuse", local_rates={"wait-turn": "10/s"})
+        client.do("begin_batch", limit="wait-turn", keys=["batch"] * 150, wait_ms=5 * PATIENT_MS)
+        until(lambda: not left(nodes[0], "wait-turn", "batch"), "the calls wait")
+        for node in nodes:
+            stack.callback(node.process.send_signal, signal.SIGCONT)
+            node.process.send_signal(signal.SIGSTOP)
+        before = client.do("counts")["failovers"]
+        decisions = client.do("end_batch")["decisions"]
+        assert all(one["admitted"] for one in decisions) and "client" in {one["source"] for one in decisions}
+        assert client.do("counts")["failovers"] - before < 4 * WIDTH * len(nodes), "the calls stop asking the nodes"
+    client.do("close")
 
 
 def test_a_call_is_billed_by_its_own_undecided(client: Driver, relays: Relays, nodes: list[Node]) -> None:
