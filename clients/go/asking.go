@@ -36,8 +36,12 @@ func (c *command) isClosing() bool {
 func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node, []any, error) {
 	ends, rejected := time.Now().Add(asked.wait+asked.timeout), rejections{}
 	asked.lacksRoom = false
+	hasRate := asked.waiter != nil && asked.waiter.hasRate
 	for i := 0; i < len(nodes) && time.Now().Before(ends) && ctx.Err() == nil; i++ {
 		node := nodes[i]
+		if hasRate && node.outage.skips(node) {
+			continue
+		}
 		tried, replies := c.attemptAt(node, asked), node.outage.replies.Load()
 		told := c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
 		if silent, _ := told.(silence); silent.isShort && asked.waiter == nil { // now it shares a connection, if one is open
@@ -100,6 +104,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 				return nil, nil, nil
 			}
 			if !silent.closed {
+				for j := 0; hasRate && j < len(c.nodes); j++ { // all may be frozen
+					c.nodes[j].outage.doubt(c.nodes[j])
+				}
 				node.outage.noteTimeout(replies)
 			}
 			isFar := node.isFallback && i > 0                                 // the nodes before it may have left too little time

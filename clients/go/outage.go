@@ -36,6 +36,16 @@ func (o *outage) noteTimeout(replies int64) {
 	}
 }
 
+// doubt probes the node without waiting for a request that it misses.
+func (o *outage) doubt(n *node) {
+	o.mutex.Lock()
+	if !o.isSilent.Swap(true) {
+		o.skipUntil = time.Time{}
+	}
+	o.mutex.Unlock()
+	o.skips(n)
+}
+
 // askUnlessSilent is for a decision that does not wait.
 func (c *Client) askUnlessSilent(ctx context.Context, asked *command) (*node, []any, error) {
 	return c.ask(ctx, awake(c.inOrder(c.owner(asked), true), asked.timeout), asked)
@@ -45,7 +55,7 @@ func (c *Client) askUnlessSilent(ctx context.Context, asked *command) (*node, []
 func awake(all []*node, timeout time.Duration) []*node {
 	nodes := all[:0]
 	for _, n := range all {
-		if timeout >= probing || !n.outage.isSilent.Load() || !n.outage.skips(n) {
+		if timeout >= probing || !n.outage.skips(n) {
 			nodes = append(nodes, n)
 		}
 	}
@@ -54,6 +64,9 @@ func awake(all []*node, timeout time.Duration) []*node {
 
 // skips begins a probe if one is due.
 func (o *outage) skips(n *node) bool {
+	if !o.isSilent.Load() {
+		return false
+	}
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	now := time.Now()

@@ -28,6 +28,7 @@ type waiter struct {
 	closings    int64
 	begun, ends time.Time
 	wasHeld     bool
+	hasRate     bool       // a local one
 	queuedAt    time.Time  // its arrival, for the nodes' queues; zero: that of its next request
 	replacedAt  time.Time  // when it last gave up a request that may have arrived
 	local       *Decisions // if it has had its turn at the local rates
@@ -66,10 +67,10 @@ func (c *Client) askInTurn(ctx context.Context, asked *command) (*node, []any, e
 func (w *waiter) askInRounds(ctx context.Context) (n *node, answer []any, err error) {
 	c, l := w.client, w.line
 	for most := backOff; w.goesOn() && ctx.Err() == nil; most = shorter(2*most, backOffMax) {
-		hasRate := c.hasLocalRate(w.asked) // a percentage needs the answer to some call first
-		if n, answer = nil, nil; !(hasRate && time.Now().Before(l.aloneUntil) && c.isCutOff()) {
-			n, answer, err = w.round(ctx, hasRate)
-			if l.aloneUntil = (time.Time{}); hasRate && answer == nil && c.isCutOff() {
+		w.hasRate = c.hasLocalRate(w.asked) // a percentage needs the answer to some call first
+		if n, answer = nil, nil; !(w.hasRate && time.Now().Before(l.aloneUntil) && c.isCutOff()) {
+			n, answer, err = w.round(ctx)
+			if l.aloneUntil = (time.Time{}); w.hasRate && answer == nil && c.isCutOff() {
 				l.aloneUntil = time.Now().Add(cutOff)
 			}
 		}
@@ -80,7 +81,7 @@ func (w *waiter) askInRounds(ctx context.Context) (n *node, answer []any, err er
 		if err != nil || left <= 0 || answer != nil && (answer[0] != 0 || sleep <= 0 || sleep >= left) {
 			return n, answer, err
 		}
-		if hasRate && time.Now().Before(l.aloneUntil) && l.sent.Front() == w.entry && w.goesOn() {
+		if w.hasRate && time.Now().Before(l.aloneUntil) && l.sent.Front() == w.entry && w.goesOn() {
 			if local := c.local.take(w.asked.parts, time.Now()); local.Admitted {
 				w.local = &local
 				return nil, nil, nil
@@ -96,18 +97,15 @@ func (w *waiter) askInRounds(ctx context.Context) (n *node, answer []any, err er
 }
 
 // round asks each node once. The first is where the calls before it wait, because only one node keeps their order exactly.
-func (w *waiter) round(ctx context.Context, skipsSilent bool) (*node, []any, error) {
+func (w *waiter) round(ctx context.Context) (*node, []any, error) {
 	c, first := w.client, w.line.node
 	if first == nil || first.isFallback || w.line.sent.Len() == 1 || w.line.width == widest {
 		first = c.owner(w.asked)
 	}
 	c.lines.mutex.Unlock()
 	defer c.lines.mutex.Lock()
-	nodes := c.inOrder(first, false)
-	if w.asked.wait = longer(0, time.Until(w.ends)); skipsSilent {
-		nodes = awake(nodes, 0)
-	}
-	return c.ask(ctx, nodes, w.asked)
+	w.asked.wait = longer(0, time.Until(w.ends))
+	return c.ask(ctx, c.inOrder(first, false), w.asked)
 }
 
 // exchange is one try at a node.

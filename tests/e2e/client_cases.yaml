@@ -104,6 +104,7 @@ waits:
   - {fault: lost, with: {cost: 600}, slow_reports: true, left: {wait-bill: 400}}
   # It leaves a node that answers nothing, whatever that does when it wakes.
   - {fault: frozen, undecided: admit, left: {wait-bill: 900, wait-quota: 900}}
+  - {fault: frozen, local_rates: {wait-bill: 1000/s}, left: {wait-bill: 900}}  # the others still decide
   - {fault: frozen late, scope: true, left: {wait-slots: 900}}
 
 # No node answers. The client's options come first, and then its calls in order, each with what it must return.

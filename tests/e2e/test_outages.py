@@ -115,7 +115,8 @@ def test_a_batch_that_began_before_the_terms_were_known_goes_on_at_a_percentage(
 def test_a_batch_keeps_to_the_local_rate_while_all_nodes_are_frozen(client: Driver) -> None:
     """A call stalls for a second at each frozen node that it asks, and that counts as a failover."""
     with serving() as nodes, contextlib.ExitStack() as stack:
-        client.do("open", nodes=addresses(nodes), undecided="refuse", local_rates={"wait-turn": "10/s"})
+        many = addresses(nodes) * 4
+        client.do("open", nodes=many, undecided="refuse", local_rates={"wait-turn": "10/s"})
         client.do("begin_batch", limit="wait-turn", keys=["batch"] * 150, wait_ms=5 * PATIENT_MS)
         until(lambda: not left(nodes[0], "wait-turn", "batch"), "the calls wait")
         for node in nodes:
@@ -124,7 +125,7 @@ def test_a_batch_keeps_to_the_local_rate_while_all_nodes_are_frozen(client: Driv
         before = client.do("counts")["failovers"]
         decisions = client.do("end_batch")["decisions"]
         assert all(one["admitted"] for one in decisions) and "client" in {one["source"] for one in decisions}
-        assert client.do("counts")["failovers"] - before < 4 * WIDTH * len(nodes), "the calls stop asking the nodes"
+        assert client.do("counts")["failovers"] - before < WIDTH * len(many), "the calls stop before they have asked every node"
     client.do("close")
 
 

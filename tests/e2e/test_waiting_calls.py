@@ -88,7 +88,7 @@ def ask(client: Driver, case: dict[str, Any], key: str) -> dict[str, Any]:
 def test_a_waiting_call_that_meets_a_fault(client: Driver, relays: Relays, nodes: list[Node], case: dict[str, Any]) -> None:
     kind, key, (first, *others) = case["fault"], next(KEYS), relays.addresses
     where = {"nodes": [first], "fallback": ",".join(others)} if case.get("fallback") else {"nodes": relays.addresses}
-    client.do("open", **where, **{name: case[name] for name in case.keys() & {"undecided"}}, timeout_ms=PATIENT_MS)
+    client.do("open", **where, **{name: case[name] for name in case.keys() & {"undecided", "local_rates"}}, timeout_ms=PATIENT_MS)
     relays.is_down = kind == "outage"
     fault = None if relays.is_down else relays.arm(kind)
     if case.get("slow_reports"):

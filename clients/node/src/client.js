@@ -343,7 +343,7 @@ class Client {
   async #askOwner(request, attempts) {
     const now = performance.now();
     const owner = request.waits?.line.keptNode ?? this.#routes?.owner(request.limit, request.key, now);
-    const nodes = this.#awake(this.#inOrder(now, owner, !request.waits), request.waits ? (request.waits.hasRate ? 0 : Infinity) : request.timeoutMs);
+    const nodes = this.#awake(this.#inOrder(now, owner, !request.waits), request.waits ? Infinity : request.timeoutMs);
     if (nodes.length === 0) return nextTurn(); // a loop of calls must not starve the probes
     const failures = request.failures = [];
     const found = await this.#ask(nodes, request, owner, attempts);
@@ -370,6 +370,7 @@ class Client {
     for (let i = 0; i < nodes.length; i++) {
       const node = nodes[i];
       if (budget.left <= 0 || stop?.isStopped) break;
+      if (waits?.hasRate && node.outage.skips(performance.now(), this.connecting)) continue;
       // A request that is forwarded or retried may wait for an election: it must not hold up those sent to their owner.
       const batch = i > 0 || limit === undefined ? undefined : node === owner ? `to owner ${limit}` : limit;
       const now = performance.now();
@@ -387,6 +388,7 @@ class Client {
       if (stop?.isStopped && answer instanceof Silence) break; // that is not the node's fault
       if (answer instanceof Silence || answer instanceof Failure) request.failures?.push(answer);
       if (answer.isTimeout) node.outage.noteTimeout(now);
+      if (answer.isTimeout && waits?.hasRate) for (const {outage} of this.nodes) outage.doubt(this.connecting); // all may be frozen
       if (answer === SHORTAGE) {
         if (!waits && nodes[i - 1] !== node) nodes.splice(i + 1, 0, node); // it now shares a connection, if there is one
         continue;

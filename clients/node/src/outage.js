@@ -26,6 +26,16 @@ class Outage {
     return now < this.#skipsUntil;
   }
 
+  /**
+   * Probes the node without waiting for a request that it misses.
+   * @param {object} connecting
+   */
+  doubt(connecting) {
+    const now = performance.now();
+    this.noteTimeout(now);
+    if (now >= this.#probeDue) this.#probe(now, connecting);
+  }
+
   /** @param {number} begun of a request that the node has not answered in its time */
   noteTimeout(begun) {
     const {heardAt} = this.#node;

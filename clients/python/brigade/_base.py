@@ -582,6 +582,8 @@ class BaseClient:
             if left <= 0:
                 break
             begun = time.monotonic()
+            if waiter and waiter.has_rate and node.outage.skips(begun, self._spawn):
+                continue
             # A request that is forwarded or retried may wait for an election: it must not hold up those sent to their owner.
             batch = None if i or request.wait or request.limit is None else (request.limit, node is owner)
             attempt = None
@@ -597,6 +599,8 @@ class BaseClient:
             if not isinstance(answer, Silence):
                 node.outage.note_reply()
             elif answer.is_timeout:
+                for one in self._nodes if waiter and waiter.has_rate and waiter.goes_on() else ():  # all may be frozen
+                    one.outage.doubt(self._spawn)
                 node.outage.note_timeout(begun)
             if waiter:
                 attempt.sent = max(begun, time.monotonic() - DECIDING)

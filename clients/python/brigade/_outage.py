@@ -26,6 +26,12 @@ class Outage:
             now = time.monotonic()
             self._probe_at, self._skips_until, self._silent_since = now + PROBING, 0.0, now
 
+    def doubt(self, spawn: Callable[[Steps], object]) -> None:
+        """Probes the node without waiting for a request that it misses."""
+        if self._silent_since <= self._heard_at:
+            self._skips_until, self._silent_since = 0.0, time.monotonic()
+        self.skips(time.monotonic(), spawn)
+
     def skips(self, now: float, spawn: Callable[[Steps], object]) -> bool:
         """`spawn` runs a probe in the background, if one is due."""
         if self._silent_since <= self._heard_at:

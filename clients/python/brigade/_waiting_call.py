@@ -40,6 +40,7 @@ class WaitingCall:
         self.queued_at: float | None = None  # its arrival, for the nodes' queues; None: that of its next request
         self.replaced_at = -math.inf  # when it last gave up a request that may have arrived
         self._was_held = True  # unless its line lets it pass at once
+        self.has_rate = False  # a local one
         self.local: dict[int, LocalDecision] = {}  # if it has had its turn at the local rates
 
     def goes_on(self) -> bool:
@@ -106,11 +107,11 @@ class WaitingCall:
         while self.goes_on():
             node: Any = None
             answer: Any = None
-            has_rate = client._has_local_rate(self._request)  # a percentage needs the answer to some call first
+            has_rate = self.has_rate = client._has_local_rate(self._request)  # a percentage needs the answer to some call first
             if not (has_rate and time.monotonic() < line.alone_until and client._is_cut_off(OUTAGE)):
                 self._silences.clear()
                 request = dataclasses.replace(self._request, waiter=self, wait=max(0.0, self._ends - time.monotonic()))
-                node, answer = yield from client._ask_owner(request, self._attempts, self._silences, has_rate)
+                node, answer = yield from client._ask_owner(request, self._attempts, self._silences)
                 line.alone_until = time.monotonic() + OUTAGE if has_rate and not node and client._is_cut_off(OUTAGE) else 0.0
             now, gone_at = time.monotonic(), self.replaced_at + LINGERING
             if node and not (answer[0] == 0 and now < gone_at < self._ends):  # otherwise its own earlier request may be why it is refused

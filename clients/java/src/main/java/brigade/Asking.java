@@ -84,6 +84,9 @@ final class Asking<T> {
     }
 
     private void next() {
+        while (waits() && waiter.hasRate() && at < nodes.size() && nodes.get(at).outage().skips()) {
+            at++;
+        }
         boolean isRoundOver = at == nodes.size() || now() >= ends;
         Optional<Failure> mistake = isRoundOver ? rejections.mistake(cluster.size()) : Optional.empty();
         if (mistake.isPresent()) {
@@ -240,6 +243,9 @@ final class Asking<T> {
         } else {
             node.setTrouble(silence.cause());
             if (!silence.closed()) {
+                if (waits() && waiter.hasRate()) { // all may be frozen
+                    nodes.forEach(one -> one.outage().doubt());
+                }
                 node.outage().noteTimeout(begun);
             }
             boolean isFar = node.isFallback() && at > 0; // the nodes before it may have left too little time

@@ -39,6 +39,15 @@ final class Outage {
         }
     }
 
+    /** Probes the node without waiting for a request that it misses. */
+    synchronized void doubt() {
+        if (!isSilentSince(silentSince)) {
+            silentSince = now();
+            skipUntil = 0;
+        }
+        skips();
+    }
+
     /** Begins a probe if one is due. */
     boolean skips() {
         if (!isSilentSince(silentSince)) {

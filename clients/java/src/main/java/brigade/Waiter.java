@@ -98,6 +98,10 @@ final class Waiter {
         }
     }
 
+    boolean hasRate() {
+        return hasRate;
+    }
+
     void wake() {
         if (sleep != null) {
             sleep(0);
@@ -128,7 +132,7 @@ final class Waiter {
         } else {
             Node kept = line.keptNode();
             List<Node> nodes = kept != null ? cluster.inOrder(node -> node == kept, false) : cluster.ownerFirst(command.target(), false);
-            asking.beginRound(hasRate ? nodes.stream().filter(node -> !node.outage().skips()).toList() : nodes, Math.max(0, ends - now()));
+            asking.beginRound(nodes, Math.max(0, ends - now()));
         }
     }
 
