@@ -19,7 +19,7 @@ from lib.faulty_relay import Relays
 from lib.frameworks import INSTALLED, REASON
 from lib.nodes import HOST, LIBRARIES, PATIENCE, Node, cluster, until
 from test_recipes import FILES
-from test_waiting_calls import KEYS, relays
+from test_waiting_calls import KEYS, addresses, relays
 
 __all__ = ["relays"]  # a fixture
 pytestmark = pytest.mark.skipif(not INSTALLED["python"], reason=REASON)
@@ -35,6 +35,7 @@ LIMITS = """limits:
   - {name: slot, per: key, in_flight: 1, hold: 10m}
   - {name: ceiling, adapt: {per: node, min: 1000/s}}
   - {name: once, per: key, rate: 1/d, burst: 1}
+  - {name: paced, per: key, rate: 10/s, burst: 1, queue: {max_wait: 10m}}
 """
 SITES = ["uvicorn --factory routes:fastapi_site", "gunicorn routes:flask_site()", "gunicorn routes:django_site()",
          "uvicorn --factory routes:django_asgi_site"]
@@ -150,6 +151,12 @@ def test_the_fallback_of_slowapi_begins(relays: Relays, fallback: str, passed: i
         assert [visit(f"/{passed}").status for _ in range(5)] == [200] * 3 + [429] * 2
         relays.is_down = True
         assert [visit(f"/{passed}").status for _ in range(5)] == [200] * passed + [429] * (5 - passed)
+
+
+def test_a_child_under_gevent_leaves_its_parents_answers_alone(nodes: list[Node]) -> None:
+    environment = {**os.environ, "PYTHONPATH": f"{LIBRARIES}/python:{ROOT}/clients/python", "PYTHONDONTWRITEBYTECODE": "1"}
+    said = subprocess.check_output([sys.executable, PROGRAMS / "forking.py", *addresses(nodes)], env=environment, text=True, timeout=PATIENCE)
+    assert said == "10 admitted, 0 failovers\n"
 
 
 def test_a_program_passes_mypy_strict_with_the_built_package(tmp_path: Path) -> None:
