@@ -175,7 +175,8 @@ def test_a_hopeless_wait_is_refused_and_a_raised_rate_wakes_the_others(
     limit.use_up()
     first = pool.submit(limit.acquire, 1, cost=5, wait_ms=HOUR_MS)
     limit.await_owed(5)
-    hopeless = limit.acquire(2, wait_ms=3 * TOKEN_MS)  # enough for its own token, but not for those ahead
+    # Enough for its own token, but not for those ahead. Another node's clock could date it before them (protocol 15.1).
+    hopeless = limit.acquire(1, wait_ms=3 * TOKEN_MS)
     assert not hopeless["admitted"] and hopeless["retry_after_ms"] > 5 * TOKEN_MS and not first.done()
     limit.change(rate="100/s")
     assert admitted(first)
