@@ -64,15 +64,23 @@ void add_declared(const node::Node& node, Families& families) {
 void add_slots(const node::Node& node, base::Instant now, Families& families) {
   const LimitFamily slots(families, "brigade_slots",
                           "Slots in the shards that this node leads, summed over keys. `waiting` "
-                          "omits the calls that clients hold.",
+                          "also has the calls that this node's clients hold.",
                           "kind");
   const LimitFamily totals(families, "brigade_slots_total",
                            "What became of slots while this node led their shards.", "event");
-  for (const node::SlotsStatus& one : node.slots(now)) {
+  const std::vector<node::SlotsStatus> led = node.slots(now);
+  for (const auto& [name, config] : node.limits()) {
+    if (const std::size_t held = node.held_calls(name);
+        held > 0 && config.spec.has_slots() &&
+        std::ranges::count(led, name, &node::SlotsStatus::limit) == 0) {
+      slots.add(name, held, "waiting");
+    }
+  }
+  for (const node::SlotsStatus& one : led) {
     slots.add(one.limit, one.allowed, "allowed");
     slots.add(one.limit, one.in_use, "in_use");
     slots.add(one.limit, one.unknown, "unknown");
-    slots.add(one.limit, one.waiting, "waiting");
+    slots.add(one.limit, one.waiting + node.held_calls(one.limit), "waiting");
     totals.add(one.limit, one.totals.taken, "taken");
     totals.add(one.limit, one.totals.settled, "settled");
     totals.add(one.limit, one.totals.overloaded, "overloaded");

@@ -187,6 +187,10 @@ class Node {
   [[nodiscard]] std::vector<BucketReport> buckets(Instant now) { return limits_.buckets(now); }
   // By limit: the slots of the shards that this node leads, and its totals as a leader.
   [[nodiscard]] std::vector<SlotsStatus> slots(Instant now) const;
+  // The calls for a limit that clients hold at this node, of which no leader knows.
+  [[nodiscard]] std::size_t held_calls(std::string_view limit) const {
+    return limits_.waiting().held(limit);
+  }
   // For NodeConfig::held_slots of the next process. Requires: no client is answered afterwards.
   [[nodiscard]] std::optional<SlotsReport> held_slots(Instant now) const {
     return limits_.has_seen_slots() ? slots_.held().all(now.slow) : config_.held_slots;

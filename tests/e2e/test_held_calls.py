@@ -158,6 +158,8 @@ def test_max_waiting_of_slots_holds_for_workers_at_several_nodes(workers: list[D
         let_in = waiting(nodes, limit)
         assert 30 <= let_in <= 30 + len(workers) * WIDTH
         until(lambda: any(one.get("slots", {}).get("waiting") == let_in for one in nodes[0].get("/v1/status")["limits"]), "the slots' view counts them")
+        gauge = re.compile(rf'\nbrigade_slots{{limit="{limit}",kind="waiting"}} (\S+)')
+        until(lambda: sum(float(one) for node in nodes for one in gauge.findall(node.get("/metrics"))) == let_in, "and so does their gauge")
     reasons = collections.Counter(one.get("reason") or None for worker in workers for one in worker.do("end_batch")["decisions"])
     assert reasons == {None: let_in, "queue_full": 75 - let_in}
 

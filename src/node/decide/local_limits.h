@@ -150,6 +150,7 @@ class LocalLimits {
 
   [[nodiscard]] RefusedKeys& refused_keys() { return refused_keys_; }
   [[nodiscard]] WaitingCounts& waiting() { return waiting_; }
+  [[nodiscard]] const WaitingCounts& waiting() const { return waiting_; }
   [[nodiscard]] ThrottleTraffic& throttled() { return throttled_; }
   [[nodiscard]] const ConfigsByName& configs() const { return configs_; }
   // Whether a limit has had slots since this process began.

@@ -90,6 +90,10 @@ class WaitingCounts {
       limit.by_key.erase(stay.ledger.key);
     }
   }
+  [[nodiscard]] std::size_t held(std::string_view name) const {
+    const auto limit = limits_.find(name);
+    return limit == limits_.end() ? 0 : limit->second.use.held;
+  }
   [[nodiscard]] WaitReport report(std::string_view name, base::TimePoint now) const {
     const auto limit = limits_.find(name);
     if (limit == limits_.end()) {
