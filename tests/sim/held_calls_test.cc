@@ -1,7 +1,9 @@
 // Processes with batches, which send four calls each and hold the rest (protocol 15.10).
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,18 +24,24 @@ using node::Ticket;
 constexpr double kWait = 12;  // seconds, of every call
 constexpr std::size_t kSent = 4;
 
+enum class Fault : std::uint8_t { kNone, kLoss, kCrash, kRestarts };
+
 struct Scene {
   std::uint64_t seed = 1;
   bucket::LimitSpec limit;
   std::size_t nodes = 3;             // that have processes
   std::vector<std::size_t> batches;  // the calls of each process
-  bool loses_messages = false;
+  Fault fault = Fault::kNone;
+  double last_begins = 0;  // the last process, after the others
+  bool repeats = false;    // an admitted call is followed by another
+  double seconds = kWait + 3;
 };
 
 struct Seen {
   std::size_t admitted = 0;
   std::size_t refused = 0;
-  std::size_t refused_late = 0;  // after two seconds
+  std::size_t refused_late = 0;    // after two seconds
+  std::size_t refused_at_end = 0;  // in the last two seconds of their wait
   std::size_t full = 0;
   std::string broken;
 };
@@ -65,93 +73,174 @@ class Batches {
     });
     world_.at(start_ - base::seconds(7),
               [this] { world_.ask(0, node::PutLimits{.limits = {scene_.limit}}); });
-    world_.at(start_, [this] {
-      world_.set_weather({.loss_permille = scene_.loses_messages ? 20U : 0U});
-      for (std::size_t i = 0; i < processes_.size(); ++i) {
-        processes_[i].held.resize(scene_.batches[i]);
-        send(i);
-      }
-    });
-    world_.run(start_ + adapt::to_duration(kWait + 3));
+    for (std::size_t i = 0; i < processes_.size(); ++i) {
+      processes_[i].node = i % scene_.nodes;
+      at(i + 1 == processes_.size() ? scene_.last_begins : 0, [this, i] {
+        for (std::size_t call = 0; call < scene_.batches[i]; ++call) {
+          begin(i);
+        }
+      });
+    }
+    show_wall_clocks();
+    plan_fault();
+    world_.run(start_ + adapt::to_duration(scene_.seconds));
     seen_.broken = world_.broken();
     return seen_;
   }
 
  private:
   struct Process {
-    std::deque<Ticket> held;  // 0: the node was not told of it
+    std::deque<Ticket> held;
     std::size_t sent = 0;
-    bool has_told = false;
+    std::size_t node = 0;
+    std::optional<std::size_t> told = {};  // the node that knows its held calls
   };
   struct Call {
     std::size_t process = 0;
-    bool is_held = false;
+    TimePoint since;
+    std::optional<TimePoint> first_sent = {};
+    std::size_t node = 0;
     bool is_queued = false;
   };
 
-  [[nodiscard]] node::AcquireRequest request(std::size_t process, bool was_held) const {
-    const base::Duration age = world_.now() - start_;
+  void at(double seconds, std::function<void()> act) {
+    world_.at(start_ + adapt::to_duration(seconds), std::move(act));
+  }
+
+  // Without them, the nodes do not agree on the order of arrivals.
+  void show_wall_clocks() {
+    constexpr std::int64_t kStartMs = 1'772'020'800'000;
+    world_.set_wall_clocks(
+        std::vector(3, kStartMs + ((world_.now() - start_) / base::milliseconds(1))));
+    world_.at(world_.now() + base::seconds(1), [this] { show_wall_clocks(); });
+  }
+
+  void plan_fault() {
+    const double when = adaptive::Dice(~scene_.seed).uniform(0.2, 3);
+    if (scene_.fault == Fault::kLoss) {
+      at(0, [this] { world_.set_weather({.loss_permille = 20}); });
+    } else if (scene_.fault == Fault::kCrash) {
+      at(when, [this] { crash(scene_.seed % 3); });
+    }
+    for (std::size_t i = 0; i < 3 && scene_.fault == Fault::kRestarts; ++i) {
+      const double stops = when + (6 * static_cast<double>(i));
+      at(stops, [this, i] { world_.stop(i, base::milliseconds(500)); });
+      at(stops + 3, [this, i] { world_.start_again(i); });
+    }
+  }
+
+  void crash(std::size_t machine) {
+    world_.crash(machine);
+    for (const auto& [ticket, call] : std::map(calls_)) {
+      if (call.first_sent && call.node == machine) {
+        answered(ticket, {.verdict = node::Verdict::kUncertain});
+      }
+    }
+  }
+
+  [[nodiscard]] node::AcquireRequest request(const Call& call) const {
+    const base::Duration age = world_.now() - call.since;
     return {.limit = scene_.limit.name,
             .key = scene_.limit.per_key ? "ann" : "",
             .wait = std::max(base::Duration::zero(), adapt::to_duration(kWait) - age),
-            .holding = {.line = process + 1, .age = age, .was_held = was_held}};
+            .waited = world_.now() - call.first_sent.value_or(world_.now()),
+            .holding = {.line = call.process + 1, .age = age, .was_held = call.is_queued}};
   }
 
-  void send(std::size_t number) {
-    Process& process = processes_[number];
-    for (; process.sent < kSent && !process.held.empty(); process.held.pop_front()) {
-      const auto held = calls_.extract(process.held.front());
-      const Ticket ticket = world_.new_ticket();
-      calls_[ticket] = {.process = number};
-      ++process.sent;
-      world_.at_node(number % scene_.nodes, [&](node::Node& node, Instant now) {
-        if (held) {
-          node.abandon(held.key(), now);
-        }
-        if (const auto decision =
-                node.acquire(request(number, held && held.mapped().is_queued), ticket, now)) {
-          world_.at(world_.now(), [this, ticket, decision] { answered(ticket, *decision); });
-        }
+  void begin(std::size_t number) {
+    const Ticket ticket = world_.new_ticket();
+    calls_[ticket] = {.process = number, .since = world_.now()};
+    processes_[number].held.push_back(ticket);
+    tell(ticket);
+    advance(processes_[number]);
+  }
+
+  // If its process has a node for that.
+  void tell(Ticket ticket) {
+    const Call& call = calls_.at(ticket);
+    if (const auto told = processes_[call.process].told) {
+      world_.at_node(*told, [&](node::Node& node, Instant now) {
+        const node::AcquireRequest asked = request(call);
+        node.hold({&asked, 1}, ticket, now);
       });
     }
   }
 
-  void queued(Ticket ticket) {
-    const auto call = calls_.find(ticket);
-    if (call == calls_.end()) {
-      return;
+  void withdraw(const Process& process, Ticket ticket) {
+    if (process.told) {
+      world_.at_node(*process.told,
+                     [&](node::Node& node, Instant now) { node.abandon(ticket, now); });
     }
-    call->second.is_queued = true;
-    const std::size_t number = call->second.process;
-    if (std::exchange(processes_[number].has_told, true)) {
-      return;
+  }
+
+  void advance(Process& process) {
+    for (; process.sent < kSent && !process.held.empty(); process.held.pop_front()) {
+      withdraw(process, process.held.front());
+      ++process.sent;
+      send(calls_.extract(process.held.front()).mapped());
     }
-    world_.at_node(number % scene_.nodes, [&](node::Node& node, Instant now) {
-      const node::AcquireRequest asked = request(number, false);
-      for (Ticket& held : processes_[number].held) {
-        calls_[held = world_.new_ticket()] = {.process = number, .is_held = true};
-        CHECK(node.hold({&asked, 1}, held, now));
-      }
+  }
+
+  void send(Call call) {
+    const Ticket ticket = world_.new_ticket();
+    call.first_sent = call.first_sent.value_or(world_.now());
+    call.node = processes_[call.process].node;
+    calls_[ticket] = call;
+    std::optional<node::Decision> decision = {{.verdict = node::Verdict::kUncertain}};
+    world_.at_node(call.node, [&](node::Node& node, Instant now) {
+      decision = node.acquire(request(call), ticket, now);
     });
+    if (decision) {
+      world_.at(world_.now() + base::milliseconds(1),
+                [this, ticket, decision] { answered(ticket, *decision); });
+    }
+  }
+
+  void queued(Ticket ticket) {
+    const auto found = calls_.find(ticket);
+    if (found == calls_.end()) {
+      return;
+    }
+    Call& call = found->second;
+    Process& process = processes_[call.process];
+    call.is_queued = call.is_queued || !call.first_sent;
+    if (call.first_sent && process.told != call.node) {
+      for (const Ticket held : process.held) {
+        withdraw(process, held);
+      }
+      process.told = call.node;
+      for (const Ticket held : process.held) {
+        tell(held);
+      }
+    }
   }
 
   void answered(Ticket ticket, const node::Decision& decision) {
-    const auto call = calls_.extract(ticket);
-    if (!call) {
+    const auto found = calls_.extract(ticket);
+    if (!found) {
       return;
     }
-    CHECK(!(call.mapped().is_held && decision.admitted()));
-    ++(decision.admitted() ? seen_.admitted : seen_.refused);
-    seen_.refused_late +=
-        !decision.admitted() && world_.now() > start_ + base::seconds(2) ? 1U : 0U;
-    seen_.full += decision.why() == node::Reason::kQueueFull ? 1U : 0U;
-    Process& process = processes_[call.mapped().process];
-    if (call.mapped().is_held) {
-      std::erase(process.held, ticket);
-    } else {
-      --process.sent;
+    const Call& call = found.mapped();
+    Process& process = processes_[call.process];
+    const double age = adapt::to_seconds(world_.now() - call.since);
+    if (!decision.admitted() && !decision.refused() && age < kWait) {
+      process.node = process.node == call.node ? (call.node + 1) % 3 : process.node;
+      return send(call);
     }
-    send(call.mapped().process);
+    CHECK((call.first_sent || !decision.admitted()));
+    ++(decision.admitted() ? seen_.admitted : seen_.refused);
+    seen_.refused_late += !decision.admitted() && age > 2 ? 1U : 0U;
+    seen_.refused_at_end += !decision.admitted() && age > kWait - 2 ? 1U : 0U;
+    seen_.full += decision.why() == node::Reason::kQueueFull ? 1U : 0U;
+    if (call.first_sent) {
+      --process.sent;
+    } else {
+      std::erase(process.held, ticket);
+    }
+    if (scene_.repeats && decision.admitted()) {
+      begin(call.process);
+    }
+    advance(process);
   }
 
   const Scene& scene_;
@@ -171,7 +260,7 @@ Scene draw(std::uint64_t seed) {
               .limit = queues::limit_of("jobs", rate, rate),
               .nodes = 1 + dice.index(3),
               .batches = {},
-              .loses_messages = dice.chance(0.3)};
+              .fault = dice.chance(0.3) ? Fault::kLoss : Fault::kNone};
   scene.limit.per_key = dice.chance(0.3);
   scene.limit.mode = dice.chance(0.2) ? bucket::Mode::kStrict : bucket::Mode::kShared;
   scene.limit.queue.max_waiting = 100'000;
@@ -207,6 +296,50 @@ TEST_CASE("W15: the held calls of several processes are refused at once if they 
   CHECK(some_seed([](std::uint64_t seed) {
     return broken(draw(seed), Bug::kHeldCallsUnjudged) == "refused late";
   }));
+}
+
+// The calls that wait at a time need two thirds of the wait. A crash adds up to two seconds.
+Scene fitting(std::uint64_t seed, Fault fault) {
+  Scene scene = draw(seed);
+  scene.nodes = 3;
+  scene.fault = fault;
+  scene.repeats = true;
+  scene.seconds = 2 * kWait;
+  const std::size_t processes = 2 + (seed % 4);
+  const auto calls = static_cast<std::size_t>(scene.limit.rate.as_double() * kWait * 2 / 3);
+  scene.batches.assign(processes, calls / processes);
+  return scene;
+}
+
+TEST_CASE("W16: held calls that fit into their wait are not refused when they change nodes") {
+  for (const Fault fault : {Fault::kCrash, Fault::kRestarts}) {
+    for (const std::uint64_t seed : seeds(1, 20)) {
+      CAPTURE(seed);
+      const Scene scene = fitting(seed, fault);
+      const Seen seen = Batches(scene, Bug::kNone).run();
+      CHECK(seen.broken == "");
+      CHECK(seen.refused == 0);
+      CHECK(static_cast<double>(seen.admitted) >
+            0.7 * scene.limit.rate.as_double() * scene.seconds);
+    }
+  }
+  CHECK(some_seed([](std::uint64_t seed) {
+    return Batches(fitting(seed, Fault::kRestarts), Bug::kMovedCallsCountTwice).run().refused > 0;
+  }));
+}
+
+TEST_CASE("W15: held calls that a later batch makes hopeless are refused before their wait ends") {
+  for (const std::uint64_t seed : seeds(1, 10)) {
+    CAPTURE(seed);
+    Scene scene = draw(seed);
+    const double refill = scene.limit.rate.as_double() * kWait;
+    scene.batches.assign(2, static_cast<std::size_t>(refill));
+    scene.last_begins = 2;
+    scene.seconds += scene.last_begins;
+    const Seen seen = Batches(scene, Bug::kNone).run();
+    CHECK(static_cast<double>(seen.refused) > 0.5 * refill);
+    CHECK(static_cast<double>(seen.refused_at_end) < (4 * kSent) + (0.1 * refill));
+  }
 }
 
 TEST_CASE("W15: max_waiting counts the held calls of a node's processes") {

@@ -81,13 +81,16 @@ struct HeldCalls::Outlook {
   const bucket::LimitSpec& spec;
   Decision refusal;  // of that part
   Tokens sent;       // the cost of its requests that wait here
-  Duration start;    // until those and the ones at other nodes have had their turn
-  Duration told;     // the same, as its leader told the latest request
+  Duration start;    // until all that wait have had their turn
   Rate rate;         // zero: the tokens do not come one by one
   std::span<const HeldLine> others;
   Duration others_age;
 
   [[nodiscard]] Tokens cost_of(const Call& call) const { return call.costs[open.index_of(part)]; }
+  // What it adds to the waits of other calls.
+  [[nodiscard]] double weight_of(const Call& call, TimePoint now) const {
+    return now < call.weighs_from ? 0 : cost_of(call).as_double();
+  }
   [[nodiscard]] Decision refusal_as(Verdict verdict, Reason reason, Duration wait) const {
     Decision own = refusal;
     own.verdict = verdict;
@@ -101,10 +104,12 @@ struct HeldCalls::Outlook {
 
 bool HeldCalls::add(std::span<const AcquireRequest> parts, Ticket ticket, TimePoint now) {
   const Holding& holding = parts.front().holding;
+  const bool has_moved = holding.was_held && node_.config.rules.bug != Bug::kMovedCallsCountTwice;
   Call call{.costs = {},
             .since = now - holding.age,
             .until = now,
             .fresh_until = holding.was_held ? now : now + kFresh,
+            .weighs_from = has_moved ? now + HeldLine::kLasts : now,
             .was_held = holding.was_held};
   std::size_t bytes = kCallBytes;
   std::uint64_t id = 0;
@@ -211,7 +216,7 @@ std::vector<HeldLine> HeldCalls::lines_of(std::uint64_t id, const Group& group,
     HeldLine line{.group = id, .calls = static_cast<std::uint32_t>(calls.size())};
     double cost = 0;
     for (const auto& [ticket, call] : calls) {
-      cost += outlook.cost_of(call).as_double();
+      cost += outlook.weight_of(call, now);
       line.fresh += now < call.fresh_until ? 1U : 0U;
     }
     line.cost = tokens_of(cost);
@@ -248,6 +253,9 @@ HeldCalls::Outlook HeldCalls::outlook_of(Group& group, const ServedLimit& served
   const bucket::LimitSpec& spec = served.config.spec;
   Decision refusal = latest.open->of_part(waiter.refusal, part);
   refusal.each.clear();
+  for (Duration* const left : {&refusal.ban_left, &refusal.window_left}) {
+    *left = std::max(Duration::zero(), *left - (now - waiter.refused_at));
+  }
   refusal.refused_by = 0;
   double sent = 0;
   for (const auto& [ticket, one] : group.waiting) {
@@ -266,15 +274,14 @@ HeldCalls::Outlook HeldCalls::outlook_of(Group& group, const ServedLimit& served
   // A share tells its own wait, and nobody knows when a slot will be free.
   const bool tells_time = served.has_owner && refusal.why() != Reason::kNoSlot;
   const Duration told =
-      tells_time ? std::min(refusal.retry_after, bucket::kBanTimeMax) - (now - waiter.tried_at)
+      tells_time ? std::min(refusal.retry_after, bucket::kBanTimeMax) - (now - waiter.refused_at)
                  : Duration::min();
   return {.open = *latest.open,
           .part = part,
           .spec = spec,
           .refusal = std::move(refusal),
           .sent = tokens_of(sent),
-          .start = time_for(before, rate),
-          .told = told,
+          .start = std::max(told, time_for(before, rate)),
           .rate = rate,
           .others = others,
           .others_age = has_others ? now - group.others_at : Duration::zero()};
@@ -287,20 +294,14 @@ std::optional<Decision> HeldCalls::refusal_of(Group& group, Ticket ticket, Call&
   if (outlook.rate > Rate{} && cost > outlook.refusal.burst) {
     return outlook.refusal_as(Verdict::kNever, Reason::kNone, {});
   }
-  // A call that was let in is judged by the lines alone, and only if their word lasts: after a
-  // crash they count some calls twice. An adaptive rate may rise again.
-  const bool is_new = now < call.fresh_until || !(call.is_counted || call.was_held);
-  const bool is_timed = cost > Tokens{} && (is_new || !outlook.spec.adapts_rate());
-  const Duration wait = is_timed
-                            ? (is_new ? std::max(outlook.told, outlook.start) : outlook.start) +
-                                  time_for(ahead + cost.as_double(), outlook.rate)
-                            : Duration::zero();
-  const bool is_late = wait - outlook.others_age > call.until - now;
-  call.late_since = is_late ? std::min(call.late_since, now) : base::kNever;
+  // An adaptive rate may rise again, so its low moments refuse no call that was let in.
+  const bool may_rise = (call.is_counted || call.was_held) && outlook.spec.adapts_rate();
+  const Duration wait = may_rise || cost == Tokens{}
+                            ? Duration::zero()
+                            : outlook.start + time_for(ahead + cost.as_double(), outlook.rate);
   // At the end of its own wait, the client sends the call for its last try.
-  const bool is_hopeless = now < call.until
-                               ? is_late && (is_new || now - call.late_since > HeldLine::kLasts)
-                               : call.ends_sooner;
+  const bool is_hopeless =
+      now < call.until ? wait - outlook.others_age > call.until - now : call.ends_sooner;
   if (is_hopeless && node_.config.rules.bug != Bug::kHeldCallsUnjudged) {
     COVERED("a held call cannot get its turn in time");
     return outlook.refusal_as(Verdict::kRefused, outlook.refusal.reason,
@@ -315,8 +316,7 @@ std::optional<Decision> HeldCalls::refusal_of(Group& group, Ticket ticket, Call&
   stay.is_shared = place.is_shared;
   if (!place.is_shared && limits_.waiting().is_full(outlook.spec, stay)) {
     COVERED("a held call finds its queue full");
-    return outlook.refusal_as(Verdict::kRefused, Reason::kQueueFull,
-                              std::max(outlook.told, outlook.start));
+    return outlook.refusal_as(Verdict::kRefused, Reason::kQueueFull, outlook.start);
   }
   call.is_counted = true;
   node_.outbox.tell_queued(ticket);
@@ -331,8 +331,8 @@ std::optional<Decision> HeldCalls::refusal_of(Group& group, Ticket ticket, Call&
 
 void HeldCalls::refuse(Ticket ticket, const Call& call, const Decision& own, const Outlook& outlook,
                        Instant now, const Refused& refused) {
-  // Only the owner counts towards a ban, so the client is asked to send the call at once.
-  if (outlook.spec.ban.enabled() && own.reason != Reason::kQueueFull) {
+  // A call whose time is over gets a last try, and only the owner counts towards a ban.
+  if ((now.slow >= call.until || outlook.spec.ban.enabled()) && own.reason != Reason::kQueueFull) {
     return node_.outbox.answer(Answer{.ticket = ticket, .decision = {.verdict = kSendAtOnce}});
   }
   Decision decision = call.costs.size() > 1 ? outlook.open.refusal_by(outlook.part, own) : own;
@@ -388,7 +388,7 @@ void HeldCalls::judge(std::uint64_t id, Group& group, Instant now, const Refused
           refuse(ticket, call, *refusal, outlook, now, refused);
           ended.push_back(ticket);
         } else {
-          own += outlook.cost_of(call).as_double();
+          own += outlook.weight_of(call, now.slow);
           ++staying;
         }
       }

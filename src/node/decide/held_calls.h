@@ -58,8 +58,8 @@ class HeldCalls {
     std::vector<Tokens> costs;
     TimePoint since;
     TimePoint until;
-    TimePoint fresh_until;  // the lines of other nodes may still show that it cannot wait
-    TimePoint late_since = base::kNever;  // every estimate since then was beyond its wait
+    TimePoint fresh_until;  // the lines of other nodes may still show that its queue was full
+    TimePoint weighs_from;  // until then, the lines of its former node may still have it
     std::uint32_t bytes = 0;
     bool ends_sooner = false;  // than its client thinks, because of `max_wait`
     bool was_held = false;     // at another node

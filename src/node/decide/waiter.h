@@ -49,7 +49,8 @@ struct Waiter {
   bool reserves_single_limit = false;
   std::vector<WaiterPlace> places = {};  // empty until its first refusal
   std::optional<WaitingCounts::Stay> counted = {};
-  Decision refusal = {};  // the last one
+  Decision refusal = {};      // the last one
+  TimePoint refused_at = {};  // when that try began
   base::TimePoint tried_at = {};
   base::TimePoint tries_at = base::kNever;
   std::uint8_t tries = 1;   // stops counting at its largest value

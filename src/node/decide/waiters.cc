@@ -339,6 +339,7 @@ Flow Waiters::leave(OpenRequest& open, Decision& decision, Instant now) {
     locate(open, now);
     if (!open.is_sent_away && goes_on(open, decision, now)) {
       waiter.refusal = std::move(decision);
+      waiter.refused_at = waiter.tried_at;
       plan(open);
       return Flow::kLater;
     }

@@ -279,6 +279,7 @@ namespace brigade::node {
   BUG(kMoversNotAwaited, kDirected, "others take the tokens of a request that changes its node") \
   BUG(kDatesNotMoved, kDirected, "a tenant's request that changes its node gets another date") \
   BUG(kBacklogFollows, kDirected, "a backlog moves up while its first requests change their node") \
+  BUG(kMovedCallsCountTwice, kDirected, "held calls count at their former node and at the next") \
   BUG(kHeldCallsUnjudged, kDirected, "a held call waits although its turn cannot come in time")    \
   BUG(kWaiterOvercounted, kDirected, "a waiting request counts for far more memory than it takes") \
   BUG(kHopelessWaits, kDirected, "a request waits although those before it take all its time") \
