@@ -77,6 +77,7 @@ brigade_room(sim_mix
     mix/declaration.cc
     mix/draw.cc
     mix/draw_limits.cc
+    mix/held_calls.cc
     mix/inquiries.cc
     mix/mishaps.cc
     mix/play.cc mix/reports.cc

@@ -396,6 +396,22 @@ void add_client_resets(Story& story, Dice dice, Features& used) {
   }
 }
 
+void add_held_calls(Story& story, Dice dice, Features& used) {
+  if (!dice.allowed.contains("held_calls") && !dice.chance(60)) {
+    return;
+  }
+  for (auto& [at_ms, verb, fields] : story) {
+    const bool is_plain = !fields.has("peek") && !fields.has("charge") && !fields.has("unsent");
+    if (verb == "ask" && fields.has("wait") && is_plain && dice.chance(50)) {
+      used.emplace("held_calls");
+      fields.set("held", "");
+      fields.set("times", std::max<std::int64_t>(fields.number("times"), dice.pick({5, 12})));
+      fields.set("every", dice.pick({0, 2, 100}));
+      fields.all.erase("obey");
+    }
+  }
+}
+
 void add_delays(Story& story, Dice dice) {
   const bool stalls = dice.chance(30);
   for (auto& [at_ms, verb, fields] : story) {

@@ -26,6 +26,8 @@ void add_ceilings(Story& story, Dice dice, Features& used);
 void add_pauses(Story& story, Dice dice, Features& used);
 // Limits get `client_reset` where they may, and clients reset the keys that they use.
 void add_client_resets(Story& story, Dice dice, Features& used);
+// Many waiting calls come as batches, of which their client holds all but the first few.
+void add_held_calls(Story& story, Dice dice, Features& used);
 // Where a key has one owner, many requests also name the limit "j", which has keys.
 void add_joint_limit(Story& story, Dice dice, Features& used);
 // A cluster of the newest version gets guests. They take half of the requests and commands, and

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <span>
 #include <utility>
 
@@ -119,10 +120,17 @@ void Clients::later(double seconds, std::function<void()> act) {
 }
 
 void Clients::ask(const Fields& step) {
+  constexpr std::uint64_t kLinesOfBatch = 3;
+  lines_ += kLinesOfBatch;
   for (std::int64_t i = 0; i < step.number("times", 1); ++i) {
     Call call{.step = step};
     call.step.set("node", step.number("node") + (step.has("around") ? i : 0));
-    later(static_cast<double>(i) * step.seconds("every", 10), [this, call] { begin(call); });
+    const double delay = static_cast<double>(i) * step.seconds("every", 10);
+    if (step.has("held")) {
+      call.line = lines_ + (step.has("around") ? static_cast<std::uint64_t>(i) % kLinesOfBatch : 0);
+      call.held_since = stage_.conditions.now + delay;
+    }
+    later(delay, [this, call] { begin(call); });
   }
 }
 
@@ -175,6 +183,9 @@ void Clients::begin(Call call) {
     call.alone = key.is_quiet();
     key.ask(part.request, part.ask);
     call.disturbances = key.disturbances();
+  }
+  if (call.line != 0 && !call.is_released && !line_has_room(call.line)) {
+    return tell_held(held_.emplace(stage_.world.new_ticket(), std::move(call)).first->first);
   }
   send(std::move(call));
 }
@@ -295,6 +306,37 @@ void Clients::weigh_waiters(Call& newcomer) {
   }
 }
 
+std::vector<node::AcquireRequest> Clients::requests_of(const Call& call) {
+  const model::Ask& ask = call.ask;
+  const bool plain = !ask.peek && !ask.charge;
+  std::vector<node::AcquireRequest> requests;
+  requests.reserve(call.parts.size());
+  const auto tenant = call.step.all.find("tenant");
+  const Duration age = base::milliseconds(
+      call.line == 0 ? 0 : std::llround(1000 * (stage_.conditions.now - call.held_since)));
+  const Duration wait = base::milliseconds(plain ? call.step.number("wait") : 0) - age;
+  for (const Part& part : call.parts) {
+    const bool has_tenant = part.bucket.key.empty() && tenant != call.step.all.end();
+    requests.push_back({.limit = part.bucket.limit,
+                        .key = has_tenant ? tenant->second : part.bucket.key,
+                        .cost = Tokens::whole(static_cast<std::int64_t>(ask.cost)),
+                        .wait = std::max(wait, Duration::zero()),
+                        .priority = ask.low_priority ? "low" : "",
+                        .reserve = plain && call.step.has("used"),
+                        .peek = ask.peek,
+                        .id = part.has_id ? call.id : std::string_view(),
+                        .charge = ask.charge,
+                        .slot_name = call.step.has("named") ? call.name : std::string_view(),
+                        .call = call.name,
+                        .remote = ask.remote,
+                        .repeatable = call.is_check,
+                        .arrival = servers_.arrival(call.machine, call.step),
+                        .waited = base::milliseconds(call.tries > 1 ? 50 : 0),
+                        .holding = {.line = call.line, .age = age, .was_held = call.was_held}});
+  }
+  return requests;
+}
+
 std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& call,
                                                node::Ticket ticket, Instant now) {
   const model::Ask& ask = call.ask;
@@ -311,27 +353,7 @@ std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& cal
                        .lasts = base::milliseconds(call.step.number("pause"))},
                       ticket, now);
   }
-  const bool plain = !ask.peek && !ask.charge;
-  std::vector<node::AcquireRequest> requests;
-  requests.reserve(call.parts.size());
-  const std::string tenant = call.step.text("tenant");
-  for (const Part& part : call.parts) {
-    requests.push_back({.limit = part.bucket.limit,
-                        .key = part.bucket.key.empty() ? tenant : part.bucket.key,
-                        .cost = Tokens::whole(static_cast<std::int64_t>(ask.cost)),
-                        .wait = base::milliseconds(plain ? call.step.number("wait") : 0),
-                        .priority = ask.low_priority ? "low" : "",
-                        .reserve = plain && call.step.has("used"),
-                        .peek = ask.peek,
-                        .id = part.has_id ? call.id : std::string_view(),
-                        .charge = ask.charge,
-                        .slot_name = call.step.has("named") ? call.name : std::string_view(),
-                        .call = call.name,
-                        .remote = ask.remote,
-                        .repeatable = call.is_check,
-                        .arrival = servers_.arrival(call.machine, call.step),
-                        .waited = base::milliseconds(call.tries > 1 ? 50 : 0)});
-  }
+  const std::vector<node::AcquireRequest> requests = requests_of(call);
   return requests.size() == 1 && !call.is_check ? node.acquire(requests.front(), ticket, now)
                                                 : node.acquire_all(requests, ticket, now);
 }
@@ -364,6 +386,13 @@ void Clients::hear(const node::Actions& actions) {
   for (const node::Answer& answer : actions.answers) {
     if (const auto call = calls_.extract(answer.ticket)) {
       decided(call.mapped(), answer.ticket, answer.decision);
+    } else if (held_.contains(answer.ticket)) {
+      refused_while_held(answer.ticket, answer.decision);
+    }
+  }
+  for (const node::Ticket ticket : actions.queued) {
+    if (const auto call = held_.find(ticket); call != held_.end()) {
+      call->second.was_held = true;
     }
   }
   for (const node::SettleAnswer& answer : actions.settled) {
@@ -391,6 +420,7 @@ void Clients::look_after_calls() {
   for (const node::Ticket ticket : over) {
     stop_waiting(ticket, true);
   }
+  look_after_held_calls();
   std::erase_if(settlements_, [&](const auto& one) {
     const bool lost = now > one.second.sent + kPatienceMs / 1000.0;
     if (lost) {

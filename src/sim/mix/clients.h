@@ -31,7 +31,7 @@ class Clients {
   // Gives up the calls whose node has ended, or that have run out of patience.
   void look_after_calls();
   [[nodiscard]] bool idle() const {
-    return calls_.empty() && settlements_.empty() && due_ == 0 && reports_.idle();
+    return calls_.empty() && held_.empty() && settlements_.empty() && due_ == 0 && reports_.idle();
   }
 
  private:
@@ -66,6 +66,10 @@ class Clients {
     // It has waited as told, and nothing has happened to its key since it was refused.
     bool owed = false;
     std::uint64_t disturbances = 0;
+    std::uint64_t line = 0;  // of a batch at one node; 0: it has no tag
+    double held_since = 0;
+    bool is_released = false;
+    bool was_held = false;  // a node has counted it
   };
   struct Settlement {
     Part part;
@@ -88,6 +92,8 @@ class Clients {
   void judge_delay(const Call& call);
   // Notes which of the calls that may wait at its node can find no room, now that it has come.
   void weigh_waiters(Call& newcomer);
+  // They point into the call.
+  [[nodiscard]] std::vector<node::AcquireRequest> requests_of(const Call& call);
   [[nodiscard]] std::optional<node::Decision> send_to(node::Node& node, const Call& call,
                                                       node::Ticket ticket, Instant now);
   void decided(const Call& call, node::Ticket ticket, const node::Decision& decision);
@@ -115,15 +121,23 @@ class Clients {
   void settle(Settlement settlement);
   void send(Settlement settlement);
   void settled(const Settlement& settlement, const std::optional<node::SettleReply>& reply);
+  [[nodiscard]] bool line_has_room(std::uint64_t line) const;
+  void tell_held(node::Ticket ticket);
+  void release(node::Ticket ticket, bool may_wait);
+  void refused_while_held(node::Ticket ticket, const node::Decision& decision);
+  // Sends those whose turn or last try has come, and tells another node of those that lost theirs.
+  void look_after_held_calls();
   void later(double seconds, std::function<void()> act);
 
   Stage& stage_;
   Servers& servers_;
   Reports reports_{stage_};
   std::map<node::Ticket, Call> calls_;
+  std::map<node::Ticket, Call> held_;
   std::map<node::Ticket, Settlement> settlements_;
   model::RequestId next_request_ = 1;
   std::uint64_t crowd_keys_ = 0;
+  std::uint64_t lines_ = 0;
   std::size_t due_ = 0;  // things that later() has put off
 };
 

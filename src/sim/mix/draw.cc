@@ -19,7 +19,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 70> kFeatures{{
+constexpr std::array<Feature, 71> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -104,6 +104,8 @@ constexpr std::array<Feature, 70> kFeatures{{
     {"guests", 0},
     // see add_client_resets()
     {"client_reset", 0},
+    // see add_held_calls()
+    {"held_calls", 0},
 }};
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
@@ -515,6 +517,8 @@ Drawn draw(std::uint64_t seed, const DrawOptions& options) {
   add_delays(drawn.story, {.rng = base::Prng(~seed ^ 1U)});
   add_guests(drawn.story, {.rng = base::Prng(~seed ^ 2U), .allowed = options.wanted}, options.calm,
              drawn.features);
+  add_held_calls(drawn.story, {.rng = base::Prng(~seed ^ 3U), .allowed = options.wanted},
+                 drawn.features);
   return drawn;
 }
 

@@ -91,6 +91,18 @@ class Play {
     return sum.in_use + sum.waiting > 0;
   }
 
+  [[nodiscard]] bool counts_waiting_calls() {
+    bool counts = false;
+    for (std::size_t i = 0; i < stage_.world.machines(); ++i) {
+      stage_.world.at_node(i, [&](node::Node& node, Instant now) {
+        counts = counts || std::ranges::any_of(node.buckets(now), [](const auto& bucket) {
+                   return bucket.waits.waiting > 0;
+                 });
+      });
+    }
+    return counts;
+  }
+
   [[nodiscard]] bool holds_advances() const {
     return std::ranges::any_of(stage_.keys,
                                [](const auto& one) { return one.second.may_have_advances(); });
@@ -193,6 +205,7 @@ class Play {
   }
 
   void audit() {
+    stage_.fail("every call has ended", counts_waiting_calls() ? "a node still counts one" : "");
     stage_.tell("> the audit");
     inquiries_.notices(0, true);
     for (const auto& [name, limit] : stage_.limits) {

@@ -68,7 +68,8 @@ std::string Key::judge_ban(const Open& open, const Told& told) {
     }
   }
   const bool lacking = told.outcome == "empty" || told.outcome == "no_slot";
-  if (ask.peek || !(lacking || told.outcome == "too_costly" || told.outcome == "banned")) {
+  if (ask.peek || told.was_held ||
+      !(lacking || told.outcome == "too_costly" || told.outcome == "banned")) {
     return {};
   }
   const bool surely = lacking && !unsettled && !told.shadow && !told.nearly_waited &&

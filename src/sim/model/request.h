@@ -45,6 +45,7 @@ struct Told {
   bool at_once = false;                  // its node answered without any wait
   double healthy_for = kEndless;         // seconds: the server beside that node
   bool lacked_memory = false;            // the requests that waited there may have left it no room
+  bool was_held = false;                 // its client had not sent it, so no owner has seen it
   double calm_for = kEndless;            // seconds since the aftermath of the last fault
 };
 
