@@ -124,8 +124,9 @@ struct PendingDecision {
   }
   // Notes what the reply says of the call. Returns whether another request with its id was counted.
   bool note_call(const DecisionReply& reply, Decision& decision) {
-    const bool repeats =
-        reply.again && (clients_id || (request.repeatable && reply.call != request.call.number));
+    // An exempt key has no calls, so its owner can only have repeated this request's own answer.
+    const bool is_of_other_try = !reply.exempt && reply.call != request.call.number;
+    const bool repeats = reply.again && (clients_id || (request.repeatable && is_of_other_try));
     decision.repeated = repeats && reply.verdict != Verdict::kBadRequest;
     decision.verdict = repeats && !decision.repeated ? Verdict::kIdCostlier : decision.verdict;
     kept_as = reply.call;
