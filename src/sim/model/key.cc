@@ -351,6 +351,9 @@ std::string Key::answer(RequestId id, const Told& told) {
     if (open_.at(id).returned) {
       bans_.may_count(ban_rule_);  // its own limit may have refused it too
     }
+    if (called_off && told.shadow && open.ask.reserves) {
+      reserve(id, open, {}, true, false);  // its client goes on, and settles it
+    }
     give_up(id);
     return wrong;
   }

@@ -35,7 +35,7 @@ std::string Key::renewed(RequestId id, double asked, std::optional<bool> confirm
   const double now = conditions_->now;
   const auto open = reservations_.find(id);
   const bool is_kept = branches_.command() == nullptr && changed_at_ < asked &&
-                       open != reservations_.end() && !open->second.actual;
+                       open != reservations_.end() && !open->second.actual && !open->second.free;
   const bool is_calm = is_kept && conditions_->calm_from < asked;
   const double last = std::max(confirmed ? now : asked + kRenewalLasts, conditions_->calm_from);
   slots_.extend(id, {is_kept && confirmed == true ? asked + hold_.least : 0,
