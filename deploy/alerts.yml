@@ -142,6 +142,11 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations: {summary: "the server of {{ $labels.instance }} stays busy, so that node throttles limit {{ $labels.limit }}"}
+      - alert: BrigadePoolFull
+        expr: rate(brigade_gate_checkouts_total{event="refused"}[2m]) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: "the pool {{ $labels.gate }} at the server of {{ $labels.instance }} stays full, so its gate refuses requests"}
       - alert: BrigadeNoOutcomes
         expr: >-
           sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total{result="admitted"}[5m])) > 0

@@ -2414,6 +2414,19 @@ components:
           refused_total: {type: integer, format: int64, description: "Requests that got `server_busy` since the node started, or would have in shadow mode."}
           idle: {type: boolean, description: "The node gets no requests for this limit, and its ceiling has refused none."}
           problem: {type: string, nullable: true, description: What keeps the node from sampling the service in `adapt.watch`.}
+          gates:
+            description: The gates before the server's pools, each over all processes. At most 16.
+            type: array
+            items:
+              type: object
+              required: [name, full, wait_ms, refused_per_s, entered_total, refused_total]
+              properties:
+                name: {type: string}
+                full: {type: boolean, description: "Its wait is so long that the server counts as busy."}
+                wait_ms: {type: number, format: double, description: The mean of the last few seconds.}
+                refused_per_s: {type: number, format: double}
+                entered_total: {type: integer, format: int64, description: Checkouts that got a place since the node started.}
+                refused_total: {type: integer, format: int64, description: "Those that got `pool_busy`, or would have in shadow mode."}
     Bucket:
       description: One node's share, which is 0 unless the limit is spread. The totals count tokens since the node started.
       type: object

@@ -91,4 +91,14 @@ struct Ceiling {
   load @9 :ServiceLoad;
   refused @10 :UInt64;
   problem @11 :Text;
+  gates @12 :List(Gate);
+}
+
+struct Gate {
+  name @0 :Text;
+  entered @1 :UInt64;
+  refused @2 :UInt64;
+  wait @3 :Int64;
+  refusedRate @4 :Float64;
+  isFull @5 :Bool;
 }

@@ -78,6 +78,7 @@ Ceiling::~Ceiling() = default;
 
 void Ceiling::configure(double floor, base::Duration acceptable_latency) {
   floor_ = floor;
+  gate_wait_ = gate_wait(to_seconds(acceptable_latency));
   queues_->accept_latency(to_seconds(acceptable_latency));
 }
 
@@ -127,6 +128,10 @@ void Ceiling::report(const VisitEnd& end, base::TimePoint now) {
   queues_->report(end, second_of(now));
 }
 
+void Ceiling::report(const GateReport& gate, base::TimePoint now) {
+  gates_.report(gate, second_of(now));
+}
+
 void Ceiling::count(double admitted, double refused) {
   used_ += admitted;
   ahead_ = std::min(ahead_ + admitted, std::max(ahead_, rate_));
@@ -162,6 +167,8 @@ void Ceiling::advance(base::TimePoint now) {
     latest_.reset();
     load_ = {};
   }
+  has_full_gate_ = gates_.any_is_full(gate_wait_, second_of(now));
+  queues_->set_gated(gates_.exist(second_of(now)));
   queues_->advance(second_of(now), full_for_ > kFullFor / 2 && load_.cpu > load_.network);
   follow_load(seconds);
   follow_memory(seconds);
@@ -294,9 +301,12 @@ std::optional<double> Ceiling::rate() const {
 
 CeilingStatus Ceiling::status() const {
   CeilingStatus status{.rate = rate(),
-                       .cause = rate_ > 0 ? cause_ : Reason::kStart,
+                       .cause = rate_ > 0        ? cause_
+                                : has_full_gate_ ? Reason::kLatency
+                                                 : Reason::kStart,
                        .since = to_duration(throttled_for_),
-                       .load = load_};
+                       .load = load_,
+                       .gates = gates_.status(gate_wait_, second_of(advanced_at_))};
   queues_->describe(status, second_of(advanced_at_));
   status.cause = trouble_.value_or(status.cause);
   return status;

@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "adapt/ceiling_status.h"
+#include "adapt/gates.h"
 #include "adapt/visit.h"
 #include "adapt/watch_rule.h"
 #include "base/time.h"
@@ -44,6 +45,7 @@ class Ceiling {
 
   // Call advance() after a batch of them.
   void report(const VisitEnd& end, base::TimePoint now);
+  void report(const GateReport& gate, base::TimePoint now);
   // The server's load since the last sample.
   void sampled(const ServiceLoad& load, base::TimePoint now);
   // Whether the other servers are in trouble too, so that refused requests have nowhere to go.
@@ -51,7 +53,7 @@ class Ceiling {
   void advance(base::TimePoint now);
 
   // The server is in trouble, whether or not the ceiling refuses anything.
-  [[nodiscard]] bool strained() const { return trouble_ || rate(); }
+  [[nodiscard]] bool strained() const { return trouble_ || has_full_gate_ || rate(); }
   // Tokens per second. Missing: the server is not throttled.
   [[nodiscard]] std::optional<double> rate() const;
   // Tokens per second that it refuses.
@@ -73,6 +75,9 @@ class Ceiling {
   void move_rate(double seconds);
 
   std::unique_ptr<ServerQueues> queues_;
+  Gates gates_;
+  double gate_wait_ = gate_wait(0);
+  bool has_full_gate_ = false;
   double floor_ = 1;
   bool all_troubled_ = false;
   base::TimePoint advanced_at_;

@@ -24,6 +24,9 @@ RouteQueues* ServerQueues::process_of(std::uint32_t route) {
 }
 
 InnerQueue* ServerQueues::full_queue(const Visit& visit, double now) {
+  if (is_gated_) {
+    return nullptr;
+  }
   RouteQueues* const process = processes_.size() > 1 ? process_of(visit.route) : nullptr;
   const std::uint32_t route = without_process(visit.route);
   InnerQueue* full =

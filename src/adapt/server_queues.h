@@ -20,6 +20,8 @@ namespace brigade::adapt {
 class ServerQueues {
  public:
   void accept_latency(double latency) { acceptable_ = latency; }
+  // A gate owns the queue behind the middleware, so only the one before it refuses.
+  void set_gated(bool is_gated) { is_gated_ = is_gated; }
 
   // Call it once for each request, right before refuse().
   [[nodiscard]] bool has_room(const Visit& visit, double now);
@@ -54,6 +56,7 @@ class ServerQueues {
   double silent_since_ = 0;       // the first of them
   double lower_at_ = -1e9;        // the last request of a lower class
   bool informed_ = false;
+  bool is_gated_ = false;
 };
 
 }  // namespace brigade::adapt

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "access/access_control.h"
+#include "adapt/gates.h"
 #include "bucket/limit_spec.h"
 #include "node/types/assignment.h"
 #include "node/types/completion.h"
@@ -117,6 +118,7 @@ class DecisionService {
   virtual bool report(std::string_view /*limit*/, std::span<const node::Completion> /*ended*/) {
     return false;
   }
+  virtual void report_gate(std::string_view /*limit*/, const adapt::GateReport& /*gate*/) {}
   // A proxy wants a part of a limit to use by itself, or tells how it goes (protocol 5.7).
   virtual node::AssignmentReply assign(const node::AssignmentRequest& /*request*/) { return {}; }
   virtual void end_assignment(std::string_view /*limit*/, node::ProxyId /*proxy*/) {}

@@ -44,10 +44,28 @@ std::string trouble_clause(const adapt::CeilingStatus& status) {
   }
 }
 
+// Of the gate with the longest wait.
+std::string gate_clause(const adapt::CeilingStatus& status) {
+  const adapt::GateStatus& gate =
+      *std::ranges::max_element(status.gates, {}, &adapt::GateStatus::wait);
+  const double ms = std::round(1000 * adapt::to_seconds(gate.wait));
+  const double refused = std::round(10 * gate.refused_rate) / 10;
+  return "requests wait " + rounded_text(ms) + " ms at the gate " + gate.name +
+         (refused > 0 ? ", and " + rounded_text(refused) + "/s wait too long" : "");
+}
+
 }  // namespace
 
 std::string ceiling_clause(const adapt::CeilingStatus& status) {
-  const std::string trouble = trouble_clause(status);
+  const bool is_only_gate = !status.rate && (status.cause == adapt::Reason::kStart ||
+                                             status.cause == adapt::Reason::kLatency);
+  if (is_only_gate && !status.gates.empty()) {
+    return gate_clause(status);
+  }
+  const bool has_full_gate = std::ranges::any_of(status.gates, &adapt::GateStatus::is_full);
+  const std::string trouble =
+      trouble_clause(status) +
+      (has_full_gate && status.cause != adapt::Reason::kGrowth ? "; " + gate_clause(status) : "");
   if (!status.rate && trouble.empty() && status.latency > status.allowed_latency) {
     return "answers take " + latency_text(status.latency) + ", but they show no queue so far";
   }

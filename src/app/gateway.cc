@@ -455,6 +455,13 @@ bool Gateway::report(std::string_view limit, std::span<const node::Completion> e
   return true;
 }
 
+void Gateway::report_gate(std::string_view limit, const adapt::GateReport& gate) {
+  if (node_ != nullptr) {
+    page_.invalidate();
+    node_->report_gate(limit, gate, clock_.now());
+  }
+}
+
 // What has died with its session meanwhile is not told: it counts as if it had been.
 node::AssignmentReply Gateway::assign(const node::AssignmentRequest& request) {
   if (node_ == nullptr) {

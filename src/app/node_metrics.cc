@@ -290,6 +290,33 @@ void add_ceilings(const BucketReports& buckets, std::vector<api::SampledFamily>&
   families.push_back(std::move(refused));
 }
 
+void add_gates(const BucketReports& buckets, std::vector<api::SampledFamily>& families) {
+  api::SampledFamily wait = gauge("brigade_gate_wait_seconds",
+                                  "The mean wait at a pool's gate, over the last few seconds.", {});
+  api::SampledFamily checkouts{
+      .name = "brigade_gate_checkouts_total",
+      .help =
+          "Checkouts that a pool's gate let in or refused. Shadow mode counts as if it refused.",
+      .counter = true,
+      .samples = {}};
+  for (const node::BucketReport& bucket : buckets) {
+    for (std::size_t i = 0; bucket.ceiling && i < bucket.ceiling->status.gates.size(); ++i) {
+      const adapt::GateStatus& gate = bucket.ceiling->status.gates[i];
+      const std::string& limit = bucket.ledger.limit;
+      add_of_limit(wait, limit, adapt::to_seconds(gate.wait), "gate", gate.name.c_str());
+      for (const auto& [event, count] :
+           {std::pair("entered", gate.entered), std::pair("refused", gate.refused)}) {
+        add_of_limit(checkouts, limit, static_cast<double>(count), "gate", gate.name.c_str());
+        if (checkouts.left_out == 0) {
+          checkouts.samples.back().labels.emplace_back("event", event);
+        }
+      }
+    }
+  }
+  families.push_back(std::move(wait));
+  families.push_back(std::move(checkouts));
+}
+
 // A learner never stands for election, so it does not notice that its leader is gone.
 api::SampledFamily has_leader(const node::Node& node) {
   api::SampledFamily family = gauge(
@@ -419,6 +446,7 @@ std::vector<api::SampledFamily> sample(node::Node& node, base::Instant now) {
   families.push_back(offered(buckets));
   add_waiting(node, buckets, families);
   add_ceilings(buckets, families);
+  add_gates(buckets, families);
   families.push_back(borrows(node));
   families.push_back(lend_balance(buckets));
   families.push_back(lend_peers(node));

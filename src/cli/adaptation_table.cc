@@ -132,7 +132,13 @@ void add_ceiling_rows(Table& table, const json& limit) {
                list_at(limit, "ceilings").empty() ? "-" : "no node sheds load"});
   }
   for (std::size_t i = 0; i < std::min(noted.size(), kNamed); ++i) {
-    table.row({name, "ceiling of " + text_at(noted[i], "node") + ": " + ceiling_rate_text(noted[i]),
+    const std::string node = text_at(noted[i], "node");
+    const auto is_full = [](const json& gate) { return flag_at(gate, "full"); };
+    const bool is_gate = !at(noted[i], "rate_per_s").is_number() &&
+                         std::ranges::any_of(list_at(noted[i], "gates"), is_full);
+    table.row({name,
+               is_gate ? "full pool at " + node
+                       : "ceiling of " + node + ": " + ceiling_rate_text(noted[i]),
                ceiling_why_text(noted[i])});
   }
   if (noted.size() > kNamed) {

@@ -63,6 +63,9 @@ class Node {
   bool report(std::string_view limit, std::span<const Completion> ended, Instant now) {
     return ceilings_.report(limit, ended, now) || reporter_.report(limit, ended, now);
   }
+  void report_gate(std::string_view limit, const adapt::GateReport& gate, Instant now) {
+    ceilings_.report(limit, gate, now);
+  }
   // A proxy wants a part of a limit to use by itself, or tells how it goes.
   AssignmentReply assign(const AssignmentRequest& request, Instant now) {
     return quotas_.assign(request, now);

@@ -134,6 +134,15 @@ void fields(auto io, Is<node::SurveyRequest> auto& message) {
   FIELD(UsersSinceMs, message.users_since_ms);
 }
 
+void fields(auto io, Is<adapt::GateStatus> auto& gate) {
+  FIELD(Name, gate.name);
+  FIELD(Entered, gate.entered);
+  FIELD(Refused, gate.refused);
+  FIELD(Wait, gate.wait, span);
+  FIELD(RefusedRate, gate.refused_rate, measured);
+  FIELD(IsFull, gate.is_full);
+}
+
 void fields(auto io, Is<node::CeilingReport> auto& report) {
   FLAGGED(Rate, report.status.rate, measured);
   CHOICE(Cause, report.status.cause, adapt::kLastReason, "cause");
@@ -146,6 +155,7 @@ void fields(auto io, Is<node::CeilingReport> auto& report) {
   STRUCT(Load, report.status.load);
   FIELD(Refused, report.refused);
   FIELD(Problem, report.problem);
+  LIST_IF_ANY(Gates, report.status.gates);
 }
 
 void fields(auto io, Is<node::BucketReport> auto& report) {

@@ -16,6 +16,7 @@ from email.message import Message
 from typing import Any
 
 import pytest
+import redis
 from lib.browser import CHROMIUM, browser
 from lib.nodes import HOST, Node, Redis, ask, cluster, free_ports, running, until
 
@@ -298,6 +299,70 @@ def test_the_page_shows_a_ceiling(full: Node) -> None:
         page.shows("1 server is busy", "adapts at each node, 1 ceiling", "Ceilings", "memory at 95% (for ")
         page.fits()
         assert not page.errors, page.errors
+
+
+@contextlib.contextmanager
+def full_gate(node: Node, limit: str) -> Iterator[None]:
+    """Two processes report that their checkouts wait for a second, and that a third is refused."""
+    stopped = threading.Event()
+
+    def send() -> None:
+        processes = [Redis(node.redis) for _ in range(2)]
+        while not stopped.wait(0.1):
+            for process in processes:
+                process.ask("BRIGADE.GATE", "orders", "2", "1", "3000000", "calls", limit, lines=5)
+
+    thread = threading.Thread(target=send)
+    thread.start()
+    try:
+        yield
+    finally:
+        stopped.set()
+        thread.join()
+
+
+def test_a_gate_gets_the_terms_of_its_limit_and_bad_reports_an_error() -> None:
+    with cluster(1, limits="""limits:
+      - {name: plain, rate: 1/s, burst: 1}
+      - {name: api, adapt: {per: node, latency: 6s}, priorities: {batch: 0.5}, shadow: true}""") as (node,):
+        client = redis.Redis(*node.redis, decode_responses=True)
+        until(lambda: ceiling(node), "the node serves the limit")
+        assert client.execute_command("BRIGADE.GATE", "a \x1b b", 3, 1, 0, "missing", "plain", "api") == ["api", 1, 6000, ["batch", 500]]
+        assert client.execute_command("BRIGADE.GATE", "pool", 3, 1, 0, "missing", "plain") == ["plain", 0, 3000, []]
+        for words in ("pool 1 1 1", "pool 1 -1 1 api", "pool 1 1 1.5 api", f"{'x' * 65} 1 1 1 api", "pool 1 1 1 missing"):
+            with pytest.raises(redis.ResponseError, match=r"expected BRIGADE\.GATE|no such limit"):
+                client.execute_command("BRIGADE.GATE", *words.split())
+        assert [(gate["name"], gate["entered_total"], gate["refused_total"]) for gate in ceiling(node)["gates"]] == [("a___b", 3, 1)]
+        for number in range(20):
+            client.execute_command("BRIGADE.GATE", f"pool{number}", 1, 0, 0, "api")
+        assert len(ceiling(node)["gates"]) == 16
+        remote = redis.Redis(*node.redis, single_connection_client=True)
+        remote.execute_command("CLIENT", "REMOTE")
+        assert remote.execute_command("BRIGADE.GATE", "pool0", 5, 0, 0, "api")[0] == b"api"
+        assert ceiling(node)["gates"][1]["entered_total"] == 1, "that is another server's gate"
+
+
+def test_a_full_gate_is_shown_and_shrinks_the_share_of_its_server() -> None:
+    def share(node: Node) -> float:
+        return next(one["rate_per_s"] for one in n1.get("/v1/buckets/scarce")["buckets"] if one["node"] == node.name)
+
+    with servers(2) as [(n1, _), (n2, _)]:
+        n1.cli("limit", "apply", "-", stdin=f"limits: [{{name: scarce, rate: 20/s, burst: 20, spread: true, {ADAPT}}}]")
+        until(lambda: ceiling(n1, "scarce") and ceiling(n2, "scarce"), "both nodes serve the limit")
+        with traffic(n1, {"limit": "scarce"}), traffic(n2, {"limit": "scarce"}):
+            with full_gate(n2, "scarce"):
+                told = r"requests wait 1000 ms at the gate orders, and \S+/s wait too long"
+                until(lambda: re.search(rf"^n2 +none .* {told}$", n1.cli("buckets", "scarce"), re.MULTILINE), "buckets shows the gate")
+                assert re.search(rf"^scarce +full pool at n2 +{told}$", n1.cli("top"), re.MULTILINE)
+                assert re.search(r'^brigade_gate_wait_seconds\{limit="scarce",gate="orders"\} (1|0\.9)', n2.get("/metrics"), re.MULTILINE)
+                until(lambda: 0 < 2 * share(n2) < share(n1), "the other server gets most of the rate")
+                assert "server_busy" not in reasons(n2, {"limit": "scarce"})
+                if CHROMIUM:
+                    with browser() as page:
+                        page.open(f"http://{n1.http}/#limit=scarce")
+                        page.shows("1 server is busy", "at the gate orders")
+                        assert not page.errors, page.errors
+            until(lambda: ceiling(n2, "scarce")["cause"] is None, "the server has recovered")
 
 
 def test_a_missing_service_is_shown_and_logged_and_refuses_nobody() -> None:

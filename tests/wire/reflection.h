@@ -39,7 +39,7 @@ inline constexpr std::size_t kFields = count_fields<T>();
 template <>
 inline constexpr std::size_t kFields<node::OverrideRule> = 11;
 template <>
-inline constexpr std::size_t kFields<adapt::CeilingStatus> = 9;
+inline constexpr std::size_t kFields<adapt::CeilingStatus> = 10;
 template <>
 inline constexpr std::size_t kFields<adapt::State> = 18;
 template <>

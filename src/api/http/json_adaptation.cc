@@ -100,6 +100,15 @@ ordered_json ceiling_json(const std::string& node, const node::CeilingReport& re
   const auto only_if = [](bool known, const auto& value) {
     return known ? ordered_json(value) : ordered_json();
   };
+  ordered_json gates = ordered_json::array();
+  for (const adapt::GateStatus& gate : status.gates) {
+    gates.push_back({{"name", gate.name},
+                     {"full", gate.is_full},
+                     {"wait_ms", 1000 * adapt::to_seconds(gate.wait)},
+                     {"refused_per_s", gate.refused_rate},
+                     {"entered_total", gate.entered},
+                     {"refused_total", gate.refused}});
+  }
   return {{"node", node},
           {"rate_per_s", only_if(status.rate.has_value(), status.rate.value_or(0))},
           {"cause", only_if(status.cause != adapt::Reason::kStart, adapt::to_text(status.cause))},
@@ -113,6 +122,7 @@ ordered_json ceiling_json(const std::string& node, const node::CeilingReport& re
           {"server", server_json(status.load)},
           {"refused_total", report.refused},
           {"idle", offered == base::Rate{} && report.refused == 0},
+          {"gates", std::move(gates)},
           {"problem", only_if(!report.problem.empty(), report.problem)}};
 }
 

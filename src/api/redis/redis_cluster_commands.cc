@@ -17,7 +17,7 @@ struct Described {
   std::string_view lower_case;
   bool decides;
 };
-constexpr std::array<Described, 10> kDescribed{{{"CL.THROTTLE", "cl.throttle", true},
+constexpr std::array<Described, 11> kDescribed{{{"CL.THROTTLE", "cl.throttle", true},
                                                 {"BRIGADE.ACQUIRE", "brigade.acquire", true},
                                                 {"BRIGADE.ACQUIREALL", "brigade.acquireall", true},
                                                 {"BRIGADE.PEEK", "brigade.peek", true},
@@ -25,6 +25,7 @@ constexpr std::array<Described, 10> kDescribed{{{"CL.THROTTLE", "cl.throttle", t
                                                 {"BRIGADE.RENEW", "brigade.renew", false},
                                                 {"BRIGADE.USED", "brigade.used", false},
                                                 {"BRIGADE.REPORT", "brigade.report", false},
+                                                {"BRIGADE.GATE", "brigade.gate", false},
                                                 {"BRIGADE.PAUSE", "brigade.pause", true},
                                                 {"BRIGADE.RESET", "brigade.reset", true}}};
 

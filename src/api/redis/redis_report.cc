@@ -1,9 +1,12 @@
-// BRIGADE.REPORT (docs/reference/redis.md).
+// BRIGADE.REPORT and BRIGADE.GATE (docs/reference/redis.md).
 #include <algorithm>
+#include <array>
+#include <cmath>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "adapt/round.h"
 #include "api/outcome_text.h"
 #include "api/redis/redis_arguments.h"
 #include "api/redis/redis_session.h"
@@ -40,6 +43,12 @@ const char* read_ended(std::span<const std::string_view> words, node::Completion
              : nullptr;
 }
 
+const char* error_for_unknown(DecisionService& service, std::string_view limit) {
+  return service.is_unsure_of(std::string(limit))
+             ? "UNAVAILABLE this node does not know the limit yet"
+             : "ERR no such limit; declare it with `brigade limit apply`";
+}
+
 }  // namespace
 
 // Nothing is counted unless every outcome is well-formed.
@@ -71,10 +80,57 @@ void RedisSession::report() {
     add_number(std::ssize(ended));
   } else if (service_.declared_limit(std::string(limit)) != nullptr) {
     add_error(std::string("ERR ") + kRateDoesNotAdapt);
-  } else if (service_.is_unsure_of(std::string(limit))) {
-    add_error("UNAVAILABLE this node does not know the limit yet");
   } else {
-    add_error("ERR no such limit; declare it with `brigade limit apply`");
+    add_error(error_for_unknown(service_, limit));
+  }
+}
+
+// The gate belongs to the first of its limits that has ceilings, or else to the first.
+void RedisSession::report_gate() {
+  constexpr std::size_t kFirstLimit = 5;
+  constexpr std::int64_t kMost = 1'000'000'000'000;
+  std::array<std::int64_t, 3> numbers{};
+  bool is_valid = args_.size() > kFirstLimit && !args_[1].empty() &&
+                  args_[1].size() <= adapt::GateStatus::kNameMax;
+  for (std::size_t i = 0; is_valid && i < numbers.size(); ++i) {
+    is_valid = to_integer(args_[2 + i], numbers.at(i)) && numbers.at(i) >= 0;
+    numbers.at(i) = std::min(numbers.at(i), kMost);
+  }
+  if (!is_valid) {
+    return add_error(
+        "ERR expected BRIGADE.GATE name entered refused waited_microseconds limit [limit ...], "
+        "with a name of 1 to 64 bytes and whole numbers from 0");
+  }
+  const bucket::LimitSpec* spec = nullptr;
+  for (const std::string_view limit : std::span(args_).subspan(kFirstLimit)) {
+    if (caller_.restricted() && !may_use(limit, {})) {
+      return;
+    }
+    const bucket::LimitSpec* const next = service_.declared_limit(std::string(limit));
+    if (spec == nullptr || (next != nullptr && next->has_ceilings() && !spec->has_ceilings())) {
+      spec = next;
+    }
+  }
+  if (spec == nullptr) {
+    return add_error(error_for_unknown(service_, args_[kFirstLimit]));
+  }
+  if (!remote_) {
+    std::string name(args_[1]);
+    std::ranges::replace_if(name, [](char c) { return !bucket::is_name_char(c); }, '_');
+    service_.report_gate(spec->name, {.name = name,
+                                      .entered = static_cast<std::uint64_t>(numbers[0]),
+                                      .refused = static_cast<std::uint64_t>(numbers[1]),
+                                      .waited = static_cast<double>(numbers[2]) / 1e6});
+  }
+  const double latency = spec->has_ceilings() ? adapt::to_seconds(spec->adapt.latency) : 0;
+  add_array(4);
+  add_bulk(spec->name);
+  add_number(spec->shadow ? 1 : 0);
+  add_number(std::max<std::int64_t>(1, std::llround(1000 * adapt::gate_wait(latency))));
+  add_array(2 * spec->priorities.size());
+  for (const auto& priority : spec->priorities) {
+    add_bulk(priority.name);
+    add_number(priority.reserved);
   }
 }
 

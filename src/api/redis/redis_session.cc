@@ -242,6 +242,8 @@ void RedisSession::execute() {
     renew_slot();
   } else if (same(name, "BRIGADE.REPORT")) {
     report();
+  } else if (same(name, "BRIGADE.GATE")) {
+    report_gate();
   } else if (same(name, "BRIGADE.PAUSE")) {
     pause_limit();
   } else if (same(name, "BRIGADE.RESET")) {

@@ -148,6 +148,7 @@ class RedisSession final : public DecisionReceiver, private RedisReplies {
   void renew_slot();
   void report_use();
   void report();
+  void report_gate();
   void execute_in_transaction(std::string_view name);
   void reply_decision(const node::Decision& decision, const Awaited& command);
   void reply_acquire(const node::Decision& decision, const Awaited& command);

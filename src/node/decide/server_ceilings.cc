@@ -262,6 +262,14 @@ bool ServerCeilings::report(std::string_view limit, std::span<const Completion> 
   return true;
 }
 
+void ServerCeilings::report(std::string_view limit, const adapt::GateReport& gate, Instant now) {
+  if (const ServedLimit* const served = parts_.limits.find(limit);
+      served != nullptr && served->ceiling) {
+    served->ceiling->rule.report(gate, now.slow);
+    served->ceiling->rule.advance(now.slow);
+  }
+}
+
 void ServerCeilings::sampled(std::string_view service, const WatchSample& sample, Instant now) {
   const Duration span =
       service.empty() ? now.slow - std::exchange(machine_sampled_at_, now.slow) : Duration::zero();

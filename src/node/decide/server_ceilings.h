@@ -45,6 +45,8 @@ class ServerCeilings {
 
   // Returns false unless the limit has ceilings.
   bool report(std::string_view limit, std::span<const Completion> ended, Instant now);
+  // Does nothing unless the limit has ceilings.
+  void report(std::string_view limit, const adapt::GateReport& gate, Instant now);
   // A sample of this watched service, or of the node's own machine if the name is empty.
   void sampled(std::string_view service, const WatchSample& sample, Instant now);
   // Call about once a second: notes which peers are in trouble. Returns whether this server is.

@@ -19,7 +19,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 71> kFeatures{{
+constexpr std::array<Feature, 72> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -95,6 +95,7 @@ constexpr std::array<Feature, 71> kFeatures{{
     // see add_ceilings()
     {"ceilings", 0},
     {"outcomes", 0},
+    {"gates", 0},
     {"only_ceilings", 0},
     // see add_pauses()
     {"max_pause", 0},
@@ -517,6 +518,10 @@ Drawn draw(std::uint64_t seed, const DrawOptions& options) {
   add_delays(drawn.story, {.rng = base::Prng(~seed ^ 1U)});
   add_guests(drawn.story, {.rng = base::Prng(~seed ^ 2U), .allowed = options.wanted}, options.calm,
              drawn.features);
+  if (drawn.features.contains("outcomes") && (seed % 2 == 0 || options.wanted.contains("gates"))) {
+    drawn.features.emplace("gates");
+    drawn.story.front().fields.set("gates", "");
+  }
   add_held_calls(drawn.story, {.rng = base::Prng(~seed ^ 3U), .allowed = options.wanted},
                  drawn.features);
   return drawn;

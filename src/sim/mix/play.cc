@@ -225,7 +225,7 @@ class Play {
   const Story& story_;
   Stage stage_;
   Console console_{stage_};
-  Servers servers_{stage_, story_.front().fields.has("outcomes")};
+  Servers servers_{stage_, story_.front().fields};
   Clients clients_{stage_, servers_};
   Inquiries inquiries_{stage_, console_};
   Changes changes_{stage_, console_};

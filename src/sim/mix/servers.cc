@@ -18,11 +18,15 @@ void Servers::begin_trouble(const Fields& step) {
     if (step.has("all") || machine == static_cast<std::size_t>(step.number("node")) % machines) {
       servers_[machine].trouble = step;
       servers_[machine].trouble_ends = stage_.conditions.now + step.seconds("for", 1000);
-      if (!step.has("fails")) {
+      if (is_illness(step)) {
         look_ill(machine, step.seconds("for", 1000));
       }
     }
   }
+}
+
+bool Servers::is_illness(const Fields& trouble) const {
+  return !trouble.all.empty() && !trouble.has("fails") && !(has_gates_ && trouble.has("latency"));
 }
 
 Fields Servers::trouble_of(std::size_t machine) {
@@ -77,7 +81,7 @@ void Servers::serve(std::size_t machine, const std::string& limit, const Fields&
                              ? servers_[machine].trouble_ends - stage_.conditions.now
                          : trouble.has("latency") ? trouble.seconds("latency")
                                                   : kUsualLatency;
-  if (!trouble.all.empty() && !trouble.has("fails")) {
+  if (is_illness(trouble)) {
     look_ill(machine, latency);
   }
   const Report report{
@@ -92,6 +96,11 @@ void Servers::serve(std::size_t machine, const std::string& limit, const Fields&
 
 void Servers::send(const Report& report) {
   const auto take = [&](node::Node& node, Instant now) {
+    if (has_gates_) {
+      const double waited = adapt::to_seconds(report.ended.latency) - kUsualLatency;
+      node.report_gate(report.limit,
+                       {.name = "pool", .entered = 1, .waited = std::max(0.0, waited)}, now);
+    }
     node.report(report.limit, {&report.ended, 1}, now);
   };
   if (stage_.life_of(report.machine) == report.life &&

@@ -13,7 +13,8 @@ namespace brigade::sim::mix {
 class Servers {
  public:
   // `stage` must outlive this. `reports`: clients report how their requests end.
-  Servers(Stage& stage, bool reports) : stage_(stage), reports_(reports) {}
+  Servers(Stage& stage, const Fields& cluster)
+      : stage_(stage), reports_(cluster.has("outcomes")), has_gates_(cluster.has("gates")) {}
 
   // The step `server`. It replaces the trouble that this server has.
   void begin_trouble(const Fields& step);
@@ -43,10 +44,13 @@ class Servers {
   // Without fields while it has none.
   [[nodiscard]] Fields trouble_of(std::size_t machine);
   void look_ill(std::size_t machine, double seconds);
+  // Whether its node may refuse requests for it.
+  [[nodiscard]] bool is_illness(const Fields& trouble) const;
   void send(const Report& report);
 
   Stage& stage_;
   bool reports_;
+  bool has_gates_;
   std::map<std::size_t, Server> servers_;  // by machine
 };
 

@@ -109,7 +109,8 @@ function troublesMark(members) {
 
 /** Names the first limit for which each server is busy. @param {Status} status */
 function ceilingsMark({limits}) {
-  const all = limits.flatMap(({name, ceilings}) => throttled(ceilings).map((ceiling) => ({name, ...ceiling})));
+  const all = limits.flatMap(({name, ceilings = []}) =>
+    [...throttled(ceilings), ...ceilings.filter(({gates}) => gates?.some(({full}) => full))].map((ceiling) => ({name, ...ceiling})));
   const told = all.filter((one) => all.find(({node}) => node === one.node) === one)
       .map(({name, node, why}) => element('span', '', `${node} for `, limitLink(name), ` (${why})`));
   return told.length ? healthMark('warn', count(told.length, 'server is busy', 'servers are busy'), ...someOf(told)) : '';

@@ -77,6 +77,7 @@ export interface Ceiling {
   server: Server;
   problem: string | null;
   idle: boolean;
+  gates?: {full: boolean}[];
 }
 
 export type Waiting = {requests: number, longest_ms: number};
