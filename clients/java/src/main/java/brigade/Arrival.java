@@ -30,7 +30,7 @@ public final class Arrival {
         this.stampedMs = stampedMs;
     }
 
-    private static String lastAddress(String list) {
+    static String lastAddress(String list) {
         int start = list.length();
         while (start > Math.max(0, list.length() - VISITOR_MAX) && isOfAddress(list.charAt(start - 1))) {
             start--;

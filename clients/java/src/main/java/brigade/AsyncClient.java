@@ -154,6 +154,10 @@ public final class AsyncClient implements AutoCloseable {
         return new Running(this, cluster, limit, decision, arrival);
     }
 
+    Cluster cluster() {
+        return cluster;
+    }
+
     void flush() {
         cluster.courier().flush(cluster.options().timeoutMs() * Background.MILLISECOND);
     }

@@ -1,6 +1,8 @@
 package brigade;
 
 import java.util.List;
+import java.util.OptionalInt;
+import javax.sql.DataSource;
 
 /**
  * Asks Brigade's nodes for decisions, and goes on when one of them dies. All threads may share one client. Only the caller's
@@ -144,6 +146,34 @@ public final class Client implements AutoCloseable {
         } finally {
             running.endCall(thrown).join();
         }
+    }
+
+    /** Makes a gate with so many places, for anything that is no JDBC pool. The limit gives it its classes and terms, and hears of its waits. */
+    public Gate gate(String limit, int size) {
+        return gate(limit, size, "gate");
+    }
+
+    /** The name is for metrics, and has 1 to 64 bytes. */
+    public Gate gate(String limit, int size, String name) {
+        return new Gate(direct.cluster(), List.of(limit), size, name);
+    }
+
+    /**
+     * Puts a gate before a pool of HikariCP, Tomcat or DBCP 2. Use only the result from then on. Its refusal is an SQLException, whose
+     * cause is a {@link PoolBusyException}.
+     */
+    public DataSource guard(String limit, DataSource pool) {
+        return guard(List.of(limit), pool);
+    }
+
+    /** Of several limits, the node picks the first that has {@code adapt: {per: node}}, or else the first that it knows. */
+    public DataSource guard(List<String> limits, DataSource pool) {
+        return GuardedPool.of(direct.cluster(), limits, pool, OptionalInt.empty());
+    }
+
+    /** For any pool with so many connections. Begun work waits for 30 s at most, unless the pool is of a known kind. */
+    public DataSource guard(String limit, DataSource pool, int size) {
+        return GuardedPool.of(direct.cluster(), List.of(limit), pool, OptionalInt.of(size));
     }
 
     /** For a middleware of your own: notes the start of an admitted request. */

@@ -31,6 +31,7 @@ final class Cluster {
     private final AtomicLong failovers = new AtomicLong();
     private final AtomicLong unsettled = new AtomicLong();
     private final AtomicLong closings = new AtomicLong();
+    private final AtomicLong pools = new AtomicLong();
     private final Courier courier;
     private final Reports reports = new Reports(this);
     private final RareWarning warning = new RareWarning();
@@ -158,6 +159,16 @@ final class Cluster {
         return order.size() == 1 ? order : List.of(order.get(0), order.get(1).remote());
     }
 
+    /** For what this server reports of itself. */
+    List<Node> ownFirst() {
+        return forReports(nodes.get(0).address());
+    }
+
+    String nextPoolName() {
+        long number = pools.incrementAndGet();
+        return number == 1 ? "pool" : "pool" + number;
+    }
+
     void noteArrival(Node node) {
         if (!node.isFallback() && nodes.size() > 1 && nodes.get(1).isFallback()) {
             node.setOwn();
@@ -266,8 +277,8 @@ final class Cluster {
     }
 
     /** Sends a command that closing waits for. */
-    void deliver(List<Node> order, List<String> words, Effect effect) {
-        awaitedAtClose(Asking.start(this, order, Command.plain(words, effect), Runnable::run));
+    CompletableFuture<Object> deliver(List<Node> order, List<String> words, Effect effect) {
+        return awaitedAtClose(Asking.start(this, order, Command.plain(words, effect), Runnable::run));
     }
 
     private <T> CompletableFuture<T> awaitedAtClose(CompletableFuture<T> answer) {

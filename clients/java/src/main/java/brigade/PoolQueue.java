@@ -18,11 +18,11 @@ final class PoolQueue {
     static final long WAIT = 3 * Background.SECOND;
     static final int WAITERS_MAX = 10_000;
 
-    private final long wait;
     private final int waitersMax;
     private final Deque<Ticket> begun = new ArrayDeque<>();
     private final TreeMap<Integer, Map<String, Deque<Ticket>>> lines = new TreeMap<>(); // by rank and customer, in the order in which they formed
     private final Map<String, Integer> loads = new HashMap<>(); // each customer's tickets that wait or have a place
+    private long wait;
     private int free;
     private int waiters;
     private long standsSince;
@@ -38,6 +38,10 @@ final class PoolQueue {
             this.customer = customer;
             this.rank = rank;
             this.hasBegun = hasBegun;
+        }
+
+        boolean hasBegun() {
+            return hasBegun;
         }
     }
 
@@ -113,6 +117,15 @@ final class PoolQueue {
         this.waitersMax = waitersMax;
     }
 
+    /** For those that join from now on. */
+    void setWait(long value) {
+        wait = value;
+    }
+
+    boolean canRefuse() {
+        return !lines.isEmpty();
+    }
+
     /** Runs {@code wake} when the ticket is admitted or refused. */
     Ticket join(Visit visit, Runnable wake, long now) {
         Ticket ticket = new Ticket(visit, wake);
@@ -134,7 +147,7 @@ final class PoolQueue {
 
     /** For when its thread is needed. */
     void refuseLast() {
-        if (!lines.isEmpty()) {
+        if (canRefuse()) {
             lines.lastEntry().getValue().entrySet().stream()
                     .reduce((last, one) -> loads.get(one.getKey()) >= loads.get(last.getKey()) ? one : last)
                     .ifPresent(last -> last.getValue().getLast().refuse());

@@ -11,7 +11,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Collects the outcomes of requests for BRIGADE.REPORT, which a limit with {@code adapt} needs. */
 final class Reports {
-    private static final long COLLECTING = 100 * Background.MILLISECOND;
+    static final long COLLECTING = 100 * Background.MILLISECOND;
     // In one command: 1,000 outcomes, or 500 with routes.
     private static final int WORDS_MAX = 2000;
 

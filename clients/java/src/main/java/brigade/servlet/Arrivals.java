@@ -54,7 +54,7 @@ public final class Arrivals implements ServletRequestListener {
      * Only the last address counts, because a visitor can forge the others. Tomcat's RemoteIpValve takes that out of the header, and
      * Spring's wrapper believes the first.
      */
-    private static String visitorOf(HttpServletRequest wrapped) {
+    static String visitorOf(HttpServletRequest wrapped) {
         HttpServletRequest request = unwrapped(wrapped);
         String visitor = request.getRemoteAddr();
         Enumeration<String> forwarded = request.getAttribute(BEHIND_VALVE) == null ? request.getHeaders("X-Forwarded-For") : null;

@@ -4,6 +4,7 @@ import brigade.Client;
 import brigade.Outcome;
 import brigade.Request;
 import brigade.Running;
+import brigade.Visit;
 import jakarta.servlet.AsyncContext;
 import jakarta.servlet.AsyncEvent;
 import jakarta.servlet.AsyncListener;
@@ -14,6 +15,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -21,6 +23,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 
 /** Tells an admitted request's limits how it has ended, also if it ends in another thread. */
 final class Ending implements AsyncListener {
@@ -34,26 +37,28 @@ final class Ending implements AsyncListener {
     private final boolean serverless;
     private final HttpServletResponse response;
     private final Ending outer; // of a filter before this one
+    private final Visit visit; // null in a program without gates
     private final Set<String> told = ConcurrentHashMap.newKeySet(); // the limits that have their cost
     private final AtomicBoolean ended = new AtomicBoolean();
     private volatile Outcome failure;
-    private volatile boolean isRefused; // by a route's limit
+    private volatile boolean isRefused; // by a route's limit, or a gate
     private volatile AsyncContext context;
     private volatile BooleanSupplier endsAtTimeout = () -> false;
 
     private Ending(List<Map.Entry<Request, Running>> limits, Client client, Freeing freeing, boolean serverless,
-            HttpServletResponse response, Ending outer) {
+            HttpServletResponse response, Ending outer, Visit visit) {
         this.limits = limits;
         this.client = client;
         this.freeing = freeing;
         this.serverless = serverless;
         this.response = response;
         this.outer = outer;
+        this.visit = visit;
     }
 
     static Ending attach(HttpServletRequest request, HttpServletResponse response, List<Map.Entry<Request, Running>> limits,
-            Client client, Freeing freeing, boolean serverless) {
-        Ending ending = new Ending(limits, client, freeing, serverless, response, (Ending) request.getAttribute(ATTRIBUTE));
+            Client client, Freeing freeing, boolean serverless, Visit visit) {
+        Ending ending = new Ending(limits, client, freeing, serverless, response, (Ending) request.getAttribute(ATTRIBUTE), visit);
         request.setAttribute(ATTRIBUTE, ending);
         for (Map.Entry<Request, Running> one : limits) {
             if (one.getValue().wantsFirstByte()) {
@@ -83,7 +88,12 @@ final class Ending implements AsyncListener {
     }
 
     private Outcome outcomeOf(int status) {
-        return failure != null ? failure : client.options().outcomeOf(status);
+        return isRefusedByGate(status) ? Outcome.IGNORE : failure != null ? failure : client.options().outcomeOf(status);
+    }
+
+    /** A handler that copes with the refusal keeps its bill. */
+    private boolean isRefusedByGate(int status) {
+        return visit != null && visit.refusedBy() != null && status >= HttpServletResponse.SC_BAD_REQUEST;
     }
 
     static void setUsed(HttpServletRequest request, String limit, double cost) {
@@ -103,15 +113,13 @@ final class Ending implements AsyncListener {
 
     /** The servlet API has no exception for a visitor who has left. These are Tomcat's, Jetty's and Spring's. */
     void failed(Throwable error) {
-        failure = Outcome.IGNORE;
-        Throwable cause = error;
-        for (int depth = 0; cause != null && depth < CAUSES_MAX; depth++) {
-            String name = cause.getClass().getSimpleName();
-            if (List.of("ClientAbortException", "EofException", "AsyncRequestNotUsableException").contains(name)) {
-                failure = Outcome.LEFT;
-            }
-            cause = cause.getCause();
-        }
+        boolean hasLeft = isCausedBy(error, List.of("ClientAbortException", "EofException", "AsyncRequestNotUsableException"));
+        failure = hasLeft ? Outcome.LEFT : Outcome.IGNORE;
+    }
+
+    static boolean isCausedBy(Throwable error, List<String> classNames) {
+        return Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(CAUSES_MAX)
+                .anyMatch(cause -> classNames.contains(cause.getClass().getSimpleName()));
     }
 
     /** Whether the connection goes on as a WebSocket, whose end the servlet API does not tell, and a limit may have given it a slot. */
@@ -169,6 +177,7 @@ final class Ending implements AsyncListener {
         if (ended.getAndSet(true)) {
             return;
         }
+        isRefused |= isRefusedByGate(status);
         Outcome outcome = outcomeOf(status);
         boolean isFree = status >= HttpServletResponse.SC_MULTIPLE_CHOICES && status < HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
         List<CompletableFuture<?>> settlements = new ArrayList<>();

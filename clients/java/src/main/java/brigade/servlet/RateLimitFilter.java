@@ -9,6 +9,7 @@ import brigade.Outcome;
 import brigade.Request;
 import brigade.RequestException;
 import brigade.Running;
+import brigade.Visit;
 import jakarta.servlet.DispatcherType;
 import jakarta.servlet.Filter;
 import jakarta.servlet.FilterChain;
@@ -26,6 +27,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
+import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 
 /** Asks all its limits together before each request. Either all admit it, or none is charged. Each setting returns a changed copy. */
@@ -33,6 +35,8 @@ public final class RateLimitFilter implements Filter {
     /** The reason of a refusal by the node's ceiling: this server is full, not the visitor's quota. */
     static final String SERVER_BUSY = "server_busy";
 
+    private static final String POOL_BUSY = "pool_busy";
+    private static final String VISIT = Visit.class.getName(); // of a request's attribute
     private static final int TOO_MANY_REQUESTS = 429;
     private static final int HASHED_FROM = 64 << 10; // a longer key is sent as its hash
     private static final int KEYS_MAX = 200 << 10; // bytes of all keys, so that they fit into one command
@@ -52,22 +56,24 @@ public final class RateLimitFilter implements Filter {
     private final boolean serverless;
     private final Function<HttpServletRequest, String> route;
     private final boolean isForRoute;
+    private final Function<HttpServletRequest, String> customer;
     private final String heldName = Held.class.getName() + System.identityHashCode(this); // of a request's attribute
     private final Freeing freeing = new Freeing();
     private final Preflights preflights = new Preflights();
     private final MissingKeys missingKeys = new MissingKeys();
     private final AtomicBoolean toldOfSockets = new AtomicBoolean();
     private final AtomicLong saidAt = new AtomicLong(System.nanoTime() - SAID_AGAIN_AFTER);
+    private volatile IntSupplier threadless;
 
     public RateLimitFilter(Client client, List<Limit> limits) {
-        this(client, List.copyOf(limits), request -> false, true, Refusal.PLAIN, false, request -> null, false);
+        this(client, List.copyOf(limits), request -> false, true, Refusal.PLAIN, false, request -> null, false, request -> null);
         if (limits.isEmpty()) {
             throw new IllegalArgumentException("expected at least one limit");
         }
     }
 
     private RateLimitFilter(Client client, List<Limit> limits, Predicate<HttpServletRequest> skips, boolean headers, Refusal refusal,
-            boolean serverless, Function<HttpServletRequest, String> route, boolean isForRoute) {
+            boolean serverless, Function<HttpServletRequest, String> route, boolean isForRoute, Function<HttpServletRequest, String> customer) {
         this.client = client;
         this.limits = limits;
         this.skips = skips;
@@ -76,6 +82,7 @@ public final class RateLimitFilter implements Filter {
         this.serverless = serverless || System.getenv("AWS_LAMBDA_FUNCTION_NAME") != null;
         this.route = route;
         this.isForRoute = isForRoute;
+        this.customer = customer;
     }
 
     /** Adds what is not limited: paths within the application, such as /health or one that ends in an asterisk, and methods. */
@@ -84,32 +91,37 @@ public final class RateLimitFilter implements Filter {
     }
 
     public RateLimitFilter skip(Predicate<HttpServletRequest> rule) {
-        return new RateLimitFilter(client, limits, skips.or(rule), headers, refusal, serverless, route, isForRoute);
+        return new RateLimitFilter(client, limits, skips.or(rule), headers, refusal, serverless, route, isForRoute, customer);
     }
 
     /** Whether responses have RateLimit and RateLimit-Policy. */
     public RateLimitFilter headers(boolean value) {
-        return new RateLimitFilter(client, limits, skips, value, refusal, serverless, route, isForRoute);
+        return new RateLimitFilter(client, limits, skips, value, refusal, serverless, route, isForRoute, customer);
     }
 
     public RateLimitFilter refusal(Refusal value) {
-        return new RateLimitFilter(client, limits, skips, headers, value, serverless, route, isForRoute);
+        return new RateLimitFilter(client, limits, skips, headers, value, serverless, route, isForRoute, customer);
     }
 
     /** Whether the process may be frozen once it has answered, so that a request waits for its settlements. Always so in AWS Lambda. */
     public RateLimitFilter serverless(boolean value) {
-        return new RateLimitFilter(client, limits, skips, headers, refusal, value, route, isForRoute);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, value, route, isForRoute, customer);
     }
 
     /** Names the kind of a request for a ceiling, such as {@code GET /users/{id}}. If it returns null, that is guessed from the path. */
     public RateLimitFilter route(Function<HttpServletRequest, String> value) {
-        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, value, isForRoute);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, value, isForRoute, customer);
+    }
+
+    /** Names those among whom a gate shares its places. If it returns null, the customer is the visitor's address. */
+    public RateLimitFilter customer(Function<HttpServletRequest, String> value) {
+        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, isForRoute, value);
     }
 
     /** Makes it the limit of the routes for which it is registered: the quotas of earlier filters do not bill a request that it refuses. */
     public RateLimitFilter forRoute() {
         hasRouteLimits = true;
-        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, true);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, true, customer);
     }
 
     /** Tells a request's real cost to a limit that reserves or has slots. A cost below 0 or above 1e12 is ignored. */
@@ -129,11 +141,36 @@ public final class RateLimitFilter implements Filter {
                 isWanted |= client.wantsArrival(limit.name());
             }
             guard(limits, Preflights.isOne(request), isWanted ? Arrivals.of(request, route, serverless) : null, request, response, chain);
-        } else if (anyRequest.getDispatcherType() == DispatcherType.ASYNC && anyRequest.getAttribute(heldName) instanceof Held held) {
-            held.resume(anyRequest, anyResponse, chain);
+        } else if (anyRequest.getDispatcherType() == DispatcherType.ASYNC) {
+            FilterChain rest = gated(chain, (Visit) anyRequest.getAttribute(VISIT));
+            if (anyRequest.getAttribute(heldName) instanceof Held held) {
+                held.resume(anyRequest, anyResponse, rest);
+            } else {
+                rest.doFilter(anyRequest, anyResponse);
+            }
         } else {
             chain.doFilter(anyRequest, anyResponse);
         }
+    }
+
+    /** A request has one visit, however many filters it passes. */
+    private Visit visitOf(HttpServletRequest request, List<Request> requests) {
+        if (threadless == null) {
+            threadless = ServerThreads.queueOf(request);
+        }
+        Visit visit = request.getAttribute(VISIT) instanceof Visit earlier ? earlier : new Visit(Arrivals.visitorOf(request), threadless);
+        request.setAttribute(VISIT, visit);
+        String priority = "";
+        for (Request one : requests) {
+            priority = priority.isEmpty() ? one.priority() : priority;
+        }
+        visit.describe(customer.apply(request), priority);
+        return visit;
+    }
+
+    private FilterChain gated(FilterChain chain, Visit visit) {
+        return visit == null ? chain : (in, out) -> new GatedResponse((HttpServletResponse) out, visit, (response, limit) ->
+                answer((HttpServletRequest) in, response, new Decisions(true, false, 1000, limit, POOL_BUSY, List.of(), Map.of()))).run(in, chain);
     }
 
     private void guard(List<Limit> asked, boolean exemptsKeyless, Arrival arrival, HttpServletRequest request, HttpServletResponse response,
@@ -151,6 +188,7 @@ public final class RateLimitFilter implements Filter {
                 requests.add(limit.requestFor(request, key));
             }
         }
+        Visit visit = Visit.isWanted() ? visitOf(request, requests) : null;
         long begun = System.nanoTime();
         Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(requests, arrival);
         missingKeys.note(requests, decisions);
@@ -174,12 +212,12 @@ public final class RateLimitFilter implements Filter {
         if (isLocal) {
             running.forEach(one -> one.getValue().backdate(Duration.ofNanos(System.nanoTime() - begun)));
         }
-        Ending ending = Ending.attach(request, response, running, client, freeing, serverless);
+        Ending ending = Ending.attach(request, response, running, client, freeing, serverless, visit);
         running.forEach(one -> one.getValue().keepSlot(one.getKey()));
         FilterChain rest = exempt.isEmpty() ? chain
                 : (in, out) -> tryOut(exempt, arrival, (HttpServletRequest) in, (HttpServletResponse) out, chain);
         boolean holds = serverless && decisions.results().stream().anyMatch(one -> one.reservation() != null || one.call() != null || !one.decided());
-        serve(request, response, rest, ending, holds);
+        serve(request, response, gated(rest, visit), ending, holds);
     }
 
     private void serve(HttpServletRequest request, HttpServletResponse response, FilterChain rest, Ending ending, boolean holds)
@@ -286,10 +324,19 @@ public final class RateLimitFilter implements Filter {
             if (isForbiddenKey || e.getMessage().startsWith("the PRIORITY is none")) {
                 return NEVER;
             }
-            // Its reports wait for its end if a route may refuse it.
-            List<Request> served = requests.stream().map(one -> one.reserve(one.reserve() || hasRouteLimits)).toList();
+            // Its reports wait for its end if a route or a gate may refuse it.
+            List<Request> served = requests.stream().map(one -> one.reserve(one.reserve() || mayRefund())).toList();
             return client.undecidedAll(served);
         }
+    }
+
+    private static boolean mayRefund() {
+        return hasRouteLimits || Visit.isWanted();
+    }
+
+    /** Whether this server is full, not the visitor's quota. */
+    static boolean isBusy(String reason) {
+        return SERVER_BUSY.equals(reason) || POOL_BUSY.equals(reason);
     }
 
     /** Asks again after `no_slot` if a settlement for that key was under way. */
@@ -297,7 +344,7 @@ public final class RateLimitFilter implements Filter {
         long ends = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(client.options().timeoutMs());
         for (int asks = 1;; asks++) {
             long asked = System.nanoTime();
-            Decisions decisions = hasRouteLimits ? client.acquireRefundable(requests, arrival) : client.acquireArrived(requests, arrival);
+            Decisions decisions = mayRefund() ? client.acquireRefundable(requests, arrival) : client.acquireArrived(requests, arrival);
             if (asks == ASKS_MAX || !"no_slot".equals(decisions.reason())
                     || requests.stream().noneMatch(one -> one.limit().equals(decisions.refusedBy()) && freeing.hasFreed(one, asked, ends))) {
                 return decisions;
@@ -309,10 +356,13 @@ public final class RateLimitFilter implements Filter {
         if (isForRoute) {
             Ending.refund(request);
         }
-        if (response.isCommitted()) { // a filter before this one has answered
-            return;
+        if (!response.isCommitted()) { // or a filter before this one has answered
+            answer(request, response, decisions);
         }
-        boolean isLimited = (decisions.decided() || decisions.reason() != null) && !SERVER_BUSY.equals(decisions.reason());
+    }
+
+    private void answer(HttpServletRequest request, HttpServletResponse response, Decisions decisions) throws IOException {
+        boolean isLimited = (decisions.decided() || decisions.reason() != null) && !isBusy(decisions.reason());
         response.setStatus(isLimited ? TOO_MANY_REQUESTS : HttpServletResponse.SC_SERVICE_UNAVAILABLE);
         if (decisions.retryAfterMs() >= 0) {
             response.setHeader("Retry-After", Long.toString(Math.max(1, (decisions.retryAfterMs() + 999) / 1000)));

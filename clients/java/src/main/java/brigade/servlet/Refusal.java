@@ -10,7 +10,7 @@ import java.io.IOException;
 public interface Refusal {
     Refusal PLAIN = (request, response, decisions) -> {
         response.setContentType("text/plain; charset=utf-8");
-        String refused = RateLimitFilter.SERVER_BUSY.equals(decisions.reason()) ? "server busy\n" : "too many requests\n";
+        String refused = RateLimitFilter.isBusy(decisions.reason()) ? "server busy\n" : "too many requests\n";
         response.getWriter().write(decisions.decided() || decisions.reason() != null ? refused : "no decision\n"); // a local rate gives a reason
     };
 

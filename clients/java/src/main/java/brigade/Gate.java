@@ -1,0 +1,145 @@
+package brigade;
+
+import java.util.List;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.IntSupplier;
+
+/**
+ * A number of places before something scarce (protocol 16.8). A free one goes first to work that has begun, then to the higher class,
+ * then to the customer with least. It works while no node does. All threads may share it.
+ */
+public final class Gate {
+    static final long NO_TIMEOUT = Background.ofMillis(Long.MAX_VALUE);
+
+    private static final int NAME_MAX = 64;
+    // How long requests may queue for a thread before waiters give up theirs. A ceiling refuses one that has queued for 0.7 s.
+    private static final long THREADS_LACK = 300 * Background.MILLISECOND;
+    private static final long LOOKS_AFTER = 25 * Background.MILLISECOND;
+    private static final PoolQueue.Visit JOB = new PoolQueue.Visit("", 0, true);
+    private static final Lock LOCK = new ReentrantLock(); // for all gates, since a place at one begins a request at the others
+
+    /** Closing gives it back, in any thread. A second time does nothing. */
+    public interface Place extends AutoCloseable {
+        @Override
+        void close();
+    }
+
+    private final String name;
+    private final PoolQueue queue;
+    private final GateReports reports;
+    private boolean watchesThreads;
+
+    Gate(Cluster cluster, List<String> limits, int size, String name) {
+        if (limits.isEmpty() || limits.contains("") || size < 1 || name.isEmpty() || Words.of(name).length() > NAME_MAX) {
+            throw new IllegalArgumentException("expected a limit, at least one place, and a name of 1 to 64 bytes");
+        }
+        this.name = name;
+        queue = new PoolQueue(size, PoolQueue.WAIT, PoolQueue.WAITERS_MAX);
+        reports = new GateReports(cluster, name, limits);
+        Visit.setWanted();
+    }
+
+    /**
+     * Waits for a place. Work that has begun waits without a bound. An interrupt ends the wait, stays set, and throws a
+     * CancellationException.
+     *
+     * @throws PoolBusyException if this thread's request is refused
+     */
+    public Place enter() {
+        return enter(NO_TIMEOUT);
+    }
+
+    /** Returns null if work that cannot be refused has no place within the timeout. */
+    Place enter(long timeout) {
+        Visit visit = Visit.current();
+        LOCK.lock();
+        try {
+            long joined = Background.now();
+            boolean isFirst = visit != null && !visit.hasBegun();
+            Condition woken = LOCK.newCondition();
+            GateReports.Terms terms = reports.terms();
+            queue.setWait(terms.patience());
+            PoolQueue.Ticket ticket = queue.join(visit == null ? JOB : visit.under(terms), woken::signal, joined);
+            if (ticket.state() == PoolQueue.State.WAITING) {
+                reports.add(0, 0, 0);
+                if (isFirst && !watchesThreads) {
+                    watchThreads(visit.threadless(), joined);
+                }
+                if (!await(ticket, woken, joined + timeout)) {
+                    return null;
+                }
+            }
+            return conclude(ticket, visit, isFirst, Background.now() - joined);
+        } finally {
+            LOCK.unlock();
+        }
+    }
+
+    /** Returns whether the ticket was admitted or refused. Otherwise it has left. */
+    private boolean await(PoolQueue.Ticket ticket, Condition woken, long ends) {
+        long due = Math.min(ticket.until(), ends);
+        try {
+            for (long now = Background.now(); ticket.state() == PoolQueue.State.WAITING; now = Background.now()) {
+                if (now >= due && !reports.terms().shadow()) {
+                    ticket.refuse();
+                }
+                if (ticket.state() != PoolQueue.State.WAITING) {
+                    break;
+                }
+                if (now >= ends) {
+                    ticket.leave();
+                    return false;
+                }
+                woken.awaitNanos((now < due ? due : ends) - now);
+            }
+            return true;
+        } catch (InterruptedException e) {
+            ticket.leave();
+            Thread.currentThread().interrupt();
+            throw new CancellationException("brigade: interrupted at the gate " + name);
+        }
+    }
+
+    private Place conclude(PoolQueue.Ticket ticket, Visit visit, boolean isFirst, long waited) {
+        GateReports.Terms terms = reports.terms();
+        boolean isAdmitted = ticket.state() == PoolQueue.State.ADMITTED;
+        boolean countsAsRefused = !isAdmitted || terms.shadow() && isFirst && waited > terms.patience();
+        reports.add(countsAsRefused ? 0 : 1, countsAsRefused ? 1 : 0, waited);
+        if (visit != null) {
+            visit.setRefusedBy(isAdmitted ? null : terms.limit());
+        }
+        if (!isAdmitted) {
+            throw new PoolBusyException(name);
+        }
+        return () -> locked(ticket::leave);
+    }
+
+    /** Waiters hold threads. Once the server has lacked threads for a while, the last in line gives one up for each request that needs one. */
+    private void watchThreads(IntSupplier threadless, long hadEnoughAt) {
+        watchesThreads = queue.canRefuse();
+        if (watchesThreads) {
+            Background.after(LOOKS_AFTER, () -> {
+                int needed = threadless.getAsInt();
+                long now = Background.now();
+                locked(() -> {
+                    for (int i = 0; i < needed && now - hadEnoughAt >= THREADS_LACK && !reports.terms().shadow(); i++) {
+                        queue.refuseLast();
+                    }
+                    watchThreads(threadless, needed > 0 ? hadEnoughAt : now);
+                });
+            });
+        }
+    }
+
+    private static void locked(Runnable work) {
+        LOCK.lock();
+        try {
+            work.run();
+        } finally {
+            LOCK.unlock();
+        }
+    }
+}

@@ -1,0 +1,204 @@
+package brigade;
+
+import java.io.PrintWriter;
+import java.lang.ref.WeakReference;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.SQLFeatureNotSupportedException;
+import java.sql.SQLTransientConnectionException;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.WeakHashMap;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.logging.Logger;
+import javax.sql.DataSource;
+
+/** A pool whose connections each hold a place at its gate. */
+final class GuardedPool implements DataSource, AutoCloseable {
+    private static final String REJECTED = "08004"; // an SQL state
+    private static final long SWEPT_AFTER = 250 * Background.MILLISECOND;
+    private static final Map<DataSource, Gate> GATES = Collections.synchronizedMap(new WeakHashMap<>());
+
+    private interface Checkout {
+        Connection run() throws SQLException;
+    }
+
+    private final DataSource pool;
+    private final Gate gate;
+    private final long timeout;
+    private final Set<Loan> loans = ConcurrentHashMap.newKeySet();
+    private final AtomicBoolean isSweepDue = new AtomicBoolean();
+
+    private GuardedPool(DataSource pool, Gate gate, long timeout) {
+        this.pool = pool;
+        this.gate = gate;
+        this.timeout = timeout;
+    }
+
+    /** A pool has one gate, however often it is guarded. */
+    static DataSource of(Cluster cluster, List<String> limits, DataSource pool, OptionalInt stated) {
+        if (isGuarded(pool)) {
+            return pool;
+        }
+        PoolBounds bounds = PoolBounds.of(pool);
+        if (stated.isEmpty() && bounds.size() < 1) {
+            throw new IllegalArgumentException(pool.getClass().getName() + " is no pool with a known bound: give Client.guard a size, "
+                    + "or use a bare gate, from Client.gate");
+        }
+        Gate gate = GATES.computeIfAbsent(pool, unguarded -> new Gate(cluster, limits, stated.orElse(bounds.size()), cluster.nextPoolName()));
+        return new GuardedPool(pool, gate, bounds.timeout());
+    }
+
+    private static boolean isGuarded(DataSource pool) {
+        try {
+            return pool.isWrapperFor(GuardedPool.class);
+        } catch (SQLException cannotTell) {
+            return false;
+        }
+    }
+
+    @Override
+    public Connection getConnection() throws SQLException {
+        return lend(pool::getConnection);
+    }
+
+    @Override
+    public Connection getConnection(String user, String password) throws SQLException {
+        return lend(() -> pool.getConnection(user, password));
+    }
+
+    private Connection lend(Checkout checkout) throws SQLException {
+        Gate.Place place = enter();
+        try {
+            Loan loan = new Loan(checkout.run(), place);
+            Connection lent = (Connection) Proxy.newProxyInstance(GuardedPool.class.getClassLoader(), new Class<?>[] {Connection.class}, loan::call);
+            loan.lent = new WeakReference<>(lent);
+            loans.add(loan);
+            sweepSoon();
+            return lent;
+        } catch (Throwable e) {
+            place.close();
+            throw e;
+        }
+    }
+
+    private Gate.Place enter() throws SQLException {
+        try {
+            Gate.Place place = gate.enter(timeout);
+            if (place == null) {
+                throw new SQLTransientConnectionException("brigade: no connection within " + timeout / Background.MILLISECOND + " ms");
+            }
+            return place;
+        } catch (PoolBusyException e) {
+            throw new SQLTransientConnectionException(e.getMessage(), REJECTED, e);
+        } catch (CancellationException e) {
+            throw new SQLException(e.getMessage(), e);
+        }
+    }
+
+    /** Finds the connections that were forgotten, taken back by the pool, or closed through a statement. A driver may block. */
+    private void sweepSoon() {
+        if (!loans.isEmpty() && isSweepDue.compareAndSet(false, true)) {
+            Background.after(SWEPT_AFTER, () -> Background.THREADS.execute(() -> {
+                loans.stream().filter(Loan::isOver).forEach(Loan::end);
+                isSweepDue.set(false);
+                sweepSoon();
+            }));
+        }
+    }
+
+    private final class Loan {
+        private final Connection real;
+        private final Gate.Place place;
+        private WeakReference<Connection> lent;
+
+        Loan(Connection real, Gate.Place place) {
+            this.real = real;
+            this.place = place;
+        }
+
+        Object call(Object proxy, Method method, Object[] arguments) throws Throwable {
+            String name = method.getName();
+            if (name.equals("equals")) {
+                return proxy == arguments[0];
+            }
+            try {
+                return method.invoke(real, arguments);
+            } catch (InvocationTargetException e) {
+                throw e.getCause();
+            } finally {
+                if (name.equals("close") || name.equals("abort")) {
+                    end();
+                }
+            }
+        }
+
+        boolean isOver() {
+            try {
+                return lent.get() == null || real.isClosed();
+            } catch (SQLException | RuntimeException broken) {
+                return true;
+            }
+        }
+
+        void end() {
+            loans.remove(this);
+            place.close();
+        }
+    }
+
+    /** Spring closes a bean of this class at its end, as it would close the pool. */
+    @Override
+    public void close() throws SQLException {
+        try {
+            pool.getClass().getMethod("close").invoke(pool);
+        } catch (InvocationTargetException e) {
+            throw new SQLException(e.getCause());
+        } catch (ReflectiveOperationException cannotBeClosed) {
+            return;
+        }
+    }
+
+    @Override
+    public <T> T unwrap(Class<T> type) throws SQLException {
+        return type.isInstance(this) ? type.cast(this) : type.isInstance(pool) ? type.cast(pool) : pool.unwrap(type);
+    }
+
+    @Override
+    public boolean isWrapperFor(Class<?> type) throws SQLException {
+        return type.isInstance(this) || type.isInstance(pool) || pool.isWrapperFor(type);
+    }
+
+    @Override
+    public PrintWriter getLogWriter() throws SQLException {
+        return pool.getLogWriter();
+    }
+
+    @Override
+    public void setLogWriter(PrintWriter writer) throws SQLException {
+        pool.setLogWriter(writer);
+    }
+
+    @Override
+    public int getLoginTimeout() throws SQLException {
+        return pool.getLoginTimeout();
+    }
+
+    @Override
+    public void setLoginTimeout(int seconds) throws SQLException {
+        pool.setLoginTimeout(seconds);
+    }
+
+    @Override
+    public Logger getParentLogger() throws SQLFeatureNotSupportedException {
+        return pool.getParentLogger();
+    }
+}

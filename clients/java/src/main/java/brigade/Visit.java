@@ -1,0 +1,80 @@
+package brigade;
+
+import java.util.function.IntSupplier;
+
+/** What a middleware tells gates about one request, and learns from them. Work in a thread that has none is never refused. */
+public final class Visit {
+    private static final int CUSTOMER_MAX = 128; // characters; a longer one is kept as its hash
+    private static final ThreadLocal<Visit> CURRENT = new ThreadLocal<>();
+    private static volatile boolean isWanted;
+
+    private final IntSupplier threadless;
+    private volatile String customer;
+    private volatile String priority = "";
+    private volatile String refusedBy;
+    private PoolQueue.Visit queued; // from its first checkout on, under the gates' lock
+
+    /**
+     * Describes a request.
+     *
+     * @param visitor as for {@link Arrival}; it is the customer until {@link #describe} names another
+     * @param threadless tells how many requests wait for a thread of the server
+     */
+    public Visit(String visitor, IntSupplier threadless) {
+        this.customer = Arrival.lastAddress(visitor);
+        this.threadless = threadless;
+    }
+
+    /** Whether the program has a gate. */
+    public static boolean isWanted() {
+        return isWanted;
+    }
+
+    /** Makes this thread work for that request, or with null for none. Returns the one for which it has worked so far. */
+    public static Visit bind(Visit visit) {
+        Visit before = CURRENT.get();
+        CURRENT.set(visit);
+        return before;
+    }
+
+    /** Counts until the first checkout. A customer that is null or empty changes nothing, and the first class stays. */
+    public void describe(String who, String itsPriority) {
+        if (who != null && !who.isEmpty()) {
+            customer = who.length() <= CUSTOMER_MAX ? who : Words.hash(Words.of(who));
+        }
+        priority = priority.isEmpty() ? itsPriority : priority;
+    }
+
+    /** The limit of the gate that has refused it. Null if none has, or it has got a place since. */
+    public String refusedBy() {
+        return refusedBy;
+    }
+
+    static void setWanted() {
+        isWanted = true;
+    }
+
+    static Visit current() {
+        return CURRENT.get();
+    }
+
+    IntSupplier threadless() {
+        return threadless;
+    }
+
+    boolean hasBegun() {
+        return queued != null && queued.hasBegun();
+    }
+
+    /** As which it joins a gate with these terms. */
+    PoolQueue.Visit under(GateReports.Terms terms) {
+        if (queued == null || terms.shadow() && !queued.hasBegun()) {
+            queued = new PoolQueue.Visit(customer, terms.rankOf(priority), terms.shadow());
+        }
+        return queued;
+    }
+
+    void setRefusedBy(String limit) {
+        refusedBy = limit;
+    }
+}
