@@ -65,4 +65,4 @@ function guessed(url = '') {
   return url.split('?', 1)[0].split('/', 4).map((segment) => (segment.length > SEGMENT_MAX || /\d/.test(segment) ? '*' : segment)).join('/');
 }
 
-module.exports = {ARRIVAL, arrivalOf, routeOf, waitOf};
+module.exports = {ARRIVAL, arrivalOf, routeOf, visitorOf, waitOf};

@@ -33,7 +33,8 @@ export interface Decision<Source = never> {
   /** Only for a middleware: a ceiling wants to know when the response begins. */
   route?: string;
   reserved?: number;
-  reason?: 'empty' | 'blocked' | 'banned' | 'too_costly' | 'no_slot' | 'too_many_keys' | 'queue_full' | 'unavailable' | 'server_busy' | 'paused';
+  reason?: 'empty' | 'blocked' | 'banned' | 'too_costly' | 'no_slot' | 'too_many_keys' | 'queue_full' | 'unavailable' | 'server_busy' | 'paused'
+    | 'pool_busy';
 }
 
 export interface Decisions<Source = never> {
@@ -92,6 +93,15 @@ export class RefusedError extends Error {
   decision: Decision;
 }
 
+/** A gate has refused the request. Its middleware answers 503 in place of a failure. */
+export class PoolBusy extends Error {}
+
+export interface Gate {
+  /** Resolves to the function that gives the place back, or rejects with PoolBusy. */
+  enter(): Promise<() => void>;
+  run<T>(work: () => T | Promise<T>): Promise<T>;
+}
+
 export class RequestError extends Error {
   code: string;
 }
@@ -115,6 +125,7 @@ export class Client<Rate extends string = never> {
   call<T>(limit: string, work: (call: Call<SourceOf<Rate>>) => T | Promise<T>): Promise<T>;
   call<T>(limit: string, options: Asked & Asking & {waitMs?: number; reserve?: boolean},
     work: (call: Call<SourceOf<Rate>>) => T | Promise<T>): Promise<T>;
+  gate(limit: string, size: number, options?: {name?: string}): Gate;
   begin(limit: string, decision: Decision<'client'>, begun?: number):
     (((outcome: Outcome, cost?: number) => Promise<void>) & {firstByte?: (outcome: Outcome) => void}) | undefined;
   undecided(): Decision<SourceOf<Rate>>;

@@ -15,6 +15,7 @@ const {Limits} = require('./limits');
 const {LocalRates} = require('./local_rates');
 const {PROBING_MS} = require('./outage');
 const {SHIPPED, asDecisions} = require('./own_acquire');
+const {PoolBusy, PoolGate} = require('./pool_gate');
 const {Rejections} = require('./rejections');
 const {Renewal} = require('./renewals');
 const {Reports} = require('./reports');
@@ -209,6 +210,12 @@ class Client {
     });
   }
 
+  // A gate with `size` places, before anything that only so many requests can use at once. The limit supplies its terms, and shows
+  // its waits and refusals under `name`.
+  gate(limit, size, {name = 'gate'} = {}) {
+    return new PoolGate([limit].flat(), size, name, (words) => this.#report(this.#inOrder(performance.now(), undefined, false)[0].address, words));
+  }
+
   // For a middleware: returns a function to call with the outcome when the admitted request ends, or undefined if the limit
   // need not know. That function never rejects. `begun`: the time of the admission, by performance.now().
   // If the decision has a `route`, the function has a method `firstByte`, to call with the outcome when the response begins.
@@ -268,11 +275,12 @@ class Client {
   }
 
   // To the node that has admitted the requests. What has not reached it goes to another, which must not take it as its own.
-  // An error means that the limit has changed.
+  // Resolves to the answer, if there is one. An error means that the limit has changed.
   #report(address, words) {
     const rank = (node) => (node.address === address ? -1 : node.failedUntil);
     const [giver, other] = [...this.nodes].sort((a, b) => rank(a) - rank(b));
-    this.#ask(other ? [giver, other.remote] : [giver], {words, timeoutMs: SETTLING_MS, once: true, hasAges: true}).catch(() => {});
+    return this.#ask(other ? [giver, other.remote] : [giver], {words, timeoutMs: SETTLING_MS, once: true, isReport: true})
+      .then((found) => found?.answer, () => undefined);
   }
 
   // `request`: `words`, and `timeoutMs` for all nodes that are asked. A decision has `limit`, `key` and perhaps `waitMs`.
@@ -406,7 +414,7 @@ class Client {
       } else if (!(answer instanceof Failure)) {
         this.counts.failovers += rejections.overrule();
         // A node that takes a report may still be too slow to decide.
-        if (request.words[0] !== 'BRIGADE.REPORT') node.noteDecision();
+        if (!request.isReport) node.noteDecision();
         return {node, answer, attempt};
       } else if (attempt && node.learnRelease(attempt, answer)) {
         budget.left = Math.max(budget.left, Math.min(left, request.timeoutMs)); // a wait goes on meanwhile
@@ -452,7 +460,7 @@ class Client {
       budget.left -= Math.min(performance.now() - begun, answer.sent === false ? greeting : Infinity);
       return answer;
     }
-    const bytes = request.hasAges ? () => encode(words) : encode(words); // may throw: then no connection waits for an answer
+    const bytes = request.isReport ? () => encode(words) : encode(words); // may throw: then no connection waits for an answer
     let connection = choose();
     const {isIdle} = connection;
     // After a rejected token, the node would decide the request as an anonymous one.
@@ -573,4 +581,4 @@ function shuffled(nodes) {
 
 SHIPPED.add(Client.prototype.acquire).add(Client.prototype.acquireAll);
 
-module.exports = {Client, RefusedError, RequestError, addressKey};
+module.exports = {Client, PoolBusy, RefusedError, RequestError, addressKey};

@@ -2,6 +2,7 @@
 // Middleware for Express. middleware.d.ts explains its options.
 //   app.use(rateLimit({client, limit: 'web', key: (req) => addressKey(req.ip)}));
 const {Gate, RouteGate} = require('./gate');
+const {proceed} = require('./guests');
 
 function rateLimit(options) {
   return middlewareOf(new Gate(options));
@@ -25,7 +26,7 @@ function middlewareOf(gate) {
     } finally {
       held?.resume();
     }
-    return next();
+    return proceed(res, next);
   };
 }
 

@@ -2,6 +2,7 @@
 // A hook for Fastify. middleware.d.ts explains its options.
 //   app.addHook('onRequest', rateLimit({client, limit: 'web', key: (request) => addressKey(request.ip)}));
 const {Gate, RouteGate} = require('./gate');
+const {proceed} = require('./guests');
 
 /** @param {import('./middleware').Options} options */
 function rateLimit(options) {
@@ -21,7 +22,7 @@ function hookOf(gate) {
       reply.headers(headers);
       if (refusal && !reply.sent && !reply.raw.headersSent) reply.code(refusal.status).type(refusal.type).send(refusal.body);
       return !refusal && !isOver;
-    }).then((passes) => passes && done(), done);
+    }).then((passes) => passes && proceed(reply.raw, done), done);
   };
 }
 

@@ -1,12 +1,14 @@
 'use strict';
 // What the middlewares of all frameworks do with a request and its decision.
-const {ARRIVAL, arrivalOf, routeOf, waitOf} = require('./arrivals');
+const {ARRIVAL, arrivalOf, routeOf, visitorOf, waitOf} = require('./arrivals');
 const {BUSY} = require('./calls');
-const {RequestError} = require('./client');
+const {RequestError, addressKey} = require('./client');
 const {isSkipped} = require('./exemptions');
 const {Freeing} = require('./freeing');
-const {forbidsKey, keyWord} = require('./keys');
+const {Guest, guests} = require('./guests');
+const {forbidsKey, keyName, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
+const {guardPool} = require('./pg_pools');
 const {Preflights, isPreflight} = require('./preflights');
 const {Renewal} = require('./renewals');
 const {isMadeUp, watchHead, watchResponse} = require('./responses');
@@ -25,6 +27,7 @@ const COST_MAX = 1e12;
 const KEYS_MAX = 200 * 1024; // bytes of all keys, so that they fit into one command
 const PRIORITY_MAX = 128;
 const ASKS_MAX = 4; // for a request whose key keeps getting slots back
+const POOL_BUSY = 'pool_busy'; // the reason of a refusal at the gate before a pool
 /** @type {Decisions} */
 const NEVER = {decided: true, admitted: false, retryAfterMs: -2, refusedBy: null, reason: null, results: [], headers: {}};
 
@@ -39,6 +42,7 @@ class Gate {
   #graceMs;
   #serverless;
   #route;
+  #customer;
   /** @type {Set<string | null>} limits that may have a ceiling */
   #adaptive = new Set();
   /** @type {Set<string>} limits that were asked without a key */
@@ -51,7 +55,8 @@ class Gate {
   #warning = new RareWarning();
 
   /** @param {import('./middleware').Options} options */
-  constructor({client, limit, key, limits, skip = [], headers = true, refusal, graceMs = 2000, serverless = false, route, ...others}) {
+  constructor({client, limit, key, limits, skip = [], headers = true, refusal, graceMs = 2000, serverless = false, route,
+    pools = [], customer, ...others}) {
     if ((limit === undefined) === !limits?.length || (limits && key)) {
       throw new TypeError('brigade: expected either limit and key, or limits');
     }
@@ -62,12 +67,15 @@ class Gate {
     this.#headers = headers;
     this.#refusal = refusal;
     this.#route = route;
+    this.#customer = customer;
     this.#graceMs = graceMs;
     this.#serverless = serverless || Boolean(process.env.AWS_LAMBDA_FUNCTION_NAME);
     this.#names = this.#limits.map(({name}) => name).join(', ');
     this.#warnings = new Warnings(`rateLimit (${this.#names})`);
     this.#warnings.ignored(others);
     this.#preflights = new Preflights(this.#warnings);
+    const names = /** @type {any} */ (this.#limits.map(({name}) => name));
+    [pools].flat().forEach((pool, i) => guardPool(pool, (size) => client.gate(names, size, {name: i === 0 ? 'pool' : `pool${i + 1}`})));
   }
 
   /**
@@ -142,6 +150,7 @@ class Gate {
     for (const one of routeLimits.exist ? wanted : []) {
       if (!one.reserve && (this.#quotas.has(one.limit) ?? !this.#adaptive.has(one.limit))) Object.assign(one, {reserve: true, [REFUNDABLE]: true});
     }
+    if (guests.areWanted && raw?.req) await this.#introduce(wanted, request, raw);
     const asked = performance.now();
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
     if (decisions.admitted && wasOpen && raw?.writableEnded) return this.#callOff(counting, decisions);
@@ -162,7 +171,7 @@ class Gate {
       decisions.results.forEach(({wantsReport}, i) => wantsReport && this.#adaptive.add(counting[i].name));
       // The refusal of a later limiter is no outcome.
       const outcomeOf = (/** @type {import('./calls').Outcome} */ seen) =>
-        (routeLimits.refused.has(raw) || response.getHeader?.('Brigade-Reason') === BUSY ? 'ignore' : seen);
+        (isRefusedLater(raw) || response.getHeader?.('Brigade-Reason') === BUSY ? 'ignore' : seen);
       if (ends.some((end) => end?.firstByte)) {
         watchHead(raw, this.#client.overloadStatuses, (seen) => ends.forEach((end) => end?.firstByte?.(outcomeOf(seen))));
       }
@@ -173,16 +182,43 @@ class Gate {
         end: async (/** @type {import('./calls').Outcome} */ seen) => {
           const outcome = outcomeOf(seen);
           renewals[i]?.end();
-          const cost = routeLimits.refused.has(raw) ? Promise.resolve(0) : this.#used(counting[i], request, response, raw.statusCode);
+          const cost = isRefusedLater(raw) ? Promise.resolve(0) : this.#used(counting[i], request, response, raw.statusCode);
           const settlement = cost.then((used) => end?.(outcome, used));
           if (wanted[i].key && decisions.results[i].reservation) this.#freeing.note(wanted[i], settlement);
           await settlement;
         },
       }));
-      const flush = () => (isLetIn || routeLimits.refused.has(raw)) && this.#client.flush?.();
+      const flush = () => (isLetIn || isRefusedLater(raw)) && this.#client.flush?.();
       watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses, serverless: this.#serverless, flush}, watchers);
     }
     return {headers};
+  }
+
+  /**
+   * Tells the gates before pools about the request. A later middleware may know its customer or its class better.
+   * @param {Wanted} wanted
+   * @param {any} request
+   * @param {import('node:http').ServerResponse} raw
+   */
+  async #introduce(wanted, request, raw) {
+    const guest = guests.byResponse.get(raw) ?? new Guest(raw, (limit) => this.#answerOfPool(request, limit));
+    guest.customer = keyName(keyWord(await this.#customer?.(request) || '')) || guest.customer || addressKey(visitorOf(request));
+    guest.priority = String(wanted.find(({priority}) => priority)?.priority ?? guest.priority);
+  }
+
+  /**
+   * Never rejects: the handler is to get PoolBusy.
+   * @param {any} request
+   * @param {string} refusedBy
+   */
+  async #answerOfPool(request, refusedBy) {
+    /** @type {Decisions} */
+    const decisions = {...NEVER, retryAfterMs: 1000, refusedBy, reason: POOL_BUSY};
+    const {headers, refusal: {status, type, body}} = await this.#refuse(request, decisions, {}).catch((error) => {
+      this.#complain(`\`refusal\` failed: ${error}`);
+      return this.#refuse(request, decisions, {}, () => undefined);
+    });
+    return {status, headers: {...headers, 'Content-Type': type}, body};
   }
 
   /**
@@ -214,16 +250,16 @@ class Gate {
    * @param {any} request
    * @param {Decisions} decisions
    * @param {Record<string, string>} headers
-   * @returns {Promise<Verdict>}
    */
-  async #refuse(request, decisions, headers) {
+  async #refuse(request, decisions, headers, bodyOf = this.#refusal) {
     const {decided, retryAfterMs, refusedBy, reason} = decisions;
     if (retryAfterMs >= 0) headers['Retry-After'] = String(Math.max(1, Math.ceil(retryAfterMs / 1000)));
     if (refusedBy) headers['Brigade-Limit'] = refusedBy;
     if (reason) headers['Brigade-Reason'] = reason;
-    const status = (decided || reason) && reason !== BUSY ? 429 : 503; // a local rate gives a reason without a decision
-    const usual = reason === BUSY ? 'server busy\n' : status === 429 ? 'too many requests\n' : 'no decision\n';
-    const body = (await this.#refusal?.(request, decisions)) ?? usual;
+    const isBusy = reason === BUSY || reason === POOL_BUSY;
+    const status = (decided || reason) && !isBusy ? 429 : 503; // a local rate gives a reason without a decision
+    const usual = isBusy ? 'server busy\n' : status === 429 ? 'too many requests\n' : 'no decision\n';
+    const body = (await bodyOf?.(request, decisions)) ?? usual;
     if (typeof body === 'string' || Buffer.isBuffer(body)) return {headers, refusal: {status, type: 'text/plain; charset=utf-8', body}};
     return {headers, refusal: {status, type: 'application/json', body: JSON.stringify(body)}};
   }
@@ -290,6 +326,14 @@ class RouteGate extends Gate {
     }
     return verdict;
   }
+}
+
+/**
+ * Whether a route's limit has refused the request, or a pool's gate has and the handler could not do without.
+ * @param {import('node:http').ServerResponse} raw
+ */
+function isRefusedLater(raw) {
+  return routeLimits.refused.has(raw) || (guests.byResponse.get(raw)?.isRefused && raw.statusCode >= 400);
 }
 
 /**

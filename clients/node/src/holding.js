@@ -128,10 +128,7 @@ function holdHeaders(res) {
   let thaw;
   res.writeHead = (/** @type {any[]} */ ...parts) => {
     if (!holds || hasBody(res, parts[0])) return writeHead.apply(res, parts);
-    const headers = parts.find((part) => typeof part === 'object') ?? {};
-    const pairs = Array.isArray(headers) ? headers : Object.entries(headers);
-    const flat = Array.isArray(pairs[0]) ? pairs.flat() : pairs;
-    for (let i = 0; i < flat.length; i += 2) res.setHeader(flat[i], flat[i + 1]);
+    setHeaders(res, parts.find((part) => typeof part === 'object') ?? {});
     res.statusCode = parts[0];
     thaw ??= freezeHead(res);
     return res;
@@ -148,9 +145,19 @@ function holdHeaders(res) {
   };
 }
 
+/**
+ * @param {import('node:http').ServerResponse} res
+ * @param {object} headers in any form that writeHead() takes
+ */
+function setHeaders(res, headers) {
+  const pairs = Array.isArray(headers) ? headers : Object.entries(headers);
+  const flat = Array.isArray(pairs[0]) ? pairs.flat() : pairs;
+  for (let i = 0; i < flat.length; i += 2) res.setHeader(flat[i], flat[i + 1]);
+}
+
 /** @param {import('node:http').ServerResponse} res */
 function hasBody(res, status = res.statusCode) {
   return res.req.method !== 'HEAD' && status !== 204 && status !== 304;
 }
 
-module.exports = {holdEnd, keepOpen};
+module.exports = {holdEnd, keepOpen, setHeaders};

@@ -43,13 +43,12 @@ class PoolQueue {
   #waiters = 0;
   #standsSince = 0;
   #free;
-  #waitMs;
   #waitersMax;
 
   /** @param {number} places */
   constructor(places, waitMs = WAIT_MS, waitersMax = WAITERS_MAX) {
     this.#free = places;
-    this.#waitMs = waitMs;
+    this.waitMs = waitMs;
     this.#waitersMax = waitersMax;
   }
 
@@ -65,7 +64,7 @@ class PoolQueue {
     if (visit.hasBegun) {
       this.#begun.add(ticket);
     } else {
-      ticket.until = now + (now - this.#standsSince > this.#waitMs ? this.#waitMs / 3 : this.#waitMs);
+      ticket.until = now + (now - this.#standsSince > this.waitMs ? this.waitMs / 3 : this.waitMs);
       const lines = this.#lines.get(visit.rank) ?? new Map();
       const line = lines.get(visit.customer) ?? new Fifo();
       this.#lines.set(visit.rank, lines.set(visit.customer, line));
@@ -155,4 +154,4 @@ class PoolQueue {
   }
 }
 
-module.exports = {PoolQueue, Visit};
+module.exports = {PoolQueue, Visit, WAIT_MS};

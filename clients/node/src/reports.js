@@ -56,4 +56,4 @@ function ageOf(begun) {
   return {toString: () => String(Math.round((performance.now() - begun) * 1000))};
 }
 
-module.exports = {Reports};
+module.exports = {COLLECTING_MS, Reports};

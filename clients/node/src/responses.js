@@ -1,9 +1,14 @@
 'use strict';
-// Finds out when and how the work for an HTTP response ends.
+// Finds out when and how the work for an HTTP response ends, and replaces a failure.
 const {Socket} = require('node:net');
 const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
 const {outcomeOfStatus} = require('./calls');
-const {holdEnd, keepOpen} = require('./holding');
+const {holdEnd, keepOpen, setHeaders} = require('./holding');
+
+/** @typedef {{status: number, headers: Record<string, string>, body: string | Buffer}} Replacement */
+
+// They describe the handler's body, or a bill that is refunded.
+const REPLACED_HEADERS = ['Content-Encoding', 'Transfer-Encoding', 'ETag', 'RateLimit', 'RateLimit-Policy'];
 
 /**
  * Calls each `end` once. A handler goes on after its visitor has left, so its request ends only when it answers. Some handlers
@@ -83,6 +88,40 @@ function watchHead(res, overloaded, begins) {
 }
 
 /**
+ * Sends the replacement if the handler answers 500 or above while `applies`. The handler's other headers stay.
+ * @param {any} res a ServerResponse
+ * @param {Replacement} replacement
+ * @param {() => boolean} applies
+ */
+function replaceFailure(res, {status, headers, body}, applies) {
+  const {writeHead, write, end} = res;
+  let isReplaced = false;
+  function replaces(ownStatus = res.statusCode, ownHeaders = {}) {
+    if (isReplaced || res.headersSent || ownStatus < 500 || !applies()) return isReplaced;
+    setHeaders(res, ownHeaders);
+    for (const name of REPLACED_HEADERS) res.removeHeader(name);
+    setHeaders(res, {...headers, 'Content-Length': Buffer.byteLength(body)});
+    if (res.req.httpVersionMajor !== 2) res.statusMessage = '';
+    res.statusCode = status;
+    return isReplaced = true;
+  }
+  const callbackIn = (/** @type {any[]} */ parts) => parts.find((part) => typeof part === 'function');
+  let isEnding = false; // over HTTP/2, end() calls write()
+  res.writeHead = (/** @type {any[]} */ ...parts) =>
+    writeHead.apply(res, replaces(parts[0], parts.find((part) => part && typeof part === 'object')) ? [status] : parts);
+  res.write = (/** @type {any[]} */ ...parts) => {
+    if (isEnding || !replaces()) return write.apply(res, parts);
+    if (callbackIn(parts)) setImmediate(callbackIn(parts));
+    return true;
+  };
+  res.end = (/** @type {any[]} */ ...parts) => {
+    if (isEnding || !replaces()) return end.apply(res, parts);
+    isEnding = true;
+    return end.call(res, body, callbackIn(parts));
+  };
+}
+
+/**
  * Whether the server has handed its socket over, as for a WebSocket. Its handler writes to that, and not to the response.
  * @param {any} request
  */
@@ -98,4 +137,4 @@ function isMadeUp(request) {
   return request !== undefined && !(request.socket instanceof Socket) && request.httpVersionMajor !== 2;
 }
 
-module.exports = {isMadeUp, watchHead, watchResponse};
+module.exports = {isMadeUp, replaceFailure, watchHead, watchResponse};

@@ -3,7 +3,7 @@ import express, {Request} from 'express';
 import {rateLimit as libraryLimit} from 'express-rate-limit';
 import fastify, {FastifyRequest} from 'fastify';
 import * as flexible from 'rate-limiter-flexible';
-import {Client, Decision, Options, RefusedError, addressKey} from 'brigade-client';
+import {Client, Decision, Options, PoolBusy, RefusedError, addressKey} from 'brigade-client';
 import {rateLimit, routeLimit} from 'brigade-client/express';
 import {BrigadeStore} from 'brigade-client/express-rate-limit';
 import {rateLimit as hook, routeLimit as routeHook} from 'brigade-client/fastify';
@@ -37,6 +37,11 @@ export async function sources(options: Options, error: unknown): Promise<number[
     // @ts-expect-error: a local rate is one more source
     SOURCES[(await client.acquire('web')).source],
   ];
+}
+
+export function gated(pool: object): Promise<number> {
+  rateLimit({client, limit: 'api', pools: [pool], customer: (request) => request.user.id});
+  return client.gate('api', 10, {name: 'gpu'}).run(async () => 1).catch((error) => (error instanceof PoolBusy ? 0 : -1));
 }
 
 export async function work(signal: AbortSignal): Promise<number> {

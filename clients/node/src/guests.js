@@ -1,0 +1,70 @@
+'use strict';
+// Tells the gates before pools which request a checkout belongs to.
+const {AsyncLocalStorage} = require('node:async_hooks');
+const {replaceFailure} = require('./responses');
+
+/** @typedef {import('./responses').Replacement} Replacement */
+
+const guests = {
+  /** Whether the process has a gate. */
+  areWanted: false,
+  /** @type {WeakMap<import('node:http').ServerResponse, Guest>} */
+  byResponse: new WeakMap(),
+  /** @type {AsyncLocalStorage<Guest | undefined>} */
+  current: new AsyncLocalStorage(),
+};
+
+// One request, behind however many middlewares.
+class Guest {
+  customer = '';
+  priority = '';
+  hadPlace = false;
+  /** @type {import('./pool_queue').Visit | undefined} from its first checkout on */
+  visit;
+  #response;
+  #answerOf;
+  /** @type {Promise<void> | undefined} */
+  #refusing;
+
+  /**
+   * @param {import('node:http').ServerResponse} response
+   * @param {(limit: string) => Promise<Replacement>} answerOf a refusal
+   */
+  constructor(response, answerOf) {
+    this.#response = response;
+    this.#answerOf = answerOf;
+    guests.byResponse.set(response, this);
+    // The socket's events come from outside the request's context, and a body parser may go on from one of them.
+    const {req} = response;
+    const emit = /** @type {(...parts: unknown[]) => boolean} */ (req.emit);
+    req.emit = (/** @type {unknown[]} */ ...parts) => guests.current.run(this, () => emit.apply(req, parts));
+  }
+
+  // A visitor's leaving does not end it, or abandoned requests would go first.
+  get isOver() {
+    return this.#response.writableEnded;
+  }
+
+  get isRefused() {
+    return this.#refusing !== undefined && !this.hadPlace;
+  }
+
+  /**
+   * Resolves when the answer is ready that replaces a failure of the handler.
+   * @param {string} limit
+   */
+  refuse(limit) {
+    return this.#refusing ??= this.#answerOf(limit).then((answer) => replaceFailure(this.#response, answer, () => this.isRefused));
+  }
+}
+
+/**
+ * Runs what follows a middleware as part of its own request, and of no other.
+ * @param {import('node:http').ServerResponse} response
+ * @param {() => void} next
+ */
+function proceed(response, next) {
+  return guests.areWanted ? guests.current.run(guests.byResponse.get(response), next) : next();
+}
+
+module.exports = {Guest, guests, proceed};

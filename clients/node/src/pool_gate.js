@@ -1,0 +1,170 @@
+'use strict';
+// The gate before a pool, or before anything else that only so many can use at once (protocol 16.8).
+const {clearTimeout, setTimeout} = require('node:timers');
+const {GateReports} = require('./gate_reports');
+const {guests} = require('./guests');
+const {PoolQueue, Visit} = require('./pool_queue');
+const {routeLimits} = require('./route_limits');
+
+const NAME_MAX = 64; // bytes
+const TIMER_MAX_MS = 2 ** 31 - 1;
+// The method of a gate that a guarded pool calls.
+const JOIN = Symbol('brigade.join');
+
+/** @typedef {(error: Error | undefined, leave: () => void) => void} Done */
+
+class PoolBusy extends Error {
+  /** @param {string} limit */
+  constructor(limit) {
+    super(`limit ${limit}: the pool is busy`);
+    this.name = 'PoolBusy';
+    this.stack = String(this); // frameworks log it, and there may be hundreds a second
+  }
+}
+
+class PoolGate {
+  #queue;
+  #reports;
+
+  /**
+   * @param {string[]} limits
+   * @param {number} size
+   * @param {string} name
+   * @param {import('./gate_reports').Send} send
+   */
+  constructor(limits, size, name, send) {
+    if (!Number.isInteger(size) || size < 1) throw new RangeError('brigade: expected a gate with at least one place');
+    if (!name || Buffer.byteLength(name) > NAME_MAX) throw new RangeError(`brigade: expected a gate's name of 1 to ${NAME_MAX} bytes`);
+    this.#queue = new PoolQueue(size);
+    this.#reports = new GateReports(name, limits, send);
+    guests.areWanted = routeLimits.exist = true; // its refusals are refunded like a route's
+  }
+
+  /** @returns {Promise<() => void>} gives the place back */
+  enter() {
+    return new Promise((resolve, reject) => {
+      this[JOIN]((error, leave) => (error ? reject(error) : resolve(leave)));
+    });
+  }
+
+  /**
+   * @template T
+   * @param {() => T | Promise<T>} work
+   */
+  async run(work) {
+    const leave = await this.enter();
+    try {
+      return await work();
+    } finally {
+      leave();
+    }
+  }
+
+  /**
+   * Calls `done` at once if a place is free.
+   * @param {Done} done
+   * @param {{ms: number, error: () => Error}} [timeout] the pool's own
+   */
+  [JOIN](done, timeout) {
+    new Checkout(this.#queue, this.#reports, done, timeout).join();
+  }
+}
+
+// One wait for a place, and then that place.
+class Checkout {
+  #guest = guests.current.getStore();
+  #asked = performance.now();
+  #queue;
+  #reports;
+  #done;
+  #timeout;
+  #isFirst;
+  /** @type {import('./pool_queue').Ticket | undefined} */
+  #ticket;
+  /** @type {NodeJS.Timeout | undefined} */
+  #timer;
+
+  /**
+   * @param {PoolQueue} queue
+   * @param {GateReports} reports
+   * @param {Done} done
+   * @param {{ms: number, error: () => Error}} [timeout]
+   */
+  constructor(queue, reports, done, timeout) {
+    this.#queue = queue;
+    this.#reports = reports;
+    this.#done = done;
+    this.#timeout = timeout;
+    if (this.#guest?.isOver) this.#guest = undefined; // a job that it has started
+    this.#isFirst = this.#guest?.hadPlace === false;
+  }
+
+  // A job may outlive its request while it waits. The other checkouts of a refused request are no jobs.
+  get #mayBeRefused() {
+    const guest = this.#guest;
+    return guest !== undefined && !guest.hadPlace && !this.#reports.isShadow && (!guest.isOver || guest.isRefused);
+  }
+
+  join() {
+    const guest = this.#guest;
+    const visit = guest && this.#mayBeRefused
+      ? guest.visit ??= new Visit(guest.customer, this.#reports.rankOf(guest.priority), false) : new Visit(guest?.customer ?? '', 0, true);
+    let waits = false;
+    this.#queue.waitMs = this.#reports.waitMs;
+    this.#reports.schedule();
+    // The queue must finish its step before anybody uses it again.
+    this.#ticket = this.#queue.join(visit, () => waits && process.nextTick(() => this.#woken()), performance.now());
+    waits = this.#ticket.state === 'waiting';
+    if (waits) this.#watch(this.#ticket, this.#ticket.until);
+    else this.#woken();
+  }
+
+  /**
+   * @param {import('./pool_queue').Ticket} ticket
+   * @param {number} until then it is refused, unless it has begun
+   */
+  #watch(ticket, until) {
+    const timesOut = this.#asked + (this.#timeout?.ms ?? Infinity);
+    const ms = Math.min(until, timesOut) - performance.now();
+    if (ms > TIMER_MAX_MS) return;
+    this.#timer = setTimeout(() => {
+      this.#queue.refuse(ticket);
+      if (ticket.state !== 'waiting') return;
+      if (until < timesOut) return this.#watch(ticket, Infinity);
+      this.#queue.leave(ticket);
+      if (this.#isLate) this.#count('refused');
+      this.#done(this.#timeout?.error(), () => {});
+    }, Math.max(ms, 1)).unref();
+  }
+
+  #woken() {
+    clearTimeout(this.#timer);
+    const [ticket, guest] = [this.#ticket, this.#guest];
+    if (ticket?.state === 'admitted') {
+      if (guest && !guest.isOver) guest.hadPlace = true;
+      this.#count(this.#isLate ? 'refused' : 'entered');
+      this.#done(undefined, () => {
+        this.#queue.leave(ticket);
+        this.#reports.schedule();
+      });
+    } else if (guest && this.#mayBeRefused) {
+      const {limit} = this.#reports;
+      this.#count('refused');
+      guest.refuse(limit).then(() => this.#done(new PoolBusy(limit), () => {}));
+    } else {
+      this.join(); // as begun work
+    }
+  }
+
+  // Whether only shadow mode has spared it.
+  get #isLate() {
+    return this.#reports.isShadow && this.#isFirst && performance.now() - this.#asked > this.#reports.waitMs;
+  }
+
+  /** @param {'entered' | 'refused'} event */
+  #count(event) {
+    this.#reports.count(event, performance.now() - this.#asked);
+  }
+}
+
+module.exports = {JOIN, PoolBusy, PoolGate};
