@@ -23,6 +23,7 @@ type command struct {
 	answered      *attempt      // that a node has decided
 	waiter        *waiter       // of a call that waits
 	isRejected    bool          // a middleware has logged its error, and serves it if it is admitted
+	isReport      bool          // a node that takes it may still be too slow to decide
 	wasClosed     bool          // Close has ended its wait
 	lacksRoom     bool          // it waits, and its last round met a shortage
 }
@@ -72,12 +73,14 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		switch answer := told.(type) {
 		case []any:
 			c.failovers.Add(rejected.overrule())
-			node.setFailed(time.Time{})
+			if !asked.isReport {
+				node.setFailed(time.Time{})
+			}
 			asked.answered = tried
 			return node, answer, nil
 		case int: // of BRIGADE.REPORT, BRIGADE.RENEW, BRIGADE.PAUSE or BRIGADE.RESET
 			c.failovers.Add(rejected.overrule())
-			if !asked.once { // a node that takes a report may still be too slow to decide
+			if !asked.isReport {
 				node.setFailed(time.Time{})
 			}
 			return node, []any{answer}, nil

@@ -101,16 +101,21 @@ func (c *Client) reportUnheard(n *node, a *attempt, told any) {
 	}
 }
 
-// report sends a batch to the node that has admitted its requests. What has not reached it goes to another, which must not take
-// it as its own.
-func (c *Client) report(target reportTarget) {
+// reportedTo returns the node at the address. A report that has not reached it goes to another, which must not take it as its own.
+func (c *Client) reportedTo(address string) []*node {
 	nodes := append([]*node(nil), c.nodes...)
 	sort.SliceStable(nodes, func(i, j int) bool {
-		return nodes[j].address != target.address && (nodes[i].address == target.address || nodes[i].failed().Before(nodes[j].failed()))
+		return nodes[j].address != address && (nodes[i].address == address || nodes[i].failed().Before(nodes[j].failed()))
 	})
 	if len(nodes) > 1 {
 		nodes = []*node{nodes[0], nodes[1].remote}
 	}
+	return nodes
+}
+
+// report sends a batch to the node that has admitted its requests.
+func (c *Client) report(target reportTarget) {
+	nodes := c.reportedTo(target.address)
 	for batch := c.reports.take(target); len(batch) > 0; {
 		words := []string{"BRIGADE.REPORT", target.limit}
 		if target.hasRoutes {
@@ -119,7 +124,7 @@ func (c *Client) report(target reportTarget) {
 		for most := len(words) + reportWordsMax; len(batch) > 0 && len(words) < most; batch = batch[1:] {
 			words = append(words, batch[0].words()...)
 		}
-		asked := &command{words: words, timeout: settling, once: true}
+		asked := &command{words: words, timeout: settling, once: true, isReport: true}
 		// An error means that the limit has changed, and the next decisions will say so.
 		if told, _, _ := c.ask(context.Background(), nodes, asked); told == nil {
 			return

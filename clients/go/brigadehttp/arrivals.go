@@ -64,10 +64,7 @@ func (g *gate) arrivalOf(own, next http.Handler, r *http.Request) *brigade.Arriv
 	if !isWanted {
 		return nil
 	}
-	arrival := &brigade.Arrival{Visitor: r.RemoteAddr}
-	if forwarded := r.Header["X-Forwarded-For"]; len(forwarded) > 0 {
-		arrival.Visitor = forwarded[len(forwarded)-1] // a visitor can forge the others
-	}
+	arrival := &brigade.Arrival{Visitor: visitorOf(r)}
 	if entered, isKnown := enteredAt(own, r); isKnown && !g.Serverless { // a cold start is no queue
 		arrival.Entered, arrival.Stamp = entered, stampOf(r, entered)
 	}
@@ -78,6 +75,14 @@ func (g *gate) arrivalOf(own, next http.Handler, r *http.Request) *brigade.Arriv
 		arrival.Route = routeOf(next, r)
 	}
 	return arrival
+}
+
+// visitorOf returns an address, or a list of which the last counts.
+func visitorOf(r *http.Request) string {
+	if forwarded := r.Header["X-Forwarded-For"]; len(forwarded) > 0 {
+		return forwarded[len(forwarded)-1] // a visitor can forge the others
+	}
+	return r.RemoteAddr
 }
 
 // stampOf returns zero unless the request has one valid X-Request-Start. At most one unit gives a date within a year.

@@ -17,6 +17,7 @@ import (
 
 	"brigade"
 	"brigade/internal/policy"
+	"brigade/internal/pool"
 )
 
 const (
@@ -28,10 +29,16 @@ const (
 	noKey          = "-" // shared by all without one: the limit could not count them otherwise
 	// The reason of a refusal by the node's ceiling: this server is full, not the visitor's quota.
 	serverBusy = "server_busy"
+	poolBusy   = "pool_busy" // that of a refusal by a brigade.Gate
 )
 
 // hasRouteLimits is the process's, because a route's limit may have another client than the middleware before it.
 var hasRouteLimits atomic.Bool
+
+// mayRefund is whether something behind a middleware may still refuse its request.
+func mayRefund() bool {
+	return hasRouteLimits.Load() || pool.HasGates.Load()
+}
 
 // Limit is one limit of a middleware. Its functions are given the request.
 type Limit struct {
@@ -197,7 +204,7 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 		} else {
 			served := append([]brigade.Part(nil), parts...)
 			for i := range served { // their reports wait for the end, since a route may refuse it
-				served[i].Reserve = served[i].Reserve || hasRouteLimits.Load()
+				served[i].Reserve = served[i].Reserve || mayRefund()
 			}
 			decisions = g.client.NoDecisions(served)
 		}
@@ -234,7 +241,7 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 	switch {
 	case !decisions.Admitted:
 		g.refuse(w, r, decisions)
-	case mustEnd:
+	case mustEnd || pool.HasGates.Load():
 		g.serve(parts, decisions.Results, running, next, &watchedResponse{ResponseWriter: w, held: held}, r)
 	default:
 		next.ServeHTTP(w, r)
@@ -265,7 +272,7 @@ func (g *gate) acquire(visit context.Context, parts []brigade.Part, arrival *bri
 		defer cancel()
 	}
 	ends, acquire := time.Now().Add(g.client.Timeout()), g.client.AcquireArrived
-	if hasRouteLimits.Load() {
+	if mayRefund() {
 		acquire = g.client.AcquireRefundable
 	}
 	for asks := 1; ; asks++ {
@@ -299,7 +306,7 @@ func (g *gate) refuse(w http.ResponseWriter, r *http.Request, decisions brigade.
 	status, body := http.StatusTooManyRequests, any("too many requests\n")
 	if !decisions.Decided && decisions.Reason == "" { // a local rate gives a reason
 		status, body = http.StatusServiceUnavailable, "no decision\n"
-	} else if decisions.Reason == serverBusy {
+	} else if decisions.Reason == serverBusy || decisions.Reason == poolBusy {
 		status, body = http.StatusServiceUnavailable, "server busy\n"
 		w.Header().Set("Retry-After", "1") // also after a wait of 0
 	}

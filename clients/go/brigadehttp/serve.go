@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"brigade"
+	"brigade/internal/pool"
 )
 
 // buffered is how many bytes of a body net/http takes before it sends the head.
@@ -18,7 +19,13 @@ const buffered = 4096
 func (g *gate) serve(parts []brigade.Part, results []brigade.Decision, running []*brigade.Running, next http.Handler, response *watchedResponse,
 	r *http.Request) {
 	costs, returned := &usedCosts{}, false
+	noteRefusal := func() { // of a gate, if the handler could not do without a place
+		if response.guest.IsRefused() && (response.status >= http.StatusBadRequest || response.status == 0 && !returned) {
+			costs.isRefused.Store(true)
+		}
+	}
 	response.onHead = func() {
+		noteRefusal()
 		for _, one := range running {
 			one.FirstByte(outcomeOf(r.Context(), g.client, response, !costs.isRefused.Load()))
 		}
@@ -26,6 +33,7 @@ func (g *gate) serve(parts []brigade.Part, results []brigade.Decision, running [
 	inner := costs.with(r)
 	defer func() {
 		r.MultipartForm = inner.MultipartForm // the server deletes the files of its own request
+		noteRefusal()
 		outcome := outcomeOf(r.Context(), g.client, response, returned && !costs.isRefused.Load())
 		if g.Serverless && costs.isRefused.Load() {
 			defer g.client.Flush() // a strict quota's refund is a report
@@ -49,7 +57,11 @@ func (g *gate) serve(parts []brigade.Part, results []brigade.Decision, running [
 			}
 		}
 	}()
-	next.ServeHTTP(response.withMethodsOfInner(), inner)
+	if pool.HasGates.Load() {
+		g.serveGuest(parts, next, response, inner)
+	} else {
+		next.ServeHTTP(response.withMethodsOfInner(), inner)
+	}
 	returned = true
 }
 
@@ -70,7 +82,7 @@ func outcomeOf(ctx context.Context, client *brigade.Client, response *watchedRes
 	}
 }
 
-// watchedResponse notes the status, and when the head is sent.
+// watchedResponse notes the status, and when the head is sent. It replaces the failure of a request that a gate has refused.
 type watchedResponse struct {
 	http.ResponseWriter
 	status   int      // 0: none yet
@@ -79,6 +91,10 @@ type watchedResponse struct {
 	onHead   func()
 	headSent sync.Once
 	written  int
+
+	guest      *pool.Guest // nil: the process has no gate
+	refuse     func()      // writes the refusal; nil: another middleware does, or it is done
+	isReplaced bool
 }
 
 func (w *watchedResponse) note(status int) {
@@ -98,6 +114,14 @@ func (w *watchedResponse) begin() {
 }
 
 func (w *watchedResponse) WriteHeader(status int) {
+	if refuse := w.refuse; refuse != nil && status >= http.StatusInternalServerError && w.status == 0 && w.guest.IsRefused() {
+		w.refuse = nil
+		refuse()
+		w.isReplaced = true
+	}
+	if w.isReplaced {
+		return
+	}
 	if status >= http.StatusOK || status == http.StatusSwitchingProtocols { // others are followed by the final one
 		w.note(status)
 	}
@@ -105,6 +129,9 @@ func (w *watchedResponse) WriteHeader(status int) {
 }
 
 func (w *watchedResponse) Write(bytes []byte) (int, error) {
+	if w.isReplaced {
+		return len(bytes), nil
+	}
 	w.begin()
 	if w.written += len(bytes); w.written > buffered {
 		w.headSent.Do(w.onHead)
@@ -117,7 +144,7 @@ func (w *watchedResponse) Write(bytes []byte) (int, error) {
 
 // ReadFrom keeps sendfile working.
 func (w *watchedResponse) ReadFrom(source io.Reader) (int64, error) {
-	if w.held != nil { // the server's own ReadFrom flushes
+	if w.held != nil || w.isReplaced { // the server's own ReadFrom flushes
 		return io.Copy(struct{ io.Writer }{w}, source)
 	}
 	w.note(http.StatusOK)

@@ -35,7 +35,7 @@ type usedKey struct{}
 // usedCosts is what a handler has told one middleware.
 type usedCosts struct {
 	byLimit   sync.Map
-	isRefused atomic.Bool // by a route's limit
+	isRefused atomic.Bool // by a route's limit, or by a brigade.Gate
 	outer     *usedCosts  // of a middleware before this one
 }
 

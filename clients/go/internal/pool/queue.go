@@ -53,8 +53,8 @@ type line struct {
 }
 
 type Queue struct {
+	Wait                      time.Duration // for those who join from now on
 	free, waiters, waitersMax int
-	wait                      time.Duration
 	standsSince               time.Time
 	begun                     list.List // of *Ticket
 	classes                   map[int]*class
@@ -62,7 +62,7 @@ type Queue struct {
 }
 
 func NewQueue(places int, wait time.Duration, waitersMax int) *Queue {
-	return &Queue{free: places, wait: wait, waitersMax: waitersMax, classes: map[int]*class{}, loads: map[string]int{}}
+	return &Queue{free: places, Wait: wait, waitersMax: waitersMax, classes: map[int]*class{}, loads: map[string]int{}}
 }
 
 // Join calls wake when the ticket is admitted or refused.
@@ -74,8 +74,8 @@ func (q *Queue) Join(visit *Visit, wake func(), now time.Time) *Ticket {
 	if visit.HasBegun {
 		t.entry = q.begun.PushBack(t)
 	} else {
-		if t.Until = now.Add(q.wait); now.Sub(q.standsSince) > q.wait {
-			t.Until = now.Add(q.wait / 3)
+		if t.Until = now.Add(q.Wait); now.Sub(q.standsSince) > q.Wait {
+			t.Until = now.Add(q.Wait / 3)
 		}
 		t.entry, visit.tickets = q.lineOf(visit).tickets.PushBack(t), append(visit.tickets, t)
 	}

@@ -1,0 +1,78 @@
+package brigadehttp
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"net/http"
+	"strings"
+
+	"brigade"
+	"brigade/internal/pool"
+)
+
+// Customer is a middleware that tells gates whose request it is. It may stand before the limiter or behind it. Without it, and for
+// the empty name, the visitor's address counts.
+func Customer(nameOf func(*http.Request) string) func(http.Handler) http.Handler {
+	return func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			inner := r.WithContext(context.WithValue(r.Context(), pool.CustomerKey{}, shortened(nameOf(r))))
+			defer func() { r.MultipartForm = inner.MultipartForm }() // the server deletes the files of its own request
+			next.ServeHTTP(w, inner)
+		})
+	}
+}
+
+func shortened(name string) string {
+	if len(name) <= keptBytes {
+		return name
+	}
+	sum := sha256.Sum256([]byte(name))
+	return string(sum[:])
+}
+
+// serveGuest tells gates about the request, and runs the handler. The first of a request's middlewares answers for their refusals.
+func (g *gate) serveGuest(parts []brigade.Part, next http.Handler, response *watchedResponse, r *http.Request) {
+	ctx := r.Context()
+	for _, part := range parts {
+		if part.Priority != "" {
+			ctx = context.WithValue(ctx, pool.PriorityKey{}, part.Priority)
+			break
+		}
+	}
+	if response.guest = pool.GuestOf(ctx); response.guest == nil {
+		visitor := visitorOf(r)
+		guest := &pool.Guest{Address: shortened(brigade.AddressKey(visitor[strings.LastIndexAny(visitor, ", \t")+1:]))}
+		ctx, response.guest = context.WithValue(ctx, pool.GuestKey{}, guest), guest
+		encoding := response.Header()["Content-Encoding"] // of an earlier middleware, which will compress the refusal too
+		response.refuse = func() { g.refuseGuest(response, r, encoding) }
+		defer func() {
+			if guest.IsOver.Store(true); guest.IsRefused() && response.status == 0 && response.hijacked == nil {
+				answerPanic(recover(), response)
+			}
+		}()
+	}
+	inner := r.WithContext(ctx)
+	defer func() { r.MultipartForm = inner.MultipartForm }()
+	next.ServeHTTP(response.withMethodsOfInner(), inner)
+}
+
+// answerPanic lets all panics go on but a gate's refusal.
+func answerPanic(cause any, response *watchedResponse) {
+	if err, _ := cause.(error); errors.Is(err, brigade.ErrPoolBusy) {
+		response.WriteHeader(http.StatusInternalServerError)
+	} else if cause != nil {
+		panic(cause)
+	}
+}
+
+// refuseGuest keeps the handler's headers, except those that describe its body, or a bill that is refunded.
+func (g *gate) refuseGuest(response *watchedResponse, r *http.Request, encoding []string) {
+	for _, name := range []string{"Content-Length", "Content-Encoding", "ETag", "RateLimit", "RateLimit-Policy"} {
+		response.Header().Del(name)
+	}
+	if encoding != nil {
+		response.Header()["Content-Encoding"] = encoding
+	}
+	g.refuse(response, r, brigade.Decisions{Decided: true, RetryAfterMs: 1000, RefusedBy: *response.guest.RefusedBy.Load(), Reason: poolBusy})
+}

@@ -1,0 +1,156 @@
+package brigade
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"brigade/internal/pool"
+)
+
+const gateNameMax = 64 // bytes
+
+// ErrPoolBusy says that a gate has refused the request. Its middleware answers 503 in place of a failure.
+var ErrPoolBusy = errors.New("brigade: the pool is busy")
+
+// gates guards all gates, since a request that gets a place at one moves up at the others.
+var gates sync.Mutex
+
+// Gate stands before a pool, or before anything else that only so many can use at once. It orders the requests that wait, and refuses
+// those that wait too long (protocol 16.8).
+type Gate struct {
+	queue   *pool.Queue
+	reports gateReports
+}
+
+// Gate makes a gate with so many places. The limit supplies its terms, and shows its waits and refusals under the name "gate".
+func (c *Client) Gate(limit string, size int) *Gate {
+	return c.NamedGate(limit, size, "gate")
+}
+
+// NamedGate is Gate with a name. It panics unless that has 1 to 64 bytes, and there is a place.
+func (c *Client) NamedGate(limit string, size int, name string) *Gate {
+	if size < 1 || name == "" || len(name) > gateNameMax {
+		panic("brigade: expected a gate with at least one place, and a name of 1 to 64 bytes")
+	}
+	pool.HasGates.Store(true)
+	return &Gate{pool.NewQueue(size, pool.Wait, pool.WaitersMax), newGateReports(c, name, limit)}
+}
+
+// Enter waits for a place, which leave gives back. ctx is the request's, or derived from it; any other work goes first, and is never
+// refused. The error is ErrPoolBusy, or the context's. Calling leave twice, or after an error, does nothing.
+func (g *Gate) Enter(ctx context.Context) (leave func(), err error) {
+	if err := ctx.Err(); err != nil {
+		return func() {}, err
+	}
+	c := newCheckout(ctx, g)
+	gates.Lock()
+	defer gates.Unlock()
+	for c.join(); c.ticket.State != pool.Admitted; {
+		switch {
+		case ctx.Err() != nil:
+			return func() {}, c.cancel(ctx.Err())
+		case c.ticket.State == pool.Waiting:
+			c.wait(ctx)
+		case c.mayBeRefused():
+			return func() {}, c.refuse()
+		default:
+			c.join() // as begun work
+		}
+	}
+	if c.guest != nil && !c.guest.IsOver.Load() {
+		c.guest.HadPlace.Store(true)
+	}
+	g.reports.count(c.isLate(), time.Since(c.asked))
+	return c.leave, nil
+}
+
+// checkout is one wait for a place, and then that place. Its methods need the mutex `gates`, except for leave.
+type checkout struct {
+	*Gate
+	guest              *pool.Guest // nil: it is no request
+	customer, priority string
+	isFirst            bool
+	asked              time.Time
+	ticket             *pool.Ticket
+	woken              chan struct{}
+}
+
+func newCheckout(ctx context.Context, gate *Gate) *checkout {
+	c := &checkout{Gate: gate, asked: time.Now()}
+	if guest := pool.GuestOf(ctx); guest != nil && !guest.IsOver.Load() {
+		c.guest, c.isFirst = guest, !guest.HadPlace.Load()
+		c.priority, _ = ctx.Value(pool.PriorityKey{}).(string)
+		if c.customer, _ = ctx.Value(pool.CustomerKey{}).(string); c.customer == "" {
+			c.customer = guest.Address
+		}
+	}
+	return c
+}
+
+// mayBeRefused spares a job that has outlived its request while it waited. The other checkouts of a refused request are no jobs.
+func (c *checkout) mayBeRefused() bool {
+	return c.guest != nil && !c.guest.HadPlace.Load() && !c.reports.terms.isShadow && (!c.guest.IsOver.Load() || c.guest.IsRefused())
+}
+
+// isLate is whether only shadow mode has spared it.
+func (c *checkout) isLate() bool {
+	return c.reports.terms.isShadow && c.isFirst && time.Since(c.asked) > c.reports.terms.wait
+}
+
+func (c *checkout) join() {
+	visit := &pool.Visit{Customer: c.customer, Rank: c.reports.terms.rankOf(c.priority), HasBegun: !c.mayBeRefused()}
+	if !visit.HasBegun {
+		if c.guest.Visit == nil {
+			c.guest.Visit = visit
+		}
+		visit = c.guest.Visit
+	}
+	c.woken = make(chan struct{})
+	c.queue.Wait = c.reports.terms.wait
+	c.ticket = c.queue.Join(visit, func() { close(c.woken) }, time.Now())
+	c.reports.schedule()
+}
+
+// wait unlocks the mutex meanwhile.
+func (c *checkout) wait(ctx context.Context) {
+	var expired <-chan time.Time
+	if !c.ticket.Until.IsZero() {
+		timer := time.NewTimer(time.Until(c.ticket.Until))
+		defer timer.Stop()
+		expired = timer.C
+	}
+	gates.Unlock()
+	select {
+	case <-c.woken:
+	case <-ctx.Done():
+	case <-expired:
+	}
+	gates.Lock()
+	if ctx.Err() == nil {
+		c.queue.Refuse(c.ticket)
+	}
+	c.ticket.Until = time.Time{} // if it still waits, its request has begun
+}
+
+func (c *checkout) cancel(err error) error {
+	if c.queue.Leave(c.ticket); c.isLate() {
+		c.reports.count(true, time.Since(c.asked))
+	}
+	return err
+}
+
+func (c *checkout) refuse() error {
+	limit := c.reports.terms.limit
+	c.guest.RefusedBy.Store(&limit)
+	c.reports.count(true, time.Since(c.asked))
+	return ErrPoolBusy
+}
+
+func (c *checkout) leave() {
+	gates.Lock()
+	defer gates.Unlock()
+	c.queue.Leave(c.ticket)
+	c.reports.schedule()
+}
