@@ -1,0 +1,165 @@
+'use strict';
+const assert = require('node:assert/strict');
+const {AsyncLocalStorage} = require('node:async_hooks');
+const {execFileSync} = require('node:child_process');
+const {EventEmitter, once} = require('node:events');
+const http = require('node:http');
+const http2 = require('node:http2');
+const {text} = require('node:stream/consumers');
+const {test} = require('node:test');
+const {setTimeout: sleep} = require('node:timers/promises');
+const {format} = require('node:util');
+const {Pool} = require('pg');
+const {Client, PoolBusy} = require('../../../clients/node');
+const {rateLimit} = require('../../../clients/node/src/express');
+const {rateLimit: hook} = require('../../../clients/node/src/fastify');
+
+/** @typedef {import('node:test').TestContext} Test */
+
+const client = new Client(String(process.env.TEST_NODE), {timeoutMs: 60_000});
+const LEARNING_MS = 300; // a gate that has no terms by then only refuses later
+
+function guardedPool(options = {}) {
+  const pool = new Pool({host: '127.0.0.1', port: Number(process.env.DATABASE), user: 'shop', database: 'postgres', max: 1, allowExitOnIdle: true,
+    ...options});
+  return {pool, limiter: rateLimit({client, limit: 'pace', pools: [pool], skip: '/health'})};
+}
+
+/** @param {Test} t */
+async function fullGate(t, limit = 'brief') {
+  const gate = client.gate(limit, 1);
+  const leave = await gate.enter();
+  t.after(leave);
+  await sleep(LEARNING_MS);
+  return {gate, leave};
+}
+
+/**
+ * @param {Test} t
+ * @param {any} app of Express
+ */
+async function serve(t, app) {
+  const server = app.listen(0, '127.0.0.1');
+  t.after(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+/** @param {(req: any, res: any) => Promise<unknown>} work */
+const handler = (work) => (/** @type {any} */ req, /** @type {any} */ res, /** @type {any} */ next) => work(req, res).catch(next);
+
+test('callbacks keep their own context, and a destroyed connection frees its place', async () => {
+  const [{pool}, own] = [guardedPool(), new AsyncLocalStorage()];
+  const first = await own.run('first', () => pool.connect());
+  const seen = Promise.all([
+    new Promise((resolve) => {
+      own.run('connect', () => pool.connect((/** @type {unknown} */ error, /** @type {any} */ connection, /** @type {() => void} */ release) => {
+        release();
+        resolve([error, own.getStore(), connection.release === release]);
+      }));
+    }),
+    new Promise((resolve) => {
+      own.run('query', () => pool.query('select $1::int as n', [7], (/** @type {unknown} */ error, /** @type {any} */ {rows}) =>
+        resolve([error, own.getStore(), rows[0].n])));
+    }),
+  ]);
+  assert.equal(pool.waitingCount, 2);
+  first.release(true);
+  assert.deepEqual(await seen, [[undefined, 'connect', true], [undefined, 'query', 7]]);
+  assert.throws(first.release, /already been released/);
+  await pool.end();
+});
+
+test('a pool that ends finishes what has a place, and fails the waiters', async () => {
+  const {pool} = guardedPool();
+  const [served, waiter, ended] = await Promise.allSettled([pool.query('select 1'), pool.query('select 1'), pool.end()]);
+  assert.deepEqual([served.status, ended.status], ['fulfilled', 'fulfilled']);
+  assert.match(waiter.status === 'rejected' && waiter.reason.message, /after calling end/);
+});
+
+test('a checkout that fails gives its place back', async () => {
+  for (const options of [{user: 'nobody'}, {connectionString: 'postgres://127.0.0.1:port/'}]) {
+    const {pool} = guardedPool(options);
+    await Promise.all([assert.rejects(pool.connect()), assert.rejects(pool.query('select 1'))]);
+  }
+});
+
+test('a pool gets one gate, and anything else an error', () => {
+  const {pool} = guardedPool();
+  const {connect} = pool;
+  rateLimit({client, limit: 'pace', pools: [pool]});
+  assert.equal(pool.connect, connect);
+  for (const wrong of [{}, new Pool({max: Infinity})]) assert.throws(() => rateLimit({client, limit: 'pace', pools: [wrong]}), /client\.gate/);
+  assert.throws(() => client.gate('pace', 0), RangeError);
+  assert.throws(() => client.gate('pace', 1, {name: 'é'.repeat(33)}), RangeError);
+});
+
+test('a gate keeps no process alive', () => {
+  const program = `const gate = new (require('${require.resolve('../../../clients/node')}').Client)(process.env.TEST_NODE).gate('pace', 1);
+    gate.enter().then(() => console.log('entered'), gate.enter());`;
+  assert.equal(execFileSync(process.execPath, ['-e', program], {encoding: 'utf8'}), 'entered\n');
+});
+
+for (const framework of ['express', 'express4']) {
+  test(`${framework}: a late body keeps its request, a skipped path is never refused, and no traceback is logged`, async (t) => {
+    const {pool, limiter} = guardedPool();
+    const [held, events] = [await pool.connect(), new EventEmitter()];
+    t.after(() => held.end());
+    t.mock.method(console, 'error', (/** @type {unknown} */ what) => events.emit('logged', format(what)));
+    const app = require(framework)().use(limiter, (/** @type {any} */ req, /** @type {any} */ res, /** @type {() => void} */ next) => {
+      req.on('end', next).resume();
+      events.emit('reads');
+    }, handler(async (req, res) => res.json((await pool.query('select 1')).rowCount)));
+    const [url, agent] = [await serve(t, app), new http.Agent({keepAlive: true, maxSockets: 1})];
+    const [post, logged] = [http.request(url, {method: 'POST', agent}), once(events, 'logged')];
+    post.write('first');
+    await once(events, 'reads');
+    const [refused] = await once(post.end('last'), 'response');
+    assert.deepEqual([refused.statusCode, refused.statusMessage, await text(refused)], [503, 'Service Unavailable', 'server busy\n']);
+    assert.match((await logged)[0], /^\[?PoolBusy: limit pace: the pool is busy]?$/);
+    const skipped = once(http.get(`${url}/health`, {agent}), 'response');
+    assert.equal((await fetch(url)).status, 503);
+    held.release();
+    assert.equal((await skipped)[0].statusCode, 200);
+  });
+}
+
+test('the refusal replaces a streamed failure and keeps other headers, but no answer below 500', async (t) => {
+  const {gate} = await fullGate(t);
+  const limiter = rateLimit({client, limit: 'pace', refusal: async (_, {reason}) => ({reason})});
+  const url = await serve(t, require('express')().use(limiter, handler(async (req, res) => {
+    await assert.rejects(gate.enter(), PoolBusy);
+    res.writeHead(Number(req.query.status), {'Access-Control-Allow-Origin': '*', 'Content-Length': 4, 'ETag': 'own'});
+    res.write('oo', () => res.end('ps'));
+  })));
+  const [replaced, kept] = await Promise.all([502, 409].map((status) => fetch(`${url}?status=${status}`)));
+  assert.deepEqual([replaced.status, await replaced.json(), kept.status, await kept.text()], [503, {reason: 'pool_busy'}, 409, 'oops']);
+  assert.deepEqual(['Access-Control-Allow-Origin', 'ETag', 'RateLimit'].map((name) => replaced.headers.get(name)), ['*', null, null]);
+});
+
+for (const serverless of [false, true]) {
+  test(`Fastify answers a refusal over HTTP/2, with serverless: ${serverless}`, async (t) => {
+    const {gate} = await fullGate(t);
+    const app = require('fastify')({http2: true}).addHook('onRequest', hook({client, limit: 'pace', serverless})).post('/', () => gate.run(() => 'done'));
+    const session = http2.connect(await app.listen({port: 0, host: '127.0.0.1'}));
+    t.after(() => Promise.all([session.close(), app.close()]));
+    const stream = session.request({':method': 'POST', 'content-type': 'application/json'}).end('{}');
+    const [headers] = await once(stream, 'response');
+    assert.deepEqual([headers[':status'], headers['brigade-reason'], await text(stream)], [503, 'pool_busy', 'server busy\n']);
+  });
+}
+
+test('a job that already waits is spared, but not the other checkouts of a refused request', async (t) => {
+  const {gate, leave} = await fullGate(t);
+  /** @type {Promise<string>[]} */
+  const jobs = [];
+  const url = await serve(t, require('express')().use(rateLimit({client, limit: 'pace'}), handler(async (req, res) => {
+    const first = req.query.waits && gate.enter();
+    jobs.push(gate.run(() => 'served').catch(({name}) => name));
+    await first;
+    res.end();
+  })));
+  assert.deepEqual([(await fetch(url)).status, (await fetch(`${url}?waits=1`)).status, await jobs[1]], [200, 503, 'PoolBusy']);
+  leave();
+  assert.equal(await jobs[0], 'served');
+});
