@@ -7,9 +7,11 @@ import brigade.servlet.RateLimitFilter;
 import brigade.servlet.Refusal;
 import jakarta.servlet.DispatcherType;
 import jakarta.servlet.ServletContext;
+import java.util.List;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
 import org.springframework.boot.cloud.CloudPlatform;
@@ -60,6 +62,12 @@ public class BrigadeAutoConfiguration {
             return new Arrivals();
         }
 
+        /** It is made before any properties' bean can be. */
+        @Bean
+        static PoolBeans brigadePools(Environment environment, ListableBeanFactory beans) {
+            return new PoolBeans(Binder.get(environment).bind("brigade.filter.pools", Bindable.listOf(String.class)).orElse(List.of()), beans);
+        }
+
         @Bean
         FilterRegistrationBean<jakarta.servlet.Filter> brigadeFilter(BrigadeProperties properties, ObjectProvider<Client> client,
                 ObjectProvider<Refusal> refusal, ObjectProvider<ServletContext> server, Environment environment, ListableBeanFactory beans) {
@@ -78,7 +86,7 @@ public class BrigadeAutoConfiguration {
             });
             boolean hasMvc = ClassUtils.isPresent("org.springframework.web.servlet.DispatcherServlet", Servlets.class.getClassLoader());
             registration.setFilter(new RateLimitFilter(asked, wanted.asLimits()).skip(wanted.skip()).headers(wanted.headers())
-                    .serverless(wanted.serverless()).refusal(refusal.getIfAvailable(() -> Refusal.PLAIN))
+                    .serverless(wanted.serverless()).customer(wanted.asCustomer()).refusal(refusal.getIfAvailable(() -> Refusal.PLAIN))
                     .route(hasMvc ? new MvcRoutes(beans) : request -> null));
             return registration;
         }
@@ -107,6 +115,16 @@ public class BrigadeAutoConfiguration {
         private static boolean hasRemoteIpValve(Binder binder) {
             return !binder.bind("server.tomcat.remoteip.remote-ip-header", String.class).orElse("").isEmpty()
                     || !binder.bind("server.tomcat.remoteip.protocol-header", String.class).orElse("").isEmpty();
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.SERVLET)
+    @ConditionalOnClass(name = "org.springframework.web.servlet.DispatcherServlet")
+    static class Mvc {
+        @Bean
+        CallableVisits brigadeCallableVisits() {
+            return new CallableVisits();
         }
     }
 

@@ -4,9 +4,11 @@ import brigade.Options;
 import brigade.Running;
 import brigade.Visitors;
 import brigade.servlet.Limit;
+import jakarta.servlet.http.HttpServletRequest;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
@@ -17,18 +19,31 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
         @DefaultValue List<String> fallback, @DefaultValue Map<String, String> localRates, @DefaultValue Filter filter) {
     record Filter(@DefaultValue List<OneLimit> limits, @DefaultValue List<String> skip, @DefaultValue("true") boolean headers,
             @DefaultValue("0") List<String> proxies, @DefaultValue("32") int ipv4Prefix, @DefaultValue("64") int ipv6Prefix, int order,
-            boolean serverless) {
+            boolean serverless, @DefaultValue List<String> pools, String customer) {
+        Filter {
+            if (!pools.isEmpty() && limits.isEmpty()) {
+                throw new IllegalArgumentException("brigade.filter.pools needs brigade.filter.limits");
+            }
+        }
+
         boolean countsProxies() {
             return String.join(",", proxies).strip().matches("0*[1-9]\\d*");
         }
 
         boolean needsAddress() {
-            return limits.stream().anyMatch(one -> "address".equals(one.key()));
+            return "address".equals(customer) || limits.stream().anyMatch(one -> "address".equals(one.key()));
         }
 
         List<Limit> asLimits() {
-            Visitors visitors = Visitors.DIRECT.proxies(String.join(",", proxies)).ipv4Prefix(ipv4Prefix).ipv6Prefix(ipv6Prefix);
-            return limits.stream().map(one -> one.asLimit(visitors)).toList();
+            return limits.stream().map(one -> one.asLimit(visitors())).toList();
+        }
+
+        Function<HttpServletRequest, String> asCustomer() {
+            return customer == null ? request -> null : OneLimit.reader(customer, visitors(), "brigade.filter.customer");
+        }
+
+        private Visitors visitors() {
+            return Visitors.DIRECT.proxies(String.join(",", proxies)).ipv4Prefix(ipv4Prefix).ipv6Prefix(ipv6Prefix);
         }
     }
 
@@ -45,16 +60,17 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
         Limit asLimit(Visitors visitors) {
             Limit limit = Limit.of(name).cost(request -> cost).reserve(reserve).skip(skip)
                     .priority(request -> isHeader(priority) ? request.getHeader(headerOf(priority)) : priority);
-            if (key == null) {
-                return limit;
-            }
+            return key == null ? limit : limit.key(reader(key, visitors, "limit " + name));
+        }
+
+        static Function<HttpServletRequest, String> reader(String key, Visitors visitors, String owner) {
             if (isHeader(key)) {
-                return limit.key(request -> request.getHeader(headerOf(key)));
+                return request -> request.getHeader(headerOf(key));
             }
             return switch (key) {
-                case "address" -> limit.key(visitors);
-                case "user" -> limit.key(request -> request.getRemoteUser());
-                default -> throw new IllegalArgumentException("limit " + name + ": expected address, user or header:NAME as key, not " + key);
+                case "address" -> Limit.of(owner).key(visitors).key();
+                case "user" -> request -> request.getRemoteUser();
+                default -> throw new IllegalArgumentException(owner + ": expected address, user or header:NAME as key, not " + key);
             };
         }
 
