@@ -59,8 +59,8 @@ func (g *Gate) Enter(ctx context.Context) (leave func(), err error) {
 			c.join() // as begun work
 		}
 	}
-	if c.guest != nil && !c.guest.IsOver.Load() {
-		c.guest.HadPlace.Store(true)
+	if c.gated != nil && !c.gated.IsOver.Load() {
+		c.gated.HadPlace.Store(true)
 	}
 	g.reports.count(c.isLate(), time.Since(c.asked))
 	return c.leave, nil
@@ -69,7 +69,7 @@ func (g *Gate) Enter(ctx context.Context) (leave func(), err error) {
 // checkout is one wait for a place, and then that place. Its methods need the mutex `gates`, except for leave.
 type checkout struct {
 	*Gate
-	guest              *pool.Guest // nil: it is no request
+	gated              *pool.Request // nil: it is no request
 	customer, priority string
 	isFirst            bool
 	asked              time.Time
@@ -79,11 +79,11 @@ type checkout struct {
 
 func newCheckout(ctx context.Context, gate *Gate) *checkout {
 	c := &checkout{Gate: gate, asked: time.Now()}
-	if guest := pool.GuestOf(ctx); guest != nil && !guest.IsOver.Load() {
-		c.guest, c.isFirst = guest, !guest.HadPlace.Load()
+	if gated := pool.RequestOf(ctx); gated != nil && !gated.IsOver.Load() {
+		c.gated, c.isFirst = gated, !gated.HadPlace.Load()
 		c.priority, _ = ctx.Value(pool.PriorityKey{}).(string)
 		if c.customer, _ = ctx.Value(pool.CustomerKey{}).(string); c.customer == "" {
-			c.customer = guest.Address
+			c.customer = gated.Address
 		}
 	}
 	return c
@@ -91,7 +91,7 @@ func newCheckout(ctx context.Context, gate *Gate) *checkout {
 
 // mayBeRefused spares a job that has outlived its request while it waited. The other checkouts of a refused request are no jobs.
 func (c *checkout) mayBeRefused() bool {
-	return c.guest != nil && !c.guest.HadPlace.Load() && !c.reports.terms.isShadow && (!c.guest.IsOver.Load() || c.guest.IsRefused())
+	return c.gated != nil && !c.gated.HadPlace.Load() && !c.reports.terms.isShadow && (!c.gated.IsOver.Load() || c.gated.IsRefused())
 }
 
 // isLate is whether only shadow mode has spared it.
@@ -102,10 +102,10 @@ func (c *checkout) isLate() bool {
 func (c *checkout) join() {
 	visit := &pool.Visit{Customer: c.customer, Rank: c.reports.terms.rankOf(c.priority), HasBegun: !c.mayBeRefused()}
 	if !visit.HasBegun {
-		if c.guest.Visit == nil {
-			c.guest.Visit = visit
+		if c.gated.Visit == nil {
+			c.gated.Visit = visit
 		}
-		visit = c.guest.Visit
+		visit = c.gated.Visit
 	}
 	c.woken = make(chan struct{})
 	c.queue.Wait = c.reports.terms.wait
@@ -143,7 +143,7 @@ func (c *checkout) cancel(err error) error {
 
 func (c *checkout) refuse() error {
 	limit := c.reports.terms.limit
-	c.guest.RefusedBy.Store(&limit)
+	c.gated.RefusedBy.Store(&limit)
 	c.reports.count(true, time.Since(c.asked))
 	return ErrPoolBusy
 }

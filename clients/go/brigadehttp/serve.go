@@ -20,7 +20,7 @@ func (g *gate) serve(parts []brigade.Part, results []brigade.Decision, running [
 	r *http.Request) {
 	costs, returned := &usedCosts{}, false
 	noteRefusal := func() { // of a gate, if the handler could not do without a place
-		if response.guest.IsRefused() && (response.status >= http.StatusBadRequest || response.status == 0 && !returned) {
+		if response.gated.IsRefused() && (response.status >= http.StatusBadRequest || response.status == 0 && !returned) {
 			costs.isRefused.Store(true)
 		}
 	}
@@ -58,7 +58,7 @@ func (g *gate) serve(parts []brigade.Part, results []brigade.Decision, running [
 		}
 	}()
 	if pool.HasGates.Load() {
-		g.serveGuest(parts, next, response, inner)
+		g.serveGated(parts, next, response, inner)
 	} else {
 		next.ServeHTTP(response.withMethodsOfInner(), inner)
 	}
@@ -92,8 +92,8 @@ type watchedResponse struct {
 	headSent sync.Once
 	written  int
 
-	guest      *pool.Guest // nil: the process has no gate
-	refuse     func()      // writes the refusal; nil: another middleware does, or it is done
+	gated      *pool.Request // nil: the process has no gate
+	refuse     func()        // writes the refusal; nil: another middleware does, or it is done
 	isReplaced bool
 }
 
@@ -114,7 +114,7 @@ func (w *watchedResponse) begin() {
 }
 
 func (w *watchedResponse) WriteHeader(status int) {
-	if refuse := w.refuse; refuse != nil && status >= http.StatusInternalServerError && w.status == 0 && w.guest.IsRefused() {
+	if refuse := w.refuse; refuse != nil && status >= http.StatusInternalServerError && w.status == 0 && w.gated.IsRefused() {
 		w.refuse = nil
 		refuse()
 		w.isReplaced = true

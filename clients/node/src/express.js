@@ -2,7 +2,7 @@
 // Middleware for Express. middleware.d.ts explains its options.
 //   app.use(rateLimit({client, limit: 'web', key: (req) => addressKey(req.ip)}));
 const {Gate, RouteGate} = require('./gate');
-const {proceed} = require('./guests');
+const {proceed} = require('./gated_requests');
 
 function rateLimit(options) {
   return middlewareOf(new Gate(options));

@@ -2,7 +2,7 @@
 // A hook for Fastify. middleware.d.ts explains its options.
 //   app.addHook('onRequest', rateLimit({client, limit: 'web', key: (request) => addressKey(request.ip)}));
 const {Gate, RouteGate} = require('./gate');
-const {proceed} = require('./guests');
+const {proceed} = require('./gated_requests');
 
 /** @param {import('./middleware').Options} options */
 function rateLimit(options) {

@@ -5,7 +5,7 @@ const {BUSY} = require('./calls');
 const {RequestError, addressKey} = require('./client');
 const {isSkipped} = require('./exemptions');
 const {Freeing} = require('./freeing');
-const {Guest, guests} = require('./guests');
+const {GatedRequest, gatedRequests} = require('./gated_requests');
 const {forbidsKey, keyName, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
 const {guardPool} = require('./pg_pools');
@@ -150,7 +150,7 @@ class Gate {
     for (const one of routeLimits.exist ? wanted : []) {
       if (!one.reserve && (this.#quotas.has(one.limit) ?? !this.#adaptive.has(one.limit))) Object.assign(one, {reserve: true, [REFUNDABLE]: true});
     }
-    if (guests.areWanted && raw?.req) await this.#introduce(wanted, request, raw);
+    if (gatedRequests.areWanted && raw?.req) await this.#introduce(wanted, request, raw);
     const asked = performance.now();
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
     if (decisions.admitted && wasOpen && raw?.writableEnded) return this.#callOff(counting, decisions);
@@ -201,9 +201,9 @@ class Gate {
    * @param {import('node:http').ServerResponse} raw
    */
   async #introduce(wanted, request, raw) {
-    const guest = guests.byResponse.get(raw) ?? new Guest(raw, (limit) => this.#answerOfPool(request, limit));
-    guest.customer = keyName(keyWord(await this.#customer?.(request) || '')) || guest.customer || addressKey(visitorOf(request));
-    guest.priority = String(wanted.find(({priority}) => priority)?.priority ?? guest.priority);
+    const gated = gatedRequests.byResponse.get(raw) ?? new GatedRequest(raw, (limit) => this.#answerOfPool(request, limit));
+    gated.customer = keyName(keyWord(await this.#customer?.(request) || '')) || gated.customer || addressKey(visitorOf(request));
+    gated.priority = String(wanted.find(({priority}) => priority)?.priority ?? gated.priority);
   }
 
   /**
@@ -333,7 +333,7 @@ class RouteGate extends Gate {
  * @param {import('node:http').ServerResponse} raw
  */
 function isRefusedLater(raw) {
-  return routeLimits.refused.has(raw) || (guests.byResponse.get(raw)?.isRefused && raw.statusCode >= 400);
+  return routeLimits.refused.has(raw) || (gatedRequests.byResponse.get(raw)?.isRefused && raw.statusCode >= 400);
 }
 
 /**

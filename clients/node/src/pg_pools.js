@@ -1,7 +1,7 @@
 'use strict';
 // Puts a gate before a Pool of node-pg, whose query() goes through its connect().
 const {AsyncResource} = require('node:async_hooks');
-const {guests} = require('./guests');
+const {gatedRequests} = require('./gated_requests');
 const {JOIN, PoolBusy} = require('./pool_gate');
 
 /** @typedef {(error?: Error, connection?: any, release?: (error?: unknown) => void) => void} Connected */
@@ -64,7 +64,7 @@ function guardConnect(pool, gate) {
       return done(undefined, connection, connection.release);
     };
     try {
-      guests.current.run(undefined, connect, connected); // a new socket would keep this request's context for all later ones
+      gatedRequests.current.run(undefined, connect, connected); // a new socket would keep this request's context for all later ones
     } catch (error) {
       if (hasAnswered) throw error;
       connected(/** @type {Error} */ (error)); // such as a malformed connection string

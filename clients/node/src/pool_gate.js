@@ -2,7 +2,7 @@
 // The gate before a pool, or before anything else that only so many can use at once (protocol 16.8).
 const {clearTimeout, setTimeout} = require('node:timers');
 const {GateReports} = require('./gate_reports');
-const {guests} = require('./guests');
+const {gatedRequests} = require('./gated_requests');
 const {PoolQueue, Visit} = require('./pool_queue');
 const {routeLimits} = require('./route_limits');
 
@@ -37,7 +37,7 @@ class PoolGate {
     if (!name || Buffer.byteLength(name) > NAME_MAX) throw new RangeError(`brigade: expected a gate's name of 1 to ${NAME_MAX} bytes`);
     this.#queue = new PoolQueue(size);
     this.#reports = new GateReports(name, limits, send);
-    guests.areWanted = routeLimits.exist = true; // its refusals are refunded like a route's
+    gatedRequests.areWanted = routeLimits.exist = true; // its refusals are refunded like a route's
   }
 
   /** @returns {Promise<() => void>} gives the place back */
@@ -72,7 +72,7 @@ class PoolGate {
 
 // One wait for a place, and then that place.
 class Checkout {
-  #guest = guests.current.getStore();
+  #gated = gatedRequests.current.getStore();
   #asked = performance.now();
   #queue;
   #reports;
@@ -95,20 +95,20 @@ class Checkout {
     this.#reports = reports;
     this.#done = done;
     this.#timeout = timeout;
-    if (this.#guest?.isOver) this.#guest = undefined; // a job that it has started
-    this.#isFirst = this.#guest?.hadPlace === false;
+    if (this.#gated?.isOver) this.#gated = undefined; // a job that it has started
+    this.#isFirst = this.#gated?.hadPlace === false;
   }
 
   // A job may outlive its request while it waits. The other checkouts of a refused request are no jobs.
   get #mayBeRefused() {
-    const guest = this.#guest;
-    return guest !== undefined && !guest.hadPlace && !this.#reports.isShadow && (!guest.isOver || guest.isRefused);
+    const gated = this.#gated;
+    return gated !== undefined && !gated.hadPlace && !this.#reports.isShadow && (!gated.isOver || gated.isRefused);
   }
 
   join() {
-    const guest = this.#guest;
-    const visit = guest && this.#mayBeRefused
-      ? guest.visit ??= new Visit(guest.customer, this.#reports.rankOf(guest.priority), false) : new Visit(guest?.customer ?? '', 0, true);
+    const gated = this.#gated;
+    const visit = gated && this.#mayBeRefused
+      ? gated.visit ??= new Visit(gated.customer, this.#reports.rankOf(gated.priority), false) : new Visit(gated?.customer ?? '', 0, true);
     let waits = false;
     this.#queue.waitMs = this.#reports.waitMs;
     this.#reports.schedule();
@@ -139,18 +139,18 @@ class Checkout {
 
   #woken() {
     clearTimeout(this.#timer);
-    const [ticket, guest] = [this.#ticket, this.#guest];
+    const [ticket, gated] = [this.#ticket, this.#gated];
     if (ticket?.state === 'admitted') {
-      if (guest && !guest.isOver) guest.hadPlace = true;
+      if (gated && !gated.isOver) gated.hadPlace = true;
       this.#count(this.#isLate ? 'refused' : 'entered');
       this.#done(undefined, () => {
         this.#queue.leave(ticket);
         this.#reports.schedule();
       });
-    } else if (guest && this.#mayBeRefused) {
+    } else if (gated && this.#mayBeRefused) {
       const {limit} = this.#reports;
       this.#count('refused');
-      guest.refuse(limit).then(() => this.#done(new PoolBusy(limit), () => {}));
+      gated.refuse(limit).then(() => this.#done(new PoolBusy(limit), () => {}));
     } else {
       this.join(); // as begun work
     }

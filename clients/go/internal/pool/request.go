@@ -5,11 +5,11 @@ import (
 	"sync/atomic"
 )
 
-// HasGates is whether the process has a gate. Until then, a middleware makes no guests.
+// HasGates is whether the process has a gate. Until then, a middleware notes nothing for gates.
 var HasGates atomic.Bool
 
-// Guest is what a middleware and the gates know about one request.
-type Guest struct {
+// Request is what a middleware and the gates know about one request.
+type Request struct {
 	Address   string // its customer, unless the context names one
 	Visit     *Visit // from its first checkout on; the gates' mutex guards it
 	HadPlace  atomic.Bool
@@ -19,18 +19,18 @@ type Guest struct {
 
 // The keys of a request's context.
 type (
-	GuestKey    struct{} // *Guest
+	RequestKey  struct{} // *Request
 	CustomerKey struct{} // string
 	PriorityKey struct{} // string
 )
 
-// GuestOf returns nil for work that is no request.
-func GuestOf(ctx context.Context) *Guest {
-	guest, _ := ctx.Value(GuestKey{}).(*Guest)
-	return guest
+// RequestOf returns nil for work that is no request.
+func RequestOf(ctx context.Context) *Request {
+	gated, _ := ctx.Value(RequestKey{}).(*Request)
+	return gated
 }
 
 // IsRefused accepts nil.
-func (g *Guest) IsRefused() bool {
+func (g *Request) IsRefused() bool {
 	return g != nil && g.RefusedBy.Load() != nil && !g.HadPlace.Load()
 }

@@ -31,8 +31,8 @@ func shortened(name string) string {
 	return string(sum[:])
 }
 
-// serveGuest tells gates about the request, and runs the handler. The first of a request's middlewares answers for their refusals.
-func (g *gate) serveGuest(parts []brigade.Part, next http.Handler, response *watchedResponse, r *http.Request) {
+// serveGated tells gates about the request, and runs the handler. The first of a request's middlewares answers for their refusals.
+func (g *gate) serveGated(parts []brigade.Part, next http.Handler, response *watchedResponse, r *http.Request) {
 	ctx := r.Context()
 	for _, part := range parts {
 		if part.Priority != "" {
@@ -40,14 +40,14 @@ func (g *gate) serveGuest(parts []brigade.Part, next http.Handler, response *wat
 			break
 		}
 	}
-	if response.guest = pool.GuestOf(ctx); response.guest == nil {
+	if response.gated = pool.RequestOf(ctx); response.gated == nil {
 		visitor := visitorOf(r)
-		guest := &pool.Guest{Address: shortened(brigade.AddressKey(visitor[strings.LastIndexAny(visitor, ", \t")+1:]))}
-		ctx, response.guest = context.WithValue(ctx, pool.GuestKey{}, guest), guest
+		gated := &pool.Request{Address: shortened(brigade.AddressKey(visitor[strings.LastIndexAny(visitor, ", \t")+1:]))}
+		ctx, response.gated = context.WithValue(ctx, pool.RequestKey{}, gated), gated
 		encoding := response.Header()["Content-Encoding"] // of an earlier middleware, which will compress the refusal too
-		response.refuse = func() { g.refuseGuest(response, r, encoding) }
+		response.refuse = func() { g.refuseGated(response, r, encoding) }
 		defer func() {
-			if guest.IsOver.Store(true); guest.IsRefused() && response.status == 0 && response.hijacked == nil {
+			if gated.IsOver.Store(true); gated.IsRefused() && response.status == 0 && response.hijacked == nil {
 				answerPanic(recover(), response)
 			}
 		}()
@@ -66,13 +66,13 @@ func answerPanic(cause any, response *watchedResponse) {
 	}
 }
 
-// refuseGuest keeps the handler's headers, except those that describe its body, or a bill that is refunded.
-func (g *gate) refuseGuest(response *watchedResponse, r *http.Request, encoding []string) {
+// refuseGated keeps the handler's headers, except those that describe its body, or a bill that is refunded.
+func (g *gate) refuseGated(response *watchedResponse, r *http.Request, encoding []string) {
 	for _, name := range []string{"Content-Length", "Content-Encoding", "ETag", "RateLimit", "RateLimit-Policy"} {
 		response.Header().Del(name)
 	}
 	if encoding != nil {
 		response.Header()["Content-Encoding"] = encoding
 	}
-	g.refuse(response, r, brigade.Decisions{Decided: true, RetryAfterMs: 1000, RefusedBy: *response.guest.RefusedBy.Load(), Reason: poolBusy})
+	g.refuse(response, r, brigade.Decisions{Decided: true, RetryAfterMs: 1000, RefusedBy: *response.gated.RefusedBy.Load(), Reason: poolBusy})
 }

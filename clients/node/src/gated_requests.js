@@ -5,17 +5,17 @@ const {replaceFailure} = require('./responses');
 
 /** @typedef {import('./responses').Replacement} Replacement */
 
-const guests = {
+const gatedRequests = {
   /** Whether the process has a gate. */
   areWanted: false,
-  /** @type {WeakMap<import('node:http').ServerResponse, Guest>} */
+  /** @type {WeakMap<import('node:http').ServerResponse, GatedRequest>} */
   byResponse: new WeakMap(),
-  /** @type {AsyncLocalStorage<Guest | undefined>} */
+  /** @type {AsyncLocalStorage<GatedRequest | undefined>} */
   current: new AsyncLocalStorage(),
 };
 
 // One request, behind however many middlewares.
-class Guest {
+class GatedRequest {
   customer = '';
   priority = '';
   hadPlace = false;
@@ -33,11 +33,11 @@ class Guest {
   constructor(response, answerOf) {
     this.#response = response;
     this.#answerOf = answerOf;
-    guests.byResponse.set(response, this);
+    gatedRequests.byResponse.set(response, this);
     // The socket's events come from outside the request's context, and a body parser may go on from one of them.
     const {req} = response;
     const emit = /** @type {(...parts: unknown[]) => boolean} */ (req.emit);
-    req.emit = (/** @type {unknown[]} */ ...parts) => guests.current.run(this, () => emit.apply(req, parts));
+    req.emit = (/** @type {unknown[]} */ ...parts) => gatedRequests.current.run(this, () => emit.apply(req, parts));
   }
 
   // A visitor's leaving does not end it, or abandoned requests would go first.
@@ -64,7 +64,7 @@ class Guest {
  * @param {() => void} next
  */
 function proceed(response, next) {
-  return guests.areWanted ? guests.current.run(guests.byResponse.get(response), next) : next();
+  return gatedRequests.areWanted ? gatedRequests.current.run(gatedRequests.byResponse.get(response), next) : next();
 }
 
-module.exports = {Guest, guests, proceed};
+module.exports = {GatedRequest, gatedRequests, proceed};
