@@ -43,10 +43,13 @@ ARRIVAL: contextvars.ContextVar[Arrival | None] = contextvars.ContextVar("brigad
 
 
 def route_word(route: object, addresses: str = "") -> bytes:
-    """Only the last of `addresses` counts, because a visitor can forge the others."""
     name = str(route).encode(errors="replace")[:ROUTE_MAX].decode(errors="ignore") or UNMATCHED
-    visitor = NO_ADDRESS.split(addresses[-VISITOR_MAX:])[-1]
-    return f"{name}#{os.getpid()}@{visitor}".encode()
+    return f"{name}#{os.getpid()}@{visitor_of(addresses)}".encode()
+
+
+def visitor_of(addresses: str) -> str:
+    """Only the last counts, because a visitor can forge the others."""
+    return NO_ADDRESS.split(addresses[-VISITOR_MAX:])[-1]
 
 
 def wsgi_addresses(environ: Mapping[str, Any]) -> str:

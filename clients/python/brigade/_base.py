@@ -19,13 +19,14 @@ from ._backlog import UNSENT, Attempt, Backlog
 from ._costs import cost_word, whole_word
 from ._courier import Courier
 from ._endpoints import endpoints
+from ._gate import Gate
 from ._keys import key_bytes
 from ._limits import Limits
 from ._local_rates import LocalRates
 from ._outage import PATIENT, Outage
 from ._outcomes import OVERLOADED
 from ._rejections import Rejections
-from ._reports import Reports
+from ._reports import COLLECTING, Reports
 from ._requests import LEFT_ALONE, REFUNDABLE, WATCHING, Ask, Charge, Part, Silence
 from ._resp import Failure
 from ._routes import Routes
@@ -253,6 +254,11 @@ class BaseClient:
             options["undecided"] = undecided
         return self._scope(self, limit, (key, priority), lambda: self.acquire(limit, key, **options))
 
+    def gate(self, limit, size, *, name="gate"):
+        """A gate with `size` places in this process, for `with` and `async with`. It orders the requests that wait for a place, and
+        raises PoolBusy for those that wait too long. The limit gives it its classes, `shadow` and `adapt.latency`."""
+        return Gate(self, [limit], size, name)
+
     def undecided(self):
         """The answer when no node decides."""
         self._count("undecided")
@@ -299,7 +305,7 @@ class BaseClient:
 
     def _add_outcome(self, target, outcome, seconds, route=None):
         if self._reports.add(target, outcome, seconds, route):
-            self._report_later(target)
+            self._run_later(COLLECTING, self._report(target))
 
     # Generators: they yield an Ask and are sent the node's answer, or a Silence; or a Sleep; or None, to let other tasks run.
     # _run() does what they ask.
@@ -542,6 +548,13 @@ class BaseClient:
                 if node is None:
                     return
 
+    def _ask_own(self, words):
+        """The answer of the server's own node to a report, or None."""
+        with contextlib.suppress(RequestError):  # the node is too old, or the limit is not declared
+            own = min(self._nodes, key=lambda node: (node.is_fallback, node.failed_until))
+            return (yield from self._ask([own], Request(words, SETTLING, once=True)))[1]
+        return None
+
     def _settle(self, decision, cost, outcome, ends=None):
         """`ends`: until then one node is asked, and the backlog does the rest."""
         if decision.call:
@@ -611,7 +624,7 @@ class BaseClient:
             if not isinstance(answer, (Silence, Failure)):
                 if overruled := rejections.overrule():
                     self._count("failovers", overruled)
-                if request.words[0] != "BRIGADE.REPORT":  # a node that takes a report may still be too slow to decide
+                if request.words[0] not in ("BRIGADE.REPORT", "BRIGADE.GATE"):  # a node that takes a report may still be too slow to decide
                     node.failed_until, node.late_since, node.trouble = 0.0, 0.0, ""
                 request.answered = attempt
                 return node, answer

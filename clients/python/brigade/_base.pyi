@@ -5,6 +5,8 @@ import ssl
 from collections.abc import Iterable, Mapping
 from typing import Literal, NamedTuple, TypeAlias
 
+from ._gate import Gate
+
 Cost: TypeAlias = float | decimal.Decimal | fractions.Fraction
 Fate: TypeAlias = Literal["admit", "refuse"]
 
@@ -55,6 +57,7 @@ class BaseClient:
     def __init__(self, nodes: str | Iterable[str], *, timeout_ms: float = 80, undecided: Fate = ..., token: str | None = None,
                  tls: ssl.SSLContext | None = None, route_keys: bool = True, reasons: bool = False, overload_statuses: Iterable[int] = ...,
                  fallback: str | Iterable[str] | None = None, local_rates: Mapping[str, str] | None = None) -> None: ...
+    def gate(self, limit: str, size: int, *, name: str = "gate") -> Gate: ...
     def undecided(self) -> Decision: ...
     @property
     def counts(self) -> Counts: ...

@@ -11,15 +11,17 @@ import os
 import time
 import typing
 
-from ._arrivals import ARRIVAL, UNMATCHED, Arrival, Wait, route_word
+from ._arrivals import ARRIVAL, UNMATCHED, Arrival, Wait, route_word, visitor_of
 from ._base import BaseClient, Decision, Decisions, RequestError, forbids_key
 from ._calls import Call, is_local
 from ._exemptions import is_preflight, skips
 from ._freeing import Freeing
-from ._keys import is_pending, key_bytes, wait_for
-from ._outcomes import BUSY
+from ._gated_requests import GatedRequest
+from ._keys import is_pending, key_bytes, key_text, wait_for
+from ._outcomes import BUSY, POOL_BUSY
 from ._requests import REFUNDABLE
 from ._route_limits import Reserving, is_quota
+from ._sqlalchemy import guard
 
 SAID_AGAIN_AFTER = 60.0  # seconds
 COST_MAX = 1e12
@@ -51,6 +53,7 @@ class Verdict(typing.NamedTuple):
     status: typing.Optional[int] = None  # None: it may pass
     body: bytes = b""
     content_type: str = "text/plain; charset=utf-8"
+    gated: typing.Optional[GatedRequest] = None  # of a request that may pass, in a process with a gate
 
 
 class HttpLimit:
@@ -58,11 +61,20 @@ class HttpLimit:
     and functions of the request. `headers`: whether responses get RateLimit and RateLimit-Policy. `refusal` is given the
     request and the Decisions, and returns the body of a refusal: text, bytes, or what JSON can hold. `serverless`: the process
     may be frozen once it has answered, so a response ends only after its settlement. It is always on in AWS Lambda.
-    `route` is given the request, and names its kind for a ceiling, in place of the router's pattern."""
+    `route` is given the request, and names its kind for a ceiling, in place of the router's pattern. `pools`: SQLAlchemy
+    engines, each of which gets a gate. `customer` is given the request, and says whose turn it takes at a gate; by default
+    its visitor's. A RouteLimit takes neither of these two."""
 
-    def __init__(self, client, limit=None, key=None, *, limits=None, skip=(), headers=True, refusal=None, serverless=False, route=None):
+    _is_beside_route = False
+
+    def __init__(self, client, limit=None, key=None, *, limits=None, skip=(), headers=True, refusal=None, serverless=False, route=None,
+                 pools=(), customer=None):
         if (limit is None) == (not limits) or (limits and key):
             raise TypeError("brigade: expected either limit and key, or limits")
+        if self._is_beside_route and (pools or customer):
+            raise TypeError("brigade: pools and customer belong to the middleware RateLimit")
+        if not (customer is None or callable(customer)):
+            raise TypeError(f"brigade: expected customer to be a function of the request: {customer!r}")
         self.client, self.limit, self.key = client, limit, key
         self.limits = list(limits or [Limit(limit, key)])
         self._skip = _rules(skip)
@@ -74,6 +86,9 @@ class HttpLimit:
         self._reserving = Reserving()
         self._route = route
         self._adaptive = set()  # limits that may have a ceiling
+        self._customer = customer
+        for number, pool in enumerate(pools if isinstance(pools, (list, tuple)) else [pools], 1):
+            guard(client, [one.name for one in self.limits], pool, f"pool{number}" if number > 1 else "pool")
 
     def key_of(self, request):
         """Visitors without a key share one: without any the limit could not count them."""
@@ -104,7 +119,13 @@ class HttpLimit:
 
     def _judge(self, request, *paths):
         """For a Client."""
-        steps, value = self._steps(request, *paths), None
+        return self._follow(self._steps(request, *paths))
+
+    def _judge_async(self, request, *paths):
+        return self._follow_async(self._steps(request, *paths))
+
+    def _follow(self, steps):
+        value = None
         while True:
             try:
                 value = steps.send(value)
@@ -125,8 +146,8 @@ class HttpLimit:
             elif is_pending(value):
                 value = wait_for(value)
 
-    async def _judge_async(self, request, *paths):
-        steps, value = self._steps(request, *paths), None
+    async def _follow_async(self, steps):
+        value = None
         while True:
             try:
                 value = steps.send(value)
@@ -172,6 +193,7 @@ class HttpLimit:
         if self._adaptive and any(limit.name in self._adaptive for limit in counting):
             route = (self._route and (yield self._route(request))) or self._route_of(request)
             arrival = Arrival(self._adaptive, route_word(route, self._addresses_of(request)), wait)
+        gated = (yield from self._gated(request, wanted)) if GatedRequest.is_on and not self._is_beside_route else None
         begun = time.monotonic()
         decisions = (yield from self._decide_patiently(wanted, arrival)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
         if isinstance(decisions, _Rejected) and issubclass(type(self.client), BaseClient):
@@ -194,7 +216,18 @@ class HttpLimit:
             if calls and all(getattr(one, "source", None) == "local" for one in decisions.results):
                 for call in calls:
                     call._begun = begun
-            return Verdict(headers, calls)
+            return Verdict(headers, calls, gated=gated)
+        return (yield from self._refused(request, decisions, headers, is_busy))
+
+    def _gated(self, request, wanted):
+        customer = self._customer and (yield self._customer(request))
+        priority = next((key_text(one["priority"]) for one in wanted if one["priority"]), None)
+        return GatedRequest(key_bytes(customer) if customer else None, visitor_of(self._addresses_of(request)), priority, self)
+
+    def _refused_at_gate(self, request, limit):
+        return self._refused(request, Decisions(True, False, 1000, limit, POOL_BUSY), {}, is_busy=True)
+
+    def _refused(self, request, decisions, headers, is_busy):
         if decisions.retry_after_ms >= 0:
             headers["Retry-After"] = str(max(1, -(-decisions.retry_after_ms // 1000)))
         named = {"Brigade-Limit": decisions.refused_by, "Brigade-Reason": decisions.reason}

@@ -6,6 +6,7 @@ from typing_extensions import Unpack
 
 from ._base import BaseClient, Cost, Decision, Decisions, RequestError
 from ._calls import Call
+from ._gated_requests import GatedRequest
 
 OfRequest: TypeAlias = Callable[[Any], object]
 _Skip: TypeAlias = str | OfRequest | Iterable[str | OfRequest]
@@ -26,6 +27,8 @@ class Options(TypedDict, total=False):
     refusal: Callable[[Any, Decisions], object] | None
     serverless: bool
     route: OfRequest | None
+    pools: list[Any] | tuple[Any, ...]
+    customer: OfRequest | None
 
 class Verdict(NamedTuple):
     headers: dict[str, str]
@@ -33,6 +36,7 @@ class Verdict(NamedTuple):
     status: int | None = None
     body: bytes = b""
     content_type: str = ...
+    gated: GatedRequest | None = None
 
 class HttpLimit:
     client: Any
@@ -40,6 +44,7 @@ class HttpLimit:
     key: OfRequest | None
     limits: list[Limit]
     _serverless: bool
+    _is_beside_route: bool
     def __init__(self, client: BaseClient, limit: str | None = None, key: OfRequest | None = None, **options: Unpack[Options]) -> None: ...
     def key_of(self, request: Any) -> object: ...
     def undecided(self, error: RequestError) -> Decision: ...

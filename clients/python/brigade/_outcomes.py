@@ -6,6 +6,7 @@ from collections.abc import Collection
 OUTCOMES = ("ok", "overload", "ignore", "left")
 OVERLOADED = (502, 503, 504, 529)
 BUSY = "server_busy"  # the reason of a refusal by the node's ceiling. Its 503 is no outcome, also for a middleware further out.
+POOL_BUSY = "pool_busy"  # the reason of a refusal by a gate
 
 
 def outcome_of_status(status: int, *, outgoing: bool, overloaded: Collection[int]) -> str:

@@ -27,6 +27,12 @@ class Visit:
     has_begun: bool = False  # it has had a place, so it is never refused
     tickets: list["Ticket"] = dataclasses.field(default_factory=list)  # that wait, until it begins
 
+    def begin(self) -> None:
+        for ticket in self.tickets.copy():
+            ticket.queue._unlist(ticket)
+            ticket.queue._begun[ticket] = None
+        self.has_begun = True
+
 
 @dataclasses.dataclass(eq=False)
 class Ticket:
@@ -36,6 +42,7 @@ class Ticket:
     wake: Callable[[], object]
     state: State = State.WAITING
     until: float = math.inf  # then its caller calls refuse()
+    was_refused: bool = False
 
 
 Line = collections.OrderedDict[Ticket, None]
@@ -43,7 +50,7 @@ Line = collections.OrderedDict[Ticket, None]
 
 class PoolQueue:
     def __init__(self, places: int, wait: float = WAIT, waiters_max: int = WAITERS_MAX) -> None:
-        self._free, self._wait, self._waiters_max = places, wait, waiters_max
+        self._free, self.wait, self._waiters_max = places, wait, waiters_max
         self._begun = Line()
         self._lines: dict[int, collections.OrderedDict[Hashable, Line]] = {}  # by rank and customer, in the order in which they formed
         self._loads = collections.Counter[Hashable]()  # each customer's tickets that wait or have a place
@@ -57,7 +64,7 @@ class PoolQueue:
         if visit.has_begun:
             self._begun[ticket] = None
         else:
-            ticket.until = now + (self._wait / 3 if now - self._stands_since > self._wait else self._wait)
+            ticket.until = now + (self.wait / 3 if now - self._stands_since > self.wait else self.wait)
             self._lines.setdefault(visit.rank, collections.OrderedDict()).setdefault(visit.customer, Line())[ticket] = None
             visit.tickets.append(ticket)
         self._loads[visit.customer] += 1
@@ -85,6 +92,7 @@ class PoolQueue:
     def refuse(self, ticket: Ticket) -> None:
         """Does nothing if it waits no longer, or its request has begun."""
         if ticket.state is State.WAITING and not ticket.visit.has_begun:
+            ticket.was_refused = True
             self.leave(ticket)
             ticket.wake()
 
@@ -98,10 +106,8 @@ class PoolQueue:
         while self._free and self._waiters:
             self._unlist(ticket := next(iter(self._begun or self._first_line())))
             self._free, self._waiters = self._free - 1, self._waiters - 1
-            for other in ticket.visit.tickets.copy():
-                other.queue._unlist(other)
-                other.queue._begun[other] = None
-            ticket.state, ticket.visit.has_begun = State.ADMITTED, True
+            ticket.visit.begin()
+            ticket.state = State.ADMITTED
             ticket.wake()
 
     def _first_line(self) -> Line:

@@ -11,7 +11,6 @@ from ._connection import keep_alive, silence_of
 from ._lines import Lines
 from ._links import LoopLink, end_sending
 from ._renewals import RenewingTask
-from ._reports import COLLECTING
 from ._requests import CLAIMING, LISTENING, OPENING, REMOTE, TRUSTED, Silence, Sleep
 from ._resp import Failure, decode, encode
 
@@ -82,8 +81,13 @@ class AsyncClient(BaseClient):
     def _lines(self):
         return self._pool().lines
 
-    def _report_later(self, target):
-        asyncio.get_running_loop().call_later(COLLECTING, self._start, self._report(target))
+    def _run_later(self, seconds, steps):
+        """A thread without an event loop borrows one that uses this client. If none runs, the steps are dropped."""
+        if loop := asyncio._get_running_loop():
+            loop.call_later(seconds, self._start, steps)
+        elif loop := next((one for one in self._pools.copy() if one.is_running()), None):
+            with contextlib.suppress(RuntimeError):  # it has just been closed
+                loop.call_soon_threadsafe(self._run_later, seconds, steps)
 
     async def _run(self, steps):
         try:

@@ -12,7 +12,6 @@ from ._connection import Clock, Connection, silence_of
 from ._lines import Lines
 from ._links import ThreadLink
 from ._renewals import Watcher
-from ._reports import COLLECTING
 from ._requests import CLAIMING, LISTENING, REMOTE, Silence, Sleep
 from ._resp import Failure, encode
 
@@ -69,8 +68,8 @@ class Client(BaseClient):
         with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
             threading.Thread(target=self._run, args=[steps], daemon=True).start()
 
-    def _report_later(self, target):
-        _later(COLLECTING, lambda: self._run(self._report(target)))
+    def _run_later(self, seconds, steps):
+        _later(seconds, lambda: self._run(steps))
 
     def _run(self, steps):
         answer = None

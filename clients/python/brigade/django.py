@@ -20,10 +20,12 @@ from ._calls import Call, end_calls, is_serverless, report_first_byte
 from ._django_views import ROUTE_LIMITS, Respond, deferred, frame_views, framed, is_async
 from ._django_visits import Visit, begin_anyway, server_loop
 from ._exemptions import is_preflight
+from ._gated_requests import CURRENT, GATED
 from ._http import HttpLimit, Verdict
 from ._loop_lag import lag_of
-from ._outcomes import BUSY, outcome_of_error
+from ._outcomes import BUSY, POOL_BUSY, outcome_of_error
 from ._route_limits import Reserving, note_verdict
+from ._threads import gunicorn_queue
 from ._uploads import discard_upload, has_body
 
 View = TypeVar("View", bound=Callable[..., Any])
@@ -59,7 +61,24 @@ class RateLimit(HttpLimit):
         note_verdict(request.META, verdict, beside_route=False)
         request.brigade_calls = verdict.calls
         visit = Visit()
-        return self._serve(request, verdict, lambda: visit.respond(self._get_response, request), visit)
+        return self._serve(request, verdict, lambda: self._respond(request, verdict, visit), visit)
+
+    def _respond(self, request: Any, verdict: Verdict, visit: Visit) -> Any:
+        outer = CURRENT.get()
+        _enter_gates(request, verdict)
+        try:
+            response = visit.respond(self._get_response, request)
+        finally:
+            CURRENT.set(outer)
+        gated = verdict.gated or request.META.get(GATED)  # that of a preflight
+        if not (gated and gated.answer(getattr(response, "status_code", 200))):
+            return response
+        refusal = self._refuse(request, gated.refusal(request))
+        for name, value in response.headers.items():
+            if name.lower() not in ("content-length", "content-encoding"):
+                refusal.headers.setdefault(name, value)
+        refusal.cookies = response.cookies
+        return refusal
 
     def _serve(self, request: Any, verdict: Verdict, respond: Respond, visit: Visit | None = None) -> Any:
         try:
@@ -105,6 +124,7 @@ class RateLimit(HttpLimit):
             return self._refuse(request, verdict)
         waiting.headers.update(verdict.headers)
         waiting.calls.extend(verdict.calls)
+        _enter_gates(request, verdict)
         return None
 
     def _wait_of(self, request: Any) -> Wait:
@@ -124,18 +144,23 @@ class RateLimit(HttpLimit):
 
     def _refuse(self, request: Any, verdict: Verdict) -> Any:
         response = self._response(verdict.body, status=verdict.status, content_type=verdict.content_type, headers=verdict.headers)
-        if verdict.headers.get("Brigade-Reason") == BUSY:
+        if verdict.headers.get("Brigade-Reason") in (BUSY, POOL_BUSY):
             _after_close(response, lambda: discard_upload(request.META))
         return response
 
-    def process_exception(self, request: Any, error: BaseException) -> None:
-        """Django answers every exception with 500, also a timeout."""
+    def process_exception(self, request: Any, error: BaseException) -> Any:
+        """Django answers every exception with 500, also a timeout. It would log a gate's refusal."""
+        if GATED in request.META and request.META[GATED].was_refused_with(error):
+            return self._response(status=503)
         for call in getattr(request, "brigade_calls", ()):
             call.outcome = outcome_of_error(error, outgoing=False)
+        return None
 
 
 class RouteLimit(RateLimit):
     """A decorator for a view, with the arguments of the setting BRIGADE. Put it below the authentication."""
+
+    _is_beside_route = True
 
     def __init__(self, client: Any, limit: str | None = None, key: Callable[[Any], object] | None = None, **options: Any) -> None:
         HttpLimit.__init__(self, client, limit, key, **options)
@@ -172,11 +197,14 @@ class RouteLimit(RateLimit):
     def _conclude(self, verdict: Verdict, request: Any, respond: Respond) -> Any:
         def noting_status() -> Any:
             try:
-                return respond()
+                response = respond()
             except Exception as error:
+                _refund_if_refused(request, _status_of(error))
                 for call in verdict.calls:
                     call.status = _status_of(error)
                 raise
+            _refund_if_refused(request, getattr(response, "status_code", 200))
+            return response
 
         if not verdict.status:
             return self._serve(request, verdict, noting_status)
@@ -184,6 +212,17 @@ class RouteLimit(RateLimit):
             if (response := respond()).status_code == verdict.status:
                 return response
         return self._refuse(request, verdict)
+
+
+def _enter_gates(request: Any, verdict: Verdict) -> None:
+    if verdict.gated:
+        verdict.gated.enter(request.META, gunicorn_queue(request.META))
+
+
+def _refund_if_refused(request: Any, status: int) -> None:
+    """A route's calls end before the middleware sees the response."""
+    if GATED in request.META and status >= 400:
+        request.META[GATED].answer(status)
 
 
 def _status_of(error: Exception) -> int:

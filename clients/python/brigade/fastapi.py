@@ -18,12 +18,15 @@ import time
 from ._base import BaseClient
 from ._arrivals import asgi_addresses
 from ._asgi_arrivals import asgi_route, asgi_wait
+from ._asgi_gates import serve_gated
 from ._asgi_preflights import defer
 from ._calls import is_serverless, must_flush, report_first_byte
 from ._exemptions import is_preflight, skips
+from ._gated_requests import CURRENT, GATED
 from ._http import HttpLimit
 from ._outcomes import BUSY
 from ._route_limits import ADMISSIONS, Reserving, note_verdict
+from ._threads import anyio_queue
 
 _ROUTE_LIMITS = "brigade.route_limits"  # in a request's scope: takes the client and the Verdict of a RouteLimit that admits it
 _REFUSALS = "brigade.refusals"  # there too: a list for the Refusal of a RouteLimit
@@ -111,7 +114,14 @@ class RateLimit(HttpLimit):
         note_verdict(scope, verdict, beside_route=False)
         if verdict.headers:
             send = _adding([verdict], send)
-        return await (_serve(verdict.calls, app, scope, receive, send) if verdict.calls else app(scope, receive, send))
+        if not verdict.gated:
+            return await (_serve(verdict.calls, app, scope, receive, send) if verdict.calls else app(scope, receive, send))
+        outer = CURRENT.get()
+        verdict.gated.enter(scope, anyio_queue())
+        try:
+            return await _serve(verdict.calls, app if isinstance(app, RouteLimits) else _gated(app, scope), scope, receive, send)
+        finally:
+            CURRENT.set(outer)
 
 
 class RouteLimits:
@@ -140,11 +150,13 @@ class RouteLimits:
 
         self._lifespan_recurs = "aws.event" in scope
         scope[_ROUTE_LIMITS], scope[_REFUSALS], answer = admit, refusals, _adding(verdicts, send)
-        return await _serve(calls, self.app, scope, receive, pass_on)
+        return await _serve(calls, _gated(self.app, scope), scope, receive, pass_on)
 
 
 class RouteLimit(HttpLimit):
     """A dependency with the arguments of RateLimit. A key may also be `Depends(function)`, which then returns it."""
+
+    _is_beside_route = True
 
     def __init__(self, client, limit=None, key=None, **options):
         from fastapi.params import Depends
@@ -184,6 +196,11 @@ class RouteLimit(HttpLimit):
 
     def _route_of(self, request):
         return asgi_route(request.app, request.scope, _routed_path(request.scope))
+
+
+def _gated(app, scope):
+    """It stands inside of whatever ends calls, which must first learn of a gate's refusal."""
+    return functools.partial(serve_gated, scope[GATED], app) if GATED in scope else app
 
 
 def _draining(middleware, clients, send):

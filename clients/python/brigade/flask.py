@@ -15,9 +15,11 @@ import traceback
 from ._arrivals import UNMATCHED, wsgi_addresses, wsgi_wait
 from ._calls import end_calls, report_first_byte
 from ._exemptions import is_preflight
+from ._gated_requests import CURRENT, GATED
 from ._http import HttpLimit
 from ._outcomes import BUSY, outcome_of_error
 from ._route_limits import Reserving, note_verdict
+from ._threads import gunicorn_queue
 from ._uploads import discard_upload
 from ._wsgi import CALLS, Body, EndsCalls
 
@@ -54,7 +56,7 @@ class RateLimit(HttpLimit):
     def _guard(self):
         from flask import after_this_request, request
         verdict = self._judge(request._get_current_object(), request.path)  # `used` gets it after the request's context
-        note_verdict(request.environ, verdict, beside_route=isinstance(self, RouteLimit))
+        note_verdict(request.environ, verdict, beside_route=self._is_beside_route)
         if verdict.headers.get("Brigade-Reason") == BUSY:
             after_this_request(_discarding_upload)
         if verdict.status:
@@ -65,6 +67,9 @@ class RateLimit(HttpLimit):
             else:  # dispatched without WSGI, as in a test_request_context()
                 call.outcome = "ignore"
                 call.end()
+        if verdict.gated:
+            verdict.gated.enter(request.environ, gunicorn_queue(request.environ))
+            after_this_request(functools.partial(_answering, verdict.gated))
 
         @after_this_request
         def add_headers(response):
@@ -76,6 +81,8 @@ class RateLimit(HttpLimit):
 
 class RouteLimit(RateLimit):
     """A decorator for a view, with the arguments of RateLimit. Put it below the route and the authentication."""
+
+    _is_beside_route = True
 
     def __init__(self, client, limit=None, key=None, **options):
         HttpLimit.__init__(self, client, limit, key, **options)
@@ -140,15 +147,27 @@ def _refusing(body, status, headers):
 
     @after_this_request
     def restore(response):
-        response.status_code, response.direct_passthrough = status, False
-        response.set_data(body)
-        response.headers.remove("Content-Encoding")
-        response.headers.update(refusal.headers)
-        return response
+        return _replaced(response, body, status, refusal.headers)
 
     error = HTTPException(response=refusal)  # without a code, it passes the application's error handlers
     error.__reduce_ex__ = lambda _: (type(None), ())  # Flask-Caching pickles it for other visitors, and takes None for a miss
     return error
+
+
+def _answering(gated, response):
+    from flask import request
+    if not gated.answer(response.status_code):
+        return response
+    verdict = gated.refusal(request._get_current_object())
+    return _discarding_upload(_replaced(response, verdict.body, verdict.status, {**verdict.headers, "Content-Type": verdict.content_type}))
+
+
+def _replaced(response, body, status, headers):
+    response.status_code, response.direct_passthrough = status, False
+    response.set_data(body)
+    response.headers.remove("Content-Encoding")
+    response.headers.update(headers)
+    return response
 
 
 def _discarding_upload(response):
@@ -162,7 +181,23 @@ def _attach(app):
     if "brigade" not in app.extensions:
         app.wsgi_app = app.extensions["brigade"] = EndsCalls(app.wsgi_app)
         app.dispatch_request = _guarding_views(app, app.dispatch_request)
-        app.teardown_request(_note_error)
+        app.handle_user_exception = _sparing_refusals(app.handle_user_exception)
+        app.teardown_request(_note_end)
+
+
+def _sparing_refusals(handle):
+    """The application's error handlers come first. Without one, Flask would log a gate's refusal, or propagate it."""
+    from flask import request
+
+    def handle_or_answer(*arguments):
+        try:
+            return handle(*arguments)
+        except Exception as error:
+            if GATED in request.environ and request.environ[GATED].was_refused_with(error):
+                return "", 503
+            raise
+
+    return handle_or_answer
 
 
 def _guarding_views(app, dispatch):
@@ -201,9 +236,12 @@ def _flask_cors_approves(app, request):
                if str(getattr(function, "__module__", "")).startswith("flask_cors."))
 
 
-def _note_error(error):
+def _note_end(error):
     """Flask answers every exception with 500, also a timeout."""
     from flask import request
     if error is not None:
         for call in request.environ.get(CALLS, ()):
             call.outcome = outcome_of_error(error, outgoing=False)
+    if GATED in request.environ:
+        request.environ[GATED].answer(0)  # a propagated exception makes no response
+        CURRENT.set(None)

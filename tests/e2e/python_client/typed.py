@@ -6,7 +6,7 @@ from typing import assert_type
 import brigade.django
 import brigade.flask
 import brigade.flask_limiter
-from brigade import AsyncClient, Client, Decision, Limit, Refused, RequestError, address_key
+from brigade import AsyncClient, Client, Decision, Limit, PoolBusy, Refused, RequestError, address_key
 from brigade.fastapi import RateLimit, RouteLimit, RouteLimits
 from fastapi import Depends, FastAPI
 from flask import Flask
@@ -22,11 +22,13 @@ with Client(["a:1"], undecided="refuse", local_rates={"api": "1/s"}) as client:
 
 async def job() -> str:
     try:
-        async with AsyncClient("a:1") as waiting, waiting.call("partner", wait_ms=1000) as call:
+        async with client.gate("api", 2, name="gpu"), AsyncClient("a:1") as waiting, waiting.call("partner", wait_ms=1000) as call:
             call.status = 200
             return (await waiting.peek("api")).source
     except Refused as refused:
         return refused.decision.source
+    except PoolBusy:
+        return "busy"
     except RequestError as error:
         return error.code
 
@@ -35,7 +37,7 @@ api = FastAPI(dependencies=[Depends(RouteLimit(AsyncClient("a:1"), "user", Depen
 api.add_middleware(RateLimit, client=AsyncClient("a:1"), skip=["/health"], limits=[Limit("api", lambda request: address_key(request.client.host))])
 api.add_middleware(RouteLimits)
 site = Flask(__name__)
-brigade.flask.RateLimit(site, client=client, limit="api", headers=False)
+brigade.flask.RateLimit(site, client=client, limit="api", headers=False, pools=[object()], customer=lambda request: request.remote_addr)
 
 
 @site.get("/")
