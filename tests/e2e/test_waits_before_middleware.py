@@ -1,6 +1,7 @@
 """All middlewares tell a ceiling for how long a request has waited at their server, and its route.
 A busy machine lengthens every wait, so an upper bound is always the time that the visitor has measured."""
 
+import concurrent.futures
 import contextlib
 import http.client
 import itertools
@@ -14,7 +15,7 @@ from collections.abc import Iterator
 import pytest
 from lib.faulty_relay import Relays
 from lib.frameworks import INSTALLED, REASON
-from lib.held_service import begin_visit
+from lib.held_service import begin_visit, end_visit
 from lib.nodes import HOST, PATIENCE, Node, until
 from test_billing_shops import ROOT, SHOPS, exchange, open_shop
 from test_busy_servers import PATIENT_MS, Shop, healthy
@@ -30,6 +31,8 @@ GUESSING = ["express", "tomcat", "jetty"]
 PATTERNS = {"fastapi": "{name}", "fastify": ":name", "go": "", **dict.fromkeys(GUESSING, "*")}
 HELD_MS = 300
 ROUNDING_MS = 30  # the kernel's clock and a loop's timer have steps
+UPLOAD = 900_000  # bytes
+SENDING_S, IDLE_S = 0.5, 2.0
 NAMES = (f"name{i}" for i in itertools.count())
 
 
@@ -184,6 +187,27 @@ def test_requests_behind_a_blocked_server_tell_their_wait(server: Server) -> Non
     waits = [min(HELD_MS, int(told["QUEUED"]), int(told.get("BUSY", HELD_MS))) for told in arrivals(relays)]
     assert waits == [HELD_MS] * len(visits)
     until(lambda: all(int(server.told().get(name, 0)) < ROUNDING_MS for name in ("QUEUED", "BUSY")), "the queue is gone")
+
+
+@pytest.mark.parametrize("server", EXACT, indirect=True)
+def test_an_upload_tells_its_wait_but_not_its_idle_time(server: Server) -> None:
+    """The end of a large body arrives only once the server reads."""
+    port, relays = server.shop
+    server.told()
+    with contextlib.closing(http.client.HTTPConnection(HOST, port, timeout=PATIENCE)) as visit, concurrent.futures.ThreadPoolExecutor() as sender:
+        with server.blocked():
+            relays.commands = []
+            visit.request("POST", "/users/7", headers={"Content-Length": str(UPLOAD)})
+            sender.submit(visit.sock.sendall, bytes(UPLOAD))  # it fails if the server hangs up after its answer
+            time.sleep((HELD_MS + 2 * ROUNDING_MS) / 1000 + SENDING_S)
+        assert int(until(lambda: arrivals(relays), "it is asked for")[0]["QUEUED"]) >= HELD_MS
+    with contextlib.closing(http.client.HTTPConnection(HOST, port, timeout=PATIENCE)) as visit:
+        visit.connect()
+        time.sleep(IDLE_S)
+        begun = time.time()
+        visit.request("POST", "/users/7", headers={"Content-Length": str(UPLOAD)})
+        end_visit(visit)
+    assert int(arrivals(relays)[-1]["QUEUED"]) < 1000 * (time.time() - begun + IDLE_S / 2)
 
 
 def test_a_blocked_loop_has_time_to_open_a_connection(node: Node, folder: pathlib.Path) -> None:

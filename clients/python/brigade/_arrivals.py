@@ -75,15 +75,17 @@ def since_stamp(header: str, spent: float = 0.0) -> float | None:
     return next((age for age in ages if abs(age) <= YEAR), None)
 
 
-def since_received(connection: Any) -> float | None:
+def since_received(connection: Any, at_least: float = 0.0) -> float | None:
     """For how long the kernel has had the request. A pipelined one counts from the answer before it.
-    With TLS it is unknown: the request is sent only once the server has had time for the handshake."""
+    With TLS it is unknown: the request is sent only once the server has had time for the handshake.
+    `at_least` is an estimate, which counts as far back as the connection's opening or its last answer."""
     if sys.platform != "linux" or isinstance(connection, ssl.SSLSocket):
         return None
     try:
-        return int(min(TCP_INFO.unpack(connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCP_INFO.size)))) / 1000
+        sent_ms, received_ms = TCP_INFO.unpack(connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCP_INFO.size))
     except (AttributeError, OSError, ValueError, struct.error):  # no socket, a Unix socket, or a closed one
         return None
+    return float(min(sent_ms / 1000, max(received_ms / 1000, at_least)))
 
 
 def since_entered(request: Mapping[str, Any]) -> float:

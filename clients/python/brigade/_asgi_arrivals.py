@@ -7,10 +7,11 @@ import time
 from typing import Any
 
 from ._arrivals import UNMATCHED, Wait, guessed_route, since_received, since_stamp
-from ._loop_lag import lag_of
+from ._loop_lag import lag_of, recent_lags_of
 
 WAIT = "brigade.wait"  # in a request's scope
 ROUTES_KEPT = 10.0  # seconds after which the routes are read again, since an included router may have got more
+BUFFERED = 32 << 10  # bytes of a body that surely fit into the kernel's buffer
 
 
 class _Entrance:
@@ -38,10 +39,18 @@ def asgi_wait(scope: dict[str, Any], receive: Any) -> Wait:
 def _measure(scope: dict[str, Any], receive: Any) -> Wait:
     transport = getattr(getattr(receive, "__self__", None), "transport", None)  # uvicorn's
     about = getattr(transport, "get_extra_info", None)
-    if about and not about("sslcontext") and (received := since_received(about("socket"))) is not None:
-        return Wait(received)
+    if about and not about("sslcontext"):
+        lags = recent_lags_of(asyncio.get_running_loop())  # every request keeps the loop watched
+        if (received := since_received(about("socket"), lags if _is_upload(scope) else 0.0)) is not None:
+            return Wait(received)
     stamps = b",".join(value for name, value in scope["headers"] if name == b"x-request-start")
     return Wait(lag_of(asyncio.get_running_loop()), since_stamp(stamps.decode("latin-1")))
+
+
+def _is_upload(scope: dict[str, Any]) -> bool:
+    """The kernel dates a request's last byte. That of a large body arrives only once the server reads."""
+    return any(name == b"transfer-encoding" or (name == b"content-length" and value.isdigit() and float(value) > BUFFERED)
+               for name, value in scope["headers"])
 
 
 def asgi_route(app: Any, scope: dict[str, Any], path: str) -> str:
