@@ -1,0 +1,271 @@
+"""What test_pools.py cannot see of Python's gates: Django, the servers' threads, and SQLAlchemy's ways to lose a connection."""
+
+import asyncio
+import contextlib
+import gc
+import os
+import pathlib
+import signal
+import sys
+import threading
+import time
+from collections.abc import Iterator
+from typing import Any
+from unittest import mock
+
+import pytest
+import test_pools
+from lib import postgres
+from lib.decisions import peek
+from lib.faulty_relay import Relays
+from lib.frameworks import INSTALLED, REASON
+from lib.held_service import end_visit
+from lib.nodes import LIBRARIES, PATIENCE, Node, until
+from test_pools import LONG, NAMES, POOL_TIMEOUT_S, SHORT, Site, database, left, node, refusal_of, serving
+
+if not (INSTALLED["python"] and postgres.PROGRAMS):
+    pytest.skip(REASON, allow_module_level=True)
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients/python"))
+sys.path.append(str(LIBRARIES / "python"))
+
+import sqlalchemy.ext.asyncio
+import sqlalchemy.orm
+from brigade import AsyncClient, Client, _threads
+from brigade._gate_lock import LOCK
+from brigade._gated_requests import GatedRequest
+from brigade._route_limits import Reserving
+from brigade.fastapi import RateLimit
+from brigade.flask import RouteLimit
+
+__all__ = ["database", "node"]  # fixtures
+
+THREADED, DJANGOS = ["flask", "fastapi-sync", "django"], ["django", "django-asgi"]
+THREADS = 4
+BRIEF_S = 0.2  # a pool's timeout
+
+
+@pytest.fixture(scope="module", params=["fastapi", *THREADED, "django-asgi"])
+def site(request: pytest.FixtureRequest, node: Node, database: int, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+    node.cli("limit", "apply", "-", stdin="limits: [{name: export, per: key, window: year, burst: 100, mode: strict}]")
+    with contextlib.ExitStack() as stack:
+        with mock.patch.dict(test_pools.SITES, {request.param: "python"}), mock.patch.dict(test_pools.ENVIRONMENT, THREADS=str(THREADS)):
+            one = stack.enter_context(serving(request.param, node, database, tmp_path_factory.mktemp("site"), POOL_TIMEOUT_S))
+        yield one
+
+
+@pytest.mark.parametrize("site", DJANGOS, indirect=True)
+def test_django_keeps_the_contract(site: Site, node: Node) -> None:
+    test_pools.test_a_refusal_is_a_503_and_is_free(site, node, "/work", "b")
+    test_pools.test_a_handler_that_copes_with_a_refusal_keeps_its_answer_and_its_bill(site, node)
+    test_pools.test_begun_work_and_jobs_are_never_refused(site)
+    test_pools.test_a_visitor_who_leaves_takes_no_place_along(site)
+
+
+@pytest.mark.parametrize("path", ["/work", "/wrapped", "/catch", "/route"])
+def test_a_refusal_has_the_middlewares_body_and_no_traceback(site: Site, node: Node, path: str) -> None:
+    site.declare(SHORT)
+    with site.full(), contextlib.closing(site.begin("q", next(NAMES), user := next(NAMES), path)) as visit:
+        reply = visit.getresponse()
+        assert (reply.status, reply.read(), reply.headers.get_all("Content-Type")) == (503, b'{"why": "pool_busy"}', ["application/json"])
+    assert (reply.headers["Brigade-Limit"], reply.headers["Retry-After"], reply.headers["RateLimit"]) == (site.limit, "1", None)
+    assert reply.headers["Access-Control-Allow-Origin"] == ("*" if path == "/catch" else None)
+    until(lambda: left(node, user) == {100} and peek(node, "export", user)[1] == 100, "the quotas are refunded")
+    assert not any("Traceback" in line for line in site.lines())
+
+
+def test_a_handlers_400_stands_and_is_free(site: Site, node: Node) -> None:
+    site.declare(SHORT)
+    user = next(NAMES)
+    with site.full():
+        assert refusal_of(site.begin("q", next(NAMES), user, "/reject")) == (400, None, False)
+    until(lambda: left(node, user) == {100}, "the quotas are refunded")
+
+
+def test_a_skipped_path_is_never_refused(site: Site) -> None:
+    site.declare(SHORT)
+    with site.full():
+        skipped = site.begin("q", tag := next(NAMES), path="/skipped")
+        site.await_line(f"asks {tag}")
+        assert refusal_of(site.begin("q", next(NAMES)))[0] == 503
+    assert end_visit(skipped) == 200
+
+
+@pytest.mark.parametrize("site", THREADED, indirect=True)
+def test_the_last_waiter_gives_up_its_thread(site: Site) -> None:
+    """The node could refuse a request that has waited for a thread, so it is not asked about that one."""
+    site.declare(LONG)
+    with site.full():
+        light, heavy, last = site.join(), site.join("heavy"), site.join("heavy")
+        assert end_visit(site.begin("", next(NAMES), path="/skipped")) == 200
+        assert refusal_of(last[1]) == (503, "pool_busy", True)
+    assert (end_visit(light[1]), end_visit(heavy[1])) in ((200, 200), (200, 503), (503, 503)), "more are refused while the freed thread is slow"
+
+
+def test_a_shortage_of_threads_begins_and_ends_late() -> None:
+    shortage, steps = _threads.ThreadShortage(), round(_threads.PATIENCE / _threads.LOOKING)
+    times = (1.01 * _threads.LOOKING * step for step in range(1000))
+
+    def refusals(*queues: int) -> list[bool]:
+        return [shortage.needs_thread(queued, next(times), is_newcomer=False) for queued in queues]
+
+    assert not any(refusals(*[1, 1, 0] * steps)), "a queue that empties is no shortage"
+    assert refusals(*[1] * (steps + 1))[::steps] == [False, True]
+    assert refusals(0, 1) == [False, True]
+    assert not any(refusals(*[0] * steps, 1))
+
+
+@pytest.fixture
+def relays(node: Node) -> Iterator[Relays]:
+    """A gate changes what all middlewares of its process do, and this process runs other tests too."""
+    with contextlib.closing(Relays([node.redis])) as made, mock.patch.object(Reserving, "is_on", False), mock.patch.object(GatedRequest, "is_on", False):
+        yield made
+
+
+@pytest.fixture
+def client(relays: Relays) -> Iterator[Client]:
+    with Client(relays.addresses[0]) as made:
+        yield made
+
+
+def engine_of(client: Any, database: int, create: Any = sqlalchemy.create_engine, **options: Any) -> Any:
+    engine = create(f"postgresql+psycopg://shop@127.0.0.1:{database}/postgres", **{"pool_size": 1, "max_overflow": 0, "pool_timeout": BRIEF_S, **options})
+    RateLimit(None, client, "pace", pools=[engine])
+    return engine
+
+
+def assert_places(engine: Any, count: int) -> None:
+    """One more checkout must time out at the gate, and not in the pool."""
+    with contextlib.ExitStack() as stack:
+        for _ in range(count):
+            stack.enter_context(engine.connect())
+        with mock.patch.object(engine.pool, "_do_get", side_effect=AssertionError), pytest.raises(sqlalchemy.exc.TimeoutError, match="QueuePool"):
+            engine.connect()
+
+
+@pytest.mark.parametrize("way", ["close", "invalidate", "detach", "drop", "dispose", "session", "guard again"])
+def test_a_place_comes_back(client: Client, database: int, way: str) -> None:
+    engine = engine_of(client, database, max_overflow=1)
+    connection = engine.connect()
+    if way == "drop":
+        del connection
+        gc.collect()
+    elif way == "dispose":
+        engine.dispose()
+        connection.close()
+    elif way == "session":
+        connection.close()
+        with sqlalchemy.orm.Session(engine.execution_options(isolation_level="AUTOCOMMIT")) as session:
+            session.execute(sqlalchemy.text("select 1"))
+            assert_places(engine, 1)
+    elif way == "guard again":
+        gate = engine.pool._brigade_gate
+        RateLimit(None, client, "pace", pools=[engine, engine.pool])
+        assert engine.pool._brigade_gate is gate
+        connection.close()
+    else:
+        getattr(connection, way)()
+    assert_places(engine, 2)
+    engine.dispose()
+
+
+def test_a_failed_connection_gives_its_place_back(client: Client, database: int) -> None:
+    engine = engine_of(client, database, connect_args={"dbname": "missing"})
+    for _ in range(2):
+        with pytest.raises(sqlalchemy.exc.OperationalError):
+            engine.connect()
+
+
+def test_a_connection_may_be_collected_while_the_gate_changes(client: Client, database: int) -> None:
+    engine = engine_of(client, database)
+    connection, queue = engine.connect(), engine.pool._brigade_gate._queue
+    with LOCK:
+        del connection
+        gc.collect()
+        assert not queue._free
+    assert_places(engine, 1)
+    engine.dispose()
+
+
+@pytest.mark.parametrize("has_place", [False, True])
+def test_a_cancelled_checkout_gives_its_place_back(relays: Relays, database: int, has_place: bool) -> None:
+    async def play() -> None:
+        async with AsyncClient(relays.addresses[0]) as client:
+            engine = engine_of(client, database, sqlalchemy.ext.asyncio.create_async_engine, pool_timeout=PATIENCE)
+            gate = engine.pool._brigade_gate
+            async with gate:
+                waiter = asyncio.ensure_future(engine.connect().start())
+                await asyncio.sleep(0)
+                assert gate._queue._waiters == 1
+                if not has_place:
+                    waiter.cancel()
+                    await asyncio.wait([waiter])
+            waiter.cancel()
+            await asyncio.wait([waiter])
+            assert waiter.cancelled()
+            async with engine.connect() as connection:
+                assert await connection.scalar(sqlalchemy.text("select 1")) == 1
+            await engine.dispose()
+
+    asyncio.run(play())
+
+
+def test_a_block_may_end_in_another_thread(client: Client) -> None:
+    gate = client.gate("pace", 1)
+    (thread := threading.Thread(target=gate.__enter__)).start()
+    thread.join()
+    gate.__exit__()
+    gate.__exit__()
+    assert gate._queue._free == 1
+
+
+def test_a_forked_child_starts_with_an_empty_gate(client: Client) -> None:
+    gate = client.gate("pace", 1)
+    with gate, LOCK:
+        if not (child := os.fork()):
+            signal.alarm(round(PATIENCE))
+            (thread := threading.Thread(target=gate.__enter__)).start()
+            thread.join()
+            os._exit(0)
+    assert os.waitpid(child, 0)[1] == 0
+
+
+def reports(relays: Relays) -> list[list[str]]:
+    return [command.decode().split("\r\n")[4::2] for command in relays.commands.copy() if b"BRIGADE.GATE" in command]
+
+
+def test_an_idle_gate_is_silent_and_names_its_pools(client: Client, relays: Relays, database: int) -> None:
+    engines = [sqlalchemy.create_engine(f"postgresql+psycopg://shop@127.0.0.1:{database}/postgres") for _ in range(2)]
+    RateLimit(None, client, "pace", pools=engines)
+    for engine in engines:
+        engine.connect().close()
+        engine.dispose()
+    until(lambda: len(reports(relays)) == 2, "both gates report")
+    time.sleep(0.5)
+    assert sorted((*words[:3], *words[4:]) for words in reports(relays)) == [("pool", "1", "0", "pace"), ("pool2", "1", "0", "pace")]
+
+
+def test_an_old_node_is_asked_once_a_second(client: Client, relays: Relays) -> None:
+    gate, begun = client.gate("pace", 1), time.monotonic()
+
+    def enter_and_count() -> int:
+        with gate:
+            return len(reports(relays))
+
+    with mock.patch.object(relays, "_rejection", return_value=b"-ERR unknown command 'BRIGADE.GATE'; Brigade is a rate limiter\r\n"):
+        until(lambda: enter_and_count() >= 3, "it goes on reporting")
+    assert time.monotonic() - begun > 2
+
+
+def test_bad_arguments_are_named(client: Client) -> None:
+    for size, name in ((0, "gate"), (1.5, "gate"), (True, "gate"), ("3", "gate"), (1, ""), (1, "é" * 33), (1, None)):
+        with pytest.raises(ValueError, match="a gate's"):
+            client.gate("pace", size, name=name)
+    unbounded = [{"max_overflow": -1}, {"pool_size": 0}, {"poolclass": sqlalchemy.NullPool}]
+    for pool in (object(), "engine", *(sqlalchemy.create_engine("postgresql+psycopg://", **options) for options in unbounded)):
+        with pytest.raises(TypeError, match=r"use client\.gate\(\)"):
+            RateLimit(None, client, "pace", pools=[pool])
+    with pytest.raises(TypeError, match="function of the request"):
+        RateLimit(None, client, "pace", customer="acme")
+    with pytest.raises(TypeError, match="belong to the middleware"):
+        RouteLimit(client, "pace", customer=str)
+    assert not GatedRequest.is_on and not Reserving.is_on
