@@ -222,6 +222,7 @@ def site(request: pytest.FixtureRequest) -> Site:
 def test_every_end_frees_the_slot(site: Site) -> None:
     for path, body, status, overloaded in (("/status/200", None, 200, 0), ("/status/200", b"x" * 3000, 200, 0),
                                            ("/status/503", None, 503, 1), ("/status/500", None, 500, 0),
+                                           ("/status/503/reason/pool_busy", None, 503, 0),
                                            ("/brief/hold/for-good", None, 504, 1)):
         with site.settles(overloaded=overloaded):
             assert visit(site.port, path, body=body) == status, path

@@ -11,7 +11,7 @@ from lib.nodes import HOST, PATIENCE, until
 
 
 class HeldService(http.server.ThreadingHTTPServer):
-    """/status/N answers N. A path with /hold/ answers 200 after release(PATH). /grpc/N and /tokens/N put N in a header."""
+    """/status/N answers N. A path with /hold/ answers 200 after release(PATH). /grpc/N, /tokens/N and /reason/N put N in a header."""
 
     request_queue_size = 64
 
@@ -39,8 +39,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.server.arrived.add(self.path)
         if "/hold/" in self.path:
             gate.wait(PATIENCE)
-        self.send_response(int(self.path.partition("/status/")[2] or 200))
-        for part, header in (("/grpc/", "Grpc-Status"), ("/tokens/", "X-Tokens")):
+        self.send_response(int(self.path.partition("/status/")[2][:3] or 200))
+        for part, header in (("/grpc/", "Grpc-Status"), ("/tokens/", "X-Tokens"), ("/reason/", "Brigade-Reason")):
             if part in self.path:
                 self.send_header(header, self.path.partition(part)[2])
         self.send_header("Content-Length", "0")
