@@ -1,5 +1,6 @@
 """The recipes of docs/balancers.md in real balancers, before servers that are guarded in each way that the docs describe."""
 
+import collections
 import contextlib
 import pathlib
 import re
@@ -11,11 +12,12 @@ from dataclasses import dataclass
 import pytest
 from lib import proxy_recipes
 from lib.balanced_servers import ENVOY_LIMIT, Server, guarded, three_servers
-from lib.balanced_traffic import BODY, VISITORS, traffic, visit
+from lib.balanced_traffic import BODY, VISITORS, traffic, visit, web_servers
 from lib.balancer_recipes import BALANCERS, RECIPES, balancer, proxy
 from lib.nodes import HOST, PATIENCE, free_ports, until
 
-SERVED, BUSY = (200, None), (503, "server_busy")
+SERVED, BUSY, POOL_BUSY = (200, None), (503, "server_busy"), (503, "pool_busy")
+TRIES = {"envoy": 1, "nginx": 2, "haproxy": 3}  # for a 503 other than `server_busy`
 
 
 @dataclass
@@ -64,10 +66,34 @@ def test_only_a_503_that_is_safe_to_repeat_is_repeated(farm: Farm, tmp_path: pat
             assert visit(port, method, "/503") == (503, None)
         assert farm.served() == [BODY] * 2
         assert visit(port, "GET", "/503") == (503, None)
-        assert len(farm.served()) == 2 + {"envoy": 1, "nginx": 2, "haproxy": 3}[name]
+        assert len(farm.served()) == 2 + TRIES[name]
         before = farm.refusals()
         assert [visit(port, key="mallory")[0] for _ in range(3)] == [429] * 3
         assert farm.refusals() - before == 3
+
+
+@pytest.mark.parametrize("recipe", RECIPES)
+def test_post_that_a_gate_refuses_runs_once_without_the_opt_in(farm: Farm, tmp_path: pathlib.Path, recipe: str) -> None:
+    runs = TRIES[recipe.removesuffix("+post")] if recipe.endswith("+post") else 1  # they see only the status, as the page warns
+    with balancer(recipe, tmp_path, farm.ports[1:]) as port:
+        assert [visit(port, method, "/pool_busy") for method in ("POST", "PATCH")] == [POOL_BUSY] * 2
+    assert farm.served() == [BODY] * 2 * runs
+
+
+@pytest.mark.parametrize("full", [1, 3])
+@pytest.mark.parametrize("recipe", RECIPES)
+def test_one_customers_refusals_take_no_server_out_and_bring_no_storm(tmp_path: pathlib.Path, recipe: str, full: int) -> None:
+    with web_servers(3) as three, balancer(recipe, tmp_path, [server.port for server in three]) as port:
+        for server in three[:full]:
+            server.is_pool_full = True
+        with traffic(port, "GET /heavy", "GET /heavy", "GET /200", at_once=48) as visitors:
+            visitors.go_on(1500)
+    assert visitors.answers("GET /200") == {SERVED}
+    assert visitors.answers("GET /heavy") | {SERVED} <= {SERVED, POOL_BUSY}
+    others = {one.name for one in visitors.visits if one.request == "GET /200"}
+    assert min(len(others.intersection(server.received)) for server in three) > len(others) / 6
+    tries = collections.Counter(name for server in three for name in server.received)
+    assert max(tries.values()) <= TRIES[recipe.partition("+")[0]]
 
 
 @pytest.mark.parametrize("recipe", RECIPES)
@@ -142,6 +168,8 @@ def test_busy_server_answers_503_and_passes_its_health_check(servers: list[Serve
 def test_server_with_room_applies_the_limit_through_its_own_proxy(servers: list[Server], tmp_path: pathlib.Path, name: str) -> None:
     with guarded(servers[1], name, tmp_path, [server.node.http for server in servers[1:] + servers[:1]]) as port:
         assert visit(port) == SERVED and visit(port, key="mallory")[0] == 429
+        before = len(servers[1].served)
+        assert visit(port, "POST", "/pool_busy") == POOL_BUSY and len(servers[1].served) == before + 1
 
 
 @pytest.mark.parametrize("name", ["nginx", "haproxy"])

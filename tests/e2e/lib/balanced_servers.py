@@ -82,7 +82,7 @@ class Server:
 
     @contextlib.contextmanager
     def application(self, limited: bool) -> Iterator[int]:
-        """Yields its port. It answers /N with the status N."""
+        """Yields its port. It answers /N with the status N, and /pool_busy as after a gate's refusal."""
         app = flask.Flask(__name__)
         client = brigade.Client([f"{HOST}:{self.node.ports['redis']}"], timeout_ms=1000 * PATIENCE)
         if limited:
@@ -94,6 +94,11 @@ class Server:
             self.served.append(flask.request.get_data())
             time.sleep(WORK)
             return "served", status
+
+        @app.route("/pool_busy", methods=["POST", "PATCH"])
+        def refuse() -> tuple[str, int, dict[str, str]]:
+            self.served.append(flask.request.get_data())
+            return "", 503, {"Brigade-Reason": "pool_busy", "Retry-After": "1"}
 
         server = serving.make_server(HOST, 0, app, threaded=True)
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()

@@ -19,7 +19,7 @@ WORK = 0.04  # seconds
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
-    """Answers /N with the status N, and /crash by closing the connection."""
+    """Answers /N with the status N, /crash by closing the connection, and /heavy as a gate answers a customer who floods it."""
 
     protocol_version = "HTTP/1.1"
     server: "WebServer"
@@ -34,7 +34,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.close_connection = True
             return
         time.sleep(WORK)
-        status = int(self.path[1:]) if body == (b"" if self.command == "GET" else BODY) else 400
+        if self.path == "/heavy" and self.server.is_pool_full:
+            self.wfile.write(b"HTTP/1.1 503 -\r\nBrigade-Reason: pool_busy\r\nRetry-After: 1\r\nContent-Length: 0\r\n\r\n")
+            return
+        status = int(self.path[1:].replace("heavy", "200")) if body == (b"" if self.command == "GET" else BODY) else 400
         self.wfile.write(b"HTTP/1.1 %d -\r\nContent-Length: 6\r\n\r\nserved" % status)
 
     do_POST = do_GET
@@ -45,7 +48,7 @@ class WebServer:
         (self.port,) = free_ports(1)
         self.received: list[str] = []  # the names of visits
         self.held: list[str] = []  # those that came while it was frozen
-        self.is_frozen = False
+        self.is_frozen = self.is_pool_full = False
         self.sockets: list[socket.socket] = []  # the listener comes first
         self.start()
 
@@ -98,7 +101,7 @@ def visit(port: int, method: str = "GET", path: str = "/200", key: str = "alice"
         connection.request(method, path, None if method == "GET" else BODY, {"X-Customer": key, "X-Visit": name})
         reply = connection.getresponse()
         body, reason = reply.read(), reply.headers["Brigade-Reason"]
-    assert reason != "server_busy" or int(reply.headers["Retry-After"]) > 0
+    assert reason not in ("server_busy", "pool_busy") or int(reply.headers["Retry-After"]) > 0
     assert (body == b"served") == (path == f"/{reply.status}" or reply.status == 200), body
     assert "Brigade-Try" not in reply.headers
     return reply.status, reason
