@@ -96,6 +96,14 @@ def test_one_customers_refusals_take_no_server_out_and_bring_no_storm(tmp_path: 
     assert max(tries.values()) <= TRIES[recipe.partition("+")[0]]
 
 
+def test_nginx_lets_no_request_wait_at_a_second_gate(tmp_path: pathlib.Path) -> None:
+    with web_servers(3) as three, balancer("nginx+timed", tmp_path, [server.port for server in three]) as port:
+        for server in three:
+            server.is_pool_full, server.work = True, 1.1
+        assert visit(port, path="/heavy") == POOL_BUSY
+    assert sum(len(server.received) for server in three) == 1
+
+
 @pytest.mark.parametrize("recipe", RECIPES)
 def test_other_servers_take_what_a_busy_one_refuses(farm: Farm, tmp_path: pathlib.Path, recipe: str) -> None:
     moves_posts = recipe == "envoy" or recipe.endswith("+post")

@@ -33,7 +33,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.server.is_frozen or self.path == "/crash":
             self.close_connection = True
             return
-        time.sleep(WORK)
+        time.sleep(self.server.work)
         if self.path == "/heavy" and self.server.is_pool_full:
             self.wfile.write(b"HTTP/1.1 503 -\r\nBrigade-Reason: pool_busy\r\nRetry-After: 1\r\nContent-Length: 0\r\n\r\n")
             return
@@ -49,6 +49,7 @@ class WebServer:
         self.received: list[str] = []  # the names of visits
         self.held: list[str] = []  # those that came while it was frozen
         self.is_frozen = self.is_pool_full = False
+        self.work = WORK
         self.sockets: list[socket.socket] = []  # the listener comes first
         self.start()
 

@@ -64,6 +64,8 @@ def with_servers(text: str, servers: Sequence[int]) -> str:
 
 def nginx(folder: pathlib.Path, port: int, servers: Sequence[int], variant: str, timeout: int) -> Sequence[Any]:
     changes = {"listen 80;": f"listen {HOST}:{port}; proxy_read_timeout {timeout}s;", "upstream_timeout 2s": "upstream_timeout 60s"}
+    if variant != "timed":
+        changes["upstream_timeout 1s"] = "upstream_timeout 60s"
     if variant == "post":
         changes["proxy_next_upstream error timeout http_503;"] = blocks("What is tried again", PAGE)[0]
     return nginx_arguments(folder, filled(with_servers(blocks("nginx", PAGE)[0], servers), changes))
