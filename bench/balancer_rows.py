@@ -1,5 +1,5 @@
-"""Row 44: three application servers behind a balancer, in one trouble after another. A farm with ceilings and one for each rival run
-at the same time, and get the same arrivals."""
+"""Row 44: three application servers behind a balancer, in one trouble after another. A farm with gates, one with ceilings alone and
+one for each rival run at the same time, and get the same arrivals."""
 import argparse
 import math
 import os
@@ -18,7 +18,7 @@ ROW = 44
 SERVERS, POOL, QUERY, PARTNER = 3, 2, 0.1, 0.2
 CAPACITY = SERVERS * POOL / QUERY
 MAXCONNS = (7, 12, 20)  # 6 requests at once fill a healthy server
-LIMITERS = ("Brigade", "`least_conn`", *(f"`maxconn {most}`" for most in MAXCONNS), "central bucket")
+LIMITERS = ("Brigade", "without a gate", "`least_conn`", *(f"`maxconn {most}`" for most in MAXCONNS), "central bucket")
 SLOWDOWN = 4
 
 
@@ -39,7 +39,10 @@ SLOW_PARTNER = scene("a partner is slow", mixed(0.6), partner=1)
 OVERLOAD = scene("overload", mixed(1.6))
 TWO_BALANCERS = scene("overload through two balancers", [*mixed(0.8), *mixed(0.8, 1)])
 BATCH_BALANCER = scene("a second balancer brings batch work", [Stream(0.8 * CAPACITY, True, 0), Stream(0.8 * CAPACITY, False, 1)])
-TROUBLES = (ONE_SLOW, SLOW_PARTNER, ALL_SLOW, OVERLOAD, TWO_BALANCERS, BATCH_BALANCER)
+HEAVY_CUSTOMER = scene("ordinary customers, beside a heavy one", [*mixed(0.6), *(replace(one, customer="heavy", is_scored=False) for one in mixed(1))])
+CACHE_HITS = scene("cache hits, beside a full pool",
+                   [*(replace(one, is_cached=True) for one in mixed(0.4)), *(replace(one, is_scored=False) for one in mixed(1.6))])
+TROUBLES = (ONE_SLOW, SLOW_PARTNER, ALL_SLOW, OVERLOAD, TWO_BALANCERS, BATCH_BALANCER, HEAVY_CUSTOMER, CACHE_HITS)
 PHASES = (replace(UNSCORED, seconds=15), *(phase for trouble in TROUBLES for phase in (trouble, UNSCORED, CALM)))
 
 
@@ -55,18 +58,19 @@ def start_farms(bench: Bench) -> list[list[int]]:
     program = build_server()
     nodes: list[Node] = bench.cluster(SERVERS)
     classes = {"priorities": {"batch": 0.5}}
-    nodes[0].apply([{"name": "site", "adapt": {"per": "node"}, **classes},
+    nodes[0].apply([*({"name": name, "adapt": {"per": "node"}, **classes} for name in ("gated", "site")),
                     {"name": "central", "rate": f"{0.95 * CAPACITY:.0f}/s", "burst": CAPACITY * DEADLINE / 2, "spread": False, **classes}])
 
     def farm(limit: str = "", maxconn: int = 0) -> list[int]:
         ports = free_ports(SERVERS)
         servers = [bench.start(Server(bench.folder, f"server{port}", [
-            program, f"-listen={HOST}:{port}", f"-node={HOST}:{nodes[i].redis}", f"-limit={limit}", f"-pool={POOL}", f"-query=query{i}"]))
+            program, f"-listen={HOST}:{port}", f"-node={HOST}:{nodes[i].redis}", f"-limit={limit}", f"-gate={limit == 'gated'}",
+            f"-pool={POOL}", f"-query=query{i}"]))
             for i, port in enumerate(ports)]
         await_true(lambda: all(server.alive() for server in servers) and all(map(answers, ports)), "the servers did not listen")
         return [start_balancer(bench, ports, maxconn) for _ in range(2)]
 
-    return [farm("site"), farm(), *(farm(maxconn=most) for most in MAXCONNS), farm("central")]
+    return [farm("gated"), farm("site"), farm(), *(farm(maxconn=most) for most in MAXCONNS), farm("central")]
 
 
 def row_44(options: argparse.Namespace) -> list[Line]:

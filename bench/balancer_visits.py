@@ -14,6 +14,7 @@ from servers import HOST
 
 DEADLINE = 2.0  # seconds
 LAG_MAX = 0.3  # seconds
+CUSTOMERS = 200
 
 
 @dataclass(frozen=True)
@@ -21,6 +22,9 @@ class Stream:
     rate: float  # visits a second
     is_important: bool
     balancer: int
+    customer: str = ""  # empty: any of the ordinary ones
+    is_cached: bool = False
+    is_scored: bool = True
 
 
 @dataclass(frozen=True)
@@ -57,11 +61,12 @@ class Browser:
         self._idle: dict[int, list[socket.socket]] = collections.defaultdict(list)
         self._sent: collections.deque[Request] = collections.deque()
 
-    def send(self, visit: Visit, path: str, ports: Sequence[int]) -> None:
-        class_header = "" if visit.is_important else "X-Class: batch\r\n"
+    def send(self, visit: Visit, stream: Stream, path: str, ports: Sequence[int]) -> None:
+        path += "&cached=1" if stream.is_cached else ""
+        headers = f"X-Customer: {stream.customer or random.randrange(CUSTOMERS)}\r\n" + ("" if visit.is_important else "X-Class: batch\r\n")
         for farm, port in enumerate(ports):
             request = Request(visit, farm, port, self._connect(port), time.monotonic() + DEADLINE)
-            request.connection.sendall(f"GET {path} HTTP/1.1\r\nHost: shop\r\n{class_header}\r\n".encode())
+            request.connection.sendall(f"GET {path} HTTP/1.1\r\nHost: shop\r\n{headers}\r\n".encode())
             self._selector.register(request.connection, selectors.EVENT_READ, request)
             self._sent.append(request)
 
@@ -128,8 +133,8 @@ def visit_all(farms: Sequence[Sequence[int]], phases: Sequence[Phase], stalls_ma
                     if (stalled := stalled + lag) > stalls_max:
                         raise CannotRun("the machine is too busy to send the visits on time")
                 (stream,) = random.choices(phase.streams, rates)
-                visits.append(Visit(phase.name, stream.is_important, [False] * len(farms)))
-                browser.send(visits[-1], phase.path, [farm[stream.balancer] for farm in farms])
+                visits.append(Visit(phase.name if stream.is_scored else "", stream.is_important, [False] * len(farms)))
+                browser.send(visits[-1], stream, phase.path, [farm[stream.balancer] for farm in farms])
                 due += random.expovariate(sum(rates))
         browser.read_until(time.monotonic() + DEADLINE)
     return visits

@@ -9,12 +9,15 @@ from collections.abc import Sequence
 from measure import CannotRun, NotHere
 from servers import HOST, ROOT, Bench, Server, answers, await_true, free_ports
 
-# The queue is short enough that a request which leaves it last is still answered in time.
+# The queue is short enough that a request which leaves it last is still answered in time. Within a class, the customer with the
+# fewest open requests goes first.
 CAPPED = """  default-server maxconn {}
   timeout queue 300ms
-  option abortonclose
-  http-request set-priority-class int(1) if {{ req.hdr(x-class) batch }}
+  http-request track-sc1 req.hdr(x-customer) table customers
+  http-request set-priority-class sc1_conn_cur
+  http-request set-priority-class sc1_conn_cur,add(1000) if {{ req.hdr(x-class) batch }}
 """
+CUSTOMERS = "backend customers\n  stick-table type string size 10k expire 1m store conn_cur\n"
 
 
 def installed(name: str, need: str) -> str:
@@ -43,7 +46,7 @@ def nginx(folder: pathlib.Path, port: int, servers: Sequence[int]) -> list[str]:
 
 def haproxy(folder: pathlib.Path, port: int, servers: Sequence[int], maxconn: int) -> list[str]:
     text = recipe("haproxy", port, servers).replace("\n  server ", f"\n{CAPPED.format(maxconn)}  server ", 1)
-    (folder / "haproxy.cfg").write_text(f"global\n  nbthread 1\n  maxconn 1000\n{text}")
+    (folder / "haproxy.cfg").write_text(f"global\n  nbthread 1\n  maxconn 1000\n{text}{CUSTOMERS}")
     return [installed("haproxy", "proxies"), "-db", "-f", str(folder / "haproxy.cfg")]
 
 
