@@ -16,7 +16,7 @@ public final class Gate {
 
     private static final int NAME_MAX = 64;
     // How long requests may queue for a thread before waiters give up theirs. A ceiling refuses one that has queued for 0.7 s.
-    private static final long THREADS_LACK = 300 * Background.MILLISECOND;
+    private static final long THREADS_LACK = 500 * Background.MILLISECOND;
     private static final long LOOKS_AFTER = 25 * Background.MILLISECOND;
     private static final PoolQueue.Visit JOB = new PoolQueue.Visit("", 0, true);
     private static final Lock LOCK = new ReentrantLock(); // for all gates, since a place at one begins a request at the others
