@@ -11,7 +11,7 @@ names `quota`, `bill`, `pace` and the limit LIMIT, in this order, with X-User as
     j   starts a job that outlives the request, waits for the file T, and then does as q
     b   as h, at a bare gate with one place
 
-/catch does the same, and answers 500 to any error. /cope answers 200. A site prints "failed T" and the error if a step fails.
+/catch does the same, and answers 500 to any error. /cope answers 200. /stream begins its response, and then does as q. A site prints "failed T" and the error if a step fails.
 """
 
 import contextlib
@@ -191,7 +191,7 @@ def test_a_handler_that_copes_with_a_refusal_keeps_its_answer_and_its_bill(site:
     assert left(node, user) == {99}
 
 
-def test_begun_work_and_jobs_are_never_refused(site: Site) -> None:
+def test_begun_work_streams_and_jobs_are_never_refused(site: Site) -> None:
     site.declare(SHORT)
     begun = site.begin("q,w,q", second := next(NAMES))
     site.await_line(f"got {second}")
@@ -202,9 +202,12 @@ def test_begun_work_and_jobs_are_never_refused(site: Site) -> None:
         site.free(job)
         site.await_line(f"asks {second}", times=2)
         site.await_line(f"asks {job}")
+        stream = site.begin("", streamed := next(NAMES), path="/stream")
+        site.await_line(f"asks {streamed}")
         assert refusal_of(site.begin("q", next(NAMES)))[0] == 503
-    assert end_visit(begun) == 200
+    assert end_visit(begun) == end_visit(stream) == 200
     site.await_line(f"got {job}")
+    site.await_line(f"got {streamed}")
 
 
 def test_a_visitor_who_leaves_takes_no_place_along(site: Site) -> None:

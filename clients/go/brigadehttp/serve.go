@@ -98,6 +98,9 @@ type watchedResponse struct {
 }
 
 func (w *watchedResponse) note(status int) {
+	if w.gated != nil {
+		w.gated.IsOver.Store(true)
+	}
 	if w.status == 0 {
 		if w.status = status; w.held != nil {
 			w.held.begin(status)

@@ -40,9 +40,9 @@ class GatedRequest {
     req.emit = (/** @type {unknown[]} */ ...parts) => gatedRequests.current.run(this, () => emit.apply(req, parts));
   }
 
-  // A visitor's leaving does not end it, or abandoned requests would go first.
+  // No 503 is possible any more. A visitor's leaving does not count, or abandoned requests would go first.
   get isOver() {
-    return this.#response.writableEnded;
+    return this.#response.headersSent || this.#response.writableEnded;
   }
 
   get isRefused() {

@@ -78,6 +78,12 @@ public class App {
         return "done: " + succeeds(steps, tag);
     }
 
+    @GetMapping("/stream")
+    void stream(@RequestParam String tag, HttpServletResponse response) throws IOException {
+        response.flushBuffer();
+        take("q", tag);
+    }
+
     @GetMapping("/send-error")
     void sendError(@RequestParam("do") List<String> steps, @RequestParam String tag, HttpServletResponse response) throws IOException {
         response.addHeader("X-Own", "one");

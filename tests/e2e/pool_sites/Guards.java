@@ -75,7 +75,7 @@ final class Guards {
             first.close();
             try (Connection held = guarded.getConnection()) {
                 first.close();
-                Visit.bind(new Visit("", () -> 0));
+                Visit.bind(new Visit("", () -> 0, () -> false));
                 attempt(client.guard("api", pool)::getConnection);
                 Visit.bind(null);
             }

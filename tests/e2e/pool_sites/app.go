@@ -97,5 +97,9 @@ func main() {
 	http.Handle("/work", handler(func(_ http.ResponseWriter, err error) { panic(err) }))
 	http.Handle("/catch", handler(func(w http.ResponseWriter, err error) { http.Error(w, err.Error(), http.StatusInternalServerError) }))
 	http.Handle("/cope", handler(func(http.ResponseWriter, error) {}))
+	http.HandleFunc("/stream", func(w http.ResponseWriter, r *http.Request) {
+		w.(http.Flusher).Flush()
+		_ = run(r.Context(), "q", r.FormValue("tag"))
+	})
 	panic(http.ListenAndServe("127.0.0.1:"+os.Args[1], limited(brigadehttp.Customer(user)(http.DefaultServeMux))))
 }

@@ -71,4 +71,11 @@ for (const [path, statusOfError] of Object.entries({'/work': undefined, '/catch'
     return response.send('done');
   });
 }
+app.get('/stream', async (/** @type {any} */ {query: {tag}}, /** @type {any} */ response) => {
+  response.hijack?.();
+  const raw = response.raw ?? response;
+  raw.write('begun');
+  await query(tag);
+  raw.end();
+});
 app.listen({port: Number(port), host: '127.0.0.1'});

@@ -122,6 +122,16 @@ async def handle_async(path: str, query: Any) -> int:
     return answer["status"]
 
 
+def chunks(tag: str) -> Iterator[str]:
+    yield "begun"
+    run("q", tag)
+
+
+async def chunks_async(tag: str) -> AsyncIterator[str]:
+    yield "begun"
+    await run_async("q", tag)
+
+
 def flask_app() -> Any:
     import flask
     from brigade.flask import RateLimit, RouteLimit
@@ -132,6 +142,7 @@ def flask_app() -> Any:
     def view(path: str = "work") -> Any:
         return "done", handle(path, flask.request.args), HEADERS
 
+    app.add_url_rule("/stream", "stream", lambda: flask.stream_with_context(chunks(flask.request.args["tag"])))
     app.add_url_rule("/route", "route", RouteLimit(client, "export", user)(view))
     return app
 
@@ -155,6 +166,7 @@ def fastapi_app() -> Any:
     app, chosen = fastapi.FastAPI(lifespan=lifespan), view_async if NAME == "fastapi" else view
     app.add_middleware(RateLimit, pools=[engine], **OPTIONS)
     app.get("/route", dependencies=[fastapi.Depends(RouteLimit(client, "export", user))])(chosen)
+    app.get("/stream")(lambda tag: fastapi.responses.StreamingResponse((chunks_async if NAME == "fastapi" else chunks)(tag)))
     app.get("/{path}")(chosen)
     return app
 

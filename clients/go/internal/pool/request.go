@@ -13,7 +13,7 @@ type Request struct {
 	Address   string // its customer, unless the context names one
 	Visit     *Visit // from its first checkout on; the gates' mutex guards it
 	HadPlace  atomic.Bool
-	IsOver    atomic.Bool            // its handler has returned
+	IsOver    atomic.Bool            // its response has begun, or its handler has returned
 	RefusedBy atomic.Pointer[string] // the limit of a gate that has refused it
 }
 

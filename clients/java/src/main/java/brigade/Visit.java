@@ -1,5 +1,6 @@
 package brigade;
 
+import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 
 /** What a middleware tells gates about one request, and learns from them. Work in a thread that has none is never refused. */
@@ -9,6 +10,7 @@ public final class Visit {
     private static volatile boolean isWanted;
 
     private final IntSupplier threadless;
+    private final BooleanSupplier hasAnswered;
     private volatile String customer;
     private volatile String priority = "";
     private volatile String refusedBy;
@@ -19,8 +21,10 @@ public final class Visit {
      *
      * @param visitor as for {@link Arrival}; it is the customer until {@link #describe} names another
      * @param threadless tells how many requests wait for a thread of the server
+     * @param hasAnswered tells whether its response has begun, so that it can no longer be refused
      */
-    public Visit(String visitor, IntSupplier threadless) {
+    public Visit(String visitor, IntSupplier threadless, BooleanSupplier hasAnswered) {
+        this.hasAnswered = hasAnswered;
         this.customer = Arrival.lastAddress(visitor);
         this.threadless = threadless;
     }
@@ -68,8 +72,9 @@ public final class Visit {
 
     /** As which it joins a gate with these terms. */
     PoolQueue.Visit under(GateReports.Terms terms) {
-        if (queued == null || terms.shadow() && !queued.hasBegun()) {
-            queued = new PoolQueue.Visit(customer, terms.rankOf(priority), terms.shadow());
+        boolean goesFirst = terms.shadow() || hasAnswered.getAsBoolean();
+        if (queued == null || goesFirst && !queued.hasBegun()) {
+            queued = new PoolQueue.Visit(customer, terms.rankOf(priority), goesFirst);
         }
         return queued;
     }

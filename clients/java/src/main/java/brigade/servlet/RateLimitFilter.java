@@ -154,11 +154,12 @@ public final class RateLimitFilter implements Filter {
     }
 
     /** A request has one visit, however many filters it passes. */
-    private Visit visitOf(HttpServletRequest request, List<Request> requests) {
+    private Visit visitOf(HttpServletRequest request, HttpServletResponse response, List<Request> requests) {
         if (threadless == null) {
             threadless = ServerThreads.queueOf(request);
         }
-        Visit visit = request.getAttribute(VISIT) instanceof Visit earlier ? earlier : new Visit(Arrivals.visitorOf(request), threadless);
+        Visit visit = request.getAttribute(VISIT) instanceof Visit earlier ? earlier
+                : new Visit(Arrivals.visitorOf(request), threadless, response::isCommitted);
         request.setAttribute(VISIT, visit);
         String priority = "";
         for (Request one : requests) {
@@ -188,7 +189,7 @@ public final class RateLimitFilter implements Filter {
                 requests.add(limit.requestFor(request, key));
             }
         }
-        Visit visit = Visit.isWanted() ? visitOf(request, requests) : null;
+        Visit visit = Visit.isWanted() ? visitOf(request, response, requests) : null;
         long begun = System.nanoTime();
         Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(requests, arrival);
         missingKeys.note(requests, decisions);
