@@ -50,7 +50,8 @@ func (g *Gate) Enter(ctx context.Context) (leave func(), err error) {
 	for c.join(); c.ticket.State != pool.Admitted; {
 		switch {
 		case ctx.Err() != nil:
-			return func() {}, c.cancel(ctx.Err())
+			c.queue.Leave(c.ticket)
+			return func() {}, ctx.Err()
 		case c.ticket.State == pool.Waiting:
 			c.wait(ctx)
 		case c.mayBeRefused():
@@ -62,7 +63,7 @@ func (g *Gate) Enter(ctx context.Context) (leave func(), err error) {
 	if c.gated != nil && !c.gated.IsOver.Load() {
 		c.gated.HadPlace.Store(true)
 	}
-	g.reports.count(c.isLate(), time.Since(c.asked))
+	c.count(false)
 	return c.leave, nil
 }
 
@@ -71,7 +72,7 @@ type checkout struct {
 	*Gate
 	gated              *pool.Request // nil: it is no request
 	customer, priority string
-	isFirst            bool
+	isFirst, isCounted bool
 	asked              time.Time
 	ticket             *pool.Ticket
 	woken              chan struct{}
@@ -94,9 +95,9 @@ func (c *checkout) mayBeRefused() bool {
 	return c.gated != nil && !c.gated.HadPlace.Load() && !c.reports.terms.isShadow && (!c.gated.IsOver.Load() || c.gated.IsRefused())
 }
 
-// isLate is whether only shadow mode has spared it.
-func (c *checkout) isLate() bool {
-	return c.reports.terms.isShadow && c.isFirst && time.Since(c.asked) > c.reports.terms.wait
+// isShadowed is whether only shadow mode spares it.
+func (c *checkout) isShadowed() bool {
+	return c.reports.terms.isShadow && c.isFirst && !c.isCounted
 }
 
 func (c *checkout) join() {
@@ -110,6 +111,9 @@ func (c *checkout) join() {
 	c.woken = make(chan struct{})
 	c.queue.Wait = c.reports.terms.wait
 	c.ticket = c.queue.Join(visit, func() { close(c.woken) }, time.Now())
+	if c.isShadowed() {
+		c.ticket.Until = c.asked.Add(c.reports.terms.wait)
+	}
 	c.reports.schedule()
 }
 
@@ -130,21 +134,24 @@ func (c *checkout) wait(ctx context.Context) {
 	gates.Lock()
 	if ctx.Err() == nil {
 		c.queue.Refuse(c.ticket)
+		if c.ticket.State == pool.Waiting && c.isShadowed() {
+			c.count(true)
+		}
 	}
 	c.ticket.Until = time.Time{} // if it still waits, its request has begun
 }
 
-func (c *checkout) cancel(err error) error {
-	if c.queue.Leave(c.ticket); c.isLate() {
-		c.reports.count(true, time.Since(c.asked))
+func (c *checkout) count(isRefused bool) {
+	if !c.isCounted {
+		c.reports.count(isRefused, time.Since(c.asked))
 	}
-	return err
+	c.isCounted = true
 }
 
 func (c *checkout) refuse() error {
 	limit := c.reports.terms.limit
 	c.gated.RefusedBy.Store(&limit)
-	c.reports.count(true, time.Since(c.asked))
+	c.count(true)
 	return ErrPoolBusy
 }
 

@@ -222,10 +222,11 @@ def test_shadow_mode_keeps_the_order_and_only_counts_refusals(site: Site) -> Non
     before = site.count("refused")
     with site.full():
         expected = [site.join(**{"X-Class": "batch"}), site.join()]
-        time.sleep(0.3)
+        until(lambda: site.count("refused") == before + 2, "the node hears what would be refused, while it still waits")
     assert [end_visit(visit) for _, visit in expected] == [200, 200]
     assert [line for line in site.lines() if line.startswith("got ")][-2:] == [f"got {tag}" for tag, _ in expected]
-    until(lambda: site.count("refused") == before + 2, "the node hears what would be refused")
+    site.declare(SHORT)
+    assert site.count("refused") == before + 2
 
 
 def test_a_gate_works_while_its_node_is_down(name: str, node: Node, database: int, tmp_path: pathlib.Path) -> None:

@@ -79,6 +79,7 @@ class Checkout {
   #done;
   #timeout;
   #isFirst;
+  #isCounted = false;
   /** @type {import('./pool_queue').Ticket | undefined} */
   #ticket;
   /** @type {NodeJS.Timeout | undefined} */
@@ -115,7 +116,8 @@ class Checkout {
     // The queue must finish its step before anybody uses it again.
     this.#ticket = this.#queue.join(visit, () => waits && process.nextTick(() => this.#woken()), performance.now());
     waits = this.#ticket.state === 'waiting';
-    if (waits) this.#watch(this.#ticket, this.#ticket.until);
+    const isShadowed = this.#reports.isShadow && this.#isFirst && !this.#isCounted;
+    if (waits) this.#watch(this.#ticket, isShadowed ? this.#asked + this.#reports.waitMs : this.#ticket.until);
     else this.#woken();
   }
 
@@ -130,9 +132,9 @@ class Checkout {
     this.#timer = setTimeout(() => {
       this.#queue.refuse(ticket);
       if (ticket.state !== 'waiting') return;
+      if (this.#reports.isShadow && this.#isFirst) this.#count('refused'); // only shadow mode has spared it
       if (until < timesOut) return this.#watch(ticket, Infinity);
       this.#queue.leave(ticket);
-      if (this.#isLate) this.#count('refused');
       this.#done(this.#timeout?.error(), () => {});
     }, Math.max(ms, 1)).unref();
   }
@@ -142,7 +144,7 @@ class Checkout {
     const [ticket, gated] = [this.#ticket, this.#gated];
     if (ticket?.state === 'admitted') {
       if (gated && !gated.isOver) gated.hadPlace = true;
-      this.#count(this.#isLate ? 'refused' : 'entered');
+      this.#count('entered');
       this.#done(undefined, () => {
         this.#queue.leave(ticket);
         this.#reports.schedule();
@@ -156,14 +158,10 @@ class Checkout {
     }
   }
 
-  // Whether only shadow mode has spared it.
-  get #isLate() {
-    return this.#reports.isShadow && this.#isFirst && performance.now() - this.#asked > this.#reports.waitMs;
-  }
-
   /** @param {'entered' | 'refused'} event */
   #count(event) {
-    this.#reports.count(event, performance.now() - this.#asked);
+    if (!this.#isCounted) this.#reports.count(event, performance.now() - this.#asked);
+    this.#isCounted = true;
   }
 }
 

@@ -103,6 +103,7 @@ class _Checkout:
         self._since = time.monotonic()
         self._ends = self._since + timeout
         self._ticket: Ticket | None = None
+        self._is_counted = False
 
     @contextlib.contextmanager
     def leaving_on_error(self) -> Iterator[None]:
@@ -123,16 +124,26 @@ class _Checkout:
         if ticket.state is State.WAITING:
             self._reports.note()
         while ticket.state is State.WAITING and (seconds := self._look(ticket, count_queued)) > 0:
-            yield seconds
-        waited, terms, has_place = time.monotonic() - self._since, self._reports.terms, ticket.state is State.ADMITTED
-        is_refused = ticket.was_refused or (terms.is_shadow and self._is_first and waited > terms.wait)
-        if has_place or is_refused:
-            self._reports.note(entered=not is_refused, refused=is_refused, waited=waited)
+            yield min(seconds, self._count_if_late())
+        terms, has_place = self._reports.terms, ticket.state is State.ADMITTED
+        if (has_place or ticket.was_refused) and not self._is_counted:
+            self._reports.note(entered=has_place, refused=ticket.was_refused, waited=time.monotonic() - self._since)
         if request and ticket.was_refused:
             request.refused_by = terms.limit
             raise PoolBusy(f"limit {terms.limit}: gate {self._gate._name} has no free place")
         if not has_place:
             raise self._error()
+
+    def _count_if_late(self) -> float:
+        """Shadow mode counts it as refused when it would be. Returns the seconds until then."""
+        waited, terms = time.monotonic() - self._since, self._reports.terms
+        if self._is_counted or not (terms.is_shadow and self._is_first):
+            return math.inf
+        if waited < terms.wait:
+            return terms.wait - waited
+        self._is_counted = True
+        self._reports.note(refused=1, waited=waited)
+        return math.inf
 
     def _join(self, wake: Callable[[], object]) -> Ticket:
         terms, queue = self._reports.terms, self._gate._queue

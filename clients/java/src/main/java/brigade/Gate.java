@@ -63,22 +63,29 @@ public final class Gate {
             GateReports.Terms terms = reports.terms();
             queue.setWait(terms.patience());
             PoolQueue.Ticket ticket = queue.join(visit == null ? JOB : visit.under(terms), woken::signal, joined);
+            boolean isCounted = false;
             if (ticket.state() == PoolQueue.State.WAITING) {
                 reports.add(0, 0, 0);
                 if (isFirst && !watchesThreads) {
                     watchThreads(visit.threadless(), joined);
                 }
+                // Shadow mode counts it as refused when it would be.
+                if (isFirst && terms.shadow() && !await(ticket, woken, joined + Math.min(terms.patience(), timeout))) {
+                    reports.add(0, 1, Background.now() - joined);
+                    isCounted = true;
+                }
                 if (!await(ticket, woken, joined + timeout)) {
+                    ticket.leave();
                     return null;
                 }
             }
-            return conclude(ticket, visit, isFirst, Background.now() - joined);
+            return conclude(ticket, visit, isCounted, Background.now() - joined);
         } finally {
             LOCK.unlock();
         }
     }
 
-    /** Returns whether the ticket was admitted or refused. Otherwise it has left. */
+    /** Returns whether the ticket was admitted or refused. Otherwise it still waits. */
     private boolean await(PoolQueue.Ticket ticket, Condition woken, long ends) {
         long due = Math.min(ticket.until(), ends);
         try {
@@ -90,7 +97,6 @@ public final class Gate {
                     break;
                 }
                 if (now >= ends) {
-                    ticket.leave();
                     return false;
                 }
                 woken.awaitNanos((now < due ? due : ends) - now);
@@ -103,11 +109,12 @@ public final class Gate {
         }
     }
 
-    private Place conclude(PoolQueue.Ticket ticket, Visit visit, boolean isFirst, long waited) {
+    private Place conclude(PoolQueue.Ticket ticket, Visit visit, boolean isCounted, long waited) {
         GateReports.Terms terms = reports.terms();
         boolean isAdmitted = ticket.state() == PoolQueue.State.ADMITTED;
-        boolean countsAsRefused = !isAdmitted || terms.shadow() && isFirst && waited > terms.patience();
-        reports.add(countsAsRefused ? 0 : 1, countsAsRefused ? 1 : 0, waited);
+        if (!isCounted) {
+            reports.add(isAdmitted ? 1 : 0, isAdmitted ? 0 : 1, waited);
+        }
         if (visit != null) {
             visit.setRefusedBy(isAdmitted ? null : terms.limit());
         }
