@@ -71,7 +71,8 @@ std::vector<GateStatus> Gates::status(double allowed_wait, double now) const {
   for (const Gate& gate : gates_) {
     GateStatus& status = all.emplace_back(gate.totals);
     status.wait = to_duration(gate.wait(now));
-    status.refused_rate = kept_after(now - gate.reported_at) * gate.refused / kFades;
+    const double refused = kept_after(now - gate.reported_at) * gate.refused;
+    status.refused_rate = refused < 0.5 ? 0 : refused / kFades;  // it would never fade to 0
     status.is_full = gate.is_full(allowed_wait, now);
   }
   return all;

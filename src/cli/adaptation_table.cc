@@ -158,8 +158,12 @@ std::string ceilings_text(const json& limit) {
   columns.push_back({"WHY", Align::kProse});
   Table table(std::move(columns));
   for (const json& ceiling : list_at(limit, "ceilings")) {
+    double refused = number_at(ceiling, "refused_total");
+    for (const json& gate : list_at(ceiling, "gates")) {
+      refused += number_at(gate, "refused_total");
+    }
     std::vector<std::string> cells{text_at(ceiling, "node"), ceiling_rate_text(ceiling),
-                                   whole_text(ceiling, "refused_total")};
+                                   number_text(refused)};
     for (const char* resource : {"cpu", "memory", "network", "stalls"}) {
       cells.push_back(
           percent_text(std::round(100 * number_at(at(ceiling, "server"), resource)) / 100));

@@ -61,6 +61,14 @@ Pressed measured_limit(const json& before, const json& now, double seconds, cons
                                at(bucket, "requests"), "undecided_total");
     undecided += seconds > 0 ? more / seconds : 0;
   }
+  // The nodes have admitted what a gate refuses.
+  for (const json& ceiling : list_at(now, "ceilings")) {
+    for (const json& gate : list_at(ceiling, "gates")) {
+      const double gated = number_at(gate, "refused_per_s");
+      rates[flag_at(now, "shadow") ? "would_refuse_per_s" : "refused_per_s"] += gated;
+      rates["admitted_per_s"] = std::max(0.0, rates["admitted_per_s"] - gated);
+    }
+  }
   const double refused = rates["refused_per_s"];
   // What a limit in shadow would refuse is let through, and counted apart.
   const double offered = rates["admitted_per_s"] + refused + rates["would_refuse_per_s"];

@@ -365,6 +365,17 @@ def test_a_full_gate_is_shown_and_shrinks_the_share_of_its_server() -> None:
             until(lambda: ceiling(n2, "scarce")["cause"] is None, "the server has recovered")
 
 
+def test_the_refusals_of_a_gate_count_in_the_views_and_an_old_latency_does_not() -> None:
+    with servers(1) as [(node, _)]:
+        until(lambda: ask(node, {"limit": "api"})[0] == 200, "the limit admits")
+        ask(node, {"limit": "api", "outcomes": [{"outcome": "ok", "latency_ms": 900}] * 20}, "/v1/report")
+        with full_gate(node, "api"):
+            until(lambda: "1 limit refuses" in node.cli("top"), "top counts the limit")
+            assert re.search(r"^n1 +none +[1-9]", node.cli("buckets", "api"), re.MULTILINE)
+        until(lambda: "nothing refused" in node.cli("top"), "the refusals are over")
+        until(lambda: ceiling(node)["latency_ms"] is None, "the latency is no longer shown")
+
+
 def test_a_missing_service_is_shown_and_logged_and_refuses_nobody() -> None:
     with cluster(1, limits=LIMITS) as (node,):
         until(lambda: "limit api: this node's ceiling follows only reports: this node has no --watch app" in log_of(node), "it is logged")

@@ -17,6 +17,14 @@ struct LocalCeiling {
   std::string problem = {};   // why there is no sample of the watched service
   base::TimePoint reported_at = {};
 
+  // Without the latency of requests that ended long ago.
+  [[nodiscard]] adapt::CeilingStatus status(base::TimePoint now) const {
+    constexpr base::Duration kShownFor = base::seconds(10);
+    adapt::CeilingStatus status = rule.status();
+    status.latency =
+        status.rate || now < reported_at + kShownFor ? status.latency : base::Duration();
+    return status;
+  }
   [[nodiscard]] static base::Rate as_rate(double per_second) {
     constexpr auto kMost = static_cast<double>(base::Rate::kMaxNano) / 2;
     return base::Rate::nano_per_second(

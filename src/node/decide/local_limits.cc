@@ -574,8 +574,9 @@ std::optional<BucketReport> LocalLimits::bucket_report(std::string_view limit, I
   report.shadowed -= excess;
   report.totals.refused -= excess;
   if (const LocalCeiling* const ceiling = served->ceiling.get()) {
-    report.ceiling = {
-        .status = ceiling->rule.status(), .refused = ceiling->refused, .problem = ceiling->problem};
+    report.ceiling = {.status = ceiling->status(now.slow),
+                      .refused = ceiling->refused,
+                      .problem = ceiling->problem};
   }
   report.requests = served->history.requests;
   report.loans = largest_loans(*served);

@@ -308,13 +308,9 @@ bool ServerCeilings::follow_peers() {
 }
 
 Duration ServerCeilings::latency(Instant now) const {
-  constexpr Duration kShownFor = base::seconds(10);
   Duration longest{0};
   for (const std::string& name : names_) {
-    const LocalCeiling& ceiling = *parts_.limits.find(name)->ceiling;
-    if (now.slow < ceiling.reported_at + kShownFor) {
-      longest = std::max(longest, ceiling.rule.status().latency);
-    }
+    longest = std::max(longest, parts_.limits.find(name)->ceiling->status(now.slow).latency);
   }
   return longest;
 }

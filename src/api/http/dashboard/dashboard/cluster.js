@@ -133,7 +133,8 @@ function answersMark({shards, clock_wait: clockWait}) {
 
 /** @param {MeasuredLimit[]} limits */
 function refusalsMark(limits) {
-  const refusing = limits.filter((limit) => limit.now.refused > 0);
+  const refusing = limits.filter(({now, shadow, ceilings = []}) =>
+    now.refused > 0 || (!shadow && ceilings.some(({gates = []}) => gates.some((gate) => gate.refused_per_s > 0))));
   if (!refusing.length) return healthMark('good', 'Nothing is refused', 'In the last few seconds.');
   const declared = refusing.filter((limit) => !isThrottle(limit)).length;
   return healthMark('info',

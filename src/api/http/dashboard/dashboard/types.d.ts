@@ -77,7 +77,7 @@ export interface Ceiling {
   server: Server;
   problem: string | null;
   idle: boolean;
-  gates?: {full: boolean}[];
+  gates?: {full: boolean, refused_per_s: number}[];
 }
 
 export type Waiting = {requests: number, longest_ms: number};
