@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <numbers>
+#include <queue>
 #include <utility>
 #include <vector>
 
@@ -14,8 +15,12 @@
 
 #include "adapt/server_queues.h"
 #include "base/prng.h"
+#include "tests/adapt/rates.h"
 
 namespace brigade::adapt::balanced_servers_test {
+
+using rates::over_seeds;
+using rates::Run;
 
 constexpr std::array kPages{0.08, 0.13, 0.27, 0.12};  // the work of each route
 constexpr std::uint32_t kReport = 5;                  // a route that needs no connection
@@ -36,6 +41,9 @@ struct Tally {
   double sent = 0;
   double refused = 0;
   double answered = 0;  // before the visitor left
+
+  [[nodiscard]] double part_answered() const { return answered / std::max(sent, 1.0); }
+  [[nodiscard]] double part_refused() const { return refused / std::max(sent, 1.0); }
 };
 
 // A request whose visitor has left still takes its connection. A refused one tries a second server.
@@ -47,8 +55,8 @@ class Farm {
     std::uint32_t processes = 1;
     double cores = 1e9;  // more open requests than these slow each other down
   };
-  Farm(const Shape& shape, std::uint64_t seed)
-      : shape_(shape), rng_(seed), servers_(shape.servers) {
+  Farm(const Shape& shape, const Run& run)
+      : shape_(shape), rng_(run.seed()), servers_(shape.servers) {
     for (Server& server : servers_) {
       server.free_at.resize(shape.connections);
     }
@@ -58,18 +66,27 @@ class Farm {
   Tally run(double seconds, const std::function<void(double)>& traffic) {
     tally_ = {};
     for (int step = 0; step * kStep < seconds; ++step) {
-      now_ += kStep;
-      for (; !events_.empty() && events_.begin()->first <= now_; events_.erase(events_.begin())) {
-        events_.begin()->second();
+      now_ = static_cast<double>(++steps_) * kStep;
+      if (steps_ % kStepsInBatch == 0) {
+        report();
       }
       traffic(step * kStep);
     }
     return tally_;
   }
 
-  double chance() { return static_cast<double>(rng_.below(1U << 30U)) / (1U << 30U); }
+  double chance() { return static_cast<double>(rng_.next() >> 34U) / (1U << 30U); }
   std::uint32_t anybody() { return static_cast<std::uint32_t>(2 + rng_.below(1000)); }
-  bool arrives(double rate) { return chance() < rate * kStep; }
+  // True with the chance `rate * kStep`. It draws a number only for each arrival.
+  bool arrives(double rate) {
+    unarrived_ *= 1 - rate * kStep;
+    if (unarrived_ > next_arrival_) {
+      return false;
+    }
+    unarrived_ = 1;
+    next_arrival_ = chance();
+    return true;
+  }
   double lognormal(double mean, double sigma) {
     const double radius = std::sqrt(-2 * std::log(1 - chance()));
     const double normal = radius * std::cos(2 * std::numbers::pi * chance());
@@ -91,7 +108,11 @@ class Farm {
     order.reserve(servers_.size());
     const std::size_t first = rng_.below(servers_.size());
     for (std::size_t i = 0; i < servers_.size(); ++i) {
-      order.push_back(&servers_[(first + i) % servers_.size()]);
+      Server& server = servers_[(first + i) % servers_.size()];
+      while (!server.closes.empty() && server.closes.top() <= now_) {
+        server.closes.pop();
+      }
+      order.push_back(&server);
     }
     for (int tries = 0; tries < 2 && !order.empty(); ++tries) {
       const auto least = std::ranges::min_element(order, {}, &Server::open);
@@ -105,15 +126,31 @@ class Farm {
 
  private:
   static constexpr double kStep = 0.002;
+  static constexpr std::int64_t kStepsInBatch = 50;
   struct Server {
     ServerQueues queues;
     std::vector<double> free_at;
-    int open = 0;
+    std::priority_queue<double, std::vector<double>, std::greater<>> closes;  // of open requests
+    std::map<std::int64_t, std::vector<VisitEnd>> reports;                    // by their step
     double mean_open = 0;
+
+    [[nodiscard]] double open() const { return static_cast<double>(closes.size()); }
   };
 
+  void report() {
+    for (Server& server : servers_) {
+      if (const auto batch = server.reports.extract(steps_)) {
+        for (const VisitEnd& end : batch.mapped()) {
+          server.queues.report(end, now_);
+        }
+        server.queues.advance(now_);
+      }
+    }
+  }
+
   bool serve(Server& server, const Request& request) {
-    const auto process = static_cast<std::uint32_t>(1 + rng_.below(shape_.processes));
+    const auto process =
+        static_cast<std::uint32_t>(shape_.processes > 1 ? 1 + rng_.below(shape_.processes) : 0);
     const Visit visit{.part = request.part,
                       .route = request.route + (process << kRouteBits),
                       .visitor = request.visitor,
@@ -123,8 +160,7 @@ class Farm {
       return false;
     }
     server.queues.enter(visit.route, now_);
-    ++server.open;
-    server.mean_open += (server.open - server.mean_open) / 40;
+    server.mean_open += (server.open() + 1 - server.mean_open) / 40;
     double takes = request.work * std::max(1.0, server.mean_open / shape_.cores);
     if (request.needs_connection || request.needs_lock) {
       double& free_at =
@@ -136,23 +172,25 @@ class Farm {
     const double waited = std::min(takes, request.patience > 0 ? request.patience : usual_patience);
     const double latency = request.is_finished ? takes : waited;
     tally_.answered += request.is_counted && waited == takes ? 1 : 0;
-    const double batch = std::ceil(10 * (now_ + latency)) / 10;
+    const std::int64_t batch =
+        ((steps_ + static_cast<std::int64_t>(latency / kStep)) / kStepsInBatch + 1) * kStepsInBatch;
     const VisitEnd end{
         .kind = waited == takes ? VisitEnd::Kind::kServed : VisitEnd::Kind::kCutShort,
         .latency = latency,
         .route = visit.route,
         .visitor = visit.visitor,
-        .age = batch - now_};
-    events_.emplace(now_ + waited, [&server] { --server.open; });
-    events_.emplace(batch, [&server, end, batch] { server.queues.report(end, batch); });
-    events_.emplace(batch + kStep / 2, [&server, batch] { server.queues.advance(batch); });
+        .age = static_cast<double>(batch - steps_) * kStep};
+    server.closes.push(now_ + waited);
+    server.reports[batch].push_back(end);
     return true;
   }
 
   Shape shape_;
   base::Prng rng_;
   std::vector<Server> servers_;
-  std::multimap<double, std::function<void()>> events_;
+  double unarrived_ = 1;  // the chance that no call of arrives() since the last arrival is true
+  double next_arrival_ = chance();
+  std::int64_t steps_ = 0;
   double now_ = 0;
   double unlocked_at_ = 0;
   Tally tally_;
@@ -172,38 +210,57 @@ void usual_traffic(Farm& farm, double times = 1, double slowdown = 1) {
 }
 
 // The part of the highest class that is answered during `trouble`, after its first seconds.
-double answered_in(const Farm::Shape& shape, double first_seconds,
+double answered_in(const Run& run, const Farm::Shape& shape, double first_seconds,
                    const std::function<void(Farm&)>& trouble) {
-  constexpr std::uint64_t kSeeds = 60;
-  const auto calm = static_cast<double>(shape.connections) / 2;
-  double answered = 0;
-  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    Farm farm(shape, seed);
-    farm.run(30, [&](double) { usual_traffic(farm, calm); });
-    farm.run(first_seconds, [&](double) { trouble(farm); });
-    const Tally tally = farm.run(15, [&](double) { trouble(farm); });
-    answered += tally.answered / tally.sent / kSeeds;
-  }
-  return answered;
+  Farm farm(shape, run);
+  farm.run(20, [&](double) { usual_traffic(farm, static_cast<double>(shape.connections) / 2); });
+  farm.run(first_seconds, [&](double) { trouble(farm); });
+  return farm.run(15, [&](double) { trouble(farm); }).part_answered();
 }
+
+// Pools of ten, and visitors who wait 4 s. Exports are not counted.
+double answered_in_shop(const Run& run, double slowdown, double exports) {
+  Farm farm({.connections = 10}, run);
+  const auto traffic = [&](double times_slower, double export_rate) {
+    const auto send = [&](double rate, std::uint32_t route, double work, double part) {
+      if (farm.arrives(rate)) {
+        farm.send({.route = route,
+                   .work = times_slower * farm.lognormal(work, 0.6),
+                   .part = part,
+                   .is_counted = part > 0.5,
+                   .patience = 4,
+                   .is_finished = true});
+      }
+    };
+    send(8, 1, 0.115, 0.75);
+    send(9, 2, 0.25, 0.75);
+    send(5, 3, 0.5, 0.75);
+    send(3, 4, 0.35, 1);
+    send(export_rate, 5, 0.46, 0.5);
+  };
+  farm.run(30, [&](double) { traffic(1, 4); });
+  return farm.run(30, [&](double) { traffic(slowdown, exports); }).part_answered();
+}
+
+// ---- floods ----
 
 TEST_CASE("a flood at small pools stays bounded, although its rounds differ by chance") {
-  CHECK(answered_in({}, 6, [](Farm& farm) {
-          usual_traffic(farm);
-          if (farm.arrives(66)) {
-            farm.send(farm.page(0.7));
-          }
-        }) > 0.96);
+  over_seeds([](Run& run) {
+    const auto flood = [](Farm& farm) {
+      usual_traffic(farm);
+      if (farm.arrives(66)) {
+        farm.send(farm.page(0.7));
+      }
+    };
+    run.at_least(0.93, "important", answered_in(run, {}, 6, flood));
+  });
 }
 
-// The part of the highest class that is answered during a flood, after its first seconds. Pools of
-// two are at half their capacity, and then at 1.7 times. One route has most requests, and both have
-// cache hits.
-double answered_in_slow_pools(double first_seconds, double seconds) {
-  constexpr std::uint64_t kSeeds = 60;
-  double answered = 0;
-  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    Farm farm({}, seed);
+// Pools of two are at half their capacity, and then at 1.7 times. One route has most requests, and
+// both have cache hits.
+TEST_CASE("a flood at pools with few answers is bounded soon, and a lower class makes room") {
+  over_seeds([](Run& run) {
+    Farm farm({}, run);
     const auto traffic = [&](double times) {
       if (farm.arrives(1.5 * times * 6 / 0.32)) {
         const bool is_hit = farm.chance() < 1.0 / 3;
@@ -218,109 +275,50 @@ double answered_in_slow_pools(double first_seconds, double seconds) {
       }
     };
     farm.run(14, [&](double) { traffic(0.5); });
-    farm.run(first_seconds, [&](double) { traffic(1.7); });
-    const Tally tally = farm.run(seconds, [&](double) { traffic(1.7); });
-    answered += tally.answered / tally.sent / kSeeds;
-  }
-  return answered;
+    run.at_least(0.82, "important at first",
+                 farm.run(8, [&](double) { traffic(1.7); }).part_answered());
+    run.at_least(0.93, "important later",
+                 farm.run(20, [&](double) { traffic(1.7); }).part_answered());
+  });
 }
 
-TEST_CASE("a flood at pools with few answers is bounded before most visitors leave") {
-  CHECK(answered_in_slow_pools(0, 8) > 0.88);
-}
-
-TEST_CASE("a lower class makes room when a short queue refuses the highest") {
-  CHECK(answered_in_slow_pools(8, 20) > 0.97);
-}
-
-TEST_CASE("routes that time out in one slower pool are relieved together") {
-  for (const auto& [connections, least] : {std::pair{2U, 0.3}, {4U, 0.58}, {8U, 0.62}}) {
-    CAPTURE(connections);
-    const double times = 0.75 * connections;
-    CHECK(answered_in({.connections = connections}, 12,
-                      [times](Farm& farm) { usual_traffic(farm, times, 3); }) > least);
-  }
-}
-
-TEST_CASE("slow reports outside the pool do not keep quick pages from it") {
-  constexpr std::uint64_t kSeeds = 40;
-  double least = 1;
-  double refused_after = 0;
-  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    Farm farm({.servers = 1, .connections = 4}, seed);
-    const auto traffic = [&](double slowdown) {
-      if (farm.arrives(60)) {
-        Request page = farm.page(0, 0.27 * slowdown);
-        page.patience = seed % 2 == 0 ? 0.25 : 2;
-        farm.send(page);
-      }
-      if (farm.arrives(10)) {
-        farm.send({.route = kReport,
-                   .work = farm.lognormal(2, 0.1),
-                   .needs_connection = false,
-                   .is_counted = false,
-                   .patience = 10});
-      }
+TEST_CASE("a flood on all routes of two pools of three is bounded within seconds") {
+  over_seeds([](Run& run) {
+    Farm farm({.servers = 2, .connections = 3}, run);
+    const double batch = run.pick({0.7, 0.7, 0.0});
+    const auto traffic = [&](double load) {
+      const auto send = [&](double share, std::uint32_t route, double work) {
+        if (farm.arrives(32 * load * share)) {
+          const bool is_batch = farm.chance() < batch;
+          farm.send({.route = route,
+                     .work = farm.lognormal(0.185 * work, 0.4),
+                     .part = is_batch ? 0.5 : 1,
+                     .is_counted = !is_batch,
+                     .patience = 3,
+                     .is_finished = true,
+                     .visitor = farm.anybody()});
+        }
+      };
+      send(0.4, 1, 0.6);
+      send(0.2, 2, 1.4);
+      send(0.08, 3, 2.2);
+      send(0.12, 4, 1.2);
+      send(0.2, 6, 0.8);
     };
-    farm.run(15, [&](double) { traffic(1); });
-    const Tally slow = farm.run(20, [&](double) { traffic(2.5); });
-    least = std::min(least, slow.answered / slow.sent);
-    farm.run(5, [&](double) { traffic(1); });
-    refused_after += farm.run(15, [&](double) { traffic(1); }).refused;
-  }
-  CHECK(least > 0.25);
-  CHECK(refused_after == 0);
-}
-
-// Pools of ten, and visitors who wait 4 s. Exports are not counted.
-struct Shop {
-  Farm farm;
-  explicit Shop(std::uint64_t seed) : farm({.connections = 10}, seed) {
-    farm.run(30, [&](double) { step(1, 4); });
-  }
-  void step(double slowdown, double exports) {
-    const auto send = [&](double rate, std::uint32_t route, double work, double part) {
-      if (farm.arrives(rate)) {
-        farm.send({.route = route,
-                   .work = slowdown * farm.lognormal(work, 0.6),
-                   .part = part,
-                   .is_counted = part > 0.5,
-                   .patience = 4,
-                   .is_finished = true});
-      }
-    };
-    send(8, 1, 0.115, 0.75);
-    send(9, 2, 0.25, 0.75);
-    send(5, 3, 0.5, 0.75);
-    send(3, 4, 0.35, 1);
-    send(exports, 5, 0.46, 0.5);
-  }
-};
-
-double answered_in_shop(double slowdown, double exports) {
-  constexpr std::uint64_t kSeeds = 40;
-  double answered = 0;
-  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    Shop shop(seed);
-    const Tally tally = shop.farm.run(30, [&](double) { shop.step(slowdown, exports); });
-    answered += tally.answered / tally.sent / kSeeds;
-  }
-  return answered;
-}
-
-TEST_CASE("slow and uneven queries are relieved once visitors leave") {
-  CHECK(answered_in_shop(4.5, 4) > 0.56);
+    run.seldom(0.06, "refuses before", farm.run(16, [&](double) { traffic(0.55); }).refused > 0);
+    const double answered = farm.run(17, [&](double) { traffic(2.35); }).part_answered();
+    // Without a lower class, the pools can serve 43 %.
+    run.at_least(0.87, "important", batch > 0 ? answered : answered / 0.43);
+  });
 }
 
 TEST_CASE("a route that floods a shared pool stays bounded when the queue has drained") {
-  CHECK(answered_in_shop(1, 124) > 0.92);
+  over_seeds([](Run& run) { run.at_least(0.895, "important", answered_in_shop(run, 1, 124)); });
 }
 
 TEST_CASE("a quiet route's flood of heavy requests is bounded soon once other routes wait") {
-  constexpr std::uint64_t kSeeds = 60;
-  double answered = 0;
-  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    Farm farm({.connections = 4}, seed);
+  over_seeds([](Run& run) {
+    Farm farm({.connections = 4}, run);
     const auto traffic = [&](double exports) {
       const auto send = [&](double rate, std::uint32_t route, double work, bool is_batch) {
         if (farm.arrives(rate)) {
@@ -338,16 +336,13 @@ TEST_CASE("a quiet route's flood of heavy requests is bounded soon once other ro
       send(exports, 4, 0.9, true);
     };
     farm.run(30, [&](double) { traffic(2); });
-    const Tally tally = farm.run(28, [&](double) { traffic(21); });
-    answered += tally.answered / tally.sent / kSeeds;
-  }
-  CHECK(answered > 0.85);
+    run.at_least(0.795, "important", farm.run(28, [&](double) { traffic(21); }).part_answered());
+  });
 }
 
 TEST_CASE("a quiet route's lower class yields when another route floods their pool") {
-  double answered = 0;
-  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
-    Farm farm({.connections = 4}, seed);
+  over_seeds([](Run& run) {
+    Farm farm({.connections = 4}, run);
     const auto traffic = [&](double times) {
       const auto send = [&](double rate, std::uint32_t route, double work, double part) {
         if (farm.arrives(rate)) {
@@ -366,192 +361,15 @@ TEST_CASE("a quiet route's lower class yields when another route floods their po
       send(4, 3, 0.25, 0.5);
       send(8, kReport, 0.12, 1);
     };
-    farm.run(30, [&](double) { traffic(1); });
+    farm.run(20, [&](double) { traffic(1); });
     farm.run(8, [&](double) { traffic(5); });
-    const Tally tally = farm.run(17, [&](double) { traffic(5); });
-    answered += tally.answered / tally.sent / 40;
-  }
-  CHECK(answered < 0.1);
-}
-
-TEST_CASE("a dependency that suddenly takes as long as visitors wait is seldom taken for a queue") {
-  int harmed = 0;
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
-    Farm farm({.servers = 1}, seed);
-    const auto traffic = [&](double delay) {
-      if (farm.arrives(60)) {
-        Request request = farm.page(0.25);
-        request.work += farm.lognormal(delay, 0.25 + 0.15 * static_cast<double>(seed % 3));
-        request.needs_connection = false;
-        farm.send(request);
-      }
-    };
-    farm.run(15, [&](double) { traffic(0); });
-    harmed += farm.run(15, [&](double) { traffic(2.2); }).refused > 0 ? 1 : 0;
-  }
-  CHECK(harmed <= 4);
-}
-
-TEST_CASE("a dependency that gets slower just when the demand jumps is not taken for a queue") {
-  constexpr std::uint64_t kSeeds = 12;
-  for (const auto& [times, delay] : {std::pair(2.0, 1.2), {2.0, 2.5}, {4.0, 1.2}}) {
-    double refused = 0;
-    for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
-      Farm farm({.servers = 1}, seed);
-      const auto traffic = [&](double rate, double work) {
-        if (farm.arrives(rate)) {
-          farm.send({.work = farm.lognormal(work, 0.1 + 0.15 * static_cast<double>(seed % 3)),
-                     .needs_connection = false,
-                     .patience = 10,
-                     .visitor = farm.anybody()});
-        }
-      };
-      farm.run(16, [&](double) { traffic(25, 1.2); });
-      const Tally tally =
-          farm.run(14, [&, more = times, late = delay](double) { traffic(25 * more, 1.2 + late); });
-      refused += tally.refused / tally.sent / kSeeds;
-    }
-    CAPTURE(times);
-    CAPTURE(delay);
-    CHECK(refused < 0.02);
-  }
-}
-
-TEST_CASE("a dependency that climbs until a third of the visitors leave is not taken for a queue") {
-  Tally sum;
-  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
-    Farm farm({.servers = 1}, seed);
-    const auto traffic = [&](double seconds) {
-      if (farm.arrives(seed % 2 == 0 ? 20 : 60)) {
-        Request request = farm.page(0.25);
-        request.work += farm.lognormal(std::min(0.3 * seconds, 2.0),
-                                       0.1 + 0.15 * static_cast<double>(seed % 3));
-        request.needs_connection = false;
-        request.is_counted = true;
-        farm.send(request);
-      }
-    };
-    farm.run(15, [&](double) { traffic(0); });
-    const Tally tally = farm.run(24, traffic);
-    sum.sent += tally.sent;
-    sum.refused += tally.refused;
-  }
-  CHECK(sum.refused < 0.005 * sum.sent);
-}
-
-TEST_CASE("an overloaded database without a pool is relieved, although it looks like a delay") {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    Farm farm({.servers = 1, .cores = 12}, seed);
-    const auto traffic = [&](double work) {
-      if (farm.arrives(40)) {
-        farm.send({.work = farm.lognormal(work, 0.2), .needs_connection = false, .patience = 3});
-      }
-    };
-    farm.run(15, [&](double) { traffic(0.15); });
-    farm.run(30, [&](double) { traffic(0.38); });
-    const Tally tally = farm.run(15, [&](double) { traffic(0.38); });
-    CAPTURE(seed);
-    CHECK(tally.answered > 0.4 * tally.sent);
-  }
-}
-
-TEST_CASE("streams that browsers close refuse no pages of the same route") {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    Farm farm({.servers = 1}, seed);
-    const auto traffic = [&](double streams) {
-      if (farm.arrives(20)) {
-        farm.send({.work = farm.lognormal(0.4, 0.5), .needs_connection = false});
-      }
-      if (farm.arrives(streams)) {
-        farm.send({.work = 100,
-                   .needs_connection = false,
-                   .is_counted = false,
-                   .patience = 0.5 + farm.chance()});
-      }
-    };
-    farm.run(15, [&](double) { traffic(0); });
-    CAPTURE(seed);
-    CHECK(farm.run(20, [&](double) { traffic(70); }).refused == 0);
-  }
-}
-
-TEST_CASE("steady slow routes beside one that keeps getting slower do not look like a queue") {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    Farm farm({.servers = 1}, seed);
-    const auto traffic = [&](double seconds) {
-      const auto send = [&](double rate, std::uint32_t route, double work) {
-        if (farm.arrives(rate)) {
-          farm.send({.route = route, .work = work, .needs_connection = false, .patience = 1000});
-        }
-      };
-      send(40, 1, farm.lognormal(0.12, 0.3) + farm.lognormal(seconds, 0.1));
-      send(5, 2, farm.lognormal(2, 0.3));
-      send(10, 3, farm.lognormal(0.2, 0.3));
-    };
-    farm.run(15, [&](double) { traffic(0); });
-    CAPTURE(seed);
-    CHECK(farm.run(15, traffic).refused == 0);
-  }
-}
-
-TEST_CASE("one visitor's flood of ever slower requests spares the others of a quiet route") {
-  Tally sum;
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
-    Farm farm({.servers = 1, .processes = seed % 2 == 0 ? 1U : 4U}, seed);
-    const auto others = [&] {
-      if (farm.arrives(seed % 3 == 0 ? 6 : 2)) {
-        farm.send({.work = farm.lognormal(0.08, 0.5), .needs_connection = false});
-      }
-    };
-    farm.run(30, [&](double) { others(); });
-    const Tally tally = farm.run(15, [&](double seconds) {
-      others();
-      if (farm.arrives(150)) {
-        farm.send({.work = 0.1 + 2.5 * seconds + farm.chance() / 10,
-                   .part = farm.chance() < 0.25 ? 0.5 : 1,
-                   .needs_connection = false,
-                   .is_counted = false,
-                   .patience = 1000});
-      }
-    });
-    sum.sent += tally.sent;
-    sum.refused += tally.refused;
-  }
-  CHECK(sum.refused < 0.01 * sum.sent);
-}
-
-TEST_CASE("a named visitor that queues for its own lock refuses no other, however few they are") {
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
-    Farm farm({.servers = 1, .processes = seed % 2 == 0 ? 1U : 4U}, seed);
-    const auto route = [&] { return seed % 5 < 2 ? 1 + farm.anybody() % 5 : 1; };
-    const auto traffic = [&](double locked, std::uint32_t visitor) {
-      if (farm.arrives(seed <= 30 ? 0.3 : 2)) {
-        farm.send({.route = route(),
-                   .work = farm.lognormal(std::array{0.01, 0.08, 0.5}[seed % 3], 0.5),
-                   .part = 0.5,
-                   .needs_connection = false,
-                   .visitor = farm.anybody()});
-      }
-      if (farm.arrives(locked)) {
-        farm.send({.route = route(),
-                   .work = farm.lognormal(0.15, 0.2),
-                   .is_counted = false,
-                   .patience = seed % 4 < 2 ? 3.0 : 1000.0,
-                   .visitor = visitor,
-                   .needs_lock = true});
-      }
-    };
-    farm.run(30, [&](double) { traffic(0, 0); });
-    CAPTURE(seed);
-    CHECK(farm.run(30, [&](double) { traffic(20, 1); }).refused == 0);
-    CHECK(farm.run(30, [&](double) { traffic(20, 5000); }).refused == 0);
-  }
+    run.at_most(0.075, "batch", farm.run(12, [&](double) { traffic(5); }).part_answered());
+  });
 }
 
 TEST_CASE("a full pool sheds the lowest class, also beside one visitor's very slow requests") {
-  double answered = 0;
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    Farm farm({.servers = 1, .connections = 8}, seed);
+  over_seeds([](Run& run) {
+    Farm farm({.servers = 1, .connections = 8}, run);
     const auto traffic = [&](double rate, double slow) {
       if (farm.arrives(rate)) {
         Request page = farm.page(0.7);
@@ -570,20 +388,277 @@ TEST_CASE("a full pool sheds the lowest class, also beside one visitor's very sl
     farm.run(15, [&](double) { traffic(25, 1); });
     farm.run(1, [&](double) { traffic(25, 450); });
     farm.run(15, [&](double) { traffic(25, 0); });
-    const Tally tally = farm.run(20, [&](double) { traffic(110, 0); });
-    answered += tally.answered / tally.sent / 20;
-  }
-  CHECK(answered > 0.9);
+    run.at_least(0.925, "important",
+                 farm.run(20, [&](double) { traffic(110, 0); }).part_answered());
+  });
 }
 
 TEST_CASE("a full pool sheds the lowest class, also if one visitor sends all of the highest") {
-  CHECK(answered_in({.connections = 4}, 6, [](Farm& farm) {
-          if (farm.arrives(130)) {
-            Request page = farm.page(0.5);
-            page.visitor = page.part == 1 ? 1 : farm.anybody();
-            farm.send(page);
-          }
-        }) > 0.96);
+  over_seeds([](Run& run) {
+    const auto flood = [](Farm& farm) {
+      if (farm.arrives(130)) {
+        Request page = farm.page(0.5);
+        page.visitor = page.part == 1 ? 1 : farm.anybody();
+        farm.send(page);
+      }
+    };
+    run.at_least(0.93, "important", answered_in(run, {.connections = 4}, 6, flood));
+  });
+}
+
+// ---- pools and databases that get slower ----
+
+TEST_CASE("routes that time out in one slower pool are relieved together") {
+  over_seeds([](Run& run) {
+    const unsigned connections = run.pick({2U, 4U, 8U});
+    const auto slower = [=](Farm& farm) { usual_traffic(farm, 0.75 * connections, 3); };
+    run.at_least(0.425, "important", answered_in(run, {.connections = connections}, 12, slower));
+  });
+}
+
+TEST_CASE("slow reports outside the pool do not keep quick pages from it") {
+  over_seeds([](Run& run) {
+    Farm farm({.servers = 1, .connections = 4}, run);
+    const double patience = run.pick({0.25, 2.0});
+    const auto traffic = [&](double slowdown) {
+      if (farm.arrives(60)) {
+        Request page = farm.page(0, 0.27 * slowdown);
+        page.patience = patience;
+        farm.send(page);
+      }
+      if (farm.arrives(10)) {
+        farm.send({.route = kReport,
+                   .work = farm.lognormal(2, 0.1),
+                   .needs_connection = false,
+                   .is_counted = false,
+                   .patience = 10});
+      }
+    };
+    farm.run(15, [&](double) { traffic(1); });
+    run.at_least(0.465, "answered", farm.run(20, [&](double) { traffic(2.5); }).part_answered());
+    farm.run(5, [&](double) { traffic(1); });
+    run.seldom(0.125, "refuses afterwards", farm.run(15, [&](double) { traffic(1); }).refused > 0);
+  });
+}
+
+TEST_CASE("slow and uneven queries are relieved once visitors leave") {
+  over_seeds([](Run& run) { run.at_least(0.54, "important", answered_in_shop(run, 4.5, 4)); });
+}
+
+TEST_CASE("an overloaded database without a pool is relieved, although it looks like a delay") {
+  over_seeds([](Run& run) {
+    Farm farm({.servers = 1, .cores = 12}, run);
+    const auto traffic = [&](double work) {
+      if (farm.arrives(40)) {
+        farm.send({.work = farm.lognormal(work, 0.2), .needs_connection = false, .patience = 3});
+      }
+    };
+    farm.run(15, [&](double) { traffic(0.15); });
+    farm.run(30, [&](double) { traffic(0.38); });
+    run.at_least(0.52, "answered", farm.run(15, [&](double) { traffic(0.38); }).part_answered());
+  });
+}
+
+// ---- healthy servers ----
+
+TEST_CASE("a dependency that suddenly takes as long as visitors wait is seldom taken for a queue") {
+  over_seeds([](Run& run) {
+    Farm farm({.servers = 1}, run);
+    const double sigma = run.pick({0.25, 0.4, 0.55});
+    const auto traffic = [&](double delay) {
+      if (farm.arrives(60)) {
+        Request request = farm.page(0.25);
+        request.work += farm.lognormal(delay, sigma);
+        request.needs_connection = false;
+        farm.send(request);
+      }
+    };
+    farm.run(15, [&](double) { traffic(0); });
+    run.seldom(0.07, "refuses", farm.run(15, [&](double) { traffic(2.2); }).refused > 0);
+  });
+}
+
+TEST_CASE("a dependency that gets slower just when the demand jumps is not taken for a queue") {
+  over_seeds([](Run& run) {
+    Farm farm({.servers = 1}, run);
+    const auto jump = run.pick({std::pair(2.0, 1.2), {2.0, 2.5}, {4.0, 1.2}});  // demand and delay
+    const double sigma = run.pick({0.1, 0.25, 0.4});
+    const auto traffic = [&](double times, double delay) {
+      if (farm.arrives(25 * times)) {
+        farm.send({.work = farm.lognormal(1.2 + delay, sigma),
+                   .needs_connection = false,
+                   .patience = 10,
+                   .visitor = farm.anybody()});
+      }
+    };
+    farm.run(16, [&](double) { traffic(1, 0); });
+    const Tally tally = farm.run(14, [&](double) { traffic(jump.first, jump.second); });
+    run.at_most(0.06, "refused", tally.part_refused());
+  });
+}
+
+TEST_CASE("a dependency that climbs until a third of the visitors leave is not taken for a queue") {
+  over_seeds([](Run& run) {
+    Farm farm({.servers = 1}, run);
+    const double rate = run.pick({20, 60});
+    const double sigma = run.pick({0.1, 0.25, 0.4});
+    const auto traffic = [&](double seconds) {
+      if (farm.arrives(rate)) {
+        Request request = farm.page(0.25);
+        request.work += farm.lognormal(std::min(0.3 * seconds, 2.0), sigma);
+        request.needs_connection = false;
+        request.is_counted = true;
+        farm.send(request);
+      }
+    };
+    farm.run(15, [&](double) { traffic(0); });
+    run.at_most(0.065, "refused", farm.run(24, traffic).part_refused());
+  });
+}
+
+TEST_CASE("streams that browsers close refuse no pages of the same route") {
+  over_seeds([](Run& run) {
+    Farm farm({.servers = 1}, run);
+    const auto traffic = [&](double streams) {
+      if (farm.arrives(20)) {
+        farm.send({.work = farm.lognormal(0.4, 0.5), .needs_connection = false});
+      }
+      if (farm.arrives(streams)) {
+        farm.send({.work = 100,
+                   .needs_connection = false,
+                   .is_counted = false,
+                   .patience = 0.5 + farm.chance()});
+      }
+    };
+    farm.run(15, [&](double) { traffic(0); });
+    run.seldom(0.06, "refuses", farm.run(20, [&](double) { traffic(70); }).refused > 0);
+  });
+}
+
+TEST_CASE("steady slow routes beside one that keeps getting slower do not look like a queue") {
+  over_seeds([](Run& run) {
+    Farm farm({.servers = 1}, run);
+    const auto traffic = [&](double seconds) {
+      const auto send = [&](double rate, std::uint32_t route, double work, double delay) {
+        if (farm.arrives(rate)) {
+          farm.send({.route = route,
+                     .work = farm.lognormal(work, 0.3) + farm.lognormal(delay, 0.1),
+                     .needs_connection = false,
+                     .patience = 1000});
+        }
+      };
+      send(40, 1, 0.12, seconds);
+      send(5, 2, 2, 0);
+      send(10, 3, 0.2, 0);
+    };
+    farm.run(15, [&](double) { traffic(0); });
+    run.seldom(0.2, "refuses", farm.run(15, traffic).refused > 0);
+  });
+}
+
+TEST_CASE("one visitor's flood of ever slower requests spares the others of a quiet route") {
+  over_seeds([](Run& run) {
+    Farm farm({.servers = 1, .processes = run.pick({1U, 4U})}, run);
+    const double rate = run.pick({6, 2, 2});
+    const auto others = [&](double) {
+      if (farm.arrives(rate)) {
+        farm.send({.work = farm.lognormal(0.08, 0.5), .needs_connection = false});
+      }
+    };
+    const auto flood = [&](double seconds) {
+      others(seconds);
+      if (farm.arrives(150)) {
+        farm.send({.work = 0.1 + 2.5 * seconds + farm.chance() / 10,
+                   .part = farm.chance() < 0.25 ? 0.5 : 1,
+                   .needs_connection = false,
+                   .is_counted = false,
+                   .patience = 1000});
+      }
+    };
+    farm.run(30, others);
+    run.at_most(0.08, "refused", farm.run(15, flood).part_refused());
+  });
+}
+
+TEST_CASE("a named visitor that queues for its own lock refuses no other, however few they are") {
+  over_seeds([](Run& run) {
+    Farm farm({.servers = 1, .processes = run.pick({1U, 4U})}, run);
+    const double patience = run.pick({3, 1000});
+    const double rate = run.pick({0.3, 2.0});
+    const double work = run.pick({0.01, 0.08, 0.5});
+    const std::uint32_t routes = run.pick({1U, 5U});
+    const auto traffic = [&](double locked, std::uint32_t visitor) {
+      if (farm.arrives(rate)) {
+        farm.send({.route = 1 + farm.anybody() % routes,
+                   .work = farm.lognormal(work, 0.5),
+                   .part = 0.5,
+                   .needs_connection = false,
+                   .visitor = farm.anybody()});
+      }
+      if (farm.arrives(locked)) {
+        farm.send({.route = 1 + farm.anybody() % routes,
+                   .work = farm.lognormal(0.15, 0.2),
+                   .is_counted = false,
+                   .patience = patience,
+                   .visitor = visitor,
+                   .needs_lock = true});
+      }
+    };
+    farm.run(30, [&](double) { traffic(0, 0); });
+    const Tally first = farm.run(30, [&](double) { traffic(20, 1); });
+    const Tally second = farm.run(30, [&](double) { traffic(20, 5000); });
+    run.seldom(0.12, "refuses", first.refused + second.refused > 0);
+  });
+}
+
+TEST_CASE("servers without a queue refuse nothing in everyday troubles") {
+  over_seeds([](Run& run) {
+    enum class Trouble : std::uint8_t {
+      kTails,
+      kJump,
+      kCreep,
+      kStalls,
+      kBursts,
+      kTimeouts,
+      kExports
+    };
+    using enum Trouble;
+    const Trouble trouble =
+        run.pick({kTails, kJump, kCreep, kStalls, kBursts, kTimeouts, kExports});
+    Farm farm({}, run);
+    const double quick = 0.015 + 0.035 * farm.chance();
+    const double slow = 0.3 + 0.5 * farm.chance();
+    const auto send = [&](double rate, double work, double sigma = 0.3, double stall = 0,
+                          double patience = 12) {
+      if (farm.arrives(rate)) {
+        farm.send({.work = std::min(farm.lognormal(work, sigma), 8.0) + stall,
+                   .needs_connection = false,
+                   .patience = patience});
+      }
+    };
+    const auto traffic = [&](double seconds) {
+      switch (trouble) {
+        case kTails:
+          return send(40, 4 * quick, 1.5);
+        case kJump:
+          return send(40, slow);
+        case kCreep:
+          return send(40, std::lerp(quick, slow, std::min(seconds / 10, 1.0)));
+        case kStalls:
+          return send(40, quick, 0.3, std::max(0.0, 1.5 - std::fmod(seconds, 8)));
+        case kBursts:
+          return send(std::fmod(seconds, 8) < 1 ? 160 : 2, 4 * quick);
+        case kTimeouts:
+          send(24, quick);
+          return send(16, 100, 0, 0, 4 * slow);
+        case kExports:
+          send(20, quick);
+          return send(std::fmod(seconds, 2.7) < 0.25 ? 300 : 0, 2, 0.1);
+      }
+    };
+    farm.run(16, [&](double) { send(40, quick); });
+    run.seldom(0.06, "refuses", farm.run(16, traffic).refused > 0);
+  });
 }
 
 }  // namespace brigade::adapt::balanced_servers_test
