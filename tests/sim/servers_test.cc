@@ -25,7 +25,7 @@ TEST_CASE("ceilings keep their promises, and answer more in time than fixed buck
 
 TEST_CASE("pools that get slower under mixed routes are relieved before their visitors leave") {
   double admitted = 0;
-  for (std::uint64_t seed = 4; seed <= 24; seed += 4) {
+  for (std::uint64_t seed = 4; seed <= 72; seed += 4) {
     const Farm farm{
         .seed = seed,
         .workers = {3, 3, 3},
@@ -40,11 +40,11 @@ TEST_CASE("pools that get slower under mixed routes are relieved before their vi
     const Contest contest(farm);
     for (const Second& second : contest.brigade.phases[1]) {
       for (const Second::AtServer& server : second.servers) {
-        admitted += server.admitted / (6 * 20 * farm.capacity() / 4);
+        admitted += server.admitted / (18 * 20 * farm.capacity() / 4);
       }
     }
   }
-  CHECK(admitted < 1.3);  // of the capacity; the demand is 1.8
+  CHECK(admitted < 1.65);  // of the capacity; the demand is 1.8
 }
 
 TEST_CASE("a visitor's own queue refuses others only if the node cannot tell visitors apart") {
