@@ -60,7 +60,7 @@ void Answers::add(const Answer& answer) {
     ++cut_in_a_row_;
     return;
   }
-  rows_by_chance_ += (std::min(std::exchange(cut_in_a_row_, 0), 8.0) - rows_by_chance_) / 8;
+  cut_in_a_row_ = 0;
   served_ = {.began = answer.began,
              .ahead = (served_.ahead + answer.ahead) / 2,
              .latency = (served_.latency + answer.latency) / 2,
@@ -75,7 +75,7 @@ void Answers::forget_quicker(double latency) {
 }
 
 bool Answers::are_all_cut_short() const {
-  return cut_in_a_row_ >= std::max(6.0, served_.ahead / 4) + 12 * rows_by_chance_;
+  return cut_in_a_row_ >= std::max(6.0, served_.ahead / 4);
 }
 
 Typical Answers::newest() const {

@@ -6,8 +6,16 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 
 namespace brigade::adapt {
+
+constexpr double kLongAgo = -1e9;
+// A quicker answer, as from a cache, stood in no queue that matters.
+constexpr double kQuick = 0.1;
+
+// How many of the last answers were cut short. kMany: more than one impatient visitor explains.
+enum class CutShort : std::uint8_t { kFew, kMany, kMost };
 
 struct Answer {
   double began = 0;
@@ -32,6 +40,11 @@ struct Typical {
   double cut_short = 0;     // the part of the answers
   double quickest_cut = 0;  // the lowest latency among those
 
+  // Of a queue that they stood in, in requests per second.
+  [[nodiscard]] double pace() const { return ahead / latency; }
+  [[nodiscard]] bool loses_some() const { return cut_short > 0.1; }
+  [[nodiscard]] bool times_out() const { return cut_short > 0.5; }
+  [[nodiscard]] bool ends_at(double timeout) const { return latency < 1.15 * timeout; }
   // About 1 if both stood in one queue, and 0 if the requests ahead make no difference.
   [[nodiscard]] double slope_to(const Typical& other) const;
 };
@@ -52,9 +65,9 @@ class Answers {
   void forget_quicker(double latency);
   // More of the last answers than chance explains.
   [[nodiscard]] bool are_all_cut_short() const;
-  // More than one impatient visitor explains.
-  [[nodiscard]] bool are_many_cut_short() const { return cut_part_ > 0.3; }
-  [[nodiscard]] bool are_most_cut_short() const { return cut_part_ > 0.8; }
+  [[nodiscard]] CutShort cut_short() const {
+    return cut_part_ > 0.8 ? CutShort::kMost : cut_part_ > 0.3 ? CutShort::kMany : CutShort::kFew;
+  }
   // A mean of the last few that were not cut short.
   [[nodiscard]] const Answer& last_served() const { return served_; }
   void forget_last_served() {
@@ -72,7 +85,6 @@ class Answers {
   Answer served_;
   double cut_part_ = 0;
   double cut_in_a_row_ = 0;
-  double rows_by_chance_ = 0;  // the mean length of those that have ended
 };
 
 }  // namespace brigade::adapt

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "adapt/answers.h"
+
 namespace brigade::adapt {
 
 class Bypass {
@@ -15,22 +17,19 @@ class Bypass {
     work_ += (std::min(mean, 5 * work_) - work_) / learned_;
   }
   void add(double began, double latency) {
-    recent_ = 1 + recent_ / (1 + std::max(began + latency - ended_at_, 0.0) / 4);
     ended_at_ = began + latency;
     worked_ += (std::min(latency, 2 * work_) - worked_) / 4;
   }
 
   [[nodiscard]] double work() const { return work_; }
   [[nodiscard]] bool seen_since(double time) const { return ended_at_ > time; }
-  [[nodiscard]] bool is_steady(double now) const { return now - ended_at_ < (recent_ - 2) / 2; }
   [[nodiscard]] bool has_worked() const { return 4 * worked_ > work_; }
 
  private:
   double work_ = 0.05;  // a guess, which counts as one answer
   double learned_ = 1;
   double worked_ = 0;  // a moving mean of their latencies
-  double recent_ = 0;  // how many came in about 4 s
-  double ended_at_ = -1e9;
+  double ended_at_ = kLongAgo;
 };
 
 }  // namespace brigade::adapt

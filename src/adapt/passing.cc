@@ -8,7 +8,6 @@ namespace {
 // Times the usual latency.
 constexpr double kUnhindered = 1.2;
 constexpr double kHindered = 2;
-constexpr double kFarSlower = 3;
 
 constexpr double kOvertakenForAtMost = 5;
 constexpr double kOthersAwaited = 5;  // requests
@@ -30,10 +29,9 @@ void Passing::note_overtaking(double ended, double slowdown) {
       std::max(overtaken_until_, ended + std::min(slowdown - kHindered, kOvertakenForAtMost));
 }
 
-void Passing::follow(const Typical& before, const Typical& newest, double usual, bool has_few,
-                     double now) {
-  if (std::min(before.latency, newest.latency) <= (has_few ? kFarSlower : kHindered) * usual) {
-    slow_since_ = has_few ? now : newest.began + kUnhindered * usual;
+void Passing::follow(const Typical& before, const Typical& newest, double usual) {
+  if (std::min(before.latency, newest.latency) <= kHindered * usual) {
+    slow_since_ = newest.began + kUnhindered * usual;
   }
 }
 

@@ -15,8 +15,8 @@ class Passing {
   void note_unhindered(double began);
   // It has also overtaken many requests. `slowdown`: their mean latency over the usual one.
   void note_overtaking(double ended, double slowdown);
-  // `before`: the newest answers of the last call. `has_few`: answers are rare, as in one process.
-  void follow(const Typical& before, const Typical& newest, double usual, bool has_few, double now);
+  // `before`: the newest answers of the last call.
+  void follow(const Typical& before, const Typical& newest, double usual);
 
   [[nodiscard]] bool has_overtaken(double now) const { return now < overtaken_until_; }
   // An unhindered request began beside the newest slow ones.
@@ -25,8 +25,8 @@ class Passing {
   [[nodiscard]] bool is_awaited(double demand, double usual, double now) const;
 
  private:
-  double unhindered_at_ = -1e9;  // when the last such request began
-  double overtaken_until_ = -1e9;
+  double unhindered_at_ = kLongAgo;  // when the last such request began
+  double overtaken_until_ = kLongAgo;
   double slow_since_ = 0;  // from when unhindered answers would have been seen
 };
 

@@ -14,21 +14,11 @@ class QueueSigns {
   // likely, it returns the answers from when that was half as long.
   std::optional<Typical> weigh(const Answers& answers, const Typical& newest, double in_flight,
                                double work, double seconds);
-  // Answers got slower until all were cut short. Those hide how long the queue is.
-  [[nodiscard]] bool has_outgrown_timeouts(const Answers& answers, const Typical& newest) const;
   [[nodiscard]] bool any() const { return suspicion_ > 0; }
   void dismiss() { suspicion_ = 0; }
 
-  // These answers stood in no queue.
-  void learn(const Typical& newest);
-  [[nodiscard]] double usual_latency() const { return usual_latency_; }
-  void lower_usual_latency(double latency);
-
  private:
   double suspicion_ = 0;  // about the seconds by which the queue grew while all signs were there
-  double usual_latency_ = 0;
-  double usual_ahead_ = 0;
-  double learned_ = 0;
 };
 
 }  // namespace brigade::adapt

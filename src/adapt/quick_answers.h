@@ -4,13 +4,12 @@
 
 #include <algorithm>
 
+#include "adapt/answers.h"
+
 namespace brigade::adapt {
 
 class QuickAnswers {
  public:
-  // A quicker answer, as from a cache, stood in no queue that matters.
-  static constexpr double kQuick = 0.1;
-
   // `has_overtaken`: an older request of its route is still open.
   void add(double latency, bool has_overtaken) {
     const bool is_slow = latency >= kQuick;

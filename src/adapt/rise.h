@@ -25,15 +25,12 @@ class Rise {
   // How often in a row a third more requests ahead have come with a longer latency.
   [[nodiscard]] int steps() const { return steps_; }
   [[nodiscard]] bool has_stopped() const { return has_stopped_; }
-  // With so many requests ahead, that is seldom chance.
-  [[nodiscard]] bool is_level() const { return has_stopped_ && mark_.ahead >= kManyAhead; }
 
  private:
   static constexpr double kRisen = 1.6;
   static constexpr double kCutShort = 0.3;
   static constexpr double kStep = 1.35;
   static constexpr double kSlope = 0.5;
-  static constexpr double kManyAhead = 24;
 
   Typical mark_;  // at the last step
   int steps_ = 0;

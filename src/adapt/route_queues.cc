@@ -68,24 +68,22 @@ void RouteQueues::report(std::uint32_t route, const VisitEnd& end, double now) {
   }
   const bool cut_short = end.kind == VisitEnd::Kind::kCutShort;
   Route& entry = entry_of(route);
-  const bool keeps_usual = entry.visitors.any(now) || shared_visitors_.any(now);
-  entry.usual = std::max(entry.queue.usual_latency(), keeps_usual ? entry.usual : 0);
-  entry.visitors.answer(end.visitor, latency, entry.usual, now);
   InnerQueue& own = entry.queue;
+  entry.visitors.answer(end.visitor, latency, own.usual_latency(), now);
   own.answer(began, latency, cut_short);
-  const bool may_have_queued =
-      route != 0 && !is_apart(own) && !entry.visitors.waits_alone(end.visitor, now) &&
-      latency >= InnerQueue::kQuick && (!own.only_fails() || shared_.throttles(now));
+  const bool may_have_queued = route != 0 && !is_apart(own) &&
+                               !entry.visitors.waits_alone(end.visitor, now) && latency >= kQuick &&
+                               (!own.only_fails() || shared_.throttles(now));
   if (may_have_queued && !own.only_fails()) {
-    shared_visitors_.answer(end.visitor, latency, entry.usual, now);
+    shared_visitors_.answer(end.visitor, latency, own.usual_latency(), now);
   }
   if (may_have_queued) {
     return shared_.answer(began, latency, cut_short);
   }
-  shared_.drop(began, latency >= InnerQueue::kQuick && !own.is_apart_from(shared_));
+  shared_.drop(began, latency >= kQuick && !own.is_apart_from(shared_));
 }
 
-void RouteQueues::advance(InnerQueue::Setting setting, double now) {
+void RouteQueues::advance(Surroundings around, double now) {
   if (now < due_at_) {
     return;  // the reports were of another process
   }
@@ -94,24 +92,23 @@ void RouteQueues::advance(InnerQueue::Setting setting, double now) {
   for (const auto& [number, route] : routes_) {
     apart_ += is_apart(route.queue) ? route.queue.in_flight_in(shared_) : 0;
     const bool waits = route.queue.waits_like(shared_) && !route.queue.only_fails();
-    setting.waiting_routes += waits ? 1 : 0;
-    setting.has_crowd = setting.has_crowd || (waits && route.queue.has_crowd(now));
+    around.waiting_routes += waits ? 1 : 0;
+    around.has_crowd = around.has_crowd || (waits && route.queue.has_crowd(now));
     if (waits && route.queue.throttles(now)) {
-      ++setting.bounded_routes;
-      setting.bounded_work = std::max(setting.bounded_work, route.queue.usual_latency());
+      ++around.bounded_routes;
+      around.bounded_work = std::max(around.bounded_work, route.queue.usual_latency());
     }
-    setting.failing_routes += route.queue.times_out() ? 1 : 0;
-    setting.timeout = std::max(setting.timeout, route.queue.timeout_in_queue());
+    around.timeout = std::max(around.timeout, route.queue.timeout_in_queue());
   }
-  setting.is_shared = true;
-  shared_.advance(setting, now);
-  setting.is_shared = false;
-  setting.others_queue = shared_.throttles(now);
-  setting.is_delayed = shared_.is_delayed();
+  around.is_shared = true;
+  shared_.advance(around, now);
+  around.is_shared = false;
+  around.shared_refuses = shared_.throttles(now);
+  around.is_delayed = shared_.is_delayed();
   for (auto& [number, route] : routes_) {
     route.queue.follow(shared_);
-    setting.others_pass = route.visitors.others_pass(now);
-    route.queue.advance(setting, now);
+    around.others_pass = route.visitors.others_pass(now);
+    route.queue.advance(around, now);
   }
   // A visitor may invent routes. Those are seldom served.
   std::erase_if(routes_, [&](const auto& entry) {

@@ -24,7 +24,7 @@ class RouteQueues {
   [[nodiscard]] const SlowVisitors* slow_visitors(std::uint32_t route, double now);
   void enter(std::uint32_t route, double now);
   void report(std::uint32_t route, const VisitEnd& end, double now);
-  void advance(InnerQueue::Setting setting, double now);
+  void advance(Surroundings around, double now);
 
   // A queue that has refused a request lately, or else that of the busiest route. Null: none.
   [[nodiscard]] const InnerQueue* busiest(double now) const;
@@ -36,7 +36,6 @@ class RouteQueues {
   struct Route {
     InnerQueue queue;
     SlowVisitors visitors;
-    double usual = 0;  // the queue's usual latency, unless a slow visitor's bound has lowered that
     double used_at = 0;
   };
 

@@ -51,7 +51,7 @@ Shed ServerQueues::refuse(const Visit& visit, double now) {
   if (waited_too_long_) {
     outer_.refuse(now);
   } else if (InnerQueue* const full = full_queue(visit, now)) {
-    full->refuse(visit.part, now);
+    full->refuse(now);
     return whole_.slow_visitors(without_process(visit.route), now) != nullptr ? Shed::kVisitor
                                                                               : Shed::kRoute;
   }
@@ -84,10 +84,10 @@ void ServerQueues::report(const VisitEnd& end, double now) {
 }
 
 void ServerQueues::advance(double now, bool is_cpu_full) {
-  InnerQueue::Setting setting{.acceptable = acceptable_,
-                              .began = began_.value_or(now),
-                              .has_lower = now - lower_at_ < kLowerRemembered,
-                              .is_cpu_full = is_cpu_full};
+  Surroundings setting{.acceptable = acceptable_,
+                       .began = began_.value_or(now),
+                       .has_lower = now - lower_at_ < kLowerRemembered,
+                       .is_cpu_full = is_cpu_full};
   whole_.advance(setting, now);
   setting.is_process = true;
   for (auto& [number, process] : processes_) {

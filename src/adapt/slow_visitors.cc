@@ -18,7 +18,6 @@ constexpr double kQuickInCrowd = -0.5;
 // Findings last so much longer than a latency, because a bounded queue runs empty now and then.
 constexpr double kSlowFor = 5;
 constexpr double kCrowdWaitsFor = 2;
-constexpr double kCrowdUnheardFor = 30;  // a class that is refused has no answers
 constexpr double kQuickFor = 1;
 
 }  // namespace
@@ -26,7 +25,7 @@ constexpr double kQuickFor = 1;
 bool SlowVisitors::explain_wait(double now) const {
   const auto lasts = [now](const Suspect& one) { return now < one.slow_until; };
   return any(now) && std::ranges::count_if(suspects_, lasts) <= kSlowVisitorsMax &&
-         now >= crowd_waits_until_ + (crowd_score_ >= kSureCrowdScore ? kCrowdUnheardFor : 0);
+         now >= crowd_waits_until_;
 }
 
 bool SlowVisitors::crowd_surely_waits(double now) const {
@@ -55,9 +54,6 @@ void SlowVisitors::count_other(std::uint32_t visitor, bool has_waited, double la
 }
 
 void SlowVisitors::answer(std::uint32_t visitor, double latency, double usual, double now) {
-  if (4 * latency < usual) {
-    return;  // a cache hit stands in no queue
-  }
   const bool was_slow = is_slow(visitor, now);
   const bool has_waited = latency > kWaitedTimes * usual + kWaitedBeyond;
   const bool is_late =

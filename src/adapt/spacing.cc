@@ -55,18 +55,17 @@ struct Fit {
 
 // Least squares over neighbours: their latencies differ by a * the gap + b * the places between.
 Fit fit_of(std::span<const Spacing::Point> points, double Spacing::Point::* latency) {
-  const auto weight = [&](std::size_t i) {
-    return std::pow(points[0].*latency / points[i].*latency, kNoisePower) /
-           (1 / points[i].answers + 1 / points[i - 1].answers);
-  };
+  std::array<double, Spacing::kKept> weights{};
   const auto size = [&](std::size_t i) {
-    return std::abs(points[i].*latency - points[i - 1].*latency) * std::sqrt(weight(i));
+    return std::abs(points[i].*latency - points[i - 1].*latency) * std::sqrt(weights[i]);
   };
   std::array<double, Spacing::kKept> sizes{};
   for (std::size_t i = 1; i < points.size(); ++i) {
+    weights[i] = std::pow(points[0].*latency / points[i].*latency, kNoisePower) /
+                 (1 / points[i].answers + 1 / points[i - 1].answers);
     sizes[i] = size(i);
   }
-  std::ranges::sort(sizes, std::greater());
+  std::ranges::sort(std::span(sizes).first(points.size()), std::greater());
   const double outlier = kOutlier * sizes[(points.size() - 1) / 2];  // as an export among pages
 
   enum : std::uint8_t { kGap, kPlaces, kChange };
@@ -84,7 +83,7 @@ Fit fit_of(std::span<const Spacing::Point> points, double Spacing::Point::* late
     for (std::size_t one = 0; one < step.size(); ++one) {
       sums[one] += step[one];
       for (std::size_t other = 0; other < step.size(); ++other) {
-        products[one][other] += weight(i) * step[one] * step[other];
+        products[one][other] += weights[i] * step[one] * step[other];
       }
     }
   }
@@ -199,7 +198,6 @@ Spacing::Finding Spacing::find(const Typical& newest, double usual) const {
     const Fit means = fit_of(points, &Point::latency);
     if (scale == 1 && means.pairs >= kManyPairs) {
       finding.is_uneven = means.deviation > kUnevenPart * newest.latency;
-      finding.is_gentle = means.rise < kGentleRise;
     }
     finding.is_steep |= scale == 1 && means.rise > kGentleRise;
     finding.is_queue |= means.shows_queue(caution);

@@ -23,9 +23,7 @@ class Spacing {
     bool is_queue = false;
     bool is_delay = false;
     bool is_uneven = false;  // neighbours differ more than they do in most queues
-    // Of the rise of the latency.
-    bool is_gentle = false;
-    bool is_steep = false;
+    bool is_steep = false;   // the rise of the latency
   };
   // The means of some requests that were admitted one after the other.
   struct Point {

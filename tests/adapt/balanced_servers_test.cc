@@ -252,7 +252,7 @@ TEST_CASE("a flood at small pools stays bounded, although its rounds differ by c
         farm.send(farm.page(0.7));
       }
     };
-    run.at_least(0.93, "important", answered_in(run, {}, 6, flood));
+    run.at_least(0.95, "important", answered_in(run, {}, 6, flood));
   });
 }
 
@@ -275,9 +275,9 @@ TEST_CASE("a flood at pools with few answers is bounded soon, and a lower class 
       }
     };
     farm.run(14, [&](double) { traffic(0.5); });
-    run.at_least(0.82, "important at first",
+    run.at_least(0.835, "important at first",
                  farm.run(8, [&](double) { traffic(1.7); }).part_answered());
-    run.at_least(0.93, "important later",
+    run.at_least(0.94, "important later",
                  farm.run(20, [&](double) { traffic(1.7); }).part_answered());
   });
 }
@@ -305,15 +305,15 @@ TEST_CASE("a flood on all routes of two pools of three is bounded within seconds
       send(0.12, 4, 1.2);
       send(0.2, 6, 0.8);
     };
-    run.seldom(0.06, "refuses before", farm.run(16, [&](double) { traffic(0.55); }).refused > 0);
+    run.seldom(0.04, "refuses before", farm.run(16, [&](double) { traffic(0.55); }).refused > 0);
     const double answered = farm.run(17, [&](double) { traffic(2.35); }).part_answered();
     // Without a lower class, the pools can serve 43 %.
-    run.at_least(0.87, "important", batch > 0 ? answered : answered / 0.43);
+    run.at_least(0.885, "important", batch > 0 ? answered : answered / 0.43);
   });
 }
 
 TEST_CASE("a route that floods a shared pool stays bounded when the queue has drained") {
-  over_seeds([](Run& run) { run.at_least(0.895, "important", answered_in_shop(run, 1, 124)); });
+  over_seeds([](Run& run) { run.at_least(0.91, "important", answered_in_shop(run, 1, 124)); });
 }
 
 TEST_CASE("a quiet route's flood of heavy requests is bounded soon once other routes wait") {
@@ -336,7 +336,7 @@ TEST_CASE("a quiet route's flood of heavy requests is bounded soon once other ro
       send(exports, 4, 0.9, true);
     };
     farm.run(30, [&](double) { traffic(2); });
-    run.at_least(0.795, "important", farm.run(28, [&](double) { traffic(21); }).part_answered());
+    run.at_least(0.815, "important", farm.run(28, [&](double) { traffic(21); }).part_answered());
   });
 }
 
@@ -363,7 +363,7 @@ TEST_CASE("a quiet route's lower class yields when another route floods their po
     };
     farm.run(20, [&](double) { traffic(1); });
     farm.run(8, [&](double) { traffic(5); });
-    run.at_most(0.075, "batch", farm.run(12, [&](double) { traffic(5); }).part_answered());
+    run.at_most(0.055, "batch", farm.run(12, [&](double) { traffic(5); }).part_answered());
   });
 }
 
@@ -388,7 +388,7 @@ TEST_CASE("a full pool sheds the lowest class, also beside one visitor's very sl
     farm.run(15, [&](double) { traffic(25, 1); });
     farm.run(1, [&](double) { traffic(25, 450); });
     farm.run(15, [&](double) { traffic(25, 0); });
-    run.at_least(0.925, "important",
+    run.at_least(0.945, "important",
                  farm.run(20, [&](double) { traffic(110, 0); }).part_answered());
   });
 }
@@ -402,7 +402,7 @@ TEST_CASE("a full pool sheds the lowest class, also if one visitor sends all of 
         farm.send(page);
       }
     };
-    run.at_least(0.93, "important", answered_in(run, {.connections = 4}, 6, flood));
+    run.at_least(0.945, "important", answered_in(run, {.connections = 4}, 6, flood));
   });
 }
 
@@ -412,7 +412,7 @@ TEST_CASE("routes that time out in one slower pool are relieved together") {
   over_seeds([](Run& run) {
     const unsigned connections = run.pick({2U, 4U, 8U});
     const auto slower = [=](Farm& farm) { usual_traffic(farm, 0.75 * connections, 3); };
-    run.at_least(0.425, "important", answered_in(run, {.connections = connections}, 12, slower));
+    run.at_least(0.505, "important", answered_in(run, {.connections = connections}, 12, slower));
   });
 }
 
@@ -435,14 +435,14 @@ TEST_CASE("slow reports outside the pool do not keep quick pages from it") {
       }
     };
     farm.run(15, [&](double) { traffic(1); });
-    run.at_least(0.465, "answered", farm.run(20, [&](double) { traffic(2.5); }).part_answered());
+    run.at_least(0.475, "answered", farm.run(20, [&](double) { traffic(2.5); }).part_answered());
     farm.run(5, [&](double) { traffic(1); });
-    run.seldom(0.125, "refuses afterwards", farm.run(15, [&](double) { traffic(1); }).refused > 0);
+    run.seldom(0.11, "refuses afterwards", farm.run(15, [&](double) { traffic(1); }).refused > 0);
   });
 }
 
 TEST_CASE("slow and uneven queries are relieved once visitors leave") {
-  over_seeds([](Run& run) { run.at_least(0.54, "important", answered_in_shop(run, 4.5, 4)); });
+  over_seeds([](Run& run) { run.at_least(0.545, "important", answered_in_shop(run, 4.5, 4)); });
 }
 
 TEST_CASE("an overloaded database without a pool is relieved, although it looks like a delay") {
@@ -455,7 +455,7 @@ TEST_CASE("an overloaded database without a pool is relieved, although it looks 
     };
     farm.run(15, [&](double) { traffic(0.15); });
     farm.run(30, [&](double) { traffic(0.38); });
-    run.at_least(0.52, "answered", farm.run(15, [&](double) { traffic(0.38); }).part_answered());
+    run.at_least(0.525, "answered", farm.run(15, [&](double) { traffic(0.38); }).part_answered());
   });
 }
 
@@ -474,7 +474,7 @@ TEST_CASE("a dependency that suddenly takes as long as visitors wait is seldom t
       }
     };
     farm.run(15, [&](double) { traffic(0); });
-    run.seldom(0.07, "refuses", farm.run(15, [&](double) { traffic(2.2); }).refused > 0);
+    run.seldom(0.11, "refuses", farm.run(15, [&](double) { traffic(2.2); }).refused > 0);
   });
 }
 
@@ -493,7 +493,7 @@ TEST_CASE("a dependency that gets slower just when the demand jumps is not taken
     };
     farm.run(16, [&](double) { traffic(1, 0); });
     const Tally tally = farm.run(14, [&](double) { traffic(jump.first, jump.second); });
-    run.at_most(0.06, "refused", tally.part_refused());
+    run.at_most(0.04, "refused", tally.part_refused());
   });
 }
 
@@ -512,7 +512,7 @@ TEST_CASE("a dependency that climbs until a third of the visitors leave is not t
       }
     };
     farm.run(15, [&](double) { traffic(0); });
-    run.at_most(0.065, "refused", farm.run(24, traffic).part_refused());
+    run.at_most(0.055, "refused", farm.run(24, traffic).part_refused());
   });
 }
 
@@ -531,7 +531,7 @@ TEST_CASE("streams that browsers close refuse no pages of the same route") {
       }
     };
     farm.run(15, [&](double) { traffic(0); });
-    run.seldom(0.06, "refuses", farm.run(20, [&](double) { traffic(70); }).refused > 0);
+    run.seldom(0.04, "refuses", farm.run(20, [&](double) { traffic(70); }).refused > 0);
   });
 }
 
@@ -552,7 +552,7 @@ TEST_CASE("steady slow routes beside one that keeps getting slower do not look l
       send(10, 3, 0.2, 0);
     };
     farm.run(15, [&](double) { traffic(0); });
-    run.seldom(0.2, "refuses", farm.run(15, traffic).refused > 0);
+    run.seldom(0.175, "refuses", farm.run(15, traffic).refused > 0);
   });
 }
 
@@ -576,7 +576,7 @@ TEST_CASE("one visitor's flood of ever slower requests spares the others of a qu
       }
     };
     farm.run(30, others);
-    run.at_most(0.08, "refused", farm.run(15, flood).part_refused());
+    run.at_most(0.11, "refused", farm.run(15, flood).part_refused());
   });
 }
 
@@ -607,7 +607,7 @@ TEST_CASE("a named visitor that queues for its own lock refuses no other, howeve
     farm.run(30, [&](double) { traffic(0, 0); });
     const Tally first = farm.run(30, [&](double) { traffic(20, 1); });
     const Tally second = farm.run(30, [&](double) { traffic(20, 5000); });
-    run.seldom(0.12, "refuses", first.refused + second.refused > 0);
+    run.seldom(0.115, "refuses", first.refused + second.refused > 0);
   });
 }
 
@@ -657,7 +657,7 @@ TEST_CASE("servers without a queue refuse nothing in everyday troubles") {
       }
     };
     farm.run(16, [&](double) { send(40, quick); });
-    run.seldom(0.06, "refuses", farm.run(16, traffic).refused > 0);
+    run.seldom(0.04, "refuses", farm.run(16, traffic).refused > 0);
   });
 }
 

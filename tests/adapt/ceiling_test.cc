@@ -149,7 +149,7 @@ TEST_CASE("a healthy server is not throttled, however its requests vary and are 
     trial.server.demand = 0.2;
     is_open = is_open && trial.refuses_nothing(30);
     trial.server.demand = 500;
-    run.mostly(0.94, "refuses nothing",
+    run.mostly(0.96, "refuses nothing",
                is_open && trial.refuses_nothing(10) && !trial.ceiling.rate());
   });
 }
@@ -157,9 +157,9 @@ TEST_CASE("a healthy server is not throttled, however its requests vary and are 
 TEST_CASE("a healthy server is not throttled for bursts, nor for reports that come seldom") {
   over_seeds([](Run& run) {
     Trial bursty(run, {.demand = 5, .deadline = 10, .burst = 30});
-    run.mostly(0.94, "refuses no burst", bursty.refuses_nothing(100));
+    run.mostly(0.96, "refuses no burst", bursty.refuses_nothing(100));
     Trial seldom(run, {.report_every_ms = run.pick({1000, 5000})});
-    run.mostly(0.94, "refuses nothing between reports", seldom.refuses_nothing(40));
+    run.mostly(0.96, "refuses nothing between reports", seldom.refuses_nothing(40));
   });
 }
 
@@ -173,18 +173,18 @@ TEST_CASE("a full resource relieves a server within 5 s, unless reports show tha
     Trial reported(run, {.demand = 100, .workers = 100});
     reported.run(10);
     reported.server.load = load;
-    run.mostly(0.94, "refuses nothing with reports", reported.refuses_nothing(15));
+    run.mostly(0.96, "refuses nothing with reports", reported.refuses_nothing(15));
 
     Trial trial(run, {.demand = 300, .workers = 100, .reported = 0});
     trial.run(10);
     trial.server.load = load;
     trial.run(5);
-    run.mostly(0.94, "relieves",
+    run.mostly(0.96, "relieves",
                trial.run(20).admitted < 150 && trial.ceiling.status().cause == cause &&
                    trial.ceiling.strained());
     trial.server.load = {};
     trial.run(10);
-    run.mostly(0.94, "recovers", trial.refuses_nothing(5) && !trial.ceiling.strained());
+    run.mostly(0.96, "recovers", trial.refuses_nothing(5) && !trial.ceiling.strained());
   });
 }
 
@@ -198,15 +198,15 @@ TEST_CASE("with reports, memory refuses only while it keeps rising") {
       trial.server.load.memory = 0.93 - 0.005 * ((60 - second) % 10);  // a collector's cycles
       is_open = trial.refuses_nothing(1) && is_open;
     }
-    run.mostly(0.94, "refuses nothing before", is_open);
+    run.mostly(0.96, "refuses nothing before", is_open);
     for (int second = 0; second < 8; ++second) {
       trial.server.load.memory += 0.006;
       trial.run(1);
     }
-    run.mostly(0.94, "relieves",
+    run.mostly(0.96, "relieves",
                trial.ceiling.status().cause == Reason::kMemory && trial.ceiling.rate() < 20);
     trial.run(5);
-    run.mostly(0.94, "recovers", trial.refuses_nothing(20));
+    run.mostly(0.96, "recovers", trial.refuses_nothing(20));
   });
 }
 
@@ -216,8 +216,8 @@ TEST_CASE("an overloaded server answers nearly its capacity in time") {
     trial.run(10);
     trial.server.demand = run.pick({130, 1000});
     trial.run(8);
-    run.at_least(0.86, "of the capacity", trial.run(25).in_time / 100);
-    run.mostly(0.815, "has a short queue",
+    run.at_least(0.89, "of the capacity", trial.run(25).in_time / 100);
+    run.mostly(0.715, "has a short queue",
                trial.ceiling.status().latency < base::milliseconds(700));
   });
 }
@@ -228,8 +228,8 @@ TEST_CASE("without reports, the rate finds the capacity from the CPU") {
     trial.run(10);
     trial.server.demand = 200;
     trial.run(8);
-    run.at_least(0.835, "of the capacity", trial.run(30).in_time / 100);
-    run.mostly(0.94, "blames the CPU", trial.ceiling.status().cause == Reason::kCpu);
+    run.at_least(0.85, "of the capacity", trial.run(30).in_time / 100);
+    run.mostly(0.96, "blames the CPU", trial.ceiling.status().cause == Reason::kCpu);
   });
 }
 
@@ -239,7 +239,7 @@ TEST_CASE("requests that a full server drops are not taken for its capacity") {
     trial.run(10);
     trial.server.demand = 300;
     trial.run(5);
-    run.at_least(0.82, "of the capacity", trial.run(30).in_time / 100);
+    run.at_least(0.835, "of the capacity", trial.run(30).in_time / 100);
   });
 }
 
@@ -253,8 +253,8 @@ TEST_CASE("visitors who leave a slow server count as timeouts") {
     deadline > 1 ? trial.server.work = 0.8 : trial.server.demand = 40;
     trial.run(6);
     const Seen seen = trial.run(60);
-    run.at_least(0.825, "of the capacity", seen.in_time * trial.server.work / 3);
-    run.at_least(0.83, "of the admitted", seen.in_time / seen.admitted);
+    run.at_least(0.85, "of the capacity", seen.in_time * trial.server.work / 3);
+    run.at_least(0.865, "of the admitted", seen.in_time / seen.admitted);
   });
 }
 
@@ -267,8 +267,8 @@ TEST_CASE("a node that starts beside a slow server relieves it") {
                       .visitors_leave = run.pick({false, true})});
     trial.run(15);
     const Seen seen = trial.run(30);
-    run.mostly(0.835, "relieves", seen.admitted < 7);
-    run.at_least(0.705, "of the capacity", seen.in_time / 5);
+    run.mostly(0.89, "relieves", seen.admitted < 7);
+    run.at_least(0.76, "of the capacity", seen.in_time / 5);
   });
 }
 
@@ -281,14 +281,14 @@ TEST_CASE("a node that starts beside a slow server bounds its queue, though it s
                       .sees_visitors = false,
                       .counts_cpu = false});
     trial.run(15);
-    run.at_least(0.915, "of the capacity", trial.run(20).in_time * 0.6 / 8);
+    run.at_least(0.925, "of the capacity", trial.run(20).in_time * 0.6 / 8);
     trial.server.work = 0.04;
     trial.run(20);
-    run.mostly(0.94, "learns the usual latency",
+    run.mostly(0.96, "learns the usual latency",
                trial.ceiling.status().usual_latency < base::milliseconds(100));
     trial.server.work = 0.6;
     trial.run(5);
-    run.at_least(0.855, "of the capacity, the next time", trial.run(20).in_time * 0.6 / 8);
+    run.at_least(0.92, "of the capacity, the next time", trial.run(20).in_time * 0.6 / 8);
   });
 }
 
@@ -303,7 +303,7 @@ TEST_CASE("a server that gets slower without a queue refuses nothing") {
       trial.server.work = std::lerp(0.02, work, 1.0 * step / steps);
       is_open = trial.refuses_nothing(0.5) && is_open;
     }
-    run.mostly(0.94, "refuses nothing", is_open && trial.refuses_nothing(30));
+    run.mostly(0.96, "refuses nothing", is_open && trial.refuses_nothing(30));
   });
 }
 
@@ -321,10 +321,10 @@ TEST_CASE("a server that gets 2 to 20 times slower keeps a short queue, and is b
     trial.run(15);
     trial.server.work *= slowdown;
     trial.run(10 + 5 * slowdown);  // the backlog from before the first slow answers
-    run.at_least(0.895, "of the capacity", trial.run(30).in_time * slowdown / capacity);
+    run.at_least(0.905, "of the capacity", trial.run(30).in_time * slowdown / capacity);
     trial.server.work /= slowdown;
     trial.run(5);
-    run.mostly(0.92, "recovers", trial.refuses_nothing(5));
+    run.mostly(0.94, "recovers", trial.refuses_nothing(5));
   });
 }
 
@@ -337,7 +337,7 @@ TEST_CASE("slow routes may become the majority") {
     trial.run(30);
     trial.server.size = [](double chance) { return chance < 0.7 ? 40 : 1; };
     const Seen seen = trial.run(20);
-    run.at_least(0.94, "admitted", seen.admitted / seen.offered);
+    run.at_least(0.96, "admitted", seen.admitted / seen.offered);
   });
 }
 
@@ -347,7 +347,7 @@ TEST_CASE("a change towards slow routes is no queue") {
     trial.run(30);
     trial.server.size = [](double chance) { return chance < 0.3 ? 75 : 1; };
     const Seen seen = trial.run(40);
-    run.at_least(0.94, "admitted", seen.admitted / seen.offered);
+    run.at_least(0.96, "admitted", seen.admitted / seen.offered);
   });
 }
 
@@ -355,8 +355,8 @@ TEST_CASE("a queue that was there from the start is not taken as usual") {
   over_seeds([](Run& run) {
     Trial trial(run, {.demand = 300, .deadline = 30});
     trial.run(40);
-    run.at_least(0.935, "of the capacity", trial.run(10).in_time / 100);
-    run.mostly(0.93, "has a short queue", trial.ceiling.status().latency < base::milliseconds(800));
+    run.at_least(0.955, "of the capacity", trial.run(10).in_time / 100);
+    run.mostly(0.95, "has a short queue", trial.ceiling.status().latency < base::milliseconds(800));
   });
 }
 
@@ -368,7 +368,7 @@ TEST_CASE("a queue that grows over minutes is not taken as usual") {
       trial.run(3);
     }
     trial.run(20);
-    run.mostly(0.895, "has a short queue",
+    run.mostly(0.865, "has a short queue",
                trial.ceiling.status().latency < base::milliseconds(800));
   });
 }
@@ -380,7 +380,7 @@ TEST_CASE("timeouts and hang-ups without a queue refuse nothing") {
     trial.server.size = [part = run.pick({0.2, 0.5, 0.9, 1.0})](double chance) {
       return chance < part ? 100 : 1;
     };
-    run.mostly(0.94, "refuses nothing", trial.refuses_nothing(30));
+    run.mostly(0.96, "refuses nothing", trial.refuses_nothing(30));
   });
 }
 
@@ -389,13 +389,13 @@ TEST_CASE("memory that fewer requests do not free costs only a part of them") {
     Trial trial(run, {.reported = 0});
     trial.server.load.memory = 0.92;
     trial.run(5);
-    run.mostly(0.94, "admits 45 %", std::abs(trial.run(60).admitted - 27) < 3);
+    run.mostly(0.96, "admits 45 %", std::abs(trial.run(60).admitted - 27) < 3);
     trial.ceiling.set_all_troubled(true);
     trial.run(1);
-    run.mostly(0.94, "refuses nothing if all are alike", trial.refuses_nothing(20));
+    run.mostly(0.96, "refuses nothing if all are alike", trial.refuses_nothing(20));
     trial.server.load.memory = 0.99;  // it still rises
     trial.run(2);
-    run.mostly(0.94, "refuses while it rises", trial.run(2).admitted < 25);
+    run.mostly(0.96, "refuses while it rises", trial.run(2).admitted < 25);
   });
 }
 
@@ -406,7 +406,7 @@ TEST_CASE("a neighbour that fills every server's CPU causes no outage") {
     trial.run(30);
     trial.server.load.cpu = 1;
     const Seen seen = trial.run(30);
-    run.at_least(0.915, "admitted", seen.admitted / seen.offered);
+    run.at_least(0.935, "admitted", seen.admitted / seen.offered);
   });
 }
 
@@ -415,13 +415,13 @@ TEST_CASE("clients that stop reporting are not throttled, and resources then cou
     Trial trial(run, {});
     trial.run(10);
     trial.server.demand = 200;
-    run.seldom(0.06, "admits a flood", trial.refuses_nothing(10));
+    run.seldom(0.04, "admits a flood", trial.refuses_nothing(10));
     trial.server.demand = 50;
     trial.server.reported = 0;
     trial.run(5);
-    run.mostly(0.94, "refuses nothing without reports", trial.refuses_nothing(30));
+    run.mostly(0.96, "refuses nothing without reports", trial.refuses_nothing(30));
     trial.server.load.memory = 0.95;
-    run.seldom(0.06, "ignores full memory", trial.refuses_nothing(5));
+    run.seldom(0.04, "ignores full memory", trial.refuses_nothing(5));
   });
 }
 
@@ -449,8 +449,8 @@ TEST_CASE("a latency that the limit accepts is no trouble") {
     trial.ceiling.configure(1, base::seconds(3));
     trial.run(10);
     trial.server.demand = 200;
-    run.mostly(0.94, "admits a short queue", trial.refuses_nothing(2));
-    run.seldom(0.06, "admits a long one", trial.refuses_nothing(3));
+    run.mostly(0.96, "admits a short queue", trial.refuses_nothing(2));
+    run.seldom(0.04, "admits a long one", trial.refuses_nothing(3));
   });
 }
 

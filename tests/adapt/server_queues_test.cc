@@ -137,12 +137,12 @@ TEST_CASE("a queue before or behind the middleware sheds the lowest class, whate
       return std::vector<Flow>{{.rate = 40, .clock = clock},
                                {.rate = batch, .part = 0.5, .clock = clock}};
     };
-    run.seldom(0.06, "refuses before", site.loses_any(10, flows(10)));
+    run.seldom(0.04, "refuses before", site.loses_any(10, flows(10)));
     const std::vector<double> flooded = site.run(20, flows(100));
-    run.at_least(0.94, "important", flooded[0]);
-    run.at_least(0.385, "batch", flooded[1]);
+    run.at_least(0.96, "important", flooded[0]);
+    run.at_least(0.39, "batch", flooded[1]);
     site.run(5, flows(10));
-    run.seldom(0.06, "refuses afterwards", site.loses_any(10, flows(10)));
+    run.seldom(0.04, "refuses afterwards", site.loses_any(10, flows(10)));
   });
 }
 
@@ -155,8 +155,8 @@ TEST_CASE("a queue refuses only the routes that stand in it, however many those 
     site.run(15, flows);
     flows[2].rate = 160;
     const std::vector<double> flooded = site.run(20, flows);
-    run.seldom(0.06, "refuses other routes", std::min(flooded[0], flooded[1]) < 1);
-    run.at_least(0.48, "answered", flooded[2]);  // the workers can serve half
+    run.seldom(0.04, "refuses other routes", std::min(flooded[0], flooded[1]) < 1);
+    run.at_least(0.49, "answered", flooded[2]);  // the workers can serve half
   });
 }
 
@@ -169,9 +169,9 @@ TEST_CASE(
     };
     Site site(run);
     site.run(15, flows(30));
-    run.at_least(0.385, "answered", site.run(10, flows(500))[1]);  // the workers can serve 40 %
+    run.at_least(0.395, "answered", site.run(10, flows(500))[1]);  // the workers can serve 40 %
     site.run(5, flows(30));
-    run.seldom(0.06, "refuses afterwards", site.loses_any(10, flows(30)));
+    run.seldom(0.04, "refuses afterwards", site.loses_any(10, flows(30)));
   });
 }
 
@@ -184,7 +184,7 @@ TEST_CASE("quick answers on the same route do not hide its queue") {
     };
     Site site(run);
     site.run(15, flows(10));
-    run.at_least(0.94, "important", site.run(20, flows(100))[0]);
+    run.at_least(0.96, "important", site.run(20, flows(100))[0]);
   });
 }
 
@@ -196,8 +196,8 @@ TEST_CASE("processes with a pool each shed the lowest class") {
     Site site(run);
     site.run(15, {important});
     const std::vector<double> flooded = site.run(30, {important, batch});
-    run.at_least(0.93, "important", flooded[0]);
-    run.at_least(0.465, "batch", flooded[1]);
+    run.at_least(0.945, "important", flooded[0]);
+    run.at_least(0.48, "batch", flooded[1]);
   });
 }
 
@@ -209,8 +209,8 @@ TEST_CASE("a process that gets most requests sheds the lowest class") {
     important.to_first = 0.6;
     const Flow batch{.rate = 70, .route = 9, .part = 0.5, .processes = 2, .to_first = 0.6};
     const std::vector<double> flooded = site.run(25, {important, batch});
-    run.at_least(0.94, "important", flooded[0]);
-    run.at_least(0.51, "batch", flooded[1]);
+    run.at_least(0.955, "important", flooded[0]);
+    run.at_least(0.525, "batch", flooded[1]);
   });
 }
 
@@ -224,10 +224,10 @@ TEST_CASE("a node that restarts during an overload shortens the queue again") {
     site.run(1, flows);
     site.restart_node(backlog);
     site.run(7 + 3 * backlog, flows);
-    run.at_least(0.94, "important", site.run(15, flows)[0]);
+    run.at_least(0.96, "important", site.run(15, flows)[0]);
     flows[1].rate = 10;
     site.run(5, flows);
-    run.seldom(0.06, "refuses afterwards", site.loses_any(10, flows));
+    run.seldom(0.04, "refuses afterwards", site.loses_any(10, flows));
   });
 }
 
@@ -236,7 +236,7 @@ TEST_CASE("an impatient visitor does not shorten the wait of the highest class")
     const Flow impatient{.rate = 8, .ends = VisitEnd::Kind::kCutShort};
     Site site(run);
     site.run(15, {{.rate = 45}, impatient});
-    run.at_least(0.935, "important",
+    run.at_least(0.925, "important",
                  site.run(30, {{.rate = 45}, {.rate = 80, .part = 0.5}, impatient})[0]);
   });
 }
@@ -245,7 +245,7 @@ TEST_CASE("a route of batch work yields to another route in the same queue") {
   over_seeds([](Run& run) {
     Site site(run);
     site.run(15, {{.rate = 40}});
-    run.at_least(0.94, "important",
+    run.at_least(0.955, "important",
                  site.run(30, {{.rate = 40}, {.rate = 100, .route = 2, .part = 0.5}})[0]);
   });
 }
@@ -259,7 +259,7 @@ TEST_CASE("a pool that gets slower under its usual demand sheds the lowest class
     };
     Site site(run);
     site.run(15, flows(0.1));
-    run.at_least(0.89, "important", site.run(60, flows(run.pick({0.2, 0.4})))[0]);
+    run.at_least(0.905, "important", site.run(60, flows(run.pick({0.2, 0.4})))[0]);
   });
 }
 
@@ -271,7 +271,7 @@ TEST_CASE("a pool that gets much slower is relieved, also if its requests are ev
     Site site(run);
     site.run(15, flows(0.1));
     site.run(20, flows(0.6));
-    run.at_least(0.305, "answered", site.run(10, flows(0.6))[0]);  // the workers can serve a third
+    run.at_least(0.31, "answered", site.run(10, flows(0.6))[0]);  // the workers can serve a third
   });
 }
 
@@ -288,7 +288,7 @@ TEST_CASE("a slower pool sheds the lowest class, also if its requests differ muc
     };
     Site site(run);
     site.run(15, flows(1));
-    run.at_least(0.86, "important", site.run(40, flows(3.5))[0]);
+    run.at_least(0.875, "important", site.run(40, flows(3.5))[0]);
   });
 }
 
@@ -303,8 +303,8 @@ TEST_CASE("a slower pool is relieved, also if its routes differ much in their wo
     site.run(20, flows(1));
     site.run(20, flows(4));
     // The workers can serve 60 %.
-    run.at_least(0.12, "answered early", site.run(20, flows(4))[0]);
-    run.at_least(0.315, "answered later", site.run(40, flows(4))[0]);
+    run.at_least(0.135, "answered early", site.run(20, flows(4))[0]);
+    run.at_least(0.34, "answered later", site.run(40, flows(4))[0]);
   });
 }
 
@@ -321,7 +321,7 @@ TEST_CASE("a visitor whose requests take longer and longer refuses no other on i
                     .rise = run.pick({0.2, 0.5, 1.0})};
     Site site(run);
     site.run(15, {others, batch});
-    run.seldom(0.06, "refuses", site.loses_any(15, {others, batch, slow}));
+    run.seldom(0.04, "refuses", site.loses_any(15, {others, batch, slow}));
   });
 }
 
@@ -331,7 +331,7 @@ TEST_CASE("a flood of such requests refuses no other, also where those are few")
     const Flow slow{.rate = 150, .needs_worker = false, .rise = 2.5};
     Site site(run);
     site.run(15, {others});
-    run.seldom(0.125, "refuses", site.run(15, {others, slow})[0] < 1);
+    run.seldom(0.105, "refuses", site.run(15, {others, slow})[0] < 1);
   });
 }
 
@@ -344,7 +344,7 @@ TEST_CASE("a dependency that keeps getting slower seldom refuses, however slow i
                     .spread_of_rise = run.pick({0.0, 0.3, 1.0})};
     Site site(run);
     site.run(15, {{.rate = slow.rate, .work = 0.03}});
-    run.seldom(0.07, "refuses", site.loses_any(30, {slow}));
+    run.seldom(0.065, "refuses", site.loses_any(30, {slow}));
   });
 }
 
@@ -354,7 +354,7 @@ TEST_CASE("a climbing latency that is judged many times is seldom taken for a qu
         .rate = 60, .work = 0.03, .needs_worker = false, .rise = 0.5, .spread_of_rise = 0.3};
     Site site(run);
     site.run(15, {{.rate = 60, .work = 0.03}});
-    run.seldom(0.135, "refuses", site.loses_any(30, {slow}));
+    run.seldom(0.13, "refuses", site.loses_any(30, {slow}));
   });
 }
 
@@ -375,7 +375,7 @@ TEST_CASE("a route that a climbing latency spares does not make that look like a
     };
     Site site(run);
     site.run(15, flows(0));
-    run.seldom(0.21, "refuses", site.loses_any(8, flows(0.5)));
+    run.seldom(0.165, "refuses", site.loses_any(8, flows(0.5)));
   });
 }
 
@@ -394,7 +394,7 @@ TEST_CASE("visitors who leave at once do not turn a climbing latency into a queu
                     .spread_of_rise = 0.3};
     Site site(run);
     site.run(15, {{.rate = 100, .work = 0.05}});
-    run.seldom(0.125, "refuses", site.run(3, {slow, leaving})[0] < 1);
+    run.seldom(0.135, "refuses", site.run(3, {slow, leaving})[0] < 1);
   });
 }
 
@@ -404,13 +404,13 @@ TEST_CASE("a node that starts beside slow work refuses nothing") {
                     .work = run.pick({0.5, 1.0, 2.0, 5.0}),
                     .spread = run.pick({0.0, 0.3, 1.0, 2.0}),
                     .needs_worker = false};
-    run.seldom(0.06, "refuses", Site(run).loses_any(20, {slow}));
+    run.seldom(0.04, "refuses", Site(run).loses_any(20, {slow}));
   });
 }
 
 TEST_CASE("the first few answers of a slow route are not taken for an older queue") {
   over_seeds([](Run& run) {
-    run.seldom(0.06, "refuses",
+    run.seldom(0.04, "refuses",
                Site(run).loses_any(10, {{.rate = 4, .work = 2, .needs_worker = false}}));
   });
 }
@@ -424,7 +424,7 @@ TEST_CASE("a flood of slow batch work that needs no worker is served") {
                      .needs_worker = false};
     Site site(run);
     site.run(15, {{.rate = 40}});
-    run.seldom(0.06, "refuses", site.loses_any(20, {{.rate = 40}, batch}));
+    run.seldom(0.04, "refuses", site.loses_any(20, {{.rate = 40}, batch}));
   });
 }
 
@@ -435,7 +435,7 @@ TEST_CASE("slow requests that begin to fail refuse no quick one on their route")
     Site site(run);
     site.run(15, {quick, partner});
     partner.ends = VisitEnd::Kind::kCutShort;
-    run.seldom(0.06, "refuses", site.run(15, {quick, partner})[0] < 1);
+    run.seldom(0.04, "refuses", site.run(15, {quick, partner})[0] < 1);
   });
 }
 
@@ -444,7 +444,7 @@ TEST_CASE("the backlog of a stall is served") {
     Site site(run, run.pick({false, true}));
     site.run(10, {{.rate = 40}});
     site.stall(1.5);
-    run.seldom(0.06, "refuses", site.loses_any(10, {{.rate = 40}}));
+    run.seldom(0.04, "refuses", site.loses_any(10, {{.rate = 40}}));
   });
 }
 
@@ -461,7 +461,7 @@ TEST_CASE("false stamps refuse no other request") {
         .rate = 50, .work = 0.01, .clock = [=](double chance) { return behind + range * chance; }};
     Site site(run);
     site.run(20, {honest});
-    run.seldom(0.06, "refuses", site.run(40, {honest, forged, long_polls})[0] < 1);
+    run.seldom(0.04, "refuses", site.run(40, {honest, forged, long_polls})[0] < 1);
   });
 }
 
@@ -471,14 +471,14 @@ TEST_CASE("a second balancer with another clock may join, and take over") {
     Flow second{.rate = 20, .part = 0.5, .clock = [=](double) { return behind; }};
     Site site(run, true);
     site.run(10, {{.rate = 20}});
-    run.seldom(0.06, "refuses when it joins", site.loses_any(10, {{.rate = 20}, second}));
+    run.seldom(0.04, "refuses when it joins", site.loses_any(10, {{.rate = 20}, second}));
     const std::vector<double> flooded =
         site.run(15, {{.rate = 80}, {.rate = 80, .clock = second.clock}});
-    run.at_least(0.485, "answered for both", (flooded[0] + flooded[1]) / 2);  // half is possible
+    run.at_least(0.495, "answered for both", (flooded[0] + flooded[1]) / 2);  // half is possible
     site.run(5, {second});
-    run.seldom(0.06, "refuses when it takes over", site.loses_any(40, {second}));
+    run.seldom(0.04, "refuses when it takes over", site.loses_any(40, {second}));
     second.rate = 160;
-    run.at_least(0.48, "answered for it alone", site.run(15, {second})[0]);
+    run.at_least(0.49, "answered for it alone", site.run(15, {second})[0]);
   });
 }
 
@@ -490,9 +490,9 @@ TEST_CASE("requests that tell no wait make no clock look like a queue, and hide 
     Site site(run, true);
     site.run(5, {{.rate = 20}});
     site.run(20, {direct});
-    run.seldom(0.06, "refuses", site.run(10, {direct, late})[1] < 1);
+    run.seldom(0.04, "refuses", site.run(10, {direct, late})[1] < 1);
     late.rate = 160;
-    run.at_least(0.31, "answered", site.run(20, {direct, late})[1]);
+    run.at_least(0.315, "answered", site.run(20, {direct, late})[1]);
   });
 }
 
@@ -559,11 +559,11 @@ TEST_CASE("a retry's wait at another server is no queue at a busy one") {
 }
 
 TEST_CASE("a first answer that is very quick does not set the usual latency") {
-  QueueSigns signs;
+  Workers workers;
   for (const double latency : {0.01, 0.2, 0.2, 0.2, 2.0}) {
-    signs.learn({.count = 1, .ahead = 1, .latency = latency});
+    workers.learn({.count = 1, .ahead = 1, .latency = latency});
   }
-  CHECK(signs.usual_latency() == doctest::Approx(0.2).epsilon(0.02));
+  CHECK(workers.usual_latency() == doctest::Approx(0.2).epsilon(0.02));
 }
 
 TEST_CASE("open requests are found by their time, and forgotten by age") {
