@@ -44,8 +44,7 @@ void Gates::report(const GateReport& report, double now) {
     if (gates_.size() == GateStatus::kMost) {
       return;
     }
-    gate = gates_.insert(gates_.end(),
-                         {.totals = {.name = std::string(report.name)}, .reported_at = now});
+    gate = gates_.insert(gates_.end(), {.totals = {.name = report.name}, .reported_at = now});
   }
   const double kept = kept_after(now - gate->reported_at);
   gate->reported_at = now;

@@ -6,7 +6,7 @@
 #pragma once
 
 #include <cstdint>
-#include <string_view>
+#include <string>
 #include <vector>
 
 #include "adapt/ceiling_status.h"
@@ -15,7 +15,7 @@ namespace brigade::adapt {
 
 // The checkouts that have ended since a gate's last report.
 struct GateReport {
-  std::string_view name;
+  std::string name;
   std::uint64_t entered = 0;
   std::uint64_t refused = 0;
   double waited = 0;  // by all of them together

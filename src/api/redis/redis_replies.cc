@@ -2,7 +2,11 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <iterator>
+
+#include "adapt/gates.h"
+#include "adapt/round.h"
 
 namespace brigade::api {
 namespace {
@@ -60,6 +64,19 @@ void RedisReplies::add_error(std::string_view text) {
 
 void RedisReplies::add_null() {
   *out_ += resp3_ ? "_\r\n" : "$-1\r\n";
+}
+
+void RedisReplies::add_gate_terms(const bucket::LimitSpec& spec) {
+  const double latency = spec.has_ceilings() ? adapt::to_seconds(spec.adapt.latency) : 0;
+  add_array(4);
+  add_bulk(spec.name);
+  add_number(spec.shadow ? 1 : 0);
+  add_number(std::max<std::int64_t>(1, std::llround(1000 * adapt::gate_wait(latency))));
+  add_array(2 * spec.priorities.size());
+  for (const auto& priority : spec.priorities) {
+    add_bulk(priority.name);
+    add_number(priority.reserved);
+  }
 }
 
 }  // namespace brigade::api

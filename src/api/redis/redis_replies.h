@@ -77,6 +77,7 @@ class RedisReplies {
   // These are beside their commands, in redis_limit_commands.cc. `spec` is null if it is unknown.
   void add_elements(const node::Decision& decision, const Awaited& command, std::size_t index,
                     node::Reason reason, std::string_view reservation);
+  void add_gate_terms(const bucket::LimitSpec& spec);
   void add_terms(const node::Decision& decision, const bucket::LimitSpec* spec);
   void reply_throttle(const node::Decision& decision, const Refill& refill);
   void reply_queue(const node::Decision& peeked, const bucket::LimitSpec* spec);

@@ -1,12 +1,13 @@
 // BRIGADE.REPORT and BRIGADE.GATE (docs/reference/redis.md).
 #include <algorithm>
 #include <array>
-#include <cmath>
+#include <functional>
+#include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "adapt/round.h"
 #include "api/outcome_text.h"
 #include "api/redis/redis_arguments.h"
 #include "api/redis/redis_session.h"
@@ -49,28 +50,75 @@ const char* error_for_unknown(DecisionService& service, std::string_view limit) 
              : "ERR no such limit; declare it with `brigade limit apply`";
 }
 
-}  // namespace
+using Words = std::span<const std::string_view>;
 
-// Nothing is counted unless every outcome is well-formed.
-void RedisSession::report() {
-  const bool has_routes = args_.size() > 2 && same(args_[2], "ROUTES");
+// Returns the error reply, or nothing if every outcome is well-formed.
+std::optional<std::string> read_outcomes(Words args, std::vector<node::Completion>& ended) {
+  const bool has_routes = args.size() > 2 && same(args[2], "ROUTES");
   const std::size_t first = has_routes ? 3 : 2;
   const std::size_t each = has_routes ? 4 : 2;
-  if (args_.size() <= first || (args_.size() - first) % each != 0) {
-    add_error(
-        has_routes
-            ? "ERR expected BRIGADE.REPORT limit ROUTES outcome microseconds age_microseconds "
-              "route [...]"
-            : "ERR expected BRIGADE.REPORT limit outcome microseconds [outcome microseconds ...]");
-    return;
+  if (args.size() <= first || (args.size() - first) % each != 0) {
+    return has_routes
+               ? "ERR expected BRIGADE.REPORT limit ROUTES outcome microseconds age_microseconds "
+                 "route [...]"
+               : "ERR expected BRIGADE.REPORT limit outcome microseconds [outcome microseconds "
+                 "...]";
   }
-  std::vector<node::Completion> ended((args_.size() - first) / each);
+  ended.resize((args.size() - first) / each);
   for (std::size_t i = 0; i < ended.size(); ++i) {
-    if (const char* wrong =
-            read_ended(std::span(args_).subspan(first + (i * each), each), ended[i])) {
-      add_error("ERR outcome " + std::to_string(i + 1) + ": " + wrong);
-      return;
+    if (const char* wrong = read_ended(args.subspan(first + (i * each), each), ended[i])) {
+      return "ERR outcome " + std::to_string(i + 1) + ": " + wrong;
     }
+  }
+  return std::nullopt;
+}
+
+constexpr std::size_t kFirstLimitOfGate = 5;
+constexpr const char* kGateForm =
+    "ERR expected BRIGADE.GATE name entered refused waited_microseconds limit [limit ...], "
+    "with a name of 1 to 64 bytes and whole numbers from 0";
+
+std::optional<adapt::GateReport> read_gate(Words args) {
+  constexpr std::int64_t kMost = 1'000'000'000'000;
+  if (args.size() <= kFirstLimitOfGate || args[1].empty() ||
+      args[1].size() > adapt::GateStatus::kNameMax) {
+    return std::nullopt;
+  }
+  std::array<std::uint64_t, 3> numbers{};
+  for (std::size_t i = 0; i < numbers.size(); ++i) {
+    std::int64_t number = 0;
+    if (!to_integer(args[2 + i], number) || number < 0) {
+      return std::nullopt;
+    }
+    numbers.at(i) = static_cast<std::uint64_t>(std::min(number, kMost));
+  }
+  std::string name(args[1]);
+  std::ranges::replace_if(name, std::not_fn(bucket::is_name_char), '_');
+  return adapt::GateReport{.name = std::move(name),
+                           .entered = numbers[0],
+                           .refused = numbers[1],
+                           .waited = static_cast<double>(numbers[2]) / 1e6};
+}
+
+// The first that has ceilings, or else the first that exists.
+const bucket::LimitSpec* limit_of_gate(DecisionService& service, Words limits) {
+  const bucket::LimitSpec* first = nullptr;
+  for (const std::string_view limit : limits) {
+    const bucket::LimitSpec* const spec = service.declared_limit(std::string(limit));
+    if (spec != nullptr && spec->has_ceilings()) {
+      return spec;
+    }
+    first = first != nullptr ? first : spec;
+  }
+  return first;
+}
+
+}  // namespace
+
+void RedisSession::report() {
+  std::vector<node::Completion> ended;
+  if (const auto wrong = read_outcomes(args_, ended)) {
+    return add_error(*wrong);
   }
   const std::string_view limit = args_[1];
   if (caller_.restricted() && !may_use(limit, {})) {
@@ -85,53 +133,24 @@ void RedisSession::report() {
   }
 }
 
-// The gate belongs to the first of its limits that has ceilings, or else to the first.
 void RedisSession::report_gate() {
-  constexpr std::size_t kFirstLimit = 5;
-  constexpr std::int64_t kMost = 1'000'000'000'000;
-  std::array<std::int64_t, 3> numbers{};
-  bool is_valid = args_.size() > kFirstLimit && !args_[1].empty() &&
-                  args_[1].size() <= adapt::GateStatus::kNameMax;
-  for (std::size_t i = 0; is_valid && i < numbers.size(); ++i) {
-    is_valid = to_integer(args_[2 + i], numbers.at(i)) && numbers.at(i) >= 0;
-    numbers.at(i) = std::min(numbers.at(i), kMost);
+  const std::optional<adapt::GateReport> gate = read_gate(args_);
+  if (!gate) {
+    return add_error(kGateForm);
   }
-  if (!is_valid) {
-    return add_error(
-        "ERR expected BRIGADE.GATE name entered refused waited_microseconds limit [limit ...], "
-        "with a name of 1 to 64 bytes and whole numbers from 0");
+  const Words limits = Words(args_).subspan(kFirstLimitOfGate);
+  const auto is_allowed = [&](std::string_view limit) { return may_use(limit, {}); };
+  if (caller_.restricted() && !std::ranges::all_of(limits, is_allowed)) {
+    return;
   }
-  const bucket::LimitSpec* spec = nullptr;
-  for (const std::string_view limit : std::span(args_).subspan(kFirstLimit)) {
-    if (caller_.restricted() && !may_use(limit, {})) {
-      return;
-    }
-    const bucket::LimitSpec* const next = service_.declared_limit(std::string(limit));
-    if (spec == nullptr || (next != nullptr && next->has_ceilings() && !spec->has_ceilings())) {
-      spec = next;
-    }
-  }
+  const bucket::LimitSpec* const spec = limit_of_gate(service_, limits);
   if (spec == nullptr) {
-    return add_error(error_for_unknown(service_, args_[kFirstLimit]));
+    return add_error(error_for_unknown(service_, limits.front()));
   }
   if (!remote_) {
-    std::string name(args_[1]);
-    std::ranges::replace_if(name, [](char c) { return !bucket::is_name_char(c); }, '_');
-    service_.report_gate(spec->name, {.name = name,
-                                      .entered = static_cast<std::uint64_t>(numbers[0]),
-                                      .refused = static_cast<std::uint64_t>(numbers[1]),
-                                      .waited = static_cast<double>(numbers[2]) / 1e6});
+    service_.report_gate(spec->name, *gate);
   }
-  const double latency = spec->has_ceilings() ? adapt::to_seconds(spec->adapt.latency) : 0;
-  add_array(4);
-  add_bulk(spec->name);
-  add_number(spec->shadow ? 1 : 0);
-  add_number(std::max<std::int64_t>(1, std::llround(1000 * adapt::gate_wait(latency))));
-  add_array(2 * spec->priorities.size());
-  for (const auto& priority : spec->priorities) {
-    add_bulk(priority.name);
-    add_number(priority.reserved);
-  }
+  add_gate_terms(*spec);
 }
 
 }  // namespace brigade::api
