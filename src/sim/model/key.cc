@@ -76,6 +76,13 @@ bool may_lack_room(const Balance& balance, const Conditions& conditions) {
           (conditions.crowded || limit->number("max_keys") < kFollowedKeys));
 }
 
+// An old cluster may decide a request twice, if its node has asked again.
+bool may_have_copy(const Ask& ask, const Outlook& outlook, double asked,
+                   const Conditions& conditions) {
+  const bool was_repeated = conditions.has_regions && conditions.now >= asked + kAskedAgain;
+  return conditions.old_version && !ask.peek && (was_repeated || outlook.may_be(Outlook::kTrouble));
+}
+
 }  // namespace
 
 Key::Key(const Conditions& conditions, const std::string& name)
@@ -337,10 +344,7 @@ std::string Key::answer(RequestId id, const Told& told) {
   // While no leader answers, a node may refuse a slot by itself and call the request off.
   const bool called_off = told.outcome == "no_slot" && (open.outlook.may_be(Outlook::kTrouble) ||
                                                         open.outlook.may_be(Outlook::kAbsent));
-  const bool was_repeated =
-      conditions_->has_regions && conditions_->now >= open.asked + kAskedAgain;
-  const bool has_copy = conditions_->old_version && !open.ask.peek &&
-                        (was_repeated || open.outlook.may_be(Outlook::kTrouble));
+  const bool has_copy = may_have_copy(open.ask, open.outlook, open.asked, *conditions_);
   if ((has_copy || open.ask.repeats) && told.outcome == "admitted" &&
       open.outlook.may_be(Outlook::kChange)) {
     may_have_taken(id, open);
@@ -358,10 +362,8 @@ std::string Key::answer(RequestId id, const Told& told) {
     return wrong;
   }
   open_.erase(id);
-  if (!open.ask.peek) {
-    const std::string excess = take(id, open, told);
-    wrong = wrong.empty() ? excess : wrong;
-  }
+  const std::string excess = open.ask.peek ? "" : take(id, open, told);
+  wrong = wrong.empty() ? excess : wrong;
   const bool tells_level =
       told.outcome == "empty" || (told.outcome == "admitted" && !open.ask.peek);
   if (tells_level && told.remaining > kRounding && open.alone && !open.ask.repeats &&
