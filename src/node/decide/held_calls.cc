@@ -6,6 +6,7 @@
 
 #include "base/coverage.h"
 #include "node/decide/open_request.h"
+#include "node/decide/wait_plan.h"
 
 namespace brigade::node {
 namespace {
@@ -263,16 +264,19 @@ HeldCalls::Outlook HeldCalls::outlook_of(Group& group, const ServedLimit& served
   }
   // The tokens of the first request may all be there, at each node.
   const double first = group.waiting.begin()->second.open->parts[latest.part].cost.as_double();
-  // A spread limit may have more, which its node has yet to borrow.
-  double before = sent - std::max(first, served.has_owner ? 0 : refusal.remaining.as_double());
+  // More may be there, for requests that must borrow them or wait for another limit.
+  double before = sent - std::max(first, refusal.remaining.as_double());
   const bool has_others = latest.is_queued && now < group.others_at + HeldLine::kLasts;
   const std::span others = has_others ? std::span(group.others) : std::span<HeldLine>();
   for (const HeldLine& line : others) {
     before += std::max(0.0, line.sent.as_double() - first);
   }
-  const Rate rate = refusal.why() == Reason::kEmpty && !spec.has_windows() ? refusal.rate : Rate{};
+  // A tenant's request also waits for a turn at its own limit if that has tokens (protocol 15.9).
+  const bool is_lacked = lacks(*latest.open, part, waiter.refusal);
+  const bool refills = is_lacked && refusal.why() == Reason::kEmpty && !spec.has_windows();
+  const Rate rate = refills ? refusal.rate : Rate{};
   // A share tells its own wait, and nobody knows when a slot will be free.
-  const bool tells_time = served.has_owner && refusal.why() != Reason::kNoSlot;
+  const bool tells_time = is_lacked && served.has_owner && refusal.why() != Reason::kNoSlot;
   const Duration told =
       tells_time ? std::min(refusal.retry_after, bucket::kBanTimeMax) - (now - waiter.refused_at)
                  : Duration::min();
