@@ -123,6 +123,7 @@ class Clients {
   void settled(const Settlement& settlement, const std::optional<node::SettleReply>& reply);
   [[nodiscard]] bool line_has_room(std::uint64_t line) const;
   void tell_held(node::Ticket ticket);
+  void cancel_held(std::size_t machine, std::uint64_t life, node::Ticket ticket);
   void release(node::Ticket ticket, bool may_wait);
   void refused_while_held(node::Ticket ticket, const node::Decision& decision);
   // Sends those whose turn or last try has come, and tells another node of those that lost theirs.

@@ -25,13 +25,18 @@ void Clients::tell_held(node::Ticket ticket) {
   }
 }
 
+// A paused node reads it later.
+void Clients::cancel_held(std::size_t machine, std::uint64_t life, node::Ticket ticket) {
+  const auto cancel = [&](node::Node& node, Instant now) { node.abandon(ticket, now); };
+  if (stage_.life_of(machine) == life && !stage_.world.at_node(machine, cancel)) {
+    later(0.1, [this, machine, life, ticket] { cancel_held(machine, life, ticket); });
+  }
+}
+
 // While it was held it took nothing. To the model, it is a new call once it is sent.
 void Clients::release(node::Ticket ticket, bool may_wait) {
   const Call call = std::move(held_.extract(ticket).mapped());
-  if (stage_.life_of(call.machine) == call.life) {
-    stage_.world.at_node(call.machine,
-                         [&](node::Node& node, Instant now) { node.abandon(ticket, now); });
-  }
+  cancel_held(call.machine, call.life, ticket);
   for (const Part& part : call.parts) {
     judge(call, part, {.outcome = "unasked", .at_once = true});
   }
