@@ -184,8 +184,12 @@ def django_app() -> Any:
     async def view_async(request: Any, path: str = "work") -> Any:
         return http.HttpResponse("done", status=await handle_async(path, request.GET), headers=HEADERS)
 
+    def stream(request: Any) -> Any:
+        return http.StreamingHttpResponse((chunks if NAME == "django" else chunks_async)(request.GET["tag"]))
+
     chosen = view if NAME == "django" else view_async
-    globals()["urlpatterns"] = [urls.path("route", RouteLimit(client, "export", user)(chosen)), urls.path("<path>", chosen)]
+    globals()["urlpatterns"] = [urls.path("route", RouteLimit(client, "export", user)(chosen)), urls.path("stream", stream),
+                                urls.path("<path>", chosen)]
     return wsgi.get_wsgi_application() if NAME == "django" else asgi.get_asgi_application()
 
 
