@@ -245,6 +245,7 @@ struct Handover {
   refusalsAtMs @12 :Int64;
   advances @13 :List(Advances.OpenAdvance);
   queues @14 :List(Queues.HandedQueue);
+  allowances @15 :List(SpendAhead.Allowance);
 
   struct Session {
     account @0 :UInt64;

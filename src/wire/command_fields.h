@@ -251,6 +251,7 @@ void fields(auto io, Is<node::Handover> auto& command) {
   LIST_IF_ANY(Advances, command.advances);
   LIST_IF_ANY(Waiting, command.waiting);
   LIST_IF_ANY(Queues, command.queues);
+  LIST_IF_ANY(Allowances, command.allowances);
 }
 
 void fields(auto io, Is<node::RemoveNode> auto& command) {

@@ -12,8 +12,9 @@
 
 namespace brigade::sim::allowance_test {
 
-// Light keys keep the allowance open, and one key runs empty. Leaders either crash or rotate.
-Totals after_changes_of_leader(std::uint64_t seed, bool crashes) {
+// Light keys keep the allowance open, and one key runs empty. A `quiet` limit has only one request
+// in two seconds. Leaders either crash or rotate.
+Totals after_changes_of_leader(std::uint64_t seed, bool crashes, bool quiet) {
   constexpr Duration kTurn = base::seconds(5);
   constexpr int kTurns = 4;
   const wire::StoreCodec codec;
@@ -32,10 +33,12 @@ Totals after_changes_of_leader(std::uint64_t seed, bool crashes) {
   limit.burst = Tokens::whole(100);
   world.declare(limit);
   const TimePoint begin = world.now() + base::seconds(4);
-  for (int key = 0; key < 12; ++key) {
+  for (int key = 0; key < (quiet ? 1 : 12); ++key) {
     world.load({.limit = limit.name,
                 .key = std::to_string(key),
-                .per_second = key == 0 ? 10 : 1.2,
+                .per_second = quiet      ? 0.5
+                              : key == 0 ? 10
+                                         : 1.2,
                 .around = true,
                 .from = begin,
                 .until = begin + kTurns * kTurn});
@@ -52,16 +55,19 @@ Totals after_changes_of_leader(std::uint64_t seed, bool crashes) {
 TEST_CASE("keys that spend from allowances stay within their limits while leaders crash") {
   for (const std::uint64_t seed : seeds(1, 3)) {
     CAPTURE(seed);
-    CHECK(after_changes_of_leader(seed, true).deductions >= 2);
+    CHECK(after_changes_of_leader(seed, true, false).deductions >= 2);
+    CHECK(after_changes_of_leader(seed, true, true).deductions >= 2);
   }
 }
 
 TEST_CASE("planned changes of leader deduct no allowance and cost no key a token") {
-  const Totals totals = after_changes_of_leader(1, false);
-  CHECK(totals.elections >= 3);
-  CHECK(totals.allowances >= 3);
-  CHECK(totals.deductions == 0);
-  CHECK(totals.worst_loss < Tokens::whole(1).scaled(1, 10));
+  for (const bool quiet : {false, true}) {
+    const Totals totals = after_changes_of_leader(1, false, quiet);
+    CHECK(totals.elections >= 3);
+    CHECK(totals.allowances >= 3);
+    CHECK(totals.deductions == 0);
+    CHECK(totals.worst_loss < Tokens::whole(1).scaled(1, 10));
+  }
 }
 
 TEST_CASE("resets close no allowance of another limit") {
@@ -74,6 +80,7 @@ TEST_CASE("resets close no allowance of another limit") {
   for (const char* name : {"slow", "login"}) {
     limit.name = name;
     world.declare(limit);
+    limit.set_rate({.amount = Tokens::whole(100), .period = base::seconds(86'400)});  // gets none
   }
   const TimePoint begin = world.now() + base::seconds(4);
   const TimePoint end = begin + base::seconds(12);
@@ -92,10 +99,29 @@ TEST_CASE("resets close no allowance of another limit") {
   CHECK(world.totals().allowances == 1);
 }
 
-// After `waits` keys have waited for the log, the leader is cut off. One more key waits, which may
-// make it propose an allowance that nobody else ever sees. Then alice asks for all of that
-// allowance.
-bool holds_when_an_opening_is_lost(node::Bug bug, int waits) {
+TEST_CASE("every leader opens a kept allowance, though no request comes") {
+  const wire::StoreCodec codec;
+  World world({.machines = 3, .founders = 3, .shards = 1, .bms_term = base::seconds(4)}, codec);
+  bucket::LimitSpec limit;
+  limit.name = "slow";
+  limit.per_key = true;
+  limit.set_rate({.amount = Tokens::whole(100), .period = base::seconds(60)});
+  limit.burst = Tokens::whole(100);
+  world.declare(limit);
+  const TimePoint begin = world.now() + base::seconds(4);
+  world.load({.limit = limit.name,
+              .key = "alice",
+              .per_second = 1,
+              .from = begin,
+              .until = begin + base::seconds(2)});
+  REQUIRE_MESSAGE(world.run(begin + base::seconds(40)), world.broken());
+  CHECK(world.totals().allowances >= 8);
+  CHECK(world.totals().deductions == 0);
+}
+
+// The leader is cut off. A key waits, which makes it propose an allowance that nobody else ever
+// sees. Then alice asks for all of that allowance.
+bool holds_when_an_opening_is_lost(node::Bug bug) {
   const wire::StoreCodec codec;
   World world({.machines = 3, .founders = 3, .shards = 1, .bug = bug}, codec);
   bucket::LimitSpec limit;
@@ -118,9 +144,7 @@ bool holds_when_an_opening_is_lost(node::Bug bug, int waits) {
                 .until = world.now() + Duration(1)});
     return world.run(world.now() + then);
   };
-  for (int i = 0; i < waits; ++i) {
-    REQUIRE(ask_once(*leader, "key" + std::to_string(i), 1, base::milliseconds(50)));
-  }
+  REQUIRE(ask_once(*leader, "first", 6, base::milliseconds(50)));  // gives it authority
   world.isolate(*leader, true);
   return ask_once(*leader, "last", 1, base::milliseconds(5)) &&
          ask_once(*leader, "alice", 5, base::seconds(3)) &&
@@ -128,13 +152,8 @@ bool holds_when_an_opening_is_lost(node::Bug bug, int waits) {
 }
 
 TEST_CASE("an allowance that is used before it is committed is caught") {
-  bool found = false;
-  for (int waits = 4; waits < 10; ++waits) {
-    CAPTURE(waits);
-    CHECK(holds_when_an_opening_is_lost(node::Bug::kNone, waits));
-    found = found || !holds_when_an_opening_is_lost(node::Bug::kAllowanceUncommitted, waits);
-  }
-  CHECK(found);
+  CHECK(holds_when_an_opening_is_lost(node::Bug::kNone));
+  CHECK_FALSE(holds_when_an_opening_is_lost(node::Bug::kAllowanceUncommitted));
 }
 
 }  // namespace brigade::sim::allowance_test

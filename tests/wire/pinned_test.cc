@@ -38,7 +38,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     11231036827314885635U,  // StrictBatch
     16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
-    14437013809494519183U,  // Handover
+    3937730387883293242U,   // Handover
     8559808986481509504U,   // CancelHandover
     459236075678446051U,    // RemoveNode
     395568814518029694U,    // SpendAhead
@@ -85,7 +85,7 @@ constexpr std::array<std::uint64_t, 50> kMessages{
     13846697379202387686U,  // LeaseReply
     12914650431391424602U,  // DecisionRequests
     13089773404896086728U,  // DecisionReplies
-    13520603568072055891U,  // ProposeRequest
+    3421625782083277617U,   // ProposeRequest
     14166360989790961692U,  // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply

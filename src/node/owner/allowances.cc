@@ -46,6 +46,7 @@ bool Allowances::fits_new_key(Allowance& allowance, std::size_t coming) {
     return true;
   }
   COVERED("an allowance is closed because its limit is close to max_keys");
+  kept_.erase(of.limit);
   close(allowance);
   return false;
 }
@@ -81,21 +82,42 @@ void Allowances::note_wait(const LedgerId& id, const BucketTerms& implicit, Toke
   if (waits.count == 0 || now.slow - waits.since > kBusyWithin) {
     waits = {.count = 0, .since = now.slow};
   }
-  const bool is_closed = now.slow < closed_until_ && TableId(limit).limit() == closed_limit_;
-  if (++waits.count >= kBusy && !changing_ && !is_closed && now.slow >= opens_from_ &&
-      command.allowances.size() < kChangesMax) {
+  if ((++waits.count >= kBusy || may_keep(limit, view->terms)) && may_open(limit, command, now)) {
     waits_.erase(limit);
-    open(id, implicit, view->terms, command);
+    open({.limit = limit,
+          .per_key = !KeySpace::is_whole(id.key),
+          .implicit = implicit,
+          .amount = {}},
+         view->terms, command);
   }
 }
 
-void Allowances::open(const LedgerId& id, const BucketTerms& implicit, const BucketTerms& terms,
-                      SpendAhead& command) {
-  const AllowanceChange opening{.limit = id.limit,
-                                .per_key = !KeySpace::is_whole(id.key),
-                                .implicit = implicit,
-                                .amount = Allowance::amount_for(terms),
-                                .deduct = false};
+void Allowances::add_handed(SpendAhead& command, Instant now) {
+  for (AllowanceChange& one : std::exchange(handed_, {})) {
+    const LoggedBuckets::Limit* log = logged(one);
+    const BucketTerms terms = log != nullptr ? log->keys.terms() : one.implicit;
+    if (find(one.limit) == nullptr && may_keep(one.limit, terms) &&
+        may_open(one.limit, command, now)) {
+      COVERED("a leader opens the allowance that the last one kept");
+      open(std::move(one), terms, command);
+    }
+  }
+}
+
+bool Allowances::may_open(const std::string& limit, const SpendAhead& command, Instant now) const {
+  const bool is_closed = now.slow < closed_until_ && TableId(limit).limit() == closed_limit_;
+  return !changing_ && !is_closed && now.slow >= opens_from_ &&
+         command.allowances.size() < kChangesMax;
+}
+
+bool Allowances::may_keep(const std::string& limit, const BucketTerms& terms) const {
+  return terms.size > Tokens{} &&
+         Allowance::amount_for(terms) <= terms.rate.over(kKeptIfRefillsIn) &&
+         (kept_.size() < kChangesMax || kept_.contains(limit));
+}
+
+void Allowances::open(AllowanceChange opening, const BucketTerms& terms, SpendAhead& command) {
+  opening.amount = Allowance::amount_for(terms);
   const LoggedBuckets::Limit* log = logged(opening);
   const std::size_t max_keys = store_.max_keys(opening.limit);
   if (opening.per_key && log != nullptr && log->keys.size() >= max_keys - max_keys / 4) {
@@ -105,7 +127,24 @@ void Allowances::open(const LedgerId& id, const BucketTerms& implicit, const Buc
   const bucket::KeyBuckets fresh(terms, bucket::Spent{}, base::TimePoint(command.stamp));
   open_.edit().try_emplace(opening.limit, opening, log != nullptr ? log->keys.base() : fresh.base(),
                            bug_);
-  command.allowances.push_back(opening);
+  if (may_keep(opening.limit, terms)) {
+    kept_.insert_or_assign(opening.limit, opening);
+  }
+  command.allowances.push_back(std::move(opening));
+}
+
+// An open allowance keeps an implicit limit from being dropped (A7), so even a kept one needs a
+// use.
+void Allowances::review(Allowance& allowance, bool on_time) {
+  const AllowanceChange& of = allowance.opening();
+  const std::size_t uses = allowance.take_uses();
+  const bool stays =
+      kept_.contains(of.limit) ? uses > 0 || of.implicit.size == Tokens{} : uses >= kBusy;
+  if (!stays && on_time) {
+    COVERED("a quiet limit's allowance is closed");
+    kept_.erase(of.limit);
+    close(allowance);
+  }
 }
 
 void Allowances::close(Allowance& allowance) {
@@ -136,6 +175,20 @@ bool Allowances::close_of(const std::string& limit, Instant now) {
   return closed;
 }
 
+// The change may delete a limit, or give it other terms.
+void Allowances::set_changing(bool changing) {
+  changing_ = changing;
+  std::erase_if(kept_, [&](const auto& one) { return find(one.first) == nullptr; });
+}
+
+void Allowances::hand_over(Handover& handover) const {
+  if (store_.meta().version >= kKeptAllowancesVersion) {
+    for (const auto& [limit, opening] : kept_) {
+      handover.allowances.push_back(opening);
+    }
+  }
+}
+
 // ---- logging spends ----
 
 Tokens Allowances::add_unlogged(const LedgerId& id, SpendAhead& command) {
@@ -158,10 +211,7 @@ void Allowances::begin_pass(Instant now) {
     const bool on_time = now.slow < next_review_ + kReviewEvery / 10;
     next_review_ = now.slow + kReviewEvery;
     for (auto& [limit, allowance] : open_) {
-      if (allowance.take_uses() < kBusy && on_time) {
-        COVERED("a quiet limit's allowance is closed");
-        close(allowance);
-      }
+      review(allowance, on_time);
     }
   }
   pass_ = LedgerId{};
@@ -243,6 +293,12 @@ void Allowances::applied(const SpendAhead& command, const Outcome& outcome, Shar
       open_.erase(found);
     }
   }
+  if (awaits_refill_ || !command.allowances.empty()) {
+    awaits_refill_ = std::ranges::any_of(open_.map(), [&](const auto& one) {
+      const LoggedBuckets::Limit* log = logged(one.second.opening());
+      return log != nullptr && log->keys.fresh(base::TimePoint(command.stamp)) != bucket::Spent{};
+    });
+  }
   for (std::size_t i = 0; i < command.spends.size() && i < outcome.changes.size(); ++i) {
     const AheadSpend& spend = command.spends[i];
     const bool begun = spend.window != 0 && outcome.changes[i] == Applied::kDone;
@@ -284,10 +340,7 @@ void Allowances::failed() {
 // ---- state ----
 
 base::TimePoint Allowances::next_deadline(Instant now) const {
-  if (!inherited_.empty() || pass_ || closes_) {
-    return now.slow;
-  }
-  return open_.map().empty() ? base::kNever : next_pass_;
+  return !inherited_.empty() || !handed_.empty() || pass_ || closes_ ? now.slow : base::kNever;
 }
 
 std::size_t Allowances::keys() const {

@@ -2,8 +2,12 @@
 // limit may have spent so many tokens that are not logged yet. This class decides when to open and
 // close them, logs their spends in batches, and deducts those that an earlier leader left open.
 //
+// A crash costs every key the open allowance. That matters little if the rate soon refills it, so
+// such an allowance is *kept*: it opens at the first wait, stays open, and the next leader opens it
+// again after a handover. Any other is open only while its limit is busy.
+//
 // Threads: single-threaded (owner: PrepaidBuckets). Limits: kSpendsMax spends and kChangesMax
-// changes in one entry.
+// changes in one entry, and kChangesMax kept allowances.
 #pragma once
 
 #include <cstddef>
@@ -12,6 +16,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/cached_map.h"
 #include "node/owner/allowance.h"
@@ -29,8 +34,9 @@ class Allowances {
  public:
   static constexpr std::size_t kSpendsMax = 1024;
   static constexpr std::size_t kChangesMax = 256;
-  // A limit gets an allowance when this many keys have waited for the log within kBusyWithin. It
-  // loses it when it has saved fewer waits than that in kReviewEvery.
+  static constexpr base::Duration kKeptIfRefillsIn = base::seconds(20);
+  // A limit is busy when this many keys have waited for the log within kBusyWithin. It no longer is
+  // when its allowance has saved fewer waits than that in kReviewEvery.
   static constexpr std::size_t kBusy = 8;
   static constexpr base::Duration kBusyWithin = base::seconds(8);
   static constexpr base::Duration kReviewEvery = base::seconds(30);
@@ -61,9 +67,11 @@ class Allowances {
 
   // Adds the deductions that are due. Returns false if there are none.
   bool add_deductions(SpendAhead& command) const;
-  // A request of this cost waits for the log. Adds an opening to the entry if its limit is busy.
+  // A request of this cost waits for the log. Adds an opening to the entry if one is due.
   void note_wait(const LedgerId& id, const BucketTerms& implicit, Tokens cost, SpendAhead& command,
                  Instant now);
+  // Adds the openings of those that the last leader kept.
+  void add_handed(SpendAhead& command, Instant now);
   // Adds what is unlogged of one key, and returns it.
   Tokens add_unlogged(const LedgerId& id, SpendAhead& command);
   // Goes on with the pass over all unlogged spends, and adds the closings that are due.
@@ -81,10 +89,16 @@ class Allowances {
   // The same for those of one declared limit.
   bool close_of(const std::string& limit, Instant now);
   // None is opened while a change of limits is on its way to the log.
-  void set_changing(bool changing) { changing_ = changing; }
+  void set_changing(bool changing);
+  void hand_over(Handover& handover) const;
+  void inherit(const Handover& handover) { handed_ = handover.allowances; }
+  // A pass has no deadline: it goes with the leader's next heartbeat.
   [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
 
   [[nodiscard]] bool empty() const { return open_.map().empty() && inherited_.empty(); }
+  // Whether the log shows an open one's unused keys as not full, as after a deduction. Unless the
+  // time is logged, the next deduction would come on top.
+  [[nodiscard]] bool awaits_refill() const { return awaits_refill_; }
   // Visits those of a declared limit and of the tables that are named after it.
   template <class Visit>
   void for_each_of(std::string_view limit, const Visit& visit) const {
@@ -111,8 +125,11 @@ class Allowances {
 
   // Null if the log has no table of the limit.
   [[nodiscard]] const LoggedBuckets::Limit* logged(const AllowanceChange& of) const;
-  void open(const LedgerId& id, const BucketTerms& implicit, const BucketTerms& terms,
-            SpendAhead& command);
+  [[nodiscard]] bool may_open(const std::string& limit, const SpendAhead& command,
+                              Instant now) const;
+  [[nodiscard]] bool may_keep(const std::string& limit, const BucketTerms& terms) const;
+  void open(AllowanceChange opening, const BucketTerms& terms, SpendAhead& command);
+  void review(Allowance& allowance, bool on_time);
   void close(Allowance& allowance);
   void begin_pass(Instant now);
   // Returns false if the entry is full.
@@ -122,12 +139,15 @@ class Allowances {
   Bug bug_;
   base::CachedMap<std::map<std::string, Allowance, std::less<>>> open_;
   std::map<std::string, AllowanceChange, std::less<>> inherited_;
-  std::map<std::string, Waits, std::less<>> waits_;  // of limits without an allowance
-  std::string closed_limit_;                         // of the last close_of()
+  std::map<std::string, AllowanceChange, std::less<>> kept_;  // also while closed for a handover
+  std::vector<AllowanceChange> handed_;                       // not opened yet
+  std::map<std::string, Waits, std::less<>> waits_;           // of limits without an allowance
+  std::string closed_limit_;                                  // of the last close_of()
   base::TimePoint closed_until_{};
   std::optional<LedgerId> pass_;  // where the pass goes on
   bool closes_ = false;           // some allowance needs another pass at once
   bool changing_ = false;
+  bool awaits_refill_ = false;
   base::TimePoint opens_from_{};
   base::TimePoint next_pass_;
   base::TimePoint next_review_;

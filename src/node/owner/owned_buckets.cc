@@ -84,6 +84,7 @@ void OwnedBuckets::inherit(const Handover& handover, Instant now) {
     }
   }
   charged_.inherit(handover, now.slow);
+  ahead_.allowances().inherit(handover);
 }
 
 // ---- handovers and upkeep ----
@@ -103,6 +104,7 @@ void OwnedBuckets::hand_over(Handover& handover, Instant now) {
     one.since = clock_of(now) - one.since;
   }
   handover.credits = ahead_.give_up(ahead_.limits(), room, now);
+  ahead_.allowances().hand_over(handover);
   if (store_.meta().version >= kHandedChargesVersion && bug_ != Bug::kChargesNotHandedOver) {
     charged_.hand_over(handover, now.slow);
   }

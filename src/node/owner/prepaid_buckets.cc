@@ -350,6 +350,7 @@ std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Ins
     old_quotas_.windows().add_due(command.spends, kSpendsMax, now);
     const std::map<LedgerId, Need> all = needs(waiting, now);
     old_quotas_.add_windows_of_moves(moves_, command.spends);
+    allowances_.add_handed(command, now);
     for (const auto& [id, need] : all) {
       if (need.cheapest) {
         allowances_.note_wait(id, need.implicit, *need.cheapest, command, now);

@@ -204,7 +204,7 @@ class PrepaidBuckets {
                   Instant now);
   // Whether a crash would lose minting that matters, unless shard time is logged.
   [[nodiscard]] bool keeps_time() const {
-    return store_.buckets().keys() > 0 || !allowances_.empty() ||
+    return store_.buckets().keys() > 0 || allowances_.awaits_refill() ||
            store_.buckets().usage().has_work();
   }
   void answered();

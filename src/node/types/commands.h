@@ -311,6 +311,7 @@ struct Handover {
   std::int64_t refusals_at_ms = 0;         // when they were listed, by the wall clock; 0: not known
   std::vector<OpenAdvance> advances = {};  // their reservations are among `reservations`
   std::vector<HandedQueue> queues = {};
+  std::vector<AllowanceChange> allowances = {};  // closed by now; the next leader opens them again
 };
 struct CancelHandover {};
 

@@ -40,6 +40,10 @@ bool any_take(const Command& command, bool (*holds)(const StrictTake&)) {
   return batch != nullptr && any_of(batch->takes, holds);
 }
 
+bool keeps_allowances(const Command& command) {
+  return is<Handover>(command, [](const auto& last) { return !last.allowances.empty(); });
+}
+
 bool uses_only_ceilings(const Command& command) {
   if (const auto* change = std::get_if<Configure>(&command);
       change != nullptr && std::ranges::any_of(change->keys, &KeyChange::by_client)) {
@@ -227,7 +231,8 @@ struct Feature {
   ClusterVersion version;
   bool (*is_used_by)(const Command&);
 };
-constexpr std::array<Feature, 23> kFeatures{{
+constexpr std::array<Feature, 24> kFeatures{{
+    {kKeptAllowancesVersion, keeps_allowances},
     {kOnlyCeilingsVersion, uses_only_ceilings},
     {kCeilingsVersion, uses_ceilings},
     {kQueuesVersion, uses_queues},

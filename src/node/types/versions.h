@@ -132,7 +132,9 @@ constexpr ClusterVersion kOwnPartsVersion = 13;
 // From this one on a limit with `adapt.per` needs no rate, and limits may have `client_reset`.
 constexpr ClusterVersion kOnlyCeilingsVersion = 13;
 
-// From 14 on nodes tell their server's request time, and leaders the size that a share wanted.
-// Nodes also tell each other of held calls. Older programs skip all three.
+// From this one on a Handover names the allowances that the next leader opens.
+constexpr ClusterVersion kKeptAllowancesVersion = 14;
+// From 14 on nodes also tell their server's request time, and leaders the size that a share wanted.
+// They tell each other of held calls. Older programs skip all three.
 
 }  // namespace brigade::node

@@ -64,6 +64,16 @@ bool admitted(const std::optional<DecisionReply>& reply) {
   return reply && reply->verdict == Verdict::kAdmitted;
 }
 
+// Returns how many entries the owner logs in this time.
+int entries_in(Leader& leader, int seconds) {
+  int entries = 0;
+  for (int second = 0; second < seconds; ++second) {
+    leader.pass(base::seconds(1));
+    entries += leader.log() >= 0 ? 1 : 0;
+  }
+  return entries;
+}
+
 // What Alice has under the next leader.
 std::int64_t after_crash(Leader& leader) {
   leader.elect();
@@ -158,7 +168,69 @@ TEST_SUITE("node/allowances") {
     CHECK(leader.total() == Tokens::whole(1000));
   }
 
-  TEST_CASE("a quiet limit's allowance closes, so a later crash costs nothing") {
+  TEST_CASE("one that refills within 20 s opens at the first wait, and no other does") {
+    for (const auto& [per_hour, opens] : {std::pair(900, true), std::pair(899, false)}) {
+      bucket::LimitSpec spec = hourly();
+      spec.rate = Rate::of(Tokens::whole(per_hour), base::seconds(3600));
+      Leader leader(spec);
+      leader.raise_version();
+      leader.taken(1);
+      CHECK(admitted(take(leader, other(1))) == opens);
+    }
+  }
+
+  TEST_CASE("a kept one stays open without use, and writes nothing") {
+    Leader leader;
+    leader.raise_version();
+    leader.taken(1);
+    entries_in(leader, 20);
+    CHECK(entries_in(leader, 600) == 0);
+    CHECK(admitted(leader.take(1)));
+    CHECK(entries_in(leader, 20) == 0);
+  }
+
+  TEST_CASE("crashes far apart do not add up, though nothing is asked in between") {
+    Leader leader;
+    leader.raise_version();
+    for (std::uint64_t crash = 0; crash < 5; ++crash) {
+      leader.wait(1, 1, other(crash));
+      leader.log();
+      entries_in(leader, 60);
+      CHECK(after_crash(leader) == 990);
+    }
+  }
+
+  TEST_CASE("the next leader opens a kept one without a wait") {
+    Leader leader;
+    leader.raise_version();
+    leader.taken(1);
+    for (int term = 0; term < 3; ++term) {
+      close(leader);
+      Handover handover;
+      leader.owner().allowances().hand_over(handover);
+      leader.elect();
+      leader.owner().allowances().inherit(handover);
+      leader.log();
+    }
+    CHECK(admitted(take(leader, other(1), 10)));
+  }
+
+  TEST_CASE("a limit that nobody declared and nobody uses any more is dropped") {
+    Leader leader;
+    leader.raise_version();
+    bucket::LimitSpec implicit = hourly();
+    implicit.name = "throttle";
+    HeldRequest held{
+        .request = {.ledger = {.limit = implicit.name, .key = kAlice}, .cost = Tokens::whole(1)}};
+    held.request.implicit = std::make_shared<const bucket::LimitSpec>(implicit);
+    leader.apply(*leader.owner().flush({{{NodeId(1), 1}, held}}, leader.now()));
+    REQUIRE(leader.owner().allowances().find(implicit.name) != nullptr);
+    entries_in(leader, 70);
+    leader.apply({.stamp = leader.owner().stamp(leader.now()) + base::seconds(1), .spends = {}});
+    CHECK(leader.store().buckets().find(implicit.name, kAlice) == nullptr);
+  }
+
+  TEST_CASE("one that refills slowly closes when its limit is quiet, so a crash costs nothing") {
     Leader leader(quota());
     open(leader);
     REQUIRE(admitted(leader.take(1)));
