@@ -1,7 +1,8 @@
 """The figures that the README repeats: those of its first screen, and the items of a list."""
-from figures import Figures, baseline
+from figures import Figures, amount, baseline
 from modest_rows import ANY, OWNER
 from tables import SINGLE, keyed
+from web_rows import BUSY, LATENCY, QUIET, SERVERS, WHOLE
 
 
 def many_keys(figures: Figures) -> str:
@@ -33,4 +34,17 @@ def traces(figures: Figures) -> str:
             "[Burstier traffic gets less](docs/performance.md#utilisation).")
 
 
+def web(figures: Figures) -> str:
+    def at(rate: int) -> str:
+        servers, whole, latency = (figures.line("web", f"100/m, {rate} a second, FastAPI: {what}") for what in (SERVERS, WHOLE, LATENCY))
+        return (f"three nodes use {amount(servers.ours, '%')} of a core, {amount(servers.ratio)} times as much as Redis.\n"
+                f"  Counting the application on both sides, it is {whole.ratio:.1f} times. The median request takes {amount(latency.ours, 'ms')} longer "
+                f"than without a limiter (Redis: {amount(baseline(latency), 'ms')}).")
+
+    return (f"* **At {QUIET} requests a second** to a FastAPI application with `100/m`, {at(QUIET)}\n"
+            f"* **At {BUSY} a second,** {at(BUSY)}")
+
+
 ITEMS = [many_keys, modest_rate, paid]
+# By the name of their mark. Each needs one row, so `--write ROW` can renew it alone.
+BLOCKS = {"traces": traces, "web-headline": web}

@@ -40,7 +40,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     group.add_argument("--limits", nargs="+", choices=names, default=names, help="of rows 21 and 22; default: all")
     group.add_argument("--spreads", nargs="+", choices=["uniform", "zipf"], help="default: both in row 21, uniform in row 22")
     group.add_argument("--pipelines", nargs="+", type=int, choices=[1, 16], default=[1, 16], help="of rows 21 and 36; default: both")
-    group.add_argument("--seconds", type=float, help="of one run; default: 1 in rows 21 and 23, 100 in row 22, 2 in row 36, 3 in row 47")
+    group.add_argument("--seconds", type=float, help="of one run; default: 1 in rows 21 and 23, 100 in row 22, 2 in row 36, 3 in row 47, 6 in row 51")
     group.add_argument("--bms-term", default="60s", help="how often leaders rotate in row 22; default: 60s, as in a node")
     group.add_argument("--long-runs", type=int, default=1, help="runs of rows 22 and 24; default: 1")
 

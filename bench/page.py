@@ -16,6 +16,7 @@ FLAGS = {
     "many-keys": "--runs 3 --seconds 2 --spreads uniform --limits second minute day strict three",
     "paid": "--runs 3",
     "modest-rate": "--runs 3",
+    "web": "",
     "hot-key": "",
     "in-process": "",
     "tls": "--runs 3",
@@ -38,7 +39,7 @@ FLAGS = {
     "guests": "",
 }
 PAGE, README = "docs/performance.md", "README.md"
-MARKS = {PAGE: ["setting", *TABLES, "other-rows"], README: ["traces", "headline"]}
+MARKS = {PAGE: ["setting", *TABLES, "other-rows"], README: [*headline.BLOCKS, "headline"]}
 WRITTEN = [*MARKS, *(f"docs/{name}" for name in CHARTS)]
 UNMEASURED = "This was not measured at that commit."
 BLOCK = re.compile(r"^(<!-- bench: (\S+) -->\n).*?^(<!-- /bench -->)$", re.MULTILINE | re.DOTALL)
@@ -61,8 +62,9 @@ def measured_blocks(figures: Figures, note: str = "") -> dict[str, str]:
     for name, (rows, text) in TABLES.items():
         with contextlib.suppress(NotMeasured):
             texts[name] = f"{commands(rows)}\n\n{text(figures)}{note}"
-    with contextlib.suppress(NotMeasured):
-        texts["traces"] = headline.traces(figures)
+    for name, text in headline.BLOCKS.items():
+        with contextlib.suppress(NotMeasured):
+            texts[name] = text(figures)
     return texts
 
 
@@ -75,14 +77,14 @@ def blocks(figures: Figures, setting: Setting) -> dict[str, str]:
     return {"setting": f"Unless a table says otherwise, figures are of commit {setting.commit} with the `{setting.build}` build, "
                        f"beside Redis {setting.redis}. The machine had {setting.machine}.",
             "other-rows": ", ".join(f"`{row.name}`" for row in ROWS.values() if row.name not in FLAGS) + ".",
-            "headline": "\n".join(items), "traces": UNMEASURED,
+            "headline": "\n".join(items), **dict.fromkeys(headline.BLOCKS, UNMEASURED),
             **{name: f"{commands(rows)}\n\n{UNMEASURED}" for name, (rows, _) in TABLES.items()}, **measured_blocks(figures)}
 
 
 def write(results: Results, root: pathlib.Path, keeps_others: bool = False) -> None:
     """Reads the pages of this tree, and writes them below `root`. `keeps_others`: what has no results stays as it is."""
     figures, setting = Figures({name: results.load(name, flags) for name, flags in FLAGS.items()}), results.setting
-    note = f"\n\nThis table is of commit {setting.commit} with the `{setting.build}` build, on {setting.machine}."
+    note = f"\n\nThis table is of commit {setting.commit} with the `{setting.build}` build. The machine had {setting.machine}, and Redis {setting.redis}."
     texts = measured_blocks(figures, note) if keeps_others else blocks(figures, setting)
     (root / "docs").mkdir(exist_ok=True)
     for name, chart in CHARTS.items():

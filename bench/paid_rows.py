@@ -27,7 +27,7 @@ MIB = 1 << 20
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     group = parser.add_argument_group("rows 36 and 37")
-    group.add_argument("--shards", type=int, default=16, help="default: 16, as in a node")
+    group.add_argument("--shards", type=int, default=16, help="also of rows 47 and 51; default: 16, as in a node")
     group.add_argument("--minutes", type=int, default=20, help="of row 37; default: 20")
 
 

@@ -11,7 +11,7 @@ from program_rows import output
 from servers import BUILD, ROOT, program, tool
 
 # The program may be of an earlier commit if only these have changed since.
-NOT_BUILT = ["*.md", "docs", "tests", "bench/*.py", "bench/run"]
+NOT_BUILT = ["*.md", "docs", "tests", "bench/*.py", "bench/*.js", "bench/run", "bench/setup"]
 
 
 @dataclass(frozen=True)

@@ -31,6 +31,7 @@ import tenant_rows
 import tls_rows
 import usage_rows
 import waiting_rows
+import web_rows
 import window_rows
 from measure import Line
 
@@ -87,6 +88,7 @@ ROWS = {row.name: row for row in (
     Row(48, "guests", guest_rows.row_48, "the start, CPU and memory of 50 guests beside three lasting nodes"),
     Row(49, "tenants", tenant_rows.row_49, "50 tenants share a rate through a rolling restart, two with backlogs"),
     Row(50, "callers", caller_rows.row_50, "CPU of the Python and Node clients, beside `limits` and rate-limiter-flexible on Redis"),
+    Row(51, "web", web_rows.row_51, "CPU and latency of FastAPI, Flask and Express at 10 and 200 requests/s, beside their libraries on Redis"),
 )}
 
 

@@ -7,6 +7,7 @@ from figures import Figures, amount, baseline, table
 from goodput_rows import LOADS
 from measure import Line
 from modest_rows import ANY, OWNER
+from web_rows import LATENCY, SERVERS, WHOLE
 
 CPU_CHART, OVERLOAD_CHART = "performance-cpu.svg", "performance-overload.svg"
 FLOODS = {"throttle": "CL.THROTTLE", "paid": "a rate and a strict quota", "slots": "slots, each settled"}
@@ -67,6 +68,13 @@ def modest_rate(figures: Figures) -> str:
     latencies = ([case, *(p50 and f"{p50}; {p99}" for p50, p99 in zip(cells(case, "p50"), cells(case, "p99"), strict=True))] for case in cases)
     return (table(["CPU for a decision", OWNER, ANY, "Redis"], ([case, *cells(case, "CPU")] for case in cases))
             + "\n\n" + table(["latency: p50; p99", OWNER, ANY, "Redis"], latencies))
+
+
+def web(figures: Figures) -> str:
+    cells = {line.what: f"{amount(line.ours, line.unit)} / {amount(baseline(line), line.unit)} = {line.ratio:.1f}" for line in figures.of("web")}
+    columns = [SERVERS, WHOLE, LATENCY]
+    return table(["Brigade / Redis", *columns],
+                 ([case, *(cells.get(f"{case}: {column}", "") for column in columns)] for case in figures.cases("web", "(.*):")))
 
 
 def one_node(figures: Figures) -> str:
@@ -205,6 +213,7 @@ TABLES: dict[str, tuple[list[str], Callable[[Figures], str]]] = {
     "many-keys": (["many-keys"], many_keys),
     "paid": (["paid"], paid),
     "modest-rate": (["modest-rate"], modest_rate),
+    "web": (["web"], web),
     "one-node": (["hot-key", "tls", "in-process"], one_node),
     "overload": (["overload"], overload),
     "memory": (["idle", "rate-memory", "quota-memory", "tls"], memory),
