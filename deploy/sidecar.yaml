@@ -27,6 +27,9 @@ spec:
             - {name: LIMITER_FALLBACK, value: "brigade.default.svc.cluster.local:7421"}
             - name: LIMITER_TOKEN
               valueFrom: {secretKeyRef: {name: brigade-guest, key: app.token}}
+          resources:
+            requests: {cpu: 500m, memory: 512Mi}
+            limits: {cpu: 1, memory: 512Mi}
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
@@ -54,9 +57,10 @@ spec:
             - --keys=/etc/brigade/secrets/keys
             - --users=/etc/brigade/secrets/users.yaml
             - --memory-max=128MiB
+          # One thread decides, so a limit under one core can delay requests. For a Guaranteed pod, raise the requests to the limits.
           resources:
             requests: {cpu: 50m, memory: 64Mi}
-            limits: {memory: 256Mi}
+            limits: {cpu: 1, memory: 256Mi}
           securityContext:
             runAsUser: 65532
             runAsGroup: 65532

@@ -60,9 +60,10 @@ storage:
   className: ""  # empty: the default class
 
 # One thread decides and one writes. Half of the memory limit is the default of the setting `memory-max`.
+# A ResourceQuota can demand all four figures. A CPU limit below the request is raised to it, and `null` removes the limit.
 resources:
   requests: {cpu: 500m, memory: 256Mi}
-  limits: {memory: 1Gi}
+  limits: {cpu: 2, memory: 1Gi}
 
 podAnnotations: {}
 nodeSelector: {}

@@ -1,4 +1,4 @@
-"""The sidecar and the chart at a real kube-apiserver on the loopback. It has no kubelet, so no pod runs: `chart` runs them."""
+"""Every manifest that we ship, at a real kube-apiserver on the loopback. It has no kubelet, so no pod runs: `chart` runs them."""
 
 import contextlib
 import http.client
@@ -8,6 +8,7 @@ import secrets
 import shutil
 import ssl
 import subprocess
+import textwrap
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -18,7 +19,24 @@ from lib.nodes import HOST, PATIENCE, READY_WITHIN, free_ports, until
 
 DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
 APPS = "/apis/apps/v1/namespaces/default"
-PODS = "/api/v1/namespaces/default/pods?dryRun=All&fieldValidation=Strict"
+CORE = "/api/v1/namespaces/default"
+PODS = f"{CORE}/pods?dryRun=All&fieldValidation=Strict"
+SIDECAR = yaml.safe_load((DEPLOY / "sidecar.yaml").read_text())
+EVERY_OPTION = """
+limits: [{name: api, rate: 9/s, burst: 9}]
+secret: keys
+insecure: false
+settings: {keys: /etc/brigade/secrets/keys, users: /etc/brigade/secrets/users.yaml, tls: auto}
+envoy: {rules: {edge.yaml: {domain: edge}}}
+zoneSpread: required
+hostSpread: required
+ipFamilyPolicy: PreferDualStack
+storage: {className: fast}
+imagePullSecrets: [{name: registry}]
+podAnnotations: {prometheus.io/port: 7422}
+nodeSelector: {disk: ssd}
+tolerations: [{key: limiter, operator: Exists}]
+"""
 
 
 class ApiServer:
@@ -42,7 +60,7 @@ class ApiServer:
              f"--secure-port={self.port}", "--endpoint-reconciler-type=none", f"--token-auth-file={folder}/tokens",
              f"--tls-cert-file={self.certificate}", f"--tls-private-key-file={key}", f"--service-account-issuer={server}",
              f"--service-account-key-file={key}", f"--service-account-signing-key-file={key}",
-             "--service-cluster-ip-range=10.96.0.0/24", "--disable-admission-plugins=ServiceAccount"]]
+             "--service-cluster-ip-range=10.96.0.0/24,fd00:96::/112", "--disable-admission-plugins=ServiceAccount"]]
 
     def ask(self, method: str, path: str, body: object = None) -> tuple[int, dict[str, Any]]:
         """The status, and the answer with the server's warnings under `warning`."""
@@ -56,18 +74,46 @@ class ApiServer:
 
     def is_ready(self) -> bool:
         with contextlib.suppress(OSError):
-            return all(self.ask("GET", path)[0] == 200 for path in ("/readyz", "/api/v1/namespaces/default"))
+            return all(self.ask("GET", path)[0] == 200 for path in ("/readyz", CORE))
         return False
 
-    def helm(self, command: str, *flags: str) -> subprocess.CompletedProcess[str]:
-        """Without the hook, which would wait for its pod."""
-        return subprocess.run(["helm", command, "brigade", DEPLOY / "chart", "--no-hooks", *flags], env=self.environment,
-                              capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
+    def helm(self, command: str, *flags: str, name: str = "brigade", values: str = "") -> subprocess.CompletedProcess[str]:
+        """Runs no hook, which would wait for its pod."""
+        hooks = [] if command == "template" else ["--no-hooks"]
+        return subprocess.run(["helm", command, name, DEPLOY / "chart", "--values=-", *hooks, *flags], env=self.environment,
+                              input=values, capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
+
+    def admit(self, manifest: dict[str, Any]) -> dict[str, Any]:
+        """The pod that the manifest's controller would make, if it has one. Nothing is stored."""
+        version = manifest["apiVersion"]
+        path = f"/{'apis' if '/' in version else 'api'}/{version}/namespaces/default/{manifest['kind'].lower()}s"
+        status, stored = self.ask("POST", f"{path}?dryRun=All&fieldValidation=Strict", manifest)
+        assert status == 201 and not stored["warning"], stored
+        pod = stored.get("spec", {}).get("template")
+        if pod is None:
+            return {}
+        pod["metadata"]["name"] = "pod"
+        for claim in stored["spec"].get("volumeClaimTemplates", []):
+            pod["spec"].setdefault("volumes", []).append({"name": claim["metadata"]["name"], "persistentVolumeClaim": {"claimName": "claim"}})
+        status, pod = self.ask("POST", PODS, pod)
+        assert status == 201 and not pod["warning"], pod
+        return pod
+
+    def pods_of_chart(self, values: str) -> list[dict[str, Any]]:
+        done = self.helm("template", name="other", values=values)
+        assert done.returncode == 0, done.stderr
+        return [pod for manifest in yaml.safe_load_all(done.stdout) if manifest and (pod := self.admit(manifest))]
+
+
+def bare_pod(name: str, **container: object) -> dict[str, Any]:
+    """It meets the strictest Pod Security Standard, and nothing else."""
+    rights = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}, "runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
+    return {"metadata": {"name": name}, "spec": {"containers": [{"name": name, "image": name, "securityContext": rights, **container}]}}
 
 
 @pytest.fixture(scope="module")
 def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiServer]:
-    """Its namespace `default` has the chart, and admits only pods that meet the strictest Pod Security Standard."""
+    """Its namespace `default` has the chart, and admits only pods that meet the strictest Pod Security Standard and a quota."""
     if not all(map(shutil.which, ("etcd", "kube-apiserver", "helm"))):
         pytest.skip("etcd, kube-apiserver or helm is not installed: run scripts/setup kubernetes")
     server = ApiServer(tmp_path_factory.mktemp("kubernetes"))
@@ -76,23 +122,52 @@ def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiServer]:
             stack.callback(stack.enter_context(subprocess.Popen(command, env=server.environment)).kill)
         until(server.is_ready, "the API server is ready", 2 * READY_WITHIN)
         labels = {f"pod-security.kubernetes.io/{mode}": "restricted" for mode in ("enforce", "warn")}
-        assert server.ask("PATCH", "/api/v1/namespaces/default", {"metadata": {"labels": labels}})[0] == 200
+        assert server.ask("PATCH", CORE, {"metadata": {"labels": labels}})[0] == 200
         lax = {"metadata": {"name": "lax"}, "spec": {"containers": [{"name": "lax", "image": "lax"}]}}
         until(lambda: server.ask("POST", PODS, lax)[0] == 403, "the standard is enforced")
+        hard = {f"{kind}.{resource}": "1000G" for kind in ("requests", "limits") for resource in ("cpu", "memory")}
+        assert server.ask("POST", f"{CORE}/resourcequotas", {"metadata": {"name": "team"}, "spec": {"hard": hard}})[0] == 201
+        counted = {"status": {"hard": hard, "used": dict.fromkeys(hard, "0")}}  # the work of a controller
+        assert server.ask("PATCH", f"{CORE}/resourcequotas/team/status", counted)[0] == 200
+        until(lambda: "must specify limits.cpu" in server.ask("POST", PODS, bare_pod("bare"))[1].get("message", ""), "the quota is enforced")
         installed = server.helm("install")
         assert installed.returncode == 0 and "PodSecurity" not in installed.stderr, installed.stderr
         yield server
 
 
 def test_the_sidecar_is_admitted_and_its_pod_does_not_wait_for_brigade(api: ApiServer) -> None:
-    status, stored = api.ask("POST", f"{APPS}/deployments?fieldValidation=Strict", yaml.safe_load((DEPLOY / "sidecar.yaml").read_text()))
-    assert status == 201 and not stored["warning"], stored
-    status, pod = api.ask("POST", PODS, {**stored["spec"]["template"], "metadata": {"name": "shop"}})
-    assert status == 201 and not pod["warning"], pod
+    pod = api.admit(SIDECAR)
     (guest,), (application,) = pod["spec"]["initContainers"], pod["spec"]["containers"]
     assert guest["restartPolicy"] == "Always"
     assert not guest.keys() & {"startupProbe", "readinessProbe", "livenessProbe", "lifecycle"}
     assert "volumeMounts" not in application, "it must not see the cluster key"
+
+
+@pytest.mark.parametrize("values", [
+    "", EVERY_OPTION, "envoy: {existingConfigMap: mine}", "envoy: {enabled: true}",
+    (DEPLOY.parent / "docs/kubernetes.md").read_text().split("```yaml")[1].split("```")[0],
+], ids=["defaults", "every option", "own rules", "no rules", "regions"])
+def test_the_chart_and_its_hook_are_admitted(api: ApiServer, values: str) -> None:
+    assert [pod["spec"]["containers"][0]["name"] for pod in api.pods_of_chart(values)] == ["brigade", "check"]
+
+
+@pytest.mark.parametrize(("asked", "limit"), [("1500m", "2"), ("2500m", "2500m"), (4, "4")])
+def test_the_cpu_limit_is_at_least_the_request(api: ApiServer, asked: object, limit: str) -> None:
+    node, _ = api.pods_of_chart(f"resources: {{requests: {{cpu: {asked}}}}}")
+    assert node["spec"]["containers"][0]["resources"]["limits"] == {"cpu": limit, "memory": "1Gi"}
+
+
+def test_the_manifests_for_envoy_gateway_are_admitted(api: ApiServer) -> None:
+    """Envoy Gateway gives its container a security context, and no limits."""
+    page = (DEPLOY.parent / "docs/envoy-migration.md").read_text().split("\n## Envoy Gateway\n")[1]
+    gateway, service, more = (yaml.safe_load(textwrap.dedent(block)) for block in page.split("\n\n") if block.startswith("    "))
+    api.admit(service | {"metadata": {"name": service["metadata"]["name"]}})
+    settings = gateway["provider"]["kubernetes"]["rateLimitDeployment"]
+    patch = settings["patch"]["value"]["spec"]["template"]["spec"]
+    pod = bare_pod("ratelimit")
+    pod["spec"] = patch | {"containers": [pod["spec"]["containers"][0] | settings["container"] | patch["containers"][0] | more]}
+    status, answer = api.ask("POST", PODS, pod)
+    assert status == 201, answer
 
 
 def test_helm_takes_replicas_back_after_kubectl_scale(api: ApiServer) -> None:

@@ -92,14 +92,27 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
-{{- /* The bytes of a Kubernetes quantity, such as 1Gi, 1.5G or 1e9. */}}
-{{- define "brigade.bytes" -}}
-{{- $text := include "brigade.text" . }}
+{{- /* The number for a quantity under `resources`, such as 1Gi, 500m or 1e9, given as (list NAME QUANTITY). */}}
+{{- define "brigade.number" -}}
+{{- $text := include "brigade.text" (last .) }}
 {{- $number := regexFind "^[+]?[0-9.]+([eE][+-]?[0-9]+)?" $text }}
 {{- $units := dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
 {{- $unit := get $units (trimPrefix $number $text) }}
-{{- if not (and $number $unit) }}{{ fail (printf "resources.limits.memory: expected a size such as 1Gi, not %s" $text) }}{{ end }}
-{{- mulf $number $unit | int64 }}
+{{- if not (and $number $unit) }}{{ fail (printf "resources.%s: expected a quantity such as 1Gi or 500m, not %s" (first .) $text) }}{{ end }}
+{{- mulf $number $unit }}
+{{- end }}
+
+{{- /* A node's resources. Kubernetes would reject a CPU request above the default limit. */}}
+{{- define "brigade.resources" -}}
+{{- $resources := .Values.resources | default dict | deepCopy }}
+{{- $request := get ($resources.requests | default dict) "cpu" }}
+{{- $limit := get ($resources.limits | default dict) "cpu" }}
+{{- if and $request $limit }}
+  {{- if gt (include "brigade.number" (list "requests.cpu" $request) | float64) (include "brigade.number" (list "limits.cpu" $limit) | float64) }}
+    {{- $_ := set $resources.limits "cpu" $request }}
+  {{- end }}
+{{- end }}
+{{- toYaml $resources }}
 {{- end }}
 
 {{- /* The arguments of a node, as a YAML list. A setting replaces the chart's flag of the same name, or adds to its list. */}}
@@ -127,7 +140,7 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- $_ := set $own "apply-limits" "true" }}
 {{- /* The other half is for what --memory-max does not count. A node takes no less than 16 MiB. */}}
 {{- with get (get (.Values.resources | default dict) "limits" | default dict) "memory" }}
-  {{- $_ := set $own "memory-max" (max 16777216 (div (include "brigade.bytes" .) 2)) }}
+  {{- $_ := set $own "memory-max" (max 16777216 (divf (include "brigade.number" (list "limits.memory" .)) 2)) }}
 {{- end }}
 {{- if $envoy.enabled }}{{ $_ := set $own "envoy" (printf "%s:%d" $listen (int $envoy.port)) }}{{ end }}
 {{- if $envoy.configMap }}{{ $_ := set $own "envoy-config" "/etc/brigade/envoy" }}{{ end }}

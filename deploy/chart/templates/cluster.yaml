@@ -149,7 +149,7 @@ spec:
             httpGet: {path: "/readyz?caught_up=true", port: http, scheme: {{ $scheme }}}
             {{- end }}
             periodSeconds: 2
-          resources: {{- toYaml .Values.resources | nindent 12 }}
+          resources: {{- include "brigade.resources" . | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
