@@ -1,5 +1,5 @@
 # An application with a guest in each pod, beside the chart's release `brigade` in the namespace `default` (docs/guests.md).
-# Copy `initContainers`, `volumes`, the two addresses and an `fsGroup` into your own Deployment. It needs Kubernetes 1.29.
+# Copy `annotations`, `initContainers`, `volumes`, the two addresses and an `fsGroup` into your own Deployment. It needs Kubernetes 1.29.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -11,6 +11,10 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: shop}
+      # Istio's strict mTLS resets calls to a pod's address. The cluster key encrypts this port.
+      annotations:
+        traffic.sidecar.istio.io/excludeInboundPorts: "7420"
+        traffic.sidecar.istio.io/excludeOutboundPorts: "7420"
     spec:
       # The guest stops after the application. Leave it 15 s of these.
       terminationGracePeriodSeconds: 45

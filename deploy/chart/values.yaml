@@ -65,6 +65,7 @@ resources:
   requests: {cpu: 500m, memory: 256Mi}
   limits: {cpu: 2, memory: 1Gi}
 
+# The chart adds port 7420 to Istio's lists of excluded ports, unless a list is "" here (docs/kubernetes.md).
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

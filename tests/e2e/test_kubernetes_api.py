@@ -105,6 +105,10 @@ class ApiServer:
         return [pod for manifest in yaml.safe_load_all(done.stdout) if manifest and (pod := self.admit(manifest))]
 
 
+def ports_outside_istio(pod: dict[str, Any]) -> list[str | None]:
+    return [pod["metadata"].get("annotations", {}).get(f"traffic.sidecar.istio.io/exclude{way}boundPorts") for way in ("In", "Out")]
+
+
 def bare_pod(name: str, **container: object) -> dict[str, Any]:
     """It meets the strictest Pod Security Standard, and nothing else."""
     rights = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}, "runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
@@ -168,6 +172,31 @@ def test_the_manifests_for_envoy_gateway_are_admitted(api: ApiServer) -> None:
     pod["spec"] = patch | {"containers": [pod["spec"]["containers"][0] | settings["container"] | patch["containers"][0] | more]}
     status, answer = api.ask("POST", PODS, pod)
     assert status == 201, answer
+
+
+def test_the_peer_port_bypasses_istio(api: ApiServer) -> None:
+    assert ports_outside_istio(api.admit(SIDECAR)) == ["7420", "7420"]
+    for given, wanted in ((None, "7420"), (5432, "5432,7420"), ("7420, 5432", "7420,5432"), ("", "")):
+        annotations = {} if given is None else {"traffic.sidecar.istio.io/excludeOutboundPorts": given}
+        node, _ = api.pods_of_chart(json.dumps({"podAnnotations": annotations}))
+        assert ports_outside_istio(node) == ["7420", wanted]
+
+
+def test_an_upgrade_leaves_the_peer_port_in_a_mesh_that_carries_it(api: ApiServer) -> None:
+    """A pod that bypasses the mesh could not talk to those that have not restarted yet."""
+    def upgraded(annotations: dict[str, str], values: str = "") -> list[str | None]:
+        assert api.ask("PATCH", f"{CORE}/pods/brigade-0", {"metadata": {"annotations": annotations}})[0] == 200
+        done = api.helm("upgrade", "--dry-run=server", "--output=json", values=values)
+        assert done.returncode == 0, done.stderr
+        (nodes,) = (one for one in yaml.safe_load_all(json.loads(done.stdout)["manifest"]) if one["kind"] == "StatefulSet")
+        return ports_outside_istio(nodes["spec"]["template"])
+
+    assert api.ask("POST", f"{CORE}/pods", bare_pod("brigade-0", resources={"limits": {"cpu": 1, "memory": "1Gi"}}))[0] == 201
+    excluded = {f"traffic.sidecar.istio.io/exclude{way}boundPorts": "7420" for way in ("In", "Out")}
+    assert upgraded({}) == ["7420", "7420"]
+    assert upgraded({"sidecar.istio.io/status": "{}"}) == [None, None]
+    assert upgraded({}, json.dumps({"podAnnotations": excluded})) == ["7420", "7420"]
+    assert upgraded(excluded) == ["7420", "7420"]
 
 
 def test_helm_takes_replicas_back_after_kubectl_scale(api: ApiServer) -> None:

@@ -92,6 +92,30 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
+{{- /*
+The annotations of the nodes' pods. Port 7420 bypasses Istio, whose strict mTLS resets calls to a guest's address.
+
+If the mesh carries that port for the running pods, an upgrade leaves it there: a pod that bypassed the mesh could not talk to them.
+*/}}
+{{- define "brigade.podAnnotations" -}}
+{{- $all := dict }}
+{{- /* Nodes apply changed limits when they start. */}}
+{{- with .Values.limits }}{{ $_ := set $all "checksum/limits" (toJson . | sha256sum) }}{{ end }}
+{{- range $key, $value := .Values.podAnnotations }}{{ $_ := set $all $key (include "brigade.text" $value) }}{{ end }}
+{{- $running := dict }}
+{{- if .Release.IsUpgrade }}
+  {{- $running = lookup "v1" "Pod" .Release.Namespace (printf "%s-0" .Release.Name) | dig "metadata" "annotations" dict }}
+{{- end }}
+{{- range $key := list "traffic.sidecar.istio.io/excludeInboundPorts" "traffic.sidecar.istio.io/excludeOutboundPorts" }}
+  {{- $isCarried := and (hasKey $running "sidecar.istio.io/status") (not (regexMatch "\\b7420\\b" (get $running $key))) }}
+  {{- $isDeclined := and (hasKey $all $key) (not (get $all $key)) }}
+  {{- if not (or $isCarried $isDeclined) }}
+    {{- $_ := set $all $key (printf "%s,7420" (get $all $key) | nospace | splitList "," | compact | uniq | join ",") }}
+  {{- end }}
+{{- end }}
+{{- with $all }}annotations: {{- toYaml . | nindent 2 }}{{ end }}
+{{- end }}
+
 {{- /* The number for a quantity under `resources`, such as 1Gi, 500m or 1e9, given as (list NAME QUANTITY). */}}
 {{- define "brigade.number" -}}
 {{- $text := include "brigade.text" (last .) }}

@@ -70,16 +70,7 @@ spec:
   template:
     metadata:
       labels: {{- toYaml $labels | nindent 8 }}
-      {{- if or .Values.podAnnotations .Values.limits }}
-      annotations:
-        {{- with .Values.limits }}
-        # Nodes apply changed limits when they start.
-        checksum/limits: {{ toJson . | sha256sum | quote }}
-        {{- end }}
-        {{- range $key, $value := .Values.podAnnotations }}
-        {{ quote $key }}: {{ include "brigade.text" $value | quote }}
-        {{- end }}
-      {{- end }}
+      {{- include "brigade.podAnnotations" . | nindent 6 }}
     spec:
       {{- include "brigade.podSettings" . | nindent 6 }}
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
