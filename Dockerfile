@@ -19,4 +19,4 @@ EXPOSE 7420 7420/udp 7421 7422
 HEALTHCHECK --interval=10s --timeout=3s --start-period=30s CMD ["/brigade", "health"]
 ENTRYPOINT ["/brigade"]
 # A cluster of one, open to whoever reaches the container. A real one: docs/install.md.
-CMD ["node", "--data", "/data", "--redis", "0.0.0.0:7421", "--http", "0.0.0.0:7422", "--insecure"]
+CMD ["node", "--data", "/data", "--redis", "[::]:7421", "--http", "[::]:7422", "--insecure"]

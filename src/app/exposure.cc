@@ -38,6 +38,12 @@ void warn(const NodeOptions& options, const secure::KeyRing& keys) {
         "`allow plain` is deleted from the keys file",
         options.peer);
   }
+  const net::HostPort peer = net::parse_host_port(options.peer).value();
+  if (peer.host == "0.0.0.0" &&
+      net::advertised_address(peer, options.advertise)->text().starts_with('[')) {
+    spdlog::warn("--peer {} listens only on IPv4, but --advertise {} is IPv6: pass --peer [::]:{}",
+                 options.peer, options.advertise, peer.port);
+  }
   const std::string clients = reachable(client_ports(options));
   if (!clients.empty() && !options.users.empty() && !options.tls.enabled()) {
     spdlog::warn(

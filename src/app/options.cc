@@ -12,6 +12,7 @@
 #include <CLI/CLI.hpp>
 
 #include "app/config_flags.h"
+#include "app/own_names.h"
 #include "app/watch_flag.h"
 #include "base/duration_text.h"
 #include "base/value_text.h"
@@ -126,6 +127,18 @@ base::Status check_seed_dns(const NodeOptions& options, const net::HostPort& adv
   return base::ok();
 }
 
+// With an IPv6 address, `$POD_IP:7420` is well-formed, and the address of somebody else.
+base::Status check_brackets(const std::string& advertise, const net::HostPort& advertised) {
+  const std::size_t colon = advertise.rfind(':');
+  const net::HostPort meant{.host = advertise.substr(0, colon), .port = advertised.port};
+  if (advertise != advertised.host || advertise.substr(colon + 1) != std::to_string(meant.port) ||
+      !net::is_numeric(meant.host) || std::ranges::count(own_addresses(), advertise) > 0) {
+    return base::ok();
+  }
+  return Error{"--advertise " + advertise + " may end in a port: write " + meant.text() + " or " +
+               advertised.text()};
+}
+
 base::Status check_peer(const NodeOptions& options) {
   const auto peer = net::parse_host_port(options.peer);
   if (!peer) {
@@ -140,13 +153,18 @@ base::Status check_peer(const NodeOptions& options) {
     return Error{"--advertise " + advertised->text() + ": expected at most " +
                  std::to_string(gossip::kAddressMax) + " bytes"};
   }
+  if (auto status = check_brackets(options.advertise, *advertised); !status) {
+    return status;
+  }
   if (!options.seed_dns.empty()) {
     return check_seed_dns(options, *advertised);
   }
   for (const std::string& seed : options.seeds) {
     const auto address = net::parse_host_port(seed);
     if (!address || address->port == 0) {
-      return Error{"--seed " + seed + ": expected HOST:PORT of a node's --peer address"};
+      return Error{
+          "--seed " + seed +
+          ": expected HOST:PORT of a node's --peer address, such as 10.0.0.5:7420 or [::1]:7420"};
     }
     const bool elsewhere = net::is_numeric(address->host) && !net::is_loopback(address->host);
     if (elsewhere && net::is_loopback(advertised->host)) {

@@ -22,6 +22,10 @@ bool plausible_host(std::string_view host) {
          });
 }
 
+bool is_ipv6(std::string_view host) {
+  return host.find(':') != std::string_view::npos && is_numeric(std::string(host));
+}
+
 }  // namespace
 
 std::string HostPort::text() const {
@@ -38,7 +42,7 @@ base::Result<HostPort> parse_host_port(std::string_view text) {
   const std::string_view digits = text.substr(colon + 1);
   if (host.size() >= 2 && host.front() == '[' && host.back() == ']') {
     host = host.substr(1, host.size() - 2);
-    if (host.find(':') == std::string_view::npos) {
+    if (!is_ipv6(host)) {
       return malformed(text);
     }
   } else if (host.find(':') != std::string_view::npos) {
@@ -74,10 +78,12 @@ base::Result<HostPort> advertised_address(const HostPort& bound, std::string_vie
     }
     return bound;
   }
-  const bool has_port = advertise.find(':') != std::string_view::npos;
-  auto parsed = parse_host_port(has_port ? std::string(advertise) : std::string(advertise) + ":0");
+  const std::string text =
+      is_ipv6(advertise) ? "[" + std::string(advertise) + "]" : std::string(advertise);
+  const bool has_port = text.find(':') != std::string::npos && !text.ends_with(']');
+  auto parsed = parse_host_port(has_port ? text : text + ":0");
   if (!parsed) {
-    return parsed.error();
+    return malformed(advertise);
   }
   if (is_wildcard(parsed->host)) {
     return base::Error{"--advertise " + std::string(advertise) +

@@ -15,8 +15,9 @@ TEST_SUITE("net/address") {
   }
 
   TEST_CASE("what is no address is refused with the text in the message") {
-    for (const char* text : {"", "host", "host:", "host:port", "host:65536", "host:-1", "::1:7420",
-                             "[host]:1", "[]:1", "a b:1", "a,b:1", "host:1 ", "a\nb:1"}) {
+    for (const char* text :
+         {"", "host", "host:", "host:port", "host:65536", "host:-1", "::1:7420", "[host]:1",
+          "[a:b]:1", "[]:1", "a b:1", "a,b:1", "host:1 ", "a\nb:1"}) {
       const auto result = parse_host_port(text);
       REQUIRE_FALSE(result);
       CHECK(result.error().message.find(text) != std::string::npos);
@@ -43,6 +44,22 @@ TEST_SUITE("net/address") {
     CHECK(advertised_address({"0.0.0.0", 7420}, "n1").value() == HostPort{"n1", 7420});
     CHECK(advertised_address({"0.0.0.0", 7420}, "n1:0").value() == HostPort{"n1", 7420});
     CHECK(advertised_address({"0.0.0.0", 7420}, "n1:9").value() == HostPort{"n1", 9});
+  }
+
+  TEST_CASE("an advertised IPv6 address needs brackets only before a port") {
+    const HostPort bound{"::", 7420};
+    for (const std::string host : {"2001:db8::12", "::1", "fd00:10:244::1:5", "1:2:3:4:5:6:7:8"}) {
+      CHECK(advertised_address(bound, host).value() == HostPort{host, 7420});
+      CHECK(advertised_address(bound, "[" + host + "]").value() == HostPort{host, 7420});
+      CHECK(advertised_address(bound, "[" + host + "]:9").value() == HostPort{host, 9});
+    }
+    for (const std::string text : {"::", "[::]", "a:b:c", "[a:b:c]", "[n1]", "[::1", "::1]",
+                                   "[::1]:", "1:2:3:4:5:6:7:8:9", "a b"}) {
+      const auto result = advertised_address(bound, text);
+      REQUIRE_FALSE(result);
+      CHECK(result.error().message.find(text) != std::string::npos);
+      CHECK(result.error().message.find(":0") == std::string::npos);
+    }
   }
 
   TEST_CASE("loopback and wildcard are told apart") {

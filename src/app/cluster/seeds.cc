@@ -110,13 +110,14 @@ std::vector<std::string> SeedFinder::listed_seeds() const {
   return all;
 }
 
-// A node with an address of each family counts once: under the family that all advertise.
+// A node with an address of each family counts once: under the family that all advertise. Only a
+// guest can advertise a name, and it counts no nodes.
 std::vector<std::string> SeedFinder::discovered_seeds() const {
-  std::error_code ignored;
-  const asio::ip::address own = asio::ip::make_address(self_.host, ignored);
+  std::error_code is_name;
+  const asio::ip::address own = asio::ip::make_address(self_.host, is_name);
   std::set<std::string> all;
   for (const asio::ip::address& address : answers_.at(seed_dns_->host).addresses) {
-    if (address.is_v6() == own.is_v6()) {
+    if (is_name || address.is_v6() == own.is_v6()) {
       const std::string host = address == own ? self_.host : address.to_string();
       all.insert(net::HostPort{.host = host, .port = seed_dns_->port}.text());
     }

@@ -23,6 +23,7 @@ from network import CLIENTS, Network, NotPermitted, command, enter_namespaces
 __all__ = ["Kubernetes", "Network", "NotPermitted", "StatefulSet", "enter_namespaces", "only"]
 
 UPSTREAM = "upstream.test"  # the search domain that a pod inherits from its machine
+CLIENTS_IPV6 = "fd77::100"
 RECORD_TYPES = {socket.AF_INET: 1, socket.AF_INET6: 28}
 
 
@@ -36,13 +37,16 @@ class Dns:
 
     def __init__(self):
         self.records, self.asked = {}, []
-        self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        self.socket.bind((CLIENTS, 53))
-        threading.Thread(target=self.serve, daemon=True).start()
+        self.listen(socket.AF_INET, CLIENTS)
 
-    def serve(self):
+    def listen(self, family, address):
+        server = socket.socket(family, socket.SOCK_DGRAM)
+        server.bind((address, 53))
+        threading.Thread(target=self.serve, args=[server], daemon=True).start()
+
+    def serve(self, server):
         while True:
-            query, sender = self.socket.recvfrom(512)
+            query, sender = server.recvfrom(512)
             labels, at = [], 12
             while query[at]:
                 labels.append(query[at + 1:at + 1 + query[at]].decode())
@@ -55,16 +59,16 @@ class Dns:
                 data = socket.inet_pton(family, address)
                 answer = struct.pack(">HHHIH", 0xC00C, RECORD_TYPES[family], 1, 5, len(data)) + data
             header = struct.pack(">HHHHH", 0x8580 if address else 0x8583, 1, bool(answer), 0, 0)
-            self.socket.sendto(query[:2] + header + query[12:at + 5] + answer, sender)
+            server.sendto(query[:2] + header + query[12:at + 5] + answer, sender)
 
 
 class Pod:
-    def __init__(self, folder, ordinal):
+    def __init__(self, folder, ordinal, is_ipv6):
         self.number = ordinal + 1
         self.folder = folder / f"pod{ordinal}"
         self.folder.mkdir()
         self.ipv4, self.ipv6 = Network.address(self.number), f"fd77::{self.number}"
-        self.address = self.ipv4  # the one that Kubernetes knows
+        self.address = self.ipv6 if is_ipv6 else self.ipv4  # the one that Kubernetes knows
         self.name = self.host = self.container = self.process = None
         self.labels = {}
 
@@ -145,21 +149,33 @@ class Kubernetes:
             (self.folder / name).write_text(text)
             command("mount", "--bind", str(self.folder / name), f"/etc/{name}")
         self.installations = itertools.count()
+        self.is_ipv6 = False
 
-    @staticmethod
-    def add_ipv6(pods):
-        """Raises NotPermitted on a machine without IPv6."""
-        command("ip", "addr", "replace", "fd77::100/64", "dev", "hosts", "nodad")
-        for pod in pods:
-            pod.disable_ipv6(False)
-            command("ip", "-n", f"n{pod.number}", "addr", "replace", f"{pod.ipv6}/64", "dev", "eth0", "nodad")
+    def add_ipv6(self):
+        """From now on, pods are known by IPv6 addresses. Raises NotPermitted on a machine without IPv6."""
+        command("ip", "addr", "add", f"{CLIENTS_IPV6}/64", "dev", "hosts", "nodad")
+        self.dns.listen(socket.AF_INET6, CLIENTS_IPV6)
+        self.dns.records.clear()
+        self.dns.asked.clear()
+        resolver = self.folder / "resolv.conf"
+        resolver.write_text(resolver.read_text().replace(CLIENTS, CLIENTS_IPV6))
+        self.is_ipv6 = True
+        with self.pods(5) as pods:
+            for pod in pods:
+                pod.disable_ipv6(False)
+                command("ip", "-n", f"n{pod.number}", "addr", "add", f"{pod.ipv6}/64", "dev", "eth0", "nodad")
+
+    def remove_ipv4(self):
+        with self.pods(5) as pods:
+            for pod in pods:
+                command("ip", "-4", "-n", f"n{pod.number}", "addr", "flush", "dev", "eth0")
 
     @contextlib.contextmanager
     def pods(self, count=3):
         """Pods with empty disks, not yet started."""
         folder = self.folder / f"installation{next(self.installations)}"
         folder.mkdir()
-        pods = [Pod(folder, ordinal) for ordinal in range(count)]
+        pods = [Pod(folder, ordinal, self.is_ipv6) for ordinal in range(count)]
         try:
             yield pods
         except BaseException:

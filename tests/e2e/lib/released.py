@@ -83,7 +83,7 @@ def empty_root(image, machine, emulator=None):
         node.real_clock = True
         command = re.search(r'^CMD \["(.*)"\]$', (image / "Dockerfile").read_text(), re.M).group(1).split('", "')
         for door, port in node.ports.items():
-            command = [re.sub(r"^0\.0\.0\.0:742[12]$", f"127.0.0.1:{port}", word) if before == f"--{door}" else word
+            command = [re.sub(r"^\[::\]:742[12]$", f"127.0.0.1:{port}", word) if before == f"--{door}" else word
                        for before, word in zip(["", *command], command)]
         node.command = [*inside, "/brigade", *command, "--peer", f"127.0.0.1:{node.ports['peer']}"]
         said = subprocess.run([*inside, "/brigade", "--version"], capture_output=True, text=True, timeout=60).stdout
