@@ -12,7 +12,7 @@ jobs:
     outputs:
       pieces: ${{ steps.all.outputs.pieces || '["change"]' }}
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - id: all
         if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         shell: bash
@@ -36,9 +36,9 @@ jobs:
       CCACHE_MAXSIZE: 400M
     steps:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git zstd
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {fetch-depth: 0} # the checks ask what has changed
-      - uses: actions/cache@5a3ec84eff668545956fd18022155c47e93e2684 # v4.2.3
+      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: |
             /cache/ccache
@@ -47,7 +47,7 @@ jobs:
           restore-keys: |
             ${{ matrix.piece }}-
             change-
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         if: contains(fromJSON('["change", "clients", "long_clients", "proxies", "deploy", "scripts"]'), matrix.piece)
         with: {init-shell: none, generate-run-shell: false}
       - run: git config --global --add safe.directory "$PWD"
@@ -55,7 +55,7 @@ jobs:
         if: matrix.piece == 'change'
       - run: scripts/test --strict ${{ matrix.piece }}
         if: matrix.piece != 'change'
-      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: failure()
         with:
           name: logs-${{ matrix.piece }}
