@@ -3,6 +3,8 @@
 name: release
 on: {push: {tags: ["v*"]}}
 permissions: {contents: read}
+env:
+  IMAGE: ghcr.io/${{ github.repository }}
 jobs:
   # No two profiles are the same, so both builds of a processor share one.
   profile:
@@ -68,12 +70,12 @@ jobs:
           done
           (cd packages && rm SHA256SUMS && sha256sum -- * >SHA256SUMS)
       - uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
+        if: github.event.repository.visibility == 'public' # most plans have no attestations for others
         with: {subject-path: "packages/*"}
       - name: image
         run: |
-          image=ghcr.io/${GITHUB_REPOSITORY,,}
           scripts/image packages image
           docker login ghcr.io -u "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           docker buildx create --use
-          docker buildx build --platform linux/amd64,linux/arm64 --push --tag "$image:${GITHUB_REF_NAME#v}" image
-      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes packages/*
+          docker buildx build --platform linux/amd64,linux/arm64 --push --tag "${IMAGE,,}:${GITHUB_REF_NAME#v}" image
+      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes --notes "The image is ${IMAGE,,}:${GITHUB_REF_NAME#v}" packages/*

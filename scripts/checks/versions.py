@@ -18,7 +18,7 @@ MANIFESTS = {
     "deploy/sidecar.yaml": ["/brigade:"],
 }
 # A package's file, an image's tag, or a Maven dependency.
-IN_PAGES = r"\bbrigade(?:[-_]client|-chart)?(?:[-_:]|</artifactId><version>)"
+IN_PAGES = r"\bbrigade(?:[-_]client|-chart|-sidecar)?(?:[-_:]|</artifactId><version>)"
 HISTORY = ("CHANGELOG.md", "docs/upgrading.md")
 PRODUCT = ("src", "schema", "clients", "deploy")
 
