@@ -15,7 +15,8 @@ namespace {
 
 // The kernel counts CPU time in ticks of 10 ms, and a few of them say nothing.
 constexpr base::Duration kShortestSample = std::chrono::milliseconds(100);
-constexpr double kLongestQuotaPeriod = 1;  // seconds
+constexpr base::Duration kLimitsEvery = std::chrono::seconds(10);  // of cgroups; they seldom change
+constexpr double kLongestQuotaPeriod = 1;                          // seconds
 
 // Stalls of 0.1 cut a server's traffic. A whole server does more than serve requests, so its stalls
 // weigh less than a watched service's:
@@ -89,7 +90,10 @@ LoadReading LoadSampler::sample(base::TimePoint now) {
   const double seconds = sampled_ ? std::chrono::duration<double>(now - *sampled_).count() : 0.0;
   LoadReading reading;
   const std::string meminfo = read_text(roots_.proc / "meminfo").value_or("");
-  read_limits(parse_field(meminfo, "MemTotal").value_or(0) * 1024);
+  if (now >= limits_due_) {
+    limits_due_ = now + kLimitsEvery;
+    read_limits(parse_field(meminfo, "MemTotal").value_or(0) * 1024);
+  }
   read_cpu(seconds, reading);
   read_memory(meminfo, reading);
   reading.server.stalls =

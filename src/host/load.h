@@ -84,6 +84,7 @@ class LoadSampler {
   DiskMeter disks_;
 
   std::optional<base::TimePoint> sampled_;
+  base::TimePoint limits_due_ = base::TimePoint::min();
   LoadReading last_;
   std::optional<MachineTicks> ticks_;
   std::optional<CoreTicks> core_ticks_;

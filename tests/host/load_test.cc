@@ -287,7 +287,7 @@ TEST_SUITE("host/load") {
     CHECK(kernel.next().server.memory == Approx(0.99));
     kernel.write("cgroup/slice/memory.max", "100000\n");
     kernel.write("cgroup/slice/memory.current", "100100\n");
-    const LoadReading reading = kernel.next();
+    const LoadReading reading = kernel.next(std::chrono::seconds(10));  // a new limit is read then
     CHECK(reading.server.memory == 1);
     CHECK(reading.memory_bytes == 6000);
     CHECK(reading.memory_limit_bytes == 20000);
@@ -579,7 +579,7 @@ TEST_SUITE("host/load") {
 
     kernel.write("proc/9/comm", "gunicorn\n");
     kernel.write(application + "cgroup.procs", "1\n9\n");
-    CHECK(kernel.next().server.memory == Approx(0.1));
+    CHECK(kernel.next(std::chrono::seconds(10)).server.memory == Approx(0.1));
   }
 
   TEST_CASE("a node in its own container tells a thrashing machine from a thrashing neighbour") {
