@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/beat.h"
 #include "base/coverage.h"
 #include "gossip/core_state.h"
 
@@ -14,7 +15,7 @@ void Core::State::spread(NodeId id) {
 
 void Core::State::wake_gossip() {
   if (gossip_at == base::kNever && is_member()) {
-    gossip_at = std::max(now, gossiped_at + config.gossip_interval);
+    gossip_at = std::max(now, base::beat_within(gossiped_at, config.gossip_interval));
   }
 }
 
@@ -34,7 +35,7 @@ void Core::State::gossip_turn() {
   }
   // Without listeners the news keeps until somebody comes.
   if (!listeners.empty() && (!broadcasts.empty() || digests.waiting())) {
-    gossip_at = now + config.gossip_interval;
+    gossip_at = base::beat_within(now, config.gossip_interval);
   }
 }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/beat.h"
 #include "base/coverage.h"
 #include "gossip/core_state.h"
 
@@ -83,7 +84,7 @@ void Core::State::widen_probe() {
 void Core::State::probe_succeeded() {
   health -= health > 0 ? 1U : 0U;
   exchanges.erase(round->stream);
-  probe_at = std::max(now, round->started + config.probe_interval * (health + 1));
+  probe_at = std::max(now, base::beat_within(round->started, config.probe_interval * (health + 1)));
   round.reset();
 }
 

@@ -120,7 +120,7 @@ void Core::on(const Message& message) {
 void Core::on(const Timeout&) {
   if (role_ == Role::kLeader) {
     if (now_ - elapsed_since_ >= config_.election_min) {
-      elapsed_since_ = now_;
+      elapsed_since_ = base::grid_before(now_, config_.heartbeat);  // the next check shares a turn
       if (config_.check_quorum) {
         check_quorum();
       }

@@ -4,6 +4,8 @@
 #include <cstdlib>
 #include <vector>
 
+#include "base/beat.h"
+
 namespace brigade::node {
 namespace {
 
@@ -39,7 +41,8 @@ ClockQuery AgreedClock::begin_round(const Round& round, base::Instant now) {
     readings_.clear();
     round_began_ = now.slow;
   }
-  next_round_ = now.slow + (agreed_.known() ? kClockRound : kFirstClockRounds);
+  next_round_ =
+      agreed_.known() ? base::beat_within(now.slow, kClockRound) : now.slow + kFirstClockRounds;
   return {.asked = now.slow.time_since_epoch()};
 }
 
