@@ -377,7 +377,8 @@ using Command =
 // Whether requests make many such entries, of which only the leader reads the effect
 // (protocol 6.7).
 [[nodiscard]] inline bool is_routine(const Command& command) {
-  return std::holds_alternative<StrictBatch>(command) ||
+  return std::holds_alternative<SpendAhead>(command) ||
+         std::holds_alternative<StrictBatch>(command) ||
          std::holds_alternative<LogCounters>(command) || std::holds_alternative<MarkSlots>(command);
 }
 
