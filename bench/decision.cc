@@ -312,7 +312,7 @@ int run(int argc, char** argv) {
   }
   node::Node& node = solo.node();
   app::Gateway gateway(clock, {.touch = [] {},
-                               .schedule_turn = [](base::TimePoint) {},
+                               .schedule_turn = [](base::Instant) {},
                                .sampled = [] { return std::vector<api::SampledFamily>(); }});
   gateway.serve(node);
   const std::string info;

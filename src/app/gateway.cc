@@ -204,8 +204,8 @@ std::optional<node::Decision> Gateway::decide(const RequestContext& context, std
   std::optional<node::Decision> decision = by(context);
   if (decision) {
     last_ = clock_.now();
-    calls_.schedule_turn(last_.slow);
     check_still_valid(*decision, context.ticket, last_.fast);
+    calls_.schedule_turn(last_);
     count(context.protocol, *decision, last_.slow - context.arrived, parts, part);
   } else {
     park(context, parts, part);
@@ -314,7 +314,7 @@ bool Gateway::relay(api::Protocol protocol, node::RelayRequest request,
     return false;
   }
   await_uncounted(ticket, receiver, token);
-  calls_.schedule_turn(now);
+  calls_.touch();
   return true;
 }
 
@@ -451,7 +451,7 @@ bool Gateway::report(std::string_view limit, std::span<const node::Completion> e
   if (node_ == nullptr || !node_->report(limit, ended, now)) {
     return false;
   }
-  calls_.schedule_turn(now.slow);
+  calls_.schedule_turn(now);
   return true;
 }
 

@@ -30,7 +30,7 @@ namespace brigade::app {
 // What the gateway asks of the loop around it.
 struct GatewayCalls {
   std::function<void()> touch;  // the node has something to settle now
-  std::function<void(base::TimePoint now)>
+  std::function<void(base::Instant now)>
       schedule_turn;  // levels moved: a turn before long is enough
   std::function<std::vector<api::SampledFamily>()> sampled;  // what only others can count
   std::function<std::string()> not_caught_up_because;

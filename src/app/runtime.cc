@@ -14,6 +14,7 @@
 #include "app/node_metrics.h"
 #include "app/process_metrics.h"
 #include "app/watch_flag.h"
+#include "base/beat.h"
 #include "base/printable.h"
 #include "node/shard/replica.h"
 
@@ -56,7 +57,7 @@ Runtime::Runtime(NodeOptions options)
       load_(load_roots(options_)),
       keys_file_(io_, options_.keys),
       gateway_(clock_, {.touch = [this] { touch(); },
-                        .schedule_turn = [this](base::TimePoint now) { schedule_turn(now); },
+                        .schedule_turn = [this](base::Instant now) { schedule_turn(now); },
                         .sampled = [this] { return sampled(); },
                         .not_caught_up_because = [this] { return catch_up_->waits_for(); },
                         .send =
@@ -414,10 +415,13 @@ void Runtime::publish(base::Instant now) {
   if (now.slow < publish_at_) {
     return;
   }
-  publish_at_ = now.slow + kPublishEvery;
+  publish_at_ = base::beat_within(now.slow, kPublishEvery);
   // Before any other work: the node carries this reading forward from `now`.
   const std::int64_t wall_ms = host::Clock::wall_ms();
   const host::LoadReading load = load_.sample(now.slow);
+  if (!server_load_) {
+    node_->sampled(server_of(load), now);
+  }
   const api::DecisionMetrics::RequestTime time = gateway_.take_p99();
   gateway_.follow_limits();
   admin_.follow_cluster();
@@ -463,7 +467,7 @@ void Runtime::publish(base::Instant now) {
 }
 
 void Runtime::sample_server(base::Instant now) {
-  if (!node_->has_ceilings()) {
+  if (!node_->needs_samples(now)) {
     server_load_.reset();
     sample_at_ = base::kNever;
   } else if (!server_load_) {

@@ -103,7 +103,7 @@ class Runtime final : public PeerInbox {
   }
 
   void touch();
-  void schedule_turn(base::TimePoint now);
+  void schedule_turn(base::Instant now);
   void turn();
   void wake_parts();
   void publish(base::Instant now);
@@ -170,6 +170,7 @@ class Runtime final : public PeerInbox {
   node::Actions actions_;
   bool turn_posted_ = false;
   base::TimePoint turned_at_{};  // when the last turn began
+  base::TimePoint looked_at_{};  // when schedule_turn() last asked the node for work
   bool trailing_ = false;        // a turn comes within kTrailing
   bool announced_ = false;
   std::vector<bucket::LimitSpec> limits_;   // of --limits, until the node is ready

@@ -15,6 +15,9 @@ namespace {
 // that it borrows for (protocol 5.4). When no further request comes, there is no hurry.
 constexpr base::Duration kTurnEveryUnderLoad = base::milliseconds(1);
 constexpr base::Duration kTrailing = base::milliseconds(10);
+// Decisions that come closer together than this are taken to leave work. That is cheaper than to
+// ask the node after each.
+constexpr base::Duration kLookEvery = std::chrono::microseconds(100);
 
 }  // namespace
 
@@ -42,15 +45,22 @@ void Runtime::touch() {
   }
 }
 
-void Runtime::schedule_turn(base::TimePoint now) {
+void Runtime::schedule_turn(base::Instant now) {
   if (turn_posted_) {
     return;
   }
-  if (now - turned_at_ >= kTurnEveryUnderLoad) {
+  if (now.slow - looked_at_ >= kLookEvery) {
+    looked_at_ = now.slow;
+    if (const base::TimePoint due = node_->turn_due(now); due > now.slow) {
+      timer_->hasten(due, now.slow);
+      return;
+    }
+  }
+  if (now.slow - turned_at_ >= kTurnEveryUnderLoad) {
     touch();
   } else if (!trailing_) {
     trailing_ = true;
-    timer_->hasten(now + kTrailing, now);
+    timer_->hasten(now.slow + kTrailing, now.slow);
   }
 }
 

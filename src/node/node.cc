@@ -10,8 +10,6 @@
 namespace brigade::node {
 namespace {
 
-// In between, a turn visits only the replicas that have input or a deadline.
-constexpr Duration kVisitAllEvery = base::milliseconds(10);
 // Messages of one settle that this node sends to itself and that cause further ones.
 constexpr int kPasses = 16;
 constexpr std::size_t kClocksAsked = 4;
@@ -559,11 +557,8 @@ void Node::share_memory(Instant now) {
 }
 
 void Node::run_replicas(Instant now, Actions& out) {
-  // Some work has no deadline, such as writing the state.
-  const bool visits_all = now.slow >= visited_all_at_ + kVisitAllEvery;
-  visited_all_at_ = visits_all ? now.slow : visited_all_at_;
   for (auto& [shard, replica] : replicas_) {
-    if (!visits_all && replica->rests(now)) {
+    if (replica->rests(now)) {
       continue;
     }
     replica->follow_calendar(wall_clock_, now);
@@ -635,6 +630,10 @@ void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
   for (const NodeId removed : admin_.take_removed()) {
     out.removed.push_back(removed);
   }
+}
+
+TimePoint Node::turn_due(Instant now) const {
+  return !outbox_.empty() || limits_.any_awake() ? now.slow : next_deadline(now);
 }
 
 TimePoint Node::next_deadline(Instant now) const {

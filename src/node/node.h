@@ -112,11 +112,13 @@ class Node {
     reporter_.watched(service, sample, now);
     ceilings_.sampled(service, sample, now);
   }
-  // A sample of this node's machine or container. Call four times a second while has_ceilings().
+  // A sample of this node's machine or container. Call every second, and four times a second
+  // while needs_samples().
   void sampled(const adapt::ServiceLoad& server, Instant now) {
     ceilings_.sampled({}, {.problem = {}, .load = server}, now);
   }
   [[nodiscard]] bool has_ceilings() const { return !ceilings_.empty(); }
+  [[nodiscard]] bool needs_samples(Instant now) const { return ceilings_.are_in_use(now); }
   // What this machine's wall clock shows. The agreed time ends overrides and begins calendar
   // windows. No limit with windows is decided here before the first call.
   void wall_clock(std::int64_t wall_ms, Instant now);
@@ -148,6 +150,9 @@ class Node {
 
   void settle(Instant now, Actions& out);
   [[nodiscard]] TimePoint next_deadline(Instant now) const;
+  // When what was decided at once or reported since the last turn needs the next. Any other input
+  // needs one at once.
+  [[nodiscard]] TimePoint turn_due(Instant now) const;
 
   // ---- state ----
   // Every shard's leader has answered since the start, at least half of them still do, and this
@@ -267,7 +272,6 @@ class Node {
   ReplicaHost replica_host_;
   Lifecycle lifecycle_;
   WallClock wall_clock_;
-  TimePoint visited_all_at_{};
   LoadReport load_;
   OverloadDetector overload_;
   LagDetector lag_;

@@ -64,6 +64,10 @@ class Outbox {
   std::uint64_t term_of(ShardId shard);
   void note_term(ShardId shard, std::uint64_t term);
 
+  // Nothing waits for the next turn.
+  [[nodiscard]] bool empty() const {
+    return sends_.empty() && queued_.empty() && answers_.empty() && settled_.empty();
+  }
   // Messages since the last call.
   std::vector<Send> take_sends();
   // Everything else goes to `out`.

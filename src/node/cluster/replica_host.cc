@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/beat.h"
 #include "base/coverage.h"
 #include "node/shard/recovered_shard.h"
 
@@ -406,7 +407,8 @@ bool ReplicaHost::run(const Phase& phase, Instant now) {
   std::vector<ShardId> ended;
   for (const auto& [shard, replica] : replicas_) {
     // One that has no configuration yet was only about to begin.
-    if (replica->is_removed() || (phase.leaving && replica->core().membership().progress.empty())) {
+    if ((!replica->rests(now) && replica->is_removed()) ||
+        (phase.leaving && replica->core().membership().progress.empty())) {
       ended.push_back(shard);
     }
   }
@@ -416,7 +418,7 @@ bool ReplicaHost::run(const Phase& phase, Instant now) {
   if (now.slow < next_placement_ || (replicas_.empty() && !phase.draining)) {
     return false;
   }
-  next_placement_ = now.slow + kPlacementEvery;
+  next_placement_ = base::beat_within(now.slow, kPlacementEvery);
   return true;
 }
 
@@ -476,7 +478,7 @@ TimePoint ReplicaHost::next_deadline(const Phase& phase, Instant now) const {
   }
   TimePoint next = replicas_.empty() && !phase.draining ? base::kNever : next_placement_;
   for (const auto& [shard, replica] : replicas_) {
-    next = std::min(next, replica->is_removed() ? now.slow : replica->next_deadline(now));
+    next = std::min(next, replica->next_deadline(now));
   }
   return next;
 }

@@ -134,6 +134,7 @@ class LocalLimits {
   // At its end: limits that have nothing to do are left alone until they are asked for.
   void end_turn(Instant now, Actions& out);
   [[nodiscard]] TimePoint next_deadline() const;
+  [[nodiscard]] bool any_awake() const { return !awake_.empty(); }
   // The node has another key seed.
   void follow_seed();
   // Whether reports may claim a node's own part, from the next renewal on.

@@ -11,6 +11,8 @@
 namespace brigade::node {
 namespace {
 
+constexpr Duration kInUseFor = base::seconds(10);
+
 constexpr double kDefaultFloor = 1;  // tokens per second
 // What a request is told whose wait was ended.
 constexpr Duration kWaiterRetry = base::milliseconds(100);
@@ -139,6 +141,7 @@ Flow ServerCeilings::enter(OpenRequest& open, Decision& out, Instant now) {
     if (served == nullptr) {
       continue;
     }
+    in_use_until_ = now.slow + kInUseFor;
     const bucket::LimitSpec& spec = served->config.spec;
     const Duration wait =
         served->ceiling->rule.wait_for(visit_of(spec, request, node_.config.rules.bug), now.slow);
@@ -280,6 +283,9 @@ void ServerCeilings::sampled(std::string_view service, const WatchSample& sample
     if (proxies != nullptr) {
       const ProxyUsage usage = proxies->usage_over(std::min<Duration>(span, base::seconds(1)));
       ceiling.rule.count(usage.admitted.as_double(), usage.refused.as_double());
+      if (usage.admitted + usage.refused > Tokens{}) {
+        in_use_until_ = now.slow + kInUseFor;
+      }
     }
     if (served.config.spec.adapt.watch == service) {
       ceiling.problem = sample.problem;

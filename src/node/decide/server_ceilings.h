@@ -34,6 +34,8 @@ class ServerCeilings {
   // Call when the node has learned of these limits, or has deleted some.
   void follow(std::span<const ConfigRecord> changed, Instant now);
   [[nodiscard]] bool empty() const { return names_.empty(); }
+  // Whether requests have lately met a ceiling here, or at this node's proxies.
+  [[nodiscard]] bool are_in_use(Instant now) const { return now.slow < in_use_until_; }
 
   // Any of the limits may have a ceiling, or none.
   Flow enter(OpenRequest& open, Decision& out, Instant now);
@@ -69,6 +71,7 @@ class ServerCeilings {
   std::set<std::tuple<std::string_view, RequestRoute, Ticket>> waiters_;
   std::vector<Ticket> displaced_;
   TimePoint machine_sampled_at_ = node_.started;
+  TimePoint in_use_until_ = TimePoint::min();
 };
 
 }  // namespace brigade::node

@@ -377,6 +377,9 @@ base::TimePoint Replica::next_deadline(Instant now) const {
   if (rests_until_ && !halted_) {
     return *rests_until_;
   }
+  if (is_removed()) {
+    return now.slow;  // its host ends it
+  }
   if (halted_) {
     return base::kNever;
   }

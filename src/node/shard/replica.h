@@ -4,6 +4,7 @@
 // Threads: single-threaded (owner: node).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -102,8 +103,11 @@ class Replica {
   // Timers, the allocator's turn, then everything that consensus wants done.
   void settle(Instant now, Actions& out);
   [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
-  // It has had no input since settle(), and no deadline has come.
-  [[nodiscard]] bool rests(Instant now) const { return rests_until_ && now.slow < *rests_until_; }
+  // It has had no input since settle(), and nothing is due. Work that nobody waits for needs no
+  // deadline: every heartbeat ends the rest of its leader and followers.
+  [[nodiscard]] bool rests(Instant now) const {
+    return rests_until_ && now.slow < std::min(*rests_until_, state_due_);
+  }
 
   // ---- state ----
   // Leads and has applied its term's first entry.
@@ -151,7 +155,7 @@ class Replica {
     Handover command;
   };
 
-  // Every input calls this.
+  // Every input that may leave work calls this.
   void stir() { rests_until_.reset(); }
   void apply(const std::vector<raft::Entry>& entries, Instant now, Actions& out);
   void apply_one(const raft::Entry& entry, Instant now);

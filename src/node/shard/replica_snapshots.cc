@@ -21,10 +21,12 @@ constexpr std::uint64_t kSendingMost = std::uint64_t{64} << 20U;
 // ---- what arrives ----
 
 void Replica::received(const raft::Message& message, Instant now) {
-  stir();
   // Snapshots come in parts.
   if (!halted_ && !std::holds_alternative<raft::InstallSnapshot>(message.body)) {
     core_.step(message, now.slow);
+  }
+  if (!std::holds_alternative<raft::HeartbeatReply>(message.body) || core_.pending()) {
+    stir();
   }
 }
 

@@ -521,7 +521,14 @@ void World::arrive(Demand& demand) {
       totals_.in_advance += cost;
     }
   }
-  settle(machine);
+  follow_request(machine, decision.has_value());
+}
+
+// As in the real node, a decision that leaves no work starts no turn.
+void World::follow_request(Machine& machine, bool is_decided) {
+  const bool is_calm =
+      is_decided && machine.node && machine.node->turn_due(clock(machine)) > clock(machine).slow;
+  is_calm ? wake(machine) : settle(machine);
 }
 
 void World::answered(Machine& machine, const node::Answer& answer) {
@@ -590,6 +597,13 @@ void World::admitted(Machine& machine, const std::string& limit, Tokens cost) {
   totals_.limits[limit].admitted += cost;
   totals_.hash = mix(totals_.hash, machine.id.value() ^
                                        static_cast<std::uint64_t>(now_.time_since_epoch().count()));
+}
+
+void World::ask_node(std::size_t number, const std::function<bool(node::Node&, Instant)>& request) {
+  Machine& machine = *machines_[number];
+  if (machine.node && now_ >= machine.paused_until) {
+    follow_request(machine, request(*machine.node.operator->(), clock(machine)));
+  }
 }
 
 void World::declare(bucket::LimitSpec spec) {

@@ -186,6 +186,8 @@ class World {
   // Gives the machine's node an input, unless the machine is down or paused.
   // Returns whether it did.
   bool at_node(std::size_t machine, const std::function<void(node::Node&, Instant)>& input);
+  // The same for a request, which returns whether it was decided at once.
+  void ask_node(std::size_t machine, const std::function<bool(node::Node&, Instant)>& request);
   // The load of the server beside this node. Call it four times a second, as a process samples it.
   void sample_server(std::size_t machine, const adapt::ServiceLoad& load);
   // For clients that are not the world's own: their timers, their tickets, and what nodes answer.
@@ -269,6 +271,7 @@ class World {
   void insist_on_removal(const std::string& name, int tries);
   void insist_on(const node::AdminRequest& request, int tries);
   void settle(Machine& machine);
+  void follow_request(Machine& machine, bool is_decided);
   void wake(Machine& machine);
   void add_to_hash(const node::Actions& actions);
   void perform(Machine& machine, node::Actions& actions, Instant now);

@@ -236,11 +236,13 @@ void Clients::send(Call call) {
   call.overlaps_restore = call.overlaps_restore || stage_.conditions.restoring;
   weigh_waiters(call);
   const node::Ticket ticket = stage_.world.new_ticket();
-  stage_.world.at_node(*machine, [&](node::Node& node, Instant now) {
+  stage_.world.ask_node(*machine, [&](node::Node& node, Instant now) {
     const std::optional<node::Decision> decision = send_to(node, call, ticket, now);
     if (decision) {
+      const bool is_request = !call.step.has("pause");
       stage_.world.add_to_hash(*decision);
-      return decided(call, ticket, *decision);
+      decided(call, ticket, *decision);
+      return is_request;
     }
     if (call.step.has("timeout") && call.tries == 1) {
       stage_.after(call.step.seconds("timeout"), [this, ticket, stays = call.step.has("stays")] {
@@ -250,6 +252,7 @@ void Clients::send(Call call) {
     judge_delay(call);
     call.at_once = false;
     calls_.emplace(ticket, std::move(call));
+    return false;
   });
 }
 
