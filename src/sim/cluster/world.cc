@@ -166,11 +166,14 @@ void World::restart(std::size_t number) {
   }
 }
 
-void World::settle(Machine& machine) {
+void World::settle(Machine& machine, bool after_decision) {
   if (!machine.node || now_ < machine.paused_until) {
     return;
   }
   const Instant now = clock(machine);
+  if (after_decision && machine.node->turn_due(now) > now.slow) {
+    return wake(machine);
+  }
   node::Actions actions = std::move(actions_);
   actions.clear();
   machine.node->settle(now, actions);
@@ -423,9 +426,7 @@ void World::sample_server(std::size_t number, const adapt::ServiceLoad& load) {
     return;
   }
   machine.server_loads.push_back(load);
-  if (std::as_const(machine).node->has_ceilings()) {
-    at_node(number, [&](node::Node& node, Instant now) { node.sampled(load, now); });
-  }
+  at_node(number, [&](node::Node& node, Instant now) { node.sampled(load, now); });
 }
 
 // ---- clients ----
@@ -453,13 +454,12 @@ Tokens World::counted_for(const Machine& machine, const node::AcquireRequest& re
   return std::max(request.cost, machine.node->price(request));
 }
 
-bool World::at_node(std::size_t number, const std::function<void(node::Node&, Instant)>& input) {
+bool World::ask_node(std::size_t number, const std::function<bool(node::Node&, Instant)>& request) {
   Machine& machine = *machines_[number];
   if (!machine.node || now_ < machine.paused_until) {
     return false;
   }
-  input(*machine.node.operator->(), clock(machine));
-  settle(machine);
+  settle(machine, request(*machine.node.operator->(), clock(machine)));
   return true;
 }
 
@@ -521,14 +521,7 @@ void World::arrive(Demand& demand) {
       totals_.in_advance += cost;
     }
   }
-  follow_request(machine, decision.has_value());
-}
-
-// As in the real node, a decision that leaves no work starts no turn.
-void World::follow_request(Machine& machine, bool is_decided) {
-  const bool is_calm =
-      is_decided && machine.node && machine.node->turn_due(clock(machine)) > clock(machine).slow;
-  is_calm ? wake(machine) : settle(machine);
+  settle(machine, decision.has_value());
 }
 
 void World::answered(Machine& machine, const node::Answer& answer) {
@@ -597,13 +590,6 @@ void World::admitted(Machine& machine, const std::string& limit, Tokens cost) {
   totals_.limits[limit].admitted += cost;
   totals_.hash = mix(totals_.hash, machine.id.value() ^
                                        static_cast<std::uint64_t>(now_.time_since_epoch().count()));
-}
-
-void World::ask_node(std::size_t number, const std::function<bool(node::Node&, Instant)>& request) {
-  Machine& machine = *machines_[number];
-  if (machine.node && now_ >= machine.paused_until) {
-    follow_request(machine, request(*machine.node.operator->(), clock(machine)));
-  }
 }
 
 void World::declare(bucket::LimitSpec spec) {

@@ -185,9 +185,14 @@ class World {
 
   // Gives the machine's node an input, unless the machine is down or paused.
   // Returns whether it did.
-  bool at_node(std::size_t machine, const std::function<void(node::Node&, Instant)>& input);
+  bool at_node(std::size_t machine, const std::function<void(node::Node&, Instant)>& input) {
+    return ask_node(machine, [&](node::Node& node, Instant now) {
+      input(node, now);
+      return false;
+    });
+  }
   // The same for a request, which returns whether it was decided at once.
-  void ask_node(std::size_t machine, const std::function<bool(node::Node&, Instant)>& request);
+  bool ask_node(std::size_t machine, const std::function<bool(node::Node&, Instant)>& request);
   // The load of the server beside this node. Call it four times a second, as a process samples it.
   void sample_server(std::size_t machine, const adapt::ServiceLoad& load);
   // For clients that are not the world's own: their timers, their tickets, and what nodes answer.
@@ -270,8 +275,8 @@ class World {
   void end(Machine& machine, const char* outcome);
   void insist_on_removal(const std::string& name, int tries);
   void insist_on(const node::AdminRequest& request, int tries);
-  void settle(Machine& machine);
-  void follow_request(Machine& machine, bool is_decided);
+  // As in the real node, a decision that leaves no work starts no turn.
+  void settle(Machine& machine, bool after_decision = false);
   void wake(Machine& machine);
   void add_to_hash(const node::Actions& actions);
   void perform(Machine& machine, node::Actions& actions, Instant now);
