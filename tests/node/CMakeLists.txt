@@ -71,6 +71,7 @@ brigade_test(node
     shard/state_check_test.cc
     shard/upgrade_test.cc
     shard/voter_placement_test.cc
+    quiet_node_test.cc
     single_node_test.cc
     store/change_plan_test.cc
     store/deleted_limits_test.cc

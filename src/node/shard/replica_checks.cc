@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/beat.h"
 #include "base/coverage.h"
 #include "node/shard/converted_entry.h"
 #include "node/shard/replica.h"
@@ -54,7 +55,7 @@ void Replica::check_state(Instant now) {
     return;
   }
   const bool off = config_.check_every <= base::Duration::zero();
-  next_check_ = off ? base::kNever : now.slow + config_.check_every;
+  next_check_ = off ? base::kNever : base::beat_within(now.slow, config_.check_every);
   const bool due = changed_ || check_.next() != RecordPosition() || check_.undecided();
   if (!off && due && store_.meta().version == config_.version) {
     changed_ = false;
