@@ -200,6 +200,18 @@ TEST_CASE("the successor of a killed guest that had nearly all tokens refuses no
   CHECK(fleet.verdicts[node::Verdict::kAdmitted] > 60);
 }
 
+TEST_CASE("a guest that does not hear the leader goes on borrowing from those that do") {
+  Fleet fleet(with_guests(2));
+  fleet.serve(2, 200, {kHosts, kHosts + 1}, {"site"});
+  const auto leader = fleet.world.leader(node::ShardMap::home_of("site", WorldConfig().shards));
+  fleet.world.cut(kHosts, leader, base::seconds(60));
+  fleet.serve(10, 200, {kHosts, kHosts + 1}, {"site"});
+  fleet.verdicts.clear();
+  fleet.serve(5, 10, {kHosts}, {"site"});
+  fleet.pass(1);
+  CHECK(fleet.verdicts[node::Verdict::kAdmitted] >= 50);
+}
+
 // The mixed world allows for the old terms until the guest is back.
 TEST_CASE("a guest that misses a change admits nothing by the old terms after its session") {
   Fleet fleet(with_guests(1));

@@ -116,16 +116,17 @@ std::optional<Verdict> LocalLimits::refusal(const ServedLimit* served,
   return std::nullopt;
 }
 
-bool LocalLimits::is_alone(const AcquireRequest& request, const Decision& lack, Instant now) const {
+bool LocalLimits::is_alone(const SharedLimit& limit, const AcquireRequest& request,
+                           const Decision& lack, Instant now) const {
   return lack.verdict == Verdict::kNoRights && request.wait == Duration::zero() &&
-         is_leaderless(home_of(request.limit)) && peers_.candidates(now.slow).empty();
+         is_leaderless(home_of(request.limit)) && !limit.has_lender(peers_, now);
 }
 
 bool LocalLimits::acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket,
                           Instant now, Decision& out) {
   SharedLimit& limit = *served.shared;
   if (limit.acquire(request, now, out) == SharedLimit::Status::kShort &&
-      !is_alone(request, out, now) && limit.park(request, ticket, peers_, now, out)) {
+      !is_alone(limit, request, out, now) && limit.park(request, ticket, peers_, now, out)) {
     parked_[ticket] = {.ledger = limit.ledger(),
                        .cost = request.cost,
                        .reserve = request.reserve && !request.peek};

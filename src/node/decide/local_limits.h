@@ -101,8 +101,8 @@ class LocalLimits {
 
   [[nodiscard]] bool is_leaderless(ShardId shard) const { return sessions_.is_leaderless(shard); }
   // No leader and no peer is left to give a spread limit the tokens that it lacks (protocol O4).
-  [[nodiscard]] bool is_alone(const AcquireRequest& request, const Decision& lack,
-                              Instant now) const;
+  [[nodiscard]] bool is_alone(const SharedLimit& limit, const AcquireRequest& request,
+                              const Decision& lack, Instant now) const;
   // Serves the limit as this record has it.
   void serve(const ConfigRecord& config, Instant now);
   // The bucket of this ledger here; null: there is none.

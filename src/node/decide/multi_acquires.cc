@@ -307,7 +307,7 @@ std::optional<Decision> MultiAcquires::wait_or_refuse(OpenRequest& open, Request
     const bool hopeful = limit->hopeful(request, limits_.peers(), now) ||
                          (waits && limit->least_wait(request, now) <= patience - now.slow);
     if (now.slow < until && hopeful && !limit->holds_back(request, now) &&
-        !limits_.is_alone(request, decision, now)) {
+        !limits_.is_alone(*limit, request, decision, now)) {
       // A wish outlasts its request, and other nodes lack what is borrowed for it.
       limit->wish(request, std::min(until, now.slow + loan_wait), round_);
       return std::nullopt;

@@ -61,6 +61,10 @@ class SharedLimit {
     return gate_.is_closed(now.slow) && is_behind_queue(request) && !fits_own_part(request, now);
   }
   [[nodiscard]] bool may_borrow() const { return config_.spec.lend.enabled && !no_borrow_; }
+  // A peer lends only during its session (L5), so its word of a share holds no longer than that.
+  [[nodiscard]] bool has_lender(const PeerTable& peers, Instant now) const {
+    return may_borrow() && borrower_.knows_lender(peers, rules_.tau, now.slow);
+  }
   // True while peers may lend what is short.
   [[nodiscard]] bool hopeful(const AcquireRequest& request, const PeerTable& peers,
                              Instant now) const;

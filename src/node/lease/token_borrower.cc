@@ -85,6 +85,14 @@ bool TokenBorrower::knows_fuller(Tokens level, Tokens size) const {
          });
 }
 
+bool TokenBorrower::knows_lender(const PeerTable& peers, base::Duration lately,
+                                 TimePoint now) const {
+  return std::ranges::any_of(known_, [&](const auto& one) {
+    const auto& [state, at] = one.second;
+    return state.most > Tokens{} && now < at + lately && peers.candidate(one.first, now);
+  });
+}
+
 // ---- asking ----
 
 std::vector<bucket::Candidate> TokenBorrower::candidates(const PeerTable& peers,

@@ -98,6 +98,9 @@ class TokenBorrower {
   [[nodiscard]] Tokens below_reserves(bucket::Permille reserve, Tokens least) const;
   // Whether a peer's bucket was last heard to be fuller than one of this level and size.
   [[nodiscard]] bool knows_fuller(Tokens level, Tokens size) const;
+  // Whether a peer that can be asked was heard to have a share within `lately`.
+  [[nodiscard]] bool knows_lender(const PeerTable& peers, base::Duration lately,
+                                  TimePoint now) const;
   // Whether the last rounds brought nothing: who waits for loans only is refused. Said once.
   [[nodiscard]] bool take_gave_up() { return std::exchange(gave_up_, false); }
   // What is kept from the class that those rounds were for.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <set>
@@ -342,6 +343,43 @@ void add_joint_limit(Story& story, Dice dice, Features& used) {
   story.insert(story.begin() + 1, Step{.verb = "apply", .fields = std::move(limit)});
 }
 
+namespace {
+
+// The guests are asked again for what the story has asked, for two to five seconds each.
+void ask_guests_again(Story& story, Dice& dice, std::int64_t from_ms) {
+  Story asks;
+  std::ranges::copy_if(story, std::back_inserter(asks),
+                       [](const Step& step) { return step.verb == "ask"; });
+  const Fields cluster = story.front().fields;
+  for (int count = 0; count < 6 && !asks.empty(); ++count) {
+    const Fields& earlier = dice.any(asks).fields;
+    Step ask{.at_ms = from_ms + dice.between(0, 2000), .verb = "ask"};
+    for (const char* name : {"limit", "key", "cost"}) {
+      if (earlier.has(name)) {
+        ask.fields.set(name, earlier.text(name));
+      }
+    }
+    ask.fields.set("node", cluster.number("nodes") + count % cluster.number("guests"));
+    ask.fields.set("times", dice.between(10, 25));
+    ask.fields.set("every", 200);
+    story.insert(std::ranges::upper_bound(story, ask.at_ms, {}, &Step::at_ms), ask);
+  }
+}
+
+// The guests outlive all hosts. That ends the story, because the model knows little during it.
+void lose_hosts(Story& story, Dice& dice) {
+  const std::int64_t at_ms = story.back().at_ms + dice.between(0, 3000);
+  const std::int64_t lasts = dice.pick({7000, 12'000});
+  Step loss{.at_ms = at_ms, .verb = "outage"};
+  loss.fields.set("for", lasts);
+  story.push_back(loss);
+  for (const std::int64_t after : {std::int64_t{0}, std::int64_t{6000}, lasts + 3000}) {
+    ask_guests_again(story, dice, at_ms + after);
+  }
+}
+
+}  // namespace
+
 void add_guests(Story& story, Dice dice, bool calm, Features& used) {
   if (story.front().fields.has("version") ||
       !(dice.allowed.contains("guests") || dice.chance(25))) {
@@ -362,6 +400,9 @@ void add_guests(Story& story, Dice dice, bool calm, Features& used) {
     fault.fields.set("guest", dice.between(0, guests - 1));
     fault.fields.set("for", dice.pick({50, 700, 2000, 5000}));
     story.insert(std::ranges::upper_bound(story, fault.at_ms, {}, &Step::at_ms), fault);
+  }
+  if (!calm && dice.chance(50)) {
+    lose_hosts(story, dice);
   }
 }
 

@@ -257,22 +257,22 @@ void Clients::send(Call call) {
 }
 
 void Clients::judge_delay(const Call& call) {
-  const auto found = stage_.isolations.find({call.machine, call.life});
+  Isolation& alone = stage_.isolations[{call.machine, call.life}];
+  const bool is_cut = stage_.world.machine(call.machine).cut;
+  const double since = std::min(stage_.host_ran_at, is_cut ? alone.cut_at : model::kEndless);
   const auto borrows = [&](const Part& part) {
     const auto limit = stage_.limits.find(part.bucket.limit);
     return limit != stage_.limits.end() && is_spread(limit->second);
   };
-  if (!stage_.world.machine(call.machine).cut || found == stage_.isolations.end() ||
-      call.sent < found->second.began + kLeaderlessAfter || call.step.has("wait") ||
+  if (call.sent < since + kLeaderlessAfter || call.step.has("wait") ||
       !std::ranges::all_of(call.parts, borrows)) {
     return;
   }
-  Isolation& alone = found->second;
   if (call.sent > std::exchange(alone.last_held, call.sent) + kHeldInARow) {
     alone.first_held = call.sent;
   }
   if (call.sent > alone.first_held + kPeersTriedFor) {
-    stage_.fail("a node is cut off", "it goes on holding requests for loans that cannot come");
+    stage_.fail("a node reaches no host", "it goes on holding requests for loans that cannot come");
   }
 }
 

@@ -65,9 +65,11 @@ bool Mishaps::perform(const Step& step) {
   const double lasts = step.fields.seconds("for", 1000);
   const Duration time = base::milliseconds(step.fields.number("for", 1000));
   if (step.verb == "crash") {
-    stage_.lose_process(lasts);
-    world.crash(machine);
-    stage_.after(lasts, [&world, machine] { world.restart(machine); });
+    crash(machine, lasts);
+  } else if (step.verb == "outage") {
+    for (const std::size_t host : stage_.hosts()) {
+      crash(host, lasts);
+    }
   } else if (step.verb == "stop") {
     stop(machine, lasts, base::milliseconds(step.fields.number("lingers")));
   } else if (step.verb == "stop_all") {
@@ -81,7 +83,7 @@ bool Mishaps::perform(const Step& step) {
             : std::nullopt;
     stage_.lose_process(lasts);
     if (!world.machine(machine).cut) {
-      stage_.isolations[{machine, stage_.life_of(machine)}] = {.began = stage_.conditions.now};
+      stage_.isolations[{machine, stage_.life_of(machine)}] = {.cut_at = stage_.conditions.now};
     }
     step.fields.has("region") ? world.cut_region(machine, time) : world.cut(machine, from, time);
   } else if (step.verb == "pause") {
@@ -107,6 +109,12 @@ bool Mishaps::perform(const Step& step) {
   }
   slowing_faults_ += std::ranges::count(kSlowingFaults, step.verb);
   return true;
+}
+
+void Mishaps::crash(std::size_t machine, double lasts) {
+  stage_.lose_process(lasts);
+  stage_.world.crash(machine);
+  stage_.after(lasts, [this, machine] { stage_.world.restart(machine); });
 }
 
 void Mishaps::stop(std::size_t machine, double lasts, Duration lingers) {

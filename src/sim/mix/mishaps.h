@@ -24,6 +24,7 @@ class Mishaps {
 
  private:
   [[nodiscard]] std::size_t victim(const Fields& step) const;
+  void crash(std::size_t machine, double lasts);
   void stop(std::size_t machine, double lasts, Duration lingers = {});
   void restart_after(std::size_t machine, double seconds);
   void begin_weather(const Fields& step);

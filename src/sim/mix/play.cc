@@ -115,6 +115,10 @@ class Play {
     if (ticks_ % kTicksPerSample == 0) {
       servers_.sample();
     }
+    if (std::ranges::any_of(stage_.hosts(),
+                            [&](std::size_t one) { return stage_.life_of(one) != 0; })) {
+      stage_.host_ran_at = stage_.conditions.now;
+    }
     mishaps_.watch_leaders();
     clients_.look_after_calls();
     console_.look_after_calls();

@@ -146,6 +146,16 @@ std::optional<std::size_t> Stage::running(std::int64_t wanted) const {
   return std::nullopt;
 }
 
+std::vector<std::size_t> Stage::hosts() const {
+  std::vector<std::size_t> all;
+  for (std::size_t machine = 0; machine < world.machines(); ++machine) {
+    if (!world.ended(machine) && !world.machine(machine).guest) {
+      all.push_back(machine);
+    }
+  }
+  return all;
+}
+
 std::uint64_t Stage::life_of(std::size_t machine) const {
   return world.machine(machine).node ? world.machine(machine).life : 0;
 }

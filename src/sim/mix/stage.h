@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "sim/cluster/checkers/known_limits.h"
 #include "sim/cluster/world.h"
@@ -44,9 +45,9 @@ struct Outcome {
   std::uint64_t exact = 0;         // those for which the model allowed less than a token of doubt
 };
 
-// Of a process that is cut off from all others.
+// Of a process that is cut off from all others, or has only guests left.
 struct Isolation {
-  double began = 0;
+  double cut_at = model::kEndless;
   // The first and the last of the latest requests that it has held, one soon after the other.
   double first_held = 0;
   double last_held = 0;
@@ -74,6 +75,8 @@ class Stage {
   void after(double seconds, std::function<void()> act);
   // The first machine from `wanted` on whose process runs and takes requests.
   [[nodiscard]] std::optional<std::size_t> running(std::int64_t wanted) const;
+  // The members that are no guests, whether or not they run.
+  [[nodiscard]] std::vector<std::size_t> hosts() const;
   // Counts the starts of a machine's process; 0 while it is down.
   [[nodiscard]] std::uint64_t life_of(std::size_t machine) const;
   // A fault lasts for so long from now.
@@ -103,7 +106,8 @@ class Stage {
   std::set<std::string> forgotten_keys;
   double midnight_at = -model::kEndless;  // the latest that the wall clocks jumped to
   double crowd_at = -model::kEndless;
-  double wall_at_start;                                                   // Unix time
+  double host_ran_at = 0;  // the last time that a node other than a guest ran
+  double wall_at_start;    // Unix time
   std::map<std::pair<std::size_t, std::uint64_t>, Isolation> isolations;  // by machine and life
   std::map<std::size_t, double> clock_errors;
   // The largest of those errors, which nodes may have agreed on until the cluster is calm.

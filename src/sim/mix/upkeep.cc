@@ -20,19 +20,9 @@ void ignore(const node::AdminReply& /*reply*/) {}
 
 }  // namespace
 
-std::vector<std::size_t> Upkeep::members() const {
-  std::vector<std::size_t> all;
-  for (std::size_t machine = 0; machine < stage_.world.machines(); ++machine) {
-    if (!stage_.world.ended(machine) && !stage_.world.machine(machine).guest) {
-      all.push_back(machine);
-    }
-  }
-  return all;
-}
-
 bool Upkeep::perform(const Step& step, const Done& done) {
   World& world = stage_.world;
-  const std::vector<std::size_t> all = members();
+  const std::vector<std::size_t> all = stage_.hosts();
   const std::size_t machine =
       all[static_cast<std::size_t>(step.fields.number("node")) % all.size()];
   const bool is_old = stage_.conditions.old_version;

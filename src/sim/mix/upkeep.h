@@ -38,7 +38,6 @@ class Upkeep {
   [[nodiscard]] bool is_replaced(std::size_t machine) const;
   // Calls `done` when `holds`. The cluster counts as troubled until then.
   void await(const char* what, const std::function<bool()>& holds, const Done& done, int looks = 0);
-  [[nodiscard]] std::vector<std::size_t> members() const;
 
   Stage& stage_;
   Console& console_;
