@@ -76,6 +76,7 @@ struct Frame {
     queueNotice @50 :Queues.QueueNotice;
     relay @51 :Relay.RelayMessage;
     waitersMoved @52 :Queues.WaitersMoved;
+    lastMarksRequest @53 :Slots.LastMarksRequest;
   }
 }
 

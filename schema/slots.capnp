@@ -138,6 +138,12 @@ struct SlotsReport {
   }
 }
 
+struct LastMarksRequest {
+  shard @0 :UInt32;
+  ticket @1 :UInt64;
+  boot @2 :UInt64;
+}
+
 struct SlotsEnded {
   ids @0 :List(Common.Bits128);
 }

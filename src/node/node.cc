@@ -47,7 +47,9 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
       quotas_(context_, limits_),
       key_borrower_(config_.boot.low >> 4U, config_.rules.bug),
       reservations_(context_, limits_, key_borrower_),
-      slots_(context_, limits_, reservations_),
+      slots_(context_, limits_, reservations_,
+             {.has_version = std::bind_front(&AdminOperations::has_version, &admin_),
+              .is_last_process = [this] { return config_.guest || leaving(); }}),
       regions_(members_),
       advances_(context_, regions_, reservations_),
       decisions_(context_, {.limits = limits_,
@@ -387,8 +389,7 @@ void Node::to_leader(NodeId from, ShardId shard, const Message& message, Instant
     elsewhere(DecisionReply{.ticket = message.ticket});
   } else if constexpr (std::is_same_v<Message, SettlementRequest>) {
     elsewhere(SettlementReply{.ticket = message.ticket});
-  } else if constexpr (std::is_same_v<Message, SlotSettleRequest> ||
-                       std::is_same_v<Message, SlotRenewRequest>) {
+  } else if constexpr (AnyOf<Message, SlotSettleRequest, SlotRenewRequest, LastMarksRequest>) {
     elsewhere(SlotSettleReply{.ticket = message.ticket});
   } else if constexpr (std::is_same_v<Message, ProposeRequest>) {
     elsewhere(ProposeReply{.ticket = message.ticket});

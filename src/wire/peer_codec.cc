@@ -52,6 +52,7 @@ void fields(auto io, Is<node::PeerMessage> auto& message) {
   CASE(SlotsReport, message, node::SlotsReport);
   CASE(SlotRenewRequest, message, node::SlotRenewRequest);
   CASE(SlotRenewed, message, node::SlotRenewed);
+  CASE(LastMarksRequest, message, node::LastMarksRequest);
   CASE(SlotsEnded, message, node::SlotsEnded);
   CASE(ClockQuery, message, node::ClockQuery);
   CASE(ClockReply, message, node::ClockReply);

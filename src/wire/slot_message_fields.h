@@ -62,6 +62,12 @@ void fields(auto io, Is<node::SlotsReport> auto& message) {
   LIST(Slots, message.slots);
 }
 
+void fields(auto io, Is<node::LastMarksRequest> auto& message) {
+  FIELD(Shard, message.shard);
+  FIELD(Ticket, message.ticket);
+  FIELD(Boot, message.boot);
+}
+
 void fields(auto io, Is<node::SlotsEnded> auto& message) {
   LIST(Ids, message.ids);
 }

@@ -3,7 +3,11 @@
 #include <cstdint>
 #include <cstdlib>
 #include <map>
+#include <optional>
+#include <span>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include <doctest/doctest.h>
 
@@ -66,6 +70,83 @@ TEST_CASE("the slots of a forgotten guest stay taken for their hold, also under 
   fleet.ask(0, {"one"});
   fleet.pass(1);
   CHECK(fleet.verdicts[node::Verdict::kAdmitted] == 2);
+}
+
+// Ten slots that last for minutes, and clients that keep what they are told.
+struct Jobs {
+  static constexpr int kSlots = 10;
+
+  explicit Jobs(WorldConfig config) : fleet(std::move(config)) {
+    bucket::LimitSpec jobs = Fleet::limit("jobs", false);
+    jobs.in_flight = kSlots;
+    jobs.hold = base::seconds(300);
+    fleet.world.ask(0, node::PutLimits{.limits = {jobs}});
+    fleet.pass(2);
+    fleet.world.listen([this](const node::Actions& actions) {
+      for (const node::Answer& answer : actions.answers) {
+        if (answer.decision.admitted()) {
+          granted.push_back(answer.decision.reservation);
+        }
+      }
+      for (const node::SettleAnswer& answer : actions.settled) {
+        told = answer.reply.verdict;
+      }
+    });
+  }
+  std::vector<node::ReservationId> take(std::size_t machine, int count) {
+    for (int job = 0; job < count; ++job) {
+      fleet.world.at_node(machine, [&](node::Node& node, Instant now) {
+        REQUIRE(!node.acquire({.limit = "jobs", .cost = Tokens::whole(1)}, fleet.world.new_ticket(),
+                              now));
+      });
+    }
+    fleet.pass(0.2);
+    return std::exchange(granted, {});
+  }
+  void send(std::size_t machine, const node::SettleRequest& request) {
+    told.reset();
+    fleet.world.at_node(machine, [&](node::Node& node, Instant now) {
+      if (const auto reply = node.settle_reservation(request, fleet.world.new_ticket(), now)) {
+        told = reply->verdict;
+      }
+    });
+  }
+  void crash_leader() {
+    fleet.world.crash_leader(node::ShardMap::home_of("jobs", WorldConfig().shards));
+  }
+
+  Fleet fleet;
+  std::vector<node::ReservationId> granted;
+  std::optional<node::SettleVerdict> told;
+};
+
+TEST_CASE("a node without a next process leaves only its open slots behind") {
+  for (const bool is_guest : {true, false}) {
+    for (const int open : {0, 3}) {
+      for (const bool crashes_first : {false, true}) {
+        CAPTURE(is_guest);
+        CAPTURE(open);
+        CAPTURE(crashes_first);
+        Jobs jobs({.machines = kHosts + 1, .founders = kHosts, .guests = is_guest ? 1U : 0U});
+        const auto ids = jobs.take(kHosts, 8);
+        REQUIRE(ids.size() == 8);
+        for (const node::ReservationId& id : std::span(ids).subspan(open)) {
+          jobs.send(kHosts, {.id = id});
+        }
+        if (crashes_first) {
+          jobs.crash_leader();
+        }
+        is_guest ? jobs.fleet.world.stop(kHosts) : jobs.fleet.world.leave(kHosts);
+        for (int looks = 0; looks < 3000 && !jobs.fleet.world.stopped(kHosts); ++looks) {
+          jobs.fleet.pass(0.01);
+        }
+        REQUIRE(jobs.fleet.world.stopped(kHosts));
+        jobs.crash_leader();
+        jobs.fleet.pass(6);
+        CHECK(std::ssize(jobs.take(0, Jobs::kSlots)) == Jobs::kSlots - open);
+      }
+    }
+  }
 }
 
 TEST_CASE("guests take the time of the voters, and do not move it, or are caught") {

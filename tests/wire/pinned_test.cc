@@ -72,7 +72,7 @@ constexpr std::array<std::uint64_t, 21> kRecords{
     1877423111089154496U,   // CounterPage
     3824944704303289556U,   // Notice
 };
-constexpr std::array<std::uint64_t, 50> kMessages{
+constexpr std::array<std::uint64_t, 51> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
     14639821776631407099U,  // RenewRequest
@@ -123,6 +123,7 @@ constexpr std::array<std::uint64_t, 50> kMessages{
     3922117433101142229U,   // QueueNews
     8966935907759736058U,   // QueueNotice
     7030715291724183531U,   // WaitersMoved
+    13760679378265321239U,  // LastMarksRequest
 };
 constexpr std::array<std::uint64_t, 8> kRaftBodies{
     18309054168314841736U,  // VoteRequest

@@ -46,8 +46,12 @@ KeyHash name_of_slot(const KeyHash& key, std::uint64_t user, std::string_view na
 }  // namespace
 
 SlotClient::SlotClient(const NodeContext& node, LocalLimits& limits,
-                       ReservationClient& reservations)
-    : node_(node), limits_(limits), reservations_(reservations), held_(node.config, node.started) {}
+                       ReservationClient& reservations, Facts facts)
+    : node_(node),
+      limits_(limits),
+      reservations_(reservations),
+      facts_(std::move(facts)),
+      held_(node.config, node.started) {}
 
 // ---- acquires ----
 
@@ -69,6 +73,7 @@ void SlotClient::prepare(PendingDecision& pending, const bucket::LimitSpec& spec
     return;
   }
   ask.reserve = true;
+  marked_.insert(ask.shard);
   pending.slot = {.node = node_.config.id.value(),
                   .boot = node_.config.boot.low,
                   .sequence = ReservationId::kSlot | ask.shard.value(),
@@ -162,13 +167,11 @@ std::optional<SettleReply> SlotClient::settle(const SettleRequest& request, Tick
   if (request.actual && *request.actual < Tokens{}) {
     return SettleReply{.verdict = SettleVerdict::kBadRequest};
   }
-  Settlement settlement{.request = {.all_used = !request.actual,
+  Settlement settlement{.act = request.renews ? Act::kRenew : Act::kSettle,
+                        .request = {.all_used = !request.actual,
                                     .actual = request.actual.value_or(Tokens{}),
                                     .outcome = request.outcome},
-                        .client = ticket,
-                        .begun = now.slow,
-                        .pause = kSlotFirstPause,
-                        .renews = request.renews};
+                        .client = ticket};
   if (const auto verdict = address(request, settlement.request)) {
     // An admission that took no slot has none to lose.
     return SettleReply{.verdict = *verdict,
@@ -178,16 +181,36 @@ std::optional<SettleReply> SlotClient::settle(const SettleRequest& request, Tick
     return SettleReply{.verdict = SettleVerdict::kNoWay};
   }
   settlement.held = request.renews ? std::nullopt : held_.erase(settlement.request.id);
-  settlement.request.ticket = node_.outbox.new_ticket();
+  if (settlement.held) {
+    marked_.insert(settlement.request.shard);
+  }
   // Nobody would confirm it, and waiting would hold up the client's other requests.
   const auto holder = node_.members.peers().find(NodeId(request.id.node));
   const bool is_orphan =
       request.renews && holder != node_.members.peers().end() && !holder->second.live;
   settlement.client = is_orphan ? 0 : ticket;
+  begin(std::move(settlement), now);
+  return is_orphan ? std::optional(SettleReply{.verdict = SettleVerdict::kNoWay}) : std::nullopt;
+}
+
+void SlotClient::begin(Settlement settlement, Instant now) {
+  const Ticket ticket = settlement.request.ticket = node_.outbox.new_ticket();
+  settlement.begun = now.slow;
+  settlement.pause = kSlotFirstPause;
   node_.outbox.backpressure().enter(now.slow);
   counts_.add(settlement.request.shard);
-  ask(settlements_.emplace(settlement.request.ticket, settlement).first->second, now);
-  return is_orphan ? std::optional(SettleReply{.verdict = SettleVerdict::kNoWay}) : std::nullopt;
+  ask(settlements_.emplace(ticket, std::move(settlement)).first->second, now);
+}
+
+// Protocol S13. Each shard first hears of the slots that have ended.
+void SlotClient::trim_marks(Instant now) {
+  for (const ShardId shard : std::exchange(marked_, {})) {
+    if (counts_.of(shard) + reservations_.settling(shard) > 0) {
+      marked_.insert(shard);
+    } else if (!limits_.is_leaderless(shard) && facts_.has_version(kLastHoldersVersion)) {
+      begin({.act = Act::kTrimMarks, .request = {.shard = shard}}, now);
+    }
+  }
 }
 
 void SlotClient::ask(Settlement& settlement, Instant now) {
@@ -196,7 +219,11 @@ void SlotClient::ask(Settlement& settlement, Instant now) {
            now.slow + kSlotSettleAgain + settlement.pause - kSlotFirstPause);
   settlement.pause = std::min(2 * settlement.pause, longest);
   const SlotSettleRequest& request = settlement.request;
-  if (settlement.renews) {
+  if (settlement.act == Act::kTrimMarks) {
+    node_.outbox.send_to_leader(
+        request.shard,
+        LastMarksRequest{.shard = request.shard, .ticket = request.ticket, .boot = held_.boot()});
+  } else if (settlement.act == Act::kRenew) {
     node_.outbox.send_to_leader(
         request.shard,
         SlotRenewRequest{.shard = request.shard, .ticket = request.ticket, .id = request.id});
@@ -288,12 +315,15 @@ void SlotClient::run(Instant now) {
       node_.outbox.answer(SettleAnswer{.ticket = std::exchange(settlement.client, 0),
                                        .reply = {.verdict = SettleVerdict::kNoWay}});
     }
-    if (lasted < (settlement.renews ? kSlotClientPatience : kSlotSettlementLasts)) {
+    if (lasted < (settlement.act == Act::kSettle ? kSlotSettlementLasts : kSlotClientPatience)) {
       ask(settlement, now);
     } else {
       counts_.remove(settlement.request.shard);
       settlements_.erase(*ticket);
     }
+  }
+  if (limits_.draining() && facts_.is_last_process()) {
+    trim_marks(now);
   }
 }
 

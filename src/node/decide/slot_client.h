@@ -5,8 +5,11 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "base/schedule.h"
 #include "node/decide/held_slots.h"
@@ -17,8 +20,13 @@ namespace brigade::node {
 
 class SlotClient {
  public:
+  struct Facts {
+    std::function<bool(ClusterVersion)> has_version;
+    std::function<bool()> is_last_process;  // no later one continues its list (protocol S10)
+  };
   // All must outlive this.
-  SlotClient(const NodeContext& node, LocalLimits& limits, ReservationClient& reservations);
+  SlotClient(const NodeContext& node, LocalLimits& limits, ReservationClient& reservations,
+             Facts facts);
 
   // ---- acquires ----
 
@@ -53,24 +61,29 @@ class SlotClient {
   [[nodiscard]] bool idle() const { return settlements_.empty(); }
 
  private:
+  enum class Act : std::uint8_t { kSettle, kRenew, kTrimMarks };
   struct Settlement {
-    SlotSettleRequest request;
+    Act act = Act::kSettle;
+    SlotSettleRequest request;                  // other acts use only its shard, ticket and id
     Ticket client = 0;                          // 0: it waits no longer
     std::optional<SlotsReport::One> held = {};  // by this process, until now
     TimePoint begun;
-    Duration pause{0};    // until it is asked again
-    bool renews = false;  // only the shard, ticket and id of `request` count
+    Duration pause{0};  // until it is asked again
   };
 
   // Fills in the shard and the id. Returns the answer if there is nobody to ask.
   std::optional<SettleVerdict> address(const SettleRequest& request, SlotSettleRequest& out);
+  void begin(Settlement settlement, Instant now);
+  void trim_marks(Instant now);
   void ask(Settlement& settlement, Instant now);
   void finish(const Settlement& settlement, const SlotSettleReply& reply, Instant now);
 
   NodeContext node_;
   LocalLimits& limits_;
   ReservationClient& reservations_;
+  Facts facts_;
   HeldSlots held_;
+  std::set<ShardId> marked_;  // those that may have marks above its open slots
   SlotPressure pressure_;
   std::map<Ticket, Settlement> settlements_;  // by our ticket
   ShardCounts counts_{node_.config.shards};

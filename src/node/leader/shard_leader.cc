@@ -421,6 +421,14 @@ void ShardLeader::on(NodeId from, const SlotRenewRequest& request, Instant now) 
   }
 }
 
+void ShardLeader::on(NodeId from, const LastMarksRequest& request, Instant now) {
+  owned_.want(now);
+  const bool is_logged = !rotating() && owned_.in_authority(now) &&
+                         slots_.owner().trim_marks({.node = from, .boot = request.boot});
+  send(from, is_logged ? SlotSettleReply{.ticket = request.ticket}
+                       : not_here<SlotSettleReply>(request.ticket, true));
+}
+
 void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now) {
   if (request.settler == 0) {
     return settle(from, request, now);

@@ -65,6 +65,7 @@ class ShardLeader {
   void on(NodeId from, const SettlementRequest& request, Instant now);
   void on(NodeId from, const SlotSettleRequest& request, Instant now);
   void on(NodeId from, const SlotRenewRequest& request, Instant now);
+  void on(NodeId from, const LastMarksRequest& request, Instant now);
   void on(NodeId from, const SlotsReport& report, Instant now) { slots_.on(from, report, now); }
   void on(NodeId from, const QueueUpdate& update, Instant now) { queues_.on(from, update, now); }
   void on(NodeId from, const BackupRequest& request, Instant now);

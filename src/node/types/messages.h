@@ -378,6 +378,12 @@ struct SlotsReport {
   bool more = false;  // others follow the last one
   std::vector<One> slots;
 };
+// Has a holder's marks lowered to its open slots. It is sent until a SlotSettleReply answers.
+struct LastMarksRequest {
+  ShardId shard;
+  Ticket ticket = 0;
+  std::uint64_t boot = 0;
+};
 // Tells a holder which of its slots were settled through other nodes. It may be lost.
 struct SlotsEnded {
   std::vector<KeyHash> ids;
@@ -587,6 +593,6 @@ using PeerMessage =
                  SlotsQuery, SlotsReport, SlotsEnded, AdaptReports, AdaptNotices, BackupRequest,
                  BackupReply, UsageRequest, UsageReply, SlotRenewRequest, SlotRenewed,
                  AdvanceRecall, DeputyRequests, DeputyReplies, ClockQuery, ClockReply, QueueUpdate,
-                 QueueNews, QueueNotice, WaitersMoved>;
+                 QueueNews, QueueNotice, WaitersMoved, LastMarksRequest>;
 
 }  // namespace brigade::node

@@ -136,5 +136,7 @@ constexpr ClusterVersion kOnlyCeilingsVersion = 13;
 constexpr ClusterVersion kKeptAllowancesVersion = 14;
 // From 14 on nodes also tell their server's request time, and leaders the size that a share wanted.
 // They tell each other of held calls. Older programs skip all three.
+// From this one on owners look after the slots of a holder that has no next process.
+constexpr ClusterVersion kLastHoldersVersion = 14;
 
 }  // namespace brigade::node

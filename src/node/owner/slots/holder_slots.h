@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "node/types/slots.h"
@@ -23,6 +24,7 @@ struct HolderSlots {
   std::uint32_t usable = 0;  // less while a lower mark, or one with an end, is proposed or logged
   std::uint32_t peak = 0;    // of count() since the last review
   bool end_logged = false;   // the applied mark says when its slots end
+  bool trims = false;        // the next mark has no room to spare
 
   [[nodiscard]] std::uint32_t count() const {
     return granted + unknown + static_cast<std::uint32_t>(unmarked.size());
@@ -52,6 +54,9 @@ struct HolderSlots {
     const std::uint32_t need = review ? std::max(peak, count()) : count();
     const std::uint32_t roomy = mark_for(need, ceiling);
     peak = review ? count() : peak;
+    if (std::exchange(trims, false)) {
+      return count();
+    }
     if (review && only_unknown()) {
       return end_logged ? std::nullopt : std::optional(unknown);
     }

@@ -195,6 +195,17 @@ void SlotOwner::grant(TimePoint now,
 
 // ---- marks ----
 
+bool SlotOwner::trim_marks(const SlotHolder& holder) {
+  bool is_logged = true;
+  for (auto& [key, pool] : pools_) {
+    if (!pool.trim_mark(holder)) {
+      to_mark_.insert(key);
+      is_logged = false;
+    }
+  }
+  return is_logged;
+}
+
 MarkSlots SlotOwner::next_marks(ShardTime stamp, TimePoint now) {
   MarkSlots command{.stamp = stamp};
   while (!to_mark_.empty() && command.marks.size() < kMarksPerEntry) {

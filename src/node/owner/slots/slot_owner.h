@@ -81,6 +81,8 @@ class SlotOwner {
   // ---- marks ----
 
   void want_marks(const SlotPool& pool) { to_mark_.insert(pool.ledger().key); }
+  // Lowers the holder's marks to its open slots. Returns whether the log has no higher ones.
+  bool trim_marks(const SlotHolder& holder);
   [[nodiscard]] bool has_marks_to_log() const { return !to_mark_.empty(); }
   // Requires: no earlier command is on its way to the log.
   MarkSlots next_marks(ShardTime stamp, TimePoint now);

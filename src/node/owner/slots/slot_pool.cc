@@ -229,6 +229,16 @@ bool SlotPool::begin_review(TimePoint now, Duration every) {
   return reviews_;
 }
 
+bool SlotPool::trim_mark(const SlotHolder& holder) {
+  const auto found = holders_.find(holder);
+  if (found == holders_.end()) {
+    return true;
+  }
+  HolderSlots& held = found->second;
+  held.trims = held.logged > held.count();
+  return !held.trims && held.unknown == 0;
+}
+
 void SlotPool::add_marks(MarkSlots& command, TimePoint now) {
   const bool review = std::exchange(reviews_, false);
   bool any = false;

@@ -101,6 +101,8 @@ class SlotPool {
 
   // Whether marks are due to be lowered. The next review is planned for `every` from now.
   bool begin_review(TimePoint now, Duration every);
+  // Returns whether the holder's mark is no more than its open slots. Otherwise the next one is.
+  bool trim_mark(const SlotHolder& holder);
   // Adds the marks that must be logged. They bind this pool from now on if they are lower.
   void add_marks(MarkSlots& command, TimePoint now);
   void marked(const SlotMark& mark);
