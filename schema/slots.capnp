@@ -105,6 +105,7 @@ struct SlotRenewRequest {
   ticket @1 :UInt64;
   idHigh @2 :UInt64;
   idLow @3 :UInt64;
+  disowns @4 :Bool;
 }
 
 struct SlotRenewed {

@@ -30,6 +30,7 @@ void fields(auto io, Is<node::SlotRenewRequest> auto& message) {
   FIELD(Shard, message.shard);
   FIELD(Ticket, message.ticket);
   BITS(Id, message.id);
+  FIELD(Disowns, message.disowns);
 }
 
 void fields(auto io, Is<node::SlotRenewed> auto& message) {

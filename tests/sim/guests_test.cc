@@ -149,6 +149,31 @@ TEST_CASE("a node without a next process leaves only its open slots behind") {
   }
 }
 
+TEST_CASE("a job renews its slot after its guest has gone") {
+  for (const bool kills : {false, true}) {
+    CAPTURE(kills);
+    Jobs jobs(with_guests(1));
+    const auto ids = jobs.take(kHosts, 3);
+    const auto check_renewals = [&](std::size_t machine, node::SettleVerdict expected) {
+      for (const node::ReservationId& id : ids) {
+        jobs.send(machine, {.id = id, .renews = true});
+        jobs.fleet.pass(0.2);
+        CHECK(jobs.told == expected);
+      }
+    };
+    kills ? jobs.fleet.world.crash(kHosts) : jobs.fleet.world.stop(kHosts);
+    jobs.fleet.pass(2);
+    check_renewals(0, node::SettleVerdict::kSettled);
+    jobs.fleet.world.restart(kHosts);
+    jobs.fleet.pass(15);
+    check_renewals(kHosts, node::SettleVerdict::kSettled);
+    jobs.crash_leader();
+    jobs.fleet.pass(6);
+    check_renewals(kHosts, node::SettleVerdict::kUnknown);
+    CHECK(jobs.take(0, Jobs::kSlots).size() == Jobs::kSlots - ids.size());
+  }
+}
+
 TEST_CASE("guests take the time of the voters, and do not move it, or are caught") {
   for (const Bug bug : {Bug::kNone, Bug::kGuestClocksCount}) {
     Fleet fleet(with_guests(4, bug));

@@ -112,7 +112,7 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     7481586564822792334U,   // BackupReply
     15462920087915738276U,  // UsageRequest
     8578685534375589733U,   // UsageReply
-    16081634100823369517U,  // SlotRenewRequest
+    10152058466425776122U,  // SlotRenewRequest
     10289109422040559096U,  // SlotRenewed
     8678908347639069495U,   // AdvanceRecall
     1882367828436247617U,   // DeputyRequests

@@ -167,7 +167,9 @@ std::optional<SettleReply> SlotClient::settle(const SettleRequest& request, Tick
   if (request.actual && *request.actual < Tokens{}) {
     return SettleReply{.verdict = SettleVerdict::kBadRequest};
   }
-  Settlement settlement{.act = request.renews ? Act::kRenew : Act::kSettle,
+  Settlement settlement{.act = !request.renews         ? Act::kSettle
+                               : is_orphan(request.id) ? Act::kRenewOrphan
+                                                       : Act::kRenew,
                         .request = {.all_used = !request.actual,
                                     .actual = request.actual.value_or(Tokens{}),
                                     .outcome = request.outcome},
@@ -186,11 +188,19 @@ std::optional<SettleReply> SlotClient::settle(const SettleRequest& request, Tick
   }
   // Nobody would confirm it, and waiting would hold up the client's other requests.
   const auto holder = node_.members.peers().find(NodeId(request.id.node));
-  const bool is_orphan =
-      request.renews && holder != node_.members.peers().end() && !holder->second.live;
-  settlement.client = is_orphan ? 0 : ticket;
+  const bool is_in_vain = settlement.act == Act::kRenew && holder != node_.members.peers().end() &&
+                          !holder->second.live;
+  settlement.client = is_in_vain ? 0 : ticket;
   begin(std::move(settlement), now);
-  return is_orphan ? std::optional(SettleReply{.verdict = SettleVerdict::kNoWay}) : std::nullopt;
+  return is_in_vain ? std::optional(SettleReply{.verdict = SettleVerdict::kNoWay}) : std::nullopt;
+}
+
+bool SlotClient::is_orphan(const ReservationId& id) const {
+  const auto holder = node_.members.peers().find(NodeId(id.node));
+  const bool is_gone = holder == node_.members.peers().end()
+                           ? id.node != node_.config.id.value()
+                           : holder->second.guest && !holder->second.live;
+  return is_gone && facts_.has_version(kLastHoldersVersion);
 }
 
 void SlotClient::begin(Settlement settlement, Instant now) {
@@ -223,10 +233,12 @@ void SlotClient::ask(Settlement& settlement, Instant now) {
     node_.outbox.send_to_leader(
         request.shard,
         LastMarksRequest{.shard = request.shard, .ticket = request.ticket, .boot = held_.boot()});
-  } else if (settlement.act == Act::kRenew) {
-    node_.outbox.send_to_leader(
-        request.shard,
-        SlotRenewRequest{.shard = request.shard, .ticket = request.ticket, .id = request.id});
+  } else if (settlement.act != Act::kSettle) {
+    node_.outbox.send_to_leader(request.shard,
+                                SlotRenewRequest{.shard = request.shard,
+                                                 .ticket = request.ticket,
+                                                 .id = request.id,
+                                                 .disowns = settlement.act == Act::kRenewOrphan});
   } else {
     node_.outbox.send_to_leader(request.shard, request);
   }

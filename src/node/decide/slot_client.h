@@ -61,7 +61,7 @@ class SlotClient {
   [[nodiscard]] bool idle() const { return settlements_.empty(); }
 
  private:
-  enum class Act : std::uint8_t { kSettle, kRenew, kTrimMarks };
+  enum class Act : std::uint8_t { kSettle, kRenew, kRenewOrphan, kTrimMarks };
   struct Settlement {
     Act act = Act::kSettle;
     SlotSettleRequest request;                  // other acts use only its shard, ticket and id
@@ -73,6 +73,8 @@ class SlotClient {
 
   // Fills in the shard and the id. Returns the answer if there is nobody to ask.
   std::optional<SettleVerdict> address(const SettleRequest& request, SlotSettleRequest& out);
+  // The node that took the slot is a guest that has left, or is no member at all.
+  [[nodiscard]] bool is_orphan(const ReservationId& id) const;
   void begin(Settlement settlement, Instant now);
   void trim_marks(Instant now);
   void ask(Settlement& settlement, Instant now);

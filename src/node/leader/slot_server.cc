@@ -231,7 +231,8 @@ bool SlotServer::settle(NodeId from, const SlotSettleRequest& request, Instant n
 
 bool SlotServer::renew(NodeId from, const SlotRenewRequest& request, Instant now) {
   SlotPool* const pool = owner_.pool_with(request.id);
-  if (pool == nullptr && (!recovery_.under_way() || ended_.contains(request.id))) {
+  if (pool == nullptr &&
+      (!recovery_.under_way() || request.disowns || ended_.contains(request.id))) {
     context_.work.sends.push_back(
         {.to = from, .message = SlotSettleReply{.ticket = request.ticket}});
     return true;
@@ -239,7 +240,12 @@ bool SlotServer::renew(NodeId from, const SlotRenewRequest& request, Instant now
   if (pool == nullptr || !pool->slots().at(request.id).granted()) {
     return false;  // its holder may yet report it
   }
-  const SlotHolder holder = pool->slots().at(request.id).holder;
+  const SlotHolder& holder = pool->slots().at(request.id).holder;
+  if (request.disowns && holder.boot != SlotHolder::kNobody &&
+      context_.rules.bug != Bug::kOrphanKeepsHolder && !owner_.disown(request.id)) {
+    COVERED("the renewal of a guest's slot waits for a mark that nobody answers for");
+    return false;
+  }
   if (pool->holders().at(holder).has_ending_mark() &&
       context_.rules.bug != Bug::kRenewalOutlastsMark) {
     COVERED("a renewal waits for a mark without an end");
@@ -247,7 +253,9 @@ bool SlotServer::renew(NodeId from, const SlotRenewRequest& request, Instant now
     return false;
   }
   COVERED("a slot is renewed");
-  context_.work.sends.push_back({.to = holder.node,
+  // Any node confirms for a holder that it is not (protocol S11).
+  const bool is_orphan = request.disowns || holder.boot == SlotHolder::kNobody;
+  context_.work.sends.push_back({.to = is_orphan ? from : holder.node,
                                  .message = SlotRenewed{.shard = context_.shard,
                                                         .term = term_,
                                                         .boot = holder.boot,

@@ -214,6 +214,7 @@ namespace brigade::node {
   BUG(kRenewalUnlisted, kRenewals, \
       "S11: a holder does not list a slot for longer when it is renewed") \
   BUG(kRenewalOutlastsMark, kRenewals, "S12: a slot is renewed beyond the logged end of its mark") \
+  BUG(kOrphanKeepsHolder, kMix, "S14: a renewal is confirmed for a guest that may yet report") \
   /* Advances */ \
   BUG(kAdvanceUnlogged, kRegions, "D1: a quota's advance is given before its counter is logged") \
   BUG(kCoverIgnoresOthers, kRegions, "D2: a cover includes what other reservations may refund") \

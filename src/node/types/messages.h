@@ -348,6 +348,7 @@ struct SlotRenewRequest {
   ShardId shard;
   Ticket ticket = 0;
   KeyHash id;
+  bool disowns = false;  // its holder seems to be gone for good
 };
 // The owner tells the slot's holder, which answers the request.
 struct SlotRenewed {

@@ -16,6 +16,9 @@ namespace brigade::node {
 // The process that asked for a slot on behalf of its client. After a clean stop, the node's next
 // process is the same holder.
 struct SlotHolder {
+  // The boot of no process. Nobody reports this holder's slots, as if it had crashed.
+  static constexpr std::uint64_t kNobody = ~std::uint64_t{0};
+
   NodeId node;
   std::uint64_t boot = 0;
   friend auto operator<=>(const SlotHolder&, const SlotHolder&) = default;

@@ -25,6 +25,7 @@ struct HolderSlots {
   std::uint32_t peak = 0;    // of count() since the last review
   bool end_logged = false;   // the applied mark says when its slots end
   bool trims = false;        // the next mark has no room to spare
+  bool inherits = false;     // the next mark has room for another holder's slot
 
   [[nodiscard]] std::uint32_t count() const {
     return granted + unknown + static_cast<std::uint32_t>(unmarked.size());
@@ -33,7 +34,7 @@ struct HolderSlots {
   [[nodiscard]] std::uint32_t covers() const {
     return usable - std::min(usable, granted + unknown);
   }
-  [[nodiscard]] bool only_unknown() const { return unknown > 0 && unknown == count(); }
+  [[nodiscard]] bool only_unknown() const { return unknown > 0 && unknown == count() && !inherits; }
   // Its slots were reported after their end was proposed, so none may be renewed (S12).
   [[nodiscard]] bool has_ending_mark() const { return granted > 0 && usable == 0; }
 
@@ -51,7 +52,7 @@ struct HolderSlots {
 
   // The mark to log now, if any. A review also lowers it, and begins a new peak.
   std::optional<std::uint32_t> next_mark(std::uint32_t ceiling, bool review) {
-    const std::uint32_t need = review ? std::max(peak, count()) : count();
+    const std::uint32_t need = std::max(review ? peak : 0, count() + (inherits ? 1 : 0));
     const std::uint32_t roomy = mark_for(need, ceiling);
     peak = review ? count() : peak;
     if (std::exchange(trims, false)) {
@@ -60,7 +61,7 @@ struct HolderSlots {
     if (review && only_unknown()) {
       return end_logged ? std::nullopt : std::optional(unknown);
     }
-    const bool too_low = unmarked.size() > covers() || has_ending_mark();
+    const bool too_low = unmarked.size() + (inherits ? 1 : 0) > covers() || has_ending_mark();
     const bool too_high = review && is_far_above(roomy);
     return too_low || too_high ? std::optional(roomy) : std::nullopt;
   }

@@ -151,6 +151,16 @@ Slot SlotOwner::settle(const KeyHash& id, bucket::Outcome outcome, TimePoint now
   return slot;
 }
 
+bool SlotOwner::disown(const KeyHash& id) {
+  SlotPool& pool = *by_id_.at(id);
+  const bool is_done = pool.disown(id);
+  if (!is_done) {
+    want_marks(pool);
+  }
+  changed(pool);
+  return is_done;
+}
+
 void SlotOwner::call_off(const KeyHash& id) {
   if (SlotPool* pool = pool_with(id)) {
     COVERED("a slot whose request came to nothing is called off");

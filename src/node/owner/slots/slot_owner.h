@@ -65,6 +65,8 @@ class SlotOwner {
   const Slot& take(SlotPool& pool, const Slot& slot, TimePoint now);
   // Requires: pool_with(id).
   Slot settle(const KeyHash& id, bucket::Outcome outcome, TimePoint now);
+  // As SlotPool::disown(), and asks for that mark. Requires: the slot is granted.
+  bool disown(const KeyHash& id);
   // Ends the request's slot, if it has one.
   void call_off(const KeyHash& id);
 

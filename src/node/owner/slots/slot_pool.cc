@@ -167,6 +167,19 @@ Duration SlotPool::renew(const KeyHash& id, TimePoint now) {
   return hold_;
 }
 
+bool SlotPool::disown(const KeyHash& id) {
+  SlotHolder& holder = slots_.at(id).holder;
+  HolderSlots& heir = holders_[{.node = holder.node, .boot = SlotHolder::kNobody}];
+  heir.inherits = heir.covers() == 0;
+  if (heir.inherits) {
+    return false;
+  }
+  --holders_.at(holder).granted;
+  holder.boot = SlotHolder::kNobody;
+  ++heir.granted;
+  return true;
+}
+
 Slot SlotPool::remove(KeyHash id) {
   const Slot slot = slots_.extract(id).mapped();
   --room_.slots;
@@ -256,6 +269,7 @@ void SlotPool::add_marks(MarkSlots& command, TimePoint now) {
     if (bug_ != Bug::kLowerMarkIgnored) {
       held.usable = held.only_unknown() ? 0 : std::min(held.usable, *most);
     }
+    held.inherits = false;
   }
   if (review && !any) {
     drop_idle_holders();

@@ -91,6 +91,8 @@ class SlotPool {
   std::vector<const Slot*> grant(TimePoint now);
   // Starts the `hold` of a granted slot again, and returns that.
   Duration renew(const KeyHash& id, TimePoint now);
+  // Passes a granted slot to SlotHolder::kNobody. Returns false until a mark covers it there.
+  bool disown(const KeyHash& id);
   // These three end an open slot and return it.
   Slot settle(const KeyHash& id, bucket::Outcome outcome, TimePoint now);
   Slot call_off(const KeyHash& id) { return remove(id); }
