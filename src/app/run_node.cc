@@ -1,9 +1,12 @@
 #include "app/run_node.h"
 
+#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <utility>
 
+#include <asio/io_context.hpp>
+#include <asio/signal_set.hpp>
 #include <spdlog/sinks/sink.h>
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
@@ -16,6 +19,8 @@
 
 namespace brigade::app {
 namespace {
+
+constexpr auto kPauseBetweenRuns = std::chrono::milliseconds(500);
 
 void set_up_log(const NodeOptions& options) {
   auto logger = std::make_shared<spdlog::logger>("brigade", open_log_queue());
@@ -53,6 +58,23 @@ void warn_of_settings(const SettingsReport& report) {
   }
 }
 
+// A guest that starts anew stays in its process: a sidecar that exits makes its pod unready.
+int run_guest(const NodeOptions& options) {
+  // It also hears a signal that comes between two runs, or too late for one.
+  asio::io_context io{1};
+  asio::signal_set stops(io, SIGTERM, SIGINT);
+  bool is_stopped = false;
+  stops.async_wait([&](std::error_code /*error*/, int /*signal*/) { is_stopped = true; });
+  while (!is_stopped) {
+    if (const int exit_code = Runtime(options).run(); exit_code != Runtime::kStartAnew) {
+      return exit_code;
+    }
+    std::signal(SIGHUP, SIG_IGN);  // the Runtime has restored the default
+    io.run_for(kPauseBetweenRuns);
+  }
+  return 0;
+}
+
 }  // namespace
 
 int run_node(const NodeOptions& options) {
@@ -69,7 +91,9 @@ int run_node(const NodeOptions& options) {
   if (!options.check_only) {
     warn_of_settings(options.report);
   }
-  const int exit_code = options.check_only ? check_only(options) : Runtime(options).run();
+  const int exit_code = options.check_only ? check_only(options)
+                        : options.guest    ? run_guest(options)
+                                           : Runtime(options).run();
   await_log();
   return exit_code;
 }

@@ -15,6 +15,7 @@
 #include "app/process_metrics.h"
 #include "app/watch_flag.h"
 #include "base/beat.h"
+#include "base/hex.h"
 #include "base/printable.h"
 #include "node/shard/replica.h"
 
@@ -48,6 +49,19 @@ host::LoadSampler::Roots load_roots(const NodeOptions& options) {
 adapt::ServiceLoad server_of(const host::LoadReading& reading) {
   const host::ServiceLoad& load = reading.server;
   return {.cpu = load.cpu, .memory = load.memory, .network = load.network, .stalls = load.stalls};
+}
+
+void warn_of_losses(const node::Node& node) {
+  const node::Lifecycle& lifecycle = node.lifecycle();
+  const char* const remedy =
+      node.config().guest ? "" : ": keep its data directory, and start it again";
+  if (const std::string loss = lifecycle.stop_would_lose(); !loss.empty()) {
+    spdlog::error("this node gives up waiting, and its stop costs {}{}", loss, remedy);
+  } else if (const std::size_t shards = lifecycle.shards_left_short();
+             shards > 0 && !node.removed()) {
+    spdlog::error("{} shards have no majority without this node, and its votes cannot move{}",
+                  shards, remedy);
+  }
 }
 
 }  // namespace
@@ -296,15 +310,20 @@ void Runtime::outdated(const std::string& reason) {
   }
 }
 
-void Runtime::warn_of_losses() const {
-  const node::Lifecycle& lifecycle = node_->lifecycle();
-  const char* const remedy = options_.guest ? "" : ": keep its data directory, and start it again";
-  if (const std::string loss = lifecycle.stop_would_lose(); !loss.empty()) {
-    spdlog::error("this node gives up waiting, and its stop costs {}{}", loss, remedy);
-  } else if (const std::size_t shards = lifecycle.shards_left_short();
-             shards > 0 && !node_->removed()) {
-    spdlog::error("{} shards have no majority without this node, and its votes cannot move{}",
-                  shards, remedy);
+// Nothing of the old cluster may reach the new one, so the whole node is replaced (protocol 8.11).
+void Runtime::follow_seeds() {
+  if (membership_->knows_live_host()) {
+    return;
+  }
+  bootstrap_->look_for_successor(facts_.initial_cluster->cluster, [this](base::ClusterId cluster) {
+    start_anew("no host is left, and the seeds now belong to cluster " + base::text(cluster));
+  });
+}
+
+void Runtime::start_anew(const std::string& reason) {
+  if (!stopping_ && !closed_ && !node_->leaving()) {
+    spdlog::warn("{}; this guest starts anew", reason);
+    stop(kStartAnew);
   }
 }
 
@@ -317,7 +336,7 @@ bool Runtime::may_stop(base::TimePoint now) {
     stop_deadline_ = std::max(stop_deadline_, node_->lifecycle().gives_up_at());
   }
   if (!leaving_ && (done || now >= stop_deadline_)) {
-    warn_of_losses();
+    warn_of_losses(*node_);
     leaving_ = true;
     stop_deadline_ = now + kLeavePatience;
     membership_->leave();
@@ -388,7 +407,8 @@ void Runtime::duplicate_id(const std::string& problem, net::DuplicateEvidence ev
 // request, unless the caller has proved with a key that it is no stranger.
 void Runtime::called_by_other_cluster(const std::string& address) {
   const base::TimePoint now = clock_.now().slow;
-  if (!node_ || options_.guest || !node_->peers().empty() ||
+  const auto is_guest = [](const auto& peer) { return peer.second.guest; };
+  if (!node_ || options_.guest || !std::ranges::all_of(node_->peers(), is_guest) ||
       facts_.initial_cluster->founders.size() > 1) {
     return;
   }
@@ -431,6 +451,9 @@ void Runtime::publish(base::Instant now) {
   }
   if (dead_members_) {
     dead_members_->follow(now.slow);
+  }
+  if (options_.guest) {
+    follow_seeds();
   }
   membership_->check_connections();
   unwatched_.follow(*node_, now);

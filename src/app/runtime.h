@@ -50,6 +50,9 @@ class Runtime final : public PeerInbox {
   Runtime(const Runtime&) = delete;
   Runtime& operator=(const Runtime&) = delete;
 
+  // From run(): this guest has ended, and a new Runtime is to take its place.
+  static constexpr int kStartAnew = -1;
+
   // Runs until stopped by a signal; the process's exit code (docs/reference/node.md). Prints what
   // is wrong with a start.
   int run();
@@ -63,7 +66,6 @@ class Runtime final : public PeerInbox {
   base::Status read_certificate();
   base::Status open_peers();
   [[nodiscard]] ClusterSettings wished_settings(node::ClusterVersion version) const;
-  void compare_settings(const ClusterSettings& founded) const;
   void find_seeds();
   void begin_bootstrap();
   // Stores that this node is a member, then starts the node; `groups` are its shards' first states.
@@ -124,7 +126,9 @@ class Runtime final : public PeerInbox {
   void end_for_good();
   // The cluster will not have this node any more, so it has nothing to hand back.
   void stop_at_once(const std::string& reason);
-  void warn_of_losses() const;
+  // For a guest, about once a second.
+  void follow_seeds();
+  void start_anew(const std::string& reason);
   [[nodiscard]] bool may_stop(base::TimePoint now);
   void stop(int exit_code);
   std::vector<api::SampledFamily> sampled();

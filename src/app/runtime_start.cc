@@ -65,6 +65,17 @@ std::map<std::string, base::NodeId> former_members(const gossip::InitialCluster&
   return all;
 }
 
+// The cluster was founded with something else. No reason not to start: a node that is missing would
+// be worse than a flag without effect.
+void compare_setting(const char* flag, std::optional<std::uint32_t> wished, std::uint32_t real) {
+  if (wished && *wished != real) {
+    spdlog::warn(
+        "{0} {1} has no effect: the cluster was founded with {0} {2}, which cannot be changed; "
+        "leave the flag out, or found a new cluster in empty directories",
+        flag, *wished, real);
+  }
+}
+
 }  // namespace
 
 base::Status Runtime::read_limits() {
@@ -150,7 +161,8 @@ base::Status Runtime::open_peers() {
                                  .node = facts_.id,
                                  .boot = boot_,
                                  .name = options_.name,
-                                 .advertised = advertised_},
+                                 .advertised = advertised_,
+                                 .guest = options_.guest},
                         .seed = host::draw_seed(),
                         .keys = std::make_shared<net::PeerKeys>(keys_file_.keys())};
   mesh.limits.inbounds = connections_max_.peers;
@@ -258,22 +270,6 @@ ClusterSettings Runtime::wished_settings(node::ClusterVersion version) const {
   return settings;
 }
 
-// The cluster was founded with something else. No reason not to start: a node that is missing would
-// be worse than a flag without effect.
-void Runtime::compare_settings(const ClusterSettings& founded) const {
-  const auto compare = [](const char* flag, std::optional<std::uint32_t> wished,
-                          std::uint32_t real) {
-    if (wished && *wished != real) {
-      spdlog::warn(
-          "{0} {1} has no effect: the cluster was founded with {0} {2}, which cannot be changed; "
-          "leave the flag out, or found a new cluster in empty directories",
-          flag, *wished, real);
-    }
-  };
-  compare("--shards", options_.shards, founded.shards);
-  compare("--replicas", options_.replicas, founded.replicas);
-}
-
 void Runtime::begin_bootstrap() {
   gossip::BootstrapConfig config{
       .self = {.id = facts_.id, .name = options_.name, .address = advertised_},
@@ -344,7 +340,8 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
   if (!settings) {
     return fail("the cluster's settings are of another version of brigade");
   }
-  compare_settings(*settings);
+  compare_setting("--shards", options_.shards, settings->shards);
+  compare_setting("--replicas", options_.replicas, settings->replicas);
   seed_finder_->slow_down();
   const base::Instant now = clock_.now();
   node::NodeConfig config{
@@ -437,7 +434,8 @@ void Runtime::use_keys(const secure::KeyRing& keys) {
 }
 
 void Runtime::start_membership(const gossip::InitialCluster& initial_cluster) {
-  gossip::Identity self{.cluster = initial_cluster.cluster,
+  // Gossip lets a node without a cluster wait for as long as its name is taken.
+  gossip::Identity self{.cluster = options_.guest ? base::ClusterId() : initial_cluster.cluster,
                         .cluster_name = initial_cluster.cluster_name,
                         .id = facts_.id,
                         .name = options_.name,
@@ -460,7 +458,7 @@ void Runtime::start_membership(const gossip::InitialCluster& initial_cluster) {
                                      if (announced_) {
                                        spdlog::error("{}", problem);
                                      } else {
-                                       fail(problem);
+                                       options_.guest ? start_anew(problem) : fail(problem);
                                      }
                                    }},
       std::move(self), base::Prng(host::draw_seed()));
@@ -514,9 +512,12 @@ std::string Runtime::waiting_for(base::Instant now) const {
   if (!node_) {
     return bootstrap_ ? bootstrap_->waiting_for() : "looking up the names of the seeds";
   }
+  const auto [joined, silent, refused] =
+      membership_ ? membership_->core().join_progress() : gossip::JoinProgress();
+  if (refused && refused->reason == gossip::RefusalReason::kNameTaken) {
+    return "waiting to join as a guest: a live member has the name " + options_.name;
+  }
   const std::string reason = node_->not_ready_because(now);
-  const auto silent =
-      membership_ ? membership_->core().join_progress().unanswered : std::vector<std::string>();
   return silent.empty() ? reason : reason + "; no member answers at " + listed(silent);
 }
 

@@ -36,7 +36,7 @@ std::string encode(const Handshake& hello) {
   base::append_le(out, hello.oldest);
   base::append_le(out, hello.newest);
   base::append_le(out, static_cast<std::uint8_t>(hello.purpose));
-  base::append_le(out, static_cast<std::uint8_t>(hello.cluster ? 1 : 0));
+  base::append_le(out, static_cast<std::uint8_t>((hello.cluster ? 1 : 0) | (hello.guest ? 2 : 0)));
   const base::ClusterId cluster = hello.cluster.value_or(base::ClusterId{});
   base::append_le(out, cluster.high);
   base::append_le(out, cluster.low);
@@ -82,6 +82,7 @@ std::optional<Handshake> decode_hello(std::string_view bytes) {
   }
   hello.purpose = static_cast<Purpose>(purpose);
   hello.connection = reader.le<std::uint64_t>();
+  hello.guest = (flags & 2) != 0;
   if ((flags & 1) != 0) {
     hello.cluster = cluster;
   }

@@ -40,6 +40,7 @@ struct Handshake {
   // A number that only the two ends of this connection know. Anybody may greet as any node; the
   // node itself is asked whether it opened the connection with this number. Zero: none.
   std::uint64_t connection = 0;
+  bool guest = false;
 
   static constexpr std::size_t kMaxName = 256;
   static constexpr std::size_t kMaxAddress = 320;

@@ -343,11 +343,11 @@ bool Mesh::is_connected(base::NodeId peer) const {
 }
 
 void Mesh::ask(const std::string& address, std::string question, base::Duration patience,
-               SingleRequest::Done done) {
+               SingleRequest::Done done, SingleRequest::Asker asker) {
   // Its own key is known only once it exists: the callback looks it up in this cell.
   const auto key = std::make_shared<const SingleRequest*>(nullptr);
   const auto exchange = std::make_shared<SingleRequest>(
-      context_, std::move(question),
+      context_, std::move(question), asker,
       [this, key, done = std::move(done)](base::Result<Exchanged> result) {
         exchanges_.erase(*key);
         done(std::move(result));

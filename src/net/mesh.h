@@ -97,7 +97,7 @@ class Mesh final : private OutboundPeer::Owner, private InboundPeer::Owner {
   // Asks whoever is at `address`. `done` is called once, within `patience` of the connection
   // (and MeshLimits::dial_patience for that), never from within ask().
   void ask(const std::string& address, std::string question, base::Duration patience,
-           SingleRequest::Done done);
+           SingleRequest::Done done, SingleRequest::Asker asker = SingleRequest::Asker::kMember);
 
   // Asks the node that `claim` names, at `address`, whether it opened the connection that was
   // greeted so. Requires that this is still open. `done` is called as that of ask(), with why

@@ -5,8 +5,8 @@
 
 namespace brigade::net {
 
-SingleRequest::SingleRequest(MeshContext& context, std::string question, Done done)
-    : context_(context), question_(std::move(question)), done_(std::move(done)) {}
+SingleRequest::SingleRequest(MeshContext& context, std::string question, Asker asker, Done done)
+    : context_(context), question_(std::move(question)), asker_(asker), done_(std::move(done)) {}
 
 SingleRequest::~SingleRequest() {
   if (dial_) {
@@ -34,13 +34,21 @@ void SingleRequest::begin(const std::string& address, base::Duration patience) {
                });
 }
 
+Handshake SingleRequest::hello() const {
+  Handshake mine = context_.hello(Purpose::kExchange);
+  if (asker_ == Asker::kStranger) {
+    mine.cluster.reset();
+  }
+  return mine;
+}
+
 // The question follows the greeting at once: one round trip. Who refuses the greeting does not look
 // at the question.
 void SingleRequest::greet(PeerSocket socket) {
   stream_ = std::make_shared<FrameStream>(std::move(socket), kMaxGreetingBytes, *this);
   stream_->expect_within(patience_, "no answer in time");
   stream_->start();
-  Handshake mine = context_.hello(Purpose::kExchange);
+  Handshake mine = hello();
   mine.connection = connection_ = context_.rng.next();
   stream_->send(FrameKind::kHello, encode(mine));
   stream_->send(FrameKind::kQuestion, std::move(question_));
@@ -59,7 +67,7 @@ void SingleRequest::on_frame(const Frame& frame) {
     peer_ = decode_hello(frame.payload);
     if (!peer_) {
       fail_unmet("sent a greeting that is not understood");
-    } else if (const auto refused = judge(context_.self, *peer_, base::NodeId())) {
+    } else if (const auto refused = judge(hello(), *peer_, base::NodeId())) {
       ++context_.counters.refused_here;
       stream_->send(FrameKind::kRefusal, encode(*refused));
       stream_->finish();

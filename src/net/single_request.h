@@ -23,8 +23,11 @@ class SingleRequest final : public FrameStream::Listener,
  public:
   using Done = std::function<void(base::Result<Exchanged>)>;
 
+  // A stranger names no cluster, so a member of any cluster answers it.
+  enum class Asker : std::uint8_t { kMember, kStranger };
+
   // `done` is called once, never from within begin(); not at all if the exchange is destroyed.
-  SingleRequest(MeshContext& context, std::string question, Done done);
+  SingleRequest(MeshContext& context, std::string question, Asker asker, Done done);
   ~SingleRequest();
   SingleRequest(const SingleRequest&) = delete;
   SingleRequest& operator=(const SingleRequest&) = delete;
@@ -41,6 +44,7 @@ class SingleRequest final : public FrameStream::Listener,
 
  private:
   void greet(PeerSocket socket);
+  [[nodiscard]] Handshake hello() const;
   void end(base::Result<Exchanged> result);
   void fail(const std::string& reason);
   // Of one that has not greeted as a peer does.
@@ -48,6 +52,7 @@ class SingleRequest final : public FrameStream::Listener,
 
   MeshContext& context_;
   std::string question_;
+  Asker asker_;
   Done done_;
   std::string address_;
   std::shared_ptr<PeerConnector> dial_;

@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+import shutil
 import signal
 import subprocess
 from collections.abc import Iterator
@@ -91,6 +92,75 @@ def test_guests_come_back_after_a_pause_and_after_restarts_of_the_cluster() -> N
             for guest in guests:
                 call(guest, f"{guest.name}-{how}")
         assert voters(host) == {"n1"}
+
+
+def found_anew(host: Node, *flags: str) -> None:
+    host.end(signal.SIGKILL)
+    shutil.rmtree(Path(host.log).with_suffix(""))
+    command = host.command
+    host.command = [*command, *flags]
+    host.start()
+    host.command = command
+
+
+def test_guests_join_a_restored_cluster_with_nothing_of_the_old_one(tmp_path: Path) -> None:
+    backup = str(tmp_path / "backup")
+    with cluster(1, "--shards", "2", limits=LIMITS) as (host,), running([beside([host], f"g{i}", "--guest") for i in range(2)]) as guests:
+        call(guests[0], "saved")
+        host.cli("backup", backup)
+        call(guests[0], "lost")
+        guests[0].cli("limit", "apply", "-", stdin="limits: [{name: later, rate: 1000/s}]")
+        assert decided(guests[0], {"limit": "jobs", "key": "ann"})[0] == 200
+        old_ids = {guest.get("/v1/status")["node"]["id"] for guest in guests}
+        found_anew(host)
+        host.await_ready()
+        host.cli("restore", "--replace", backup)
+        until(lambda: all(states(host, guest.name) == ["alive"] and guest.ready() for guest in guests), "the guests have joined")
+        assert not old_ids & {member["id"] for member in host.get("/v1/members")["members"]}
+        assert "founded a cluster of its own" not in log_of(host)
+        for guest in guests:
+            assert decided(guest, {"limit": "calls", "key": "ann", "cost": 0})[2]["remaining"] == 999
+            assert decided(guest, {"limit": "later"})[0] == 404
+        guests[0].reread()
+        assert [guest.end() for guest in guests] == [0, 0]
+
+
+@pytest.mark.parametrize("differs", ["name", "key"])
+def test_a_guest_stays_out_of_a_strangers_cluster(tmp_path: Path, differs: str) -> None:
+    keys = [str(tmp_path / name) for name in ("ours", "theirs")]
+    for file in keys:
+        subprocess.run([BRIGADE, "keys", "new", file], check=True, capture_output=True)
+    ports = free_ports(3)
+    host = Node(tmp_path, "n1", f"{HOST}:{ports[0]}", ports, "--shards", "1")
+    plain = host.command
+    host.command = [*plain, "--keys", keys[0]]
+    with running([host]), running([beside([host], "guest", "--guest", "--keys", keys[0], "--log-level", "debug")]) as (guest,):
+        own_id = guest.get("/v1/status")["node"]["id"]
+        host.command = plain
+        found_anew(host, *(("--keys", keys[0], "--cluster", "other") if differs == "name" else ("--keys", keys[1])))
+        host.await_ready()
+        until(lambda: states(guest, "n1") == ["dead"], "its host is missed")
+        guest.log_start = Path(guest.log).stat().st_size
+        until(lambda: log_of(guest).count(f"{HOST}:{ports[0]}: ") >= 4, "it has asked its seed again and again")
+        assert guest.get("/v1/status")["node"]["id"] == own_id
+        assert states(host, "guest") == []
+        found_anew(host, "--keys", keys[0])
+        host.await_ready()
+        until(lambda: states(host, "guest") == ["alive"], "it joins a cluster with its name and key")
+
+
+def test_a_guest_waits_until_its_namesake_has_gone(tmp_path: Path) -> None:
+    with (
+        cluster(1, "--shards", "1", limits=LIMITS) as (host,),
+        running([beside([host], "twin", "--guest")]) as (first,),
+        started(Node(tmp_path, "twin", f"{HOST}:{host.ports['peer']}", free_ports(3), "--guest")) as second,
+    ):
+        until(lambda: not second.ready() and "a live member has the name twin" in log_of(second), "it says why it waits")
+        assert states(host, "twin") == ["alive"]
+        call(first, "first")
+        first.end(signal.SIGKILL)
+        second.await_ready()
+        call(second, "second")
 
 
 def test_a_guest_waits_for_a_cluster_of_its_own_version(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -156,7 +156,7 @@ void BootstrapDriver::refuse(const gossip::BootstrapRefused& refusal) {
     case gossip::BootstrapObstacle::kNameTaken:
       return deps_.refused("the name " + config_.self.name + " is taken by the node at " + at +
                                ": choose another --name",
-                           true);
+                           !config_.guest);
     case gossip::BootstrapObstacle::kTooFewFounders:
       return deps_.refused(
           "all seeds answered, but some are the same node: there are fewer than --expect founders",
@@ -200,6 +200,30 @@ void BootstrapDriver::fetch_initial_cluster() {
         join_at_ = deps_.clock.now().slow + kInitialClusterRetry;
         deps_.touch();
       });
+}
+
+void BootstrapDriver::look_for_successor(base::ClusterId own,
+                                         std::function<void(base::ClusterId)> found) {
+  if (seeds_awaited_ > 0) {
+    return;
+  }
+  seeds_named_.clear();
+  const auto answered = [this, own, found = std::move(found), alive = std::weak_ptr<int>(alive_)](
+                            const base::Result<gossip::InitialCluster>& theirs) {
+    if (alive.expired()) {
+      return;
+    }
+    if (theirs) {
+      seeds_named_.insert(theirs->cluster_name == config_.cluster_name ? theirs->cluster : own);
+    }
+    if (--seeds_awaited_ == 0 && seeds_named_.size() == 1 && !seeds_named_.contains(own)) {
+      found(*seeds_named_.begin());
+    }
+  };
+  for (const std::string& seed : config_.seeds) {
+    ++seeds_awaited_;
+    deps_.peers.ask_initial_cluster(seed, true, answered);
+  }
 }
 
 // Of a seed that is missed.

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "app/cluster/peers.h"
@@ -44,6 +45,9 @@ class BootstrapDriver {
   [[nodiscard]] base::TimePoint next_deadline() const {
     return std::min(core_.next_deadline(), join_at_);
   }
+  // For a guest of `own` that knows no live host. Asks all seeds, unless it is doing so already.
+  // Calls `found` if those that answer belong to one other cluster of the same name.
+  void look_for_successor(base::ClusterId own, std::function<void(base::ClusterId)> found);
   // What it waits for, as a sentence: who is there, who is missing and what they answered.
   [[nodiscard]] std::string waiting_for() const;
 
@@ -75,6 +79,8 @@ class BootstrapDriver {
   std::size_t initial_cluster_asked_ = 0;     // how often
   std::string join_problem_;                  // why the last try failed
   std::map<std::string, SeedContact> heard_;  // by seed
+  std::size_t seeds_awaited_ = 0;             // by look_for_successor()
+  std::set<base::ClusterId> seeds_named_;     // one of another name counts as this node's own
   std::shared_ptr<int> alive_ = std::make_shared<int>(0);
 };
 

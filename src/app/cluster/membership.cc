@@ -130,6 +130,11 @@ void Membership::leave() {
   step(gossip::Leave{});
 }
 
+bool Membership::knows_live_host() const {
+  return std::ranges::any_of(deps_.node.peers(),
+                             [](const auto& one) { return one.second.live && !one.second.guest; });
+}
+
 void Membership::wake() {
   if (deps_.clock.now().slow >= core_.next_deadline()) {
     step(gossip::Timeout{});
@@ -249,8 +254,10 @@ void Membership::on(const gossip::Conflict& conflict) {
 }
 
 void Membership::on(const gossip::JoinRefused& refusal) {
-  spdlog::warn("{} refuses to synchronise: it belongs to another cluster, or to none yet",
-               refusal.address);
+  if (refusal.reason != gossip::RefusalReason::kNameTaken) {  // a node that waits tells that
+    spdlog::warn("{} refuses to synchronise: it belongs to another cluster, or to none yet",
+                 refusal.address);
+  }
 }
 
 void Membership::perform(const gossip::Action& action) {

@@ -54,6 +54,7 @@ class Membership {
   // Says goodbye, so that a stop on purpose is not taken for a failure.
   void leave();
   [[nodiscard]] bool left() const { return left_; }
+  [[nodiscard]] bool knows_live_host() const;
 
   // Does what is due.
   void wake();

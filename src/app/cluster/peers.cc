@@ -180,25 +180,27 @@ void Peers::ask(const std::string& address, const gossip::StreamMessage& message
 
 void Peers::ask_initial_cluster(const std::string& address, bool as_guest,
                                 std::function<void(base::Result<gossip::InitialCluster>)> done) {
-  mesh_.ask(address, question(kInitialCluster, {}), kInitialClusterPatience,
-            [as_guest, done = std::move(done)](const base::Result<net::Exchanged>& answer) {
-              if (!answer) {
-                done(answer.error());
-                return;
-              }
-              if (as_guest && answer->peer.oldest < node::kGuestsVersion) {
-                done(base::Error{"a guest needs version " + std::to_string(node::kGuestsVersion) +
-                                 " of the cluster, and " + answer->peer.name + " is at " +
-                                 std::to_string(answer->peer.oldest) +
-                                 ": first upgrade all nodes that store shards"});
-                return;
-              }
-              auto initial_cluster = wire::decode_initial_cluster(answer->answer);
-              if (initial_cluster && !gossip::well_formed(*initial_cluster)) {
-                initial_cluster = base::Error{"its charter makes no sense"};
-              }
-              done(std::move(initial_cluster));
-            });
+  mesh_.ask(
+      address, question(kInitialCluster, {}), kInitialClusterPatience,
+      [as_guest, done = std::move(done)](const base::Result<net::Exchanged>& answer) {
+        if (!answer) {
+          done(answer.error());
+          return;
+        }
+        if (as_guest && answer->peer.oldest < node::kGuestsVersion) {
+          done(base::Error{"a guest needs version " + std::to_string(node::kGuestsVersion) +
+                           " of the cluster, and " + answer->peer.name + " is at " +
+                           std::to_string(answer->peer.oldest) +
+                           ": first upgrade all nodes that store shards"});
+          return;
+        }
+        auto initial_cluster = wire::decode_initial_cluster(answer->answer);
+        if (initial_cluster && !gossip::well_formed(*initial_cluster)) {
+          initial_cluster = base::Error{"its charter makes no sense"};
+        }
+        done(std::move(initial_cluster));
+      },
+      net::SingleRequest::Asker::kStranger);
 }
 
 // ---- what arrives ----

@@ -45,7 +45,7 @@ class PeerInbox {
   virtual void requested(gossip::StreamMessage message, net::Answer answer) = 0;
   // Another process has this node's id (net::MeshEvents::duplicate_id).
   virtual void duplicate_id(const std::string& problem, net::DuplicateEvidence evidence) = 0;
-  // A member of another cluster takes this address for one of its own.
+  // A host of another cluster takes this address for one of its own.
   virtual void called_by_other_cluster(const std::string& /*address*/) {}
   // A member has refused this node, because its program does not know the cluster's version.
   virtual void outdated(const std::string& /*reason*/) {}
@@ -101,7 +101,8 @@ class Peers final : private net::MeshEvents {
   // `done` gets the answer, or nothing when there was none or it made no sense.
   void ask(const std::string& address, const gossip::StreamMessage& message,
            base::Duration patience, std::function<void(std::optional<gossip::StreamMessage>)> done);
-  // `as_guest`: it is an error if that cluster's version knows no guests.
+  // Of whatever cluster is there. `as_guest`: it is an error if that cluster's version knows no
+  // guests.
   void ask_initial_cluster(const std::string& address, bool as_guest,
                            std::function<void(base::Result<gossip::InitialCluster>)> done);
 
@@ -127,7 +128,9 @@ class Peers final : private net::MeshEvents {
   void distrusted(const std::string& reason) override;
   std::optional<std::string> turn_away(const net::Handshake& from) override;
   void called_by_other_cluster(const net::Handshake& from) override {
-    inbox_.called_by_other_cluster(from.advertised);
+    if (!from.guest) {  // it will join this one
+      inbox_.called_by_other_cluster(from.advertised);
+    }
   }
   // The longer founding takes, the longer each of its messages may.
   [[nodiscard]] base::Duration stretched(base::Duration patience);
