@@ -260,6 +260,7 @@ namespace brigade::node {
   BUG(kGuestClocksCount, kDirected, "the clocks of guests count towards a majority") \
   BUG(kGuestDropsReports, kDirected, "a guest stops before it has delivered what it accepted") \
   BUG(kMissedGuestReclaimed, kDirected, "a leader frees the shares of a guest that gossip misses") \
+  BUG(kGuestKeepsState, kMix, "a guest joins another cluster with what it had in the old one") \
   BUG(kGateOpen, kDirected, "a node answers commands from a part of the limits") \
   BUG(kOtherKeysRate, kPlans, "keys of a blocked limit all drain at the first one's rate") \
   /* Ceilings */ \

@@ -41,7 +41,8 @@ void GuestList::tell(Guest& guest, bool live, TimePoint now) {
 
 void GuestList::follow(TimePoint now) {
   for (const auto& machine : machines_) {
-    if (machine->guest && machine->node && !machine->cut && now >= machine->paused_until) {
+    if (machine->guest && machine->node && !machine->cut &&
+        machine->cluster == machines_.front()->cluster && now >= machine->paused_until) {
       if (!is_live(machine->id)) {
         came(*machine, now);
       }

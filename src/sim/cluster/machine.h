@@ -122,6 +122,7 @@ struct Machine {
   std::string name;
   std::size_t region = 0;
   bool guest = false;
+  std::size_t cluster = 0;  // of its process, as World counts them
   Disk disk;
   node::ClusterVersion version = node::kNewestVersion;  // that its next process knows
   Process node;
@@ -164,6 +165,11 @@ struct Machine {
   std::vector<node::GroupWrite> to_write;  // waits for the commit that is under way
   Duration takes{0};                       // the next commit
 
+  void lose_disk() {
+    disk = {};
+    held_slots.reset();
+    members_expected = 0;
+  }
   // What its clocks show at this true time. Fits for a hundred days.
   [[nodiscard]] Instant clock(TimePoint truth) const {
     const std::int64_t true_ns = truth.time_since_epoch().count();
@@ -172,6 +178,8 @@ struct Machine {
     };
     return {.slow = line(slow_ppm), .fast = line(fast_ppm)};
   }
+  // When its slow line will show `local`; a nanosecond late rather than early.
+  [[nodiscard]] TimePoint truly(TimePoint local, TimePoint now) const;
 
   [[nodiscard]] node::Location home() const {
     return {.region = std::array{"us", "eu", "ap"}.at(region), .zone = {}};
@@ -194,6 +202,9 @@ struct Machine {
   }
 };
 
+struct WorldConfig;
+// Writes what a founder has of each shard that it votes in before the first entry.
+void found(Machine& machine, const WorldConfig& config, const node::Codec& codec);
 // Gives its new process the replicas of its disk.
 void boot_replicas(Machine& machine, const node::Codec& codec, Instant now);
 

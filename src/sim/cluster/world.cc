@@ -55,7 +55,7 @@ World::World(const WorldConfig& config, const node::Codec& codec)
       machine->slow_ppm = std::min(a, b);
       machine->fast_ppm = std::max(a, b);
     }
-    found(*machine);
+    found(*machine, config_, codec_);
     machines_.push_back(std::move(machine));
   }
   checkers_ =
@@ -86,15 +86,14 @@ Instant World::clock(const Machine& machine) const {
   return machine.clock(now_);
 }
 
-TimePoint World::truly(const Machine& machine, TimePoint local) const {
-  // When the slow line will show `local`; a nanosecond late rather than early.
+TimePoint Machine::truly(TimePoint local, TimePoint now) const {
   if (local == base::kNever) {
     return base::kNever;
   }
-  const TimePoint shown = clock(machine).slow;
+  const TimePoint shown = clock(now).slow;
   // What is always due may be the least of all times: no distance to it fits.
   const Duration ahead = std::max(local, shown) - shown;
-  return now_ + ahead + ahead / 500 + Duration(1);
+  return now + ahead + ahead / 500 + Duration(1);
 }
 
 Duration World::exponential(Duration mean) {
@@ -111,6 +110,7 @@ const node::Codec& World::codec_of(const Machine& machine) const {
 
 void World::boot(Machine& machine) {
   ++machine.life;
+  machine.cluster = cluster_;
   machine.committing = false;
   machine.stopping = machine.starts_again = false;
   machine.drained_at.reset();
@@ -194,7 +194,7 @@ void World::settle(Machine& machine, bool after_decision) {
 }
 
 void World::wake(Machine& machine) {
-  const TimePoint due = truly(machine, machine.node->next_deadline(clock(machine)));
+  const TimePoint due = machine.truly(machine.node->next_deadline(clock(machine)), now_);
   if (due == base::kNever ||
       (machine.wakes != base::kNever && machine.wakes > now_ && machine.wakes <= due)) {
     return;
@@ -358,8 +358,8 @@ void World::carry(const Machine& sender, Machine& receiver, Kind kind, Act act, 
                           config_.message_cost * static_cast<std::int64_t>(parts);
     arrives = std::max(arrives, receiver.busy_until);
   }
-  at(arrives, [this, &receiver, id = receiver.id, act = std::move(act)] {
-    if (!receiver.node || receiver.id != id) {
+  at(arrives, [this, &receiver, id = receiver.id, of = sender.cluster, act = std::move(act)] {
+    if (!receiver.node || receiver.id != id || receiver.cluster != of) {
       return;
     }
     if (now_ < receiver.paused_until) {

@@ -236,6 +236,13 @@ class World {
   void destroy(std::size_t machine);
   // The spare machines start.
   void join();
+  // The founders lose their disks, and found another cluster with another key seed. The guests stay
+  // in the old one until they start again. Requires: the founders are all hosts.
+  void found_anew();
+  // How often that has happened.
+  [[nodiscard]] std::size_t cluster() const { return cluster_; }
+  // A guest of an earlier cluster joins the present one.
+  void rejoin(std::size_t machine);
   // Its next process runs the newest program.
   void upgrade(std::size_t machine);
   // The cluster version of the shard that is behind; 0 while one has no leader.
@@ -270,7 +277,6 @@ class World {
   void boot(Machine& machine);
   void exit_cleanly(Machine& machine);
   void give_up_stop(Machine& machine, TimePoint when);
-  void found(Machine& machine);
   void meet(Machine& machine);
   void end(Machine& machine, const char* outcome);
   void insist_on_removal(const std::string& name, int tries);
@@ -339,7 +345,6 @@ class World {
   // world_windows.cc
   void show_wall_clock(Machine& machine, std::int64_t wall_ms, std::int64_t skipped_ms = 0);
   Instant clock(const Machine& machine) const;
-  TimePoint truly(const Machine& machine, TimePoint local) const;
   Duration exponential(Duration mean);
 
   WorldConfig config_;
@@ -348,6 +353,7 @@ class World {
   TimePoint now_{base::seconds(1000)};
   bool well_ = false;  // faults have ended
   bool raft_cut_ = false;
+  std::size_t cluster_ = 0;
   std::uint64_t order_ = 0;
   std::vector<Event> events_;  // a heap, the next one first
   std::vector<std::unique_ptr<Machine>> machines_;

@@ -27,17 +27,16 @@ raft::ConfState first_voters(const WorldConfig& config, std::uint32_t shard) {
 
 }  // namespace
 
-// What a founder has of each shard that it votes in before the first entry.
-void World::found(Machine& machine) {
-  for (std::uint32_t shard = 0; shard < config_.shards; ++shard) {
-    const raft::ConfState conf = first_voters(config_, shard);
+void found(Machine& machine, const WorldConfig& config, const node::Codec& codec) {
+  for (std::uint32_t shard = 0; shard < config.shards; ++shard) {
+    const raft::ConfState conf = first_voters(config, shard);
     if (conf.voters.contains(node::replica_id(machine.id, 0))) {
       Disk::Group& group = machine.disk.groups[ShardId(shard)];
       group.hard = {.term = raft::Term(1), .vote = {}, .commit = raft::Index(1)};
       group.snapshot.last = {.term = raft::Term(1), .index = raft::Index(1)};
       group.snapshot.conf = conf;
-      const node::StateRecord meta = node::MetaRecord{.version = config_.version};
-      group.records[node::record_key(meta)] = codec_.encode(meta);
+      const node::StateRecord meta = node::MetaRecord{.version = config.version};
+      group.records[node::record_key(meta)] = codec.encode(meta);
     }
   }
 }
@@ -115,6 +114,24 @@ void World::join() {
   }
 }
 
+void World::found_anew() {
+  ++cluster_;
+  config_.key_seed.value = rng_.next();
+  for (std::size_t number = 0; number < config_.founders; ++number) {
+    crash(number);
+    machines_[number]->lose_disk();
+    found(*machines_[number], config_, codec_);
+  }
+}
+
+void World::rejoin(std::size_t number) {
+  if (std::exchange(machines_[number]->cluster, cluster_) != cluster_ &&
+      config_.bug != node::Bug::kGuestKeepsState) {
+    crash(number);
+    restart(number);
+  }
+}
+
 void World::upgrade(std::size_t number) {
   machines_[number]->version = node::kNewestVersion;
 }
@@ -174,7 +191,7 @@ void World::give_up_stop(Machine& machine, TimePoint when) {
   at(when, [this, &machine, life = machine.life] {
     if (machine.life == life) {
       const TimePoint later = machine.node->lifecycle().gives_up_at();
-      later > clock(machine).slow ? give_up_stop(machine, truly(machine, later))
+      later > clock(machine).slow ? give_up_stop(machine, machine.truly(later, now_))
                                   : exit_cleanly(machine);
     }
   });

@@ -372,8 +372,14 @@ void lose_hosts(Story& story, Dice& dice) {
   const std::int64_t lasts = dice.pick({7000, 12'000});
   Step loss{.at_ms = at_ms, .verb = "outage"};
   loss.fields.set("for", lasts);
+  if (dice.chance(50)) {
+    loss.verb = "restore";
+    loss.fields.set("anew", dice.pick({0, 300, 1500}));
+    const Step backup{.at_ms = dice.between(at_ms / 2, at_ms), .verb = "backup"};
+    story.insert(std::ranges::upper_bound(story, backup.at_ms, {}, &Step::at_ms), backup);
+  }
   story.push_back(loss);
-  for (const std::int64_t after : {std::int64_t{0}, std::int64_t{6000}, lasts + 3000}) {
+  for (const std::int64_t after : {std::int64_t{0}, std::int64_t{6000}, lasts, lasts + 11'000}) {
     ask_guests_again(story, dice, at_ms + after);
   }
 }

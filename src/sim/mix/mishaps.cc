@@ -283,6 +283,9 @@ void Mishaps::show_wall_clocks(double skipped) {
 // A change of leader may cost tokens only if a fault came before it, and no Handover did.
 void Mishaps::watch_leaders() {
   const model::Conditions& conditions = stage_.conditions;
+  if (std::exchange(cluster_, stage_.world.cluster()) != stage_.world.cluster()) {
+    terms_.clear();
+  }
   // With a voter missing, the others need the slow disk. After a restart it must be noticed again.
   if (slow_disk_ && (!stage_.world.machine(*slow_disk_).node || is_slow_disk_needed() ||
                      (conditions.now > conditions.handing_over_until + 1 && !has_three_voters()))) {

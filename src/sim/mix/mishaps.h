@@ -39,6 +39,7 @@ class Mishaps {
 
   Stage& stage_;
   std::map<node::ShardId, raft::Term> terms_;  // of the latest leaders
+  std::size_t cluster_ = 0;                    // that those led
   std::map<node::ShardId, double> led_at_;
   int weathers_ = 0;
   std::int64_t slowing_faults_ = 0;            // so far

@@ -29,7 +29,7 @@ bool Upkeep::perform(const Step& step, const Done& done) {
   if (step.verb == "backup") {
     is_old ? done() : back_up(done);
   } else if (step.verb == "restore") {
-    pages_.empty() ? done() : restore(done);
+    pages_.empty() ? done() : restore(step.fields, done);
   } else if (step.verb == "recover") {
     console_.when_calm([=, this] { all.size() < kVoters ? done() : recover(step.fields, done); });
   } else if (step.verb == "upgrade") {
@@ -133,7 +133,7 @@ void Upkeep::read_page(const std::string& cursor, const Done& done) {
       });
 }
 
-void Upkeep::restore(const Done& done) {
+void Upkeep::restore(const Fields& step, const Done& done) {
   if (stage_.has_protected && stage_.conditions.calm_from >= 0) {
     done();  // after a fault, the operator may not know which declaration holds
     return;
@@ -152,6 +152,36 @@ void Upkeep::restore(const Done& done) {
   }
   stage_.conditions.restoring = stage_.copying = stage_.repeats_windows = true;
   stage_.conditions.forgets_calls = true;
+  const std::vector<std::size_t> hosts = stage_.hosts();
+  const bool are_founders = hosts.size() == stage_.config.founders && hosts.back() < hosts.size();
+  if (step.has("anew") && are_founders) {
+    found_anew(step, [=, this] { load_backup(done); });
+  } else {
+    load_backup(done);
+  }
+}
+
+// The guests notice one by one, before, during or after the restore.
+void Upkeep::found_anew(const Fields& step, const Done& done) {
+  World& world = stage_.world;
+  const double outage = step.seconds("for", 1000);
+  world.found_anew();
+  stage_.lose_process(outage);
+  for (std::size_t guest = 0; guest < stage_.config.guests; ++guest) {
+    const double notices = outage + static_cast<double>(guest + 1) * step.seconds("anew");
+    stage_.lose_process(notices);
+    stage_.after(notices,
+                 [&world, machine = stage_.config.founders + guest] { world.rejoin(machine); });
+  }
+  stage_.after(outage, [=, this, &world] {
+    for (const std::size_t host : stage_.hosts()) {
+      world.restart(host);
+    }
+    done();
+  });
+}
+
+void Upkeep::load_backup(const Done& done) {
   stage_.trouble(0);
   restore_step(0, RestoreStep::kBegin, 0, [=, this] {
     stage_.trouble(0);

@@ -28,7 +28,10 @@ class Upkeep {
  private:
   void back_up(const Done& done);
   void read_page(const std::string& cursor, const Done& done);
-  void restore(const Done& done);
+  void restore(const Fields& step, const Done& done);
+  // Calls `done` when the new cluster's nodes have started.
+  void found_anew(const Fields& step, const Done& done);
+  void load_backup(const Done& done);
   void restore_step(std::uint64_t number, node::RestoreBackup::Step step, std::size_t page,
                     const Done& done);
   void recover(const Fields& step, const Done& done);
