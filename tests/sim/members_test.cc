@@ -171,10 +171,12 @@ TEST_CASE("replicas that need a snapshot catch up while their shard is written t
 TEST_CASE("a machine missed for longer than the grace period is replaced by itself") {
   Members members(1, base::seconds(15));
   members.run(8);
-  members.world.destroy(2);
+  REQUIRE(members.placed(30));
+  const std::size_t lost = members.world.voters(ShardId(0)).back();
+  members.world.destroy(lost);
   members.run(8);
   const auto voters = members.world.voters(ShardId(0));
-  CHECK((voters.empty() || std::find(voters.begin(), voters.end(), 2) != voters.end()));
+  CHECK((voters.empty() || std::find(voters.begin(), voters.end(), lost) != voters.end()));
   CHECK(members.placed(120));
   CHECK(members.world.replicas_agree());
 }
