@@ -11,6 +11,8 @@ namespace {
 constexpr double kCollectable = 0.5;
 // A new session's first share may be due for so long after a fault's aftermath (protocol 3.3).
 constexpr double kFirstShareDue = 1;
+// And its first tokens for so long: 5/3 tau from the election, less that aftermath.
+constexpr double kFirstTokensDue = 3;
 // A server is back within so many seconds of its recovery (protocol 10.4).
 constexpr double kCeilingLifted = 15;
 // The most that a waiting request with short texts counts for each of its limits (protocol 15.4).
@@ -77,7 +79,10 @@ std::string judge_refusal(const Ask& ask, const Outlook& outlook, const Told& to
   // A request would borrow or wait for the share, but these need not (protocol 3.3).
   const bool awaits_share = (ask.peek || told.shadow) && outlook.may_be(Outlook::kHideLevel) &&
                             told.calm_for < kFirstShareDue;
-  return unless(reason != "unavailable" || unsettled || awaits_share,
+  const bool awaits_tokens = outlook.may_be(Outlook::kHideLevel) &&
+                             outlook.may_be(Outlook::kLackTokens) &&
+                             told.calm_for < kFirstTokensDue;
+  return unless(reason != "unavailable" || unsettled || awaits_share || awaits_tokens,
                 "nothing is wrong with the cluster");
 }
 
