@@ -92,11 +92,17 @@ QUOTED = re.compile(r'^\s*#\s*include\s+"([^"]+)"')
 ANGLED = re.compile(r"^\s*#\s*include\s+<([^>]+)>")
 
 
+def in_room(path):
+    """A feature's file counts as one of the room that its folder names: node/features/bans/leader/x.h as node/leader/x.h."""
+    return [path[0], *path[3:]] if tuple(path[:2]) == ("node", "features") else list(path)
+
+
 def allowed(here, target):
     """Whether a file of one folder may include one of another; both below src/."""
     for folder, gates in FENCES.items():
         if "/".join(target).startswith(folder) and not "/".join(here).startswith(folder):
-            return "/".join(here).startswith(gates.get(target[-1], ()) + gates.get("", ()))
+            return any("/".join(name).startswith(gates.get(target[-1], ()) + gates.get("", ())) for name in (here, in_room(here)))
+    here, target = in_room(here), in_room(target)
     if target[0] != here[0]:
         return target[0] not in ROOMS or target[0] in ROOMS[here[0]]
     if here[0] != "node" or len(here) == 2:  # node.h and node.cc compose all rooms of src/node
@@ -113,7 +119,7 @@ def violations(root=ROOT):
             place = f"{path.relative_to(root)}:{number}"
             name, code = "/".join(here), line.split("//")[0]
             found += [f"{place}: {rule}" for pattern, where, exceptions, rule in FORBIDDEN
-                      if name.startswith(where) and not name.startswith(exceptions) and pattern.search(code)]
+                      if "/".join(in_room(here)).startswith(where) and not name.startswith(exceptions) and pattern.search(code)]
             quoted, angled = QUOTED.match(line), ANGLED.match(line)
             if quoted:
                 if not allowed(here, quoted.group(1).split("/")):

@@ -22,8 +22,10 @@ brigade_test(node
     cluster/lag_detector_test.cc
     cluster/leader_search_test.cc
     cluster/overload_detector_test.cc
-    cluster/members_test.cc cluster/peers_test.cc
-    decide/bans_test.cc decide/charge_test.cc
+    cluster/members_test.cc
+    cluster/peers_test.cc
+    decide/bans_test.cc
+    decide/charge_test.cc
     decide/demands_test.cc
     decide/forwarded_settle_test.cc
     decide/largest_users_test.cc
