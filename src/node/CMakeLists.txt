@@ -4,7 +4,6 @@ brigade_room(node
     admin/admin_operations.cc
     admin/backup_command.cc
     admin/backup_step.cc
-    admin/ban_commands.cc
     admin/bucket_commands.cc
     admin/change_log.cc
     admin/cluster_status.cc
@@ -54,9 +53,9 @@ brigade_room(node
     cluster/replica_host.cc
     decide/deputies.cc
     decide/held_advances.cc
+    decide/held_calls.cc
     decide/held_slots.cc
     decide/limit_reporter.cc
-    decide/held_calls.cc
     decide/moved_waiters.cc
     decide/price.cc
     decide/priced_requests.cc
@@ -69,7 +68,10 @@ brigade_room(node
     decide/slot_client.cc
     decide/wait_plan.cc
     decide/waiters.cc
-    leader/ban_gate.cc
+    features/bans/admin/ban_commands.cc
+    features/bans/leader/ban_gate.cc
+    features/bans/store/ban_table.cc
+    features/bans/store/token_store_bans.cc
     leader/change_queue.cc
     leader/changed_keys.cc
     leader/given_advances.cc
@@ -129,7 +131,6 @@ brigade_room(node
     shard/state_check.cc
     shard/voter_changes.cc
     shard/voter_placement.cc
-    store/ban_table.cc
     store/change_plan.cc
     store/counters/counter_conversion.cc
     store/counters/key_calendars.cc
@@ -153,7 +154,6 @@ brigade_room(node
     store/shard_restore.cc
     store/share_ledgers.cc
     store/sweep_pace.cc
-    store/token_store_bans.cc
     store/token_store_image.cc
     store/token_store_recovery.cc
     store/v9/logged_buckets_windows.cc

@@ -21,18 +21,17 @@ brigade_test(node
     allocator/share_division_test.cc
     cluster/lag_detector_test.cc
     cluster/leader_search_test.cc
-    cluster/overload_detector_test.cc
     cluster/members_test.cc
+    cluster/overload_detector_test.cc
     cluster/peers_test.cc
-    decide/bans_test.cc
+    decide/ceilings_test.cc
     decide/charge_test.cc
     decide/demands_test.cc
     decide/forwarded_settle_test.cc
     decide/largest_users_test.cc
+    decide/only_ceilings_test.cc
     decide/parallel_parts_test.cc
     decide/peek_test.cc
-    decide/ceilings_test.cc
-    decide/only_ceilings_test.cc
     decide/prices_test.cc
     decide/regional_copies_test.cc
     decide/session_end_test.cc
@@ -45,6 +44,7 @@ brigade_test(node
     decide/waits_test.cc
     decide/windows_test.cc
     decide/zones_test.cc
+    features/bans/bans_test.cc
     lease/demand_forecast_test.cc
     lease/key_borrower_test.cc
     lease/quota_share_test.cc
@@ -66,6 +66,7 @@ brigade_test(node
     owner/repeated_requests_test.cc
     owner/slot_owner_test.cc
     owner/strict_batches_test.cc
+    quiet_node_test.cc
     shard/backup_pages_test.cc
     shard/held_requests_test.cc
     shard/late_copies_test.cc
@@ -73,18 +74,17 @@ brigade_test(node
     shard/state_check_test.cc
     shard/upgrade_test.cc
     shard/voter_placement_test.cc
-    quiet_node_test.cc
     single_node_test.cc
     store/change_plan_test.cc
-    store/deleted_limits_test.cc
     store/conversion_test.cc
     store/counter_pages_test.cc
-    store/key_calendars_test.cc
-    store/strict_calls_test.cc
+    store/deleted_limits_test.cc
     store/kept_records_test.cc
+    store/key_calendars_test.cc
     store/lease_rules_test.cc
     store/logged_buckets_test.cc
     store/request_ids_test.cc
+    store/strict_calls_test.cc
     store/strict_keys_test.cc
     store/sweep_pace_test.cc
     store/token_store_commands_test.cc

@@ -9,7 +9,7 @@
 #include <optional>
 #include <variant>
 
-#include "node/leader/ban_gate.h"
+#include "node/features/bans/leader/ban_gate.h"
 #include "node/leader/first_refill.h"
 #include "node/leader/given_advances.h"
 #include "node/leader/queues/queue_server.h"

@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
+#include "node/features/bans/leader/ban_gate.h"
 #include "node/leader/accepted_commands.h"
-#include "node/leader/ban_gate.h"
 #include "node/leader/change_queue.h"
 #include "node/leader/given_advances.h"
 #include "node/leader/leader_context.h"

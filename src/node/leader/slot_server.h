@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "node/leader/ban_gate.h"
+#include "node/features/bans/leader/ban_gate.h"
 #include "node/leader/leader_context.h"
 #include "node/leader/queues/queue_server.h"
 #include "node/leader/recent_ids.h"

@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/store/ban_table.h"
+#include "node/features/bans/store/ban_table.h"
 #include "node/store/change_plan.h"
 #include "node/store/counters/quota_log.h"
 #include "node/store/limit_catalog.h"

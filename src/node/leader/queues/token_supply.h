@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-#include "node/leader/ban_gate.h"
+#include "node/features/bans/leader/ban_gate.h"
 #include "node/leader/leader_context.h"
 #include "node/owner/owned_buckets.h"
 

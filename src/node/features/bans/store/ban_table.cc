@@ -1,4 +1,4 @@
-#include "node/store/ban_table.h"
+#include "node/features/bans/store/ban_table.h"
 
 #include <iterator>
 

@@ -1,4 +1,4 @@
-#include "node/leader/ban_gate.h"
+#include "node/features/bans/leader/ban_gate.h"
 
 #include <algorithm>
 #include <chrono>
