@@ -63,7 +63,6 @@ brigade_room(node
     decide/quota_limits.cc
     decide/refused_keys.cc
     decide/reservation_client.cc
-    decide/server_ceilings.cc
     decide/sessions.cc
     decide/slot_client.cc
     decide/wait_plan.cc
@@ -72,6 +71,7 @@ brigade_room(node
     features/bans/leader/ban_gate.cc
     features/bans/store/ban_table.cc
     features/bans/store/token_store_bans.cc
+    features/shedding/decide/server_ceilings.cc
     leader/change_queue.cc
     leader/changed_keys.cc
     leader/given_advances.cc

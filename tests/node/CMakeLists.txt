@@ -24,12 +24,10 @@ brigade_test(node
     cluster/members_test.cc
     cluster/overload_detector_test.cc
     cluster/peers_test.cc
-    decide/ceilings_test.cc
     decide/charge_test.cc
     decide/demands_test.cc
     decide/forwarded_settle_test.cc
     decide/largest_users_test.cc
-    decide/only_ceilings_test.cc
     decide/parallel_parts_test.cc
     decide/peek_test.cc
     decide/prices_test.cc
@@ -45,6 +43,8 @@ brigade_test(node
     decide/windows_test.cc
     decide/zones_test.cc
     features/bans/bans_test.cc
+    features/shedding/ceilings_test.cc
+    features/shedding/only_ceilings_test.cc
     lease/demand_forecast_test.cc
     lease/key_borrower_test.cc
     lease/quota_share_test.cc

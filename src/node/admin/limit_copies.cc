@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
-#include "node/decide/server_ceilings.h"
+#include "node/features/shedding/decide/server_ceilings.h"
 #include "node/shard/replica.h"
 
 namespace brigade::node {

@@ -10,9 +10,9 @@
 #include "node/decide/decision_history.h"
 #include "node/decide/open_requests.h"
 #include "node/decide/priced_requests.h"
-#include "node/decide/server_ceilings.h"
 #include "node/decide/takes.h"
 #include "node/decide/waiters.h"
+#include "node/features/shedding/decide/server_ceilings.h"
 
 namespace brigade::node {
 

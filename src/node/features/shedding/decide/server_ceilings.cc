@@ -1,4 +1,4 @@
-#include "node/decide/server_ceilings.h"
+#include "node/features/shedding/decide/server_ceilings.h"
 
 #include <algorithm>
 
