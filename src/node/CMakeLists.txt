@@ -49,10 +49,7 @@ brigade_room(node
     cluster/link_monitor.cc
     cluster/members.cc
     cluster/overload_detector.cc
-    cluster/region_map.cc
     cluster/replica_host.cc
-    decide/deputies.cc
-    decide/held_advances.cc
     decide/held_calls.cc
     decide/held_slots.cc
     decide/limit_reporter.cc
@@ -71,10 +68,13 @@ brigade_room(node
     features/bans/leader/ban_gate.cc
     features/bans/store/ban_table.cc
     features/bans/store/token_store_bans.cc
+    features/regions/cluster/region_map.cc
+    features/regions/decide/deputies.cc
+    features/regions/decide/held_advances.cc
+    features/regions/leader/given_advances.cc
     features/shedding/decide/server_ceilings.cc
     leader/change_queue.cc
     leader/changed_keys.cc
-    leader/given_advances.cc
     leader/leader_memory.cc
     leader/queues/held_lines.cc
     leader/queues/queue_server.cc

@@ -31,7 +31,6 @@ brigade_test(node
     decide/parallel_parts_test.cc
     decide/peek_test.cc
     decide/prices_test.cc
-    decide/regional_copies_test.cc
     decide/session_end_test.cc
     decide/several_limits_test.cc
     decide/shard_counts_test.cc
@@ -43,6 +42,7 @@ brigade_test(node
     decide/windows_test.cc
     decide/zones_test.cc
     features/bans/bans_test.cc
+    features/regions/regional_copies_test.cc
     features/shedding/ceilings_test.cc
     features/shedding/only_ceilings_test.cc
     lease/demand_forecast_test.cc

@@ -12,9 +12,9 @@
 #include <set>
 #include <string>
 
-#include "node/cluster/region_map.h"
 #include "node/cluster/replica_host.h"
 #include "node/decide/decision_client.h"
+#include "node/features/regions/cluster/region_map.h"
 
 namespace brigade::node {
 

@@ -15,11 +15,11 @@
 #include <unordered_map>
 #include <vector>
 
-#include "node/decide/held_advances.h"
 #include "node/decide/local_decisions.h"
 #include "node/decide/pending_decision.h"
 #include "node/decide/slot_client.h"
 #include "node/decide/throttle_limits.h"
+#include "node/features/regions/decide/held_advances.h"
 #include "node/types/wall_clock.h"
 
 namespace brigade::node {

@@ -4,9 +4,9 @@
 // Threads: single-threaded (owner: DecisionClient).
 #pragma once
 
-#include "node/cluster/region_map.h"
 #include "node/decide/question.h"
 #include "node/decide/reservation_client.h"
+#include "node/features/regions/cluster/region_map.h"
 #include "node/types/wall_clock.h"
 
 namespace brigade::node {

@@ -5,9 +5,9 @@
 // Threads: single-threaded (owner: node).
 #pragma once
 
-#include "node/decide/deputies.h"
 #include "node/decide/multi_acquires.h"
 #include "node/decide/stage.h"
+#include "node/features/regions/decide/deputies.h"
 
 namespace brigade::node {
 

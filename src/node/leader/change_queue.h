@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "node/leader/given_advances.h"
+#include "node/features/regions/leader/given_advances.h"
 #include "node/leader/rotation.h"
 
 namespace brigade::node {

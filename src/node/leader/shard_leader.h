@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "node/features/bans/leader/ban_gate.h"
+#include "node/features/regions/leader/given_advances.h"
 #include "node/leader/accepted_commands.h"
 #include "node/leader/change_queue.h"
-#include "node/leader/given_advances.h"
 #include "node/leader/leader_context.h"
 #include "node/leader/leader_memory.h"
 #include "node/leader/owner_decisions.h"

@@ -1,4 +1,4 @@
-#include "node/cluster/region_map.h"
+#include "node/features/regions/cluster/region_map.h"
 
 #include <algorithm>
 #include <string>

@@ -16,10 +16,10 @@
 
 #include "base/schedule.h"
 #include "bucket/advance.h"
-#include "node/cluster/region_map.h"
 #include "node/decide/owner_decision.h"
 #include "node/decide/question.h"
 #include "node/decide/reservation_client.h"
+#include "node/features/regions/cluster/region_map.h"
 
 namespace brigade::node {
 

@@ -1,4 +1,4 @@
-#include "node/decide/deputies.h"
+#include "node/features/regions/decide/deputies.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "node/decide/held_advances.h"
+#include "node/features/regions/decide/held_advances.h"
 
 #include <algorithm>
 #include <utility>

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/schedule.h"
-#include "node/cluster/region_map.h"
 #include "node/decide/decision_client.h"
+#include "node/features/regions/cluster/region_map.h"
 
 namespace brigade::node {
 

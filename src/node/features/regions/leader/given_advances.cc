@@ -1,4 +1,4 @@
-#include "node/leader/given_advances.h"
+#include "node/features/regions/leader/given_advances.h"
 
 #include <algorithm>
 #include <chrono>
