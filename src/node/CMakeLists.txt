@@ -50,20 +50,15 @@ brigade_room(node
     cluster/members.cc
     cluster/overload_detector.cc
     cluster/replica_host.cc
-    decide/held_calls.cc
     decide/held_slots.cc
     decide/limit_reporter.cc
-    decide/moved_waiters.cc
     decide/price.cc
     decide/priced_requests.cc
-    decide/queue_client.cc
     decide/quota_limits.cc
     decide/refused_keys.cc
     decide/reservation_client.cc
     decide/sessions.cc
     decide/slot_client.cc
-    decide/wait_plan.cc
-    decide/waiters.cc
     features/bans/admin/ban_commands.cc
     features/bans/leader/ban_gate.cc
     features/bans/store/ban_table.cc
@@ -73,13 +68,18 @@ brigade_room(node
     features/regions/decide/held_advances.cc
     features/regions/leader/given_advances.cc
     features/shedding/decide/server_ceilings.cc
+    features/waiting/decide/held_calls.cc
+    features/waiting/decide/moved_waiters.cc
+    features/waiting/decide/queue_client.cc
+    features/waiting/decide/wait_plan.cc
+    features/waiting/decide/waiters.cc
+    features/waiting/leader/held_lines.cc
+    features/waiting/leader/queue_server.cc
+    features/waiting/leader/token_supply.cc
+    features/waiting/leader/turn_queue.cc
     leader/change_queue.cc
     leader/changed_keys.cc
     leader/leader_memory.cc
-    leader/queues/held_lines.cc
-    leader/queues/queue_server.cc
-    leader/queues/token_supply.cc
-    leader/queues/turn_queue.cc
     leader/report_cycles.cc
     leader/reported_limit.cc
     leader/reported_limits.cc

@@ -37,7 +37,6 @@ brigade_test(node
     decide/strict_give_back_test.cc
     decide/throttle_traffic_test.cc
     decide/unanswered_test.cc
-    decide/waiting_counts_test.cc
     decide/waits_test.cc
     decide/windows_test.cc
     decide/zones_test.cc
@@ -45,6 +44,7 @@ brigade_test(node
     features/regions/regional_copies_test.cc
     features/shedding/ceilings_test.cc
     features/shedding/only_ceilings_test.cc
+    features/waiting/waiting_counts_test.cc
     lease/demand_forecast_test.cc
     lease/key_borrower_test.cc
     lease/quota_share_test.cc

@@ -10,7 +10,7 @@
 
 #include "node/decide/hold.h"
 #include "node/decide/stage.h"
-#include "node/decide/waiter.h"
+#include "node/features/waiting/decide/waiter.h"
 
 namespace brigade::node {
 

@@ -11,8 +11,8 @@
 #include "node/decide/open_requests.h"
 #include "node/decide/priced_requests.h"
 #include "node/decide/takes.h"
-#include "node/decide/waiters.h"
 #include "node/features/shedding/decide/server_ceilings.h"
+#include "node/features/waiting/decide/waiters.h"
 
 namespace brigade::node {
 

@@ -11,8 +11,8 @@
 
 #include "node/features/bans/leader/ban_gate.h"
 #include "node/features/regions/leader/given_advances.h"
+#include "node/features/waiting/leader/queue_server.h"
 #include "node/leader/first_refill.h"
-#include "node/leader/queues/queue_server.h"
 #include "node/leader/repeated_requests.h"
 #include "node/leader/waiting_requests.h"
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "node/features/bans/leader/ban_gate.h"
+#include "node/features/waiting/leader/queue_server.h"
 #include "node/leader/leader_context.h"
-#include "node/leader/queues/queue_server.h"
 #include "node/leader/recent_ids.h"
 #include "node/leader/repeated_requests.h"
 #include "node/leader/slot_recovery.h"

@@ -14,12 +14,12 @@
 
 #include "base/prng.h"
 #include "bucket/waiting_queue.h"
+#include "node/features/waiting/lease/queue_gate.h"
 #include "node/lease/level_estimate.h"
 #include "node/lease/limit_demand.h"
 #include "node/lease/loan_claims.h"
 #include "node/lease/own_part.h"
 #include "node/lease/peer_table.h"
-#include "node/lease/queue_gate.h"
 #include "node/lease/share_bucket.h"
 #include "node/lease/token_borrower.h"
 #include "node/types/injected_bugs.h"

@@ -7,7 +7,7 @@
 
 #include <doctest/doctest.h>
 
-#include "node/decide/moved_waiters.h"
+#include "node/features/waiting/decide/moved_waiters.h"
 #include "tests/node/alone.h"
 #include "tests/node/decide/requester.h"
 

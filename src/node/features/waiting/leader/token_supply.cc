@@ -1,4 +1,4 @@
-#include "node/leader/queues/token_supply.h"
+#include "node/features/waiting/leader/token_supply.h"
 
 #include <algorithm>
 #include <ranges>

@@ -1,4 +1,4 @@
-#include "node/leader/queues/held_lines.h"
+#include "node/features/waiting/leader/held_lines.h"
 
 #include <algorithm>
 

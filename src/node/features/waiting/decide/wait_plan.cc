@@ -1,4 +1,4 @@
-#include "node/decide/wait_plan.h"
+#include "node/features/waiting/decide/wait_plan.h"
 
 #include <algorithm>
 

@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "node/decide/waiting_counts.h"
+#include "node/features/waiting/decide/waiting_counts.h"
 #include "node/types/messages.h"
 
 namespace brigade::node {

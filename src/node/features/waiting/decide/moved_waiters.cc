@@ -1,4 +1,4 @@
-#include "node/decide/moved_waiters.h"
+#include "node/features/waiting/decide/moved_waiters.h"
 
 #include <algorithm>
 #include <cstdlib>

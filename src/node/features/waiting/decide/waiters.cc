@@ -1,4 +1,4 @@
-#include "node/decide/waiters.h"
+#include "node/features/waiting/decide/waiters.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "base/coverage.h"
 #include "node/decide/open_request.h"
 #include "node/decide/quotas/quota_requests.h"
-#include "node/decide/wait_plan.h"
+#include "node/features/waiting/decide/wait_plan.h"
 
 namespace brigade::node {
 namespace {

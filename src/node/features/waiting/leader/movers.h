@@ -9,7 +9,7 @@
 #include <optional>
 #include <utility>
 
-#include "node/leader/queues/turn_queue.h"
+#include "node/features/waiting/leader/turn_queue.h"
 
 namespace brigade::node {
 

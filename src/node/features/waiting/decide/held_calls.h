@@ -25,7 +25,7 @@
 #include "base/schedule.h"
 #include "node/decide/local_limits.h"
 #include "node/decide/open_requests.h"
-#include "node/decide/queue_client.h"
+#include "node/features/waiting/decide/queue_client.h"
 
 namespace brigade::node {
 

@@ -1,4 +1,4 @@
-#include "node/leader/queues/turn_queue.h"
+#include "node/features/waiting/leader/turn_queue.h"
 
 #include <algorithm>
 

@@ -15,11 +15,11 @@
 #include <vector>
 
 #include "base/schedule.h"
-#include "node/leader/queues/held_lines.h"
-#include "node/leader/queues/movers.h"
-#include "node/leader/queues/token_supply.h"
-#include "node/leader/queues/turn_pace.h"
-#include "node/leader/queues/turn_queue.h"
+#include "node/features/waiting/leader/held_lines.h"
+#include "node/features/waiting/leader/movers.h"
+#include "node/features/waiting/leader/token_supply.h"
+#include "node/features/waiting/leader/turn_pace.h"
+#include "node/features/waiting/leader/turn_queue.h"
 #include "node/leader/reported_limits.h"
 
 namespace brigade::node {

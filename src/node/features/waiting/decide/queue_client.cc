@@ -1,4 +1,4 @@
-#include "node/decide/queue_client.h"
+#include "node/features/waiting/decide/queue_client.h"
 
 #include <algorithm>
 #include <utility>

@@ -13,11 +13,11 @@
 
 #include "base/schedule.h"
 #include "node/cluster/agreed_clock.h"
-#include "node/decide/held_calls.h"
 #include "node/decide/local_limits.h"
-#include "node/decide/moved_waiters.h"
 #include "node/decide/open_requests.h"
-#include "node/decide/queue_client.h"
+#include "node/features/waiting/decide/held_calls.h"
+#include "node/features/waiting/decide/moved_waiters.h"
+#include "node/features/waiting/decide/queue_client.h"
 
 namespace brigade::node {
 

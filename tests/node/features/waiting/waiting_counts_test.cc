@@ -1,5 +1,5 @@
 // The room for waiting requests at one node (protocol 15.4).
-#include "node/decide/waiting_counts.h"
+#include "node/features/waiting/decide/waiting_counts.h"
 
 #include <cstddef>
 #include <cstdint>

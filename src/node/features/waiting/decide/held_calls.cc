@@ -1,4 +1,4 @@
-#include "node/decide/held_calls.h"
+#include "node/features/waiting/decide/held_calls.h"
 
 #include <algorithm>
 #include <chrono>
@@ -6,7 +6,7 @@
 
 #include "base/coverage.h"
 #include "node/decide/open_request.h"
-#include "node/decide/wait_plan.h"
+#include "node/features/waiting/decide/wait_plan.h"
 
 namespace brigade::node {
 namespace {

@@ -1,4 +1,4 @@
-#include "node/leader/queues/queue_server.h"
+#include "node/features/waiting/leader/queue_server.h"
 
 #include <algorithm>
 #include <limits>
