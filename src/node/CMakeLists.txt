@@ -51,14 +51,20 @@ brigade_room(node
     cluster/overload_detector.cc
     cluster/replica_host.cc
     decide/held_slots.cc
-    decide/limit_reporter.cc
-    decide/price.cc
-    decide/priced_requests.cc
     decide/quota_limits.cc
     decide/refused_keys.cc
     decide/reservation_client.cc
     decide/sessions.cc
     decide/slot_client.cc
+    features/adaptive/decide/limit_reporter.cc
+    features/adaptive/decide/price.cc
+    features/adaptive/decide/priced_requests.cc
+    features/adaptive/leader/report_cycles.cc
+    features/adaptive/leader/reported_limit.cc
+    features/adaptive/leader/reported_limits.cc
+    features/adaptive/leader/service_watchers.cc
+    features/adaptive/owner/slot_controller.cc
+    features/adaptive/owner/slot_controllers.cc
     features/bans/admin/ban_commands.cc
     features/bans/leader/ban_gate.cc
     features/bans/store/ban_table.cc
@@ -80,11 +86,7 @@ brigade_room(node
     leader/change_queue.cc
     leader/changed_keys.cc
     leader/leader_memory.cc
-    leader/report_cycles.cc
-    leader/reported_limit.cc
-    leader/reported_limits.cc
     leader/rotation.cc
-    leader/service_watchers.cc
     leader/shard_backup.cc
     leader/slot_recovery.cc
     leader/slot_server.cc
@@ -113,8 +115,6 @@ brigade_room(node
     owner/owned_buckets_changes.cc
     owner/premature_change.cc
     owner/room_waits.cc
-    owner/slots/slot_controller.cc
-    owner/slots/slot_controllers.cc
     owner/slots/slot_owner.cc
     owner/slots/slot_pool.cc
     owner/v9/bucket_quotas.cc

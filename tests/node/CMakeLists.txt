@@ -30,7 +30,6 @@ brigade_test(node
     decide/largest_users_test.cc
     decide/parallel_parts_test.cc
     decide/peek_test.cc
-    decide/prices_test.cc
     decide/session_end_test.cc
     decide/several_limits_test.cc
     decide/shard_counts_test.cc
@@ -40,6 +39,8 @@ brigade_test(node
     decide/waits_test.cc
     decide/windows_test.cc
     decide/zones_test.cc
+    features/adaptive/adaptive_slots_test.cc
+    features/adaptive/prices_test.cc
     features/bans/bans_test.cc
     features/regions/regional_copies_test.cc
     features/shedding/ceilings_test.cc
@@ -52,7 +53,6 @@ brigade_test(node
     lease/share_bucket_test.cc
     lease/shared_limit_test.cc
     lease/token_borrower_test.cc
-    owner/adaptive_slots_test.cc
     owner/allowances_test.cc
     owner/counters_test.cc
     owner/debt_test.cc

@@ -13,7 +13,7 @@
 #include "node/admin/survey_step.h"
 #include "node/decide/decision_history.h"
 #include "node/decide/local_limits.h"
-#include "node/decide/price.h"
+#include "node/features/adaptive/decide/price.h"
 #include "node/types/key_layers.h"
 
 namespace brigade::node {

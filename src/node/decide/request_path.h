@@ -9,8 +9,8 @@
 
 #include "node/decide/decision_history.h"
 #include "node/decide/open_requests.h"
-#include "node/decide/priced_requests.h"
 #include "node/decide/takes.h"
+#include "node/features/adaptive/decide/priced_requests.h"
 #include "node/features/shedding/decide/server_ceilings.h"
 #include "node/features/waiting/decide/waiters.h"
 

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/features/adaptive/leader/reported_limits.h"
 #include "node/features/bans/leader/ban_gate.h"
 #include "node/features/regions/leader/given_advances.h"
 #include "node/leader/accepted_commands.h"
@@ -25,7 +26,6 @@
 #include "node/leader/proposals.h"
 #include "node/leader/read_rounds.h"
 #include "node/leader/repeated_requests.h"
-#include "node/leader/reported_limits.h"
 #include "node/leader/rotation.h"
 #include "node/leader/slot_server.h"
 #include "node/leader/waiting_requests.h"

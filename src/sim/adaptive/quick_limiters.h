@@ -9,9 +9,9 @@
 
 #include "adapt/brake.h"
 #include "bucket/limit_spec.h"
-#include "node/decide/price.h"
-#include "node/leader/reported_limit.h"
-#include "node/owner/slots/slot_controller.h"
+#include "node/features/adaptive/decide/price.h"
+#include "node/features/adaptive/leader/reported_limit.h"
+#include "node/features/adaptive/owner/slot_controller.h"
 #include "sim/adaptive/dice.h"
 #include "sim/adaptive/yardsticks.h"
 

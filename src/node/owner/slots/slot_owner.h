@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/schedule.h"
-#include "node/owner/slots/slot_controllers.h"
+#include "node/features/adaptive/owner/slot_controllers.h"
 #include "node/owner/slots/slot_pool.h"
 #include "node/store/token_store.h"
 #include "node/types/key_space.h"

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "bucket/outcome.h"
+#include "node/features/adaptive/owner/slot_controller.h"
 #include "node/owner/slots/holder_slots.h"
-#include "node/owner/slots/slot_controller.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/messages.h"
 

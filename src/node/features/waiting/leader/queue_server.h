@@ -15,12 +15,12 @@
 #include <vector>
 
 #include "base/schedule.h"
+#include "node/features/adaptive/leader/reported_limits.h"
 #include "node/features/waiting/leader/held_lines.h"
 #include "node/features/waiting/leader/movers.h"
 #include "node/features/waiting/leader/token_supply.h"
 #include "node/features/waiting/leader/turn_pace.h"
 #include "node/features/waiting/leader/turn_queue.h"
-#include "node/leader/reported_limits.h"
 
 namespace brigade::node {
 

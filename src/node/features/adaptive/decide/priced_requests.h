@@ -6,9 +6,9 @@
 #include <span>
 #include <string_view>
 
-#include "node/decide/limit_reporter.h"
 #include "node/decide/reservation_client.h"
 #include "node/decide/stage.h"
+#include "node/features/adaptive/decide/limit_reporter.h"
 
 namespace brigade::node {
 

@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/owner/slots/slot_controller.h"
+#include "node/features/adaptive/owner/slot_controller.h"
 #include "node/store/token_store.h"
 #include "node/types/adapt_status.h"
 

@@ -1,4 +1,4 @@
-#include "node/decide/limit_reporter.h"
+#include "node/features/adaptive/decide/limit_reporter.h"
 
 #include <algorithm>
 #include <utility>

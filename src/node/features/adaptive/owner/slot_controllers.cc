@@ -1,4 +1,4 @@
-#include "node/owner/slots/slot_controllers.h"
+#include "node/features/adaptive/owner/slot_controllers.h"
 
 #include <algorithm>
 #include <cmath>

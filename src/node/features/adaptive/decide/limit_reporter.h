@@ -13,8 +13,8 @@
 
 #include "adapt/brake.h"
 #include "node/decide/local_limits.h"
-#include "node/decide/price.h"
 #include "node/decide/quota_limits.h"
+#include "node/features/adaptive/decide/price.h"
 #include "node/types/adapt_messages.h"
 #include "node/types/completion.h"
 

@@ -1,4 +1,4 @@
-#include "node/owner/slots/slot_controller.h"
+#include "node/features/adaptive/owner/slot_controller.h"
 
 #include <algorithm>
 #include <cmath>

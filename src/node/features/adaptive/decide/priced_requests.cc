@@ -1,4 +1,4 @@
-#include "node/decide/priced_requests.h"
+#include "node/features/adaptive/decide/priced_requests.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "node/leader/reported_limits.h"
+#include "node/features/adaptive/leader/reported_limits.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "node/leader/service_watchers.h"
+#include "node/features/adaptive/leader/service_watchers.h"
 
 namespace brigade::node {
 namespace {

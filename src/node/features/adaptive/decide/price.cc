@@ -1,4 +1,4 @@
-#include "node/decide/price.h"
+#include "node/features/adaptive/decide/price.h"
 
 #include <algorithm>
 #include <cmath>

@@ -7,8 +7,8 @@
 
 #include "adapt/rate_controller.h"
 #include "adapt/watch_rule.h"
-#include "node/leader/report_cycles.h"
-#include "node/leader/service_watchers.h"
+#include "node/features/adaptive/leader/report_cycles.h"
+#include "node/features/adaptive/leader/service_watchers.h"
 
 namespace brigade::node {
 

@@ -1,4 +1,4 @@
-#include "node/leader/report_cycles.h"
+#include "node/features/adaptive/leader/report_cycles.h"
 
 #include <algorithm>
 #include <utility>

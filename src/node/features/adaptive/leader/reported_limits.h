@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/leader/reported_limit.h"
+#include "node/features/adaptive/leader/reported_limit.h"
 #include "node/leader/sender_table.h"
 #include "node/store/token_store.h"
 #include "node/types/actions.h"

@@ -6,7 +6,7 @@
 
 #include <doctest/doctest.h>
 
-#include "node/owner/slots/slot_controllers.h"
+#include "node/features/adaptive/owner/slot_controllers.h"
 #include "node/types/key_space.h"
 #include "tests/node/alone.h"
 

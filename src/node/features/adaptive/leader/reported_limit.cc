@@ -1,4 +1,4 @@
-#include "node/leader/reported_limit.h"
+#include "node/features/adaptive/leader/reported_limit.h"
 
 #include <algorithm>
 #include <cmath>
