@@ -50,12 +50,10 @@ brigade_room(node
     cluster/members.cc
     cluster/overload_detector.cc
     cluster/replica_host.cc
-    decide/held_slots.cc
     decide/quota_limits.cc
     decide/refused_keys.cc
     decide/reservation_client.cc
     decide/sessions.cc
-    decide/slot_client.cc
     features/adaptive/decide/limit_reporter.cc
     features/adaptive/decide/price.cc
     features/adaptive/decide/priced_requests.cc
@@ -74,6 +72,12 @@ brigade_room(node
     features/regions/decide/held_advances.cc
     features/regions/leader/given_advances.cc
     features/shedding/decide/server_ceilings.cc
+    features/slots/decide/held_slots.cc
+    features/slots/decide/slot_client.cc
+    features/slots/leader/slot_recovery.cc
+    features/slots/leader/slot_server.cc
+    features/slots/owner/slot_owner.cc
+    features/slots/owner/slot_pool.cc
     features/waiting/decide/held_calls.cc
     features/waiting/decide/moved_waiters.cc
     features/waiting/decide/queue_client.cc
@@ -88,8 +92,6 @@ brigade_room(node
     leader/leader_memory.cc
     leader/rotation.cc
     leader/shard_backup.cc
-    leader/slot_recovery.cc
-    leader/slot_server.cc
     leader/waiting_requests.cc
     lease/demand_forecast.cc
     lease/level_estimate.cc
@@ -115,8 +117,6 @@ brigade_room(node
     owner/owned_buckets_changes.cc
     owner/premature_change.cc
     owner/room_waits.cc
-    owner/slots/slot_owner.cc
-    owner/slots/slot_pool.cc
     owner/v9/bucket_quotas.cc
     owner/v9/calendar_windows.cc
     owner/v9/usage_notes.cc

@@ -45,6 +45,7 @@ brigade_test(node
     features/regions/regional_copies_test.cc
     features/shedding/ceilings_test.cc
     features/shedding/only_ceilings_test.cc
+    features/slots/slot_owner_test.cc
     features/waiting/waiting_counts_test.cc
     lease/demand_forecast_test.cc
     lease/key_borrower_test.cc
@@ -64,7 +65,6 @@ brigade_test(node
     owner/patterns_test.cc
     owner/prepaid_buckets_test.cc
     owner/repeated_requests_test.cc
-    owner/slot_owner_test.cc
     owner/strict_batches_test.cc
     quiet_node_test.cc
     shard/backup_pages_test.cc

@@ -17,9 +17,9 @@
 
 #include "node/decide/local_decisions.h"
 #include "node/decide/pending_decision.h"
-#include "node/decide/slot_client.h"
 #include "node/decide/throttle_limits.h"
 #include "node/features/regions/decide/held_advances.h"
+#include "node/features/slots/decide/slot_client.h"
 #include "node/types/wall_clock.h"
 
 namespace brigade::node {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "node/decide/hold.h"
-#include "node/decide/slot_client.h"
 #include "node/decide/stage.h"
+#include "node/features/slots/decide/slot_client.h"
 
 namespace brigade::node {
 

@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "node/allocator/session_server.h"
+#include "node/features/slots/owner/slot_owner.h"
 #include "node/owner/memory_budget.h"
-#include "node/owner/slots/slot_owner.h"
 #include "node/store/token_store.h"
 #include "node/types/rules.h"
 #include "raft/core.h"

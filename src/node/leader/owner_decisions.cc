@@ -4,7 +4,7 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
-#include "node/leader/slot_server.h"
+#include "node/features/slots/leader/slot_server.h"
 
 namespace brigade::node {
 

@@ -17,6 +17,7 @@
 
 #include "node/features/adaptive/store/learned_limits.h"
 #include "node/features/bans/store/ban_table.h"
+#include "node/features/slots/store/slot_marks.h"
 #include "node/store/change_plan.h"
 #include "node/store/counters/quota_log.h"
 #include "node/store/limit_catalog.h"
@@ -27,7 +28,6 @@
 #include "node/store/pending_writes.h"
 #include "node/store/session_table.h"
 #include "node/store/share_ledgers.h"
-#include "node/store/slots/slot_marks.h"
 #include "node/store/strict_limits.h"
 #include "node/store/sweep_pace.h"
 #include "node/types/commands.h"

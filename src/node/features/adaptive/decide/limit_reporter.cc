@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/cluster/local_slots.h"
+#include "node/features/slots/cluster/local_slots.h"
 
 namespace brigade::node {
 namespace {

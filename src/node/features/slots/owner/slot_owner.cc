@@ -1,4 +1,4 @@
-#include "node/owner/slots/slot_owner.h"
+#include "node/features/slots/owner/slot_owner.h"
 
 #include <algorithm>
 

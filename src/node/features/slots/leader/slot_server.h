@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "node/features/bans/leader/ban_gate.h"
+#include "node/features/slots/leader/slot_recovery.h"
+#include "node/features/slots/owner/slot_owner.h"
 #include "node/features/waiting/leader/queue_server.h"
 #include "node/leader/leader_context.h"
 #include "node/leader/recent_ids.h"
 #include "node/leader/repeated_requests.h"
-#include "node/leader/slot_recovery.h"
 #include "node/owner/owned_buckets.h"
-#include "node/owner/slots/slot_owner.h"
 
 namespace brigade::node {
 

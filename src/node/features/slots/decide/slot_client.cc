@@ -1,4 +1,4 @@
-#include "node/decide/slot_client.h"
+#include "node/features/slots/decide/slot_client.h"
 
 #include <algorithm>
 #include <initializer_list>

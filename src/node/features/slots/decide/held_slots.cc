@@ -1,4 +1,4 @@
-#include "node/decide/held_slots.h"
+#include "node/features/slots/decide/held_slots.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,5 +1,5 @@
 // The work and the room that a shard's slots take (protocol 9.3).
-#include "node/owner/slots/slot_owner.h"
+#include "node/features/slots/owner/slot_owner.h"
 
 #include <algorithm>
 #include <cstdint>

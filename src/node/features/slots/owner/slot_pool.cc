@@ -1,4 +1,4 @@
-#include "node/owner/slots/slot_pool.h"
+#include "node/features/slots/owner/slot_pool.h"
 
 #include <algorithm>
 

@@ -16,7 +16,7 @@
 
 #include "bucket/outcome.h"
 #include "node/features/adaptive/owner/slot_controller.h"
-#include "node/owner/slots/holder_slots.h"
+#include "node/features/slots/owner/holder_slots.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/messages.h"
 

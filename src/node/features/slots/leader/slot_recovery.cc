@@ -1,4 +1,4 @@
-#include "node/leader/slot_recovery.h"
+#include "node/features/slots/leader/slot_recovery.h"
 
 #include <algorithm>
 

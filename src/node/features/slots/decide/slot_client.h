@@ -12,9 +12,9 @@
 #include <set>
 
 #include "base/schedule.h"
-#include "node/decide/held_slots.h"
 #include "node/decide/pending_decision.h"
-#include "node/decide/slot_pressure.h"
+#include "node/features/slots/decide/held_slots.h"
+#include "node/features/slots/decide/slot_pressure.h"
 
 namespace brigade::node {
 

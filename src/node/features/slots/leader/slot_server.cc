@@ -1,4 +1,4 @@
-#include "node/leader/slot_server.h"
+#include "node/features/slots/leader/slot_server.h"
 
 #include <algorithm>
 #include <utility>

@@ -18,7 +18,7 @@
 
 #include "base/schedule.h"
 #include "node/features/adaptive/owner/slot_controllers.h"
-#include "node/owner/slots/slot_pool.h"
+#include "node/features/slots/owner/slot_pool.h"
 #include "node/store/token_store.h"
 #include "node/types/key_space.h"
 

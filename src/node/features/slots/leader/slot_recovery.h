@@ -7,7 +7,7 @@
 #include <map>
 #include <vector>
 
-#include "node/owner/slots/slot_owner.h"
+#include "node/features/slots/owner/slot_owner.h"
 #include "node/types/actions.h"
 
 namespace brigade::node {
