@@ -191,6 +191,8 @@ brigade_room(node
     decide/throttle_limits.cc
     decide/throttle_requests.cc
     decide/throttle_traffic.cc
+    features/allowance/owner/allowance.cc
+    features/allowance/owner/allowances.cc
     leader/owner_decisions.cc
     leader/repeated_requests.cc
     leader/shard_leader.cc
@@ -198,8 +200,6 @@ brigade_room(node
     lease/share_bucket.cc
     lease/shared_limit.cc
     node.cc
-    owner/allowance.cc
-    owner/allowances.cc
     owner/chunk_sizes.cc
     owner/counters/counter_log.cc
     owner/counters/counter_windows.cc

@@ -41,6 +41,7 @@ brigade_test(node
     decide/zones_test.cc
     features/adaptive/adaptive_slots_test.cc
     features/adaptive/prices_test.cc
+    features/allowance/allowances_test.cc
     features/bans/bans_test.cc
     features/regions/regional_copies_test.cc
     features/shedding/ceilings_test.cc
@@ -54,7 +55,6 @@ brigade_test(node
     lease/share_bucket_test.cc
     lease/shared_limit_test.cc
     lease/token_borrower_test.cc
-    owner/allowances_test.cc
     owner/counters_test.cc
     owner/debt_test.cc
     owner/few_tokens_test.cc

@@ -32,7 +32,7 @@
 
 #include "base/flatten.h"
 #include "base/time.h"
-#include "node/owner/allowances.h"
+#include "node/features/allowance/owner/allowances.h"
 #include "node/owner/chunk_sizes.h"
 #include "node/owner/held_requests.h"
 #include "node/owner/key_moves.h"

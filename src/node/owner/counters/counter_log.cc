@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
-#include "node/owner/allowances.h"
+#include "node/features/allowance/owner/allowances.h"
 
 namespace brigade::node {
 namespace {

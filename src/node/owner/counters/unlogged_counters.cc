@@ -3,7 +3,7 @@
 #include <ranges>
 #include <utility>
 
-#include "node/owner/allowances.h"
+#include "node/features/allowance/owner/allowances.h"
 
 namespace brigade::node {
 

@@ -1,4 +1,4 @@
-#include "node/owner/allowances.h"
+#include "node/features/allowance/owner/allowances.h"
 
 #include <algorithm>
 #include <utility>

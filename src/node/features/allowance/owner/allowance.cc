@@ -1,4 +1,4 @@
-#include "node/owner/allowance.h"
+#include "node/features/allowance/owner/allowance.h"
 
 #include <algorithm>
 #include <utility>

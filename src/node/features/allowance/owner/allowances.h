@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/cached_map.h"
-#include "node/owner/allowance.h"
+#include "node/features/allowance/owner/allowance.h"
 #include "node/store/token_store.h"
 
 namespace brigade::node {

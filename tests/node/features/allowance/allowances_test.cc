@@ -1,5 +1,5 @@
 // The allowance (protocol 6.15): what is decided without the log, and what a successor has.
-#include "node/owner/allowances.h"
+#include "node/features/allowance/owner/allowances.h"
 
 #include <doctest/doctest.h>
 
