@@ -75,18 +75,18 @@ FORBIDDEN = [
      "the path of a request reaches a leader only through LocalOwner"),
     (re.compile(r'#include "(?!sim/model/)'), "sim/model/", (), "the model shares no code with what it judges"),
     (re.compile(r"\b(UsageTables|BucketQuotas|old_quotas)\b|\.usage\(\)"), ("node/",),
-     ("node/store/v9/", "node/store/counters/", "node/store/logged_buckets", "node/owner/v9/", "node/owner/counters/",
+     ("node/features/quotas/store/", "node/store/logged_buckets", "node/features/quotas/owner/",
       "node/owner/prepaid_buckets", "node/owner/room_waits", "node/owner/owned_buckets.cc"),
      "reach the frozen quotas of version 9 through quota_log.h or quota_owner.h"),
 ]
 # Others may include only these headers of a fenced folder, each from the files that begin like this. "": any header.
 FENCES = {
-    "node/store/v9/": {"usage_tables.h": ("node/store/logged_buckets.h",)},
-    "node/owner/v9/": {"bucket_quotas.h": ("node/owner/prepaid_buckets.h", "node/owner/room_waits.h", "node/owner/counters/")},
-    "node/store/counters/": {"quota_log.h": ("node/store/", "node/owner/"), "counter_tables.h": ("node/store/engine.h", "node/store/v9/"),
-                             "": ("node/owner/counters/",)},
-    "node/decide/quotas/": {"quota_requests.h": ("node/decide/",)},
-    "node/owner/counters/": {"quota_owner.h": ("node/owner/",)},
+    "node/features/quotas/store/v9/": {"usage_tables.h": ("node/store/logged_buckets.h",)},
+    "node/features/quotas/owner/v9/": {"bucket_quotas.h": ("node/owner/prepaid_buckets.h", "node/owner/room_waits.h", "node/features/quotas/owner/")},
+    "node/features/quotas/store/": {"quota_log.h": ("node/store/", "node/owner/"), "counter_tables.h": ("node/store/engine.h",),
+                             "": ("node/features/quotas/owner/",)},
+    "node/features/quotas/decide/quota_requests": {"": ("node/decide/",)},
+    "node/features/quotas/owner/": {"quota_owner.h": ("node/owner/",)},
 }
 QUOTED = re.compile(r'^\s*#\s*include\s+"([^"]+)"')
 ANGLED = re.compile(r"^\s*#\s*include\s+<([^>]+)>")

@@ -7,13 +7,11 @@ brigade_room(node
     admin/bucket_commands.cc
     admin/change_log.cc
     admin/cluster_status.cc
-    admin/credit_command.cc
     admin/customer_commands.cc
     admin/explain_command.cc
     admin/key_commands.cc
     admin/key_plan.cc
     admin/key_survey.cc
-    admin/largest_users_command.cc
     admin/lifecycle.cc
     admin/limit_copies.cc
     admin/limit_operation.cc
@@ -21,7 +19,6 @@ brigade_room(node
     admin/limit_views.cc
     admin/limits_gate.cc
     admin/member_commands.cc
-    admin/notices_command.cc
     admin/override_checks.cc
     admin/propose_step.cc
     admin/query_commands.cc
@@ -31,7 +28,6 @@ brigade_room(node
     admin/survey_responder.cc
     admin/survey_step.cc
     admin/transfer_receiver.cc
-    admin/usage_command.cc
     admin/version_check.cc
     allocator/fairness_meter.cc
     allocator/lender_index.cc
@@ -67,6 +63,29 @@ brigade_room(node
     features/bans/leader/ban_gate.cc
     features/bans/store/ban_table.cc
     features/bans/store/token_store_bans.cc
+    features/quotas/admin/credit_command.cc
+    features/quotas/admin/largest_users_command.cc
+    features/quotas/admin/notices_command.cc
+    features/quotas/admin/usage_command.cc
+    features/quotas/owner/counter_reader.cc
+    features/quotas/owner/quota_owner_changes.cc
+    features/quotas/owner/quota_owner_listings.cc
+    features/quotas/owner/v9/bucket_quotas.cc
+    features/quotas/owner/v9/calendar_windows.cc
+    features/quotas/owner/v9/usage_notes.cc
+    features/quotas/owner/v9/usage_reader.cc
+    features/quotas/owner/waited_calls.cc
+    features/quotas/store/counter_conversion.cc
+    features/quotas/store/key_calendars.cc
+    features/quotas/store/new_notices.cc
+    features/quotas/store/notice_feed.cc
+    features/quotas/store/quota_changes.cc
+    features/quotas/store/quota_records.cc
+    features/quotas/store/strict_calls.cc
+    features/quotas/store/top_ups.cc
+    features/quotas/store/v9/logged_buckets_windows.cc
+    features/quotas/store/v9/usage_records.cc
+    features/quotas/store/v9/usage_tables.cc
     features/regions/cluster/region_map.cc
     features/regions/decide/deputies.cc
     features/regions/decide/held_advances.cc
@@ -106,10 +125,6 @@ brigade_room(node
     lease/token_borrower.cc
     lease/token_collection.cc
     owner/charged_requests.cc
-    owner/counters/counter_reader.cc
-    owner/counters/quota_owner_changes.cc
-    owner/counters/quota_owner_listings.cc
-    owner/counters/waited_calls.cc
     owner/grouped_limits.cc
     owner/key_lender.cc
     owner/key_moves.cc
@@ -117,10 +132,6 @@ brigade_room(node
     owner/owned_buckets_changes.cc
     owner/premature_change.cc
     owner/room_waits.cc
-    owner/v9/bucket_quotas.cc
-    owner/v9/calendar_windows.cc
-    owner/v9/usage_notes.cc
-    owner/v9/usage_reader.cc
     shard/converted_entry.cc
     shard/recovered_shard.cc
     shard/replica_checks.cc
@@ -132,14 +143,6 @@ brigade_room(node
     shard/voter_changes.cc
     shard/voter_placement.cc
     store/change_plan.cc
-    store/counters/counter_conversion.cc
-    store/counters/key_calendars.cc
-    store/counters/new_notices.cc
-    store/counters/notice_feed.cc
-    store/counters/quota_changes.cc
-    store/counters/quota_records.cc
-    store/counters/strict_calls.cc
-    store/counters/top_ups.cc
     store/key_groups.cc
     store/key_limits.cc
     store/limit_catalog.cc
@@ -156,9 +159,6 @@ brigade_room(node
     store/sweep_pace.cc
     store/token_store_image.cc
     store/token_store_recovery.cc
-    store/v9/logged_buckets_windows.cc
-    store/v9/usage_records.cc
-    store/v9/usage_tables.cc
     types/adapt_messages.cc
     types/arrival.cc
     types/backup_page.cc
@@ -176,7 +176,6 @@ brigade_room(node
     decide/decision_history.cc
     decide/holds.cc
     decide/joint_requests.cc
-    decide/largest_users.cc
     decide/last_refusals.cc
     decide/local_decisions.cc
     decide/local_limits.cc
@@ -184,7 +183,6 @@ brigade_room(node
     decide/named_requests.cc
     decide/open_requests.cc
     decide/owner_decision.cc
-    decide/quotas/quota_requests.cc
     decide/request_path.cc
     decide/take_plan.cc
     decide/takes.cc
@@ -193,6 +191,16 @@ brigade_room(node
     decide/throttle_traffic.cc
     features/allowance/owner/allowance.cc
     features/allowance/owner/allowances.cc
+    features/quotas/decide/largest_users.cc
+    features/quotas/decide/quota_requests.cc
+    features/quotas/owner/counter_log.cc
+    features/quotas/owner/counter_windows.cc
+    features/quotas/owner/quota_owner.cc
+    features/quotas/owner/unlogged_counters.cc
+    features/quotas/store/counter_pages.cc
+    features/quotas/store/counter_table.cc
+    features/quotas/store/counter_tables.cc
+    features/quotas/store/quota_log.cc
     leader/owner_decisions.cc
     leader/repeated_requests.cc
     leader/shard_leader.cc
@@ -201,19 +209,11 @@ brigade_room(node
     lease/shared_limit.cc
     node.cc
     owner/chunk_sizes.cc
-    owner/counters/counter_log.cc
-    owner/counters/counter_windows.cc
-    owner/counters/quota_owner.cc
-    owner/counters/unlogged_counters.cc
     owner/in_memory_buckets.cc
     owner/owned_buckets.cc
     owner/prepaid_buckets.cc
     owner/strict_batches.cc
     shard/replica.cc
-    store/counters/counter_pages.cc
-    store/counters/counter_table.cc
-    store/counters/counter_tables.cc
-    store/counters/quota_log.cc
     store/logged_buckets.cc
     store/pending_writes.cc
     store/request_ids.cc

@@ -12,7 +12,6 @@ brigade_test(node
     admin/plans_test.cc
     admin/status_test.cc
     admin/transfer_test.cc
-    admin/usage_test.cc
     allocator/fairness_meter_test.cc
     allocator/lender_index_test.cc
     allocator/planned_loads_test.cc
@@ -27,7 +26,6 @@ brigade_test(node
     decide/charge_test.cc
     decide/demands_test.cc
     decide/forwarded_settle_test.cc
-    decide/largest_users_test.cc
     decide/parallel_parts_test.cc
     decide/peek_test.cc
     decide/session_end_test.cc
@@ -37,12 +35,20 @@ brigade_test(node
     decide/throttle_traffic_test.cc
     decide/unanswered_test.cc
     decide/waits_test.cc
-    decide/windows_test.cc
-    decide/zones_test.cc
     features/adaptive/adaptive_slots_test.cc
     features/adaptive/prices_test.cc
     features/allowance/allowances_test.cc
     features/bans/bans_test.cc
+    features/quotas/conversion_test.cc
+    features/quotas/counter_pages_test.cc
+    features/quotas/counters_test.cc
+    features/quotas/key_calendars_test.cc
+    features/quotas/largest_users_test.cc
+    features/quotas/strict_calls_test.cc
+    features/quotas/usage_tables_test.cc
+    features/quotas/usage_test.cc
+    features/quotas/windows_test.cc
+    features/quotas/zones_test.cc
     features/regions/regional_copies_test.cc
     features/shedding/ceilings_test.cc
     features/shedding/only_ceilings_test.cc
@@ -55,7 +61,6 @@ brigade_test(node
     lease/share_bucket_test.cc
     lease/shared_limit_test.cc
     lease/token_borrower_test.cc
-    owner/counters_test.cc
     owner/debt_test.cc
     owner/few_tokens_test.cc
     owner/key_lender_test.cc
@@ -76,21 +81,16 @@ brigade_test(node
     shard/voter_placement_test.cc
     single_node_test.cc
     store/change_plan_test.cc
-    store/conversion_test.cc
-    store/counter_pages_test.cc
     store/deleted_limits_test.cc
     store/kept_records_test.cc
-    store/key_calendars_test.cc
     store/lease_rules_test.cc
     store/logged_buckets_test.cc
     store/request_ids_test.cc
-    store/strict_calls_test.cc
     store/strict_keys_test.cc
     store/sweep_pace_test.cc
     store/token_store_commands_test.cc
     store/token_store_reserve_test.cc
     store/token_store_test.cc
-    store/usage_tables_test.cc
     types/batches_test.cc
     types/key_space_test.cc
     types/ledger_test.cc

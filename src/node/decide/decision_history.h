@@ -10,9 +10,9 @@
 #include <cstdint>
 #include <string_view>
 
-#include "node/decide/largest_users.h"
 #include "node/decide/local_limits.h"
 #include "node/decide/stage.h"
+#include "node/features/quotas/decide/largest_users.h"
 #include "node/types/wall_clock.h"
 
 namespace brigade::node {

@@ -8,8 +8,8 @@
 #include "base/check.h"
 #include "base/coverage.h"
 #include "node/decide/open_request.h"
-#include "node/decide/quotas/quota_requests.h"
 #include "node/decide/take_plan.h"
+#include "node/features/quotas/decide/quota_requests.h"
 #include "node/types/capped_totals.h"
 
 namespace brigade::node {

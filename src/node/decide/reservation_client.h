@@ -19,9 +19,9 @@
 
 #include "base/schedule.h"
 #include "node/decide/local_limits.h"
-#include "node/decide/quotas/quota_requests.h"
 #include "node/decide/shard_counts.h"
 #include "node/features/adaptive/decide/price.h"
+#include "node/features/quotas/decide/quota_requests.h"
 #include "node/lease/key_borrower.h"
 #include "node/types/completion.h"
 #include "node/types/recent_answers.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "node/decide/open_request.h"
-#include "node/decide/quotas/quota_requests.h"
+#include "node/features/quotas/decide/quota_requests.h"
 
 namespace brigade::node {
 namespace {

@@ -20,9 +20,9 @@
 #include <vector>
 
 #include "base/time.h"
+#include "node/features/quotas/owner/quota_owner.h"
 #include "node/owner/authority.h"
 #include "node/owner/charged_requests.h"
-#include "node/owner/counters/quota_owner.h"
 #include "node/owner/grouped_limits.h"
 #include "node/owner/in_memory_buckets.h"
 #include "node/owner/prepaid_buckets.h"

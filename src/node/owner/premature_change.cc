@@ -5,8 +5,8 @@
 
 #include "base/coverage.h"
 #include "bucket/key_policy.h"
+#include "node/features/quotas/store/quota_log.h"
 #include "node/owner/chunk_sizes.h"
-#include "node/store/counters/quota_log.h"
 #include "node/store/limit_tables.h"
 #include "node/types/key_layers.h"
 

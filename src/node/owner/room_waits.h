@@ -4,8 +4,8 @@
 #include <string_view>
 
 #include "bucket/key_buckets.h"
+#include "node/features/quotas/owner/v9/bucket_quotas.h"
 #include "node/owner/memory_budget.h"
-#include "node/owner/v9/bucket_quotas.h"
 
 namespace brigade::node {
 

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/owner/counters/quota_owner.h"
+#include "node/features/quotas/owner/quota_owner.h"
 #include "node/owner/held_requests.h"
 #include "node/owner/room_waits.h"
 #include "node/types/commands.h"

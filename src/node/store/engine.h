@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "bucket/limit_kind.h"
-#include "node/store/counters/counter_tables.h"
+#include "node/features/quotas/store/counter_tables.h"
 #include "node/store/limit_catalog.h"
 
 namespace brigade::node {

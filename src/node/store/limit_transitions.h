@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/store/counters/quota_log.h"
+#include "node/features/quotas/store/quota_log.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/limit_tables.h"
 #include "node/store/logged_buckets.h"

@@ -33,8 +33,8 @@
 
 #include "base/cached_map.h"
 #include "bucket/key_buckets.h"
+#include "node/features/quotas/store/v9/usage_tables.h"
 #include "node/store/limit_catalog.h"
-#include "node/store/v9/usage_tables.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/records.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "bucket/limit_kind.h"
-#include "node/store/counters/quota_log.h"
+#include "node/features/quotas/store/quota_log.h"
 #include "node/store/limit_tables.h"
 #include "node/types/backup_page.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
-#include "node/store/counters/quota_log.h"
+#include "node/features/quotas/store/quota_log.h"
 #include "node/store/limit_tables.h"
 
 namespace brigade::node {

@@ -17,9 +17,9 @@
 
 #include "node/features/adaptive/store/learned_limits.h"
 #include "node/features/bans/store/ban_table.h"
+#include "node/features/quotas/store/quota_log.h"
 #include "node/features/slots/store/slot_marks.h"
 #include "node/store/change_plan.h"
-#include "node/store/counters/quota_log.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/limit_tables.h"
 #include "node/store/logged_buckets.h"

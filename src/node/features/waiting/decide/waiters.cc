@@ -5,7 +5,7 @@
 
 #include "base/coverage.h"
 #include "node/decide/open_request.h"
-#include "node/decide/quotas/quota_requests.h"
+#include "node/features/quotas/decide/quota_requests.h"
 #include "node/features/waiting/decide/wait_plan.h"
 
 namespace brigade::node {

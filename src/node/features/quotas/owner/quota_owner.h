@@ -1,0 +1,249 @@
+// All that a shard's leader does with its quotas, which it decides from their counters
+// (protocol 6.13, 6.15). No other header of this folder is included outside it. The leader also
+// reaches the quotas of older clusters through it, which are buckets (protocol 6.19).
+//
+// A request is counted at once. Its reply leaves at once too if the limit's allowance covers it,
+// and otherwise when the counter is logged. Nothing is logged ahead, so use is a sum of real costs.
+//
+// Threads: single-threaded (owner: OwnedBuckets). Limits: kWaitingMax replies wait for the log.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/features/quotas/owner/counter_log.h"
+#include "node/features/quotas/owner/v9/bucket_quotas.h"
+#include "node/owner/key_decisions.h"
+#include "node/owner/memory_budget.h"
+#include "node/store/token_store.h"
+#include "node/types/key_request.h"
+#include "node/types/quota_calls.h"
+
+namespace brigade::node {
+
+class QuotaOwner {
+ public:
+  using Table = CounterTables::Table;
+  static constexpr std::size_t kWaitingMax = 8192;
+  // Of one limit. Beyond this, requests wait for the log whatever the allowance is.
+  static constexpr std::size_t kUnloggedMax = 131'072;
+  static constexpr std::size_t kUnloggedCallsMax = 1024;
+
+  // Where a page of a backup ends, and what it may hold.
+  struct Page {
+    BackupReply& reply;
+    std::size_t room = 0;
+    std::size_t table_cost = 0;
+  };
+
+  // `reservations` and `old` are the owner's, and must outlive this.
+  QuotaOwner(const TokenStore& store, Reservations& reservations, BucketQuotas& old, Bug bug,
+             std::shared_ptr<MemoryBudget> memory)
+      : store_(store),
+        reservations_(reservations),
+        old_(old),
+        bug_(bug),
+        memory_(std::move(memory)),
+        log_(store.counters(), bug) {}
+
+  // ---- decisions; a function that returns nullopt has found no counters for the limit ----
+
+  // False: nothing was counted, and the request must be decided again later. Without a ticket its
+  // reply cannot wait for the log.
+  std::optional<bool> decide(const KeyRequest& take, Ticket ticket, Instant now,
+                             DecisionReply& reply) {
+    const Table* const table = store_.counters().counting(take.limit.text);
+    return table != nullptr
+               ? std::optional(decide_counted(*table, copy_by_fields(take), ticket, now, reply))
+               : std::nullopt;
+  }
+  std::optional<Settled> settle(const Reservation& open, const SettlementRequest& request,
+                                Instant now);
+  // Whether a Handover waits for the limit's counters, so that a refund must wait.
+  [[nodiscard]] bool holds_refunds(std::string_view limit, Instant now) const {
+    return is_paused(now) && store_.has_counters(limit);
+  }
+  // Whether the request is a try of a proxy's check, and another try is billed.
+  [[nodiscard]] bool has_billed(const DecisionRequest& request) const;
+  // Whether the request is for whichever try of its call is billed. If so, it refunds that.
+  bool withdraws(const SettlementRequest& request, Instant now);
+  // Adds the reservation of a call that an earlier leader has left open. Null: there is none.
+  const Reservation* regain_reservation(const SettlementRequest& request, Instant now);
+  // The number of the key's window of so long ago.
+  [[nodiscard]] std::int64_t window_before(const Table& table, const KeyHash& key,
+                                           base::Duration age, Instant now) const;
+  // Whether the log may decide the limit's requests: it has the window, and all that was counted.
+  [[nodiscard]] bool is_logged(const Table& table, const KeyHash& key, Instant now);
+  // The same for a strict limit of any engine.
+  [[nodiscard]] bool is_logged(const KeyEngine& found, const KeyHash& key, Instant now);
+  // Until the window of a key with a calendar of its own ends. Zero for other keys.
+  [[nodiscard]] base::Duration window_left(const LedgerId& key, Instant now) const;
+  // What the key has left, also in a window that is not logged yet.
+  [[nodiscard]] std::optional<Tokens> left(const LedgerId& id, std::string_view text,
+                                           Instant now) const;
+  [[nodiscard]] std::optional<bool> has_counter(std::string_view limit, const KeyHash& key) const;
+  // Until the key can have so many tokens. Duration::max(): never.
+  [[nodiscard]] base::Duration wait_for(const Table& table, const bucket::LimitSpec& policy,
+                                        const KeyHash& key, Tokens tokens, Instant now) const;
+  // The same for a quota that is still a bucket, and lacks so many.
+  [[nodiscard]] base::Duration wait_for(const bucket::LimitSpec& policy, Tokens lacking,
+                                        Instant now) const {
+    return old_.windows().wait_for(policy, lacking, now);
+  }
+  // Until a new key may find room.
+  [[nodiscard]] base::Duration wait_for_room(const Table& table, const bucket::LimitSpec& policy,
+                                             Instant now) const;
+  // Takes the memory of a key that has no counter. False: there is none.
+  bool claim_memory(const Table& table, const KeyHash& key, std::string_view text, bool peek);
+
+  // ---- changes and handovers ----
+
+  // Whether a limit has windows, and no counters yet although it could.
+  [[nodiscard]] bool lacks_counters(const bucket::LimitSpec& spec) const;
+  // Whether the change must wait for the window of a limit that it changes.
+  [[nodiscard]] bool awaits_window(const Configure& change, Instant now);
+  // Whether a quota that is still a bucket has a window to log, which goes before any change.
+  [[nodiscard]] bool has_windows_due() const { return old_.windows().has_due(); }
+  // Lists the limits that get counters with the change.
+  void begin_change(Configure& change, Instant now);
+  // The change is applied.
+  void follow(const Configure& change, Instant now);
+  // It is applied, or in no log.
+  void end_change() { old_.windows().end_change(); }
+  // The log has added the credit. Corrects the outcome if the key has drawn some unlogged.
+  void follow(const TopUp& top_up, Outcome& outcome);
+  // Before a handover: closes all allowances. With `last`, it then counts nothing for a while.
+  // Returns whether the log has everything; call again until then.
+  bool wind_down(bool last, Instant now);
+  void resume() { paused_until_ = {}; }
+  [[nodiscard]] bool is_paused(Instant now) const { return now.slow < paused_until_; }
+
+  // ---- the log ----
+
+  // Call in every turn.
+  void follow_clock(const WallClock& clock, Instant now) {
+    old_.windows().follow(clock, now);
+    log_.windows().follow(clock, now);
+  }
+  // Keeps the reply if its spend is not logged yet, until take_released() has it.
+  bool withhold(NodeId to, const DecisionReply& reply, base::TimePoint now) {
+    return log_.replies().withhold(to, reply, now);
+  }
+  [[nodiscard]] std::vector<WithheldReplies::Reply> take_released() {
+    return log_.replies().take_released();
+  }
+  // At the end of the term, when nobody knows whether their spends will be in the log.
+  [[nodiscard]] std::vector<WithheldReplies::Reply> take_withheld() {
+    log_.replies().release_all();
+    return take_released();
+  }
+  // One entry is under way at a time, until applied() or failed().
+  std::optional<LogCounters> next_entry(ShardTime stamp, Instant now) {
+    return log_.flush(stamp, !is_paused(now), now);
+  }
+  void applied(Instant now) { log_.applied(now); }
+  void failed() { log_.failed(); }
+  [[nodiscard]] base::TimePoint next_deadline(Instant now) const {
+    return log_.next_deadline(!is_paused(now));
+  }
+
+  // ---- listings and backups ----
+
+  // One page of a listing. Nullopt: the limit is changing, and the node has to ask again.
+  [[nodiscard]] std::optional<UsageReply> read_usage(const UsageRequest& request, Instant now);
+  // These add the use of the keys from there on: of quotas that are still buckets, and of counters.
+  void save_tallies(const BackupPosition& from, Page page, Instant now) const;
+  void save_counters(const BackupPosition& from, Page page) const;
+  // Whether the page may be sent: each of its quotas is converted, and has its window in the log.
+  [[nodiscard]] bool is_complete(const BackupPage& page, Instant now);
+
+  // ---- state ----
+
+  // Up to date, with what is not logged yet.
+  [[nodiscard]] bucket::Counter counter(const Table& table, const KeyHash& key) const;
+  // Until the key's next window begins.
+  [[nodiscard]] base::Duration next_window_in(const Table& table, const KeyHash& key,
+                                              Instant now) const {
+    return log_.windows().wait_for(table.head, table.head.logged(table.calendar_of(key)), 1, now);
+  }
+  // 0: it is not known yet.
+  [[nodiscard]] std::int64_t wall_ms(Instant now) const { return log_.windows().wall_ms(now); }
+  // `unlogged_buckets`: the keys of slow limits with unlogged spends, which may get tallies.
+  void add_memory_use(std::size_t unlogged_buckets, MemoryUse& use) const;
+  // For this folder, and for the simulator's checkers.
+  [[nodiscard]] const CounterLog& log() const { return log_; }
+
+ private:
+  // A request with its key's policy.
+  struct Ask {
+    const Table& table;
+    const bucket::LimitSpec& policy;
+    const KeyRequest& take;
+    Ticket ticket = 0;
+  };
+
+  bool decide_counted(const Table& table, const KeyRequest& take, Ticket ticket, Instant now,
+                      DecisionReply& reply);
+  // For a request without a reservation so far. `made` gets the mark of one that is admitted.
+  bool decide_new(const Ask& ask, Instant now, DecisionReply& reply, bucket::CounterMark& made);
+  // For a request that repeats one that was counted. False: it must be decided again later.
+  bool confirm(const Ask& ask, Instant now);
+  // Whether the conversion of this quota has yet to begin (protocol 6.18). Until then, what its
+  // keys have spent and their credit lie in different tables.
+  [[nodiscard]] bool awaits_counters(const bucket::LimitSpec& spec) const;
+  void list(const Table& table, const UsageRequest& request, std::size_t room,
+            UsageReply& reply) const;
+  // Whether the key's plan is about to change, so that it must not be counted under the old one.
+  [[nodiscard]] bool awaits_plan(const Table& table, const KeyHash& key, Instant now) const;
+  UnloggedCounters& unlogged_of(const Table& table);
+  // The logged window of that calendar. Null: the present one is not logged yet.
+  const bucket::WindowSpan* window_of(const Table& table, std::uint16_t calendar,
+                                      UnloggedCounters& unlogged, Instant now);
+  void follow_calendar(const Table& table, const KeyHash& key);
+  void follow_calendars(const Configure& change);
+  void follow_old_debts(const std::string& limit);
+  [[nodiscard]] QuotaKey quota_key(const Table& table, const bucket::LimitSpec& policy,
+                                   const KeyHash& key, bucket::Counter& counter) const {
+    return {table.head, policy, key, counter, store_.meta().version, bug_};
+  }
+  bool report(const Ask& ask, const bucket::Counter& logged, bucket::Counter next, Instant now,
+              DecisionReply& reply);
+  [[nodiscard]] std::optional<WaitedCall> waited_call(const Table& table, const KeyHash& key,
+                                                      const CallName& name) const;
+  // Answers a try that comes after the call's own, a later one, or its report.
+  bool repeat(const Ask& ask, const WaitedCall& call, const QuotaKey& key, Instant now,
+              DecisionReply& reply, bucket::CounterMark& made);
+  // Admits a try of a proxy's check whose call is billed.
+  bool repeat_check(const Ask& ask, WaitedCall call, const QuotaKey& key, Instant now,
+                    DecisionReply& reply, bucket::CounterMark& made);
+  // Stores the counter that a settlement leaves, and has it logged in time.
+  void note_settled(const Table& table, const QuotaKey& key, std::string_view text,
+                    const std::optional<WaitedCall>& call, Instant now);
+  // Counts an admitted request. `call` is the record of its earlier try, and then of this one.
+  Tokens admit(const KeyRequest& take, const QuotaKey& key, std::optional<WaitedCall>& call,
+               bucket::CounterMark& made) const;
+  // Returns whether it has added the cost to the key's error (V7).
+  bool doubt_earlier_copy(const Ask& ask, const QuotaKey& key, Instant now) const;
+  [[nodiscard]] bool has_room(const Ask& ask, const bucket::Counter& counter,
+                              const UnloggedCounters& unlogged);
+  // Stores the counter that the request leaves. False: the request must be decided again later.
+  // A trial only says whether it would succeed.
+  bool count(const Ask& ask, const bucket::Counter& logged, const bucket::Counter& next,
+             Instant now, const std::optional<WaitedCall>& call = {}, bool is_trial = false);
+
+  const TokenStore& store_;
+  Reservations& reservations_;
+  BucketQuotas& old_;
+  Bug bug_;
+  std::shared_ptr<MemoryBudget> memory_;
+  CounterLog log_;
+  std::uint64_t changes_ = 0;
+  base::TimePoint paused_until_{};
+};
+
+}  // namespace brigade::node

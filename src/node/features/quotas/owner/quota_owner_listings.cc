@@ -1,0 +1,146 @@
+// What a leader tells of its quotas' use, for listings and backups (protocol 6.16, 11).
+#include <algorithm>
+#include <utility>
+
+#include "node/features/quotas/owner/counter_reader.h"
+#include "node/features/quotas/owner/quota_owner.h"
+#include "node/types/key_space.h"
+
+namespace brigade::node {
+namespace {
+
+// The most keys that one request has a leader look at.
+constexpr std::size_t kUsageLooksMax = 2048;
+
+void end_page_at(BackupReply& reply, const std::string& limit, const KeyHash& key) {
+  reply.more = true;
+  reply.next.limit = limit;
+  reply.next.key = key;
+}
+
+}  // namespace
+
+bool QuotaOwner::awaits_counters(const bucket::LimitSpec& spec) const {
+  return spec.has_windows() && store_.meta().version >= kCountersVersion &&
+         store_.counters().counting(spec.name) == nullptr && !store_.meta().restore.unfinished();
+}
+
+std::optional<UsageReply> QuotaOwner::read_usage(const UsageRequest& request, Instant now) {
+  const ConfigRecord* const config = store_.limit(request.limit);
+  const bool same_calendar = request.calendar == 0 || store_.meta().restore.unfinished() ||
+                             (config != nullptr && calendar_id(config->spec) == request.calendar);
+  const Table* const counted = store_.counters().counting(request.limit);
+  const bool converts = counted != nullptr ? counted->is_converting()
+                                           : config != nullptr && awaits_counters(config->spec);
+  // The node that asks can move only the limit's own calendar on to its next window.
+  const bool lags = counted != nullptr && !counted->head.of_keys.empty() &&
+                    log_.windows().awaits_any(*counted, now);
+  if (!same_calendar || converts || lags) {
+    return std::nullopt;
+  }
+  UsageReply reply{.shard = store_.shard(),
+                   .ticket = request.ticket,
+                   .counts = store_.meta().version >= kCustomersVersion,
+                   .restoring = store_.meta().restore.unfinished(),
+                   .restore = store_.meta().restore.number};
+  const UsageTables::Table* usage = store_.buckets().usage().find(request.limit);
+  const std::size_t room = std::clamp<std::size_t>(request.most, 1, kUsageLooksMax);
+  if (counted != nullptr && !reply.restoring) {
+    list(*counted, request, room, reply);
+  } else if (usage != nullptr && !reply.restoring) {
+    old_.list(*usage, request, room, now, reply);
+  }
+  return reply;
+}
+
+void QuotaOwner::list(const Table& table, const UsageRequest& request, std::size_t room,
+                      UsageReply& reply) const {
+  const CounterReader reader(store_, *this, table, bug_ != Bug::kUseFromLog);
+  reply.present = table.head.own.present;
+  reply.previous = table.head.own.previous;
+  reply.lost = table.head.own.age.lost;
+  if (!table.head.per_key) {
+    if (store_.is_home(request.limit)) {
+      reply.rows.push_back(
+          reader.row_of(reader.key_of(LoggedBuckets::whole_of(request.limit).key)));
+    }
+    return;
+  }
+  std::vector<KeyCounter> keys;
+  const auto next = reader.read(request.from, room, keys);
+  reply.more = next.has_value();
+  reply.next = next.value_or(KeyHash{});
+  for (KeyCounter& key : keys) {
+    const bucket::Counter& counter = key.counter;
+    if (counter.used >= request.at_least &&
+        (counter.used + counter.previous > Tokens{} || counter.purse) &&
+        !KeySpace::is_whole(key.key)) {
+      reply.rows.push_back(reader.row_of(std::move(key)));
+    }
+  }
+}
+
+void QuotaOwner::save_tallies(const BackupPosition& from, Page page, Instant now) const {
+  const UsageTables& all = store_.buckets().usage();
+  auto& [reply, room, table_cost] = page;
+  for (const auto* usage = all.first_from(from.limit); usage != nullptr && !reply.more;
+       usage = all.first_from(usage->head.limit + '\0')) {
+    const UsageTableRecord& head = usage->head;
+    std::vector<UsageRow> rows;
+    const KeyHash first = head.limit == from.limit ? from.key : KeyHash{};
+    if (room == 0) {
+      end_page_at(reply, head.limit, first);
+    } else if (const auto next = old_.save(*usage, first, room, now, rows)) {
+      end_page_at(reply, head.limit, *next);
+    }
+    if (rows.empty()) {
+      continue;
+    }
+    room -= std::min(room, table_cost);
+    SavedUsage& saved = reply.page.usage.emplace_back(
+        SavedUsage{.limit = head.limit, .present = head.present, .previous = head.previous});
+    for (UsageRow& row : rows) {
+      saved.keys.push_back(std::move(row.use));
+    }
+  }
+}
+
+void QuotaOwner::save_counters(const BackupPosition& from, Page page) const {
+  const CounterTables::Tables& all = store_.counters().all();
+  auto& [reply, room, table_cost] = page;
+  for (auto one = all.lower_bound(from.limit); one != all.end() && !reply.more; ++one) {
+    const auto& [limit, table] = *one;
+    const KeyHash first = limit == from.limit ? from.key : KeyHash{};
+    if (room == 0) {
+      return end_page_at(reply, limit, first);
+    }
+    SavedCounters& saved = reply.page.counters.emplace_back(SavedCounters{.table = table.head});
+    const CounterReader reader(store_, *this, table, bug_ != Bug::kBackupFromLog);
+    if (const auto next = reader.read(first, room, saved.keys)) {
+      end_page_at(reply, limit, *next);
+    }
+    room -= std::min(room, table_cost);
+  }
+}
+
+bool QuotaOwner::is_complete(const BackupPage& page, Instant now) {
+  const auto is_unconverted = [&](const bucket::LimitSpec& spec) { return awaits_counters(spec); };
+  const auto lacks_window = [&](const SavedCounters& saved) {
+    return bug_ != Bug::kBackupBeforeWindow &&
+           log_.windows().awaits_any(*store_.counters().find(saved.table.limit), now);
+  };
+  return std::ranges::none_of(page.limits, is_unconverted) &&
+         std::ranges::none_of(page.counters, lacks_window);
+}
+
+void QuotaOwner::add_memory_use(std::size_t unlogged_buckets, MemoryUse& use) const {
+  const std::size_t of_tallies =
+      store_.buckets().usage().empty()
+          ? 0
+          : unlogged_buckets * MemoryUse::kTallyBytes + old_.notes().waiting_bytes();
+  // An unlogged counter takes about twice what it will take in the store.
+  use.bytes += of_tallies + log_.keys() * 3 * MemoryUse::kCounterBytes;
+  use.quota_bytes += of_tallies;
+}
+
+}  // namespace brigade::node
