@@ -73,6 +73,7 @@ brigade_test(node
     owner/strict_batches_test.cc
     quiet_node_test.cc
     shard/backup_pages_test.cc
+    shard/endings_test.cc
     shard/held_requests_test.cc
     shard/late_copies_test.cc
     shard/snapshot_test.cc

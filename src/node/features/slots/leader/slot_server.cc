@@ -35,30 +35,28 @@ SlotServer::SlotServer(const LeaderContext& context, const Deciders& deciders,
 
 bool SlotServer::decide(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
                         Instant now) {
-  if (SlotPool* pool = request.peek ? nullptr : owner_.pool_with(request.id)) {
+  if (SlotPool* pool = owner_.pool_with(request.id)) {
     COVERED("a request that is repeated gets the same slot");
     if (const Slot& slot = pool->slots().at(request.id); slot.granted()) {
       send_grant(*pool, slot, request.ticket, now);
     }
     return true;
   }
-  if (!request.peek && ended_.contains(request.id)) {
+  if (ended_.contains(request.id)) {
     COVERED("a late copy of a request takes no slot");
-    DecisionRequest late = request;
-    late.ban = {};  // no client hears this refusal
-    refuse(from, late, Verdict::kRefused, now);
+    refuse(from, request, {.verdict = Verdict::kRefused, .is_late = true}, now);
     return true;
   }
   SlotPool* const pool = owner_.pool_for(request.ledger, now.slow, request.key_text);
   if (pool == nullptr || !owner_.has_room_for_slot(*pool)) {
-    refuse(from, request, Verdict::kTooManyKeys, now);
+    refuse(from, request, {.verdict = Verdict::kTooManyKeys}, now);
     return true;
   }
   if (!spec.blocked() && !pool->admits(spec.reserved(request.priority), request.slot.tenant)) {
     if (!request.peek || request.held_back) {
       pool->count_request(false, now.slow);
     }
-    refuse(from, request, Verdict::kRefused, now);
+    refuse(from, request, {.verdict = Verdict::kRefused}, now);
     return true;
   }
   std::optional<DecisionReply> tokens =
@@ -69,7 +67,8 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, const bucke
   }
   ++context_.totals.decided;
   queues_.review(request, *tokens);
-  if (tokens->verdict == Verdict::kAdmitted && !request.peek) {
+  const bool is_repeat = tokens->again && request.ban.finding == BanAsk::Finding::kBanned;
+  if (tokens->verdict == Verdict::kAdmitted && (!request.peek || is_repeat)) {
     admit(from, request, *tokens, *pool, now);
   } else {
     bans_.review(request, *tokens, now);
@@ -102,12 +101,13 @@ void SlotServer::admit(NodeId from, const DecisionRequest& request, const Decisi
   }
 }
 
-void SlotServer::refuse(NodeId from, const DecisionRequest& request, Verdict verdict, Instant now) {
+void SlotServer::refuse(NodeId from, const DecisionRequest& request, DecisionReply reply,
+                        Instant now) {
   const LedgerId& ledger = request.ledger;
   const auto found = owner_.pools().find(ledger.key);
   const SlotPool* pool = found == owner_.pools().end() ? nullptr : &found->second;
-  DecisionReply reply{.ticket = request.ticket, .verdict = verdict};
-  reply.reason = verdict == Verdict::kRefused ? Reason::kNoSlot : Reason::kNone;
+  reply.ticket = request.ticket;
+  reply.reason = reply.verdict == Verdict::kRefused ? Reason::kNoSlot : Reason::kNone;
   reply.again = buckets_.quotas().has_billed(request);
   const bucket::LimitSpec* spec = owner_.spec_of(ledger, request.key_text);
   reply.retry_after = pool != nullptr && spec != nullptr

@@ -75,7 +75,7 @@ class SlotServer {
  private:
   void admit(NodeId from, const DecisionRequest& request, const DecisionReply& tokens,
              SlotPool& pool, Instant now);
-  void refuse(NodeId from, const DecisionRequest& request, Verdict verdict, Instant now);
+  void refuse(NodeId from, const DecisionRequest& request, DecisionReply reply, Instant now);
   void send_grant(const SlotPool& pool, const Slot& slot, Ticket ticket, Instant now,
                   bool awaited_mark = false);
   void describe(const SlotPool& pool, DecisionReply& reply) const;
