@@ -28,4 +28,18 @@ TEST_CASE("a ban does not take back the slot of a request whose answer was lost"
   CHECK(again.slots.hold > Duration::zero());
 }
 
+TEST_CASE("a request that finds no slot is also told of the queue before it") {
+  bucket::LimitSpec spec = keyed_limit(kLimit, 10);
+  spec.in_flight = 1;
+  spec.queue.max_wait = base::seconds(30);
+  Leader leader(spec);
+  leader.run(10'000);
+  REQUIRE(leader.ask(leader.request(1, 10)).verdict == Verdict::kAdmitted);
+  DecisionRequest waits = leader.request(2, 8);
+  waits.queue.set({.arrival = {.micros = 1, .process = 77}});
+  waits.ban.wait = base::seconds(30);
+  REQUIRE(leader.ask(waits).verdict == Verdict::kRefused);
+  CHECK(leader.ask(leader.request(3, 1)).retry_after > base::seconds(8));
+}
+
 }  // namespace brigade::node::endings_test

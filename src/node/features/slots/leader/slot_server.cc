@@ -119,6 +119,7 @@ void SlotServer::refuse(NodeId from, const DecisionRequest& request, DecisionRep
     reply.own = {.rate = spec->rate, .size = spec->burst};
   }
   ++context_.totals.decided;
+  queues_.review(request, reply);
   bans_.review(request, reply, now, pool != nullptr && pool->is_short_by_unknown());
   repeated_.note(request, reply);
   send(from, reply, pool);
