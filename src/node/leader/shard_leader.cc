@@ -332,9 +332,8 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
     return true;
   }
   if (SlotServer::decides(request, policy)) {
-    return (context_.memory->is_limited() &&
-            refuses_slot_for_memory(from, request, policy->spec, now)) ||
-           slots_.decide(from, request, policy->spec, now);
+    const bool fits = !context_.memory->is_limited() || memory_.claim_slot(request, policy->spec);
+    return slots_.decide(from, request, policy->spec, fits, now);
   }
   auto reply = decisions_.decide(from, held.request, policy, now);
   if (!reply) {
@@ -360,25 +359,6 @@ void ShardLeader::send_decision(NodeId to, DecisionReply&& reply, base::TimePoin
   if (is_early || !owned_.quotas().withhold(to, reply, now.slow)) {
     send(to, std::move(reply), expires);
   }
-}
-
-bool ShardLeader::refuses_slot_for_memory(NodeId from, const DecisionRequest& request,
-                                          const bucket::LimitSpec& spec, Instant now) {
-  if (memory_.claim_slot(request, spec)) {
-    return false;
-  }
-  DecisionReply reply{.ticket = request.ticket, .verdict = Verdict::kTooManyKeys};
-  reply.again = owned_.quotas().has_billed(request);
-  if (!spec.has_only_slots()) {
-    reply.remaining = owned_.level(request.ledger, now, request.key_text);
-    reply.own = {.rate = spec.rate, .size = spec.burst};
-    reply.retry_after = room_waits(now).of(spec, spec.name, request.ledger.key);
-  }
-  bans_.review(request, reply, now);
-  ++context_.totals.decided;
-  repeated_.note(request, reply);
-  send(from, reply);
-  return true;
 }
 
 void ShardLeader::decide_waiting(Wait reason, Instant now, const KeyHash* key) {

@@ -187,8 +187,6 @@ class ShardLeader {
                                               Instant now);
   // It leaves once what it admits is logged, where that is needed.
   void send_decision(NodeId to, DecisionReply&& reply, base::TimePoint expires, Instant now);
-  bool refuses_slot_for_memory(NodeId from, const DecisionRequest& request,
-                               const bucket::LimitSpec& spec, Instant now);
   [[nodiscard]] RoomWaits room_waits(Instant now) const { return owned_.ahead().room_waits(now); }
   // The request names its ledger, unless no such call is known.
   void settle(NodeId from, const SettlementRequest& request, Instant now);

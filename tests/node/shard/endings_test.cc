@@ -42,4 +42,16 @@ TEST_CASE("a request that finds no slot is also told of the queue before it") {
   CHECK(leader.ask(leader.request(3, 1)).retry_after > base::seconds(8));
 }
 
+TEST_CASE("a request that finds no memory for its slot is told to wait, as for a full table") {
+  Leader leader({.name = kLimit, .per_key = true, .in_flight = 1}, 30'000);
+  DecisionReply reply;
+  for (Ticket ticket = 1; ticket < 200 && reply.verdict != Verdict::kTooManyKeys; ++ticket) {
+    DecisionRequest request = leader.request(ticket, 1);
+    request.ledger.key = KeySpace(kLimit).hash(std::to_string(ticket));
+    reply = leader.ask(request);
+  }
+  REQUIRE(reply.verdict == Verdict::kTooManyKeys);
+  CHECK(reply.retry_after > Duration::zero());
+}
+
 }  // namespace brigade::node::endings_test

@@ -34,7 +34,14 @@ SlotServer::SlotServer(const LeaderContext& context, const Deciders& deciders,
 // ---- requests ----
 
 bool SlotServer::decide(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
-                        Instant now) {
+                        bool has_memory, Instant now) {
+  if (!has_memory) {
+    const Duration wait = spec.has_only_slots() ? Duration::zero()
+                                                : buckets_.ahead().room_waits(now).of(
+                                                      spec, spec.name, request.ledger.key);
+    refuse(from, request, {.verdict = Verdict::kTooManyKeys, .retry_after = wait}, now);
+    return true;
+  }
   if (SlotPool* pool = owner_.pool_with(request.id)) {
     COVERED("a request that is repeated gets the same slot");
     if (const Slot& slot = pool->slots().at(request.id); slot.granted()) {
@@ -110,9 +117,10 @@ void SlotServer::refuse(NodeId from, const DecisionRequest& request, DecisionRep
   reply.reason = reply.verdict == Verdict::kRefused ? Reason::kNoSlot : Reason::kNone;
   reply.again = buckets_.quotas().has_billed(request);
   const bucket::LimitSpec* spec = owner_.spec_of(ledger, request.key_text);
-  reply.retry_after = pool != nullptr && spec != nullptr
-                          ? pool->retry_after(spec->reserved(request.priority), now.slow)
-                          : base::milliseconds(1);
+  reply.retry_after = std::max(reply.retry_after,
+                               pool != nullptr && spec != nullptr
+                                   ? pool->retry_after(spec->reserved(request.priority), now.slow)
+                                   : base::milliseconds(1));
   if (spec != nullptr && !spec->has_only_slots()) {
     reply.remaining = buckets_.level(ledger, now, request.key_text);
     reply.window_left = buckets_.quotas().window_left(ledger, now);

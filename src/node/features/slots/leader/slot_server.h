@@ -43,7 +43,7 @@ class SlotServer {
   // Answers the request. Returns false if its tokens must wait for the log.
   // Requires: decides() and authority. `spec` is the key's policy.
   bool decide(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
-              Instant now);
+              bool has_memory, Instant now);
   // Returns false if the settlement must be repeated later.
   bool settle(NodeId from, const SlotSettleRequest& request, Instant now);
   // Likewise.
