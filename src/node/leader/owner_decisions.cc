@@ -53,6 +53,9 @@ std::optional<DecisionReply> OwnerDecisions::decide(NodeId from, DecisionRequest
 void OwnerDecisions::review(NodeId from, const DecisionRequest& request, const ConfigRecord* policy,
                             DecisionReply& reply, Instant now) {
   parts_.queues.review(request, reply);
+  if (reply.retry_after == Duration::max()) [[unlikely]] {
+    parts_.queues.tell_block(request.ledger.limit, request.ledger.key, request.charge, reply, now);
+  }
   // A ban that began after another copy was charged does not take that admission back.
   if (!request.advance && (!reply.again || reply.verdict != Verdict::kAdmitted)) {
     parts_.bans.review(request, reply, now);

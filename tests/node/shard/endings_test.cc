@@ -54,4 +54,26 @@ TEST_CASE("a request that finds no memory for its slot is told to wait, as for a
   CHECK(reply.retry_after > Duration::zero());
 }
 
+TEST_CASE("a banned key's request that was held while a block began is told when that ends") {
+  constexpr std::int64_t kNoon = 1'773'144'000'000;
+  bucket::LimitSpec spec = quick_limit();
+  spec.ban = kBan;
+  Leader leader(spec);
+  leader.node().wall_clock(kNoon, leader.now());
+  leader.run(3000);
+  leader.ask(leader.request(1, 10));
+  REQUIRE(leader.ask(leader.request(2, 10)).reason == Reason::kBanned);
+  leader.slow_disk(base::milliseconds(30));
+  const bucket::KeyTerms blocked{.rate = {.amount = {}, .period = base::seconds(1)}, .burst = {}};
+  const OverrideRule rule{.terms = blocked, .expires_ms = kNoon + 600'000};
+  leader.node().admin(PutOverride{{.limit = kLimit, .rule = rule, .key = "x"}}, 1000, leader.now());
+  const LedgerId id = leader.request(3, 1).ledger;
+  for (int ms = 0; ms < 1000 && !leader.replica().owned()->changing(id.limit, id.key); ++ms) {
+    leader.run(1);
+  }
+  const DecisionReply reply = leader.ask(leader.request(3, 1));
+  CHECK(reply.reason == Reason::kBlocked);
+  CHECK(reply.retry_after < base::seconds(600));
+}
+
 }  // namespace brigade::node::endings_test

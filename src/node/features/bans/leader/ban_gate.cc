@@ -129,7 +129,8 @@ void BanGate::review_closely(const DecisionRequest& request, DecisionReply& repl
                              bool excused) {
   const bool was_banned = request.ban.finding == BanAsk::Finding::kBanned;
   const KeyHash& key = request.ledger.key;
-  if (reply.verdict == Verdict::kRefused && reply.retry_after == Duration::max()) {
+  if (reply.verdict == Verdict::kRefused &&
+      (reply.retry_after == Duration::max() || reply.reason == Reason::kBlocked)) {
     const ConfigRecord* policy =
         context_.store.policy_of(request.ledger.limit, key, request.key_text);
     if (policy != nullptr && policy->spec.blocked()) {

@@ -74,6 +74,7 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, const bucke
   }
   ++context_.totals.decided;
   queues_.review(request, *tokens);
+  queues_.tell_block(request.ledger.limit, request.ledger.key, request.charge, *tokens, now);
   const bool is_repeat = tokens->again && request.ban.finding == BanAsk::Finding::kBanned;
   if (tokens->verdict == Verdict::kAdmitted && (!request.peek || is_repeat)) {
     admit(from, request, *tokens, *pool, now);
