@@ -201,7 +201,7 @@ brigade_room(node
     features/quotas/store/counter_table.cc
     features/quotas/store/counter_tables.cc
     features/quotas/store/quota_log.cc
-    leader/owner_decisions.cc
+    leader/owner_path.cc
     leader/repeated_requests.cc
     leader/shard_leader.cc
     lease/key_borrower.cc

@@ -437,9 +437,21 @@ class Sampler {
     fill_fields(value);
     value.is_late = false;  // never sent
   }
+  // The pinned hashes include the draws for one more field after `queue`, which is not on the wire.
+  struct Unsent {
+    base::Duration wait;
+    node::Reason reason;
+    base::Tokens ahead;
+    friend bool operator==(const Unsent&, const Unsent&) = default;
+  };
   void fill(node::DecisionRequest& value) {
-    fill_fields(value);
-    value.held_back = {};  // never sent
+    const auto fill_one = [&](auto& field) {
+      leaves_out() ? void() : fill(field);
+      if (static_cast<void*>(&field) == &value.queue && !leaves_out()) {
+        make<base::Boxed<Unsent>>();
+      }
+    };
+    std::apply([&](auto&... field) { (fill_one(field), ...); }, fields(value));
     value.implicit = implicit();
   }
   void fill(node::AdvanceGrant& value) {

@@ -18,33 +18,37 @@ void LeaderMemory::add_use(MemoryUse& use) const {
                sampled_text_bytes(slots_.pools(), text_of);
 }
 
-bool LeaderMemory::claim_strict_key(const DecisionRequest& request, const KeyEngine& found) {
-  const TokenStore& store = context_.store;
-  if (const CounterTables::Table* counted = found.table) {
-    return !store.counter(*counted, request.ledger.key).is_blank() ||
-           owned_.quotas().claim_memory(*counted, request.ledger.key, request.key_text,
-                                        request.peek);
+bool LeaderMemory::claim_strict_key(const OwnerRequest& request) {
+  const DecisionRequest& asked = request.asked;
+  if (!context_.memory->is_limited()) {
+    return true;
   }
-  const MemoryBudget::NewKey key{.table = found.policy->spec.name, .key = request.ledger.key};
+  const TokenStore& store = context_.store;
+  if (const CounterTables::Table* counted = request.found.table) {
+    return !store.counter(*counted, asked.ledger.key).is_blank() ||
+           owned_.quotas().claim_memory(*counted, asked.ledger.key, asked.key_text,
+                                        request.peeks());
+  }
+  const MemoryBudget::NewKey key{.table = request.spec()->name, .key = asked.ledger.key};
   const LoggedBuckets::Limit* table = store.buckets().find(key.table, key.key);
   if (store.meta().version < kMemoryVersion || table == nullptr || table->keys.contains(key.key)) {
     return true;
   }
   const bool fits = context_.memory->admits(store, key) ||
                     !store.buckets().left_behind(key.table, key.key, store.meta().stamp).empty();
-  if (fits && !request.peek) {
-    context_.memory->take_logged(store, key, request.key_text);
+  if (fits && !request.peeks()) {
+    context_.memory->take_logged(store, key, asked.key_text);
   }
   return fits;
 }
 
-bool LeaderMemory::claim_slot(const DecisionRequest& request, const bucket::LimitSpec& spec) {
+bool LeaderMemory::claim_slot(const OwnerRequest& request) {
   MemoryBudget& memory = *context_.memory;
-  const KeyHash& key = request.ledger.key;
+  const KeyHash& key = request.asked.ledger.key;
   const auto found = slots_.pools().find(key);
   const SlotPool* const pool = found == slots_.pools().end() ? nullptr : &found->second;
-  const bool repeated = slots_.pool_with(request.id) != nullptr;
-  if (repeated || !spec.per_key || spec.blocked() ||
+  const bucket::LimitSpec& spec = *request.spec();
+  if (!memory.is_limited() || !spec.per_key || spec.blocked() ||
       context_.store.key_limits().record(key) != nullptr) {
     return true;
   }
@@ -53,8 +57,8 @@ bool LeaderMemory::claim_slot(const DecisionRequest& request, const bucket::Limi
   const bool fits = memory.is_overrun() ? pool != nullptr && pool->in_use() == 0
                                         : pool != nullptr || owned_.has_bucket(spec.name, key) ||
                                               memory.admits(context_.store, unseen);
-  if (fits && !request.peek) {
-    memory.take(kSlotBytes + (pool == nullptr ? kPoolBytes + request.key_text.size() : 0));
+  if (fits && !request.peeks()) {
+    memory.take(kSlotBytes + (pool == nullptr ? kPoolBytes + request.asked.key_text.size() : 0));
   }
   return fits;
 }

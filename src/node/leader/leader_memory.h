@@ -17,8 +17,8 @@ class LeaderMemory {
   // Adds what the leader keeps besides the store.
   void add_use(MemoryUse& use) const;
   // These take the memory that the request needs, and return false if there is none.
-  bool claim_strict_key(const DecisionRequest& request, const KeyEngine& found);
-  bool claim_slot(const DecisionRequest& request, const bucket::LimitSpec& spec);
+  bool claim_strict_key(const OwnerRequest& request);
+  bool claim_slot(const OwnerRequest& request);
 
  private:
   const LeaderContext& context_;

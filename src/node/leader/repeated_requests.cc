@@ -28,37 +28,38 @@ DecisionReply RepeatedRequests::round_sent_back(const DecisionRequest& request) 
           .round = {.number = request.round.number, .term = context_.core.term().value()}};
 }
 
-std::optional<DecisionReply> RepeatedRequests::screen(const DecisionRequest& request,
-                                                      const ConfigRecord* policy,
+std::optional<DecisionReply> RepeatedRequests::screen(const OwnerRequest& request,
                                                       ShardTime now) const {
-  if (checks(request) && request.round.term < context_.core.term().value()) {
-    return round_sent_back(request);
+  const DecisionRequest& asked = request.asked;
+  const ConfigRecord* const policy = request.found.policy;
+  if (checks(asked) && asked.round.term < context_.core.term().value()) {
+    return round_sent_back(asked);
   }
-  if (lacks_text(policy, request.key_text) && context_.rules.bug != Bug::kMatchedWithoutText) {
+  if (lacks_text(policy, asked.key_text) && context_.rules.bug != Bug::kMatchedWithoutText) {
     COVERED("a node is asked for the text of a key");
     return DecisionReply{
-        .ticket = request.ticket, .elsewhere = true, .leader = node_of(context_.core.self())};
+        .ticket = asked.ticket, .elsewhere = true, .leader = node_of(context_.core.self())};
   }
   // Unknown limits and exempt keys are charged by neither the log nor an owner.
-  const bool strict = policy == nullptr || (policy->spec.exempt && !request.only_counts)
-                          ? request.strict
+  const bool strict = policy == nullptr || (policy->spec.exempt && !asked.only_counts)
+                          ? asked.strict
                           : bucket::kind_of(policy->spec) == bucket::LimitKind::kStrict;
   if (!owned_.is_in_doubt(request, strict) && !(strict && outlasts_its_id(request, now))) {
     return std::nullopt;
   }
   return DecisionReply{
-      .ticket = request.ticket, .verdict = Verdict::kNoRights, .declined = true, .strict = strict};
+      .ticket = asked.ticket, .verdict = Verdict::kNoRights, .declined = true, .strict = strict};
 }
 
-bool RepeatedRequests::outlasts_its_id(const DecisionRequest& request, ShardTime now) const {
+bool RepeatedRequests::outlasts_its_id(const OwnerRequest& request, ShardTime now) const {
   const TokenStore& store = context_.store;
-  if (request.attempt_age == Duration::zero() || request.peek ||
-      store.meta().version < kHandedChargesVersion || owned_.has_charged(request.ticket)) {
+  if (request.asked.attempt_age == Duration::zero() || request.peeks() ||
+      store.meta().version < kHandedChargesVersion || owned_.has_charged(request.asked.ticket)) {
     return false;
   }
   // The copy was sent after this term began. Twice its age allows for any drift.
   const ShardTime since =
-      began_ - 2 * std::min<Duration>(request.attempt_age, Reservations::kLeastWindow);
+      began_ - 2 * std::min<Duration>(request.asked.attempt_age, Reservations::kLeastWindow);
   return since + Reservations::kLeastWindow < now || store.request_ids().is_crowded_since(since) ||
          store.reservations().is_crowded_since(since);
 }

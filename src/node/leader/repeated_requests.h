@@ -34,8 +34,7 @@ class RepeatedRequests {
   [[nodiscard]] DecisionReply round_sent_back(const DecisionRequest& request) const;
   // The reply to a copy that is sent back or declined. Nullopt: decide it. The owner repeats the
   // answer of a copy that it has charged.
-  [[nodiscard]] std::optional<DecisionReply> screen(const DecisionRequest& request,
-                                                    const ConfigRecord* policy,
+  [[nodiscard]] std::optional<DecisionReply> screen(const OwnerRequest& request,
                                                     ShardTime now) const;
   // Call with every decision before it is sent.
   void note(const DecisionRequest& request, DecisionReply& reply) {
@@ -48,9 +47,10 @@ class RepeatedRequests {
 
   [[nodiscard]] bool awaits_log(Ticket ticket) const { return logging_.contains(key_of(ticket)); }
   // Returns false if there is no room.
-  bool begin_logging(const DecisionRequest& request) {
-    return !checks(request) || (logging_.size() < StrictBatches::kTakesMax &&
-                                logging_.insert(key_of(request.ticket), asked_by(request)));
+  bool begin_logging(const OwnerRequest& request) {
+    return !checks(request.asked) ||
+           (logging_.size() < StrictBatches::kTakesMax &&
+            logging_.insert(key_of(request.asked.ticket), asked_by(request)));
   }
   // Returns the request's attempt if the reply says that it is charged.
   std::optional<Attempt> note_logged(DecisionReply& reply) {
@@ -87,11 +87,11 @@ class RepeatedRequests {
     base::TimePoint until{};
   };
 
-  static Asked asked_by(const DecisionRequest& request) {
-    return {.attempt = request.attempt,
-            .round = request.round.number,
-            .takes = !request.peek && request.cost > Tokens{},
-            .charge = request.charge};
+  static Asked asked_by(const OwnerRequest& request) {
+    return {.attempt = request.asked.attempt,
+            .round = request.asked.round.number,
+            .takes = !request.peeks() && request.asked.cost > Tokens{},
+            .charge = request.asked.charge};
   }
   // A KeyMap needs keys that are spread evenly.
   static KeyHash key_of(Ticket ticket) {
@@ -108,7 +108,7 @@ class RepeatedRequests {
   }
 
   // Whether an earlier leader may have logged a copy of this request, and its id may be gone.
-  [[nodiscard]] bool outlasts_its_id(const DecisionRequest& request, ShardTime now) const;
+  [[nodiscard]] bool outlasts_its_id(const OwnerRequest& request, ShardTime now) const;
 
   const LeaderContext& context_;
   const OwnedBuckets& owned_;

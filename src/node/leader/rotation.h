@@ -12,6 +12,7 @@
 #include "node/leader/leader_context.h"
 #include "node/owner/owned_buckets.h"
 #include "node/owner/strict_batches.h"
+#include "node/types/replica_id.h"
 
 namespace brigade::node {
 
@@ -56,8 +57,16 @@ class Rotation {
   [[nodiscard]] std::optional<raft::ReplicaId> next_leader(bool behind) const {
     return context_.successors.successor(behind, !ordered_ && !context_.step_down.wanted);
   }
-  // The replica that leadership is being transferred to, if any.
-  [[nodiscard]] raft::ReplicaId successor() const { return successor_; }
+  // Names the leader, or else its successor. `unknown`: the request may have had its effect.
+  template <class Reply>
+  [[nodiscard]] Reply not_here(Ticket ticket, bool unknown) const {
+    Reply reply;
+    reply.ticket = ticket;
+    reply.elsewhere = !unknown;
+    reply.unknown = unknown;
+    reply.leader = node_of(context_.core.leader() ? context_.core.leader() : successor_);
+    return reply;
+  }
 
  private:
   enum class Phase : std::uint8_t { kNone, kHandingOver, kTransferring, kCancelling, kOver };

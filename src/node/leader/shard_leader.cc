@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
 #include <utility>
 
 #include "base/coverage.h"
@@ -45,8 +44,7 @@ ShardLeader::ShardLeader(const LeaderContext& context, const Handover* handover,
       advances_(context_, owned_, handover, now),
       bans_(context_, handover, now),
       repeated_(context_, owned_, stamp(now)),
-      slots_(context_, {.buckets = owned_, .bans = bans_, .repeated = repeated_, .queues = queues_},
-             handover, now),
+      slots_(context_, owned_, handover, now),
       queues_(context_,
               {.buckets = owned_,
                .slots = slots_.owner(),
@@ -56,15 +54,18 @@ ShardLeader::ShardLeader(const LeaderContext& context, const Handover* handover,
               handover, now),
       rotation_(context_, owned_, strict_, now),
       rounds_(now),
-      waiting_(std::move(held)) {
+      path_(context_,
+            {repeated_, bans_, advances_, queues_, slots_, owned_, strict_, memory_, rotation_,
+             sessions_},
+            std::move(held)) {
   if (handover == nullptr && context.core.first_of_term().value() > OwnerTerm::kFirstBegins) {
-    decisions_.first_refill().expect(now.slow);
+    path_.first_refill().expect(now.slow);
   }
   follow_calendar(clock, now);
   if (clock.known()) {
     expire_overrides(clock.ms_at(now), now);  // a short term may see no reading of the clock
   }
-  decide_waiting(Wait::kLog, now);
+  path_.resume(Wait::kLog, now);
 }
 
 void ShardLeader::stop() {
@@ -79,11 +80,11 @@ void ShardLeader::stop() {
   answer_not_here({.takes = std::move(strict.takes), .settles = std::move(strict.settles)}, false);
   answer_not_here({.takes = slots_.unanswered()}, true);
   for (const auto& one : owned_.quotas().take_withheld()) {
-    send(one.to, not_here<DecisionReply>(one.reply.ticket, true));
+    send(one.to, rotation_.not_here<DecisionReply>(one.reply.ticket, true));
   }
-  refuse_waiting(
+  path_.send_back(
       {Wait::kLog, Wait::kChange, Wait::kRecall, Wait::kCounters, Wait::kQueue, Wait::kRefill});
-  queues_.stop(not_here<DecisionReply>(0, false).leader);
+  queues_.stop(rotation_.not_here<DecisionReply>(0, false).leader);
 }
 
 // ---- requests ----
@@ -138,7 +139,7 @@ void ShardLeader::on(NodeId from, const ProposeRequest& submit, Instant now) {
 }
 
 void ShardLeader::on(NodeId from, const LeaseRequest& request, Instant now) {
-  if (!rotating() && owned_.in_authority(now) && decides_keys_of(request.seed_generation) &&
+  if (!rotating() && owned_.in_authority(now) && path_.decides_keys_of(request.seed_generation) &&
       !bans_.watches(request.ledger, request.implicit.get(), now) &&
       !queues_.has(request.ledger.key)) {
     context_.work.sends.push_back(
@@ -175,215 +176,6 @@ void ShardLeader::on(NodeId from, const BackupRequest& request, Instant now) {
   }
 }
 
-// ---- decisions ----
-
-// A refusal that counts is left to a turn, which can propose the ban that it may begin.
-[[gnu::noinline]] std::optional<DecisionReply> ShardLeader::decide_beside_bans(
-    const KeyRequest& take, Instant now) {
-  const ConfigRecord* policy = context_.store.policy_of(take.limit, take.key, take.text);
-  const bool subject = !take.charge && (policy == nullptr || BanGate::applies_to(policy->spec));
-  const Duration left = subject ? bans_.left_of(take.key, now) : Duration::zero();
-  const bool banned = left > Duration::zero();
-  KeyRequest screened = take;
-  screened.peek = take.peek || banned;
-  screened.reserve = take.reserve && !banned;
-  auto reply = owned_.decide(screened, now);
-  const bucket::LimitSpec* const spec = policy != nullptr ? &policy->spec : take.implicit;
-  const bool counts = subject && !screened.peek && (spec == nullptr || spec->ban.enabled());
-  if (!reply || (counts && reply->verdict == Verdict::kRefused)) {
-    return std::nullopt;
-  }
-  if (banned) {
-    bans_.overrule(take.limit.text, *reply, left);
-  }
-  return reply;
-}
-
-// Only a copy that arrives is compared with the closed rounds. Refusals of other requests must not
-// send back one that is held here, nor its next copy: its node would ignore the held one's refusal.
-void ShardLeader::on(NodeId from, const DecisionRequest& request, Instant now) {
-  if (repeated_.awaits_log(request.ticket)) {
-    return;  // the answer to the earlier copy will do
-  }
-  if (request.advance && !advances_.is_new(request)) {
-    return;
-  }
-  if ((repeated_.is_overdue(request, now.slow) || repeated_.is_closed(request)) &&
-      !waiting_.has_round_of(from, request)) {
-    return send(from, repeated_.round_sent_back(request));
-  }
-  if (request.attempt_age > Duration::zero()) {
-    decisions_.first_refill().open(now.slow);
-  }
-  decide_or_hold(from, {.request = request, .since = now.slow}, now);
-}
-
-void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
-  const DecisionRequest& request = held.request;
-  waiting_.remove(from, request.ticket);  // the same request waits once
-  held.waits_at = 0;
-  const KeyEngine found =
-      context_.store.engine_of(request.ledger, request.key_text, request.only_counts);
-  if (!decides_keys_of(request.seed_generation) ||
-      ((request.only_counts || request.report) && found.table == nullptr) ||
-      (request.report && context_.store.meta().version < kCallsVersion) ||
-      (request.advance &&
-       kind_of(context_.store.limit(request.ledger.limit)) == bucket::LimitKind::kStrict)) {
-    DecisionReply reply{.ticket = request.ticket, .verdict = Verdict::kNoRights};
-    repeated_.note(request, reply);
-    return send(from, reply);
-  }
-  bool taken = false;
-  if (!rotating()) {
-    const ConfigRecord* const config = found.policy;
-    if (const auto reply = repeated_.screen(request, config, stamp(now))) {
-      return send(from, *reply);
-    }
-    if (!request.only_counts) {
-      bans_.screen(held.request, config, now);
-    }
-    bool is_strict = false;
-    switch (found.engine) {
-      case Engine::kStrictBucket:
-      case Engine::kStrictCounter:
-      case Engine::kStrictOldQuota:
-        is_strict = !owned_.has_charged(request.ticket);  // the log may have forgotten it
-        break;
-      case Engine::kOwnedBucket:
-      case Engine::kOwnedCounter:
-        break;
-    }
-    if (!request.others.empty()) {
-      if (const auto reply =
-              decisions_.screen_others(held.request, config, is_strict, stamp(now))) {
-        return send(from, *reply);
-      }
-    }
-    taken =
-        is_strict ? decide_strict(from, held, found, now) : decide_owned(from, held, config, now);
-  }
-  if (!taken) {
-    waiting_.add(found.table != nullptr ? Wait::kCounters : Wait::kLog, from, std::move(held));
-  }
-}
-
-bool ShardLeader::decide_strict(NodeId from, HeldRequest& held, const KeyEngine& found,
-                                Instant now) {
-  const DecisionRequest& request = held.request;
-  const bucket::LimitSpec& spec = found.policy->spec;
-  if (!owned_.quotas().is_logged(found, request.ledger.key, now)) {
-    owned_.want(now);
-    return false;
-  }
-  if (!queues_.screen(from, held.request, found.policy, now)) {
-    waiting_.add(Wait::kQueue, from, std::move(held));
-    return true;
-  }
-  const Tokens floor = spec.kept_from(request.priority, spec.burst);
-  Requester requester{.node = from, .ticket = request.ticket};
-  if (!request.others.empty()) {
-    owned_.want(now);
-    if (!owned_.in_authority(now)) {
-      return false;
-    }
-    const bool fits = strict_.surely_fits(request, floor, context_.store, stamp(now));
-    auto others = decide_jointly(from, held, fits ? First::kLog : First::kLogInDoubt, now);
-    if (!others) {
-      return true;
-    }
-    requester.others = std::make_shared<const DecisionReply>(*std::move(others));
-    if (requester.others->spared && !request.peek) {
-      held.request.peek = held.request.ban.counts = true;
-      held.request.reserve = false;
-    }
-  }
-  if (!repeated_.begin_logging(request)) {
-    return true;  // it is asked again
-  }
-  const std::optional<UseReport>& report = *request.report;
-  const std::int64_t window =
-      report ? owned_.quotas().window_before(*found.table, request.ledger.key, report->age, now)
-             : 0;
-  strict_.decide(std::move(requester), request, floor, context_.store,
-                 context_.memory->is_limited() && !memory_.claim_strict_key(request, found),
-                 now.slow, window);
-  return true;
-}
-
-bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecord* policy,
-                               Instant now) {
-  const DecisionRequest& request = held.request;
-  owned_.want(now);
-  if (!owned_.in_authority(now)) {
-    return false;
-  }
-  if (!request.others.empty()) {
-    if (auto reply = decide_jointly(from, held, First::kOwner, now)) {
-      send_decision(from, *std::move(reply), owned_.until(), now);
-    }
-    return true;
-  }
-  if (const auto wait = decisions_.screen(from, held.request, policy, now)) {
-    waiting_.add(*wait, from, std::move(held));
-    return true;
-  }
-  if (request.advance && queues_.has(request.ledger.key)) {
-    send(from, DecisionReply{.ticket = request.ticket});
-    return true;
-  }
-  if (SlotServer::decides(request, policy)) {
-    const bool fits = !context_.memory->is_limited() || memory_.claim_slot(request, policy->spec);
-    return slots_.decide(from, request, policy->spec, fits, now);
-  }
-  auto reply = decisions_.decide(from, held.request, policy, now);
-  if (!reply) {
-    return false;
-  }
-  send_decision(from, *std::move(reply), owned_.until(), now);
-  return true;
-}
-
-std::optional<DecisionReply> ShardLeader::decide_jointly(NodeId from, HeldRequest& held,
-                                                         First first, Instant now) {
-  auto outcome = decisions_.decide_jointly(from, held, first, now);
-  if (const Wait* const wait = std::get_if<Wait>(&outcome)) {
-    waiting_.add(*wait, from, std::move(held));
-    return std::nullopt;
-  }
-  return std::get<DecisionReply>(std::move(outcome));
-}
-
-void ShardLeader::send_decision(NodeId to, DecisionReply&& reply, base::TimePoint expires,
-                                Instant now) {
-  const bool is_early = context_.rules.bug == Bug::kJointReplyEarly && !reply.others.empty();
-  if (is_early || !owned_.quotas().withhold(to, reply, now.slow)) {
-    send(to, std::move(reply), expires);
-  }
-}
-
-void ShardLeader::decide_waiting(Wait reason, Instant now, const KeyHash* key) {
-  HeldRequests taken = waiting_.take(reason, now.slow, key);
-  // Oldest first, or one node's newer requests could use up every chunk that the log grants.
-  std::multimap<TimePoint, HeldRequests::value_type*> by_age;
-  for (auto& one : taken) {
-    by_age.emplace(one.second.since, &one);
-  }
-  for (const auto& [since, one] : by_age) {
-    auto& [who, held] = *one;
-    decide_or_hold(who.first, std::move(held), now);
-  }
-}
-
-void ShardLeader::refuse_waiting(std::initializer_list<Wait> reasons) {
-  HeldRequests all;
-  for (const Wait reason : reasons) {
-    all.merge(waiting_.take_all(reason));
-  }
-  for (const auto& [who, held] : all) {
-    send(who.first, not_here<DecisionReply>(who.second, false));
-  }
-}
-
 // ---- settlements ----
 
 void ShardLeader::on(NodeId from, const SlotSettleRequest& request, Instant now) {
@@ -391,13 +183,13 @@ void ShardLeader::on(NodeId from, const SlotSettleRequest& request, Instant now)
   if (!rotating() && owned_.in_authority(now) && slots_.settle(from, request, now)) {
     return;
   }
-  send(from, not_here<SlotSettleReply>(request.ticket, true));
+  send(from, rotation_.not_here<SlotSettleReply>(request.ticket, true));
 }
 
 void ShardLeader::on(NodeId from, const SlotRenewRequest& request, Instant now) {
   owned_.want(now);
   if (rotating() || !owned_.in_authority(now) || !slots_.renew(from, request, now)) {
-    send(from, not_here<SlotSettleReply>(request.ticket, true));
+    send(from, rotation_.not_here<SlotSettleReply>(request.ticket, true));
   }
 }
 
@@ -406,7 +198,7 @@ void ShardLeader::on(NodeId from, const LastMarksRequest& request, Instant now) 
   const bool is_logged = !rotating() && owned_.in_authority(now) &&
                          slots_.owner().trim_marks({.node = from, .boot = request.boot});
   send(from, is_logged ? SlotSettleReply{.ticket = request.ticket}
-                       : not_here<SlotSettleReply>(request.ticket, true));
+                       : rotation_.not_here<SlotSettleReply>(request.ticket, true));
 }
 
 void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now) {
@@ -450,7 +242,7 @@ void ShardLeader::settle(NodeId from, const SettlementRequest& request, Instant 
         queues_.wake(request.ledger.key);
         if (request.melted) {
           send(from, advances_.settle(request, now));
-          return decide_waiting(Wait::kRecall, now, &request.ledger.key);
+          return path_.resume(Wait::kRecall, now, &request.ledger.key);
         }
         send(from, owned_.settle(request, now));
         if (request.settler == 0 && !request.forgets) {
@@ -539,7 +331,7 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
   }
   if (ours.kind == Proposal::Kind::kAhead) {
     owned_.applied(std::get<SpendAhead>(command), outcome, now);
-    decide_waiting(Wait::kLog, now);
+    path_.resume(Wait::kLog, now);
   }
   if (ours.kind == Proposal::Kind::kMarks) {
     slots_.applied(now);
@@ -554,7 +346,7 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
   sessions_.applied(index.value(), command, outcome, now.slow, context_.work);
   if (change != nullptr) {
     owned_.follow(*change, now);
-    if (change->restore && !restoring() && outcome.applied == Applied::kDone) {
+    if (change->restore && !path_.restoring() && outcome.applied == Applied::kDone) {
       owned_.follow_restore(change->restore->age, now);
     }
   } else if (context_.store.ledgers().size() != ledgers) {
@@ -578,38 +370,8 @@ void ShardLeader::refuse(const Proposal& proposal, bool unknown) {
   }
   if (proposal.kind == Proposal::Kind::kAhead) {
     owned_.ahead().failed();
-    refuse_waiting({Wait::kLog});
+    path_.send_back({Wait::kLog});
   }
-}
-
-void ShardLeader::answer_take(const Requester& to, const StrictAnswer& one, bool is_logged,
-                              Instant now) {
-  const DecisionRequest* const watched = to.watched.get();
-  if (one.applied == Applied::kNotStrict || (watched && bans_.was_screened_early(*watched))) {
-    send(to.node, not_here<DecisionReply>(to.ticket, false));
-    return;
-  }
-  DecisionReply reply = StrictBatches::reply_to(to.ticket, one);
-  if (watched) {
-    queues_.review(*watched, reply);
-    // The block may have come before it in the log, and after its screening.
-    queues_.tell_block(watched->ledger.limit, watched->ledger.key, watched->charge, reply, now);
-    // A ban that began behind the Handover would reach no other leader.
-    bans_.review(*watched, reply, now, rotating());
-  }
-  if (const auto attempt = repeated_.note_logged(reply);
-      attempt && (!reply.again || reply.call != 0)) {
-    owned_.note_charge(reply, *attempt, now);
-  }
-  ++context_.totals.decided;
-  if (!to.others) {
-    return send(to.node, std::move(reply));
-  }
-  reply.others = to.others->others;
-  reply.spared = to.others->spared;
-  reply.round.number = std::max(reply.round.number, to.others->round.number);
-  // A commit proves that this node still led when it took the other parts.
-  send_decision(to.node, std::move(reply), is_logged ? base::kNever : owned_.until(), now);
 }
 
 void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Instant now) {
@@ -619,7 +381,7 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
     send(proposal.submitted->node, std::move(reply));
   }
   for (std::size_t i = 0; i < proposal.takes.size() && i < outcome.answers.size(); ++i) {
-    answer_take(proposal.takes[i], outcome.answers[i], true, now);
+    path_.decided_strictly(proposal.takes[i], outcome.answers[i], true, now);
   }
   for (std::size_t i = 0; i < proposal.settles.size() && i < outcome.settled.size(); ++i) {
     send(proposal.settles[i].node,
@@ -631,13 +393,13 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
 void ShardLeader::answer_not_here(const Proposal& proposal, bool unknown) {
   if (const auto& requester = proposal.submitted) {
     accepted_.dropped(requester->ticket);
-    send(requester->node, not_here<ProposeReply>(requester->ticket, unknown));
+    send(requester->node, rotation_.not_here<ProposeReply>(requester->ticket, unknown));
   }
   for (const Requester& one : proposal.takes) {
-    send(one.node, not_here<DecisionReply>(one.ticket, unknown));
+    send(one.node, rotation_.not_here<DecisionReply>(one.ticket, unknown));
   }
   for (const Requester& one : proposal.settles) {
-    send(one.node, not_here<SettlementReply>(one.ticket, unknown));
+    send(one.node, rotation_.not_here<SettlementReply>(one.ticket, unknown));
   }
 }
 
@@ -673,18 +435,19 @@ void ShardLeader::run(Instant now) {
     reported_.forget_silent();
   }
   finish_read(now);
-  if (waiting_.any(Wait::kChange) && !owned_.change_under_way()) {
-    decide_waiting(Wait::kChange, now);
+  if (path_.waiting().any(Wait::kChange) && !owned_.change_under_way()) {
+    path_.resume(Wait::kChange, now);
   }
   if (!rotating()) {
-    if (waiting_.any(Wait::kCounters) && now.slow >= next_counted_ && owned_.in_authority(now)) {
+    if (path_.waiting().any(Wait::kCounters) && now.slow >= next_counted_ &&
+        owned_.in_authority(now)) {
       next_counted_ =
           now.slow + (owned_.quotas().is_paused(now) ? Rotation::kLookAgain : kCountedAgain);
-      decide_waiting(Wait::kCounters, now);
+      path_.resume(Wait::kCounters, now);
       changes_.hurry_expiries(stamp(now), now);
     }
-    if (decisions_.first_refill().begin_round(now.slow)) {
-      decide_waiting(Wait::kRefill, now);
+    if (path_.first_refill().begin_round(now.slow)) {
+      path_.resume(Wait::kRefill, now);
     }
     sessions_.tick(now.slow, context_.work);
     for (Command& command : std::exchange(context_.work.proposals, {})) {
@@ -695,7 +458,7 @@ void ShardLeader::run(Instant now) {
       changes_.hurry_expiries(stamp(now), now);  // clients were told when a block ends
     }
     if (queues_.run(now)) {
-      decide_waiting(Wait::kQueue, now);
+      path_.resume(Wait::kQueue, now);
     }
     flush_strict(now);
     flush_bans(now);
@@ -709,7 +472,7 @@ void ShardLeader::run(Instant now) {
 
 void ShardLeader::begin_read(Instant now) {
   const ReadRounds::Wanted due =
-      rounds_.due({.owners = owned_.wanted(now) || waiting_.any(Wait::kLog),
+      rounds_.due({.owners = owned_.wanted(now) || path_.waiting().any(Wait::kLog),
                    .sessions = sessions_.wants_round()},
                   now);
   if (!due.owners && !due.sessions) {
@@ -735,8 +498,8 @@ void ShardLeader::finish_read(Instant now) {
   const bool decided = owned_.in_authority(now);
   owned_.confirmed(round->started, now);
   if (!decided) {
-    decisions_.first_refill().open(now.slow);
-    decide_waiting(Wait::kLog, now);
+    path_.first_refill().open(now.slow);
+    path_.resume(Wait::kLog, now);
   }
   sessions_.end_round(round->ticket, now.slow, context_.work);
   queues_.follow_renewals(now);
@@ -753,7 +516,7 @@ void ShardLeader::thin_strict(Instant now) {
   }
   for (const Requester& one : strict_.take_overdue(now.slow, awaits_plan)) {
     COVERED("a strict request has waited too long for the log");
-    send(one.node, not_here<DecisionReply>(one.ticket, false));
+    send(one.node, rotation_.not_here<DecisionReply>(one.ticket, false));
     repeated_.end_logging(one.ticket);
   }
   Outcome outcome;
@@ -771,7 +534,7 @@ void ShardLeader::thin_strict(Instant now) {
   });
   StrictBatches::add_waits(unlogged.command, room_waits(now), owned_.quotas(), outcome);
   for (std::size_t i = 0; i < unlogged.takes.size(); ++i) {
-    answer_take(unlogged.takes[i], outcome.answers[i], false, now);
+    path_.decided_strictly(unlogged.takes[i], outcome.answers[i], false, now);
     repeated_.end_logging(unlogged.takes[i].ticket);
   }
 }
@@ -844,8 +607,8 @@ void ShardLeader::flush_ahead(Instant now) {
   }
   // Without authority nothing is decided, whatever is logged for it.
   static const HeldRequests kNobody;
-  if (auto command =
-          owned_.ahead().flush(owned_.in_authority(now) ? waiting_.of(Wait::kLog) : kNobody, now)) {
+  if (auto command = owned_.ahead().flush(
+          owned_.in_authority(now) ? path_.waiting().of(Wait::kLog) : kNobody, now)) {
     propose(std::move(*command), {.kind = Proposal::Kind::kAhead}, now);
   }
 }
@@ -871,7 +634,7 @@ void ShardLeader::take_step(Rotation::Step step, Instant now) {
       rotation_.resume(now);
       sessions_.shares().resume();
       owned_.resume(now);
-      decide_waiting(Wait::kLog, now);
+      path_.resume(Wait::kLog, now);
       break;
   }
 }
@@ -892,9 +655,9 @@ void ShardLeader::free_memory(Instant now) {
 }
 
 base::TimePoint ShardLeader::counters_deadline(Instant now) const {
-  return std::min(
-      may_log_counters() ? owned_.quotas().next_deadline(now) : base::kNever,
-      waiting_.any(Wait::kCounters) && owned_.in_authority(now) ? next_counted_ : base::kNever);
+  return std::min(may_log_counters() ? owned_.quotas().next_deadline(now) : base::kNever,
+                  path_.waiting().any(Wait::kCounters) && owned_.in_authority(now) ? next_counted_
+                                                                                   : base::kNever);
 }
 
 base::TimePoint ShardLeader::next_deadline(Instant now) const {
@@ -904,13 +667,14 @@ base::TimePoint ShardLeader::next_deadline(Instant now) const {
   base::TimePoint next = std::min(
       {sessions_.next_deadline(), counters_deadline(now), slots_.next_deadline(now),
        queues_.next_deadline(), owned_.change_under_way() ? base::kNever : bans_.next_deadline(),
-       decisions_.first_refill().next_round(),
+       path_.first_refill().next_round(),
        owned_.has_entries_under_way() ? base::kNever : rotation_.due(),
        rounds_.next_deadline({.owners = owned_.wanted(now), .sessions = sessions_.wants_round()})});
   if (now.slow < rotation_.due()) {
     // Else they wait for the Handover, and that for what is on its way to the log.
     const PrepaidBuckets& ahead = owned_.ahead();
-    const bool asked = waiting_.any(Wait::kLog) && owned_.in_authority(now) && !ahead.in_flight();
+    const bool asked =
+        path_.waiting().any(Wait::kLog) && owned_.in_authority(now) && !ahead.in_flight();
     next = std::min({next, asked ? now.slow : ahead.next_deadline(now), changes_.next_deadline()});
   }
   return next;

@@ -8,32 +8,22 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
-#include <initializer_list>
 #include <optional>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "node/features/adaptive/leader/reported_limits.h"
-#include "node/features/bans/leader/ban_gate.h"
-#include "node/features/regions/leader/given_advances.h"
-#include "node/features/slots/leader/slot_server.h"
 #include "node/leader/accepted_commands.h"
 #include "node/leader/change_queue.h"
 #include "node/leader/leader_context.h"
-#include "node/leader/leader_memory.h"
-#include "node/leader/owner_decisions.h"
+#include "node/leader/owner_path.h"
 #include "node/leader/proposals.h"
 #include "node/leader/read_rounds.h"
-#include "node/leader/repeated_requests.h"
-#include "node/leader/rotation.h"
-#include "node/leader/waiting_requests.h"
 #include "node/owner/owned_buckets.h"
 #include "node/owner/strict_batches.h"
 #include "node/types/actions.h"
 #include "node/types/key_request.h"
-#include "node/types/replica_id.h"
 
 namespace brigade::node {
 
@@ -61,7 +51,9 @@ class ShardLeader {
     }
   }
   void on(NodeId from, const ProposeRequest& submit, Instant now);
-  void on(NodeId from, const DecisionRequest& request, Instant now);
+  void on(NodeId from, const DecisionRequest& request, Instant now) {
+    path_.on(from, request, now);
+  }
   void on(NodeId from, const SettlementRequest& request, Instant now);
   void on(NodeId from, const SlotSettleRequest& request, Instant now);
   void on(NodeId from, const SlotRenewRequest& request, Instant now);
@@ -76,23 +68,9 @@ class ShardLeader {
   // Leases of keys. Unanswered while this leader has no authority.
   void on(NodeId from, const LeaseRequest& request, Instant now);
   void on(NodeId from, const LeaseReturn& back, Instant now);
-  // Decides at once, for a client of this node. Returns nothing if the request must wait, and has
-  // to be sent like another node's. Requires: owned().in_authority(now).
+  // As OwnerPath::decide_at_once().
   std::optional<DecisionReply> decide(const KeyRequest& take, Instant now) {
-    // One return statement, so that the reply is not copied.
-    auto reply = restoring() || advances_.has(take.key) || queues_.has(take.key) ? std::nullopt
-                 : bans_.may_concern(take) ? decide_beside_bans(copy_by_fields(take), now)
-                                           : owned_.decide(take, now);
-    if (reply && reply->verdict == Verdict::kRefused && !take.charge &&
-        decisions_.first_refill().is_open(now.slow)) [[unlikely]] {
-      reply.reset();  // a turn can hold it
-    }
-    context_.totals.decided +=
-        reply && !(take.is_trial() && reply->verdict == Verdict::kAdmitted) ? 1 : 0;
-    if (reply && reply->retry_after == base::Duration::max()) [[unlikely]] {
-      queues_.tell_block(take.limit.text, take.key, take.charge, *reply, now);
-    }
-    return reply;
+    return path_.decide_at_once(take, now);
   }
   void expect_waiter(const LedgerId& ledger) { queues_.expect(ledger); }
   // Adds to the answer of this node's own bucket who else has tokens.
@@ -162,41 +140,16 @@ class ShardLeader {
   }
 
  private:
-  using First = OwnerDecisions::First;
-
-  [[nodiscard]] bool restoring() const {
-    return context_.store.meta().restore.unfinished() &&
-           context_.rules.bug != Bug::kDecidedWhileRestoring;
-  }
-  // False during a restore, and for keys hashed with the seed from before one (protocol 11.2).
-  [[nodiscard]] bool decides_keys_of(std::uint64_t seed_generation) const {
-    return !restoring() && (seed_generation >= context_.store.meta().seed.generation ||
-                            context_.rules.bug == Bug::kOldSeedDecided);
-  }
-  std::optional<DecisionReply> decide_beside_bans(const KeyRequest& take, Instant now);
   // Whether the log and this leader's memory add up to what each key has used.
   [[nodiscard]] bool knows_use(Instant now);
-  void decide_or_hold(NodeId from, HeldRequest held, Instant now);
   // Returns whether this is a late or repeated copy, which it has answered if need be.
   bool sends_back(NodeId from, const ProposeRequest& submit);
-  // These return false if the request must wait for the log.
-  bool decide_owned(NodeId from, HeldRequest& held, const ConfigRecord* policy, Instant now);
-  bool decide_strict(NodeId from, HeldRequest& held, const KeyEngine& found, Instant now);
-  // Nothing: it is held.
-  std::optional<DecisionReply> decide_jointly(NodeId from, HeldRequest& held, First first,
-                                              Instant now);
-  // It leaves once what it admits is logged, where that is needed.
-  void send_decision(NodeId to, DecisionReply&& reply, base::TimePoint expires, Instant now);
   [[nodiscard]] RoomWaits room_waits(Instant now) const { return owned_.ahead().room_waits(now); }
   // The request names its ledger, unless no such call is known.
   void settle(NodeId from, const SettlementRequest& request, Instant now);
-  void decide_waiting(Wait reason, Instant now, const KeyHash* key = nullptr);
-  // Nothing was taken for them, so they may ask again.
-  void refuse_waiting(std::initializer_list<Wait> reasons);
 
   void propose(Command command, Proposal proposal, Instant now);
   void answer(const Proposal& proposal, const Outcome& outcome, Instant now);
-  void answer_take(const Requester& to, const StrictAnswer& one, bool is_logged, Instant now);
   void answer_not_here(const Proposal& proposal, bool unknown);
   // The next one of its kind may follow.
   void end(const Proposal& proposal);
@@ -215,15 +168,6 @@ class ShardLeader {
   void finish_read(Instant now);
   void take_step(Rotation::Step step, Instant now);
 
-  template <class Reply>
-  [[nodiscard]] Reply not_here(Ticket ticket, bool unknown) const {
-    Reply reply;
-    reply.ticket = ticket;
-    reply.elsewhere = !unknown;
-    reply.unknown = unknown;
-    reply.leader = node_of(context_.core.leader() ? context_.core.leader() : rotation_.successor());
-    return reply;
-  }
   void send(NodeId to, PeerMessage message) {
     context_.work.sends.push_back({.to = to, .message = std::move(message)});
   }
@@ -240,12 +184,6 @@ class ShardLeader {
   SlotServer slots_;
   ReportedLimits reported_{context_.store, context_.core.term().value()};
   QueueServer queues_;
-  OwnerDecisions decisions_{context_,
-                            {.owned = owned_,
-                             .advances = advances_,
-                             .bans = bans_,
-                             .repeated = repeated_,
-                             .queues = queues_}};
   StrictBatches strict_;
   Rotation rotation_;
   ReadRounds rounds_;
@@ -253,7 +191,7 @@ class ShardLeader {
   AcceptedCommands accepted_;
   LeaderMemory memory_{context_, owned_, slots_.owner()};
   ChangeQueue changes_{context_, owned_, advances_, rotation_};
-  WaitingRequests waiting_;
+  OwnerPath path_;
   base::TimePoint next_counted_{};  // when the waiting requests of quotas are decided again
   base::TimePoint senders_swept_at_{};
 };

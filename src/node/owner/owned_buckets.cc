@@ -276,70 +276,74 @@ void OwnedBuckets::note_charge(const DecisionReply& reply, const Attempt& attemp
   charged_.add(charge_of(reply, attempt), now.slow);
 }
 
-bool OwnedBuckets::is_in_doubt(const DecisionRequest& request, bool strict) const {
-  if (request.peek || request.attempt.number == 0 ||
+bool OwnedBuckets::is_in_doubt(const OwnerRequest& request, bool strict) const {
+  const DecisionRequest& asked = request.asked;
+  if (request.peeks() || asked.attempt.number == 0 ||
       store_.meta().version < kHandedChargesVersion) {
     return false;
   }
   // After a crash, an owner does not know what the log has charged.
   const bool unknown =
-      request.strict != strict || charged_.may_have_forgotten(request.ticket, request.attempt);
-  return unknown && !has_charged(request.ticket);
+      asked.strict != strict || charged_.may_have_forgotten(asked.ticket, asked.attempt);
+  return unknown && !has_charged(asked.ticket);
 }
 
 // The copy was sent after this term began. Twice its age allows for any drift. A lost reservation
 // is in the key's error anyway, and a report says itself whether it is a repeat.
-base::Duration OwnedBuckets::in_doubt_for(const DecisionRequest& request) const {
+base::Duration OwnedBuckets::in_doubt_for(const OwnerRequest& request) const {
   constexpr base::Duration kUnderWay = base::seconds(1);
-  const base::Duration age = std::min<base::Duration>(request.attempt_age, Reservations::kWindow);
+  const base::Duration age =
+      std::min<base::Duration>(request.asked.attempt_age, Reservations::kWindow);
   if (2 * age <= unbroken_ || store_.meta().version < kCallsVersion ||
       bug_ == Bug::kCrashCopyUnstated) {
     return base::Duration::zero();
   }
-  const bool takes = !request.peek || request.ban.finding == BanAsk::Finding::kBanned ||
-                     (request.held_back && request.ban.counts);
-  const bool is_kept = request.reserve && request.call.number != 0;
-  return takes && !is_kept && !request.report ? age + kUnderWay : base::Duration::zero();
+  const bool takes = !request.peeks() || request.screening.is_banned() ||
+                     (request.screening.held_back && request.counts_towards_ban());
+  const bool is_kept = request.reserves() && request.asked.call.number != 0;
+  return takes && !is_kept && !request.asked.report ? age + kUnderWay : base::Duration::zero();
 }
 
-std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request, Instant now,
+std::optional<DecisionReply> OwnedBuckets::decide(const OwnerRequest& request, Instant now,
                                                   Pass pass) {
-  if (const ChargedRequest* before = charged_.find(request.ticket)) {
+  const DecisionRequest& asked = request.asked;
+  if (const ChargedRequest* before = charged_.find(asked.ticket)) {
     COVERED("a request that is repeated is charged once");
     DecisionReply reply = reply_again(*before);
-    reply.window_left = quotas_.window_left(request.ledger, now);
-    reply.call = request.call.number != 0 ? call_of(request.id) : 0;
+    reply.window_left = quotas_.window_left(asked.ledger, now);
+    reply.call = asked.call.number != 0 ? call_of(asked.id) : 0;
     return reply;
   }
-  const std::optional<UseReport>& report = *request.report;
-  auto reply = decide(KeyRequest{.limit = base::HashedName(request.ledger.limit),
-                                 .key = request.ledger.key,
-                                 .cost = request.cost,
-                                 .priority = request.priority,
-                                 .peek = request.peek,
-                                 .implicit = request.implicit.get(),
-                                 .reserve = request.reserve && !request.peek,
-                                 .id = request.id,
-                                 .charge = request.charge,
-                                 .text = request.key_text,
-                                 .only_counts = request.only_counts,
-                                 .call = request.call,
+  const std::optional<UseReport>& report = *asked.report;
+  auto reply = decide(KeyRequest{.limit = base::HashedName(asked.ledger.limit),
+                                 .key = asked.ledger.key,
+                                 .cost = asked.cost,
+                                 .priority = asked.priority,
+                                 .peek = request.peeks(),
+                                 .implicit = asked.implicit.get(),
+                                 .reserve = request.reserves() && !asked.peek,
+                                 .id = asked.id,
+                                 .charge = asked.charge,
+                                 .text = asked.key_text,
+                                 .only_counts = asked.only_counts,
+                                 .call = asked.call,
                                  .report = report ? &*report : nullptr,
                                  .in_doubt_for = pass == Pass::kAfterTrial ? base::Duration::zero()
                                                                            : in_doubt_for(request),
-                                 .waits = bool(request.queue),
-                                 .repeatable = request.repeatable,
+                                 .waits = bool(asked.queue),
+                                 .repeatable = asked.repeatable,
                                  .pass = pass},
-                      now, request.ticket);
+                      now, asked.ticket);
   if (reply) {
-    reply->ticket = request.ticket;
+    reply->ticket = asked.ticket;
     const bool charged = (reply->verdict == Verdict::kAdmitted && pass != Pass::kTrial) ||
-                         (request.charge && reply->verdict == Verdict::kRefused);
+                         (asked.charge && reply->verdict == Verdict::kRefused);
     // A reservation ends when its limit changes kind, and may not fit into a Handover.
-    const bool kept = !request.reserve || store_.meta().version >= kHandedChargesVersion;
+    const bool kept = !request.reserves() || store_.meta().version >= kHandedChargesVersion;
     // The record of a waiting call answers the copies of its report.
-    if (charged && (report ? reply->call == 0 : request.cost > Tokens{}) && !request.peek && kept) {
-      charged_.add(charge_of(*reply, request.attempt), now.slow);
+    if (charged && (report ? reply->call == 0 : asked.cost > Tokens{}) && !request.peeks() &&
+        kept) {
+      charged_.add(charge_of(*reply, asked.attempt), now.slow);
     }
   }
   return reply;

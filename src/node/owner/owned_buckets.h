@@ -67,13 +67,13 @@ class OwnedBuckets {
   // With a ticket, the reply may be one that quotas() withholds.
   std::optional<DecisionReply> decide(const KeyRequest& take, Instant now, Ticket ticket = 0);
   // Another node's, which is charged once however often it is repeated.
-  std::optional<DecisionReply> decide(const DecisionRequest& request, Instant now,
+  std::optional<DecisionReply> decide(const OwnerRequest& request, Instant now,
                                       Pass pass = Pass::kOnly);
   // Whether decide() will answer this request without charging it, whatever its limit is now.
   [[nodiscard]] bool has_charged(Ticket ticket) const { return charged_.find(ticket) != nullptr; }
   // Whether a copy of this request may be charged although decide() would charge it again.
   // `strict`: its limit is strict now.
-  [[nodiscard]] bool is_in_doubt(const DecisionRequest& request, bool strict) const;
+  [[nodiscard]] bool is_in_doubt(const OwnerRequest& request, bool strict) const;
   // Remembers a forwarded request that took a slot, or that the log has charged.
   void note_charge(const DecisionReply& reply, const Attempt& attempt, Instant now);
   // Ends a reservation, once; one that is not known here is spent, or was not made yet and never
@@ -189,7 +189,7 @@ class OwnedBuckets {
   }
   void inherit(const Handover& handover, Instant now);
   // As in KeyRequest, for a request that this leader has not charged.
-  [[nodiscard]] base::Duration in_doubt_for(const DecisionRequest& request) const;
+  [[nodiscard]] base::Duration in_doubt_for(const OwnerRequest& request) const;
   // Sets guarded_ and regrouped_, and returns the limits whose own table the entry alters.
   Names plan_limits(const Configure& entry);
   // Before a slow key is touched: keeps level + refundable <= size.

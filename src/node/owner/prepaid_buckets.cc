@@ -279,7 +279,8 @@ Tokens PrepaidBuckets::chunk_for(const LedgerId& id, const Need& need, Tokens un
 std::map<LedgerId, PrepaidBuckets::Need> PrepaidBuckets::needs(const HeldRequests& waiting,
                                                                Instant now) {
   std::map<LedgerId, Need> all;
-  const auto add = [&](const DecisionRequest& request) {
+  const auto add = [&](const DecisionRequest& request, std::optional<Tokens> advance) {
+    const Tokens cost = advance.value_or(request.cost);
     const LedgerId id = store_.bucket_of(request.ledger, request.key_text);
     if (moves_.holds_back(request, id, stamp(now))) {
       return;
@@ -288,8 +289,8 @@ std::map<LedgerId, PrepaidBuckets::Need> PrepaidBuckets::needs(const HeldRequest
     if (const ConfigRecord* config = request.charge ? store_.limit(id.limit) : nullptr) {
       need.debt = config->spec.debt();
     }
-    need.missing = std::min(need.missing + request.cost, Tokens::micro(Tokens::kMaxMicro));
-    need.cheapest = std::min(need.cheapest.value_or(request.cost), request.cost);
+    need.missing = std::min(need.missing + cost, Tokens::micro(Tokens::kMaxMicro));
+    need.cheapest = std::min(need.cheapest.value_or(cost), cost);
     need.implicit = implicit_terms(request.implicit.get());
   };
   const auto is_slow = [&](const DecisionRequest& part) {
@@ -303,7 +304,7 @@ std::map<LedgerId, PrepaidBuckets::Need> PrepaidBuckets::needs(const HeldRequest
     // once.
     for (std::size_t i = 0; i <= one.request.others.size(); ++i) {
       if (i == one.waits_at || is_slow(part_at(one.request, i))) {
-        add(part_at(one.request, i));
+        add(part_at(one.request, i), one.screening_of(i).advance);
       }
     }
   }

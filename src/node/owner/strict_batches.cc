@@ -34,69 +34,72 @@ KeyHash id_in_store(const Request& request, const TokenStore& store) {
 
 }  // namespace
 
-void StrictBatches::decide(Requester from, const DecisionRequest& request, Tokens floor,
+void StrictBatches::decide(Requester from, const OwnerRequest& request, Tokens floor,
                            const TokenStore& store, bool no_room, base::TimePoint now,
                            std::int64_t window) {
+  const DecisionRequest& asked = request.asked;
   if (takes_.size() >= kTakesMax) {
     return;  // it is asked again
   }
   if (takes_.empty()) {
     waiting_costs_ = {};
   }
-  Tokens& waiting = waiting_costs_[request.ledger.key.low % waiting_costs_.size()];
-  waiting = capped(waiting + (request.peek ? Tokens{} : request.cost));
-  const bool watched =
-      request.ban.finding != BanAsk::Finding::kUnconcerned || request.queue || request.held_back;
-  from.watched = watched ? std::make_shared<const DecisionRequest>(request) : nullptr;
+  Tokens& waiting = waiting_costs_[asked.ledger.key.low % waiting_costs_.size()];
+  waiting = capped(waiting + (request.peeks() ? Tokens{} : asked.cost));
+  if (request.screening.ban != Screening::Ban::kUnconcerned || asked.queue ||
+      request.screening.held_back) {
+    from.watched = std::make_shared<const HeldRequest>(
+        HeldRequest{.request = asked, .since = now, .screenings = {request.screening}});
+  }
   takes_.push_back({std::move(from),
-                    StrictTake{.ledger = request.ledger,
-                               .id = id_in_store(request, store),
-                               .cost = request.cost,
+                    StrictTake{.ledger = asked.ledger,
+                               .id = id_in_store(asked, store),
+                               .cost = asked.cost,
                                .floor = floor,
-                               .peek = request.peek,
-                               .reserve = request.reserve,
-                               .holder = request.ticket,
-                               .charge = request.charge,
+                               .peek = request.peeks(),
+                               .reserve = request.reserves(),
+                               .holder = asked.ticket,
+                               .charge = asked.charge,
                                .no_room = no_room,
-                               .only_counts = request.only_counts},
+                               .only_counts = asked.only_counts},
                     now});
   // The limit may change before the take is applied.
   if (store.meta().version >= kStrictClassVersion) {
-    takes_.back().command.priority = request.priority;
+    takes_.back().command.priority = asked.priority;
   }
   if (StrictTake& take = takes_.back().command; store.meta().version >= kCallsVersion) {
-    take.call = request.call;
-    take.report = *request.report;
+    take.call = asked.call;
+    take.report = *asked.report;
     if (take.report) {
       take.report->window = window;
     }
   }
-  const ConfigRecord* limit =
-      request.key_text.empty() ? nullptr : store.limit(request.ledger.limit);
+  const ConfigRecord* limit = asked.key_text.empty() ? nullptr : store.limit(asked.ledger.limit);
   // A refund that is applied first may erase the key's counter, and its text with it. So may that
   // of a waiting request's earlier try.
-  const bool may_erase = may_refund_ || takes_.size() > kBatchMax || request.queue;
+  const bool may_erase = may_refund_ || takes_.size() > kBatchMax || asked.queue;
   may_refund_ = may_refund_ || takes_.back().command.report.has_value();
   if (limit != nullptr &&
       (!limit->spec.match.empty() ||
-       (!request.peek && !no_room &&
-        lacks_key_text(store.buckets(), store.counters(), request.ledger, may_erase)))) {
-    takes_.back().command.key_text = request.key_text;
+       (!request.peeks() && !no_room &&
+        lacks_key_text(store.buckets(), store.counters(), asked.ledger, may_erase)))) {
+    takes_.back().command.key_text = asked.key_text;
   }
 }
 
-bool StrictBatches::surely_fits(const DecisionRequest& request, Tokens floor,
-                                const TokenStore& store, ShardTime now) const {
-  const std::size_t at = request.ledger.key.low % waiting_costs_.size();
+bool StrictBatches::surely_fits(const OwnerRequest& request, Tokens floor, const TokenStore& store,
+                                ShardTime now) const {
+  const DecisionRequest& asked = request.asked;
+  const std::size_t at = asked.ledger.key.low % waiting_costs_.size();
   const Tokens ahead = capped(sent_costs_[at] + (takes_.empty() ? Tokens{} : waiting_costs_[at]));
-  StrictTake look{.ledger = request.ledger,
+  StrictTake look{.ledger = asked.ledger,
                   .id = {},
-                  .cost = capped(ahead + request.cost),
+                  .cost = capped(ahead + asked.cost),
                   .floor = floor,
                   .peek = true};
-  look.priority = request.priority;
-  look.key_text = request.key_text;
-  const auto answer = request.peek ? std::nullopt : store.preview(look, now);
+  look.priority = asked.priority;
+  look.key_text = asked.key_text;
+  const auto answer = request.peeks() ? std::nullopt : store.preview(look, now);
   return answer && answer->admitted;
 }
 

@@ -30,12 +30,12 @@ class StrictBatches {
 
   // `floor`: what is kept from the class of this request. `no_room`: see StrictTake. `window`: as
   // in UseReport.
-  void decide(Requester from, const DecisionRequest& request, Tokens floor, const TokenStore& store,
+  void decide(Requester from, const OwnerRequest& request, Tokens floor, const TokenStore& store,
               bool no_room = false, base::TimePoint now = {}, std::int64_t window = 0);
   // Whether the log would admit the request, also behind those that are on their way to it. It may
   // say no although the log would.
-  [[nodiscard]] bool surely_fits(const DecisionRequest& request, Tokens floor,
-                                 const TokenStore& store, ShardTime now) const;
+  [[nodiscard]] bool surely_fits(const OwnerRequest& request, Tokens floor, const TokenStore& store,
+                                 ShardTime now) const;
   // Ignores a copy of one that waits.
   void settle(NodeId from, const SettlementRequest& request, const TokenStore& store);
   // Nobody waits for an entry that is not under way yet.

@@ -74,7 +74,7 @@ void Replica::on(NodeId from, const DecisionRequest& request, Instant now) {
   const std::pair who(from, request.ticket);
   awaiting_election_.erase(who);  // the same request waits once
   if (awaiting_election_.size() < WaitingRequests::kMost) {
-    awaiting_election_.emplace(who, HeldRequest{.request = request, .since = now.slow});
+    awaiting_election_.emplace(who, HeldRequest::of(request, now.slow));
   }
 }
 

@@ -25,6 +25,10 @@ struct KeyEngine {
   Engine engine = Engine::kOwnedBucket;
   const ConfigRecord* policy = nullptr;         // null: no such limit is declared
   const CounterTables::Table* table = nullptr;  // of the two engines with counters
+
+  [[nodiscard]] bool is_strict() const {
+    return engine != Engine::kOwnedBucket && engine != Engine::kOwnedCounter;
+  }
 };
 
 // The leader answers an exempt key without the log, unless the request `only_counts` its use.

@@ -31,17 +31,9 @@ struct ChangeBans {
 
 // The part of a DecisionRequest that is about bans.
 struct BanAsk {
-  // What the leader has found out about the request. It is never sent.
-  enum class Finding : std::uint8_t {
-    kUnconcerned,  // its key cannot be banned
-    kWatched,      // its reply must pass BanGate::review()
-    kBanned        // the same, and it was turned into a peek so that it takes nothing
-  };
-
   base::Duration wait{0};   // the asking node repeats it after a refusal that ends this soon
   bool counts = false;      // it is sent as a peek, but its client is refused
   base::Duration block{0};  // CL.THROTTLE's BLOCK: bans the key for this long
-  Finding finding = Finding::kUnconcerned;
   friend bool operator==(const BanAsk&, const BanAsk&) = default;
 };
 

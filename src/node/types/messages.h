@@ -223,8 +223,7 @@ struct DecisionRequest {
   CallName call = {};
   base::Boxed<std::optional<UseReport>> report = {};  // it then has `charge`, and admits nothing
   base::Boxed<QueueAsk> queue = {};                   // of a request that may wait, or has waited
-  base::Boxed<HeldBack> held_back = {};
-  bool repeatable = false;  // a proxy may send other tries of `call`
+  bool repeatable = false;                            // a proxy may send other tries of `call`
   // Of a joint request: its other parts, which have none of their own. They share its shard, its
   // attempt and its round.
   std::vector<DecisionRequest> others = {};

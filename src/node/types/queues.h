@@ -42,14 +42,6 @@ struct QueueAsk {
   friend bool operator==(const QueueAsk&, const QueueAsk&) = default;
 };
 
-// Why a leader refuses a request before its bucket is asked. It is never sent.
-struct HeldBack {
-  base::Duration wait{0};
-  Reason reason = Reason::kNone;  // kBlocked: it only tells when the key's block ends
-  Tokens ahead = {};              // the cost of the requests that come first
-  friend bool operator==(const HeldBack&, const HeldBack&) = default;
-};
-
 struct PlaceId {
   KeyHash key;  // of the bucket
   QueueArrival arrival;

@@ -19,15 +19,15 @@ constexpr Duration kBanSweepsApart = base::seconds(1);
 constexpr std::int64_t kLongestMs = bucket::kBanTimeMax / base::milliseconds(1);
 
 // Whether the limit's bucket or its slots said no, and the client will hear of it.
-bool is_final_refusal(const DecisionRequest& request, const DecisionReply& reply, Drift drift) {
+bool is_final_refusal(const OwnerRequest& request, const DecisionReply& reply, Drift drift) {
   // Its node compares the wait that it would tell the client (protocol 6.6).
-  const bool as_declared = request.strict || reply.retry_after == Duration::max();
+  const bool as_declared = request.asked.strict || reply.retry_after == Duration::max();
   const Duration told =
       wait_to_tell(as_declared ? reply.retry_after : drift.derate(reply.retry_after), drift);
-  const bool waits = request.ban.wait > Duration::zero() &&
-                     (reply.reason == Reason::kNoSlot || told <= request.ban.wait);
+  const bool waits = request.asked.ban.wait > Duration::zero() &&
+                     (reply.reason == Reason::kNoSlot || told <= request.asked.ban.wait);
   return reply.verdict == Verdict::kRefused && !waits && !reply.is_late &&
-         (!request.peek || request.ban.counts);
+         (!request.peeks() || request.counts_towards_ban());
 }
 
 }  // namespace
@@ -97,55 +97,53 @@ bool BanGate::was_admitted(const KeyHash& strict_id) const {
   return context_.store.strict().has_admitted(strict_id);
 }
 
-void BanGate::screen_closely(DecisionRequest& request, const ConfigRecord* policy, Instant now) {
-  BanAsk& ask = request.ban;
-  if (ask.finding == BanAsk::Finding::kBanned || request.charge) {
+void BanGate::screen_closely(OwnerRequest& request, Instant now) {
+  const DecisionRequest& asked = request.asked;
+  const ConfigRecord* const policy = request.found.policy;
+  Screening& screening = request.screening;
+  if (screening.is_banned() || asked.charge || asked.only_counts) {
     return;
   }
   // A strict limit decides in the log, where the key's block may have ended and its ban not.
   const bool may_resume = policy != nullptr && policy->spec.blocked() &&
                           bucket::kind_of(policy->spec) == bucket::LimitKind::kStrict &&
-                          left_of(request.ledger.key, now) > Duration::zero();
+                          left_of(asked.ledger.key, now) > Duration::zero();
   if (policy != nullptr && !applies_to(policy->spec) && !may_resume) {
-    ask.finding = BanAsk::Finding::kUnconcerned;
+    screening.ban = Screening::Ban::kUnconcerned;
     return;
   }
-  const Duration block = std::exchange(ask.block, Duration::zero());
+  const Duration block =
+      std::exchange(screening.has_paused, true) ? Duration::zero() : asked.ban.block;
   // A pause never shortens another.
   if (const Duration lasts = policy != nullptr ? std::min(block, policy->spec.max_pause) : block;
-      lasts > (policy != nullptr ? left_of(request.ledger.key, now) : Duration::zero())) {
-    begin(request, {.lasts = lasts}, now);
+      lasts > (policy != nullptr ? left_of(asked.ledger.key, now) : Duration::zero())) {
+    begin(asked, {.lasts = lasts}, now);
   }
-  ask.finding = BanAsk::Finding::kWatched;
   // A strict limit repeats its answer to an id that it has admitted.
-  if (left_of(request.ledger.key, now) > Duration::zero() && !was_admitted(request.id)) {
-    ask.finding = BanAsk::Finding::kBanned;
-    request.peek = true;
-    request.reserve = false;
-  }
+  const bool is_banned =
+      left_of(asked.ledger.key, now) > Duration::zero() && !was_admitted(asked.id);
+  screening.ban = is_banned ? Screening::Ban::kBanned : Screening::Ban::kWatched;
 }
 
-void BanGate::review_closely(const DecisionRequest& request, DecisionReply& reply, Instant now,
-                             bool excused) {
-  const bool was_banned = request.ban.finding == BanAsk::Finding::kBanned;
-  const KeyHash& key = request.ledger.key;
-  if (reply.verdict == Verdict::kRefused &&
+void BanGate::review_closely(const OwnerRequest& request, DecisionReply& reply, bool excused,
+                             Instant now) {
+  const DecisionRequest& asked = request.asked;
+  const bool was_banned = request.screening.is_banned();
+  const KeyHash& key = asked.ledger.key;
+  if (reply.verdict == Verdict::kRefused && request.found.policy != nullptr &&
+      request.spec()->blocked() &&
       (reply.retry_after == Duration::max() || reply.reason == Reason::kBlocked)) {
-    const ConfigRecord* policy =
-        context_.store.policy_of(request.ledger.limit, key, request.key_text);
-    if (policy != nullptr && policy->spec.blocked()) {
-      return;
-    }
+    return;
   }
   if (!was_banned && !excused && is_final_refusal(request, reply, context_.rules.drift) &&
       left_of(key, now) == Duration::zero() && !may_be_due_to_crash(request, reply, now)) {
-    count(request, now);
+    count(asked, now);
   }
   // A screened request took nothing, so it is refused even if its ban has just ended.
   const Duration left =
       std::max(left_of(key, now), was_banned ? base::milliseconds(1) : Duration::zero());
   if (left > Duration::zero() && (was_banned || reply.verdict == Verdict::kRefused)) {
-    overrule(request.ledger.limit, reply, left);
+    overrule(asked.ledger.limit, reply, left);
   }
 }
 
@@ -164,14 +162,12 @@ void BanGate::overrule(std::string_view limit, DecisionReply& reply, Duration le
 }
 
 // After a crash, in-memory buckets start empty (protocol 6.8). That is not their keys' fault.
-bool BanGate::may_be_due_to_crash(const DecisionRequest& request, const DecisionReply& reply,
+bool BanGate::may_be_due_to_crash(const OwnerRequest& request, const DecisionReply& reply,
                                   Instant now) const {
   if (!levels_lost_ || reply.reason == Reason::kNoSlot || reply.retry_after == Duration::max()) {
     return false;
   }
-  const ConfigRecord* policy =
-      context_.store.policy_of(request.ledger.limit, request.ledger.key, request.key_text);
-  const bucket::LimitSpec* spec = policy != nullptr ? &policy->spec : request.implicit.get();
+  const bucket::LimitSpec* const spec = request.spec();
   return spec != nullptr && bucket::kind_of(*spec) == bucket::LimitKind::kInMemory &&
          context_.rules.drift.derate(now.slow - *levels_lost_) < spec->rate.time_for(spec->burst);
 }

@@ -26,6 +26,7 @@
 #include "bucket/refusal_counter.h"
 #include "node/leader/leader_context.h"
 #include "node/leader/recent_ids.h"
+#include "node/owner/owner_request.h"
 #include "node/types/key_request.h"
 #include "node/types/wall_clock.h"
 
@@ -57,24 +58,23 @@ class BanGate {
   // Whether the key's requests must reach its leader: then none of its tokens may be lent.
   [[nodiscard]] bool watches(const LedgerId& id, const bucket::LimitSpec* implicit,
                              Instant now) const;
-  // `policy` is that of the request's key; null if no such limit is declared.
-  void screen(DecisionRequest& request, const ConfigRecord* policy, Instant now) {
-    if (policy != nullptr ? policy->spec.has_bans() : concerns_throttle(request)) [[unlikely]] {
-      screen_closely(request, policy, now);
+  void screen(OwnerRequest& request, Instant now) {
+    const ConfigRecord* const policy = request.found.policy;
+    if (policy != nullptr ? policy->spec.has_bans() : concerns_throttle(request.asked))
+        [[unlikely]] {
+      screen_closely(request, now);
     }
   }
-  // Whether the request was turned into a peek, and the log has admitted the request's id since.
-  [[nodiscard]] bool was_screened_early(const DecisionRequest& request) const {
-    const bool is_peek =
-        request.ban.finding == BanAsk::Finding::kBanned || (request.held_back && request.peek);
-    return is_peek && was_admitted(request.id);
+  // Whether the request was kept from taking, and the log has admitted the request's id since.
+  [[nodiscard]] bool was_screened_early(const OwnerRequest& request) const {
+    return (request.screening.is_banned() || (request.screening.held_back && request.peeks())) &&
+           was_admitted(request.asked.id);
   }
   // Counts a final refusal, and turns the reply into the refusal of a ban if there is one.
   // `excused`: the refusal does not count.
-  void review(const DecisionRequest& request, DecisionReply& reply, Instant now,
-              bool excused = false) {
-    if (request.ban.finding != BanAsk::Finding::kUnconcerned) [[unlikely]] {
-      review_closely(request, reply, now, excused);
+  void review(const OwnerRequest& request, DecisionReply& reply, bool excused, Instant now) {
+    if (request.screening.ban != Screening::Ban::kUnconcerned) [[unlikely]] {
+      review_closely(request, reply, excused, now);
     }
   }
 
@@ -99,11 +99,10 @@ class BanGate {
            (request.implicit->ban.enabled() || request.ban.block > base::Duration::zero() ||
             !unlogged_.empty() || !context_.store.bans().all().empty());
   }
-  void screen_closely(DecisionRequest& request, const ConfigRecord* policy, Instant now);
-  void review_closely(const DecisionRequest& request, DecisionReply& reply, Instant now,
-                      bool excused);
+  void screen_closely(OwnerRequest& request, Instant now);
+  void review_closely(const OwnerRequest& request, DecisionReply& reply, bool excused, Instant now);
   [[nodiscard]] bool was_admitted(const KeyHash& strict_id) const;
-  [[nodiscard]] bool may_be_due_to_crash(const DecisionRequest& request, const DecisionReply& reply,
+  [[nodiscard]] bool may_be_due_to_crash(const OwnerRequest& request, const DecisionReply& reply,
                                          Instant now) const;
   void count(const DecisionRequest& request, Instant now);
   // The length of the ban that a new one of the key would repeat, or zero.

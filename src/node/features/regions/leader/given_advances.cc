@@ -59,16 +59,18 @@ std::ranges::subrange<GivenAdvances::All::const_iterator> GivenAdvances::of_key(
           given_.upper_bound({key, {.high = UINT64_MAX, .low = UINT64_MAX}})};
 }
 
-bool GivenAdvances::would_fit(const DecisionRequest& request, const ConfigRecord* policy,
-                              const DecisionReply& reply, Instant now) const {
+bool GivenAdvances::would_fit(const OwnerRequest& request, const DecisionReply& reply,
+                              Instant now) const {
+  const ConfigRecord* const policy = request.found.policy;
   Tokens out;
-  for (const auto& [ids, given] : of_key(request.ledger.key)) {
+  for (const auto& [ids, given] : of_key(request.asked.ledger.key)) {
     out += given.until + kChangeAwaitsRecall > now.slow ? given.open.amount : Tokens{};
   }
-  const Tokens floor =
-      policy != nullptr ? policy->spec.kept_from(request.priority, policy->spec.burst) : Tokens{};
+  const Tokens floor = policy != nullptr
+                           ? policy->spec.kept_from(request.asked.priority, policy->spec.burst)
+                           : Tokens{};
   return reply.verdict == Verdict::kRefused && reply.retry_after != base::Duration::max() &&
-         out > Tokens{} && reply.remaining + out >= request.cost + floor;
+         out > Tokens{} && reply.remaining + out >= request.asked.cost + floor;
 }
 
 void GivenAdvances::add(OpenAdvance open, Instant now) {
@@ -126,18 +128,18 @@ bool GivenAdvances::is_new(const DecisionRequest& request) {
          context_.rules.bug == Bug::kAdvanceGivenTwice;
 }
 
-bool GivenAdvances::may_give(const DecisionRequest& request, const bucket::LimitSpec& policy,
+bool GivenAdvances::may_give(const OwnerRequest& request, const bucket::LimitSpec& policy,
                              Instant now) const {
-  const bool is_recalled = std::ranges::any_of(of_key(request.ledger.key), [&](const auto& one) {
+  const DecisionRequest& asked = request.asked;
+  const bool is_recalled = std::ranges::any_of(of_key(asked.ledger.key), [&](const auto& one) {
     return one.second.recalled != base::kNever &&
            now.slow < one.second.recalled + kChangeAwaitsRecall;
   });
   return context_.store.meta().version >= kRegionsVersion &&
-         (request.implicit ? !policy.ban.enabled() : policy.regional) && !policy.exempt &&
-         !policy.blocked() && request.advance->unit > Tokens{} && given_.size() < kMost &&
-         !is_recalled && !stopped_.contains(request.ledger) &&
-         request.ban.finding != BanAsk::Finding::kBanned && !called_off_.contains(request.id) &&
-         owned_.reservations().find(request.id) == nullptr;
+         (asked.implicit ? !policy.ban.enabled() : policy.regional) && !policy.exempt &&
+         !policy.blocked() && asked.advance->unit > Tokens{} && given_.size() < kMost &&
+         !is_recalled && !stopped_.contains(asked.ledger) && !request.screening.is_banned() &&
+         !called_off_.contains(asked.id) && owned_.reservations().find(asked.id) == nullptr;
 }
 
 base::Duration GivenAdvances::lifetime(const DecisionRequest& request,
@@ -160,61 +162,62 @@ base::Duration GivenAdvances::lifetime(const DecisionRequest& request,
 }
 
 // D2: what is spent for good, and this advance.
-Tokens GivenAdvances::cover_of(const DecisionRequest& request, const bucket::LimitSpec& policy,
+Tokens GivenAdvances::cover_of(const OwnerRequest& request, const bucket::LimitSpec& policy,
                                Tokens remaining, Instant now) const {
   if (policy.has_windows()) {
-    return request.cost;
+    return request.cost();
   }
-  const LedgerId& bucket = owned_.reservations().find(request.id)->bucket;
-  const Tokens level = std::max(remaining, owned_.level(request.ledger, now, request.key_text));
+  const LedgerId& bucket = owned_.reservations().find(request.asked.id)->bucket;
+  const Tokens level =
+      std::max(remaining, owned_.level(request.asked.ledger, now, request.asked.key_text));
   const Tokens of_others =
       context_.rules.bug == Bug::kCoverIgnoresOthers
           ? Tokens{}
-          : owned_.reservations().refundable(bucket.limit, bucket.key) - request.cost;
+          : owned_.reservations().refundable(bucket.limit, bucket.key) - request.cost();
   return std::max(Tokens{}, policy.burst - level - owned_.lent(bucket.key) - of_others);
 }
 
-std::optional<DecisionReply> GivenAdvances::give(NodeId from, DecisionRequest& request,
-                                                 const ConfigRecord* policy, Instant now) {
-  DecisionReply none{.ticket = request.ticket};
-  const bucket::LimitSpec* const spec = policy != nullptr ? &policy->spec : request.implicit.get();
+std::optional<DecisionReply> GivenAdvances::give(OwnerRequest& request, Instant now) {
+  const DecisionRequest& asked = request.asked;
+  DecisionReply none{.ticket = asked.ticket};
+  const bucket::LimitSpec* const spec = request.spec();
   if (spec == nullptr || !may_give(request, *spec, now)) {
     return none;
   }
-  const Tokens unit = request.advance->unit;
-  KeyRequest take = look_at(request, unit);
+  const Tokens unit = asked.advance->unit;
+  KeyRequest take = look_at(asked, unit);
   const auto look = owned_.decide(take, now);
   if (!look) {
-    request.cost = std::min(request.cost, unit);  // the log need not be asked for more yet
+    request.screening.advance = std::min(request.cost(), unit);  // enough to ask the log for
     return std::nullopt;
   }
   base::Duration window_left{0};
-  const base::Duration lasts = lifetime(request, *spec, window_left, now);
-  const Tokens most = std::min({request.cost, look->remaining.scaled(1, 2),
+  const base::Duration lasts = lifetime(asked, *spec, window_left, now);
+  const Tokens most = std::min({request.cost(), look->remaining.scaled(1, 2),
                                 spec->burst.scaled(1, spec->has_windows() ? kQuotaParts : 2)});
   if (look->verdict != Verdict::kAdmitted || most < unit || lasts < base::seconds(1)) {
     return none;
   }
-  take.cost = request.cost = Tokens::micro(most.micro() / unit.micro() * unit.micro());
+  request.screening.advance = take.cost = Tokens::micro(most.micro() / unit.micro() * unit.micro());
   take.peek = false;
   take.reserve = take.advance = true;
-  take.id = request.id;
-  auto reply = owned_.decide(take, now, request.ticket);
+  take.id = asked.id;
+  auto reply = owned_.decide(take, now, asked.ticket);
   if (!reply || reply->verdict != Verdict::kAdmitted) {
     return reply ? std::optional(none) : std::nullopt;
   }
   COVERED("an owner gives an advance");
-  reply->ticket = request.ticket;
+  reply->ticket = asked.ticket;
   reply->own = {.rate = spec->rate, .size = spec->burst};
   reply->window_left = window_left;
-  reply->advance = {.amount = request.cost,
+  reply->advance = {.amount = request.cost(),
                     .cover = cover_of(request, *spec, reply->remaining, now),
                     .lasts = lasts};
-  add({.ledger = request.ledger,
-       .id = request.id,
-       .node = from,
-       .holder = request.advance->holder,
-       .amount = request.cost,
+  add({.ledger = asked.ledger,
+       .id = asked.id,
+       .node = request.from,
+       .holder = asked.advance->holder,
+       .amount = request.cost(),
        .lasts = lasts},
       now);
   return reply;
@@ -247,47 +250,40 @@ bool GivenAdvances::recall_all(const KeyHash& key, Instant now) {
   return waits;
 }
 
-bool GivenAdvances::holds_back(const DecisionRequest& request, const ConfigRecord* policy,
-                               Instant now) {
-  const KeyHash& key = request.ledger.key;
-  if (!has(key) || request.only_counts || owned_.has_charged(request.ticket)) {
+bool GivenAdvances::holds_back(const OwnerRequest& request, Instant now) {
+  const DecisionRequest& asked = request.asked;
+  const KeyHash& key = asked.ledger.key;
+  if (!has(key) || asked.only_counts || owned_.has_charged(asked.ticket)) {
     return false;
   }
-  const auto look = owned_.decide(look_at(request, request.cost), now);
-  if (!look || !would_fit(request, policy, *look, now)) {
+  const auto look = owned_.decide(look_at(asked, asked.cost), now);
+  if (!look || !would_fit(request, *look, now)) {
     return false;
   }
   COVERED("a request waits for its key's advances");
   return recall_all(key, now);
 }
 
-void GivenAdvances::review(const DecisionRequest& request, const ConfigRecord* policy,
-                           DecisionReply& reply, Instant now) {
-  if (!has(request.ledger.key) || request.advance) {
+void GivenAdvances::review(const OwnerRequest& request, DecisionReply& reply, Instant now) {
+  const KeyHash& key = request.asked.ledger.key;
+  const bucket::LimitSpec* const spec = request.spec();
+  if (!has(key) || spec == nullptr) {
     return;
   }
-  if (reply.reason == Reason::kBanned) {
-    recall_all(request.ledger.key, now);
-  } else if (policy != nullptr && policy->spec.has_windows() &&
-             would_fit(request, policy, reply, now)) {
+  if (reply.verdict == Verdict::kAdmitted) {
+    Tokens level = reply.remaining;
+    for (const auto& [ids, given] : of_key(key)) {
+      level +=
+          given.open.node != request.from && given.until > now.slow ? given.open.amount : Tokens{};
+    }
+    // An advance melts while the bucket refills. With credit, more than the burst can remain.
+    const Tokens most = spec->burst - (request.peeks() ? Tokens{} : request.cost());
+    reply.remaining = std::max(reply.remaining, std::min(level, most));
+  } else if (reply.reason == Reason::kBanned) {
+    recall_all(key, now);
+  } else if (!request.asked.advance && spec->has_windows() && would_fit(request, reply, now)) {
     reply.retry_after = std::min(reply.retry_after, bucket::kAdvanceLasts);
   }
-}
-
-void GivenAdvances::add_to_level(NodeId from, const DecisionRequest& request,
-                                 const ConfigRecord* policy, DecisionReply& reply,
-                                 Instant now) const {
-  const bucket::LimitSpec* const spec = policy != nullptr ? &policy->spec : request.implicit.get();
-  if (!has(request.ledger.key) || spec == nullptr || reply.verdict != Verdict::kAdmitted) {
-    return;
-  }
-  Tokens level = reply.remaining;
-  for (const auto& [ids, given] : of_key(request.ledger.key)) {
-    level += given.open.node != from && given.until > now.slow ? given.open.amount : Tokens{};
-  }
-  // An advance melts while the bucket refills. With credit, more than the burst can remain.
-  const Tokens most = spec->burst - (request.peek ? Tokens{} : request.cost);
-  reply.remaining = std::max(reply.remaining, std::min(level, most));
 }
 
 SettlementReply GivenAdvances::settle(SettlementRequest request, Instant now) {

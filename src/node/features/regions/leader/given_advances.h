@@ -36,23 +36,17 @@ class GivenAdvances {
 
   // Call once for each copy that arrives. False: it must not be decided (D6).
   bool is_new(const DecisionRequest& request);
-  // `policy` is the key's, and null for CL.THROTTLE. Nothing: the request waits for the log, and
-  // its cost is what it waits for.
-  std::optional<DecisionReply> give(NodeId from, DecisionRequest& request,
-                                    const ConfigRecord* policy, Instant now);
+  // Nothing: the request waits for the log, for the amount that its Screening has.
+  std::optional<DecisionReply> give(OwnerRequest& request, Instant now);
   [[nodiscard]] bool has(const KeyHash& key) const {
     return !given_.empty() && !of_key(key).empty();
   }
   // Whether a client's request must wait for the key's advances, which it then recalls.
-  bool holds_back(const DecisionRequest& request, const ConfigRecord* policy, Instant now);
+  bool holds_back(const OwnerRequest& request, Instant now);
   // Call with every reply. A ban recalls the key's advances, and a quota's refusal does not last
-  // until the window's end if they may cover the cost.
-  void review(const DecisionRequest& request, const ConfigRecord* policy, DecisionReply& reply,
-              Instant now);
-  // Makes an admission's `remaining` an estimate for all regions: what others hold counts as
-  // unspent. `from` knows its own advance better, and adds that itself.
-  void add_to_level(NodeId from, const DecisionRequest& request, const ConfigRecord* policy,
-                    DecisionReply& reply, Instant now) const;
+  // until the window's end if they may cover the cost. An admission's `remaining` counts what other
+  // nodes hold as unspent; the asking node knows its own advance better, and adds that itself.
+  void review(const OwnerRequest& request, DecisionReply& reply, Instant now);
   // Requires: `request.melted` is set.
   SettlementReply settle(SettlementRequest request, Instant now);
 
@@ -92,15 +86,15 @@ class GivenAdvances {
 
   [[nodiscard]] std::ranges::subrange<All::const_iterator> of_key(const KeyHash& key) const;
   // Whether the refused request could be admitted if the key's advances came back.
-  [[nodiscard]] bool would_fit(const DecisionRequest& request, const ConfigRecord* policy,
-                               const DecisionReply& reply, Instant now) const;
-  [[nodiscard]] bool may_give(const DecisionRequest& request, const bucket::LimitSpec& policy,
+  [[nodiscard]] bool would_fit(const OwnerRequest& request, const DecisionReply& reply,
+                               Instant now) const;
+  [[nodiscard]] bool may_give(const OwnerRequest& request, const bucket::LimitSpec& policy,
                               Instant now) const;
   // How long an advance of the key may last; zero: none may be given. Sets `window_left`.
   [[nodiscard]] base::Duration lifetime(const DecisionRequest& request,
                                         const bucket::LimitSpec& policy,
                                         base::Duration& window_left, Instant now);
-  [[nodiscard]] Tokens cover_of(const DecisionRequest& request, const bucket::LimitSpec& policy,
+  [[nodiscard]] Tokens cover_of(const OwnerRequest& request, const bucket::LimitSpec& policy,
                                 Tokens remaining, Instant now) const;
   void add(OpenAdvance open, Instant now);
   // Returns whether some holder may still answer.

@@ -20,100 +20,82 @@ SlotOwner& taken_over(SlotOwner& owner, const Handover* handover, Instant now) {
 
 }  // namespace
 
-SlotServer::SlotServer(const LeaderContext& context, const Deciders& deciders,
+SlotServer::SlotServer(const LeaderContext& context, OwnedBuckets& buckets,
                        const Handover* handover, Instant now)
     : context_(context),
-      buckets_(deciders.buckets),
-      bans_(deciders.bans),
-      repeated_(deciders.repeated),
-      queues_(deciders.queues),
+      buckets_(buckets),
       term_(context.core.term().value()),
       owner_(context.store, context.totals.slots, context.rules.drift, context.rules.bug),
       recovery_(taken_over(owner_, handover, now), context.shard, term_, context.rules.bug) {}
 
 // ---- requests ----
 
-bool SlotServer::decide(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
-                        bool has_memory, Instant now) {
+bool SlotServer::repeats_grant(const DecisionRequest& asked, Instant now) {
+  const SlotPool* const pool = owner_.pool_with(asked.id);
+  if (pool != nullptr && pool->slots().at(asked.id).granted()) {
+    COVERED("a request that is repeated gets the same slot");
+    send_grant(*pool, pool->slots().at(asked.id), asked.ticket, now);
+  }
+  return pool != nullptr;
+}
+
+std::optional<DecisionReply> SlotServer::decide(const OwnerRequest& request, bool has_memory,
+                                                Instant now) {
+  const DecisionRequest& asked = request.asked;
+  const bucket::LimitSpec& spec = *request.spec();
   if (!has_memory) {
     const Duration wait = spec.has_only_slots() ? Duration::zero()
                                                 : buckets_.ahead().room_waits(now).of(
-                                                      spec, spec.name, request.ledger.key);
-    refuse(from, request, {.verdict = Verdict::kTooManyKeys, .retry_after = wait}, now);
-    return true;
+                                                      spec, spec.name, asked.ledger.key);
+    return refusal(asked, {.verdict = Verdict::kTooManyKeys, .retry_after = wait}, now);
   }
-  if (SlotPool* pool = owner_.pool_with(request.id)) {
-    COVERED("a request that is repeated gets the same slot");
-    if (const Slot& slot = pool->slots().at(request.id); slot.granted()) {
-      send_grant(*pool, slot, request.ticket, now);
-    }
-    return true;
-  }
-  if (ended_.contains(request.id)) {
+  if (ended_.contains(asked.id)) {
     COVERED("a late copy of a request takes no slot");
-    refuse(from, request, {.verdict = Verdict::kRefused, .is_late = true}, now);
-    return true;
+    return refusal(asked, {.verdict = Verdict::kRefused, .is_late = true}, now);
   }
-  SlotPool* const pool = owner_.pool_for(request.ledger, now.slow, request.key_text);
+  SlotPool* const pool = owner_.pool_for(asked.ledger, now.slow, asked.key_text);
   if (pool == nullptr || !owner_.has_room_for_slot(*pool)) {
-    refuse(from, request, {.verdict = Verdict::kTooManyKeys}, now);
-    return true;
+    return refusal(asked, {.verdict = Verdict::kTooManyKeys}, now);
   }
-  if (!spec.blocked() && !pool->admits(spec.reserved(request.priority), request.slot.tenant)) {
-    if (!request.peek || request.held_back) {
+  if (!spec.blocked() && !pool->admits(spec.reserved(asked.priority), asked.slot.tenant)) {
+    if (!request.peeks() || request.screening.held_back) {
       pool->count_request(false, now.slow);
     }
-    refuse(from, request, {.verdict = Verdict::kRefused}, now);
-    return true;
+    return refusal(asked, {.verdict = Verdict::kRefused}, now);
   }
-  std::optional<DecisionReply> tokens =
-      spec.has_only_slots() ? DecisionReply{.ticket = request.ticket, .verdict = Verdict::kAdmitted}
-                            : buckets_.decide(request, now);
-  if (!tokens) {
-    return false;
-  }
-  ++context_.totals.decided;
-  queues_.review(request, *tokens);
-  queues_.tell_block(request.ledger.limit, request.ledger.key, request.charge, *tokens, now);
-  const bool is_repeat = tokens->again && request.ban.finding == BanAsk::Finding::kBanned;
-  if (tokens->verdict == Verdict::kAdmitted && (!request.peek || is_repeat)) {
-    admit(from, request, *tokens, *pool, now);
-  } else {
-    bans_.review(request, *tokens, now);
-    repeated_.note(request, *tokens);
-    describe(*pool, *tokens);
-    if (!buckets_.quotas().withhold(from, *tokens, now.slow)) {
-      send(from, *tokens, nullptr);
-    }
-  }
-  return true;
+  return spec.has_only_slots()
+             ? DecisionReply{.ticket = asked.ticket, .verdict = Verdict::kAdmitted}
+             : buckets_.decide(request, now);
 }
 
-void SlotServer::admit(NodeId from, const DecisionRequest& request, const DecisionReply& tokens,
-                       SlotPool& pool, Instant now) {
+void SlotServer::answer(const OwnerRequest& request, DecisionReply reply, Instant now) {
+  const DecisionRequest& asked = request.asked;
+  if (reply.verdict != Verdict::kAdmitted || asked.peek) {
+    return send(request.from, std::move(reply), pool_of(asked.ledger.key), now);
+  }
+  SlotPool& pool = *owner_.pool_for(asked.ledger, now.slow, asked.key_text);
   pool.count_request(true, now.slow);
-  if (request.slot.wait > Duration::zero()) {
-    buckets_.note_charge(tokens, request.attempt, now);  // also if it took no tokens
+  if (asked.slot.wait > Duration::zero()) {
+    buckets_.note_charge(reply, asked.attempt, now);  // also if it took no tokens
   }
   const Slot& slot = owner_.take(pool,
-                                 {.id = request.id,
-                                  .name = request.slot.name,
-                                  .holder = {.node = from, .boot = request.slot.boot},
-                                  .tenant = request.slot.tenant,
-                                  .cost = request.cost,
-                                  .ticket = request.ticket,
-                                  .remaining = tokens.remaining},
+                                 {.id = asked.id,
+                                  .name = asked.slot.name,
+                                  .holder = {.node = request.from, .boot = asked.slot.boot},
+                                  .tenant = asked.slot.tenant,
+                                  .cost = asked.cost,
+                                  .ticket = asked.ticket,
+                                  .remaining = reply.remaining},
                                  now.slow);
   if (slot.granted()) {
-    send_grant(pool, slot, request.ticket, now);
+    send_grant(pool, slot, asked.ticket, now);
   }
 }
 
-void SlotServer::refuse(NodeId from, const DecisionRequest& request, DecisionReply reply,
-                        Instant now) {
+DecisionReply SlotServer::refusal(const DecisionRequest& request, DecisionReply reply,
+                                  Instant now) {
   const LedgerId& ledger = request.ledger;
-  const auto found = owner_.pools().find(ledger.key);
-  const SlotPool* pool = found == owner_.pools().end() ? nullptr : &found->second;
+  const SlotPool* const pool = pool_of(ledger.key);
   reply.ticket = request.ticket;
   reply.reason = reply.verdict == Verdict::kRefused ? Reason::kNoSlot : Reason::kNone;
   reply.again = buckets_.quotas().has_billed(request);
@@ -127,11 +109,7 @@ void SlotServer::refuse(NodeId from, const DecisionRequest& request, DecisionRep
     reply.window_left = buckets_.quotas().window_left(ledger, now);
     reply.own = {.rate = spec->rate, .size = spec->burst};
   }
-  ++context_.totals.decided;
-  queues_.review(request, reply);
-  bans_.review(request, reply, now, pool != nullptr && pool->is_short_by_unknown());
-  repeated_.note(request, reply);
-  send(from, reply, pool);
+  return reply;
 }
 
 void SlotServer::send_grant(const SlotPool& pool, const Slot& slot, Ticket ticket, Instant now,
@@ -147,10 +125,7 @@ void SlotServer::send_grant(const SlotPool& pool, const Slot& slot, Ticket ticke
   }
   reply.slots.hold = std::max(Duration::zero(), slot.ends - now.slow);
   reply.window_left = buckets_.quotas().window_left(pool.ledger(), now);
-  describe(pool, reply);
-  if (!buckets_.quotas().withhold(slot.holder.node, reply, now.slow)) {
-    send(slot.holder.node, reply, nullptr);
-  }
+  send(slot.holder.node, std::move(reply), &pool, now);
 }
 
 void SlotServer::describe(const SlotPool& pool, DecisionReply& reply) const {
@@ -165,12 +140,14 @@ void SlotServer::describe(const SlotPool& pool, DecisionReply& reply) const {
   }
 }
 
-void SlotServer::send(NodeId to, DecisionReply reply, const SlotPool* pool) {
+void SlotServer::send(NodeId to, DecisionReply reply, const SlotPool* pool, Instant now) {
   if (pool != nullptr) {
     describe(*pool, reply);
   }
   const bool expires = reply.verdict == Verdict::kAdmitted;
-  send_in_batch(context_.work.sends, to, reply, expires ? buckets_.until() : base::kNever);
+  if (!buckets_.quotas().withhold(to, reply, now.slow)) {
+    send_in_batch(context_.work.sends, to, reply, expires ? buckets_.until() : base::kNever);
+  }
 }
 
 std::vector<Requester> SlotServer::unanswered() const {

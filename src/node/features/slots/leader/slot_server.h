@@ -8,42 +8,38 @@
 #include <optional>
 #include <vector>
 
-#include "node/features/bans/leader/ban_gate.h"
 #include "node/features/slots/leader/slot_recovery.h"
 #include "node/features/slots/owner/slot_owner.h"
-#include "node/features/waiting/leader/queue_server.h"
 #include "node/leader/leader_context.h"
 #include "node/leader/recent_ids.h"
-#include "node/leader/repeated_requests.h"
 #include "node/owner/owned_buckets.h"
 
 namespace brigade::node {
 
 class SlotServer {
  public:
-  // The leader's other parts that have a say in a request.
-  struct Deciders {
-    OwnedBuckets& buckets;
-    BanGate& bans;
-    RepeatedRequests& repeated;
-    QueueServer& queues;  // is not used before the first request
-  };
-  // `context` and the deciders must outlive this.
-  SlotServer(const LeaderContext& context, const Deciders& deciders, const Handover* handover,
+  // `context` and `buckets` must outlive this.
+  SlotServer(const LeaderContext& context, OwnedBuckets& buckets, const Handover* handover,
              Instant now);
 
   // Whether the request is for this class, and not for the buckets alone.
-  [[nodiscard]] static bool decides(const DecisionRequest& request, const ConfigRecord* policy) {
-    return request.slot.wanted && SlotOwner::has_slots(policy, request.ledger.key) &&
-           !policy->spec.exempt;
+  [[nodiscard]] static bool decides(const OwnerRequest& request) {
+    return request.asked.slot.wanted &&
+           SlotOwner::has_slots(request.found.policy, request.asked.ledger.key) &&
+           !request.spec()->exempt;
   }
 
-  // ---- requests ----
+  // ---- requests; the first three require decides() and authority ----
 
-  // Answers the request. Returns false if its tokens must wait for the log.
-  // Requires: decides() and authority. `spec` is the key's policy.
-  bool decide(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
-              bool has_memory, Instant now);
+  // Returns whether another copy of the request has a slot, which answers this one too.
+  bool repeats_grant(const DecisionRequest& asked, Instant now);
+  // Looks for a free slot, and then takes the tokens. Nothing: those must wait for the log.
+  std::optional<DecisionReply> decide(const OwnerRequest& request, bool has_memory, Instant now);
+  // Takes the slot of an admitted request. The reply leaves once a mark in the log covers it.
+  void answer(const OwnerRequest& request, DecisionReply reply, Instant now);
+  [[nodiscard]] bool is_short_by_unknown(const KeyHash& key) const {
+    return pool_of(key) != nullptr && pool_of(key)->is_short_by_unknown();
+  }
   // Returns false if the settlement must be repeated later.
   bool settle(NodeId from, const SlotSettleRequest& request, Instant now);
   // Likewise.
@@ -73,13 +69,16 @@ class SlotServer {
   [[nodiscard]] SlotControllers& controllers() { return owner_.controllers(); }
 
  private:
-  void admit(NodeId from, const DecisionRequest& request, const DecisionReply& tokens,
-             SlotPool& pool, Instant now);
-  void refuse(NodeId from, const DecisionRequest& request, DecisionReply reply, Instant now);
+  [[nodiscard]] const SlotPool* pool_of(const KeyHash& key) const {
+    const auto found = owner_.pools().find(key);
+    return found == owner_.pools().end() ? nullptr : &found->second;
+  }
+  // Fills in the reply, whose verdict is given.
+  DecisionReply refusal(const DecisionRequest& request, DecisionReply reply, Instant now);
   void send_grant(const SlotPool& pool, const Slot& slot, Ticket ticket, Instant now,
                   bool awaited_mark = false);
   void describe(const SlotPool& pool, DecisionReply& reply) const;
-  void send(NodeId to, DecisionReply reply, const SlotPool* pool);
+  void send(NodeId to, DecisionReply reply, const SlotPool* pool, Instant now);
   // Ends the slots, and adds what became of their tokens to the reply.
   void end_slots(NodeId from, const SlotSettleRequest& request, const std::vector<KeyHash>& ids,
                  SlotSettleReply& reply, Instant now);
@@ -92,9 +91,6 @@ class SlotServer {
 
   const LeaderContext& context_;
   OwnedBuckets& buckets_;
-  BanGate& bans_;
-  RepeatedRequests& repeated_;
-  QueueServer& queues_;
   std::uint64_t term_;
   SlotOwner owner_;
   SlotRecovery recovery_;

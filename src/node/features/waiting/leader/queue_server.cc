@@ -237,40 +237,41 @@ HeldBack QueueServer::shortage(const Queue& queue, const Entry& entry,
   return lack;
 }
 
-bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const ConfigRecord* policy,
-                                 Instant now) {
-  if (request.held_back->reason == Reason::kBlocked) {
-    request.held_back = {};  // it was held, and the block may have ended
+bool QueueServer::screen_closely(OwnerRequest& request, Instant now) {
+  const DecisionRequest& asked = request.asked;
+  const ConfigRecord* const policy = request.found.policy;
+  Screening& screening = request.screening;
+  if (!screening.is_behind_queue()) {
+    screening.held_back.reset();  // it was held, and the block may have ended
   }
-  if (policy == nullptr || request.charge || request.only_counts || request.held_back ||
-      request.ban.finding == BanAsk::Finding::kBanned) {
+  if (policy == nullptr || asked.charge || asked.only_counts || screening.held_back ||
+      screening.is_banned()) {
     return true;
   }
   const bucket::LimitSpec& spec = policy->spec;
   if (spec.blocked()) {
-    request.held_back.set(
-        {.wait = supply_.block_left(request.ledger.limit, request.ledger.key, now),
-         .reason = Reason::kBlocked});
+    screening.held_back = {.wait = supply_.block_left(asked.ledger.limit, asked.ledger.key, now),
+                           .reason = Reason::kBlocked};
     return true;
   }
-  const bool may_wait = request.queue && !request.peek && request.ban.wait > Duration::zero();
-  if (!(may_wait || has(request.ledger.key)) || spec.exempt || spec.shadow ||
-      has_spread_queue(policy) || (request.cost == Tokens{} && !request.slot.wanted) ||
-      is_repeat(request) || context_.rules.bug == Bug::kNewcomerPasses) {
+  const bool may_wait = asked.queue && !request.peeks() && asked.ban.wait > Duration::zero();
+  if (!(may_wait || has(asked.ledger.key)) || spec.exempt || spec.shadow ||
+      has_spread_queue(policy) || (asked.cost == Tokens{} && !asked.slot.wanted) ||
+      is_repeat(asked) || context_.rules.bug == Bug::kNewcomerPasses) {
     return true;
   }
   // A bucket that has the tokens gets no queue, which would stop its leases.
   std::optional<Queue> empty;
-  Queue& queue = has(request.ledger.key)
-                     ? queue_of(request.ledger, request.key_text)
-                     : empty.emplace(Queue{.ledger = request.ledger, .key_text = request.key_text});
+  Queue& queue = has(asked.ledger.key)
+                     ? queue_of(asked.ledger, asked.key_text)
+                     : empty.emplace(Queue{.ledger = asked.ledger, .key_text = asked.key_text});
   if (queue.missing > 0) {
     return false;
   }
   if (spec.has_tenants()) {
     give_turns(queue, policy, now);  // only turns keep a slot from another tenant
   }
-  const Entry entry = entry_of(request, queue.line, spec, may_wait, now);
+  const Entry entry = entry_of(asked, queue.line, spec, may_wait, now);
   const Entry* const known = queue.line.find(entry.arrival);
   // Earlier requests of its group may have got their turn at another limit a moment ago.
   if (known != nullptr && known->state == TurnState::kHasTurn &&
@@ -286,43 +287,42 @@ bool QueueServer::screen_closely(NodeId from, DecisionRequest& request, const Co
     return true;
   }
   const bool is_behind = all_before(queue, entry, spec).count > 0 || for_movers > Duration::zero();
-  if (may_wait && (lack.reason == Reason::kNoSlot || lack.wait <= request.ban.wait) &&
+  if (may_wait && (lack.reason == Reason::kNoSlot || lack.wait <= asked.ban.wait) &&
       !is_full(queue, spec)) {
-    sender_of(from, entry.arrival.process, now);
-    queue_of(request.ledger, request.key_text).line.put(entry);
-    wake(request.ledger.key);
+    sender_of(request.from, entry.arrival.process, now);
+    queue_of(asked.ledger, asked.key_text).line.put(entry);
+    wake(asked.ledger.key);
   }
   if (is_behind) {
     COVERED("a request is refused because others wait before it");
     lack.ahead -= std::min(lack.ahead, queue.line.taken());  // the level lacks that already
-    request.held_back.set(lack);
-    request.ban.counts = request.ban.counts || !request.peek;
-    request.peek = true;
-    request.reserve = false;
+    screening.refusal_counts_towards_ban = !request.peeks();
+    screening.held_back = lack;
   }
   return true;
 }
 
-void QueueServer::review_closely(const DecisionRequest& request, DecisionReply& reply) {
-  const HeldBack& lack = *request.held_back;
+void QueueServer::review_closely(const OwnerRequest& request, DecisionReply& reply) {
+  const DecisionRequest& asked = request.asked;
+  const HeldBack lack = request.screening.held_back.value_or(HeldBack());
   const bool admitted = reply.verdict == Verdict::kAdmitted;
   if (lack.reason == Reason::kBlocked) {
     tell_end_of_block(reply, lack.wait);
-  } else if (request.held_back && (admitted || reply.verdict == Verdict::kRefused)) {
+  } else if (request.screening.held_back && (admitted || reply.verdict == Verdict::kRefused)) {
     reply.verdict = Verdict::kRefused;
     reply.reason = lack.reason;
     reply.exempt = false;
     reply.retry_after = std::max(lack.wait, admitted ? Duration::zero() : reply.retry_after);
     reply.remaining = std::min(reply.remaining, std::max(Tokens{}, reply.remaining - lack.ahead));
-  } else if (admitted && !request.peek && has(request.ledger.key)) {
+  } else if (admitted && !request.peeks() && has(asked.ledger.key)) {
     // A request for several limits keeps its turn until its node has answered it. It may also
     // wait here without its node knowing, if a refund reached the log after screen() had looked.
-    TurnQueue& line = queues_.at(request.ledger.key).line;
-    const Entry* const entry = line.find(request.queue->arrival);
-    request.queue->group == 0 || (entry != nullptr && entry->state == TurnState::kWaiting)
-        ? line.erase(request.queue->arrival)
-        : line.note_taken(request.queue->arrival);
-    wake(request.ledger.key);
+    TurnQueue& line = queues_.at(asked.ledger.key).line;
+    const Entry* const entry = line.find(asked.queue->arrival);
+    asked.queue->group == 0 || (entry != nullptr && entry->state == TurnState::kWaiting)
+        ? line.erase(asked.queue->arrival)
+        : line.note_taken(asked.queue->arrival);
+    wake(asked.ledger.key);
   }
 }
 

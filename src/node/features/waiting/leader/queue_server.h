@@ -52,16 +52,17 @@ class QueueServer {
   }
   // A request of this node is on its way to the queue, so later ones must follow it there.
   void expect(const LedgerId& ledger) { queue_of(ledger, {}); }
-  // Turns a request into a peek if others come first, and gives it a place if it may wait. Returns
-  // false if it must be held until the queue is complete.
-  bool screen(NodeId from, DecisionRequest& request, const ConfigRecord* policy, Instant now) {
-    const bool concerned = request.queue || request.held_back || has(request.ledger.key) ||
-                           (policy != nullptr && policy->spec.blocked());
-    return !concerned || screen_closely(from, request, policy, now);
+  // Notes whether others come first, and gives the request a place if it may wait. Returns false if
+  // it must be held until the queue is complete.
+  bool screen(OwnerRequest& request, Instant now) {
+    const bool concerned =
+        request.asked.queue || request.screening.held_back || has(request.asked.ledger.key) ||
+        (request.found.policy != nullptr && request.found.policy->spec.blocked());
+    return !concerned || screen_closely(request, now);
   }
   // Call with the reply to every screened request.
-  void review(const DecisionRequest& request, DecisionReply& reply) {
-    if (request.queue || request.held_back) [[unlikely]] {
+  void review(const OwnerRequest& request, DecisionReply& reply) {
+    if (request.asked.queue || request.screening.held_back) [[unlikely]] {
       review_closely(request, reply);
     }
   }
@@ -116,9 +117,8 @@ class QueueServer {
 
   Queue& queue_of(const LedgerId& ledger, std::string_view key_text);
   Sender& sender_of(NodeId node, std::uint64_t process, Instant now);
-  bool screen_closely(NodeId from, DecisionRequest& request, const ConfigRecord* policy,
-                      Instant now);
-  void review_closely(const DecisionRequest& request, DecisionReply& reply);
+  bool screen_closely(OwnerRequest& request, Instant now);
+  void review_closely(const OwnerRequest& request, DecisionReply& reply);
   // Whether a copy of the request, or another with its id, has been admitted.
   [[nodiscard]] bool is_repeat(const DecisionRequest& request) const;
   // What the request lacks if those ahead of it are served first.
