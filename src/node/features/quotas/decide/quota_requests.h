@@ -44,7 +44,8 @@ struct LocalNames {
                                       const AcquireRequest& request) {
   return (may_queue(request) || request.repeatable) && !request.call.empty() && spec.has_windows();
 }
-// Of a request that may wait: the owner keeps only the calls that are reservations.
+// Whether a request that may wait must be sent as a reservation, since the owner remembers no other
+// calls.
 [[nodiscard]] bool needs_reservation(const bucket::LimitSpec& spec, const AcquireRequest& request);
 // Among several limits, the log can cancel its part by the id, without a reservation.
 [[nodiscard]] bool can_be_asked_last(const bucket::LimitSpec& spec);

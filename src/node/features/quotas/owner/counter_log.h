@@ -59,7 +59,7 @@ class CounterLog {
 
   // ---- entries ----
 
-  // `works`: an entry may be made only to go on with the tables' passes.
+  // `works`: also make an entry that has no counters, and only continues a table's background pass.
   [[nodiscard]] base::TimePoint next_deadline(bool works) const;
   [[nodiscard]] std::optional<LogCounters> flush(ShardTime stamp, bool works, Instant now);
   void applied(Instant now);

@@ -24,7 +24,8 @@ bool has_notice(const bucket::Counter& next, const bucket::Counter& logged) {
   return next.noticed > logged.noticed || next.rearmed > logged.rearmed;
 }
 
-// Whether the call's own try, a later one or its report came first. A proxy's tries have no order.
+// Whether this try comes after a copy of itself, a later try, or the client's report of the call. A
+// proxy's tries have no order, so only a copy counts for those.
 bool comes_late(const KeyRequest& take, const WaitedCall& call) {
   return take.repeatable ? take.call.number == call.number
                          : CallEnd{.by = call.end}.is_reported() ||
@@ -233,7 +234,8 @@ bool QuotaOwner::repeat(const Ask& ask, const WaitedCall& call, const QuotaKey& 
   return confirm(ask, now);
 }
 
-// An open call passes to this try, since the node of the other may yet call that one off.
+// If the billed call is still open, this try takes it over. Otherwise the node of the earlier try
+// could still cancel it, and nothing would be billed.
 bool QuotaOwner::repeat_check(const Ask& ask, WaitedCall call, const QuotaKey& key, Instant now,
                               DecisionReply& reply, bucket::CounterMark& made) {
   COVERED("a proxy repeats a check that is billed");
@@ -315,8 +317,9 @@ bool QuotaOwner::doubt_earlier_copy(const Ask& ask, const QuotaKey& key, Instant
   return true;
 }
 
-// Only a waiting call's record tells whether a call was counted. Unless that or its client does, it
-// adds to the error.
+// Takes a client's report of what a call has used. Only a call that could wait leaves a record that
+// it was counted. Without that, the report adds to the error of the key's bill, unless the client
+// says that the call was not charged.
 bool QuotaOwner::report(const Ask& ask, const bucket::Counter& logged, bucket::Counter next,
                         Instant now, DecisionReply& reply) {
   const auto& [table, policy, take, ticket] = ask;
@@ -517,7 +520,7 @@ void QuotaOwner::note_settled(const Table& table, const QuotaKey& key, std::stri
   if (known.text.empty() && table.lacks_text(key.key)) {
     known.text = text;
   }
-  // The bill of an excess is bounded by no allowance.
+  // Use above the reservation may be of any size, so no allowance covers it.
   if (next.used > before.used || next.previous > before.previous || has_notice(next, before) ||
       next.purse->differs_in_tokens(*before.purse)) {
     log_.log_now(unlogged, key.key, 0, now);

@@ -1,9 +1,35 @@
-// All that a shard's leader does with its quotas, which it decides from their counters
-// (protocol 6.13, 6.15). No other header of this folder is included outside it. The leader also
-// reaches the quotas of older clusters through it, which are buckets (protocol 6.19).
+// Quotas: so many tokens for each calendar window, such as a month (protocol 6.13, 6.15). This
+// class is all that a shard's leader does with them, also with those of older clusters, which are
+// buckets (protocol 6.19). No other header of this folder is included outside it.
 //
-// A request is counted at once. Its reply leaves at once too if the limit's allowance covers it,
-// and otherwise when the counter is logged. Nothing is logged ahead, so use is a sum of real costs.
+// The problem: customers are billed by this use, so it must be a sum of real costs, and tokens
+// cannot be logged ahead as for a rate. Yet a Raft commit for each request is slow. So each key has
+// a counter, which the leader raises at once and logs afterwards. While a limit is busy, the log
+// holds an *allowance*: any key may have spent 1/200 of its quota that is not logged yet.
+//
+// For example, a quota of 100,000 a month has an allowance of 500. A key with 300 unlogged tokens
+// asks for 100, and is answered at once. If it asks for 300 instead, the reply waits for the
+// commit. After a crash, the next leader takes 500 from what each key has left, and says that bills
+// may be off by 500.
+//
+// A request is in one of these states:
+//   held      Nothing is counted yet, as when a new window must be logged first. It is tried again.
+//   withheld  It is counted, and its reply waits until the counter is logged.
+//   answered  It was refused, or its counter is logged, or the allowance covers it.
+// The allowance is closed, opening, open or closing, and covers requests only while it is open. It
+// never covers debt, credit or overage.
+//
+// Invariant: of the admissions that clients have heard of, the log lacks at most the allowance for
+// each key. So a crash gives no key extra tokens, unless its quota was just lowered
+// (docs/guarantee.md).
+//
+// Other files: counter_log.h makes the log entries, and counter_windows.h follows the calendar.
+// ../store/quota_log.h applies the entries, and decides strict quotas in the log.
+// ../decide/quota_requests.h serves the node that is asked, and ../admin lists use and adds credit.
+//
+// The core calls decide() and settle() from the OwnedBuckets functions of those names
+// (owner/owned_buckets.cc). OwnerPath (leader/owner_path.cc) offers replies to withhold(), and
+// ShardLeader::flush_counters (leader/shard_leader.cc) proposes next_entry().
 //
 // Threads: single-threaded (owner: OwnedBuckets). Limits: kWaitingMax replies wait for the log.
 #pragma once
@@ -68,16 +94,18 @@ class QuotaOwner {
   [[nodiscard]] bool holds_refunds(std::string_view limit, Instant now) const {
     return is_paused(now) && store_.has_counters(limit);
   }
-  // Whether the request is a try of a proxy's check, and another try is billed.
+  // Whether a proxy is repeating a check for which an earlier try has been billed.
   [[nodiscard]] bool has_billed(const DecisionRequest& request) const;
-  // Whether the request is for whichever try of its call is billed. If so, it refunds that.
+  // Returns whether the request cancels every try of a call. If so, refunds the one that was
+  // billed.
   bool withdraws(const SettlementRequest& request, Instant now);
   // Adds the reservation of a call that an earlier leader has left open. Null: there is none.
   const Reservation* regain_reservation(const SettlementRequest& request, Instant now);
-  // The number of the key's window of so long ago.
+  // The number of the window that the key was in `age` ago.
   [[nodiscard]] std::int64_t window_before(const Table& table, const KeyHash& key,
                                            base::Duration age, Instant now) const;
-  // Whether the log may decide the limit's requests: it has the window, and all that was counted.
+  // Whether a strict request may go to the log: that has the key's present window, and everything
+  // that this leader has counted for the limit.
   [[nodiscard]] bool is_logged(const Table& table, const KeyHash& key, Instant now);
   // The same for a strict limit of any engine.
   [[nodiscard]] bool is_logged(const KeyEngine& found, const KeyHash& key, Instant now);
@@ -215,7 +243,8 @@ class QuotaOwner {
               DecisionReply& reply);
   [[nodiscard]] std::optional<WaitedCall> waited_call(const Table& table, const KeyHash& key,
                                                       const CallName& name) const;
-  // Answers a try that comes after the call's own, a later one, or its report.
+  // Answers a late try: this same try or a later one was counted, or the client has reported the
+  // call's end.
   bool repeat(const Ask& ask, const WaitedCall& call, const QuotaKey& key, Instant now,
               DecisionReply& reply, bucket::CounterMark& made);
   // Admits a try of a proxy's check whose call is billed.
@@ -227,7 +256,8 @@ class QuotaOwner {
   // Counts an admitted request. `call` is the record of its earlier try, and then of this one.
   Tokens admit(const KeyRequest& take, const QuotaKey& key, std::optional<WaitedCall>& call,
                bucket::CounterMark& made) const;
-  // Returns whether it has added the cost to the key's error (V7).
+  // A lost leader may have counted a copy of the request, so this adds its cost to the error of the
+  // key's bill (V7). Returns whether it added any.
   bool doubt_earlier_copy(const Ask& ask, const QuotaKey& key, Instant now) const;
   [[nodiscard]] bool has_room(const Ask& ask, const bucket::Counter& counter,
                               const UnloggedCounters& unlogged);

@@ -163,9 +163,9 @@ void CounterTables::begin_window(std::string_view limit, const BegunWindow& wind
   }
 }
 
-// A place that is used again keeps its age, which counters and marks of its last keys may need.
-// One that this entry may have emptied waits, since the owner still moves its unlogged keys from
-// it.
+// A reused calendar index keeps its age, which the counters and marks of its former keys may need.
+// An index that this log entry may have emptied is not reused while a new one can be added, since
+// the leader has still to move its unlogged keys away from it.
 std::uint16_t CounterTables::open_calendar(std::string_view limit, const bucket::KeyStart& start,
                                            ShardTime now) {
   Table& table = *table_of(limit);
@@ -428,7 +428,7 @@ void CounterTables::lose_leader() {
 
 void CounterTables::recover(int withhold_percent, std::int64_t wall_ms, ShardTime now) {
   constexpr int kAll = 100;
-  // At 100, no key can go into debt either.
+  // Withholding 100 % takes twice the quota, so that no key can go into debt either.
   const int parts =
       withhold_percent * bucket::CounterAge::kParts / kAll * (withhold_percent == kAll ? 2 : 1);
   for (auto& [limit, table] : tables_) {

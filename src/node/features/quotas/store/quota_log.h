@@ -25,9 +25,11 @@ class QuotaLog {
                                                                    const StrictLimits::View& shard);
   // Requires: the engine is kStrictCounter, and the take repeats none.
   StrictAnswer decide(const StrictTake& take, const KeyEngine& found);
-  // The answer to a take whose id belongs to a call. Nullopt: it has none, or counts anew.
+  // Answers a take that has the id of a known call. Nullopt: there is no such call, or the take
+  // must be counted as a new one.
   std::optional<StrictAnswer> repeat(const StrictTake& take);
-  // Before a reservation is added: the one that must go keeps its id.
+  // Call before a reservation is added. If another must be dropped for it, that one's id is still
+  // remembered.
   void make_room();
 
   // Each of these returns nullopt if the settlement is not of its kind. They are for a call that is

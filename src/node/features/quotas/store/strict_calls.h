@@ -17,13 +17,15 @@ class StrictCalls {
   StrictCalls(StrictLimits& strict, const StrictLimits::Context& shard)
       : strict_(strict), shard_(shard) {}
 
-  // The answer to a take whose id belongs to a call. Nullopt: it has none, or counts anew.
+  // Answers a take that has the id of a known call. Nullopt: there is no such call, or the take
+  // must be counted as a new one.
   std::optional<StrictAnswer> repeat(const StrictTake& take);
   // Nullopt: it is about no call that is kept.
   std::optional<Settled> settle(const StrictSettle& settle);
   // `answer` has the key's terms. It is admitted if the bill has the call.
   void report(const StrictTake& take, const bucket::LimitSpec& policy, StrictAnswer& answer);
-  // Before a reservation is added: the one that must go keeps its id.
+  // Call before a reservation is added. If another must be dropped for it, that one's id is still
+  // remembered.
   void make_room();
 
  private:

@@ -1,7 +1,7 @@
 // Frozen: only for quotas before cluster version 10 (protocol 6.19).
 //
 // What a leader does for quotas that are still buckets. Other folders reach this one only through
-// this class. Today's quotas are in owner/counters.
+// this class. Today's quotas are in ../quota_owner.h.
 //
 // Threads: single-threaded (owner: PrepaidBuckets).
 #pragma once
