@@ -23,8 +23,8 @@ class HeldSlots {
   // Names this holder among those of its node.
   [[nodiscard]] std::uint64_t boot() const { return boot_; }
 
-  // Lists the slot that was granted. Returns false if a later leader was told that there is no such
-  // slot: then it must not be used.
+  // Lists a granted slot. Returns false if this process has already sent its list to a later
+  // leader, which therefore does not count the slot: then it must not be used.
   bool add(const DecisionRequest& request, const SlotAnswer& grant, TimePoint now);
   enum class Renewal : std::uint8_t { kListed, kUnknown, kOutdated };
   // Lists the slot for longer. kOutdated: a later leader was told of its old end.

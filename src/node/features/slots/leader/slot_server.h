@@ -1,5 +1,34 @@
-// A leader's side of the slot protocol: it answers requests and settlements from SlotOwner, and
-// takes the tokens of a limit that also has a rate from OwnedBuckets (protocol 9).
+// Slots: a limit with `in_flight` bounds how many requests run at once (protocol 9). This class is
+// the leader's side. It answers requests, settlements and renewals from SlotOwner. If the limit
+// also has a rate, a request needs a free slot first, and then its tokens from OwnedBuckets.
+//
+// The problem: a new leader must count the slots that are still in use, but a Raft commit for each
+// slot would delay every request. So slots live in the leader's memory. The log has only a *mark*
+// for each limit or key and each *holder*, the node's process that asked: the most slots that it
+// may have. Marks have room to spare, so steady traffic logs nothing. The first request for an idle
+// key waits for one commit.
+//
+// For example, with `in_flight: 10` and `hold: 30s`, a node has 4 slots under a mark of 5. It gets
+// a fifth at once, and a sixth after a higher mark is logged. If the leader crashes instead, the
+// next one counts 5 slots as taken, until the node lists its 4. If the node has died too, the 5 end
+// after 30 s.
+//
+// A slot is in one of these states:
+//   unmarked  It is counted, and its reply waits until a logged mark covers it.
+//   granted   Its client may run. A renewal starts its `hold` again.
+//   unknown   A new leader counts it from a mark, for `hold` or until the holder lists its slots.
+//   ended     It was settled or cancelled, or `hold` has passed.
+//
+// Invariant: a slot is given only while fewer than `in_flight` are counted, in any of the first
+// three states, and no holder has more granted slots than its logged mark.
+//
+// Other files: ../owner has the slots (slot_owner.h, slot_pool.h), ../store/slot_marks.h the marks,
+// and slot_recovery.h asks the holders. ../decide/slot_client.h is the holder's side. Slots that
+// adapt have their controller in features/adaptive/owner.
+//
+// The core: OwnerPath (leader/owner_path.cc) calls decide() as a request's take, and answer() after
+// the reviews in OwnerPath::conclude. Only answer() takes the slot. In leader/shard_leader.cc,
+// ShardLeader::on calls settle() and renew(), and ShardLeader::run_slots proposes next_marks().
 //
 // Threads: single-threaded (owner: ShardLeader).
 #pragma once

@@ -35,7 +35,8 @@ struct HolderSlots {
     return usable - std::min(usable, granted + unknown);
   }
   [[nodiscard]] bool only_unknown() const { return unknown > 0 && unknown == count() && !inherits; }
-  // Its slots were reported after their end was proposed, so none may be renewed (S12).
+  // The holder listed its slots after an end of their mark was proposed. None may be renewed until
+  // a mark without an end is logged, or the next leader would not count it (S12).
   [[nodiscard]] bool has_ending_mark() const { return granted > 0 && usable == 0; }
 
   [[nodiscard]] static std::uint32_t mark_for(std::uint32_t need, std::uint32_t ceiling) {

@@ -79,7 +79,8 @@ void SlotPool::count_request(bool admitted, TimePoint now) {
 
 bool SlotPool::admits(bucket::Permille reserved, std::uint64_t tenant, std::size_t ahead) const {
   const std::int64_t kept = kept_from(reserved);
-  // A scout may be of any class, but does not take what is kept of the hard cap.
+  // A scout, the one extra request that tests a stalled service, may be of any class. It still
+  // leaves the slots that are reserved for higher classes.
   const std::int64_t left = wants_scout() && ahead == 0 ? std::int64_t{hard_cap()} - in_use()
                                                         : free() - static_cast<std::int64_t>(ahead);
   const std::int64_t usable =
@@ -329,7 +330,8 @@ void SlotPool::inherit(const SlotHolder& holder, const OpenSlot& open, TimePoint
                     .tenant = open.tenant,
                     .cost = open.cost});
   start(slot, now - open.age, end_after(open.left, now));
-  // The last leader's count of leaks is gone. A steady leak has half of its slots this old.
+  // The last leader's count of leaked slots is lost, so old slots stand in for it: if slots leak
+  // steadily, half of the leaked ones are older than half of `hold`.
   if (controller_ != nullptr && open.age > hold_ / 2 && open.left < hold_ / 2) {
     controller_->expired(slot.since, hold_, now);
   }

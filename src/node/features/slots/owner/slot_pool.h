@@ -131,7 +131,7 @@ class SlotPool {
   [[nodiscard]] const std::string& key_text() const { return key_text_; }
   void set_key_text(std::string_view text) { key_text_ = text; }
   [[nodiscard]] TimePoint next_deadline() const;
-  // Nothing would be lost with it.
+  // Whether the pool can be dropped without losing anything.
   [[nodiscard]] bool unused() const { return holders_.empty(); }
   // Without totals.
   [[nodiscard]] SlotsStatus status() const;
