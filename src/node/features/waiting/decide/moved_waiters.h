@@ -18,8 +18,9 @@ class MovedWaiters {
   static constexpr base::Duration kKept = base::seconds(2);
 
   void add(const WaitersMoved& moved, base::TimePoint now);
-  // The dates of the request of this group that has about this `arrival`, `within` so much. Those
-  // who ask get dates in the order of their arrivals. All are in microseconds.
+  // The arrival times that a draining node has sent for the request of this group that arrived
+  // nearest to `arrival`, at most `within` away. The results keep the order of the callers'
+  // arrivals. All times are in microseconds.
   std::optional<WaitersMoved::One> take(std::uint64_t group, std::int64_t arrival,
                                         std::int64_t within);
   void expire(base::TimePoint now) {

@@ -23,7 +23,7 @@ bool is_within(const RequestPart& own, const RequestPart& other, LocalLimits& li
          narrow.steady_rate() > Rate{} && narrow.steady_rate() < wide.steady_rate();
 }
 
-// Of the parts that the request lacks and that `counts`. Null: there is none.
+// The refused part with the longest wait, among those that `counts` accepts. Null: there is none.
 const RequestPart* longest_lacked(const OpenRequest& open, const Decision& refusal,
                                   const auto& counts) {
   const RequestPart* longest = nullptr;
@@ -37,8 +37,9 @@ const RequestPart* longest_lacked(const OpenRequest& open, const Decision& refus
   return longest;
 }
 
-// A spread limit's tokens are collected only while no other limit refuses. So a turn there has not
-// failed if the request lacks another turn, and it must wait for that one.
+// A node borrows a spread limit's tokens only while no other limit refuses. So if the request lacks
+// a limit at which it has no turn, the spread limit's refusal means nothing, and the request must
+// wait for that other limit.
 void pass_over_uncollected(OpenRequest& open, Decision& refusal, LocalLimits& limits) {
   const RequestPart* const longest = longest_lacked(
       open, refusal, [&](const RequestPart& part) { return !open.place_of(part).has_turn; });
@@ -57,8 +58,9 @@ void pass_over_uncollected(OpenRequest& open, Decision& refusal, LocalLimits& li
   }
 }
 
-// A look or a share would let any number of requests through at once. So a request has passed its
-// own limits only with a turn, or if their owners have admitted it. Null: it has.
+// Returns a limit of the tenant's own that the request has yet to pass, or null. It has passed them
+// if it has a turn at one, or if their owners have admitted it. A peek, or tokens in this node's
+// share, are no proof: any number of requests could pass on those at once.
 const RequestPart* own_part_to_pass(OpenRequest& open, const Decision& refusal) {
   const RequestPart* unproven = nullptr;
   for (const RequestPart& part : open.parts) {
@@ -80,7 +82,7 @@ const RequestPart* own_part_to_pass(OpenRequest& open, const Decision& refusal) 
 bool mark_shared_parts(OpenRequest& open, LocalLimits& limits) {
   bool any = false;
   for (RequestPart& part : open.parts) {
-    // Parts of one limit may have one place, so they all go by the first.
+    // Parts that name the same limit may share a place in its queue, so the first decides for all.
     const RequestPart& first = *std::ranges::find(
         open.parts, part.request.limit, [](const RequestPart& one) { return one.request.limit; });
     part.queue.is_shared = std::ranges::any_of(
@@ -117,8 +119,9 @@ void set_refuser(const OpenRequest& open, const RequestPart& part, Decision& ref
   refusal = std::move(whole);
 }
 
-// A look at a share does not tell what the limit has. And a request that has only changed its node
-// would not have asked before its turn.
+// Two refusals prove nothing. This node's share may be empty while the limit has tokens. And a
+// request that has just moved here from another node is tried before its turn, which would not have
+// happened had it stayed.
 void drop_early_refusals(const OpenRequest& open, Decision& refusal) {
   const RequestPart* const awaited = longest_lacked(
       open, refusal, [&](const RequestPart& part) { return !open.cannot_await(part); });
@@ -152,7 +155,7 @@ const RequestPart& choose_awaited(OpenRequest& open, Decision& refusal, LocalLim
     }
     awaits_own = false;
   }
-  // The wait that is told for a slot is that of one request, however many wait for it.
+  // A missing slot goes first: its retry time ignores how many others wait, so it may be too short.
   const RequestPart* const slot = longest_lacked(open, refusal, [&](const RequestPart& part) {
     return is_open(part) && open.of_part(refusal, part).reason == Reason::kNoSlot;
   });

@@ -11,14 +11,14 @@ namespace brigade::node {
 
 // Sets `is_shared` of each part, and returns whether any is.
 bool mark_shared_parts(OpenRequest& open, LocalLimits& limits);
-// The same for all requests that name the same buckets and share the same. Never 0.
+// A hash that is equal for requests with the same buckets, classes and shared parts. Never 0.
 [[nodiscard]] std::uint64_t group_of(const OpenRequest& open);
 
 [[nodiscard]] bool lacks(const OpenRequest& open, const RequestPart& part, const Decision& refusal);
 // Makes the part's own refusal that of the whole request.
 void set_refuser(const OpenRequest& open, const RequestPart& part, Decision& refusal);
-// If the request must wait anyway, takes out of `refusal` what it only seems to lack of the limits
-// that it cannot wait for.
+// If the request must wait for one limit anyway, clears the doubtful refusals of limits that it may
+// not wait for. Those would otherwise be final.
 void drop_early_refusals(const OpenRequest& open, Decision& refusal);
 // Also notes when the request has passed its own limits, and may blame another part in `refusal`.
 // Requires: the request has its places, and lacks the part that `refusal` names.

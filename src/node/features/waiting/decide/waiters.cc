@@ -54,13 +54,13 @@ Duration longest_wait(const ServedLimit* served, const AcquireRequest& request, 
                   std::min(request.wait, served->config.spec.queue.max_wait - waited));
 }
 
-// After two useless turns, every second try goes by the request's own clock.
+// After two turns at which the try failed, every second try waits for a timer and not for a turn.
 bool trusts_queue(const Waiter& waiter) {
   return waiter.misses < 3 || waiter.misses % 2 == 0;
 }
 
-// A try can overtake what the one before has given back, and then looks hopeless. But a further
-// refusal would count towards a ban.
+// A try can reach the owner before the refund of the previous try, and then seems hopeless. It is
+// worth another try, unless a further refusal would count towards a ban.
 bool may_lack_refund(const OpenRequest& open, const RequestPart& part, LocalLimits& limits) {
   const ServedLimit* const served = limits.find(part.request.limit);
   return open.of_part(open.waiter->refusal, part).called_off && served != nullptr &&
@@ -100,8 +100,8 @@ std::size_t bytes_of(const OpenRequest& open) {
   return bytes;
 }
 
-// An earlier request of its group has a later date in the shared queues. Dates are given as time
-// passes, so that one is among the newest.
+// Whether an earlier request of its group joined the shared queues later than this one would. Such
+// a request has joined recently, so only the newest are searched.
 bool would_pass_its_group(const OpenRequest& open, const auto& by_arrival) {
   constexpr std::size_t kNewest = 256;
   const Waiter& waiter = *open.waiter;
@@ -344,7 +344,8 @@ Flow Waiters::leave(OpenRequest& open, Decision& decision, Instant now) {
       return Flow::kLater;
     }
   }
-  // Its owner may have counted a refusal that no wait could help towards a ban, so it stands.
+  // If waiting could not have helped, the owner may have counted the refusal towards a ban. So no
+  // other reason may replace it.
   open.refusal_is_final =
       decision.retry_after > open.parts.at(decision.refused_by).queue.until - now.slow;
   end(open, decision, now);
@@ -515,7 +516,8 @@ void Waiters::wait_for(OpenRequest& open, const RequestPart& lacking, const Deci
     place.keeps_for = own.reason == Reason::kNoSlot ? own.retry_after
                       : own.rate > Rate{}           ? own.rate.time_for(cost)
                                                     : Duration::zero();
-    // No node has told its dates, so its node has crashed. That may have emptied its own buckets.
+    // It comes from another node that has not sent its arrival times, so that node has crashed. The
+    // crash may have emptied the tenant's own buckets, so they get time to refill.
     if (waiter.has_moved && waiter.tries == 1 && waiter.awaits_own_from >= waiter.begun &&
         !place.is_shared && own.reason != Reason::kNoSlot && own.rate > Rate{}) {
       waiter.awaits_own_from =
@@ -537,7 +539,7 @@ void Waiters::wait_for(OpenRequest& open, const RequestPart& lacking, const Deci
     waiter.tries_at = awaited.until;
     return;
   }
-  // It goes by its own clock: there is no queue, or the queue's turns have been in vain.
+  // It retries on a timer: there is no queue, or its tries have failed at their turns.
   const bool knows_time = !is_spread && !has_queues() && refusal.reason != Reason::kNoSlot;
   awaited.has_turn = true;
   waiter.tries_at = std::min(awaited.until, now.slow + (knows_time             ? refusal.retry_after
@@ -572,7 +574,8 @@ void Waiters::keep_or_yield(Waiter& waiter, WaiterPlace& place, Duration wait, I
 
 void Waiters::tell(const Waiter& waiter, WaiterPlace& place, PlaceState state, Instant now) {
   place.told.state = state;
-  // The room for slots is the leader's, and a newcomer may have taken this request's meanwhile.
+  // For slots, the leader enforces `max_waiting`. It must not turn this request away because a
+  // newcomer took its place while it moved or was held by its client.
   const ServedLimit* const served =
       waiter.has_moved || waiter.was_held ? parts_.limits.find(place.told.limit) : nullptr;
   place.told.is_accepted =

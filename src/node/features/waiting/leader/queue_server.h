@@ -1,6 +1,35 @@
-// A leader's queues of waiting requests, one for each bucket (protocol 15). A queue hands out
-// turns, and takes no tokens: the request that has a turn asks again like any other. Until then,
-// screen() keeps later requests from its tokens.
+// Waiting: a request may wait for tokens or a slot instead of being refused (protocol 15). This
+// class has a leader's queues, one for each bucket.
+//
+// The problem: if refused requests simply asked again, small or lucky ones would take the tokens
+// that a large one waits for. They wait at many nodes, so the shard's leader keeps their order. A
+// request stays at its node, and has a *place* here. When the tokens are there, the queue gives it
+// a *turn*, and its node tries it again like any other. Until then, screen() keeps later requests
+// from those tokens: they are only looked at, take nothing, and are refused with the wait behind
+// the others.
+//
+// For example, a bucket with 10/s is empty, and A waits for 5 tokens. After 0.2 s, B asks for 1.
+// The bucket has 2, but those are for A. So A gets its turn at 0.5 s, and B at 0.6 s. If B may wait
+// only 0.3 s, it is refused at once.
+//
+// A place is in one of these states (TurnQueue::State), until its request is admitted or leaves:
+//   kWaiting    It is in line: by class, then by its tenant's slots, then by arrival.
+//   kHasTurn    Its node is told to try. Its cost is kept from later requests.
+//   kElsewhere  It waits for another limit, and holds up only requests for the same buckets.
+//
+// Invariant: a queue takes no token and no slot, and between its tries a request holds none. So a
+// queue cannot make a limit admit too much, and losing one loses only the order. No place is
+// logged: the nodes send theirs again to a new leader.
+//
+// Other files: turn_queue.h is one queue's order, and token_supply.h computes waits. At the
+// request's node, ../decide/waiters.h keeps it and queue_client.h sends its places. A spread
+// limit's tokens are not at the leader, so the nodes keep newcomers out themselves
+// (../lease/queue_gate.h).
+//
+// The core: in leader/owner_path.cc, OwnerPath::screen calls screen(), which notes its finding in
+// the request's Screening, and OwnerPath::conclude calls review(), which makes that the refusal.
+// ShardLeader::run (leader/shard_leader.cc) calls run() to give turns. Waiters is a stage of
+// decide/request_path.cc.
 //
 // Threads: single-threaded (owner: ShardLeader). Limits: each node bounds its own waiting requests;
 // kTurnsMax turns of one queue at a time; kHandedMax queues in a Handover.
