@@ -1,13 +1,35 @@
-// Stands around a leader's decisions: it counts the refusals of keys, begins their bans, and keeps
-// a banned key from taking anything (protocol 12).
+// Bans: a key that is refused too often is refused everything for a while (protocol 12). A *pause*
+// is a ban that a client begins, of a limit with `max_pause`. This class counts refusals, begins
+// bans and enforces them.
 //
-// A request passes screen() before it is decided, and its reply passes review(). The request of a
-// banned key is decided as a peek, so that every kind of limit can tell how long the cost itself
-// would have to wait.
+// The problem: a rate alone lets a password guesser have every token that refills, and its requests
+// may come through any node. So a limit with `ban` lends no tokens. The leader of a key's shard
+// then decides all its requests, and sees all its refusals.
 //
-// A pause is a ban that a client begins, of a limit with `max_pause`.
+// For example, a limit has `rate: 10/min`, `burst: 5` and `ban: {after: 2, within: 1m, for: 15m}`.
+// Of seven quick requests, five are admitted. The sixth is refused. The seventh begins the ban, and
+// is told to come back in 15 minutes, although the bucket is full again after 30 s.
 //
-// A ban holds from the refusal that begins it. It is kept here until its log entry is applied.
+// A key is in one of these states:
+//   counted   Its recent refusals are in memory. A crash loses them, which only delays a ban.
+//   unlogged  It is banned from the refusal that reached the count. A crash would lose the ban.
+//   logged    The ban is in the store, until a wall time or until an operator lifts it.
+//   over      With `grow`, the ended ban is remembered, so that the next one is longer.
+//
+// Invariant: once a ban is committed, no new request of the key is admitted until it ends or is
+// lifted. Charges, exempt keys and shadow limits are among the exceptions (protocol 12.1, 12.3). A
+// ban only refuses, so it cannot make a limit admit too much.
+//
+// The core: in leader/owner_path.cc, OwnerPath::advance calls screen(), before the key's queue sees
+// the request. A ban is noted in the request's Screening. The request is then only looked at and
+// takes nothing, even at its turn in a queue. The look tells how long the cost itself would have to
+// wait, for every kind of limit. OwnerPath::conclude calls review(), which counts a refusal, or
+// refuses a banned key with the longer of the two waits. ShardLeader::decide, the shortcut for the
+// leader's own clients, checks for bans too. ShardLeader::flush_bans (leader/shard_leader.cc)
+// proposes next_entry().
+//
+// Other files: ../store/ban_table.h has the logged bans, ../admin/ban_commands.cc lists and lifts
+// them, and bucket/refusal_counter.h counts.
 //
 // Threads: single-threaded (owner: ShardLeader). Limits: kCountedKeys keys have counts; a Handover
 // has kHandedOver of their entries. Bans are bounded by BanTable.
