@@ -201,7 +201,8 @@ void Deputies::on(NodeId from, const DeputyRequest& request, Instant now) {
   Told& told = found->second;
   if (!is_new && !repeats) {
     COVERED("a request to a deputy is repeated");
-    // A clock that was read after the take, and before its tokens ended, proves it.
+    // The clock now shows that the tokens were taken before they expired, so the answer holds for
+    // good.
     if (now.fast > told.taken && now.fast < told.valid_until) {
       told.valid_until = base::kNever;
     }
@@ -212,7 +213,7 @@ void Deputies::on(NodeId from, const DeputyRequest& request, Instant now) {
     told.reply = {.ticket = request.ticket, .verdict = Verdict::kUncertain};
     return tell(from, told);
   }
-  // This node may not have heard of a change yet, or the other one.
+  // The two nodes may disagree about the limit, if only one of them has heard of a change.
   const ServedLimit* const served = limits_.find(request.limit);
   if (!request.limit.empty() &&
       (limits_.refusal(served, acquire_of(request)) || !served->config.spec.regional)) {

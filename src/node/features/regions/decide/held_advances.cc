@@ -105,8 +105,9 @@ void HeldAdvances::complete(const KeyHash& key, Instant now, Decision& told) con
 
 // ---- messages ----
 
-// Two lives of the key's demand, and what lasts one life in a full bucket. Only the owner surely
-// knows the key's burst.
+// The largest of: kLeastRequests requests, the key's demand over one fill time, and for a rate its
+// refill over half of that. It is not capped here, since only the owner surely knows the key's
+// burst.
 Tokens HeldAdvances::wanted(const Key& key, Instant now) {
   const Duration life = std::max(key.fill_time() / 2, base::milliseconds(1));
   const Duration since = std::clamp(now.fast - key.asked, life / 4, 2 * life);
@@ -131,7 +132,8 @@ void HeldAdvances::send_request(Key& key, Instant now) {
   request.ticket = node_.outbox.new_ticket();
   request.cost = wanted(key, now);
   request.id = nodes_id({node_.rng.next(), node_.rng.next()});
-  // As a sender of its own, so that a refused advance closes no round of a client's request.
+  // Under a sender id of its own. Otherwise the owner, having refused an advance, would take the
+  // earlier requests of this node's clients for outdated.
   request.attempt = {.sender = self.boot.high};
   request.round = {.number = ++requests_, .term = node_.outbox.term_of(request.shard)};
   request.advance.set({.unit = key.unit, .holder = self.name + " in " + self.home.region});

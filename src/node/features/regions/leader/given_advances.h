@@ -1,7 +1,35 @@
-// The advances that a shard's leader has given, until they are settled (protocol 6.24).
+// Regional limits: a region decides a key's requests without a round trip to the key's owner, the
+// leader of its shard (protocol 6.24). The owner gives a node there, the *holder*, an *advance*:
+// tokens that it takes from the bucket now, and that the holder spends later. This class sizes
+// advances, recalls them when a request or a change needs them back, and knows until when a holder
+// may still spend. Each is also a reservation of OwnedBuckets.
 //
-// Each is also a reservation of OwnedBuckets. This class sizes them, recalls them when a request or
-// a change needs them back, and knows until when a holder may still spend.
+// The problem: the bucket refills while the advance is out, and the two together could exceed the
+// burst. A lease prevents that by keeping room free in the owner's memory, so it must end with the
+// owner's authority, which is renewed only for moments at a time. An advance keeps no room. Instead
+// it *melts* at the holder as the owner's bucket refills. A quota does not refill, so its advance
+// ends before its window.
+//
+// For example, a holder gets 50 of a full `100/m`. If it spends none, after 15 s the owner has 75
+// and the holder 25. When the holder settles, it says what it has spent, and the 25 go back.
+//
+// An advance is in one of these states, until its holder settles it:
+//   open      Its holder may spend it.
+//   recalled  Its holder is asked to settle. A request waits up to 0.5 s for that, a change 1.5 s.
+//   ended     Its time, at most 30 s, is over. No more is spent, but it can still be settled.
+// After a crash, the new leader assumes for 30 s that every regional limit has advances out.
+//
+// Invariant: a holder spends only tokens that the owner has taken. The bucket's level and all that
+// the holders may still spend are together at most the burst.
+//
+// Other files: ../decide/held_advances.h is the holder's side, and bucket/advance.h the melting. In
+// each region, ../cluster/region_map.h picks one holder for a key, and ../decide/deputies.h passes
+// it requests.
+//
+// The core: in leader/owner_path.cc, OwnerPath::screen calls holds_back(), the take of a request
+// for an advance is give(), and OwnerPath::conclude calls review(). ShardLeader::settle
+// (leader/shard_leader.cc) calls settle(), and ChangeQueue::prepare_first (leader/change_queue.cc)
+// calls wind_down(). A holder spends in DecisionClient::resolve (decide/decision_client.cc).
 //
 // Threads: single-threaded (owner: ShardLeader). Limits: kMost advances; beyond, none is given.
 #pragma once
