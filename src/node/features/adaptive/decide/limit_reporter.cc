@@ -22,7 +22,8 @@ void add_outcome(adapt::Tally& tally, const Completion& ended, Duration allowed_
       ++tally.overload;
       return;
     case bucket::Outcome::kLeft:
-      // Otherwise visitors could throttle a site by hanging up.
+      // A visitor who left counts as overload only after a long wait. Otherwise visitors could
+      // throttle a site by hanging up.
       if (allowed_latency > Duration::zero() && ended.latency > 2 * allowed_latency) {
         ++tally.overload;
         return;

@@ -12,7 +12,8 @@ constexpr std::int64_t kCohortsPerLifetime = 16;
 constexpr std::size_t kCohortsMax = 2 * kCohortsPerLifetime;
 // A slot is late after this part of that time. Younger ones are overtaken in the usual course.
 constexpr std::int64_t kLatesPerLifetime = 3;
-// More than one, because refusals hide how many slots would have leaked.
+// So many overdue slots may stop counting for each one that has leaked. It is more than one,
+// because refusals hide how many slots would have leaked.
 constexpr double kAbandonedPerLeak = 2;
 // A request is a straggler after this many allowed latencies.
 constexpr std::int64_t kStraggling = 6;
@@ -109,7 +110,8 @@ void SlotController::measure(base::TimePoint taken, bucket::Outcome outcome, bas
       }
       break;
     case bucket::Outcome::kLeft: {
-      // Otherwise visitors could throttle a site by hanging up.
+      // A visitor who left counts as overload only after a long wait. Otherwise visitors could
+      // throttle a site by hanging up.
       const base::Duration allowed = controller_.status(now).allowed_latency;
       result.overload = allowed > base::Duration::zero() && now - taken > 2 * allowed ? 1 : 0;
       break;
@@ -117,7 +119,8 @@ void SlotController::measure(base::TimePoint taken, bucket::Outcome outcome, bas
     case bucket::Outcome::kIgnore:
       break;
   }
-  // The stragglers from before a cut outnumber the few new requests, and would cut again and again.
+  // Ignores very slow requests that began before the limit was last lowered. They outnumber the few
+  // new ones, and would lower it again and again.
   if (taken >= cut_at_ || now - taken <= kStraggling * controller_.status(now).allowed_latency) {
     observe(now, result);
   }

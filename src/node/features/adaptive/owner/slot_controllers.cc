@@ -187,8 +187,8 @@ void SlotControllers::hand_over(Handover& handover, std::size_t room, TimePoint 
   }
   const auto add = [&](const std::string& limit, const KeyHash& key, const Entry& entry) {
     const auto pool = listed.find(key);
-    // To list a ledger is to say that its slots are all listed, so a pool that was left out for
-    // lack of room must stay out.
+    // The next leader assumes that it has all slots of each limit or key in the Handover. So if a
+    // pool was left out for lack of room, its controller must stay out too.
     const std::size_t size = kHandoverSize + entry.key_text.size() / HandedSlots::kBytesPerSlot;
     if (room <= size || (entry.attached && pool == listed.end())) {
       return;
