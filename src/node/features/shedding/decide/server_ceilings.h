@@ -1,5 +1,38 @@
-// The stage of limits with `adapt: {per: node}` (protocol 10.4). A request must pass this node's
-// ceilings before any of its limits is asked, so a refusal takes nothing.
+// Load shedding: with `adapt: {per: node}`, a node refuses requests while the server beside it has
+// more work than it can do (protocol 10.4). This class is that stage of a request's path.
+//
+// The problem: a limit for the whole cluster cannot protect one server, whose capacity nobody has
+// configured. So the limit keeps its rate, and each node has a *ceiling* of its own for it. A
+// ceiling is local: it is not logged, and a restarted node has none. Lower classes may use only a
+// part of it.
+//
+// For example, a server whose application reports nothing admits 500 requests a second, with its
+// CPU at 100 %. After 1.5 s its ceiling begins to fall towards 450 a second, which would use 90 %.
+// The rest are refused as `server_busy`, and may be served elsewhere. When the trouble is over, the
+// ceiling rises, and it ends once it has refused nothing for 2 s.
+//
+// A ceiling is in one of these states, or in both of the last two:
+//   healthy  It refuses nothing.
+//   bounded  Requests queue in the server, as their waits or the application's reports show. It
+//            refuses enough of them to keep that queue short.
+//   rated    It admits only so many tokens a second, since the CPU, network or memory is short.
+//            While the application reports, only memory that keeps rising causes this.
+//
+// Invariant: a request passes the ceilings of all its limits before any limit is asked. So a
+// refusal here takes no tokens and counts towards no ban, and a ceiling cannot make a limit admit
+// too much. When a ceiling refuses a request, it also refuses those that wait here for the limit's
+// tokens, if they would meet the same trouble.
+//
+// Other files: local_ceiling.h is the state of one limit. The rules are in src/adapt: ceiling.h has
+// the rate, server_queues.h the queues, and inner_queue.h explains how a queue is told from slow
+// work.
+//
+// The core: in decide/request_path.cc, RequestPath::enter calls enter() as the first stage, and
+// RequestPath::leave calls leave(), which counts an admitted request as in flight. In node.h,
+// Node::report passes on how requests have ended, and Node::sampled and Node::watched the server's
+// load.
+//
+// Threads: single-threaded (owner: node).
 #pragma once
 
 #include <cstdint>
