@@ -133,8 +133,8 @@ void Allowances::open(AllowanceChange opening, const BucketTerms& terms, SpendAh
   command.allowances.push_back(std::move(opening));
 }
 
-// An open allowance keeps an implicit limit from being dropped (A7), so even a kept one needs a
-// use.
+// Closes an allowance that is used too little. A limit of CL.THROTTLE cannot be dropped while its
+// allowance is open (A7), so there even a kept one closes when it is unused.
 void Allowances::review(Allowance& allowance, bool on_time) {
   const AllowanceChange& of = allowance.opening();
   const std::size_t uses = allowance.take_uses();

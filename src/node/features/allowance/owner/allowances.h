@@ -1,10 +1,39 @@
-// A leader's allowances (protocol 6.15). An open allowance is the log's statement that any key of a
-// limit may have spent so many tokens that are not logged yet. This class decides when to open and
-// close them, logs their spends in batches, and deducts those that an earlier leader left open.
+// The allowance lets a leader answer requests for a slow limit before their spends are logged
+// (protocol 6.15). A slow limit takes long to refill, so its buckets must survive a crash. This
+// class opens and closes a leader's allowances, logs their spends in batches, and deducts those
+// that an earlier leader left open. Quotas have their own form of it: see
+// features/quotas/owner/quota_owner.h.
 //
-// A crash costs every key the open allowance. That matters little if the rate soon refills it, so
-// such an allowance is *kept*: it opens at the first wait, stays open, and the next leader opens it
-// again after a handover. Any other is open only while its limit is busy.
+// The problem: a busy key can log a chunk of tokens ahead. But most keys come too rarely to use a
+// chunk twice, so each of their requests would wait for a Raft commit. Instead, the leader logs
+// once for the limit that any key may have spent so many tokens that are not logged yet. It then
+// decides from memory.
+//
+// For example, `1000/h` with a burst of 1000 has an allowance of 5. A key spends 3, and is answered
+// at once. If it asks for 4 more before those are logged, it waits for a commit. After a crash, the
+// next leader takes 5 from every key, also from idle ones. The rate refills that in 18 s.
+//
+// A crash matters little if the rate soon refills it, so such an allowance is *kept*: it opens at
+// the first wait, stays open, and the next leader opens it again after a handover. Any other is
+// open only while its limit is busy. All are closed before a handover and before a change of
+// limits.
+//
+// An allowance goes through these states (Allowance::Phase):
+//   kOpening   Its entry is not applied yet, so it covers nothing.
+//   kOpen      It covers spends.
+//   kDraining  It still does, while one pass logs most of them.
+//   kStopped   It covers no more, and the rest is logged.
+//   kClosing   All is logged, and the entry that closes it is under way.
+//
+// Invariant: no key's level in the log is more than the allowance above its true level. A new
+// leader deducts an open allowance before it decides anything of that limit, so no token is spent
+// twice.
+//
+// Other files: allowance.h has one limit's allowance, and the true levels of its keys.
+//
+// The core: in owner/prepaid_buckets.cc, PrepaidBuckets::pay_from_allowance spends from one,
+// PrepaidBuckets::flush has this class fill the next log entry, and PrepaidBuckets::applied calls
+// applied(). OwnedBuckets calls close_all() and close_of().
 //
 // Threads: single-threaded (owner: PrepaidBuckets). Limits: kSpendsMax spends and kChangesMax
 // changes in one entry, and kChangesMax kept allowances.
