@@ -88,6 +88,17 @@ FENCES = {
     "node/features/quotas/decide/quota_requests": {"": ("node/decide/",)},
     "node/features/quotas/owner/": {"quota_owner.h": ("node/owner/",)},
 }
+# The headers of each feature that the core of src/node includes. Each one more ties the two closer together.
+DOORS = {
+    "adaptive": "decide/price.h decide/priced_requests.h leader/reported_limits.h store/learned_limits.h",
+    "allowance": "owner/allowances.h",
+    "bans": "leader/ban_gate.h store/ban_table.h",
+    "quotas": "decide/largest_users.h decide/quota_requests.h owner/quota_owner.h owner/v9/bucket_quotas.h store/counter_tables.h store/quota_log.h store/v9/usage_tables.h",
+    "regions": "cluster/region_map.h decide/deputies.h decide/held_advances.h leader/given_advances.h",
+    "shedding": "decide/local_ceiling.h decide/server_ceilings.h",
+    "slots": "decide/slot_client.h leader/slot_server.h owner/slot_owner.h store/slot_marks.h",
+    "waiting": "decide/waiter.h decide/waiters.h decide/waiting_counts.h leader/queue_server.h lease/queue_gate.h",
+}
 QUOTED = re.compile(r'^\s*#\s*include\s+"([^"]+)"')
 ANGLED = re.compile(r"^\s*#\s*include\s+<([^>]+)>")
 
@@ -99,6 +110,9 @@ def in_room(path):
 
 def allowed(here, target):
     """Whether a file of one folder may include one of another; both below src/."""
+    if here[0] == "node" and here[1] != "features" and target[:2] == ["node", "features"]:
+        if "/".join(target[3:]) not in DOORS.get(target[2], "").split():
+            return False
     for folder, gates in FENCES.items():
         if "/".join(target).startswith(folder) and not "/".join(here).startswith(folder):
             return any("/".join(name).startswith(gates.get(target[-1], ()) + gates.get("", ())) for name in (here, in_room(here)))
