@@ -24,9 +24,9 @@
 // the request. A ban is noted in the request's Screening. The request is then only looked at and
 // takes nothing, even at its turn in a queue. The look tells how long the cost itself would have to
 // wait, for every kind of limit. OwnerPath::conclude calls review(), which counts a refusal, or
-// refuses a banned key with the longer of the two waits. ShardLeader::decide, the shortcut for the
-// leader's own clients, checks for bans too. ShardLeader::flush_bans (leader/shard_leader.cc)
-// proposes next_entry().
+// refuses a banned key with the longer of the two waits. OwnerPath::decide_at_once, the shortcut
+// for the leader's own clients, checks for bans too. ShardLeader::flush_bans
+// (leader/shard_leader.cc) proposes next_entry().
 //
 // Other files: ../store/ban_table.h has the logged bans, ../admin/ban_commands.cc lists and lifts
 // them, and bucket/refusal_counter.h counts.

@@ -244,7 +244,7 @@ bool QuotaOwner::repeat_check(const Ask& ask, WaitedCall call, const QuotaKey& k
   reply.remaining = std::max(Tokens{}, key.counter.left(ask.policy, key.table.age_of(key.counter)));
   reply.again = !ask.take.reserve || !mark || !mark->open;
   if (reply.again) {
-    // A ban has turned a copy of the billed try into a peek. That try is no repeat.
+    // This copy of the billed try only peeks, because of a ban. That try is no repeat.
     reply.call = call.number == ask.take.call.number ? call.number : 0;
     return true;
   }
