@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 from lib.decisions import decided
-from lib.nodes import BRIGADE, ENDS_WITHIN, HOST, Node, Redis, cluster, free_ports, running, until
+from lib.nodes import BRIGADE, ENDS_WITHIN, HOST, Node, Redis, ask, cluster, free_ports, running, until
 
 LIMITS = """limits:
   - {name: site, rate: 1000/s, burst: 1000}
@@ -92,6 +92,20 @@ def test_guests_come_back_after_a_pause_and_after_restarts_of_the_cluster() -> N
             for guest in guests:
                 call(guest, f"{guest.name}-{how}")
         assert voters(host) == {"n1"}
+
+
+def test_requests_without_a_decision_are_not_counted_as_refused() -> None:
+    several = {"all": [{"limit": "site"}, {"limit": "pace", "key": "ann"}]}
+    with cluster(1, "--shards", "1", limits=LIMITS) as (host,), running([beside([host], "guest", "--guest")]) as (guest,):
+        host.end(signal.SIGKILL)
+        until(lambda: ask(guest, {"limit": "site"})[0] == 503, "the guest's share has ended")
+        assert ask(guest, several)[0] == 503
+        assert Redis(guest.redis).ask("CL.THROTTLE", "ann", "10", "10", "1", lines=5)[0].startswith((b"-UNAVAILABLE", b"-UNCERTAIN"))
+        host.start()
+        until(lambda: Redis(guest.redis).ask("CL.THROTTLE", "ann", "10", "10", "1", lines=5)[0].startswith(b"*"), "it decides again")
+        status = guest.get("/v1/status")
+        refused = {limit["name"]: sum(one["refused_total"] for one in limit["buckets"]) for limit in (*status["limits"], status["throttle"])}
+        assert (refused["site"], refused["cl.throttle"]) == (0, 0)
 
 
 def found_anew(host: Node, *flags: str) -> None:

@@ -10,7 +10,6 @@
 #include "node/decide/open_request.h"
 #include "node/decide/take_plan.h"
 #include "node/features/quotas/decide/quota_requests.h"
-#include "node/types/capped_totals.h"
 
 namespace brigade::node {
 namespace {
@@ -312,8 +311,7 @@ std::optional<Decision> MultiAcquires::wait_or_refuse(OpenRequest& open, Request
       limit->wish(request, std::min(until, now.slow + loan_wait), round_);
       return std::nullopt;
     }
-    const bool may_wait = request.wait > Duration::zero() && decision.refused();
-    add_to_total(limit->share().totals().refused, may_wait ? Tokens{} : request.cost);
+    limit->count_refused(request, decision);
   }
   return refuse(open, part, now);
 }

@@ -6,6 +6,9 @@ namespace brigade::node {
 
 [[gnu::noinline]] void ThrottleTraffic::count_refusal(const Decision& decision, Tokens cost,
                                                       std::string_view key, base::TimePoint now) {
+  if (decision.is_undecided()) {
+    return;
+  }
   const Tokens refused = decision.overdraft.value_or(cost);
   add(admitted_, cost - refused);
   add(refused_, refused);

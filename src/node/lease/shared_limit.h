@@ -130,6 +130,8 @@ class SharedLimit {
   [[nodiscard]] TimePoint reported_at() const { return demand_.reported_at(); }
   [[nodiscard]] FreeReport free_report(Instant now);
   [[nodiscard]] BucketReport bucket_report(Instant now);
+  // Waiters counts the refusal of a request that may wait.
+  void count_refused(const AcquireRequest& request, const Decision& refusal);
   void set_totals(Tokens admitted, Tokens refused, Tokens shadowed) {
     estimate_.shift(admitted - share_.totals().admitted);
     faded_ += admitted - share_.totals().admitted;
@@ -170,8 +172,6 @@ class SharedLimit {
   [[nodiscard]] Rate served(Instant now) const;
   // Borrowing has not brought this cost.
   void note_failure(Tokens cost, std::size_t index, Instant now);
-  // Waiters counts the refusal of a request that may wait.
-  void count_refused(const AcquireRequest& request, const Decision& refusal);
   // The part of a bucket that is kept from this class, and how much that is here.
   [[nodiscard]] bucket::Permille reserve_of(std::size_t index) const {
     return index == 0 ? 0 : config_.spec.priorities[index - 1].reserved;
