@@ -149,12 +149,14 @@ std::optional<Refused> judge(const Handshake& mine, const Handshake& theirs,
                    theirs.newest < mine.oldest ? too_old(theirs, mine) : too_old(mine, theirs)};
   }
   if (mine.cluster && theirs.cluster && *mine.cluster != *theirs.cluster) {
+    const char* const advice =
+        mine.guest || theirs.guest
+            ? ": a guest joins the cluster of its seeds once its own has no lasting node left"
+            : ", and each limits by itself: to have one join the other, start it with an empty "
+              "--data directory and a living node of the other in --seed";
     return Refused{Refusal::kCluster, theirs.name + " belongs to cluster " +
                                           base::text(*theirs.cluster) + ", " + mine.name + " to " +
-                                          base::text(*mine.cluster) +
-                                          ", and each limits by itself: to have one join the "
-                                          "other, start it with an empty --data directory and a "
-                                          "living node of the other in --seed"};
+                                          base::text(*mine.cluster) + advice};
   }
   if (theirs.node == mine.node && theirs.boot == mine.boot) {
     return Refused{Refusal::kItself, mine.name + " reached itself"};

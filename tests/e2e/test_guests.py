@@ -132,6 +132,7 @@ def test_guests_join_a_restored_cluster_with_nothing_of_the_old_one(tmp_path: Pa
         until(lambda: all(states(host, guest.name) == ["alive"] and guest.ready() for guest in guests), "the guests have joined")
         assert not old_ids & {member["id"] for member in host.get("/v1/members")["members"]}
         assert "founded a cluster of its own" not in log_of(host)
+        assert not any("empty --data" in log_of(one) for one in (host, *guests))
         for guest in guests:
             assert decided(guest, {"limit": "calls", "key": "ann", "cost": 0})[2]["remaining"] == 999
             assert decided(guest, {"limit": "later"})[0] == 404
