@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"sort"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -344,7 +345,7 @@ func (b *backlog) answered(j *job, answer any, now time.Time, n *node, hasOthers
 	case !j.isUnderWay || b.find(j.name) == nil: // its late answer has come meanwhile, or it was dropped
 	case !isFinal:
 		b.add(j, now.Add(pause))
-	case code == "" || code == "CONFLICT":
+	case code == "" || code == "CONFLICT" || strings.Contains(string(wrong), "no such reservation"):
 		b.remove(j)
 	default:
 		b.drop(j, string(wrong), now)

@@ -255,10 +255,7 @@ func (c *Client) settle(ctx context.Context, decision Decision, cost string, out
 	}
 	_, answer, err := c.ask(ctx, awake(nodes, c.Timeout()), &command{words: words, timeout: settling})
 	switch wrong, isWrong := err.(*RequestError); {
-	case isWrong && wrong.Code == "CONFLICT":
-		return Settlement{}, nil
-	case isWrong && strings.Contains(wrong.Message, "no such reservation"):
-		c.unsettled.Add(1)
+	case isWrong && (wrong.Code == "CONFLICT" || strings.Contains(wrong.Message, "no such reservation")):
 		return Settlement{}, nil
 	case isWrong:
 		return Settlement{}, err

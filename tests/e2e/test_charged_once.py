@@ -1,5 +1,6 @@
 """In every language, one call of a client package is charged at most once, is billed as it was served, and leaves no slot behind."""
 
+import contextlib
 import itertools
 import re
 import shutil
@@ -13,7 +14,7 @@ from lib.client_cases import CASES
 from lib.decisions import peek
 from lib.faulty_relay import Relays
 from lib.language_drivers import DRIVERS, ROOT
-from lib.nodes import HOST, PATIENCE, ask, until
+from lib.nodes import HOST, PATIENCE, ask, cluster, until
 
 BURST = 1000
 COST = 100  # far more than a limit refills during a test
@@ -211,6 +212,23 @@ def test_settlements_and_reports_outlast_an_outage(client, relays, nodes):
     until(lambda: [left(nodes[0], limit, key) for limit in ("once-bill", "once-quota")] == [BURST - 330, BURST - 300], "all is billed")
     client.do("close")
     assert client.do("counts")["unsettled"] == 0
+
+
+@pytest.mark.parametrize("is_queued", [False, True])
+def test_a_reservation_that_has_ended_with_its_node_is_no_drop(client, is_queued):
+    with (cluster(1, "--shards", "1", limits="limits: [{name: pace, per: key, rate: 1000/s}]") as (node,),
+          contextlib.closing(Relays([node.redis])) as relays):
+        key = opened(client, relays)
+        until(lambda: call(client, "pace", key, reserve=True).get("reservation"), "a reservation")
+        node.end()
+        node.start()
+        node.await_ready()
+        relays.is_down = is_queued
+        assert not client.do("settle", cost=30)["settled"]
+        relays.is_down = False
+        until(lambda: any(b"no such reservation" in one.answer for one in relays.exchanges), "the node does not know it")
+        client.do("close")
+        assert client.do("counts")["unsettled"] == 0
 
 
 def test_what_a_closed_client_could_not_tell_is_counted(client, relays):

@@ -340,7 +340,7 @@ class Backlog {
     const isFinal = !isDoubted && !(answer instanceof Silence) && !['UNAVAILABLE', 'UNCERTAIN', 'TRYAGAIN'].includes(code);
     if (job.due === Infinity && this.#jobs.has(job.name)) { // otherwise its late answer has come meanwhile, or it was dropped
       if (!isFinal) this.#add(job, isDoubted ? now : now + REPEATED_MS);
-      else if (['', 'CONFLICT'].includes(code)) this.#remove(job);
+      else if (['', 'CONFLICT'].includes(code) || text.includes('no such reservation')) this.#remove(job);
       else this.#drop(job, text, now);
     }
     return isFinal;

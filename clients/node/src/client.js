@@ -152,8 +152,7 @@ class Client {
       if (found) return {settled: true, refunded: found.answer[0], overdraft: found.answer[1]};
       this.#courier.change((backlog, now) => backlog.settle(words, now));
     } catch (error) {
-      if (error.message.includes('no such reservation')) this.counts.unsettled++;
-      else if (error.code !== 'CONFLICT') throw error;
+      if (error.code !== 'CONFLICT' && !error.message.includes('no such reservation')) throw error;
     }
     return not;
   }

@@ -250,7 +250,7 @@ class Backlog:
         if job.due == math.inf and job.name in self._jobs:  # otherwise its late answer has come meanwhile, or it was dropped
             if not is_final:
                 self._add(job, now if is_doubted else now + REPEATED)
-            elif code in (None, "CONFLICT"):
+            elif code in (None, "CONFLICT") or "no such reservation" in str(answer):
                 self._remove(job)
             else:
                 self._drop(job, str(answer), now)

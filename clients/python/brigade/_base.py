@@ -574,9 +574,7 @@ class BaseClient:
             repeats = answer is None
         except RequestError as error:
             repeats = False
-            if "no such reservation" in str(error):
-                self._count("unsettled")
-            elif error.code != "CONFLICT":
+            if error.code != "CONFLICT" and "no such reservation" not in str(error):
                 raise
         finally:
             if repeats:  # also if the caller was cancelled

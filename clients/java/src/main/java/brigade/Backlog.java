@@ -178,7 +178,7 @@ final class Backlog {
         }
         if (!isFinal) {
             add(job, isDoubted ? now : now + REPEATED);
-        } else if (code.isEmpty() || code.equals("CONFLICT")) {
+        } else if (code.isEmpty() || code.equals("CONFLICT") || text.contains("no such reservation")) {
             remove(job);
         } else {
             drop(job, text, now);

@@ -229,14 +229,12 @@ final class Cluster {
                 return Settlement.NONE;
             }
             RuntimeException wrong = Futures.unchecked(error);
-            if (wrong instanceof RequestException told && told.code().equals("CONFLICT")) {
+            if (wrong instanceof RequestException told
+                    && (told.code().equals("CONFLICT") || told.getMessage().contains("no such reservation"))) {
                 return Settlement.NONE;
             }
             unsettled.incrementAndGet();
-            if (!String.valueOf(wrong.getMessage()).contains("no such reservation")) {
-                throw wrong;
-            }
-            return Settlement.NONE;
+            throw wrong;
         }));
     }
 
