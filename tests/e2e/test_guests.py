@@ -140,6 +140,28 @@ def test_guests_join_a_restored_cluster_with_nothing_of_the_old_one(tmp_path: Pa
         assert [guest.end() for guest in guests] == [0, 0]
 
 
+def test_a_new_cluster_puts_off_reports_until_it_is_restored(tmp_path: Path) -> None:
+    def report(limit: str, age_ms: int = 0) -> tuple[int, str]:
+        body = {"limit": limit, "key": "ann", "call": "one", "used": 1, "age_ms": age_ms, "uncharged": True}
+        status, _, answer = ask(host, body, "/v1/used")
+        return status, answer.get("result") or answer["error"]["code"]
+
+    backup = str(tmp_path / "backup")
+    with cluster(1, "--shards", "2", limits=LIMITS) as (host,):
+        host.cli("backup", backup)
+        found_anew(host)
+        host.await_ready()
+        assert decided(host, {"limit": "calls", "key": "ann"})[0] == 404
+        assert report("calls") == (503, "no_rights")
+        assert report("calls", 601_000)[0] == 404
+        host.cli("limit", "apply", "-", stdin="limits: [{name: first, rate: 1000/s}]")
+        assert report("calls", 300_000) == (503, "no_rights")
+        host.cli("restore", "--replace", backup)
+        assert report("calls", 300_000) == (200, "counted")
+        assert decided(host, {"limit": "calls", "key": "ann", "cost": 0})[2]["remaining"] == 999
+        assert report("misspelt")[0] == 404
+
+
 @pytest.mark.parametrize("differs", ["name", "key"])
 def test_a_guest_stays_out_of_a_strangers_cluster(tmp_path: Path, differs: str) -> None:
     keys = [str(tmp_path / name) for name in ("ours", "theirs")]

@@ -333,6 +333,7 @@ void LocalLimits::serve(const ConfigRecord& config, Instant now) {
   served.dropped = false;
   served.history.counts_keys =
       (config.spec.per_key || config.spec.has_tenants()) && !config.spec.has_windows();
+  first_limit_at_ = std::min(first_limit_at_, now.slow);
   seen_slots_ = seen_slots_ || config.spec.has_slots();
   served.has_owner = !bucket::has_shares(bucket::kind_of(config.spec));
   if (served.has_owner && !served.demand) {

@@ -156,6 +156,8 @@ class LocalLimits {
   [[nodiscard]] const ConfigsByName& configs() const { return configs_; }
   // Whether a limit has had slots since this process began.
   [[nodiscard]] bool has_seen_slots() const { return seen_slots_; }
+  // When this process first heard of any limit, on the slow line. kNever: it has not yet.
+  [[nodiscard]] TimePoint first_limit_at() const { return first_limit_at_; }
   [[nodiscard]] std::vector<DemandReport> demands(ShardId shard, Instant now);
   // Spread limits first, each kind by name.
   [[nodiscard]] std::vector<BucketReport> buckets(Instant now);
@@ -202,6 +204,7 @@ class LocalLimits {
   std::map<Ticket, QueuedRequest> parked_;
   std::map<std::string, QueueGate> early_notices_;  // of limits that have no bucket here yet
   Actions changes_;                                 // answers of a changed configuration
+  TimePoint first_limit_at_ = base::kNever;
   bool draining_ = false;
   bool seen_slots_ = false;
   bool tells_claims_ = false;

@@ -84,7 +84,12 @@ std::optional<SettleReply> DecisionClient::report(const SettleRequest& request, 
                       .call = report.call};
   const ServedLimit* const served = limits_.find(call.limit);
   if (const auto refusal = limits_.refusal(served, call)) {
-    const bool passes = *refusal == Verdict::kNoRights || *refusal == Verdict::kDraining;
+    // A new cluster gets its limits one shard after another, so this one may yet come.
+    const bool is_early = *refusal == Verdict::kUnknownLimit &&
+                          report.age <= Reservations::kWindow &&
+                          now.slow - report.age < limits_.first_limit_at();
+    const bool passes =
+        is_early || *refusal == Verdict::kNoRights || *refusal == Verdict::kDraining;
     return answer(passes                               ? SettleVerdict::kUnavailable
                   : *refusal == Verdict::kUnknownLimit ? SettleVerdict::kUnknown
                                                        : SettleVerdict::kBadRequest);

@@ -114,8 +114,9 @@ struct WindowDoubts {
         view.exact && !lost && omitted == 0 && !estimated && !recovered && !advanced && !open;
     if (open) {
       view.notes.push_back("In " + which +
-                           " some calls are not settled: they are running, or their end or answer "
-                           "was lost. Each key's error includes their estimates.");
+                           " some calls are not settled: they are running, their end or answer "
+                           "was lost, or their report may repeat a billed call, as after a "
+                           "restore. Each key's error includes their estimates.");
     }
     if (uncharged) {
       view.notes.push_back(
