@@ -1695,7 +1695,7 @@ components:
         name: {type: string, pattern: "^[A-Za-z0-9._:/-]{1,128}$"}
         rate: {$ref: "#/components/schemas/Rate"}
         burst: {$ref: "#/components/schemas/Tokens"}
-        window: {type: string, enum: [hour, day, week, month, quarter, year]}
+        window: {type: string, enum: [hour, day, week, month, quarter, year, sliding]}
         overage: {$ref: "#/components/schemas/Tokens"}
         time_zone: {type: string, description: 'An IANA name such as `Europe/Berlin`. Needs `window`. Replies leave it out for UTC.'}
         starts_on: {$ref: "#/components/schemas/StartsOn"}
@@ -2295,6 +2295,7 @@ components:
         overdraft: {type: string, enum: [free, charge]}
         rate: {type: string, description: It is `none` for a limit with only slots or only ceilings.}
         window: {type: string, nullable: true, enum: [hour, day, week, month, quarter, year, null]}
+        sliding: {type: boolean, description: "Whether it has `window: sliding`. `window` is then null."}
         configured: {$ref: "#/components/schemas/RateAndBurst"}
         effective: {$ref: "#/components/schemas/RateAndBurst"}
         shard: {type: integer}
@@ -2630,6 +2631,7 @@ components:
             rate: {type: string, nullable: true}
             burst: {type: number, format: double, nullable: true}
             window: {type: string, nullable: true}
+            sliding: {type: boolean, description: Present for a sliding window.}
             in_flight: {type: integer, nullable: true}
             overage: {type: number, format: double}
             starts_on: {$ref: "#/components/schemas/StartsOn"}

@@ -27,6 +27,7 @@ struct BackupPage {
   counters @13 :List(Counters.SavedCounters);
   notices @14 :List(Counters.Notice);
   oneOwner @15 :Bool;
+  windows @16 :List(Commands.WindowEntry);
 }
 
 # ---- between nodes ----
@@ -47,6 +48,7 @@ struct BackupPosition {
     usage @6;
     counters @7;
     notices @8;
+    windows @9;
   }
 }
 

@@ -191,6 +191,7 @@ struct StrictBatch {
     cost @5 :Int64;
     call @6 :Common.CallName;
     settler @7 :UInt64;
+    callsOff @8 :Bool;
   }
 }
 
@@ -360,6 +361,7 @@ struct CheckState {
     planKeys @5;
     counters @6;
     notices @7;
+    windows @8;
   }
 }
 
@@ -389,12 +391,20 @@ struct Restore {
   counters @9 :List(Counters.SavedCounters);
   notices @10 :List(Counters.Notice);
   oneOwner @11 :Bool;
+  windows @12 :List(WindowEntry);
 
   enum Step {
     clear @0;
     load @1;
     finish @2;
   }
+}
+
+struct WindowEntry {
+  id @0 :Common.LedgerId;
+  ends @1 :Int64;
+  length @2 :Int64;
+  cost @3 :Int64;
 }
 
 struct SavedBuckets {
@@ -474,6 +484,7 @@ struct Outcome {
     ownSize @6 :Int64;
     overdraft @7 :Int64;
     windowLeft @8 :Int64;
+    emptyIn @9 :Int64;
   }
 }
 

@@ -115,6 +115,7 @@ struct LimitSpec {
   adaptPerNode @33 :Bool;  # not in Adapt, so that a limit has the same size with it
   maxPauseMs @34 :UInt32;  # fills a gap, likewise
   clientReset @35 :Bool;
+  sliding @36 :Bool;
 
   struct Adapt {
     minSlots @0 :UInt32;

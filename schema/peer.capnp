@@ -358,6 +358,7 @@ struct DecisionReply {
   logged @23 :Bool;
   joins @24 :Bool;  # it is about another part of the request before it
   spared @25 :Bool;
+  emptyIn @26 :Int64;
 }
 
 struct DecisionRequests {
@@ -425,6 +426,7 @@ struct SettlementRequest {
   call @12 :Common.CallName;
   settler @13 :UInt64;
   forgets @14 :Bool;
+  callsOff @15 :Bool;
 }
 
 struct SettlementReply {

@@ -34,6 +34,7 @@ struct StateRecord {
     counterTable @19 :Counters.CounterTableRecord;
     counterPage @20 :Counters.CounterPage;
     notice @21 :Counters.Notice;
+    windowEntry @22 :Commands.WindowEntry;
   }
 }
 

@@ -72,4 +72,5 @@ struct RelayedDecision {
   slotSequence @18 :UInt64;
   slotSecret @19 :UInt64;
   slotUser @20 :UInt64;
+  emptyIn @21 :Int64;
 }

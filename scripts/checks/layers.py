@@ -66,7 +66,8 @@ LIBRARIES = {
 # The exceptions to the first validate, print or make up the declared fields.
 FORBIDDEN = [
     (re.compile(r"\bmode [!=]= (bucket::)?Mode::k(Strict|Shared)|\bspread [!=]= (bucket::)?Spread::"), "",
-     ("bucket/limit_kind.", "legacy/old_", "bucket/limit_spec.cc", "bucket/slot_spec.cc", "api/http/json_",
+     ("bucket/limit_kind.", "legacy/old_", "bucket/limit_spec.cc", "bucket/slot_spec.cc", "bucket/sliding_log.cc",
+      "api/http/json_",
       "sim/cluster/campaign.cc", "sim/cluster/loads.cc"),
      "only bucket::kind_of derives a limit's kind"),
     (re.compile(r"LimitKind|kind_of\(|StrictBatch|SpendAhead"), "node/shard/replica", (),
@@ -96,6 +97,7 @@ DOORS = {
     "quotas": "decide/largest_users.h decide/quota_requests.h owner/quota_owner.h owner/v9/bucket_quotas.h store/counter_tables.h store/quota_log.h store/v9/usage_tables.h",
     "regions": "cluster/region_map.h decide/deputies.h decide/held_advances.h leader/given_advances.h",
     "shedding": "decide/local_ceiling.h decide/server_ceilings.h",
+    "sliding": "store/sliding_windows.h",
     "slots": "decide/slot_client.h leader/slot_server.h owner/slot_owner.h store/slot_marks.h",
     "waiting": "decide/waiter.h decide/waiters.h decide/waiting_counts.h leader/queue_server.h lease/queue_gate.h",
 }

@@ -8,6 +8,7 @@
 #include "bucket/key_policy.h"
 #include "bucket/limit_kind.h"
 #include "bucket/simple_fields.h"
+#include "bucket/sliding_log.h"
 #include "bucket/slot_spec.h"
 
 namespace brigade::bucket {
@@ -238,6 +239,9 @@ Status validate(const LimitSpec& spec) {
   if (spec.name.empty() || spec.name.size() > kMaxName ||
       !std::all_of(spec.name.begin(), spec.name.end(), is_name_char)) {
     return Error{"name: expected 1 to 128 characters of A-Z a-z 0-9 . _ : / -"};
+  }
+  if (auto status = spec.sliding ? validate_sliding(spec) : base::ok(); !status) {
+    return status;
   }
   if (auto status = validate_slots(spec); !status) {
     return status;

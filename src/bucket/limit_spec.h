@@ -107,6 +107,7 @@ struct LimitSpec {
   // that is on average.
   Window window = Window::kNone;
   WindowStart window_start = {};
+  bool sliding = false;  // `window: sliding`: a strict limit without calendar windows
   bool charges = false;  // `overdraft: charge`: a cost known only afterwards is taken below zero
   bool keep_when_isolated =
       false;  // `on_isolated: keep`, retired: stored and shown, without effect

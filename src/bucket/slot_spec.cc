@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "bucket/sliding_log.h"
+
 namespace brigade::bucket {
 namespace {
 
@@ -128,7 +130,8 @@ Status fits(const KeyTerms& terms, const LimitSpec& spec) {
   if (terms.in_flight > 0 && !spec.has_slots()) {
     return Error{"in_flight: expected only if the limit has `in_flight`"};
   }
-  return base::ok();
+  const bool slides = spec.sliding && terms.sets_rate() && !terms.blocked();
+  return slides ? validate_sliding(terms.rate, terms.burst) : base::ok();
 }
 
 }  // namespace brigade::bucket

@@ -40,6 +40,8 @@ std::string explained_terms(const json& terms) {
   }
   if (const std::string rate = text_at(terms, "rate"); !text_at(terms, "window").empty()) {
     parts.push_back("quota " + rate);
+  } else if (flag_at(terms, "sliding")) {
+    parts.push_back("rate " + rate + " in a sliding window");
   } else if (!rate.empty()) {
     parts.push_back("rate " + rate + ", burst " + number_text(number_at(terms, "burst")));
   }

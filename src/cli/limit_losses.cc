@@ -71,7 +71,9 @@ std::vector<LimitLoss> count_losses(const NodeFlags& flags, std::span<const Limi
   for (const LimitChange& limit : deleted) {
     LimitLoss loss{.limit = limit.name, .is_protected = has_field(limit, "protect")};
     const bool has_plans = has_field(limit, "plans.");
-    const bool has_use = has_field(limit, "window");
+    const bool has_use = std::ranges::any_of(limit.fields, [](const api::FieldChange& one) {
+      return one.field == "window" && one.from != "sliding";
+    });
     answers =
         answers && (!has_plans || count_plans(flags, loss)) && (!has_use || count_use(flags, loss));
     loss.is_whole = loss.is_whole && (answers || (!has_plans && !has_use));

@@ -70,7 +70,8 @@ Table limits_table(const std::vector<json>& limits) {
     const json& effective = lacks_rate ? kNoTokens : at(limit, "effective");
     const RateUnit unit = limit_unit(limit);
     table.row({text_at(limit, "name"),
-               text_at(limit, "mode") + (flag_at(limit, "shadow") ? ", shadow" : "") +
+               text_at(limit, "mode") + (flag_at(limit, "sliding") ? ", sliding" : "") +
+                   (flag_at(limit, "shadow") ? ", shadow" : "") +
                    (text_at(limit, "overdraft") == "charge" ? ", charge" : ""),
                or_dash(text_at(limit, "per")),
                // As it was declared.

@@ -29,6 +29,7 @@ std::int64_t reset_of(const node::Decision& decision, base::Duration period) {
   const bool blocked = decision.why() == node::Reason::kBlocked;
   // With credit or overage, a quota may have more than its burst left and still not be full.
   const bool is_quota = decision.window_left > base::Duration::zero() &&
+                        decision.empty_in == base::Duration::zero() &&
                         decision.why() != node::Reason::kBanned &&
                         decision.why() != node::Reason::kPaused;
   const base::Duration full = blocked    ? period

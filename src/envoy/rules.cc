@@ -24,6 +24,21 @@ bool is_plain(char c) {
 
 }  // namespace
 
+bucket::Window window_of(const CurrentLimit& limit) {
+  switch (limit.multiplier == 1 ? limit.unit : Unit::kUnknown) {
+    case Unit::kDay:
+      return bucket::Window::kDay;
+    case Unit::kWeek:
+      return bucket::Window::kWeek;
+    case Unit::kMonth:
+      return bucket::Window::kMonth;
+    case Unit::kYear:
+      return bucket::Window::kYear;
+    default:
+      return bucket::Window::kNone;
+  }
+}
+
 std::optional<base::Duration> period_of(Unit unit, std::uint32_t multiplier) {
   constexpr std::array<std::int64_t, 8> kSeconds{0,      1,         60,         3600,
                                                  86'400, 2'592'000, 31'536'000, 604'800};

@@ -28,6 +28,8 @@ namespace brigade::envoy {
 // So many units; a month has 30 days, a year 365. Nullopt for no unit, none of them, and more than
 // a hundred years.
 std::optional<base::Duration> period_of(Unit unit, std::uint32_t multiplier);
+// Quotas of a day and longer are those of the calendar, as in the reference.
+bucket::Window window_of(const CurrentLimit& limit);
 
 // What a rule says of the requests that it is for.
 struct RuleLimit {

@@ -199,25 +199,10 @@ struct Metadata {
   std::optional<std::uint32_t> burst;
   bool charges = false;  // hits are known after the response
   bool steady = false;   // no calendar windows
+  bool sliding = false;
   RuleSlots slots;
   RuleNodes terms;
 };
-
-// Quotas of a day and longer are those of the calendar, as in the reference.
-bucket::Window window_of(const CurrentLimit& limit) {
-  switch (limit.multiplier == 1 ? limit.unit : Unit::kUnknown) {
-    case Unit::kDay:
-      return bucket::Window::kDay;
-    case Unit::kWeek:
-      return bucket::Window::kWeek;
-    case Unit::kMonth:
-      return bucket::Window::kMonth;
-    case Unit::kYear:
-      return bucket::Window::kYear;
-    default:
-      return bucket::Window::kNone;
-  }
-}
 
 // Reads one setting of RuleSlots. The fields within `adapt` have names such as "adapt.min".
 void read_slots(FieldReader& in, const std::string& name, const YamlNode& value, RuleSlots& slots) {
@@ -265,14 +250,20 @@ Metadata read_metadata(FieldReader& in, const YamlNode& node) {
           ours.burst = in.count(value, 1);
           return;
         }
-        if (name != "charge" && name != "window") {
+        const std::string word = base::ascii_lower(value.text());
+        if (name == "charge") {
+          ours.charges = true;
+          if (word != "after") {
+            in.expected(value, "`charge: after`");
+          }
+        } else if (name == "window") {
+          ours.steady = true;
+          ours.sliding = word == "sliding";
+          if (!ours.sliding && word != "none") {
+            in.expected(value, "`window: none` or `window: sliding`");
+          }
+        } else {
           read_slots(in, name, value, ours.slots);
-          return;
-        }
-        const std::string only = name == "charge" ? "after" : "none";
-        (name == "charge" ? ours.charges : ours.steady) = true;
-        if (base::ascii_lower(value.text()) != only) {
-          in.expected(value, std::string("`").append(name).append(": ").append(only).append("`"));
         }
       });
     }
@@ -545,6 +536,8 @@ class RulesReader {
     spec.name = limit.name;
     spec.burst = said.ours.burst ? base::Tokens::whole(*said.ours.burst) : requests;
     spec.charges = said.ours.charges;
+    spec.sliding = said.ours.sliding;
+    spec.mode = spec.sliding ? bucket::Mode::kStrict : bucket::Mode::kShared;
     if (!said.ours.burst && !said.ours.steady && !said.ours.slots.adapts) {
       spec.window = window_of(limit.limit);
     }

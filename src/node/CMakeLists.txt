@@ -218,6 +218,7 @@ brigade_room(node
     store/pending_writes.cc
     store/request_ids.cc
     store/strict_limits.cc
+    features/sliding/store/sliding_windows.cc
     store/token_store.cc
     types/actions.cc
     types/quota_calls.cc

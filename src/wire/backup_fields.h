@@ -24,10 +24,11 @@ void fields(auto io, Is<node::BackupPage> auto& page) {
   LIST_IF_ANY(Usage, page.usage);
   LIST_IF_ANY(Counters, page.counters);
   LIST_IF_ANY(Notices, page.notices);
+  LIST_IF_ANY(Windows, page.windows);
 }
 
 void fields(auto io, Is<node::BackupPosition> auto& position) {
-  CHOICE(Part, position.part, node::BackupPosition::Part::kNotices, "part of a backup");
+  CHOICE(Part, position.part, node::BackupPosition::Part::kWindows, "part of a backup");
   FIELD(Limit, position.limit);
   BITS(Id, position.key);
 }

@@ -119,6 +119,7 @@ void fields(auto io, Is<bucket::LimitSpec> auto& spec) {
   FIELD(KeepWhenIsolated, spec.keep_when_isolated);
   CHOICE(Window, spec.window, bucket::kLastWindow, "window");
   STRUCT_IF_ANY(WindowStart, spec.window_start);
+  FIELD(Sliding, spec.sliding);
   FIELD(InFlight, spec.in_flight);
   FIELD(Hold, spec.hold, span);
   STRUCT_IF_ANY(Ban, spec.ban);

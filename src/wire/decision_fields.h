@@ -35,6 +35,7 @@ void fields(auto io, Is<node::DecisionReply> auto& message) {
   FIELD(RetryAfter, message.retry_after, wait);
   FIELD(BannedFor, message.banned_for, span);
   FIELD(WindowLeft, message.window_left, span);
+  FIELD(EmptyIn, message.empty_in, span);
   FIELD(Again, message.again);
   FIELD(Logged, message.logged);
   FIELD(Spared, message.spared);
@@ -62,6 +63,7 @@ void fields(auto io, Is<node::SettlementRequest> auto& message) {
   STRUCT_IF_ANY(Call, message.call);
   FIELD(Settler, message.settler);
   FIELD(Forgets, message.forgets);
+  FIELD(CallsOff, message.calls_off);
   FLAGGED(Melted, message.melted, held);
 }
 

@@ -13,6 +13,7 @@ void fields(auto io, Is<node::StrictAnswer> auto& answer) {
   FIELD(Remaining, answer.remaining, tokens);
   FIELD(RetryAfter, answer.retry_after, wait);
   FIELD(WindowLeft, answer.window_left, span);
+  FIELD(EmptyIn, answer.empty_in, span);
   own_fields(io, answer);
 }
 

@@ -195,6 +195,7 @@ void fields(auto io, Is<node::StateRecord> auto& record) {
   CASE(SlotMark, record, node::SlotMark);
   CASE(LearnedSlots, record, node::LearnedSlots);
   CASE(Ban, record, node::BanRecord);
+  CASE(WindowEntry, record, node::WindowEntry);
   unknown_case(io, "record");
 }
 

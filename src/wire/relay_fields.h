@@ -51,6 +51,7 @@ void fields(auto io, Is<node::Decision> auto& decision) {
   EXACT_RATE(Rate, decision.rate);
   FLAGGED(Overdraft, decision.overdraft, held);
   FIELD(WindowLeft, decision.window_left, wait);
+  FIELD(EmptyIn, decision.empty_in, span);
   FIELD(Slots, decision.slots);
   FIELD(FreeSlots, decision.free_slots);
   FIELD(SlotNode, decision.reservation.node);

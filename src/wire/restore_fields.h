@@ -59,6 +59,13 @@ void fields(auto io, Is<node::SavedOverride> auto& saved) {
   STRUCT_BY(Override, saved, override_fields);
 }
 
+void fields(auto io, Is<node::WindowEntry> auto& entry) {
+  STRUCT(Id, entry.id);
+  FIELD(Ends, entry.ends, span);
+  FIELD(Length, entry.length, span);
+  FIELD(Cost, entry.cost, held);
+}
+
 void fields(auto io, Is<node::Restore> auto& step) {
   CHOICE(Step, step.step, node::Restore::Step::kFinish, "step of a restore");
   FIELD(Number, step.number);
@@ -72,6 +79,7 @@ void fields(auto io, Is<node::Restore> auto& step) {
   LIST_IF_ANY(Usage, step.usage);
   LIST_IF_ANY(Counters, step.counters);
   LIST_IF_ANY(Notices, step.notices);
+  LIST_IF_ANY(Windows, step.windows);
 }
 
 }  // namespace brigade::wire

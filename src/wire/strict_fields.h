@@ -35,6 +35,7 @@ void fields(auto io, Is<node::StrictSettle> auto& settle) {
   FIELD(Cost, settle.cost, held);
   STRUCT_IF_ANY(Call, settle.call);
   FIELD(Settler, settle.settler);
+  FIELD(CallsOff, settle.calls_off);
 }
 
 void fields(auto io, Is<node::StrictBatch> auto& command) {

@@ -170,6 +170,11 @@ void RandomLog::change_limit(const LimitSpec& usual) {
       spec = with_ceilings_or_pauses(spec, rng_);
     }
     spec.client_reset = knows(node::kOnlyCeilingsVersion) && spec.per_key && rng_.chance(1, 2);
+    spec.sliding =
+        knows(node::kSlidingVersion) && spec.mode == bucket::Mode::kStrict && rng_.chance(1, 2);
+    if (spec.sliding) {
+      spec.set_rate({.amount = spec.burst, .period = base::seconds(rng_.between(1, 100))});
+    }
     if (knows(node::kOnlyCeilingsVersion) && rng_.chance(1, 20)) {
       spec = {.name = usual.name, .adapt = {.per_node = true}};
     }

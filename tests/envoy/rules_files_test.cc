@@ -94,7 +94,8 @@ TEST_CASE("what is wrong is told with file, line and what was expected") {
        "a.yaml:3: share_threshold: expected only with `*` in the value"},
       {rule("metadata: {brigade: {charge: before}}"),
        "a.yaml:3: expected `charge: after`, got 'before'"},
-      {rule("metadata: {brigade: {window: day}}"), "a.yaml:3: expected `window: none`, got 'day'"},
+      {rule("metadata: {brigade: {window: day}}"),
+       "a.yaml:3: expected `window: none` or `window: sliding`, got 'day'"},
       {rule(
            "rate_limit: {unit: hour, requests_per_unit: 1}, metadata: {brigade: {time_zone: CET}}"),
        "a.yaml:3: time_zone: expected only with `window`"},

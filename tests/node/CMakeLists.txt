@@ -52,6 +52,7 @@ brigade_test(node
     features/regions/regional_copies_test.cc
     features/shedding/ceilings_test.cc
     features/shedding/only_ceilings_test.cc
+    features/sliding/sliding_windows_test.cc
     features/slots/slot_owner_test.cc
     features/waiting/waiting_counts_test.cc
     lease/demand_forecast_test.cc

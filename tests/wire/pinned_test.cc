@@ -34,8 +34,8 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     2059715324497455624U,   // ReturnSession
     14105109729952029675U,  // ReclaimSession
     4946776405984661898U,   // ChangeShares
-    14787723256836177194U,  // Configure
-    11231036827314885635U,  // StrictBatch
+    5143083646750945834U,   // Configure
+    6170239201729215909U,   // StrictBatch
     16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
     3937730387883293242U,   // Handover
@@ -49,9 +49,9 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     17125995701650873703U,  // ChangeBans
     10820152586457879180U,  // LogCounters
 };
-constexpr std::array<std::uint64_t, 21> kRecords{
+constexpr std::array<std::uint64_t, 22> kRecords{
     5262449215094292828U,   // MetaRecord
-    13990367412031656301U,  // ConfigRecord
+    18126131525063565970U,  // ConfigRecord
     6584520858109390695U,   // std::monostate
     13984658934448326273U,  // SessionRecord
     15709176582016918973U,  // LedgerRecord
@@ -71,22 +71,23 @@ constexpr std::array<std::uint64_t, 21> kRecords{
     8825717975050112073U,   // CounterTableRecord
     1877423111089154496U,   // CounterPage
     3824944704303289556U,   // Notice
+    15290009566147989155U,  // WindowEntry
 };
 constexpr std::array<std::uint64_t, 51> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
     14639821776631407099U,  // RenewRequest
-    14811605016473785238U,  // RenewReply
+    11416795182556245970U,  // RenewReply
     17107092078656223574U,  // ConfigHint
     8852528140388048291U,   // LeaderHint
     11191927458964968470U,  // RightsNotice
     14257526156055647890U,  // ShrunkNotice
-    12251198956584420065U,  // LeaseRequest
+    6779884589353612024U,   // LeaseRequest
     13846697379202387686U,  // LeaseReply
-    12914650431391424602U,  // DecisionRequests
-    13089773404896086728U,  // DecisionReplies
-    3421625782083277617U,   // ProposeRequest
-    14166360989790961692U,  // ProposeReply
+    8221270011707652607U,   // DecisionRequests
+    17998188752089454513U,  // DecisionReplies
+    17809010482902715282U,  // ProposeRequest
+    10838362933983120524U,  // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
     17464958563921681070U,  // SurveyRequest
@@ -94,7 +95,7 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     50066641168889973U,     // ReplicaGone
     14313447198215912095U,  // SnapshotPart
     18243687866992169539U,  // SnapshotHave
-    11343246819654684608U,  // SettlementRequest
+    1586309117633687078U,   // SettlementRequest
     18011314373854787216U,  // SettlementReply
     2650967279215334581U,   // LeaseReturn
     18438375286710550236U,  // LoadNotice
@@ -109,7 +110,7 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     4352373629925499990U,   // AdaptReports
     4124126637989255208U,   // AdaptNotices
     9993535957252083062U,   // BackupRequest
-    7481586564822792334U,   // BackupReply
+    894534962599856194U,    // BackupReply
     15462920087915738276U,  // UsageRequest
     8578685534375589733U,   // UsageReply
     10152058466425776122U,  // SlotRenewRequest

@@ -57,7 +57,7 @@ inline constexpr std::size_t kFields<bucket::KeyTerms> = 7;
 template <>
 inline constexpr std::size_t kFields<bucket::CounterPast> = 5;
 template <>
-inline constexpr std::size_t kFields<node::SettlementRequest> = 13;
+inline constexpr std::size_t kFields<node::SettlementRequest> = 14;
 template <>
 inline constexpr std::size_t kFields<node::StrictTake> = 14;
 template <>
@@ -192,11 +192,11 @@ auto fields(T& t) {
     return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
                     ab, ac, ad, ae, af, ag);
   } else {
-    static_assert(kCount == 35, "add a branch for this number of fields");
+    static_assert(kCount == 36, "add a branch for this number of fields");
     auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa, ab, ac,
-           ad, ae, af, ag, ah, ai, aj] = t;
+           ad, ae, af, ag, ah, ai, aj, ak] = t;
     return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
-                    ab, ac, ad, ae, af, ag, ah, ai, aj);
+                    ab, ac, ad, ae, af, ag, ah, ai, aj, ak);
   }
 }
 

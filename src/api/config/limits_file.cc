@@ -110,6 +110,10 @@ void add_terms_fields(TermsNodes& nodes, Reader::Fields& fields) {
 
 Reader::Field window(Reader& reader, LimitSpec& spec, bool& is_given) {
   return [&](const YamlNode& node) {
+    spec.sliding = node.is_text() && is_sliding(node.text());
+    if (spec.sliding) {
+      return;
+    }
     is_given = true;
     reader.parsed(spec.window, "a period such as month", read_window)(node);
   };
@@ -213,6 +217,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
                              {"max_waiting", reader.count(spec.queue.max_waiting, 1, 1'000'000)}};
   WindowStartFields start;
   bool has_window = false;
+  std::optional<bucket::Mode> mode;
   const auto burst = [&](const YamlNode& inner) {
     reader.amount(spec.burst)(inner);
     missing.erase("burst");
@@ -226,8 +231,8 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
       {"rate", limit_rate(reader, spec, missing)},
       {"burst", burst},
       {"per", reader.choice(spec.per_key, {{"key", true}})},
-      {"mode", reader.choice(spec.mode, {{"shared", bucket::Mode::kShared},
-                                         {"strict", bucket::Mode::kStrict}})},
+      {"mode",
+       reader.choice(mode, {{"shared", bucket::Mode::kShared}, {"strict", bucket::Mode::kStrict}})},
       {"spread", spread(reader, spec)},
       {"bucket", reader.section("max: 100", bucket)},
       {"lend", reader.section("enabled: false", lend)},
@@ -251,6 +256,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
   TermsNodes terms;
   add_terms_fields(terms, fields);
   const bool known = reader.map(node, "name: api", fields);
+  spec.mode = mode.value_or(spec.sliding ? bucket::Mode::kStrict : bucket::Mode::kShared);
   if (has_window && !spec.has_windows()) {
     return spec;  // the other mistakes would follow from the unreadable window
   }

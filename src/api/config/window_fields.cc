@@ -69,6 +69,10 @@ void read_starts_on(YamlFields& reader, const YamlNode& node, bucket::LimitSpec&
 
 }  // namespace
 
+bool is_sliding(std::string_view window) {
+  return base::ascii_lower(base::trim_blanks(window)) == "sliding";
+}
+
 base::Result<bucket::Window> read_window(std::string_view text) {
   using bucket::Window;
   // Each name stands between two bars.
@@ -92,7 +96,9 @@ base::Result<bucket::Window> read_window(std::string_view text) {
   }
   base::Error error = base::expected_error("day or hour or month or quarter or week or year", text);
   if (base::read_period(text)) {
-    error.message += "; for any other time, write a `rate` in place of the window";
+    error.message +=
+        "; for any other time, write a `rate` such as 100/m in place of the window, "
+        "and add `window: sliding` if no such time may have more";
   }
   return error;
 }

@@ -26,6 +26,8 @@ class WindowStartFields {
   const YamlNode* starts_on_ = nullptr;
 };
 
+// A sliding window is no period of the calendar, so read_window does not take it.
+bool is_sliding(std::string_view window);
 // "month", "Monthly", "1 month", "per calendar month".
 base::Result<bucket::Window> read_window(std::string_view text);
 

@@ -108,6 +108,9 @@ ordered_json explained_terms_json(const node::ExplainedTerms& terms) {
                         .day = start.day != 1 ? start.day : std::uint8_t{0},
                         .day_of = policy.window});
   }
+  if (has_rate && policy.sliding) {
+    out["sliding"] = true;
+  }
   if (policy.regional) {
     out["regional"] = true;
   }

@@ -396,6 +396,9 @@ ordered_json limit_json(const LimitSpec& spec, Audience audience) {
   } else if (spec.has_tokens()) {
     limit["rate"] = rate_text(spec);
   }
+  if (spec.sliding) {
+    limit["window"] = "sliding";
+  }
   if (spec.has_tokens()) {
     limit["burst"] = number(spec.burst);
   }

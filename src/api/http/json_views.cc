@@ -146,6 +146,7 @@ ordered_json limit_view_json(const node::LimitView& limit) {
   out["rate"] = rate_text(limit.spec);
   out["window"] =
       limit.spec.has_windows() ? ordered_json(window_text(limit.spec.window)) : ordered_json();
+  out["sliding"] = limit.spec.sliding;
   out["configured"] = {{"rate_per_s", limit.spec.rate.as_double()},
                        {"burst", limit.spec.burst.as_double()}};
   out["effective"] = {{"rate_per_s", limit.pool.effective_rate.as_double()},

@@ -7,6 +7,7 @@
 #include "api/config/limits_file.h"
 #include "api/http/json_limits.h"
 #include "base/value_text.h"
+#include "bucket/sliding_log.h"
 #include "cli/flags.h"
 #include "cli/simulate/trial.h"
 #include "cli/table.h"
@@ -66,6 +67,9 @@ base::Status check_combination(const LimitFlags& flags) {
   if (is_quota && has_rate) {
     return Error{"--window takes the place of --rate: give the quota with --burst"};
   }
+  if (flags.sliding && (has_burst || (flags.searches && has_rate))) {
+    return Error{"--window sliding takes its number from --rate, or from --refuse-at-most"};
+  }
   if (flags.searches && has_burst && (has_rate || is_quota)) {
     return Error{"--refuse-at-most has nothing left to find: leave out --burst"};
   }
@@ -90,6 +94,8 @@ Candidate candidate_of(const LimitFlags& flags, const std::optional<DeclaredRate
   spec.name = flags.name;
   spec.per_key = flags.per_key;
   spec.window = flags.window;
+  spec.sliding = flags.sliding;
+  spec.mode = flags.sliding ? bucket::Mode::kStrict : bucket::Mode::kShared;
   if (spec.has_windows()) {
     spec.set_quota(burst.value_or(one));
   } else {
@@ -106,6 +112,9 @@ Candidate candidate_of(const LimitFlags& flags, const std::optional<DeclaredRate
 }
 
 std::int64_t largest_size(const Candidate& candidate) {
+  if (candidate.spec.sliding) {
+    return bucket::kSlidingNumberMax.floor();
+  }
   const double seconds = std::chrono::duration<double>(candidate.spec.declared.period).count();
   const bool moves_rate = candidate.unknown != Unknown::kBurst;
   return static_cast<std::int64_t>(moves_rate ? std::min(kLargestBurst, kLargestRate * seconds)
@@ -152,7 +161,8 @@ Result<std::vector<Candidate>> candidates_of(const LimitFlags& flags) {
 }
 
 std::string terms_text(const LimitSpec& spec) {
-  const std::string burst = "burst " + cli::number_text(spec.burst.as_double());
+  const std::string burst =
+      spec.sliding ? "window sliding" : "burst " + cli::number_text(spec.burst.as_double());
   return (spec.has_windows() ? std::string("window ") + api::window_text(spec.window)
                              : "rate " + api::rate_text(spec)) +
          ", " + burst + (spec.per_key ? ", per key" : "");

@@ -22,6 +22,7 @@ struct LimitFlags {
   std::vector<std::string> bursts;  // likewise
   bool per_key = false;
   bucket::Window window = bucket::Window::kNone;
+  bool sliding = false;
   std::optional<Duration> period;  // of a rate that is searched
   bool searches = false;
 };

@@ -300,11 +300,12 @@ cli::Outcome run_command(const Flags& flags) {
 std::vector<CLI::Option*> add_terms_flags(CLI::App& command, Flags& flags) {
   LimitFlags& limit = flags.limit;
   const auto set_window = [&limit](const std::string& name) {
-    limit.window = *api::read_window(name);
+    limit.sliding = api::is_sliding(name);
+    limit.window = limit.sliding ? bucket::Window::kNone : *api::read_window(name);
   };
   const auto window_error = [](const std::string& name) {
     const auto window = api::read_window(name);
-    return window ? std::string() : window.error().message;
+    return window || api::is_sliding(name) ? std::string() : window.error().message;
   };
   const auto add_text = [&](const char* flag, const std::function<void(const std::string&)>& take,
                             const char* what) {
@@ -321,8 +322,9 @@ std::vector<CLI::Option*> add_terms_flags(CLI::App& command, Flags& flags) {
           "--per", [&limit](const std::string&) { limit.per_key = true; },
           "`key` gives each key its own bucket")
           ->transform(CLI::IsMember({"key"}, CLI::ignore_case)),
-      add_text("--window", set_window, "try --burst as a calendar quota in UTC, in place of a rate")
-          ->check(CLI::Validator(window_error, "{hour,day,week,month,quarter,year}")),
+      add_text("--window", set_window,
+               "try --burst as a calendar quota in UTC, or --rate as a sliding window")
+          ->check(CLI::Validator(window_error, "{hour,day,week,month,quarter,year,sliding}")),
       command
           .add_option("--refuse-at-most", flags.refuse_at_most,
                       "find the smallest limit that refuses at most this share, such as 0.1%")

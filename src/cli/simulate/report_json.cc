@@ -56,6 +56,9 @@ ordered_json tried_json(const TriedLimit& limit, const Report& report, const Tra
     out[spec.has_windows() ? "window" : "rate"] =
         spec.has_windows() ? api::window_text(spec.window) : api::rate_text(spec);
     out["burst"] = spec.burst.as_double();
+    if (spec.sliding) {
+      out["window"] = "sliding";
+    }
     out.update(refusals_json(*limit.refusals, traffic));
   }
   if (report.allowed) {

@@ -96,6 +96,13 @@ Reason TrialLimit::check_tokens(const Group& group, const Request& request) cons
   if (needed + floor > policy.burst) {
     return Reason::kTooCostly;
   }
+  if (policy.sliding) {
+    const auto log = sliding_logs_.find(bucket_of(request));
+    const Tokens used = log == sliding_logs_.end()
+                            ? Tokens{}
+                            : log->second.used(bucket::sliding_length(policy), request.at);
+    return used + needed + floor <= policy.burst ? Reason::kNone : Reason::kEmpty;
+  }
   const auto outcome = group.buckets.peek(bucket_of(request), needed, floor, time_of(request));
   return outcome.verdict == bucket::KeyBuckets::Verdict::kTaken ? Reason::kNone : Reason::kEmpty;
 }
@@ -139,6 +146,15 @@ void TrialLimit::spend(const Request& request) {
     return;
   }
   const base::KeyHash& key = bucket_of(request);
+  if (group.policy.sliding) {
+    bucket::SlidingLog& log = sliding_logs_[key];
+    while (!log.empty() && log.oldest_ends() <= request.at) {
+      log.pop_oldest();
+    }
+    log.add(
+        {.at = request.at, .length = bucket::sliding_length(group.policy), .cost = request.cost});
+    return;
+  }
   const base::TimePoint now = time_of(request);
   const Tokens cost =
       group.policy.charges

@@ -10,6 +10,7 @@
 #include "bucket/key_buckets.h"
 #include "bucket/limit_spec.h"
 #include "bucket/refusal_counter.h"
+#include "bucket/sliding_log.h"
 #include "cli/simulate/traffic.h"
 #include "node/types/reason.h"
 
@@ -59,6 +60,7 @@ class TrialLimit {
     base::Duration length;
   };
   std::unordered_map<std::uint32_t, Ban> bans_;  // each key's latest
+  std::unordered_map<base::KeyHash, bucket::SlidingLog, base::KeyHashed> sliding_logs_;
 };
 
 }  // namespace brigade::simulate

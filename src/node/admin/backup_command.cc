@@ -53,7 +53,7 @@ std::optional<BackupCursor> parse_cursor(std::string_view text, std::uint32_t sh
   }
   const auto [restore, shard, flagged, high, low] = numbers;
   const std::uint64_t part = flagged & ~kHasCounters;
-  if (shard >= shards || part == 0 || part > static_cast<std::uint64_t>(BackupPart::kNotices)) {
+  if (shard >= shards || part == 0 || part > static_cast<std::uint64_t>(BackupPart::kWindows)) {
     return std::nullopt;
   }
   return BackupCursor{.restore = restore,
@@ -69,7 +69,8 @@ std::optional<BackupCursor> cursor_after(BackupCursor cursor, const BackupReply&
                                          std::uint32_t shards) {
   const BackupPart part = cursor.position.part;
   cursor.has_counters = cursor.has_counters || reply.page.version >= kCountersVersion;
-  const BackupPart last = cursor.has_counters                       ? BackupPart::kNotices
+  const BackupPart last = reply.page.version >= kSlidingVersion     ? BackupPart::kWindows
+                          : cursor.has_counters                     ? BackupPart::kNotices
                           : reply.page.version >= kCustomersVersion ? BackupPart::kUsage
                                                                     : BackupPart::kIds;
   if (reply.more) {

@@ -76,7 +76,7 @@ ExplainedLevel explained_level(const Decision& bucket, const bucket::LimitSpec& 
   }
   level.remaining = bucket.remaining;
   const bool full = bucket.remaining >= bucket.burst;
-  if (policy.has_windows()) {
+  if (policy.has_windows() || bucket.empty_in > Duration::zero()) {
     level.next_in = full ? std::nullopt : std::optional(bucket.window_left);
     // A debt takes its part of the next window.
     level.full_in =

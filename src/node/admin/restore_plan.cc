@@ -145,6 +145,10 @@ class LoadSteps {
     step(ShardMap::home_of(ShardMap::placement(ban.id.limit), ban.id.key, shards_))
         .bans.push_back(ban);
   }
+  void add(const WindowEntry& entry) {
+    step(ShardMap::home_of(ShardMap::placement(entry.id.limit), entry.id.key, shards_))
+        .windows.push_back(entry);
+  }
   void add(Notice notice) {
     notice.after = keeps_shards_ ? notice.after : 0;  // that one may go to another shard
     step(ShardMap::home_of(ShardMap::placement(notice.id.limit), notice.id.key, shards_))
@@ -238,6 +242,10 @@ void bring_forward(BackupPage& page, std::int64_t wall_ms, Drift drift) {
   std::erase_if(page.bans, [&](const BanRecord& ban) {
     return std::max(ban.ends_ms, ban.kept_ms) <= wall_ms;
   });
+  std::erase_if(page.windows, [&](const WindowEntry& entry) { return entry.ends <= elapsed; });
+  for (WindowEntry& entry : page.windows) {
+    entry.ends -= elapsed;
+  }
   std::erase_if(page.ids,
                 [&](const SavedId& id) { return id.age + elapsed > RequestIds::kWindow; });
 }
@@ -259,6 +267,7 @@ std::map<ShardId, Configure> load_steps(const BackupPage& page, std::uint64_t re
   add_all(page.usage);
   add_all(page.counters);
   add_all(page.notices);
+  add_all(page.windows);
   return steps.take();
 }
 

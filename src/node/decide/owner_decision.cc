@@ -111,7 +111,9 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
     tell_slots(out, reply.slots);
   }
   if (reply.window_left > Duration::zero()) {
-    out.window_left = reply.window_left;
+    const bool slides = reply.empty_in > Duration::zero();  // in shard time, as a strict wait
+    out.window_left = slides ? wait_to_tell(reply.window_left, drift) : reply.window_left;
+    out.empty_in = slides ? wait_to_tell(reply.empty_in, drift) : Duration::zero();
   } else if (terms.calendar.window != bucket::Window::kNone) {
     const std::int64_t wall_ms = clock.ms_at(now);
     out.window_left = base::milliseconds(terms.calendar.at(wall_ms).ends_ms - wall_ms);

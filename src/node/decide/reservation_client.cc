@@ -30,7 +30,7 @@ constexpr Duration kLongestPause = base::milliseconds(2560);
 constexpr Duration kCloseDelay = base::milliseconds(20);
 
 void count_dropped_refund(ServedLimit* served, Tokens unused, Tokens refunded) {
-  if (served != nullptr && unused > refunded) {
+  if (served != nullptr && unused > refunded && !served->config.spec.sliding) {
     served->refunds_dropped += (unused - refunded).as_double();
   }
 }
@@ -377,6 +377,7 @@ void ReservationClient::ask(Settlement& settlement, Instant now) {
 
 void ReservationClient::call_off(SettlementRequest request, bool counted, Instant now) {
   request.actual = Tokens{};
+  request.calls_off = true;
   settle_unasked(std::move(request), counted, now);
 }
 

@@ -31,6 +31,9 @@ bool LeaderMemory::claim_strict_key(const OwnerRequest& request) {
   }
   const MemoryBudget::NewKey key{.table = request.spec()->name, .key = asked.ledger.key};
   const LoggedBuckets::Limit* table = store.buckets().find(key.table, key.key);
+  if (request.spec()->sliding) {
+    return claim_window_entry(request);
+  }
   if (store.meta().version < kMemoryVersion || table == nullptr || table->keys.contains(key.key)) {
     return true;
   }
@@ -38,6 +41,19 @@ bool LeaderMemory::claim_strict_key(const OwnerRequest& request) {
                     !store.buckets().left_behind(key.table, key.key, store.meta().stamp).empty();
   if (fits && !request.peeks()) {
     context_.memory->take_logged(store, key, asked.key_text);
+  }
+  return fits;
+}
+
+bool LeaderMemory::claim_window_entry(const OwnerRequest& request) {
+  MemoryBudget& memory = *context_.memory;
+  const TokenStore& store = context_.store;
+  const MemoryBudget::NewKey key{.table = request.spec()->name, .key = request.asked.ledger.key};
+  const bool is_known = !store.strict().windows().log_of(key.key).empty();
+  // A customer, or a limit without keys, is admitted however short memory is.
+  const bool fits = (is_known && !memory.is_overrun()) || memory.admits(store, key);
+  if (fits && !request.peeks()) {
+    memory.take(SlidingWindows::kEntryBytes + (is_known ? 0 : SlidingWindows::kKeyBytes));
   }
   return fits;
 }

@@ -21,6 +21,8 @@ class LeaderMemory {
   bool claim_slot(const OwnerRequest& request);
 
  private:
+  bool claim_window_entry(const OwnerRequest& request);
+
   const LeaderContext& context_;
   OwnedBuckets& owned_;
   const SlotOwner& slots_;

@@ -83,6 +83,9 @@ class PageReader {
       case BackupPosition::Part::kIds:
         store_.request_ids().walk(from.key, [&](const StrictIdRecord& id) { return add_id(id); });
         break;
+      case BackupPosition::Part::kWindows:
+        read_windows(from.key);
+        break;
       case BackupPosition::Part::kBans:
         read_bans(from.key);
         break;
@@ -395,6 +398,18 @@ class PageReader {
       reply_.page.bans.push_back(ban->second);
       used_ += kIdCost + ban->second.key.size() / kBytesPerCost;
     }
+  }
+
+  void read_windows(const KeyHash& from) {
+    store_.strict().windows().save(from, stamp_, [&](const KeyHash& key, const auto& entries) {
+      if (full()) {
+        stop_at({}, key);
+        return false;
+      }
+      reply_.page.windows.insert(reply_.page.windows.end(), entries.begin(), entries.end());
+      used_ += 1 + 2 * entries.size();
+      return true;
+    });
   }
 
   // Returns false if the page is full. Only clients repeat an id in another cluster.

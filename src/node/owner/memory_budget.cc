@@ -44,7 +44,7 @@ void MemoryUse::add(const TokenStore& store) {
            sampled_text_bytes(notices, [](const Notice& one) { return std::string_view(one.key); });
   const std::size_t of_counters = store.counters().keys() * kCounterBytes +
                                   store.counters().text_bytes() + store.counters().boxed_bytes();
-  bytes += of_counters + store.request_ids().details_memory();
+  bytes += of_counters + store.request_ids().details_memory() + store.strict().windows().bytes();
   quota_bytes += of_counters;
   ids += store.request_ids().count();
   reservations += store.reservations().count();

@@ -205,7 +205,7 @@ class PrepaidBuckets {
   // Whether a crash would lose minting that matters, unless shard time is logged.
   [[nodiscard]] bool keeps_time() const {
     return store_.buckets().keys() > 0 || allowances_.awaits_refill() ||
-           store_.buckets().usage().has_work();
+           store_.buckets().usage().has_work() || !store_.strict().windows().empty();
   }
   void answered();
   [[nodiscard]] Tokens take_back(const bucket::KeyBuckets& keys, const KeyHash& key, Instant now);

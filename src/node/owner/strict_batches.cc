@@ -32,6 +32,22 @@ KeyHash id_in_store(const Request& request, const TokenStore& store) {
   return known ? request.former_id : request.id;
 }
 
+void tell_sliding_times(const StrictTake& take, const RoomWaits& waits, StrictAnswer& answer) {
+  const bucket::SlidingLog& log = waits.store.strict().windows().log_of(take.ledger.key);
+  const ConfigRecord* const policy =
+      log.empty() ? nullptr
+                  : waits.store.policy_of(take.ledger.limit, take.ledger.key, take.key_text);
+  if (policy == nullptr || !policy->spec.sliding || policy->spec.blocked()) {
+    return;
+  }
+  const Tokens number = policy->spec.burst;
+  const Duration length = bucket::sliding_length(policy->spec);
+  const Tokens left = std::max(Tokens{}, number - log.used(length, waits.stamp));
+  const Tokens next = std::min(number, Tokens::whole(left.floor() + 1));
+  answer.window_left = log.wait(number - next, length, waits.stamp);
+  answer.empty_in = log.wait({}, length, waits.stamp);
+}
+
 }  // namespace
 
 void StrictBatches::decide(Requester from, const OwnerRequest& request, Tokens floor,
@@ -113,6 +129,7 @@ void StrictBatches::settle(NodeId from, const SettlementRequest& request, const 
                                    .actual = request.actual,
                                    .holder = request.holder,
                                    .cost = request.cost}});
+  settles_.back().command.calls_off = request.calls_off && store.meta().version >= kSlidingVersion;
   if (store.meta().version >= kCallsVersion) {
     settles_.back().command.call = request.call;
     settles_.back().command.settler = request.settler;
@@ -212,6 +229,7 @@ DecisionReply StrictBatches::reply_to(Ticket ticket, const StrictAnswer& answer)
                       .own = answer.own,
                       .overdraft = answer.overdraft,
                       .window_left = answer.window_left,
+                      .empty_in = answer.empty_in,
                       .call = answer.call,
                       .is_late = answer.is_late};
   if (answer.costlier) {
@@ -232,6 +250,7 @@ void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits,
     const StrictTake& take = batch.takes[i];
     StrictAnswer& one = outcome.answers[i];
     one.window_left = counters.window_left(take.ledger, waits.now);
+    tell_sliding_times(take, waits, one);
     const bool lacks_room = one.applied == Applied::kNoRoom;
     if (one.retry_after != base::Duration::max() && !lacks_room) {
       continue;

@@ -58,9 +58,8 @@ void keep(const StateRecord& record, const TokenStore& store, Version begin, boo
           [](const OneOf<SessionRecord, NodeRecord> auto&) {},
           [&](const OneOf<std::monostate, StrictIdRecord, SetOverride, BucketsRecord, BucketRecord,
                           KeyRecord, SlotMark, LearnedSlots, BanRecord, UsageTableRecord,
-                          UsageRecord, CounterTableRecord, CounterPage, Notice> auto&) {
-            kept.push_back(record);
-          }},
+                          UsageRecord, CounterTableRecord, CounterPage, Notice,
+                          WindowEntry> auto&) { kept.push_back(record); }},
       record);
 }
 

@@ -346,6 +346,7 @@ std::string LimitTransitions::reset_bucket(const KeyChange& change) {
   }
   const LedgerId bucket = catalog_.bucket_of(change.id, change.key);
   tables_of(bucket.limit).reset(bucket);
+  strict_.windows().reset(bucket.key);
   return {};
 }
 

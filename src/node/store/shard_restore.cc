@@ -36,7 +36,9 @@ Applied clear_some(const RestoredParts& shard) {
   shard.buckets.erase_some(kClearedAtOnce);
   const bool has_use = !QuotaRecords(shard.buckets, shard.counters).clear_some(kClearedAtOnce);
   shard.strict.forget_ids(kClearedAtOnce, shard.meta.stamp);
-  if (shard.buckets.limits() > 0 || has_use || shard.strict.ids().count() > 0) {
+  shard.strict.windows().sweep(ShardTime::max());
+  if (shard.buckets.limits() > 0 || has_use || shard.strict.ids().count() > 0 ||
+      !shard.strict.windows().empty()) {
     return Applied::kNotYet;
   }
   shard.meta.restore.phase = RestorePhase::kLoading;
@@ -173,6 +175,7 @@ void load_step(const Restore& step, const RestoredParts& shard) {
   for (const Notice& notice : step.notices) {
     shard.counters.notices().load(notice);
   }
+  shard.strict.windows().load(step.windows, shard.meta.stamp);
   for (const SavedId& saved : step.ids) {
     shard.strict.remember(
         {.id = saved.id, .applied = shard.meta.stamp, .remaining = saved.remaining});

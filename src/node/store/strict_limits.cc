@@ -180,6 +180,19 @@ std::optional<StrictAnswer> StrictLimits::decline(const StrictTake& take,
   return std::nullopt;
 }
 
+bool StrictLimits::has_room(const StrictTake& take, const bucket::LimitSpec& spec,
+                            const LoggedBuckets::Limit& table, const View& shard) const {
+  const auto max_keys = static_cast<std::size_t>(spec.max_keys);
+  // All keys of a window share its room, so those with a plan or terms do not need any.
+  const bool is_customer = spec.sliding && shard.catalog.key_limits().record(take.ledger.key);
+  if (spec.sliding &&
+      (take.no_room || !windows_.has_room(take.ledger, is_customer ? SIZE_MAX : max_keys))) {
+    return false;
+  }
+  return table.keys.contains(take.ledger.key) ||
+         (!take.no_room && shard.buckets.has_room(table, max_keys));
+}
+
 StrictLimits::Judged StrictLimits::judge(const StrictTake& take, const bucket::LimitSpec& spec,
                                          const View& shard) const {
   StrictAnswer answer = answer_under(spec, take);
@@ -192,10 +205,15 @@ StrictLimits::Judged StrictLimits::judge(const StrictTake& take, const bucket::L
   if (known == nullptr || shard.ledgers.outstanding(spec) || needs_counters(spec, shard.counters)) {
     return {{.applied = Applied::kNotYet}};
   }
-  const Tokens level = strict_level(shard, id, spec.debt());
+  const Tokens in_bucket = strict_level(shard, id, spec.debt());
+  const bucket::SlidingLog* const window =
+      spec.sliding && bug_ != Bug::kWindowUnchecked ? &windows_.log_of(id.key) : nullptr;
+  const Duration length = window != nullptr ? bucket::sliding_length(spec) : Duration::zero();
+  const Tokens level = window != nullptr ? std::clamp(spec.burst - window->used(length, shard.now),
+                                                      Tokens{}, in_bucket)
+                                         : in_bucket;
   answer.remaining = level;
-  if (!known->keys.contains(id.key) &&
-      (take.no_room || !shard.buckets.has_room(*known, static_cast<std::size_t>(spec.max_keys)))) {
+  if (!has_room(take, spec, *known, shard)) {
     answer.applied = Applied::kNoRoom;
     return {answer};
   }
@@ -205,9 +223,13 @@ StrictLimits::Judged StrictLimits::judge(const StrictTake& take, const bucket::L
   answer.admitted = needed == floor || usable >= needed;
   if (!answer.admitted && !take.charge) {
     // The key may be deeper in debt than its limit allows now.
-    const Tokens lowest = std::min(level, shard.buckets.level(id, shard.now));
+    const Tokens lowest = std::min(in_bucket, shard.buckets.level(id, shard.now));
     answer.retry_after =
         needed > spec.burst ? base::Duration::max() : spec.steady_rate().time_for(needed - lowest);
+    if (window != nullptr && needed <= spec.burst) {
+      answer.retry_after =
+          std::max(answer.retry_after, window->wait(spec.burst - needed, length, shard.now));
+    }
     return {answer};
   }
   return {.answer = answer, .has_effect = !take.peek};
@@ -298,6 +320,10 @@ void StrictLimits::charge(const StrictTake& take, const bucket::LimitSpec& spec,
   const Tokens cost = std::min(take.cost, level + spec.debt());
   shard.buckets.use(id, cost, spec.debt(), static_cast<std::size_t>(spec.max_keys), shard.now);
   QuotaRecords(shard.buckets, shard.counters).name(id, take.key_text);
+  if (spec.sliding) {
+    windows_.add(take.ledger,
+                 {.at = shard.now, .length = bucket::sliding_length(spec), .cost = cost});
+  }
   answer.remaining = level - cost;
   if (!answer.admitted) {
     answer.overdraft = take.cost - cost;
@@ -450,6 +476,9 @@ Settled StrictLimits::give_back(const StrictSettle& settle, const Context& shard
   if (const auto of_quota = QuotaLog(*this, shard).give_back(settle, taken)) {
     return *of_quota;
   }
+  if (taken && bug_ != Bug::kWindowKeepsRefused) {
+    windows_.withdraw(settle.ledger.key, *taken, settle.cost);
+  }
   const LedgerId id = refunded_bucket(settle.ledger, shard);
   const ConfigRecord* config = shard.catalog.limit(id.limit);
   if (!taken || config == nullptr || !refunds_.contains(id)) {
@@ -489,8 +518,14 @@ Settled StrictLimits::settle_one(const StrictSettle& settle, const Context& shar
   if (const auto of_quota = QuotaLog(*this, shard).settle(settle, bucket)) {
     told = *of_quota;
   } else {
+    const bool takes_back = settle.calls_off || bug_ == Bug::kWindowSettled;
+    if (takes_back && !one->settled && bug_ != Bug::kWindowKeepsRefused) {
+      windows_.withdraw(bucket.key, one->since,
+                        one->reserved - std::min(one->reserved, settle.actual));
+    }
+    const Tokens most = config->spec.sliding && !takes_back ? Tokens{} : one->reserved;
     (void)cut_refundable(bucket, config->spec.burst, shard);
-    const Reservations::Settlement made = reservations_.settle(settle.id, settle.actual);
+    const Reservations::Settlement made = reservations_.settle(settle.id, settle.actual, most);
     shard.buckets.put_back(bucket, made.back, shard.now);
     told = made.told;
   }

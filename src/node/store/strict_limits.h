@@ -1,6 +1,6 @@
 // Decides strict limits, where every acquire is a log entry. It owns the request ids (one effect
-// for each id), the reservations, and what can still be refunded to each bucket. The buckets
-// themselves are in LoggedBuckets.
+// for each id), the reservations, what can still be refunded to each bucket, and the entries of
+// sliding windows. The buckets themselves are in LoggedBuckets.
 //
 // Threads: single-threaded (owner: token store). Limits: kMaxReservations, and those of RequestIds.
 #pragma once
@@ -14,6 +14,7 @@
 #include <string>
 #include <utility>
 
+#include "node/features/sliding/store/sliding_windows.h"
 #include "node/store/engine.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/logged_buckets.h"
@@ -115,6 +116,8 @@ class StrictLimits {
 
   [[nodiscard]] Bug bug() const { return bug_; }
   [[nodiscard]] Reservations& reservations() { return reservations_; }
+  [[nodiscard]] SlidingWindows& windows() { return windows_; }
+  [[nodiscard]] const SlidingWindows& windows() const { return windows_; }
   [[nodiscard]] const RequestIds& ids() const { return ids_; }
   [[nodiscard]] const Reservations& reservations() const { return reservations_; }
   [[nodiscard]] const std::map<LedgerId, StrictRefundsRecord>& refunds() const { return refunds_; }
@@ -139,6 +142,8 @@ class StrictLimits {
   // Changes nothing.
   [[nodiscard]] Judged judge(const StrictTake& take, const bucket::LimitSpec& spec,
                              const View& shard) const;
+  [[nodiscard]] bool has_room(const StrictTake& take, const bucket::LimitSpec& spec,
+                              const LoggedBuckets::Limit& table, const View& shard) const;
   StrictAnswer decide(const StrictTake& take, const Context& shard);
   StrictAnswer take_tokens(const StrictTake& take, const bucket::LimitSpec& spec,
                            const Context& shard);
@@ -155,6 +160,7 @@ class StrictLimits {
   std::map<LedgerId, StrictRefundsRecord> refunds_;  // only buckets with something to refund
   RequestIds ids_;
   Reservations reservations_;
+  SlidingWindows windows_;
   PendingWrites writes_;
   ShardTime forgotten_{0};
 };

@@ -74,6 +74,9 @@ std::vector<RecordWrite> TokenStore::take_writes(const Codec& codec) {
                               &slot_marks_.writes(), &learned_.writes(), &bans_.writes()}) {
     writes_.take_from(*part);
   }
+  if (bug_ != Bug::kWindowNotStored) {
+    writes_.take_from(strict_.windows().writes());
+  }
   if (bug_ != Bug::kNoticeNotStored) {
     writes_.take_from(counters_.notices().writes());
   }
@@ -89,6 +92,7 @@ void TokenStore::advance(ShardTime stamp) {
     if (meta_.version >= kAllowanceVersion) {
       sweep(SweepPace::for_time(before, stamp));
     }
+    strict_.windows().sweep(stamp);
     writes_.touch(meta_);
   }
 }

@@ -71,6 +71,12 @@ bool TokenStore::visit_records(RecordPosition& from, std::size_t most,
     if (more) {
       return true;
     }
+    from = {.part = Part::kWindows};
+  }
+  if (from.part == Part::kWindows) {  // likewise, only a shard with entries stops here
+    if (strict_.windows().visit_records(from, most, visit)) {
+      return true;
+    }
     from = {.part = Part::kBuckets};
   }
   if (from.part == Part::kBuckets) {
@@ -115,6 +121,7 @@ bool TokenStore::restore(const StateRecord& record) {
             return counters_.restore(one);
           },
           [&](const Notice& one) { return counters_.notices().restore(one); },
+          [&](const WindowEntry& one) { return strict_.windows().restore(one); },
           [&](const SlotMark& one) { return slot_marks_.restore(one); },
           [&](const LearnedSlots& one) { return learned_.restore(one); },
           [&](const BanRecord& one) { return bans_.restore(one); }},

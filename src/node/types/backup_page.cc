@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "bucket/sliding_log.h"
 #include "node/types/key_layers.h"
 #include "node/types/key_space.h"
 #include "node/types/table_id.h"
@@ -86,6 +87,12 @@ base::Status validate(const BackupPage& page) {
   for (const Notice& notice : page.notices) {
     if (!is_storable_name(notice.id.limit) || !is_date(notice.at_ms)) {
       return base::Error{"a notice is invalid"};
+    }
+  }
+  for (const WindowEntry& entry : page.windows) {
+    if (!is_storable_name(entry.id.limit) || entry.ends > entry.length ||
+        entry.length > bucket::kSlidingLengthMax) {
+      return base::Error{"an entry of a sliding window is invalid"};
     }
   }
   for (const SavedBuckets& saved : page.buckets) {

@@ -22,7 +22,8 @@ struct BackupPosition {
     kBans,  // this and the next from kCustomersVersion on
     kUsage,
     kCounters,  // this and the next from kCountersVersion on
-    kNotices
+    kNotices,
+    kWindows  // from kSlidingVersion on
   };
   Part part = Part::kSummary;
   std::string limit = {};
@@ -48,10 +49,11 @@ struct BackupPage {
   std::vector<SavedUsage> usage = {};
   std::vector<SavedCounters> counters = {};
   std::vector<Notice> notices = {};
+  std::vector<WindowEntry> windows = {};  // all of a key are in one page
 
   [[nodiscard]] bool has_contents() const {
     return !limits.empty() || !keys.empty() || !buckets.empty() || !ids.empty() || !bans.empty() ||
-           !usage.empty() || !counters.empty() || !notices.empty();
+           !usage.empty() || !counters.empty() || !notices.empty() || !windows.empty();
   }
 };
 

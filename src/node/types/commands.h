@@ -185,6 +185,7 @@ struct StrictSettle {
   Tokens cost;               // >= 0; of an acquire that nobody reserved: what may go back of it
   CallName call = {};        // these two as in SettlementRequest, from kCallsVersion on
   std::uint64_t settler = 0;
+  bool calls_off = false;  // as in SettlementRequest
 };
 struct StrictBatch {
   ShardTime stamp{0};
@@ -343,7 +344,8 @@ struct RecordPosition {
     kUsage,
     kPlanKeys,
     kCounters,
-    kNotices  // from the number `key.low` on
+    kNotices,  // from the number `key.low` on
+    kWindows   // from the entry of `key` on whose position is `bucket.key.low`
   };
   Part part = Part::kOthers;
   KeyHash key;
@@ -406,6 +408,7 @@ struct StrictAnswer {
   BucketTerms own;                // of a key with terms of its own; a size of 0: of its limit
   Tokens overdraft;               // of a charge: what was not taken
   base::Duration window_left{0};  // as in DecisionReply; the leader adds it
+  base::Duration empty_in{0};     // likewise
   std::uint64_t call = 0;         // as in DecisionReply
   bool costlier = false;          // its id was admitted with a smaller cost
   bool is_late = false;           // as in DecisionReply

@@ -151,9 +151,11 @@ struct Decision {
   // refusal says that it was above what was left.
   std::optional<Tokens> overdraft;
 
-  Duration window_left{0};  // of a limit with calendar windows: until the next one
-  Duration ban_left{0};     // of a ban, a pause or a timed block, if its leader was asked
-  Duration waited{0};       // in a queue
+  // With calendar windows: until the next one. With a sliding one: until `remaining` grows.
+  Duration window_left{0};
+  Duration empty_in{0};  // of a sliding window: until its newest entry ends
+  Duration ban_left{0};  // of a ban, a pause or a timed block, if its leader was asked
+  Duration waited{0};    // in a queue
 
   base::NodeId decided_by;  // zero: this node
 
@@ -190,7 +192,7 @@ struct Decision {
       return retry_after;
     }
     if (window_left > Duration::zero() && remaining < burst) {
-      return window_left;
+      return empty_in > Duration::zero() ? empty_in : window_left;
     }
     const Tokens full = own_burst > Tokens{} ? own_burst : burst;
     const Tokens missing = std::max(Tokens{}, full - remaining);

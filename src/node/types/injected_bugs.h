@@ -106,6 +106,10 @@ namespace brigade::node {
       "a window's number is its start time, on which tz databases differ") \
   BUG(kZoneChangeRefills, kWindows, \
       "a limit keeps its window's number when its zone or start day changes") \
+  BUG(kWindowUnchecked, kSliding, "X1: a sliding window admits whatever its bucket has") \
+  BUG(kWindowNotStored, kSlidingStops, "X2: a replica keeps a window's entries only in memory") \
+  BUG(kWindowSettled, kSliding, "X3: a client's settlement takes back an entry of a window") \
+  BUG(kWindowKeepsRefused, kSlidingPairs, "X4: a request that came to nothing keeps its entry") \
   BUG(kAdmittedInDebt, kCharges, "requests of a known cost are taken below zero, too") \
   BUG(kDebtForgotten, kCharges, "a new leader takes keys for empty that may be in debt") \
   BUG(kChangeMissed, kChanges, \

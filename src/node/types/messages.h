@@ -254,7 +254,8 @@ struct DecisionReply {
   // Its number: the round that is refused or, with `elsewhere`, sent back. Its term: the leader's,
   // if it is sent back.
   Round round = {};
-  base::Duration window_left{0};  // of a key with a calendar of its own
+  base::Duration window_left{0};  // of a key with a calendar of its own, or a sliding window
+  base::Duration empty_in{0};     // as in Decision
   AdvanceGrant advance = {};
   bool logged = false;     // an owner's reply has waited for a commit
   std::uint64_t call = 0;  // not 0: the owner keeps the call, under this CallName::number
@@ -298,7 +299,8 @@ struct SettlementRequest {
   // Not 0: a client settles the call, and only the owner knows its ledger. Its copies have the same
   // number, which is odd for the reservation of a repeat.
   std::uint64_t settler = 0;
-  bool forgets = false;  // as kClose, but it is answered
+  bool forgets = false;    // as kClose, but it is answered
+  bool calls_off = false;  // no client was admitted, so a sliding window forgets the request
 };
 struct SettlementReply {
   Ticket ticket = 0;

@@ -40,6 +40,11 @@ bool any_take(const Command& command, bool (*holds)(const StrictTake&)) {
   return batch != nullptr && any_of(batch->takes, holds);
 }
 
+bool uses_sliding_windows(const Command& command) {
+  return any_limit(command, [](const auto& spec) { return spec.sliding; }) ||
+         restores(command, [](const auto& step) { return !step.windows.empty(); });
+}
+
 bool keeps_allowances(const Command& command) {
   return is<Handover>(command, [](const auto& last) { return !last.allowances.empty(); });
 }
@@ -231,7 +236,8 @@ struct Feature {
   ClusterVersion version;
   bool (*is_used_by)(const Command&);
 };
-constexpr std::array<Feature, 24> kFeatures{{
+constexpr std::array<Feature, 25> kFeatures{{
+    {kSlidingVersion, uses_sliding_windows},
     {kKeptAllowancesVersion, keeps_allowances},
     {kOnlyCeilingsVersion, uses_only_ceilings},
     {kCeilingsVersion, uses_ceilings},

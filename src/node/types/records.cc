@@ -73,6 +73,9 @@ struct KeyOf {
   std::string operator()(const UsageRecord& r) const { return key_of('u', r.id); }
   std::string operator()(const CounterTableRecord& r) const { return key_of('V', r.limit); }
   std::string operator()(const Notice& r) const { return key_of('w', r.number); }
+  std::string operator()(const WindowEntry& r) const {
+    return key_of('y', r.ends, r.id.key, r.length);
+  }
   std::string operator()(const CounterPage& r) const {
     return r.number != 0 || r.keys.empty() ? key_of('v', r.number)
                                            : key_of('v', r.number, r.limit, r.keys.front().key);

@@ -132,11 +132,11 @@ struct NodeRecord {
 };
 
 // std::monostate: older builds wrote what nobody needs any more.
-using StateRecord =
-    std::variant<MetaRecord, ConfigRecord, std::monostate, SessionRecord, LedgerRecord,
-                 StrictRefundsRecord, StrictIdRecord, SetOverride, NodeRecord, Reservation,
-                 BucketsRecord, BucketRecord, KeyRecord, SlotMark, LearnedSlots, BanRecord,
-                 UsageTableRecord, UsageRecord, CounterTableRecord, CounterPage, Notice>;
+using StateRecord = std::variant<MetaRecord, ConfigRecord, std::monostate, SessionRecord,
+                                 LedgerRecord, StrictRefundsRecord, StrictIdRecord, SetOverride,
+                                 NodeRecord, Reservation, BucketsRecord, BucketRecord, KeyRecord,
+                                 SlotMark, LearnedSlots, BanRecord, UsageTableRecord, UsageRecord,
+                                 CounterTableRecord, CounterPage, Notice, WindowEntry>;
 
 // The order-preserving name of a record inside its shard: kind byte, then its identity.
 std::string record_key(const StateRecord& record);

@@ -13,6 +13,7 @@
 #include "node/types/notices.h"
 #include "node/types/rights.h"
 #include "node/types/usage.h"
+#include "node/types/window_entry.h"
 
 namespace brigade::node {
 
@@ -88,6 +89,7 @@ struct Restore {
   std::vector<SavedUsage> usage = {};
   std::vector<SavedCounters> counters = {};
   std::vector<Notice> notices = {};
+  std::vector<WindowEntry> windows = {};
 };
 
 }  // namespace brigade::node

@@ -138,5 +138,7 @@ constexpr ClusterVersion kKeptAllowancesVersion = 14;
 // They tell each other of held calls. Older programs skip all three.
 // From this one on owners look after the slots of a holder that has no next process.
 constexpr ClusterVersion kLastHoldersVersion = 14;
+// From this one on limits may have `window: sliding`.
+constexpr ClusterVersion kSlidingVersion = 14;
 
 }  // namespace brigade::node

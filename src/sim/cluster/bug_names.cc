@@ -55,6 +55,9 @@ constexpr const char* kRegions = "--mix --with regions";
 constexpr const char* kRenewals = "--mix --with slots,renewals,crashes,one_key";
 constexpr const char* kResets = "--mix --with windows,reserve,resets,hot,one_key";
 constexpr const char* kSlowDisk = "--mix --with slow_disk";
+constexpr const char* kSliding = "--mix --with sliding,one_key";
+constexpr const char* kSlidingPairs = "--mix --with sliding,one_key";
+constexpr const char* kSlidingStops = "--mix --with sliding,stop_all,one_key";
 constexpr const char* kStrictQuotas = "--mix --with windows,hot,strict,one_key";
 constexpr const char* kWrongClock = "--mix --with windows,wrong_clock";
 }  // namespace bug_worlds

@@ -62,10 +62,10 @@ export function termsText(terms, window) {
  * @param {Terms} terms
  * @param {string | null} [window]
  */
-function amountsText({plan, rate, burst, in_flight: slots, exempt, blocked}, window) {
+function amountsText({plan, rate, burst, in_flight: slots, exempt, blocked, sliding}, window) {
   if (blocked || rate === '0') return 'blocked';
   if (exempt) return 'exempt';
-  const tokens = window ? [burst && `${exact(burst)} per ${window}`] : [rate, burst && `burst ${burst}`];
+  const tokens = window ? [burst && `${exact(burst)} per ${window}`] : [rate, sliding ? 'sliding window' : burst && `burst ${burst}`];
   return joined([...tokens, slots && count(slots, 'slot', 'slots')]) || (plan ? `plan ${plan}` : '');
 }
 

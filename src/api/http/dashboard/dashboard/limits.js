@@ -15,7 +15,7 @@ function titleOf(limit) {
   const marks = [limit.shadow && 'shadow', limit.kind === 'slots' || limit.kind === 'ceilings' ? `${limit.kind} only` : limit.kind,
                  limit.overdraft === 'charge' && 'charge', limit.per && `per ${limit.per}`];
   const declared = isThrottle(limit) ? 'all calls of CL.THROTTLE' :
-      limit.rate === 'none' ? '' : termsText({rate: limit.rate, burst: limit.configured?.burst}, limit.window);
+      limit.rate === 'none' ? '' : termsText({rate: limit.rate, burst: limit.configured?.burst, sliding: limit.sliding}, limit.window);
   return element('span', '', element('b', '', limit.name), ' ', ...marks.flatMap((mark) => mark ? [element('span', 'mark', mark), ' '] : []),
       limit.slots || limit.adapt || limit.ceilings ? `${presentText(limit)} ` : '',
       element('span', 'faint', declared),

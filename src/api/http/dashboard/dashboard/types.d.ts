@@ -89,6 +89,7 @@ export interface Limit {
   per?: string | null;
   rate?: string;
   window?: string | null;
+  sliding?: boolean;
   overdraft?: string;
   spread?: boolean;
   shadow?: boolean;
@@ -177,6 +178,7 @@ export interface Terms {
   plan?: string | null;
   rate?: string | null;
   burst?: number | null;
+  sliding?: boolean;
   in_flight?: number | null;
   exempt?: boolean;
   blocked?: boolean;

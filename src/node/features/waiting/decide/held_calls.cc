@@ -280,12 +280,14 @@ HeldCalls::Outlook HeldCalls::outlook_of(Group& group, const ServedLimit& served
   const Duration told =
       tells_time ? std::min(refusal.retry_after, bucket::kBanTimeMax) - (now - waiter.refused_at)
                  : Duration::min();
+  // A sliding window may give all its tokens at once, and so be one length ahead of its rate.
+  const Duration lead = spec.sliding ? time_for(refusal.burst.as_double(), rate) : Duration::zero();
   return {.open = *latest.open,
           .part = part,
           .spec = spec,
           .refusal = std::move(refusal),
           .sent = tokens_of(sent),
-          .start = std::max(told, time_for(before, rate)),
+          .start = std::max(told, time_for(before, rate)) - lead,
           .rate = rate,
           .others = others,
           .others_age = has_others ? now - group.others_at : Duration::zero()};

@@ -106,7 +106,15 @@ std::optional<Duration> TokenSupply::wait_for(const Need& need, Instant now) {
     return Duration::max();
   }
   const Tokens amount = std::min(need.cost + need.ahead, Tokens::micro(Tokens::kMaxMicro));
-  const auto look = peek(need, amount, now);
+  // A sliding window gives each of its tokens again after one length, at the soonest.
+  const std::int64_t rounds =
+      policy.sliding
+          ? std::clamp<std::int64_t>(((amount + floor).micro() - 1) / policy.burst.micro(), 0,
+                                     kWindowsCounted)
+          : 0;
+  const Tokens last = std::clamp(amount - policy.burst.scaled(rounds, 1), Tokens{},
+                                 policy.sliding ? policy.burst - floor : amount);
+  const auto look = peek(need, last, now);
   if (!look) {
     return std::nullopt;
   }
@@ -116,6 +124,9 @@ std::optional<Duration> TokenSupply::wait_for(const Need& need, Instant now) {
                ? look->retry_after
                : beyond_burst(need, amount + floor - look->remaining, now);
     wait = std::max(wait, Duration(1));
+  }
+  if (policy.sliding) {
+    return std::max(wait, paused) + rounds * bucket::sliding_length(policy);
   }
   if (paused > Duration::zero() && !policy.has_windows()) {
     // A pause saves up no more than the burst.
