@@ -1,7 +1,7 @@
 import type {Client} from './client.js';
 
 export class BrigadeStore {
-  constructor(client: Client<string>, options?: {prefix?: string});
+  constructor(client: Client<string>, options?: {prefix?: string; declared?: string});
   readonly prefix: string;
   readonly localKeys: boolean;
   init(options: any): void;

@@ -1,6 +1,6 @@
 'use strict';
 const {KeyError, forbidsKey, keyWord} = require('./keys');
-const {Quota, TOKENS_MAX} = require('./quota');
+const {DeclaredQuota, Quota, TOKENS_MAX} = require('./quota');
 const {Warnings} = require('./warnings');
 
 const DEFAULT_WINDOW_MS = 60_000; // the library's
@@ -21,10 +21,13 @@ class BrigadeStore {
   #warnings;
   #windowMs;
   #quota;
+  #declared;
   #passOnStoreError;
 
-  // `prefix` keeps apart what several limiters count for the same visitor.
-  constructor(client, {prefix = 'express:', ...others} = {}) {
+  // `prefix` keeps apart what several limiters count for the same visitor. `declared` names a limit to count in, such as a
+  // sliding window.
+  constructor(client, {prefix = 'express:', declared, ...others} = {}) {
+    this.#declared = declared;
     this.client = client;
     this.prefix = prefix;
     this.localKeys = false;
@@ -46,7 +49,8 @@ class BrigadeStore {
       this.#windowMs = DEFAULT_WINDOW_MS;
     }
     const counted = this.limit >= 1 && this.limit < Infinity;
-    this.#quota = counted ? new Quota(Math.min(this.limit, TOKENS_MAX), this.#windowMs / 1000) : undefined;
+    const Kind = this.#declared ? DeclaredQuota : Quota;
+    this.#quota = counted ? new Kind(Math.min(this.limit, TOKENS_MAX), this.#windowMs / 1000) : undefined;
     this.#passOnStoreError = passOnStoreError;
   }
 
@@ -72,7 +76,9 @@ class BrigadeStore {
     const tooMany = Math.floor(this.limit) + 1 > this.limit ? Math.floor(this.limit) + 1 : Infinity;
     let decision;
     try {
-      decision = await this.client.throttle(keyWord(key, String(this.prefix)), quota.tokens - 1, quota.count, quota.period, quantity);
+      const word = keyWord(key, String(this.prefix));
+      decision = await (this.#declared ? quota.ask(this.client, this.#declared, word, quantity)
+        : this.client.throttle(word, quota.tokens - 1, quota.count, quota.period, quantity));
     } catch (error) {
       // A visitor may have chosen the key: an error would be a 500, or a pass under passOnStoreError.
       if (forbidsKey(error)) this.#warnings.say("requests are refused because their keys are not among the `keys` of this token's user");

@@ -1,5 +1,5 @@
 'use strict';
-// Maps a library's "amount per window" onto the whole numbers that CL.THROTTLE accepts. No socket.
+// Maps a library's "amount per window" onto the whole numbers that CL.THROTTLE accepts, or onto a declared limit.
 
 const TOKENS_MAX = Math.floor(2 ** 60 / 1_000_000) - 2; // the largest burst, count or quantity of CL.THROTTLE
 const PERIOD_MAX = 100 * 366 * 86_400; // its longest period, in seconds
@@ -47,9 +47,30 @@ class Quota {
   }
 }
 
+class DeclaredQuota extends Quota {
+  /** @param {number} toldMs exact, for a declared limit */
+  waitMs(toldMs) {
+    return Math.max(0, toldMs);
+  }
+
+  /**
+   * Answers as client.throttle() does. A quantity of 0 only looks.
+   * @param {import('./client').Client} client
+   * @param {string} limit
+   * @param {string | Buffer} key
+   * @param {number} quantity
+   */
+  async ask(client, limit, key, quantity) {
+    const decision = await (quantity > 0 ? client.acquire(limit, {key, cost: quantity}) : client.peek(limit, {key}));
+    const isUsed = quantity > 0 || decision.remaining < this.tokens;
+    return {...decision, admitted: decision.admitted || (quantity === 0 && decision.decided),
+      resetAfterMs: decision.retryAfterMs >= 0 ? decision.retryAfterMs : isUsed ? this.msFor(this.tokens) : 0};
+  }
+}
+
 /** @param {number} value above 0 */
 function isWhole(value) {
   return Math.abs(value - Math.round(value)) <= value * 1e-14;
 }
 
-module.exports = {Quota, TOKENS_MAX};
+module.exports = {DeclaredQuota, Quota, TOKENS_MAX};

@@ -7,6 +7,7 @@ export function brigadeLimiter(library: any,
     points: number;
     duration: number;
     keyPrefix?: string;
+    declared?: string;
     blockDuration?: number;
     insuranceLimiter?: any;
     rejectIfRedisNotReady?: boolean;

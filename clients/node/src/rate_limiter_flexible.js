@@ -6,7 +6,7 @@ const {setTimeout: sleep} = require('node:timers/promises');
 const {RequestError} = require('./client');
 const {keyWord} = require('./keys');
 const {MemoryBlocks} = require('./memory_blocks');
-const {Quota, TOKENS_MAX} = require('./quota');
+const {DeclaredQuota, Quota, TOKENS_MAX} = require('./quota');
 const {Warnings} = require('./warnings');
 
 const IMPOSSIBLE = ['penalty', 'reward', 'set', 'delete'];
@@ -26,8 +26,9 @@ const lacksBans = (error) => error instanceof RequestError && /wrong number of a
 
 function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateLimiterRes}, options) {
   const {client, points, duration, keyPrefix = 'rlflx', blockDuration, blockOnConsumed, execEvenly, execEvenlyMinDelayMs,
-    inMemoryBlockOnConsumed, inMemoryBlockDuration, insuranceLimiter, rejectIfRedisNotReady, ...others} = options;
+    inMemoryBlockOnConsumed, inMemoryBlockDuration, insuranceLimiter, rejectIfRedisNotReady, declared, ...others} = options;
   if (typeof duration !== 'number' || !(duration >= 0)) throw new TypeError('brigade: duration must be seconds, 0 or more');
+  if (declared && blockDuration > 0) throw new TypeError('brigade: blockDuration is not possible with `declared`: give the limit a `ban`');
   const warnings = new Warnings(`rate-limiter-flexible (${keyPrefix})`);
   warnings.ignored(others);
   if (Number.isNaN(Number(points))) warnings.say('points is not a number: everything is refused');
@@ -92,6 +93,7 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
 
     async #block(key, blockSeconds, seconds) {
       if (!(blockSeconds >= 0)) throw new TypeError('brigade: block() needs seconds, 0 or more');
+      if (declared) throw new Error('brigade: block() is not possible with `declared`: use `brigade ban`');
       const amount = Number(this.points);
       if (amount === Infinity) throw new Error('brigade: block() is not possible with points of Infinity: no node is asked');
       const blockMs = banMs(blockSeconds || Infinity);
@@ -107,6 +109,7 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
 
     // With blockDuration the first refusal bans the key, as in the library. That includes a cost above `points`.
     async #throttle(word, quota, quantity, fits) {
+      if (declared) return quota.ask(client, declared, word, quantity);
       const numbers = [word, quota.tokens - 1, quota.count, quota.period];
       if (this.blockDuration > 0 && performance.now() >= this.#noBansUntil) {
         const ban = {after: 1, withinMs: 1, forMs: banMs(this.blockDuration)};
@@ -152,7 +155,7 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
       const windowMs = seconds === Infinity ? -1 : Math.ceil(1000 * seconds);
       if (amount === Infinity) return {admitted: true, result: new RateLimiterRes(amount, 0, cost, true)};
       if (!(amount >= 1)) return {admitted: cost === 0 && amount >= 0, result: new RateLimiterRes(0, windowMs, cost || 1, false)};
-      const quota = new Quota(amount, seconds);
+      const quota = new (declared ? DeclaredQuota : Quota)(amount, seconds);
       const fits = cost <= amount;
       const quantity = fits ? quota.quantity(cost) : 0;
       const decision = await this.#throttle(word, quota, quantity, fits);

@@ -1,6 +1,7 @@
 """flask-limiter, and whatever else uses the package `limits`, with Brigade behind it: import this module, then say
 `storage_uri="brigade://10.0.0.1:7421,10.0.0.2:7421"` and `strategy="brigade"`. Each "5 per minute" is one bucket in the whole
-cluster; nothing has to be declared.
+cluster; nothing has to be declared. The storage option `declared={"5 per minute": "login"}` counts a rate in a declared limit
+instead, such as a sliding window.
 """
 
 import logging
@@ -11,7 +12,7 @@ import weakref
 
 from limits.storage import Storage
 from limits.strategies import STRATEGIES, RateLimiter
-from limits.util import WindowStats
+from limits.util import WindowStats, parse
 
 from . import _fallback
 from ._base import Decision, RequestError, forbids_key
@@ -26,9 +27,10 @@ class BrigadeStorage(Storage):
     """Keeps no counters: only BrigadeStrategy can use it. `options` are the client's; `undecided` may also be "raise"."""
     STORAGE_SCHEME = ["brigade"]
 
-    def __init__(self, uri, wrap_exceptions=False, **options):
+    def __init__(self, uri, wrap_exceptions=False, declared=None, **options):
         super().__init__(uri, wrap_exceptions=wrap_exceptions)
         self._warned = set()
+        self._declared = {_terms(parse(rate)): limit for rate, limit in (declared or {}).items()}
         for name in options.keys() - CLIENT_OPTIONS:
             self._warn(f"the storage option {name} has no effect; Brigade's options are {', '.join(CLIENT_OPTIONS)}")
             del options[name]
@@ -92,11 +94,13 @@ class BrigadeStrategy(RateLimiter):
         if item.amount < 1:
             return WindowStats(time.time() + item.get_expiry(), 0)
         quota = Quota(item.amount, item.get_expiry())
-        decision = self._throttle(quota, item.key_for(*identifiers), 0)
+        decision = self._throttle(item, identifiers, 0)
         if not decision.decided and (fallback := self._fallback("get_window_stats", item)):
             return fallback.get_window_stats(item, *identifiers)
         left = max(0, decision.reset_after_ms) / 1000
-        if decision.decided and decision.remaining < 1:
+        if decision.decided and _terms(item) in self.storage._declared:
+            left = decision.retry_after_ms / 1000 if decision.retry_after_ms >= 0 else item.get_expiry()
+        elif decision.decided and decision.remaining < 1:
             left -= quota.seconds_for(quota.tokens - 1)
         return WindowStats(time.time() + max(0, left), decision.remaining * quota.unit)
 
@@ -107,20 +111,23 @@ class BrigadeStrategy(RateLimiter):
             return False
         if self._counters:
             return getattr(self._counters, method)(item, *identifiers, cost=cost)
-        if item.amount < 1:
+        if item.amount < 1 or (cost == 0 and _terms(item) in self.storage._declared):
             return True  # it costs nothing
         if cost != int(cost):
             self.storage._warn("a cost that is not a whole number is rounded up")
         quota = Quota(item.amount, item.get_expiry())
         quantity = quota.quantity(cost)
-        decision = self._throttle(quota, item.key_for(*identifiers), quantity if method == "hit" else 0)
+        decision = self._throttle(item, identifiers, quantity if method == "hit" else 0)
         if not decision.decided and (fallback := self._fallback(method, item)):
             return getattr(fallback, method)(item, *identifiers, cost=cost)
         return decision.remaining >= quantity if method == "test" and decision.decided else decision.admitted
 
-    def _throttle(self, quota, key, quantity):
+    def _throttle(self, item, identifiers, quantity):
+        client, key, quota = self.storage.client, item.key_for(*identifiers), Quota(item.amount, item.get_expiry())
         try:
-            return self.storage.client.throttle(key, quota.tokens - 1, quota.count, quota.period, quantity)
+            if limit := self.storage._declared.get(_terms(item)):
+                return client.acquire(limit, key, cost=quantity) if quantity else client.peek(limit, key)
+            return client.throttle(key, quota.tokens - 1, quota.count, quota.period, quantity)
         except RequestError as error:
             if not forbids_key(error):
                 raise
@@ -143,6 +150,10 @@ class BrigadeStrategy(RateLimiter):
 
 # Flask-Limiter passes the result of an async key_func on as it is, and more than once for one request.
 _awaited = weakref.WeakKeyDictionary()
+
+
+def _terms(item):
+    return item.amount, item.get_expiry()
 
 
 def _texts(identifiers):

@@ -45,6 +45,13 @@ test('a window need not be whole seconds', async (t) => {
   }
 });
 
+test('counts in a declared sliding window', async (t) => {
+  const store = new BrigadeStore(client, {prefix: randomUUID(), declared: 'sliding'});
+  assert.deepEqual(await (await serve(t, limiter({limit: 2, store})))(...thrice()), [200, 200, 429]);
+  for (const {resetTime} of [await store.increment('me'), await store.get('me')]) assert(resetTime - Date.now() > 0.9 * DAY_MS);
+  assert.equal((await store.get('you')).totalHits, 0);
+});
+
 test('keeps the bucket of earlier releases', async (t) => {
   await (await serve(t, limiter({limit: 5}, client, 'old:')))({user: 'me'});
   assert.equal((await client.throttle('old:me', 4, 5, 86_400, 0)).remaining, 4);

@@ -47,6 +47,14 @@ class LimitsTest(unittest.TestCase):
         shop.get()
         self.assertEqual(shop.limiter.storage.client.throttle("LIMITER/old/me/<lambda>/5/1/hour", 4, 5, 3600, 0).remaining, 4)
 
+    def test_a_rate_counts_in_its_declared_sliding_window(self):
+        storage = {"declared": {"2/day": "sliding"}}
+        shop, other = Shop("2 per day", storage=storage), Shop("1 per hour", storage=storage)
+        self.assertEqual(shop.get().headers["X-RateLimit-Remaining"], "1")
+        self.assertEqual(shop.statuses(2), [200, 429])
+        self.assertGreater(int(shop.get().headers["Retry-After"]), 80_000)  # a bucket has a token in half that time
+        self.assertEqual(other.statuses(2), [200, 429])
+
     def test_any_cost_gets_an_answer(self):
         for cost in (10**30, -1, float("inf"), float("nan")):
             shop = Shop("2 per day", route={"cost": lambda cost=cost: cost}, swallow_errors=True)

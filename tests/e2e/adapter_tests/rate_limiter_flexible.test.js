@@ -34,6 +34,15 @@ test('admits what the memory limiter admits', async () => {
   assert.equal((await limiter({points: 0}).get('me')).remainingPoints, 0);
 });
 
+test('counts in a declared sliding window', async () => {
+  const one = limiter({declared: 'sliding'});
+  assert.deepEqual(await admits(one), [true, true, false]);
+  for (const result of [await one.consume('me').catch(refusal), await one.get('me')]) assert(result.msBeforeNext > 80_000_000);
+  assert.equal((await one.get('you')).remainingPoints, 2);
+  await assert.rejects(one.block('me', 1), /declared/);
+  assert.throws(() => limiter({declared: 'sliding', blockDuration: 1}), /declared/);
+});
+
 test('keeps the bucket of earlier releases', async () => {
   await limiter({points: 5, keyPrefix: 'flex'}).consume('me');
   assert.equal((await client.throttle('flex:me', 4, 5, 86_400, 0)).remaining, 4);
