@@ -44,11 +44,12 @@ work()
 def copied_quota(files: dict[str, str]) -> dict[str, str]:
     """The page's files with other names for the limits, and with the partner's quota as their rate and burst."""
     quotas = iter((REQUESTS, TOKENS))
-    limits = re.sub(r"rate: \S+ burst: \d+", lambda _: "rate: {0}/m, burst: {0}".format(next(quotas)), files["partner.yaml"])
+    limits = re.sub(r"rate: \S+ (burst: \d+|window: sliding)", lambda _: "rate: {0}/m, burst: {0}".format(next(quotas)), files["partner.yaml"])
     return {name: text.replace("partner-", "copied-") for name, text in {**files, "partner.yaml": limits}.items()}
 
 
-def start_workers(bench: Bench, nodes: list[Node], partner: Partner, files: dict[str, str]) -> list[Server]:
+def start_workers(bench: Bench, nodes: list[Node], partner: Partner, files: dict[str, str],
+                  sizes: tuple[int, ...] = MAX_TOKENS) -> list[Server]:
     folder = pathlib.Path(bench.folder, str(partner.server_port))
     folder.mkdir()
     for name, text in files.items():
@@ -58,10 +59,10 @@ def start_workers(bench: Bench, nodes: list[Node], partner: Partner, files: dict
     python = ["env", f"PYTHONPATH={folder}:{ROOT / 'clients/python'}", f"PARTNER_URL={partner.url}",
               "LIMITER_NODES=" + ",".join(f"{HOST}:{node.redis}" for node in nodes), sys.executable]
     return [bench.start(Server(str(folder), f"{size}-{number}", [*python, "-c", WORKER, f"{size}-{number}", str(size)]))
-            for size in MAX_TOKENS for number in range(EQUAL_WORKERS)]
+            for size in sizes for number in range(EQUAL_WORKERS)]
 
 
-def disturb(nodes: list[Node], seconds: float) -> None:
+def disturb(nodes: list[Node], seconds: float, scarce: str = "partner-tokens") -> None:
     """Restarts each node in turn, and later kills the one that leads the shard of the scarce limit."""
     begun = time.monotonic()
 
@@ -74,7 +75,7 @@ def disturb(nodes: list[Node], seconds: float) -> None:
         node.start()
         await_true(node.ready, f"{node.name} was not ready again")
     sleep_until(0.6)
-    victim = owner(nodes, "partner-tokens")
+    victim = owner(nodes, scarce)
     victim.kill()
     sleep_until(0.7)
     victim.start()
@@ -82,8 +83,8 @@ def disturb(nodes: list[Node], seconds: float) -> None:
     sleep_until(1)
 
 
-def owner(nodes: list[Node], limit: str) -> Node:
-    with urllib.request.urlopen(f"http://{HOST}:{nodes[0].http}/v1/explain/{limit}", timeout=60) as reply:
+def owner(nodes: list[Node], limit: str, query: str = "") -> Node:
+    with urllib.request.urlopen(f"http://{HOST}:{nodes[0].http}/v1/explain/{limit}{query}", timeout=60) as reply:
         leader = json.load(reply)["decided_by"]["leader"]
     return next(node for node in nodes if node.name == leader)
 

@@ -27,6 +27,7 @@ import replay_rows
 import simulate_rows
 import simulated_rows
 import size_rows
+import sliding_rows
 import tenant_rows
 import tls_rows
 import usage_rows
@@ -89,6 +90,8 @@ ROWS = {row.name: row for row in (
     Row(49, "tenants", tenant_rows.row_49, "50 tenants share a rate through a rolling restart, two with backlogs"),
     Row(50, "callers", caller_rows.row_50, "CPU of the Python and Node clients, beside `limits` and rate-limiter-flexible on Redis"),
     Row(51, "web", web_rows.row_51, "CPU and latency of FastAPI, Flask and Express at 10 and 200 requests/s, beside their libraries on Redis"),
+    Row(52, "sliding", sliding_rows.row_52, "CPU and memory of a sliding window, beside the moving window of `limits` on Redis"),
+    Row(53, "sliding-partner", sliding_rows.row_53, "workers use a partner's quota of requests, while nodes restart and crash"),
 )}
 
 

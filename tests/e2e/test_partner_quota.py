@@ -47,8 +47,9 @@ def declare(nodes: list[Node], limits: str = LIMITS) -> None:
 
 
 def test_the_limits_keep_to_the_rule() -> None:
-    assert [int(rate) + int(burst) <= quota for (rate, burst), quota in
-            zip(re.findall(r"rate: (\d+)/m, burst: (\d+)", LIMITS), (REQUESTS, TOKENS), strict=True)] == [True, True]
+    [(number, seconds)] = re.findall(r"rate: (\d+)/(\d+)s, window: sliding", LIMITS)
+    [(rate, burst)] = re.findall(r"rate: (\d+)/m, burst: (\d+)", LIMITS)
+    assert int(number) <= REQUESTS and int(seconds) > 60 and int(rate) + int(burst) <= TOKENS
 
 
 def test_the_commands_print_what_the_page_shows(shared_nodes: list[Node], partner: Partner) -> None:
