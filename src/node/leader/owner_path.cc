@@ -41,8 +41,8 @@ Wait wait_for_log(const OwnerRequest& request) {
 
 // ---- arriving and waiting ----
 
-// Only a copy that arrives is compared with the closed rounds. Refusals of other requests must not
-// send back one that is held here, nor its next copy: its node would ignore the held one's refusal.
+// A request of a closed round is sent back, unless a copy of it is already held here. Its node
+// would then begin a new round, and ignore the answer to the held copy.
 void OwnerPath::on(NodeId from, const DecisionRequest& asked, Instant now) {
   if (parts_.repeated.awaits_log(asked.ticket)) {
     return;  // the answer to the earlier copy will do
