@@ -21,7 +21,8 @@ TEST = re.compile(r"(^|/)tests?/|[._]test\.\w+$")
 ABSENT_LIBRARY = re.compile(r"TS2307: Cannot find module '(?!\.|node:)")
 SETTING = re.compile(r"^scripts/checks/lint|(^|/)(\.?shellcheckrc|package\.json|go\.(mod|sum))$")
 # The programs that are not pinned, and on which the verdict about a language depends.
-PROGRAMS = {"python": [PIP[0]], "shell": ["shellcheck"], "javascript": ["node"], "go": ["go", "gofmt"], "java": ["java"]}
+PROGRAMS = {"python": [PIP[0]], "shell": ["shellcheck"], "javascript": ["node"], "go": ["go", "gofmt"], "java": ["java"],
+            "ruby": ["rubocop"], "php": ["phpcs"]}
 Linter = Callable[[list[str]], list[str]]
 
 
@@ -64,6 +65,15 @@ def mypy(names: list[str]) -> list[str]:
 def shellcheck(names: list[str]) -> list[str]:
     return findings("shellcheck", "--format=gcc", "--external-sources", "--source-path=SCRIPTDIR",
                     "--enable=quote-safe-variables", *names)
+
+
+def rubocop(names: list[str]) -> list[str]:
+    return findings("rubocop", "--lint", "--force-default-config", "--enable-pending-cops", "--cache=false", "--format=emacs", *names)
+
+
+def phpcs(names: list[str]) -> list[str]:
+    """A script both declares functions and runs them, which PSR-12 advises against."""
+    return findings("phpcs", "--standard=PSR12", "--exclude=PSR1.Files.SideEffects", "--report=emacs", *names)
 
 
 def eslint(names: list[str]) -> list[str]:
@@ -113,6 +123,8 @@ def javac(names: list[str]) -> list[str]:
 TOOLS: list[tuple[Linter, tuple[str, ...], bool]] = [
     (ruff, ("python",), True),
     (shellcheck, ("shell",), True),
+    (rubocop, ("ruby",), True),
+    (phpcs, ("php",), True),
     (eslint, ("javascript",), True),
     (gofmt, ("go",), True),
     (go_vet, ("go",), True),

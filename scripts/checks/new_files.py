@@ -13,6 +13,7 @@ LISTS = ROOT / "scripts/checks"
 GENERATED_FOLDERS = {".git", ".cluster", "build", "brigade-data", "node_modules", "__pycache__", "target"}
 LANGUAGE_OF_SUFFIX = {
     ".py": "python", ".pyi": "python", ".sh": "shell", ".bash": "shell", ".go": "go", ".java": "java",
+    ".rb": "ruby", ".ru": "ruby", ".php": "php",
     ".js": "javascript", ".cjs": "javascript", ".mjs": "javascript",
     ".ts": "typescript", ".cts": "typescript", ".mts": "typescript",
     ".cc": "c++", ".cpp": "c++", ".h": "c++", ".hpp": "c++",
