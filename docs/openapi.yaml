@@ -192,6 +192,7 @@ paths:
         - {$ref: "#/components/parameters/undecided"}
         - {$ref: "#/components/parameters/requestId"}
         - {$ref: "#/components/parameters/remote"}
+        - {$ref: "#/components/parameters/checkHeaders"}
       responses:
         "200":
           description: Admitted, with an empty body. With `Brigade-Decision` set to `none`, there was no decision and the body says why.
@@ -201,6 +202,9 @@ paths:
           headers:
             RateLimit: {$ref: "#/components/headers/RateLimit"}
             RateLimit-Policy: {$ref: "#/components/headers/RateLimit-Policy"}
+            X-RateLimit-Limit: {$ref: "#/components/headers/X-RateLimit-Limit"}
+            X-RateLimit-Remaining: {$ref: "#/components/headers/X-RateLimit-Remaining"}
+            X-RateLimit-Reset: {$ref: "#/components/headers/X-RateLimit-Reset"}
             Brigade-Decision: {$ref: "#/components/headers/Brigade-Decision"}
         "403":
           description: Refused, also with `server_busy`, if `refuse=403`. A JSON error if a browser sent the request directly.
@@ -212,6 +216,9 @@ paths:
           headers:
             RateLimit: {$ref: "#/components/headers/RateLimit"}
             RateLimit-Policy: {$ref: "#/components/headers/RateLimit-Policy"}
+            X-RateLimit-Limit: {$ref: "#/components/headers/X-RateLimit-Limit"}
+            X-RateLimit-Remaining: {$ref: "#/components/headers/X-RateLimit-Remaining"}
+            X-RateLimit-Reset: {$ref: "#/components/headers/X-RateLimit-Reset"}
             Retry-After: {$ref: "#/components/headers/Retry-After"}
             Brigade-Limit: {$ref: "#/components/headers/Brigade-Limit"}
             Brigade-Reason: {$ref: "#/components/headers/Brigade-Reason"}
@@ -223,6 +230,9 @@ paths:
           headers:
             RateLimit: {$ref: "#/components/headers/RateLimit"}
             RateLimit-Policy: {$ref: "#/components/headers/RateLimit-Policy"}
+            X-RateLimit-Limit: {$ref: "#/components/headers/X-RateLimit-Limit"}
+            X-RateLimit-Remaining: {$ref: "#/components/headers/X-RateLimit-Remaining"}
+            X-RateLimit-Reset: {$ref: "#/components/headers/X-RateLimit-Reset"}
             Retry-After: {$ref: "#/components/headers/Retry-After"}
             Brigade-Limit: {$ref: "#/components/headers/Brigade-Limit"}
             Brigade-Reason: {$ref: "#/components/headers/Brigade-Reason"}
@@ -1402,6 +1412,11 @@ components:
       in: query
       description: The request is for another server than this node's, so this node's ceilings do not apply.
       schema: {type: boolean, default: false}
+    checkHeaders:
+      name: headers
+      in: query
+      description: Adds `X-RateLimit-Limit`, `-Remaining` and `-Reset`, for the limit that refuses or has the fewest tokens left.
+      schema: {type: string, enum: [x-ratelimit]}
     undecided:
       name: undecided
       in: query
@@ -1415,6 +1430,15 @@ components:
     RateLimit-Policy:
       description: For each limit, the burst (`q`) and the seconds that an empty bucket takes to fill (`w`).
       schema: {type: string, example: '"web";q=5;w=300'}
+    X-RateLimit-Limit:
+      description: With `headers=x-ratelimit`, the burst of the limit that refuses or has the fewest tokens left.
+      schema: {type: integer, minimum: 0}
+    X-RateLimit-Remaining:
+      description: The tokens that this limit has left.
+      schema: {type: integer, minimum: 0}
+    X-RateLimit-Reset:
+      description: The seconds until its next token or window, or `Retry-After` if it refuses.
+      schema: {type: integer, minimum: 0}
     Retry-After:
       description: Seconds to wait before a retry. Absent if no wait would help.
       schema: {type: integer, minimum: 0}

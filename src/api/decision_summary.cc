@@ -36,8 +36,9 @@ std::optional<std::int64_t> seconds_to_more(const Decision& decision, bool is_qu
 
 // "api";q=2000;w=2 and "api";r=12;t=2: limit names need no escape in a structured field's string.
 // A limit that refuses with nothing left has more after `retry_s` at the latest.
-void append_headers(LimitHeaders& told, const std::string& limit, const Decision& decision,
-                    const DecisionService* service, std::int64_t retry_s, bool with_shadow) {
+std::optional<ShownTokens> append_headers(LimitHeaders& told, const std::string& limit,
+                                          const Decision& decision, const DecisionService* service,
+                                          std::int64_t retry_s, bool with_shadow) {
   const bucket::LimitSpec* const spec =
       service != nullptr ? service->declared_limit(limit) : nullptr;
   const bool is_shadow =
@@ -45,9 +46,10 @@ void append_headers(LimitHeaders& told, const std::string& limit, const Decision
   // A ceiling refuses without asking the bucket, which may well be full.
   const bool is_busy = decision.refused() && decision.reason == node::Reason::kServerBusy;
   if (is_busy || (is_shadow && !with_shadow)) {
-    return;
+    return std::nullopt;
   }
-  auto& [policy, state] = told;
+  std::string& policy = told.policy;
+  std::string& state = told.state;
   const std::string separator = policy.empty() ? "" : ", ";
   if (decision.slots > 0 && decision.rate <= base::Rate{}) {
     policy += separator + '"' + limit + "\";q=" + std::to_string(decision.slots) +
@@ -56,7 +58,7 @@ void append_headers(LimitHeaders& told, const std::string& limit, const Decision
              std::to_string(std::max<std::int64_t>(is_shadow ? 1 : 0, decision.free_slots));
   }
   if (decision.burst <= base::Tokens{} || decision.rate <= base::Rate{}) {
-    return;
+    return std::nullopt;
   }
   const auto window = seconds_up(decision.rate.time_for(decision.burst));
   policy += separator;
@@ -71,8 +73,11 @@ void append_headers(LimitHeaders& told, const std::string& limit, const Decision
     // Tokens that come during a pause cannot be taken before it ends.
     const bool is_paused = is_exhausted && decision.reason == node::Reason::kPaused;
     const std::int64_t next_s = is_paused ? wait_seconds(decision.retry_after) : *more;
-    state += ";t=" + std::to_string(is_exhausted ? std::min(retry_s, next_s) : next_s);
+    const std::int64_t reset_s = is_exhausted ? std::min(retry_s, next_s) : next_s;
+    state += ";t=" + std::to_string(reset_s);
+    return ShownTokens{.burst = decision.burst.floor(), .remaining = remaining, .reset_s = reset_s};
   }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -106,17 +111,30 @@ LimitHeaders limit_headers(std::span<const std::string> limits, const Decision& 
   const Retry retry = retry_of(decision);
   const std::int64_t wait_s =
       decision.refused() && !retry.never ? wait_seconds(retry.after) : INT64_MAX;
+  std::optional<ShownTokens> refusing;
+  const auto append = [&](std::size_t i, const Decision& one, bool with_shadow) {
+    const auto shown = append_headers(told, limits[i], one, service, wait_s, with_shadow);
+    if (shown && is_refusal(decision) && i == decisive(limits, decision)) {
+      refusing = shown;
+      refusing->reset_s = wait_s == INT64_MAX ? shown->reset_s : wait_s;
+    } else if (shown && (!told.tightest || shown->remaining < told.tightest->remaining)) {
+      told.tightest = shown;
+    }
+  };
   // Limits in shadow mode are shown only if there are no others: a program may need the headers.
   for (const bool with_shadow : {false, true}) {
     if (limits.size() == 1 && decision.each.empty()) {
-      append_headers(told, limits.front(), decision, service, wait_s, with_shadow);
+      append(0, decision, with_shadow);
     }
     for (std::size_t i = 0; i < std::min(limits.size(), decision.each.size()); ++i) {
-      append_headers(told, limits[i], decision.each[i], service, wait_s, with_shadow);
+      append(i, decision.each[i], with_shadow);
     }
     if (!told.policy.empty()) {
       break;
     }
+  }
+  if (refusing) {
+    told.tightest = refusing;
   }
   return told;
 }

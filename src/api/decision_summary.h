@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -33,11 +35,19 @@ struct Retry {
                                    const node::Decision& decision);
 [[nodiscard]] node::Reason reason_of(const node::Decision& decision);
 
+// The values of X-RateLimit-Limit, -Remaining and -Reset, which have room for one limit.
+struct ShownTokens {
+  std::int64_t burst = 0;
+  std::int64_t remaining = 0;
+  std::int64_t reset_s = 0;
+};
+
 // The values of RateLimit-Policy and RateLimit. Both are empty if no limit has anything to tell.
 // `service` says which limits are quotas, and which are in shadow mode and so left out.
 struct LimitHeaders {
   std::string policy;
   std::string state;
+  std::optional<ShownTokens> tightest;  // the limit that refuses, or has the fewest tokens
 };
 [[nodiscard]] LimitHeaders limit_headers(std::span<const std::string> limits,
                                          const node::Decision& decision,

@@ -36,7 +36,7 @@ Decision decision_of(Verdict verdict, Tokens remaining, Duration retry_after = {
 }
 
 HttpResponse checked(const Decision& decision, const std::vector<std::string>& limits = {"a"}) {
-  return check_response(limits, decision, 429);
+  return check_response(limits, decision, {});
 }
 
 TEST_CASE("a wait one nanosecond above a unit is rounded up in every protocol") {

@@ -1,5 +1,8 @@
-"""RateLimit and Envoy's reset time give a quota's real end, and never show a limit in shadow mode as used up."""
+"""RateLimit and Envoy's reset time give a quota's real end, and never show a limit in shadow mode as used up.
+A check adds X-RateLimit-Limit, -Remaining and -Reset if it is asked to."""
 
+import contextlib
+import http.client
 import json
 import pathlib
 import re
@@ -18,6 +21,7 @@ LIMITS = """limits:
   - {name: exact, per: key, window: year, burst: 1000, mode: strict}
   - {name: business, per: key, window: year, burst: 1000, overage: 500, mode: strict}
   - {name: busy, per: key, window: year, burst: 1000, in_flight: 1}
+  - {name: slot, per: key, in_flight: 1}
   - {name: trial, per: key, window: year, burst: 1, shadow: true}
 """
 MONTHS = 60 * 86_400  # the nodes' year has longer to go
@@ -59,6 +63,36 @@ def test_a_limit_in_shadow_mode_is_left_out_or_has_tokens_left(node: Node) -> No
             while b";r=" not in said and not said.startswith(b"-"):
                 said += redis.recv(4096) or b"-"
             assert b'"calls";r=' in said and b'"trial"' not in said
+
+
+def checked(node: Node, url: str) -> tuple[list[int], http.client.HTTPMessage]:
+    """The values of X-RateLimit-Limit, -Remaining and -Reset, and all headers."""
+    with contextlib.closing(http.client.HTTPConnection(node.http, timeout=PATIENCE)) as connection:
+        connection.request("GET", f"/v1/check/{url}")
+        headers = connection.getresponse().headers
+        return [int(value) for name in ("Limit", "Remaining", "Reset") for value in headers.get_all(f"X-RateLimit-{name}", ())], headers
+
+
+def test_a_check_shows_the_limit_with_the_fewest_tokens(node: Node) -> None:
+    assert checked(node, "calls,slow&key=fewest")[0] == []
+    told, headers = checked(node, "slot,trial,calls,slow&key=fewest&id=1&headers=x-ratelimit")
+    assert told[:2] == [10, 8] and f'"slow";r=8;t={told[2]}' in headers["RateLimit"]
+    assert checked(node, "slot&key=only&id=2&headers=x-ratelimit")[0] == []
+
+
+def test_a_refused_check_shows_the_longest_wait(node: Node) -> None:
+    checked(node, "pace&key=longest")
+    checked(node, "slow&key=longest&cost=10")
+    told, headers = checked(node, "pace,slow&key=longest&headers=x-ratelimit")
+    assert told == [10, 0, int(headers["Retry-After"])] and told[2] > 3700
+    checked(node, "slow&key=several&cost=7")
+    told, headers = checked(node, "slow&key=several&cost=7&headers=x-ratelimit")
+    assert told == [10, 3, int(headers["Retry-After"])] and told[2] > 3 * 86_400
+
+
+def test_a_check_names_the_headers_that_it_knows(node: Node) -> None:
+    with urllib.request.urlopen(f"http://{node.http}/v1/check/slow&headers=legacy", timeout=PATIENCE) as reply:
+        assert reply.headers["Brigade-Decision"] == "none" and b"headers=x-ratelimit" in reply.read()
 
 
 def test_envoy_is_told_the_end_of_a_quota_with_overage(tmp_path: pathlib.Path) -> None:

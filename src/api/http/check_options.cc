@@ -73,6 +73,10 @@ bool read_check_option(std::string_view name, std::string_view value, CheckOptio
     options.statuses.undecided = value == "503" ? 503 : 200;
     return true;
   }
+  if (name == "headers" && value == "x-ratelimit") {
+    options.statuses.x_ratelimit = true;
+    return true;
+  }
   if (name == "remote" && (value == "true" || value == "false")) {
     options.remote = value == "true";
     return true;
@@ -149,7 +153,7 @@ std::optional<std::string> CheckOptions::read(const CheckAddress& address, bool 
     if (!(done ? read_done_option : read_check_option)(name, value, *this) && !wrong) {
       wrong = std::string("expected by=HEADER[,HEADER...] or key=KEY, ") +
               (done ? "id=ID, status=CODE, outcome=ok|overload|ignore, seconds=SECONDS"
-                    : "cost=TOKENS, refuse=403, undecided=503, id=ID") +
+                    : "cost=TOKENS, refuse=403, undecided=503, id=ID, headers=x-ratelimit") +
               ", proxies=COUNT|RANGES, ipv4_prefix=BITS, ipv6_prefix=BITS, remote=true, and only "
               "in the path priority=CLASS, route=NAME; got '" +
               std::string(option) + "'";

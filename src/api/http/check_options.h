@@ -37,6 +37,7 @@ CheckAddress split_check(std::string_view rest, std::string_view query);
 struct CheckStatuses {
   int refused = 429;
   int undecided = 200;
+  bool x_ratelimit = false;  // a decision has the X-RateLimit headers too
 };
 
 struct CheckOptions {

@@ -214,10 +214,15 @@ base::Result<AcquireBody> read_acquire(std::string_view body) {
 }
 
 void add_limit_headers(HttpResponse& response, std::span<const std::string> limits,
-                       const Decision& decision, const DecisionService* service) {
+                       const Decision& decision, const DecisionService* service, bool x_ratelimit) {
   if (LimitHeaders told = limit_headers(limits, decision, service); !told.policy.empty()) {
     response.headers.emplace_back("RateLimit-Policy", std::move(told.policy));
     response.headers.emplace_back("RateLimit", std::move(told.state));
+    if (const auto& shown = told.tightest; x_ratelimit && shown) {
+      response.headers.emplace_back("X-RateLimit-Limit", std::to_string(shown->burst));
+      response.headers.emplace_back("X-RateLimit-Remaining", std::to_string(shown->remaining));
+      response.headers.emplace_back("X-RateLimit-Reset", std::to_string(shown->reset_s));
+    }
   }
   if (const Retry retry = retry_of(decision); decision.refused() && !retry.never) {
     response.headers.emplace_back("Retry-After", std::to_string(wait_seconds(retry.after)));

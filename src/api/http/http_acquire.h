@@ -53,9 +53,10 @@ struct DecisionError {
 };
 std::optional<DecisionError> decision_error(std::span<const std::string> limits,
                                             const node::Decision& decision);
-// RateLimit, RateLimit-Policy and Retry-After.
+// RateLimit, RateLimit-Policy and Retry-After, and perhaps the three X-RateLimit headers.
 void add_limit_headers(HttpResponse& response, std::span<const std::string> limits,
-                       const node::Decision& decision, const DecisionService* service);
+                       const node::Decision& decision, const DecisionService* service,
+                       bool x_ratelimit = false);
 // Brigade-Limit and Brigade-Reason: which limit refused, and why. Nothing if none did.
 void add_refusal_headers(HttpResponse& response, std::span<const std::string> limits,
                          const node::Decision& decision);

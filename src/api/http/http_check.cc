@@ -271,12 +271,12 @@ bool name_requests(const CheckRequest& check, const DecisionService& service,
 }
 
 HttpResponse check_response(std::span<const std::string> limits, const node::Decision& decision,
-                            int refused, const DecisionService* service) {
+                            CheckStatuses statuses, const DecisionService* service) {
   HttpResponse response{.content_type = ""};
   if (!decision.admitted()) {
     // A proxy that asks for 403 can take no 503 either. It has Brigade-Reason to go by.
     const bool is_busy = reason_of(decision) == node::Reason::kServerBusy;
-    response.status = is_busy && refused == 429 ? 503 : refused;
+    response.status = is_busy && statuses.refused == 429 ? 503 : statuses.refused;
     response.content_type = "text/plain; charset=utf-8";
     response.body = is_busy ? "server busy\n" : "too many requests\n";
   }
@@ -287,7 +287,7 @@ HttpResponse check_response(std::span<const std::string> limits, const node::Dec
       (in_shadow(decision) || std::any_of(decision.each.begin(), decision.each.end(), in_shadow))) {
     response.headers.emplace_back("Brigade-Decision", "shadow");
   }
-  add_limit_headers(response, limits, decision, service);
+  add_limit_headers(response, limits, decision, service, statuses.x_ratelimit);
   add_refusal_headers(response, limits, decision);
   return response;
 }

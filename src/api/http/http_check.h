@@ -58,7 +58,7 @@ bool name_requests(const CheckRequest& check, const DecisionService& service,
 
 // Requires: `decision` is one, admitted or refused.
 HttpResponse check_response(std::span<const std::string> limits, const node::Decision& decision,
-                            int refused, const DecisionService* service = nullptr);
+                            CheckStatuses statuses, const DecisionService* service = nullptr);
 // `why` is told only where the proxy keeps it from its visitor.
 HttpResponse undecided_response(int status, const std::string& why);
 [[nodiscard]] bool is_undecided(const HttpResponse& response);

@@ -276,7 +276,7 @@ void HttpSession::check(const Routed& routed, const HttpRequest& request, Answer
     service_.undecided(request.client, *wrong);
     answer(undecided_response(statuses.undecided, *wrong));
   } else if (check_.refused) {
-    answer(check_response({}, {.verdict = node::Verdict::kNever}, statuses.refused));
+    answer(check_response({}, {.verdict = node::Verdict::kNever}, statuses));
   } else if (!check_.options.id.empty() && has_left_ && has_left_()) {
     // It has asked another node by now, which may have refused the request.
     answer(undecided_response(statuses.undecided, "the proxy has closed the connection"));
@@ -305,7 +305,7 @@ void HttpSession::run_check(CheckRequest& check, std::string_view client, Answer
       return;
     }
     if (is_refusal(*decision)) {
-      answer(check_response({&part.limit, 1}, *decision, statuses.refused, &service_));
+      answer(check_response({&part.limit, 1}, *decision, statuses, &service_));
       return;
     }
   }
@@ -389,13 +389,13 @@ HttpResponse HttpSession::checked(const std::vector<std::string>& limits,
   }
   // Its quotas have billed an earlier try, and only the answer to that was lost (protocol 6.29).
   if (!decision.admitted() && decision.repeated && !decision.each.empty()) {
-    return check_response({}, {.verdict = node::Verdict::kAdmitted}, statuses.refused);
+    return check_response({}, {.verdict = node::Verdict::kAdmitted}, statuses);
   }
   if (const auto error = decision_error(limits, decision)) {
     service_.undecided(client, error->message);
     return undecided_response(statuses.undecided, error->message);
   }
-  return check_response(limits, decision, statuses.refused, &service_);
+  return check_response(limits, decision, statuses, &service_);
 }
 
 // ---- settlements ----

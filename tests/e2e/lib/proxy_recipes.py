@@ -54,7 +54,9 @@ def haproxy(folder, changes, port, own_timeouts=False):
     script, text = blocks("HAProxy")
     (inner,) = free_ports(1)
     listener = {"127.0.0.1:7429": f"{HOST}:{inner}"}
-    pathlib.Path(folder, "brigade.lua").write_text(timed(filled(script, listener), own_timeouts))
+    of_script = {old: new for old, new in changes.items() if old in script and old not in text}
+    changes = {old: new for old, new in changes.items() if old not in of_script}
+    pathlib.Path(folder, "brigade.lua").write_text(timed(filled(script, listener | of_script), own_timeouts))
     file = pathlib.Path(folder, "haproxy.cfg")
     file.write_text(filled(text, {**changes, **listener, "/etc/haproxy/": f"{folder}/", "bind :80": f"bind {HOST}:{port}",
                                   "global\n": "global\n  tune.bufsize 65536\n"}))
