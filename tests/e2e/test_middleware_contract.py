@@ -1,5 +1,5 @@
 """No middleware or route limit harms its application: the contract of client_cases.yaml, at the sites of contract_sites/.
-Each site runs without Brigade, with a middleware, with route limits, and with both."""
+Each site runs without Brigade, with a middleware, with route limits, and with both. Only the last asks for the X-RateLimit headers."""
 
 import contextlib
 import dataclasses
@@ -42,6 +42,7 @@ LIMITED = ["middleware", "route", "both"]
 SITES = {"flask": "python", "django": "python", "django-asgi": "python", "fastapi": "python", "express": "node", "express4": "node",
          "fastify": "node", "go": "go", "tomcat": "java"}
 HANDSHAKE = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "c2l4dGVlbiBieXRlcyAuLg=="}
+X_RATELIMIT = ("x-ratelimit-limit", "x-ratelimit-remaining", "x-ratelimit-reset")
 USERS = (f"user{i}" for i in itertools.count())
 
 
@@ -150,7 +151,7 @@ def test_an_admitted_request_is_answered_as_without_brigade(name: str, sites: di
         usual, answer = (sites[one].visit(path, user) for one in ("none", mode))
         shown = answer[1].get("ratelimit", "")
         for _, headers, _ in (usual, answer):
-            for header in ("date", "ratelimit", "ratelimit-policy"):
+            for header in ("date", "ratelimit", "ratelimit-policy", *(X_RATELIMIT if mode == "both" else ())):
                 headers.pop(header, None)
         assert answer == usual and usual[0] == case["status"] and b"secret" not in usual[2], path
         if limiters := not case.get("answered") and MODES[counts(name, mode, path)]:
@@ -177,11 +178,21 @@ def test_a_refusal_reaches_the_visitor_and_is_free(name: str, sites: dict[str, S
         assert (status, body, headers["content-type"].replace(" ", "")) == (429, b"too many requests\n", "text/plain;charset=utf-8"), path
         assert (headers["brigade-limit"], headers["brigade-reason"]) == (limiter, "empty") and int(headers["retry-after"]) > 1, path
         assert all(headers[header].count(f'"{limiter}"') == 1 for header in ("ratelimit", "ratelimit-policy")), path
+        assert [headers.get(one) for one in X_RATELIMIT] == (["100", "0", headers["retry-after"]] if mode == "both" else [None] * 3), path
         assert "keeps" not in case or limiter == "outer" or case["keeps"].lower() in headers, path
         others = [limit for one in MODES[mode] for limit in COUNTING[one] if limit != limiter]
         until(lambda others=others: {peek(node, limit, user)[1] for limit in others} == {100}, f"{path} is free")
         until(lambda: free_slots(node, mode, user) == {True}, f"{path} frees its slot")
     assert site.runs(user) == 0 and site.visit("/plain", next(USERS))[0] == 201
+
+
+@pytest.mark.parametrize("fewest", ["outer", "outer-bill", "inner", "inner-bill"])
+def test_x_ratelimit_shows_the_limit_with_the_fewest_tokens(sites: dict[str, Site], node: Node, fewest: str) -> None:
+    user = next(USERS)
+    assert decided(node, {"limit": fewest, "key": user, "cost": 60})[0] == 200
+    status, headers, _ = sites["both"].visit("/plain", user)
+    burst, remaining, reset = (headers[one] for one in X_RATELIMIT)
+    assert (status, burst, remaining) == (201, "100", "39") and f'"{fewest}";r=39;t={reset}' in headers["ratelimit"].split(", ")
 
 
 @pytest.mark.parametrize("name", ["flask"], indirect=True)

@@ -55,7 +55,7 @@ APPS = {
         ("brigade.Options{}", "brigade.Options{TimeoutMs: 60000}")]),
     "spring": ("java", "pom.xml", [
         ("calls, key: user", 'calls, key: user, cost: 5, reserve: true, priority: "header:Priority"'),
-        ("  filter:", "  timeout-ms: 60000\n  filter:\n    proxies: 1"), ("[/health]", "[/health, /static/**]"),
+        ("  filter:", "  timeout-ms: 60000\n  filter:\n    x-ratelimit: true\n    proxies: 1"), ("[/health]", "[/health, /static/**]"),
         ("busy, key: user", "busy, key: user, skip: [/quick]"),
         ("\nbrigade:", "\nserver.forward-headers-strategy: ${STRATEGY:framework}\nbrigade:"),
         ("String hello() {", """java.util.concurrent.Callable<String> later(jakarta.servlet.http.HttpServletRequest request) {
@@ -204,6 +204,7 @@ def test_what_is_billed_equals_what_is_served(site: pathlib.Path, nodes: list[An
         for path, is_skipped in (("/health?a=1", True), ("/healthy", False)):
             assert ("RateLimit" not in decided_visit(port, name, path)[1]) == is_skipped
         if name == "spring":
+            assert (headers["X-RateLimit-Limit"], headers["X-RateLimit-Reset"]) == (str(QUOTA), headers["Retry-After"])
             assert "RateLimit" not in visit(port, name, "/static/a")[1]
             assert re.findall(r'"(\w+)"', decided_visit(port, "quick", "/quick")[1]["RateLimit"]) == ["pace", "calls"]
             a_visitor_cannot_choose_the_address(port)

@@ -68,7 +68,7 @@ func answerPanic(cause any, response *watchedResponse) {
 
 // refuseGated keeps the handler's headers, except those that describe its body, or a bill that is refunded.
 func (g *gate) refuseGated(response *watchedResponse, r *http.Request, encoding []string) {
-	for _, name := range []string{"Content-Length", "Content-Encoding", "ETag", "RateLimit", "RateLimit-Policy"} {
+	for _, name := range []string{"Content-Length", "Content-Encoding", "ETag", "RateLimit", "RateLimit-Policy", xLimit, xRemaining, xReset} {
 		response.Header().Del(name)
 	}
 	if encoding != nil {

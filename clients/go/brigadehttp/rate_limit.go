@@ -93,6 +93,10 @@ func New(client *brigade.Client, options Options) func(http.Handler) http.Handle
 
 // NewRouted is New for a middleware that names routes, or stands beside one.
 func NewRouted(client *brigade.Client, options Options, routing Routing) func(http.Handler) http.Handler {
+	return newMiddleware(client, options, routing, false)
+}
+
+func newMiddleware(client *brigade.Client, options Options, routing Routing, xRateLimit bool) func(http.Handler) http.Handler {
 	if len(options.Limits) == 0 {
 		panic("brigadehttp: expected at least one limit")
 	}
@@ -100,7 +104,7 @@ func NewRouted(client *brigade.Client, options Options, routing Routing) func(ht
 	if routing.ForRoute {
 		hasRouteLimits.Store(true)
 	}
-	gate := &gate{client: client, Options: options, Routing: routing, preflights: newPreflights()}
+	gate := &gate{client: client, Options: options, Routing: routing, xRateLimit: xRateLimit, preflights: newPreflights()}
 	return func(next http.Handler) http.Handler {
 		var own http.HandlerFunc
 		own = func(w http.ResponseWriter, r *http.Request) {
@@ -118,6 +122,7 @@ type gate struct {
 	Options
 	Routing
 	client     *brigade.Client
+	xRateLimit bool // no option, because a literal of Options without keys must still compile
 	said       atomic.Int64
 	keyless    sync.Map // limits that were asked without a key
 	freeing    freeing
@@ -227,6 +232,9 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 		if !g.NoHeaders && decisions.Reason != serverBusy {
 			w.Header().Add(name, value)
 		}
+	}
+	if g.xRateLimit && decisions.Reason != serverBusy {
+		setXRateLimit(w.Header(), decisions)
 	}
 	var held *heldEnd
 	if g.Serverless {

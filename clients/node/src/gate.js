@@ -14,6 +14,7 @@ const {Renewal} = require('./renewals');
 const {isMadeUp, watchHead, watchResponse} = require('./responses');
 const {CALL_OFF, Quotas, REFUNDABLE, routeLimits} = require('./route_limits');
 const {RareWarning, Warnings} = require('./warnings');
+const {xRateLimitHeaders} = require('./x_ratelimit');
 
 /**
  * @typedef {import('./middleware').Limit} Limit
@@ -38,6 +39,7 @@ class Gate {
   #acquire;
   #skip;
   #headers;
+  #xRateLimit;
   #refusal;
   #graceMs;
   #serverless;
@@ -56,7 +58,7 @@ class Gate {
 
   /** @param {import('./middleware').Options} options */
   constructor({client, limit, key, limits, skip = [], headers = true, refusal, graceMs = 2000, serverless = false, route,
-    pools = [], customer, ...others}) {
+    pools = [], customer, xRateLimit = false, ...others}) {
     if ((limit === undefined) === !limits?.length || (limits && key)) {
       throw new TypeError('brigade: expected either limit and key, or limits');
     }
@@ -65,6 +67,7 @@ class Gate {
     this.#acquire = limits ? (wanted) => client.acquireAll(wanted) : ([one]) => acquireOne(client, one);
     this.#skip = skip;
     this.#headers = headers;
+    this.#xRateLimit = xRateLimit;
     this.#refusal = refusal;
     this.#route = route;
     this.#customer = customer;
@@ -163,6 +166,7 @@ class Gate {
     const isBusy = !decisions.admitted && decisions.reason === BUSY; // this server is full, not the visitor's quota
     if (isBusy) this.#adaptive.add(decisions.refusedBy);
     const headers = this.#headers && !isBusy ? {...decisions.headers} : {};
+    if (this.#xRateLimit && !isBusy) Object.assign(headers, xRateLimitHeaders(decisions, response));
     if (!decisions.admitted) return this.#refuse(request, decisions, headers);
     // A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
     const begun = decisions.results.every(({source}) => source === 'local') ? asked : undefined;

@@ -25,6 +25,8 @@ export interface Options<Rate extends string = never> {
   skip?: Skip | Skip[];
   /** Whether responses get RateLimit and RateLimit-Policy. */
   headers?: boolean;
+  /** Whether they get X-RateLimit-Limit, -Remaining and -Reset. */
+  xRateLimit?: boolean;
   /** The body of a refusal: text, or what JSON can hold. */
   refusal?: (request: any, decisions: Decisions<SourceOf<Rate>>) => unknown;
   /** Names the request's kind for a ceiling, in place of the router's pattern. */

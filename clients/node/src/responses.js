@@ -4,11 +4,12 @@ const {Socket} = require('node:net');
 const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
 const {outcomeOfStatus} = require('./calls');
 const {holdEnd, keepOpen, setHeaders} = require('./holding');
+const {X_RATELIMIT} = require('./x_ratelimit');
 
 /** @typedef {{status: number, headers: Record<string, string>, body: string | Buffer}} Replacement */
 
 // They describe the handler's body, or a bill that is refunded.
-const REPLACED_HEADERS = ['Content-Encoding', 'Transfer-Encoding', 'ETag', 'RateLimit', 'RateLimit-Policy'];
+const REPLACED_HEADERS = ['Content-Encoding', 'Transfer-Encoding', 'ETag', 'RateLimit', 'RateLimit-Policy', ...X_RATELIMIT];
 
 /**
  * Calls each `end` once. A handler goes on after its visitor has left, so its request ends only when it answers. Some handlers

@@ -20,7 +20,7 @@ from ._gated_requests import GatedRequest
 from ._keys import is_pending, key_bytes, key_text, wait_for
 from ._outcomes import BUSY, POOL_BUSY
 from ._requests import REFUNDABLE
-from ._route_limits import Reserving, is_quota
+from ._route_limits import Reserving, is_quota, retry_after, x_ratelimit_headers
 from ._sqlalchemy import guard
 
 SAID_AGAIN_AFTER = 60.0  # seconds
@@ -58,7 +58,8 @@ class Verdict(typing.NamedTuple):
 
 class HttpLimit:
     """`limit` and `key` name one limit, and `limits` is a list of Limit. `skip`: paths such as "/health" or "/static/*", methods,
-    and functions of the request. `headers`: whether responses get RateLimit and RateLimit-Policy. `refusal` is given the
+    and functions of the request. `headers`: whether responses get RateLimit and RateLimit-Policy. `x_ratelimit`: whether
+    they get X-RateLimit-Limit, -Remaining and -Reset. `refusal` is given the
     request and the Decisions, and returns the body of a refusal: text, bytes, or what JSON can hold. `serverless`: the process
     may be frozen once it has answered, so a response ends only after its settlement. It is always on in AWS Lambda.
     `route` is given the request, and names its kind for a ceiling, in place of the router's pattern. `pools`: SQLAlchemy
@@ -68,7 +69,7 @@ class HttpLimit:
     _is_beside_route = False
 
     def __init__(self, client, limit=None, key=None, *, limits=None, skip=(), headers=True, refusal=None, serverless=False, route=None,
-                 pools=(), customer=None):
+                 pools=(), customer=None, x_ratelimit=False):
         if (limit is None) == (not limits) or (limits and key):
             raise TypeError("brigade: expected either limit and key, or limits")
         if self._is_beside_route and (pools or customer):
@@ -78,7 +79,7 @@ class HttpLimit:
         self.client, self.limit, self.key = client, limit, key
         self.limits = list(limits or [Limit(limit, key)])
         self._skip = _rules(skip)
-        self._headers, self._refusal = headers, refusal
+        self._headers, self._x_ratelimit, self._refusal = headers, x_ratelimit, refusal
         self._serverless = serverless or bool(os.environ.get("AWS_LAMBDA_FUNCTION_NAME"))
         self._said = float("-inf")
         self._freeing = Freeing()
@@ -209,6 +210,8 @@ class HttpLimit:
         if is_busy:
             self._adaptive.add(decisions.refused_by)
         headers = dict(decisions.headers) if self._headers and not is_busy else {}
+        if self._x_ratelimit and not is_busy:
+            headers.update(x_ratelimit_headers(decisions))
         if decisions.admitted:
             calls = [self._call_of(limit, asked, one, request, arrival) for limit, asked, one in zip(counting, wanted, decisions.results)
                      if one.reservation is not None or one.wants_report or getattr(one, "call", None)]
@@ -229,7 +232,7 @@ class HttpLimit:
 
     def _refused(self, request, decisions, headers, is_busy):
         if decisions.retry_after_ms >= 0:
-            headers["Retry-After"] = str(max(1, -(-decisions.retry_after_ms // 1000)))
+            headers["Retry-After"] = retry_after(decisions)
         named = {"Brigade-Limit": decisions.refused_by, "Brigade-Reason": decisions.reason}
         headers.update((name, str(value)) for name, value in named.items() if value)
         if is_preflight(request) and not is_busy:  # a CORS layer that only adds headers can still approve it

@@ -24,6 +24,7 @@ class Options(TypedDict, total=False):
     limits: Iterable[Limit] | None
     skip: _Skip
     headers: bool
+    x_ratelimit: bool
     refusal: Callable[[Any, Decisions], object] | None
     serverless: bool
     route: OfRequest | None

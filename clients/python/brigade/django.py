@@ -56,9 +56,9 @@ class RateLimit(HttpLimit):
             verdict = vars(request).setdefault("brigade_waiting", {})[self] = Verdict({}, [])  # process_view() fills it
         else:
             verdict = self._judge(request, request.path_info)
+        note_verdict(request.META, verdict, beside_route=False)
         if verdict.status:
             return self._refuse(request, verdict)
-        note_verdict(request.META, verdict, beside_route=False)
         request.brigade_calls = verdict.calls
         visit = Visit()
         return self._serve(request, verdict, lambda: self._respond(request, verdict, visit), visit)

@@ -109,9 +109,9 @@ class RateLimit(HttpLimit):
             return None
         if body.messages:
             receive = body.replay
+        note_verdict(scope, verdict, beside_route=False)
         if verdict.status:
             return await Response(verdict.body, verdict.status, verdict.headers, verdict.content_type)(scope, receive, send)
-        note_verdict(scope, verdict, beside_route=False)
         if verdict.headers:
             send = _adding([verdict], send)
         if not verdict.gated:

@@ -53,12 +53,17 @@ public final class App extends HttpServlet {
         servlet.setAsyncSupported(true);
         servlet.addMapping("/");
         if (List.of("middleware", "both").contains(System.getenv("MODE"))) {
-            add(site, "outer", new RateLimitFilter(client, limits("outer", "outer-quota", "outer-bill", "outer-slot")));
+            add(site, "outer", limiter(client, limits("outer", "outer-quota", "outer-bill", "outer-slot")));
         }
         add(site, "layers", App::layers);
         if (List.of("route", "both").contains(System.getenv("MODE"))) {
-            add(site, "inner", new RateLimitFilter(client, limits("inner", "inner-bill", "inner-slot")).forRoute());
+            add(site, "inner", limiter(client, limits("inner", "inner-bill", "inner-slot")).forRoute());
         }
+    }
+
+    private static RateLimitFilter limiter(Client client, List<Limit> limits) {
+        RateLimitFilter filter = new RateLimitFilter(client, limits);
+        return System.getenv("MODE").equals("both") ? filter.xRateLimit(true) : filter;
     }
 
     private static List<Limit> limits(String... names) {

@@ -92,7 +92,11 @@ func limiter(client *brigade.Client, mode string, limits []brigadehttp.Limit) la
 	if os.Getenv("MODE") != mode && os.Getenv("MODE") != "both" {
 		return func(next http.Handler) http.Handler { return next }
 	}
-	return brigadehttp.NewRouted(client, brigadehttp.Options{Limits: limits}, brigadehttp.Routing{ForRoute: mode == "route"})
+	build := brigadehttp.NewRouted
+	if os.Getenv("MODE") == "both" {
+		build = brigadehttp.NewWithXRateLimit
+	}
+	return build(client, brigadehttp.Options{Limits: limits}, brigadehttp.Routing{ForRoute: mode == "route"})
 }
 
 func main() {

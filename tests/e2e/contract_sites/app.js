@@ -15,10 +15,11 @@ const key = (request) => (request.headers['x-slow'] ? sleep(SIGN_IN_MS, userOf(r
 const note = (what, request) => console.log(`${what} ${userOf(request)}`);
 const ticks = () => Readable.from(every(100, 'tick\n'));
 const {rateLimit, routeLimit} = require(`../../../clients/node/src/${framework.replace('4', '')}`);
+const options = {client, ...(MODE === 'both' && {xRateLimit: true})};
 const outer = ['middleware', 'both'].includes(MODE)
-  && rateLimit({client, limits: ['outer', 'outer-quota', 'outer-bill', 'outer-slot'].map((name) => ({name, key: userOf}))});
+  && rateLimit({...options, limits: ['outer', 'outer-quota', 'outer-bill', 'outer-slot'].map((name) => ({name, key: userOf}))});
 const inner = ['route', 'both'].includes(MODE)
-  ? [routeLimit({client, limits: [{name: 'inner', key}, {name: 'inner-bill', key: userOf}, {name: 'inner-slot', key: userOf}]})] : [];
+  ? [routeLimit({...options, limits: [{name: 'inner', key}, {name: 'inner-bill', key: userOf}, {name: 'inner-slot', key: userOf}]})] : [];
 const echo = (socket) => socket.on('message', (message) => socket.send(String(message)));
 const signIn = (request, response, next) => setTimeout(next, SIGN_IN_MS);
 

@@ -9,6 +9,7 @@ from brigade import AsyncClient, Client, Limit
 
 MODE = os.environ["MODE"]
 HAS_MIDDLEWARE, HAS_ROUTES = MODE in ("middleware", "both"), MODE in ("route", "both")
+OPTIONS = {"x_ratelimit": True} if MODE == "both" else {}
 USER = {"name": "ann", "password_hash": "secret"}
 SIGN_IN = 0.3  # seconds
 
@@ -86,8 +87,8 @@ def flask_site():
     app, client = Flask(__name__), connect(Client)
     app.config.update(API_TITLE="site", API_VERSION="1", OPENAPI_VERSION="3.0.2")
     if HAS_MIDDLEWARE:
-        RateLimit(app, client, limits=OUTER)
-    limit = RouteLimit(client, limits=INNER) if HAS_ROUTES else lambda view: view
+        RateLimit(app, client, limits=OUTER, **OPTIONS)
+    limit = RouteLimit(client, limits=INNER, **OPTIONS) if HAS_ROUTES else lambda view: view
 
     def route(path, view, *layers):
         app.add_url_rule(path, path, functools.reduce(lambda inner, outer: outer(inner), layers, limit(view)))
@@ -135,7 +136,7 @@ def django_site(is_async=False):
     client = connect(Client)
     settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"], SECRET_KEY="any", REST_FRAMEWORK={"UNAUTHENTICATED_USER": None},
                        MIDDLEWARE=["brigade.django.RateLimit"] * HAS_MIDDLEWARE + [f"{__name__}.sign_in"],
-                       BRIGADE={"client": client, "limits": OUTER})
+                       BRIGADE={"client": client, "limits": OUTER, **OPTIONS})
     django.setup()
     from django.http import Http404, HttpResponse, JsonResponse, StreamingHttpResponse
     from django.urls import path
@@ -145,7 +146,7 @@ def django_site(is_async=False):
     from ninja.streaming import SSE
     from rest_framework.decorators import api_view, authentication_classes
     from rest_framework.response import Response
-    limit = RouteLimit(client, limits=INNER) if HAS_ROUTES else lambda view: view
+    limit = RouteLimit(client, limits=INNER, **OPTIONS) if HAS_ROUTES else lambda view: view
 
     def hello(*args):
         note("ran", args[-1])
@@ -223,9 +224,9 @@ def fastapi_site():
         name: str
 
     app, client = FastAPI(), connect(AsyncClient)
-    limit = [Depends(RouteLimit(client, limits=INNER))] if HAS_ROUTES else []
+    limit = [Depends(RouteLimit(client, limits=INNER, **OPTIONS))] if HAS_ROUTES else []
     if HAS_MIDDLEWARE:
-        app.add_middleware(RateLimit, client=client, limits=OUTER)
+        app.add_middleware(RateLimit, client=client, limits=OUTER, **OPTIONS)
     elif HAS_ROUTES:
         app.add_middleware(RouteLimits)
 

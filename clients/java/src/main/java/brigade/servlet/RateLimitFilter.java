@@ -52,6 +52,7 @@ public final class RateLimitFilter implements Filter {
     private final List<Limit> limits;
     private final Predicate<HttpServletRequest> skips;
     private final boolean headers;
+    private final boolean xRateLimit;
     private final Refusal refusal;
     private final boolean serverless;
     private final Function<HttpServletRequest, String> route;
@@ -66,18 +67,20 @@ public final class RateLimitFilter implements Filter {
     private volatile IntSupplier threadless;
 
     public RateLimitFilter(Client client, List<Limit> limits) {
-        this(client, List.copyOf(limits), request -> false, true, Refusal.PLAIN, false, request -> null, false, request -> null);
+        this(client, List.copyOf(limits), request -> false, true, Refusal.PLAIN, false, request -> null, false, request -> null, false);
         if (limits.isEmpty()) {
             throw new IllegalArgumentException("expected at least one limit");
         }
     }
 
     private RateLimitFilter(Client client, List<Limit> limits, Predicate<HttpServletRequest> skips, boolean headers, Refusal refusal,
-            boolean serverless, Function<HttpServletRequest, String> route, boolean isForRoute, Function<HttpServletRequest, String> customer) {
+            boolean serverless, Function<HttpServletRequest, String> route, boolean isForRoute, Function<HttpServletRequest, String> customer,
+            boolean xRateLimit) {
         this.client = client;
         this.limits = limits;
         this.skips = skips;
         this.headers = headers;
+        this.xRateLimit = xRateLimit;
         this.refusal = refusal;
         this.serverless = serverless || System.getenv("AWS_LAMBDA_FUNCTION_NAME") != null;
         this.route = route;
@@ -91,37 +94,42 @@ public final class RateLimitFilter implements Filter {
     }
 
     public RateLimitFilter skip(Predicate<HttpServletRequest> rule) {
-        return new RateLimitFilter(client, limits, skips.or(rule), headers, refusal, serverless, route, isForRoute, customer);
+        return new RateLimitFilter(client, limits, skips.or(rule), headers, refusal, serverless, route, isForRoute, customer, xRateLimit);
     }
 
     /** Whether responses have RateLimit and RateLimit-Policy. */
     public RateLimitFilter headers(boolean value) {
-        return new RateLimitFilter(client, limits, skips, value, refusal, serverless, route, isForRoute, customer);
+        return new RateLimitFilter(client, limits, skips, value, refusal, serverless, route, isForRoute, customer, xRateLimit);
+    }
+
+    /** Whether responses have X-RateLimit-Limit, -Remaining and -Reset. */
+    public RateLimitFilter xRateLimit(boolean value) {
+        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, isForRoute, customer, value);
     }
 
     public RateLimitFilter refusal(Refusal value) {
-        return new RateLimitFilter(client, limits, skips, headers, value, serverless, route, isForRoute, customer);
+        return new RateLimitFilter(client, limits, skips, headers, value, serverless, route, isForRoute, customer, xRateLimit);
     }
 
     /** Whether the process may be frozen once it has answered, so that a request waits for its settlements. Always so in AWS Lambda. */
     public RateLimitFilter serverless(boolean value) {
-        return new RateLimitFilter(client, limits, skips, headers, refusal, value, route, isForRoute, customer);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, value, route, isForRoute, customer, xRateLimit);
     }
 
     /** Names the kind of a request for a ceiling, such as {@code GET /users/{id}}. If it returns null, that is guessed from the path. */
     public RateLimitFilter route(Function<HttpServletRequest, String> value) {
-        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, value, isForRoute, customer);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, value, isForRoute, customer, xRateLimit);
     }
 
     /** Names those among whom a gate shares its places. If it returns null, the customer is the visitor's address. */
     public RateLimitFilter customer(Function<HttpServletRequest, String> value) {
-        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, isForRoute, value);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, isForRoute, value, xRateLimit);
     }
 
     /** Makes it the limit of the routes for which it is registered: the quotas of earlier filters do not bill a request that it refuses. */
     public RateLimitFilter forRoute() {
         hasRouteLimits = true;
-        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, true, customer);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, true, customer, xRateLimit);
     }
 
     /** Tells a request's real cost to a limit that reserves or has slots. A cost below 0 or above 1e12 is ignored. */
@@ -198,6 +206,9 @@ public final class RateLimitFilter implements Filter {
         }
         if (headers && !SERVER_BUSY.equals(decisions.reason())) {
             decisions.headers().forEach(response::addHeader);
+        }
+        if (xRateLimit && !SERVER_BUSY.equals(decisions.reason())) {
+            TightestLimit.show(decisions, response);
         }
         if (!decisions.admitted()) {
             refuse(request, response, decisions);
@@ -366,7 +377,7 @@ public final class RateLimitFilter implements Filter {
         boolean isLimited = (decisions.decided() || decisions.reason() != null) && !isBusy(decisions.reason());
         response.setStatus(isLimited ? TOO_MANY_REQUESTS : HttpServletResponse.SC_SERVICE_UNAVAILABLE);
         if (decisions.retryAfterMs() >= 0) {
-            response.setHeader("Retry-After", Long.toString(Math.max(1, (decisions.retryAfterMs() + 999) / 1000)));
+            response.setHeader("Retry-After", TightestLimit.retryAfter(decisions));
         }
         if (decisions.refusedBy() != null) {
             response.setHeader("Brigade-Limit", decisions.refusedBy());

@@ -19,7 +19,7 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
         @DefaultValue List<String> fallback, @DefaultValue Map<String, String> localRates, @DefaultValue Filter filter) {
     record Filter(@DefaultValue List<OneLimit> limits, @DefaultValue List<String> skip, @DefaultValue("true") boolean headers,
             @DefaultValue("0") List<String> proxies, @DefaultValue("32") int ipv4Prefix, @DefaultValue("64") int ipv6Prefix, int order,
-            boolean serverless, @DefaultValue List<String> pools, String customer) {
+            boolean serverless, @DefaultValue List<String> pools, String customer, boolean xRatelimit) {
         Filter {
             if (!pools.isEmpty() && limits.isEmpty()) {
                 throw new IllegalArgumentException("brigade.filter.pools needs brigade.filter.limits");
