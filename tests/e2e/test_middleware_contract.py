@@ -56,8 +56,8 @@ class Site:
     def begin(self, path: str, user: str, **headers: str) -> http.client.HTTPConnection:
         return begin_visit(self.port, path, {"X-User": user, "Origin": "https://app.example", **headers, **(HANDSHAKE if path in ("/socket", "/echo") else {})})
 
-    def visit(self, path: str, user: str) -> tuple[int, dict[str, str], bytes]:
-        with contextlib.closing(self.begin(path, user)) as connection:
+    def visit(self, path: str, user: str, **headers: str) -> tuple[int, dict[str, str], bytes]:
+        with contextlib.closing(self.begin(path, user, **headers)) as connection:
             reply = connection.getresponse()
             return reply.status, {name.lower(): ", ".join(reply.headers.get_all(name)) for name in reply.headers}, reply.read()
 
@@ -184,6 +184,33 @@ def test_a_refusal_reaches_the_visitor_and_is_free(name: str, sites: dict[str, S
         until(lambda others=others: {peek(node, limit, user)[1] for limit in others} == {100}, f"{path} is free")
         until(lambda: free_slots(node, mode, user) == {True}, f"{path} frees its slot")
     assert site.runs(user) == 0 and site.visit("/plain", next(USERS))[0] == 201
+
+
+@pytest.mark.parametrize("page", ["html", "late", "away"])
+@pytest.mark.parametrize(("mode", "limiter"), [("route", "inner"), ("both", "outer"), ("both", "inner")])
+def test_a_refusal_may_be_the_sites_own_page(name: str, sites: dict[str, Site], node: Node, mode: str, limiter: str, page: str) -> None:
+    """`late` has its body only after `refusal` has returned: a file, a template, a stream or an error page. `away` is a redirect."""
+    site, user = sites[mode], next(USERS)
+    assert decided(node, {"limit": limiter, "key": user, "cost": 100})[0] == 200
+    for path in (case["path"] for case in cases_of(name) if not case.get("answered") and limiter in MODES[counts(name, mode, case["path"])]):
+        status, headers, body = site.visit(path, user, **{"X-Page": page})
+        if page == "away":
+            assert (status, headers["location"]) == (303, "/plans"), path
+        else:
+            assert (status, body, headers["content-type"].partition(";")[0]) == (429, b"<h1>Slow down</h1>", "text/html"), path
+        assert headers["brigade-limit"] == limiter and int(headers["retry-after"]) > 1 and headers["ratelimit"].count(f'"{limiter}";r=0') == 1, path
+        assert headers.get("x-ratelimit-remaining") == ("0" if mode == "both" else None), path
+    others = [limit for one in MODES[mode] for limit in COUNTING[one] if limit != limiter]
+    until(lambda: {peek(node, limit, user)[1] for limit in others} == {100}, "the refusals are free")
+    assert site.runs(user) == 0
+
+
+@pytest.mark.parametrize("name", ["express", "express4", "fastify"], indirect=True)
+def test_a_page_that_throws_reaches_the_error_handler(sites: dict[str, Site], node: Node) -> None:
+    user = next(USERS)
+    assert decided(node, {"limit": "outer", "key": user, "cost": 100})[0] == 200
+    status, headers, body = sites["middleware"].visit("/plain", user, **{"X-Page": "failing"})
+    assert (status, body, headers["brigade-limit"]) == (429, b"sorry", "outer") and sites["middleware"].runs(user) == 0
 
 
 @pytest.mark.parametrize("fewest", ["outer", "outer-bill", "inner", "inner-bill"])

@@ -73,6 +73,13 @@ def test_a_refusal_has_the_middlewares_body_and_no_traceback(site: Site, node: N
     assert not any("Traceback" in line for line in site.lines())
 
 
+def test_a_refusal_may_be_the_sites_own_page(site: Site) -> None:
+    site.declare(SHORT)
+    with site.full(), contextlib.closing(site.begin("q", next(NAMES), next(NAMES), "/catch", **{"X-Page": "yes"})) as visit:
+        reply = visit.getresponse()
+        assert (reply.status, reply.read(), reply.headers.get_content_type(), reply.headers["Retry-After"]) == (503, b"<h1>Busy</h1>", "text/html", "1")
+
+
 def test_a_handlers_400_stands_and_is_free(site: Site, node: Node) -> None:
     site.declare(SHORT)
     user = next(NAMES)

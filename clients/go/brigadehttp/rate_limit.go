@@ -60,6 +60,7 @@ type Options struct {
 	SkipIf    func(*http.Request) bool
 	NoHeaders bool // responses get no RateLimit and RateLimit-Policy
 	// Refusal returns the body of a refusal: a string, or what JSON can hold. nil: the usual one.
+	// Or it returns an http.HandlerFunc, whose response gets the limit's headers, and the refusal's status in place of 200.
 	Refusal func(*http.Request, brigade.Decisions) any
 	// Serverless: the process may be frozen once it has answered, so the middleware returns only after its settlements.
 	// It is always on in AWS Lambda.
@@ -330,6 +331,13 @@ func (g *gate) refuse(w http.ResponseWriter, r *http.Request, decisions brigade.
 		if own := g.Refusal(r, decisions); own != nil {
 			body = own
 		}
+	}
+	if page, isPage := body.(func(http.ResponseWriter, *http.Request)); isPage {
+		body = http.HandlerFunc(page)
+	}
+	if page, isPage := body.(http.HandlerFunc); isPage { // any other http.Handler may be meant as JSON
+		servePage(page, status, w, r)
+		return
 	}
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	if text, isText := body.(string); isText {

@@ -20,6 +20,7 @@ function middlewareOf(gate) {
       const {headers, refusal, isOver} = await gate.judge(req, res, res);
       if (isOver) return res;
       if (!res.headersSent) Object.entries(headers).forEach(([name, value]) => res.set(name, value));
+      if (refusal?.handler && !res.headersSent) return await refusal.handler(req, res.status(refusal.status));
       if (refusal) return res.headersSent ? res : res.status(refusal.status).type(refusal.type).send(refusal.body);
     } catch (error) {
       return next(error);

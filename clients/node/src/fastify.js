@@ -18,10 +18,14 @@ function routeLimit(options) {
 function hookOf(gate) {
   // After an async hook, Fastify would go on to the handler if the visitor left before the refusal was sent.
   return (/** @type {any} */ request, /** @type {any} */ reply, /** @type {(error?: unknown) => void} */ done) => {
-    gate.judge(request, reply, reply.raw).then(({headers, refusal, isOver}) => {
+    gate.judge(request, reply, reply.raw).then(async ({headers, refusal, isOver}) => {
       reply.headers(headers);
-      if (refusal && !reply.sent && !reply.raw.headersSent) reply.code(refusal.status).type(refusal.type).send(refusal.body);
-      return !refusal && !isOver;
+      if (!refusal || reply.sent || reply.raw.headersSent) return !refusal && !isOver;
+      reply.code(refusal.status);
+      const page = refusal.handler ? await refusal.handler(request, reply) : undefined; // as a route's, it may return its body
+      if (!refusal.handler) reply.type(refusal.type).send(refusal.body);
+      else if (page !== undefined && !reply.sent) reply.send(page);
+      return false;
     }).then((passes) => passes && proceed(reply.raw, done), done);
   };
 }

@@ -20,7 +20,8 @@ const {xRateLimitHeaders} = require('./x_ratelimit');
  * @typedef {import('./middleware').Limit} Limit
  * @typedef {import('./client').Decisions} Decisions
  * @typedef {Awaited<ReturnType<typeof requestOf>>[]} Wanted
- * @typedef {{headers: Record<string, string>, refusal?: {status: number, type: string, body: string | Buffer}, isOver?: boolean}} Verdict
+ * @typedef {{status: number, type: string, body: string | Buffer, handler?: Function}} Refusal `handler` answers in place of `body`
+ * @typedef {{headers: Record<string, string>, refusal?: Refusal, isOver?: boolean}} Verdict
  *   `isOver`: something else has answered while the limit decided, so the request is free and goes no further
  */
 
@@ -254,6 +255,7 @@ class Gate {
    * @param {any} request
    * @param {Decisions} decisions
    * @param {Record<string, string>} headers
+   * @returns {Promise<Verdict & {refusal: Refusal}>}
    */
   async #refuse(request, decisions, headers, bodyOf = this.#refusal) {
     const {decided, retryAfterMs, refusedBy, reason} = decisions;
@@ -264,7 +266,9 @@ class Gate {
     const status = (decided || reason) && !isBusy ? 429 : 503; // a local rate gives a reason without a decision
     const usual = isBusy ? 'server busy\n' : status === 429 ? 'too many requests\n' : 'no decision\n';
     const body = (await bodyOf?.(request, decisions)) ?? usual;
-    if (typeof body === 'string' || Buffer.isBuffer(body)) return {headers, refusal: {status, type: 'text/plain; charset=utf-8', body}};
+    const type = 'text/plain; charset=utf-8';
+    if (typeof body === 'function') return {headers, refusal: {status, type, body: usual, handler: body}};
+    if (typeof body === 'string' || Buffer.isBuffer(body)) return {headers, refusal: {status, type, body}};
     return {headers, refusal: {status, type: 'application/json', body: JSON.stringify(body)}};
   }
 

@@ -27,7 +27,7 @@ export interface Options<Rate extends string = never> {
   headers?: boolean;
   /** Whether they get X-RateLimit-Limit, -Remaining and -Reset. */
   xRateLimit?: boolean;
-  /** The body of a refusal: text, or what JSON can hold. */
+  /** The body of a refusal: text, or what JSON can hold. Or a handler `(request, response)`, which finds the status and headers set. */
   refusal?: (request: any, decisions: Decisions<SourceOf<Rate>>) => unknown;
   /** Names the request's kind for a ceiling, in place of the router's pattern. */
   route?: OfRequest<string | undefined>;

@@ -30,10 +30,9 @@ async def serve_gated(gated: GatedRequest, app: Any, scope: dict[str, Any], rece
 
 async def _refuse(gated: GatedRequest, scope: dict[str, Any], headers: Any, send: Any) -> None:
     from starlette.requests import Request
-    from starlette.responses import Response
-    verdict = await gated.refusal(Request(scope), is_async=True)
-    own = Response(verdict.body, verdict.status, verdict.headers, verdict.content_type)
-    names = {b"content-encoding", b"transfer-encoding", *(name for name, _ in own.raw_headers)}
+
+    from ._asgi_refusal import response_of, send_with
+    own = response_of(await gated.refusal(Request(scope), is_async=True))
+    names = {b"content-encoding", b"content-length", b"transfer-encoding", *(name for name, _ in own.raw_headers)}
     lines = [line for line in headers if line[0].lower() not in names] + own.raw_headers
-    await send({"type": "http.response.start", "status": verdict.status, "headers": lines})
-    await send({"type": "http.response.body", "body": own.body})
+    await send_with(own, lines, scope, send)

@@ -1,7 +1,8 @@
-"""The exception by which a FastAPI dependency answers as the middleware does."""
+"""The response to a refusal, and the exception by which a FastAPI dependency answers with it as the middleware does."""
 
 from typing import Any
 
+import anyio
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 from starlette.types import Message, Send
@@ -12,7 +13,7 @@ class Refusal(HTTPException):
 
     def __init__(self, scope: dict[str, Any], verdict: Any) -> None:
         super().__init__(verdict.status, headers=verdict.headers)
-        self._verdict = verdict
+        self._verdict, self._scope = verdict, scope
         handlers = scope.get("starlette.exception_handlers")
         if handlers:  # an older Starlette writes its usual body
             handlers[0].setdefault(Refusal, _respond)
@@ -27,13 +28,20 @@ class Refusal(HTTPException):
             lines = [line for line in message.get("headers", ()) if not (self._is_replaced and line[0].lower().startswith(b"content-"))]
             present = {name.lower() for name, _ in lines}
             lines += [line for line in own.raw_headers if line[0] not in present and (self._is_replaced or not line[0].startswith(b"content-"))]
-            await send({**message, "status": self.status_code if self._is_replaced else message["status"], "headers": lines})
-            if self._is_replaced:
-                await send({"type": message["type"].replace("start", "body"), "body": own.body})
+            await (send_with(own, lines, self._scope, send) if self._is_replaced else send({**message, "headers": lines}))
         elif not self._is_replaced:
             await send(message)
 
 
 async def _respond(_request: object, refusal: Refusal) -> Response:
-    verdict = refusal._verdict
-    return Response(verdict.body, verdict.status, verdict.headers, verdict.content_type)
+    return response_of(refusal._verdict)
+
+
+def response_of(verdict: Any) -> Response:
+    return verdict.own_response() or Response(verdict.body, verdict.status, verdict.headers, verdict.content_type)
+
+
+async def send_with(response: Response, lines: list[tuple[bytes, bytes]], scope: dict[str, Any], send: Send) -> None:
+    """With these headers in place of its own. A stream must not read the request, which the handler may still do."""
+    response.raw_headers[:] = lines
+    await response(scope, anyio.sleep_forever, send)

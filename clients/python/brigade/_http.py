@@ -54,13 +54,23 @@ class Verdict(typing.NamedTuple):
     body: bytes = b""
     content_type: str = "text/plain; charset=utf-8"
     gated: typing.Optional[GatedRequest] = None  # of a request that may pass, in a process with a gate
+    page: typing.Any = None  # the application's own response to a refusal, in place of `body`
+
+    def own_response(self) -> typing.Any:
+        """`page`, if there is one, with the status and the headers."""
+        if self.page is not None:
+            self.page.status_code = self.status
+            for name, value in self.headers.items():
+                self.page.headers[name] = value
+        return self.page
 
 
 class HttpLimit:
     """`limit` and `key` name one limit, and `limits` is a list of Limit. `skip`: paths such as "/health" or "/static/*", methods,
     and functions of the request. `headers`: whether responses get RateLimit and RateLimit-Policy. `x_ratelimit`: whether
-    they get X-RateLimit-Limit, -Remaining and -Reset. `refusal` is given the
-    request and the Decisions, and returns the body of a refusal: text, bytes, or what JSON can hold. `serverless`: the process
+    they get X-RateLimit-Limit, -Remaining and -Reset. `refusal` is given the request and the Decisions, and returns the body of a
+    refusal: text, bytes, or what JSON can hold. Or it returns a new response of the framework, which gets the limit's headers, and
+    the refusal's status in place of 200. `serverless`: the process
     may be frozen once it has answered, so a response ends only after its settlement. It is always on in AWS Lambda.
     `route` is given the request, and names its kind for a ceiling, in place of the router's pattern. `pools`: SQLAlchemy
     engines, each of which gets a gate. `customer` is given the request, and says whose turn it takes at a gate; by default
@@ -242,6 +252,8 @@ class HttpLimit:
             status, body = 503, "server busy\n"
         if self._refusal and (own := (yield self._refusal(request, decisions))) is not None:
             body = own
+        if hasattr(body, "status_code") and hasattr(body, "headers") and not isinstance(body, (dict, list, tuple)):
+            return Verdict(headers, (), status if body.status_code == 200 else body.status_code, page=body)
         if isinstance(body, (str, bytes)):
             return Verdict(headers, (), status, body.encode() if isinstance(body, str) else body)
         return Verdict(headers, (), status, json.dumps(body).encode(), "application/json")

@@ -38,6 +38,8 @@ class Verdict(NamedTuple):
     body: bytes = b""
     content_type: str = ...
     gated: GatedRequest | None = None
+    page: Any = None
+    def own_response(self) -> Any: ...
 
 class HttpLimit:
     client: Any

@@ -77,6 +77,7 @@ class RateLimit(HttpLimit):
         for name, value in response.headers.items():
             if name.lower() not in ("content-length", "content-encoding"):
                 refusal.headers.setdefault(name, value)
+        response.cookies.update(refusal.cookies)
         refusal.cookies = response.cookies
         return refusal
 
@@ -143,7 +144,10 @@ class RateLimit(HttpLimit):
             return UNMATCHED
 
     def _refuse(self, request: Any, verdict: Verdict) -> Any:
-        response = self._response(verdict.body, status=verdict.status, content_type=verdict.content_type, headers=verdict.headers)
+        if (response := verdict.own_response()) is None:
+            response = self._response(verdict.body, status=verdict.status, content_type=verdict.content_type, headers=verdict.headers)
+        elif hasattr(response, "render") and not self._is_beside_route:  # Django renders only a view's TemplateResponse
+            response = response.render()
         if verdict.headers.get("Brigade-Reason") in (BUSY, POOL_BUSY):
             _after_close(response, lambda: discard_upload(request.META))
         return response

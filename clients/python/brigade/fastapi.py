@@ -101,7 +101,6 @@ class RateLimit(HttpLimit):
 
     async def _guard(self, paths, app, scope, receive, send):
         from starlette.requests import ClientDisconnect, Request
-        from starlette.responses import Response
         body = _Replayed(receive)
         try:
             verdict = await self._judge_async(Request(scope, body.record), *paths)
@@ -111,7 +110,8 @@ class RateLimit(HttpLimit):
             receive = body.replay
         note_verdict(scope, verdict, beside_route=False)
         if verdict.status:
-            return await Response(verdict.body, verdict.status, verdict.headers, verdict.content_type)(scope, receive, send)
+            from ._asgi_refusal import response_of
+            return await response_of(verdict)(scope, receive, send)
         if verdict.headers:
             send = _adding([verdict], send)
         if not verdict.gated:

@@ -11,12 +11,13 @@
 import asyncio
 import functools
 import traceback
+from typing import Any
 
 from ._arrivals import UNMATCHED, wsgi_addresses, wsgi_wait
 from ._calls import end_calls, report_first_byte
 from ._exemptions import is_preflight
 from ._gated_requests import CURRENT, GATED
-from ._http import HttpLimit
+from ._http import HttpLimit, Verdict
 from ._outcomes import BUSY, outcome_of_error
 from ._route_limits import Reserving, note_verdict
 from ._threads import gunicorn_queue
@@ -60,7 +61,7 @@ class RateLimit(HttpLimit):
         if verdict.headers.get("Brigade-Reason") == BUSY:
             after_this_request(_discarding_upload)
         if verdict.status:
-            return verdict.body, verdict.status, {**verdict.headers, "Content-Type": verdict.content_type}
+            return _refusal_of(verdict)
         for call in verdict.calls:
             if CALLS in request.environ:
                 request.environ[CALLS].append(call)
@@ -136,6 +137,15 @@ class RouteLimit(RateLimit):
             after_this_request(end)
 
 
+def _refusal_of(verdict: Verdict) -> tuple[bytes, int, Any]:
+    """Its body, status and headers."""
+    if (page := verdict.own_response()) is None:
+        return verdict.body, verdict.status, {**verdict.headers, "Content-Type": verdict.content_type}
+    with page:
+        page.direct_passthrough = False  # that of a file
+        return page.get_data(), page.status_code, page.headers
+
+
 def _refusing(body, status, headers):
     """An exception, because a decorator above would take a response for the view's value. Whatever catches it, the visitor is refused."""
     from flask import after_this_request, make_response
@@ -159,7 +169,7 @@ def _answering(gated, response):
     if not gated.answer(response.status_code):
         return response
     verdict = gated.refusal(request._get_current_object())
-    return _discarding_upload(_replaced(response, verdict.body, verdict.status, {**verdict.headers, "Content-Type": verdict.content_type}))
+    return _discarding_upload(_replaced(response, *_refusal_of(verdict)))
 
 
 def _replaced(response, body, status, headers):

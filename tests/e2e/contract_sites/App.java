@@ -1,7 +1,9 @@
 import brigade.Client;
+import brigade.Decisions;
 import brigade.Options;
 import brigade.servlet.Limit;
 import brigade.servlet.RateLimitFilter;
+import brigade.servlet.Refusal;
 import jakarta.servlet.AsyncContext;
 import jakarta.servlet.Filter;
 import jakarta.servlet.FilterChain;
@@ -28,6 +30,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.apache.catalina.Context;
 import org.apache.catalina.startup.Tomcat;
+import org.apache.tomcat.util.descriptor.web.ErrorPage;
 import org.apache.tomcat.websocket.server.WsSci;
 
 /** The Java site of test_middleware_contract.py: App PORT. MODE says which limiters it has. It writes below its working directory. */
@@ -42,6 +45,10 @@ public final class App extends HttpServlet {
         Context context = tomcat.addContext("", null);
         context.addServletContainerInitializer((none, site) -> build(site), null);
         context.addServletContainerInitializer(new WsSci(), Set.of(Talk.class));
+        ErrorPage slowDown = new ErrorPage();
+        slowDown.setErrorCode(429);
+        slowDown.setLocation("/429");
+        context.addErrorPage(slowDown);
         tomcat.start();
         tomcat.getServer().await();
     }
@@ -62,8 +69,25 @@ public final class App extends HttpServlet {
     }
 
     private static RateLimitFilter limiter(Client client, List<Limit> limits) {
-        RateLimitFilter filter = new RateLimitFilter(client, limits);
+        RateLimitFilter filter = new RateLimitFilter(client, limits).refusal(App::refuse);
         return System.getenv("MODE").equals("both") ? filter.xRateLimit(true) : filter;
+    }
+
+    private static void refuse(HttpServletRequest request, HttpServletResponse response, Decisions decisions) throws IOException {
+        switch (String.valueOf(request.getHeader("X-Page"))) {
+            case "html" -> page(response);
+            case "late" -> response.sendError(response.getStatus());
+            case "away" -> {
+                response.setStatus(HttpServletResponse.SC_SEE_OTHER);
+                response.setHeader("Location", "/plans");
+            }
+            default -> Refusal.PLAIN.write(request, response, decisions);
+        }
+    }
+
+    private static void page(HttpServletResponse response) throws IOException {
+        response.setContentType("text/html");
+        response.getWriter().write("<h1>Slow down</h1>");
     }
 
     private static List<Limit> limits(String... names) {
@@ -113,6 +137,7 @@ public final class App extends HttpServlet {
             case "/serialised" -> body.write("{\"name\":\"ann\",\"password_hash\":\"secret\"}");
             case "/failing" -> throw new IllegalStateException("failed");
             case "/missing" -> response.sendError(HttpServletResponse.SC_NOT_FOUND);
+            case "/429" -> page(response);
             case "/late" -> body.flush();
             case "/stream" -> body.append("one\n").flush();
             case "/async", "/endless" -> later(request.startAsync(), request, response, body);

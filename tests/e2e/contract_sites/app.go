@@ -88,6 +88,17 @@ func socket(w http.ResponseWriter, _ *http.Request) {
 	}()
 }
 
+func refusal(r *http.Request, _ brigade.Decisions) any {
+	const page = "<h1>Slow down</h1>"
+	return map[string]any{
+		"html": func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, page) },
+		"late": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			http.ServeContent(w, r, "429.html", time.Time{}, strings.NewReader(page))
+		}),
+		"away": http.RedirectHandler("/plans", http.StatusSeeOther).ServeHTTP,
+	}[r.Header.Get("X-Page")]
+}
+
 func limiter(client *brigade.Client, mode string, limits []brigadehttp.Limit) layer {
 	if os.Getenv("MODE") != mode && os.Getenv("MODE") != "both" {
 		return func(next http.Handler) http.Handler { return next }
@@ -96,7 +107,7 @@ func limiter(client *brigade.Client, mode string, limits []brigadehttp.Limit) la
 	if os.Getenv("MODE") == "both" {
 		build = brigadehttp.NewWithXRateLimit
 	}
-	return build(client, brigadehttp.Options{Limits: limits}, brigadehttp.Routing{ForRoute: mode == "route"})
+	return build(client, brigadehttp.Options{Limits: limits, Refusal: refusal}, brigadehttp.Routing{ForRoute: mode == "route"})
 }
 
 func main() {

@@ -15,7 +15,14 @@ const key = (request) => (request.headers['x-slow'] ? sleep(SIGN_IN_MS, userOf(r
 const note = (what, request) => console.log(`${what} ${userOf(request)}`);
 const ticks = () => Readable.from(every(100, 'tick\n'));
 const {rateLimit, routeLimit} = require(`../../../clients/node/src/${framework.replace('4', '')}`);
-const options = {client, ...(MODE === 'both' && {xRateLimit: true})};
+const PAGE = '<h1>Slow down</h1>';
+const PAGES = {
+  html: (request, response) => response.type('text/html').send(PAGE),
+  late: (request, response) => (framework === 'fastify' ? response.type('text/html') && sleep(1, PAGE) : void setTimeout(() => response.send(PAGE), 1)),
+  away: (request, response) => (framework === 'fastify' ? response.redirect('/plans', 303) : response.redirect(303, '/plans')),
+  failing: () => Promise.reject(Object.assign(new Error(), {status: 429})),
+};
+const options = {client, refusal: (request) => PAGES[request.headers['x-page']], ...(MODE === 'both' && {xRateLimit: true})};
 const outer = ['middleware', 'both'].includes(MODE)
   && rateLimit({...options, limits: ['outer', 'outer-quota', 'outer-bill', 'outer-slot'].map((name) => ({name, key: userOf}))});
 const inner = ['route', 'both'].includes(MODE)

@@ -2,6 +2,7 @@
 
 import asyncio
 import functools
+import io
 import os
 import time
 
@@ -11,6 +12,7 @@ MODE = os.environ["MODE"]
 HAS_MIDDLEWARE, HAS_ROUTES = MODE in ("middleware", "both"), MODE in ("route", "both")
 OPTIONS = {"x_ratelimit": True} if MODE == "both" else {}
 USER = {"name": "ann", "password_hash": "secret"}
+PAGE = "<h1>Slow down</h1>"
 SIGN_IN = 0.3  # seconds
 
 
@@ -21,6 +23,11 @@ def user_of(request):
 def slow_user_of(request):
     time.sleep(SIGN_IN if "x-slow" in request.headers else 0)
     return user_of(request)
+
+
+def paged(**pages):
+    """A `refusal` that answers as the header X-Page says."""
+    return lambda request, _: pages.get(request.headers.get("x-page"), lambda: None)()
 
 
 def note(what, request):
@@ -78,17 +85,18 @@ def flask_site():
     import flask_smorest
     import marshmallow
     from brigade.flask import RateLimit, RouteLimit
-    from flask import Flask, abort, request
+    from flask import Flask, abort, make_response, redirect, request, send_file
     from flask.views import MethodView
     from flask_caching import Cache
     from flask_cors import cross_origin
     from werkzeug.exceptions import HTTPException
 
     app, client = Flask(__name__), connect(Client)
+    refusal = paged(html=lambda: make_response(PAGE), late=lambda: send_file(io.BytesIO(PAGE.encode()), "text/html"), away=lambda: redirect("/plans", 303))
     app.config.update(API_TITLE="site", API_VERSION="1", OPENAPI_VERSION="3.0.2")
     if HAS_MIDDLEWARE:
-        RateLimit(app, client, limits=OUTER, **OPTIONS)
-    limit = RouteLimit(client, limits=INNER, **OPTIONS) if HAS_ROUTES else lambda view: view
+        RateLimit(app, client, limits=OUTER, refusal=refusal, **OPTIONS)
+    limit = RouteLimit(client, limits=INNER, refusal=refusal, **OPTIONS) if HAS_ROUTES else lambda view: view
 
     def route(path, view, *layers):
         app.add_url_rule(path, path, functools.reduce(lambda inner, outer: outer(inner), layers, limit(view)))
@@ -134,11 +142,16 @@ def django_site(is_async=False):
     from django.conf import settings
     from django.core import asgi, wsgi
     client = connect(Client)
+    refusal = paged(html=lambda: HttpResponse(PAGE), late=lambda: SimpleTemplateResponse(engines["django"].from_string(PAGE)),
+                    away=lambda: HttpResponse(status=303, headers={"Location": "/plans"}))
     settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"], SECRET_KEY="any", REST_FRAMEWORK={"UNAUTHENTICATED_USER": None},
                        MIDDLEWARE=["brigade.django.RateLimit"] * HAS_MIDDLEWARE + [f"{__name__}.sign_in"],
-                       BRIGADE={"client": client, "limits": OUTER, **OPTIONS})
+                       TEMPLATES=[{"BACKEND": "django.template.backends.django.DjangoTemplates"}],
+                       BRIGADE={"client": client, "limits": OUTER, "refusal": refusal, **OPTIONS})
     django.setup()
     from django.http import Http404, HttpResponse, JsonResponse, StreamingHttpResponse
+    from django.template import engines
+    from django.template.response import SimpleTemplateResponse
     from django.urls import path
     from django.utils.decorators import method_decorator
     from django.views import View
@@ -146,7 +159,7 @@ def django_site(is_async=False):
     from ninja.streaming import SSE
     from rest_framework.decorators import api_view, authentication_classes
     from rest_framework.response import Response
-    limit = RouteLimit(client, limits=INNER, **OPTIONS) if HAS_ROUTES else lambda view: view
+    limit = RouteLimit(client, limits=INNER, refusal=refusal, **OPTIONS) if HAS_ROUTES else lambda view: view
 
     def hello(*args):
         note("ran", args[-1])
@@ -216,7 +229,7 @@ def django_asgi_site():
 def fastapi_site():
     from brigade.fastapi import RateLimit, RouteLimit, RouteLimits
     from fastapi import Depends, FastAPI, HTTPException, Request, Response, WebSocket
-    from fastapi.responses import StreamingResponse
+    from fastapi.responses import HTMLResponse, RedirectResponse, StreamingResponse
     from pydantic import BaseModel
     from starlette.exceptions import HTTPException as AnyHttpError
 
@@ -224,9 +237,11 @@ def fastapi_site():
         name: str
 
     app, client = FastAPI(), connect(AsyncClient)
-    limit = [Depends(RouteLimit(client, limits=INNER, **OPTIONS))] if HAS_ROUTES else []
+    refusal = paged(html=lambda: HTMLResponse(PAGE), late=lambda: StreamingResponse(iter([PAGE]), media_type="text/html"),
+                    away=lambda: RedirectResponse("/plans", 303))
+    limit = [Depends(RouteLimit(client, limits=INNER, refusal=refusal, **OPTIONS))] if HAS_ROUTES else []
     if HAS_MIDDLEWARE:
-        app.add_middleware(RateLimit, client=client, limits=OUTER, **OPTIONS)
+        app.add_middleware(RateLimit, client=client, limits=OUTER, refusal=refusal, **OPTIONS)
     elif HAS_ROUTES:
         app.add_middleware(RouteLimits)
 

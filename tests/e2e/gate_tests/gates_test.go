@@ -57,6 +57,22 @@ func TestTheFirstMiddlewareReplacesAFailureButNoAnswerBelow500(t *testing.T) {
 	}
 }
 
+func TestTheSitesOwnPageReplacesAFailure(t *testing.T) {
+	gate, _ := fullGate()
+	page := func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<h1>Busy</h1>") }
+	limited := brigadehttp.NewWithXRateLimit(client, brigadehttp.Options{Limits: []brigadehttp.Limit{{Name: "pace"}},
+		Refusal: func(*http.Request, brigade.Decisions) any { return page }}, brigadehttp.Routing{})
+	told := httptest.NewRecorder()
+	limited(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = gate.Enter(r.Context())
+		http.Error(w, "oops", http.StatusInternalServerError)
+	})).ServeHTTP(told, httptest.NewRequest(http.MethodGet, "/", nil))
+	stale := told.Header().Get("Content-Type") + told.Header().Get("X-RateLimit-Remaining")
+	if told.Code != http.StatusServiceUnavailable || told.Body.String() != "<h1>Busy</h1>" || stale != "" {
+		t.Errorf("got %d, %q and %v", told.Code, told.Body, told.Header())
+	}
+}
+
 func TestAnotherPanicOfARefusedRequestGoesOn(t *testing.T) {
 	gate, _ := fullGate()
 	defer func() {

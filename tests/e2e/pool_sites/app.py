@@ -6,6 +6,7 @@ THREADS is the number of a server's threads. Beyond the contract, /route has a r
 import asyncio
 import contextlib
 import contextvars
+import importlib
 import os
 import pathlib
 import sys
@@ -28,12 +29,20 @@ def user(request: Any) -> str | None:
     return request.headers.get("x-user")
 
 
+def refusal(request: Any, told: Any) -> object:
+    if "x-page" not in request.headers:
+        return {"why": told.reason}
+    module, kind = {"fastapi": ("starlette.responses", "HTMLResponse"), "flask": ("flask", "Response"),
+                    "django": ("django.http", "HttpResponse")}[NAME.partition("-")[0]]
+    return getattr(importlib.import_module(module), kind)("<h1>Busy</h1>")
+
+
 client = (AsyncClient if NAME.startswith("fastapi") else Client)(os.environ["NODES"], timeout_ms=60_000)
 engine = (sqlalchemy.ext.asyncio.create_async_engine if NAME == "fastapi" else sqlalchemy.create_engine)(
     f"postgresql+psycopg://shop@127.0.0.1:{os.environ['DATABASE']}/postgres",
     pool_size=1, max_overflow=0, pool_timeout=int(os.environ["POOL_TIMEOUT_MS"]) / 1000)
 bare, other = client.gate(LIMIT, 1), client.gate(LIMIT, 1, name="other")
-OPTIONS = {"client": client, "customer": user, "skip": ["/skipped"], "refusal": lambda _request, told: {"why": told.reason},
+OPTIONS = {"client": client, "customer": user, "skip": ["/skipped"], "refusal": refusal,
            "limits": [Limit("quota", user), Limit("bill", user), Limit("pace", user),
                       Limit(LIMIT, priority=lambda request: request.headers.get("x-class"))]}
 jobs = set()

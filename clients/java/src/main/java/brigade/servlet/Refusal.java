@@ -5,7 +5,7 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 
-/** Writes the body of a refusal. Its status and headers are set already. */
+/** Answers a refusal. Its status and headers are set already. It writes a body, or calls {@code sendError} for the site's error page. */
 @FunctionalInterface
 public interface Refusal {
     Refusal PLAIN = (request, response, decisions) -> {
