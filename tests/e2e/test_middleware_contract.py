@@ -213,6 +213,12 @@ def test_a_page_that_throws_reaches_the_error_handler(sites: dict[str, Site], no
     assert (status, body, headers["brigade-limit"]) == (429, b"sorry", "outer") and sites["middleware"].runs(user) == 0
 
 
+@pytest.mark.parametrize("name", ["fastapi"], indirect=True)
+def test_the_openapi_page_lists_the_refusal_on_request(sites: dict[str, Site]) -> None:
+    usual, asked = (json.loads(sites[mode].visit("/openapi.json", next(USERS))[2])["paths"]["/plain"]["get"]["responses"] for mode in ("middleware", "both"))
+    assert list(usual) == ["200"] and list(asked) == ["200", "429"] and "Retry-After" in asked["429"]["headers"]
+
+
 @pytest.mark.parametrize("fewest", ["outer", "outer-bill", "inner", "inner-bill"])
 def test_x_ratelimit_shows_the_limit_with_the_fewest_tokens(sites: dict[str, Site], node: Node, fewest: str) -> None:
     user = next(USERS)

@@ -28,6 +28,10 @@ from ._outcomes import BUSY
 from ._route_limits import ADMISSIONS, Reserving, note_verdict
 from ._threads import anyio_queue
 
+# For the OpenAPI page: `responses` of the application, a router or a route.
+RESPONSES = {429: {"description": "Too Many Requests", "headers": {
+    "Retry-After": {"description": "Seconds to wait before a retry. Absent if no wait would help.", "schema": {"type": "integer"}}}}}
+
 _ROUTE_LIMITS = "brigade.route_limits"  # in a request's scope: takes the client and the Verdict of a RouteLimit that admits it
 _REFUSALS = "brigade.refusals"  # there too: a list for the Refusal of a RouteLimit
 _KEYS = "brigade.keys"  # there too: what the dependencies of a RouteLimit have returned

@@ -1,9 +1,13 @@
+from typing import Any
+
 from starlette.requests import HTTPConnection
 from starlette.types import ASGIApp, Receive, Scope, Send
 from typing_extensions import Unpack
 
 from ._base import BaseClient
 from ._http import HttpLimit, OfRequest, Options
+
+RESPONSES: dict[int | str, dict[str, Any]]
 
 class RateLimit(HttpLimit):
     app: ASGIApp

@@ -227,7 +227,7 @@ def django_asgi_site():
 
 
 def fastapi_site():
-    from brigade.fastapi import RateLimit, RouteLimit, RouteLimits
+    from brigade.fastapi import RESPONSES, RateLimit, RouteLimit, RouteLimits
     from fastapi import Depends, FastAPI, HTTPException, Request, Response, WebSocket
     from fastapi.responses import HTMLResponse, RedirectResponse, StreamingResponse
     from pydantic import BaseModel
@@ -236,7 +236,7 @@ def fastapi_site():
     class Shown(BaseModel):
         name: str
 
-    app, client = FastAPI(), connect(AsyncClient)
+    app, client = FastAPI(responses=RESPONSES if MODE == "both" else None), connect(AsyncClient)
     refusal = paged(html=lambda: HTMLResponse(PAGE), late=lambda: StreamingResponse(iter([PAGE]), media_type="text/html"),
                     away=lambda: RedirectResponse("/plans", 303))
     limit = [Depends(RouteLimit(client, limits=INNER, refusal=refusal, **OPTIONS))] if HAS_ROUTES else []
