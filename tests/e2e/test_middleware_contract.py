@@ -139,6 +139,12 @@ def free_slots(node: Node, mode: str, user: str) -> set[bool]:
     return {peek(node, f"{limiter}-slot", user)[0] for limiter in MODES[mode]}
 
 
+def x_ratelimit(name: str, path: str, headers: dict[str, str]) -> list[str | None]:
+    """Go's /serialised gives the route's limit a blank response, and appends its headers to those of the middleware."""
+    values = [headers.get(one) for one in X_RATELIMIT]
+    return [value and value.split(", ")[-1] for value in values] if (name, path) == ("go", "/serialised") else values
+
+
 def counts(name: str, mode: str, path: str) -> str:
     """The mode as it is for this path. The middleware of FastAPI lets WebSockets pass."""
     return {"middleware": "none", "both": "route"}.get(mode, mode) if (name, path) == ("fastapi", "/socket") else mode
@@ -178,7 +184,7 @@ def test_a_refusal_reaches_the_visitor_and_is_free(name: str, sites: dict[str, S
         assert (status, body, headers["content-type"].replace(" ", "")) == (429, b"too many requests\n", "text/plain;charset=utf-8"), path
         assert (headers["brigade-limit"], headers["brigade-reason"]) == (limiter, "empty") and int(headers["retry-after"]) > 1, path
         assert all(headers[header].count(f'"{limiter}"') == 1 for header in ("ratelimit", "ratelimit-policy")), path
-        assert [headers.get(one) for one in X_RATELIMIT] == (["100", "0", headers["retry-after"]] if mode == "both" else [None] * 3), path
+        assert x_ratelimit(name, path, headers) == (["100", "0", headers["retry-after"]] if mode == "both" else [None] * 3), path
         assert "keeps" not in case or limiter == "outer" or case["keeps"].lower() in headers, path
         others = [limit for one in MODES[mode] for limit in COUNTING[one] if limit != limiter]
         until(lambda others=others: {peek(node, limit, user)[1] for limit in others} == {100}, f"{path} is free")
@@ -199,7 +205,7 @@ def test_a_refusal_may_be_the_sites_own_page(name: str, sites: dict[str, Site], 
         else:
             assert (status, body, headers["content-type"].partition(";")[0]) == (429, b"<h1>Slow down</h1>", "text/html"), path
         assert headers["brigade-limit"] == limiter and int(headers["retry-after"]) > 1 and headers["ratelimit"].count(f'"{limiter}";r=0') == 1, path
-        assert headers.get("x-ratelimit-remaining") == ("0" if mode == "both" else None), path
+        assert x_ratelimit(name, path, headers)[1] == ("0" if mode == "both" else None), path
     others = [limit for one in MODES[mode] for limit in COUNTING[one] if limit != limiter]
     until(lambda: {peek(node, limit, user)[1] for limit in others} == {100}, "the refusals are free")
     assert site.runs(user) == 0
