@@ -340,7 +340,9 @@ std::string Key::answer(RequestId id, const Told& told) {
   }
   std::string wrong = judge(open.ask, open.outlook, told);
   wrong = wrong.empty() ? judge_ban(open, told) : wrong;
-  wrong = wrong.empty() ? judge_window(open, told) : wrong;
+  wrong = wrong.empty()
+              ? judge_window(open.outlook, told, *conditions_, open.asked, open.asked_wall)
+              : wrong;
   // While no leader answers, a node may refuse a slot by itself and call the request off.
   const bool called_off = told.outcome == "no_slot" && (open.outlook.may_be(Outlook::kTrouble) ||
                                                         open.outlook.may_be(Outlook::kAbsent));

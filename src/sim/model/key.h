@@ -188,7 +188,6 @@ class Key {
   void follow_open_use();
   // A call that was made in this era is counted or settled, under the key's present terms.
   void expect_notices(Era made);
-  [[nodiscard]] std::string judge_window(const Open& open, const Told& told) const;
   [[nodiscard]] std::string judge_ban(const Open& open, const Told& told);
   [[nodiscard]] std::string judge_ban_length(const Open& open, const Told& told);
   // Its use counts in full if that is `billed`, and in a window from `counted` to `last`.

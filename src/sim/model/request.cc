@@ -242,6 +242,26 @@ std::string judge_level(const Ask& ask, const Outlook& outlook, const Told& told
              : to_text(*told.remaining) + " remain, expected " + to_text(expected);
 }
 
+std::string judge_window(const Outlook& outlook, const Told& told, const Conditions& conditions,
+                         double asked, double asked_wall) {
+  constexpr double kClockError = 0.1;
+  const Range wall = conditions.wall;
+  const double took = conditions.now - asked;
+  const bool predates_jump =
+      told.borrowed && conditions.now < conditions.wall_jumped_at + kAdvanceLasts;
+  const bool clocks_agree = wall.most - asked_wall < took + kClockError && !predates_jump;
+  if (told.outcome != "admitted" || outlook.window_ends.most == kEndless || !clocks_agree ||
+      outlook.may_be(Outlook::kChange) || outlook.may_be(Outlook::kTrouble) ||
+      outlook.first.window != outlook.last.window || !outlook.is_surely_limited()) {
+    return {};
+  }
+  const Range left{outlook.window_ends.least - wall.most, outlook.window_ends.most - asked_wall};
+  constexpr double kAdvanceTravels = 0.3;  // its window's end counts from when it arrived
+  return left.contains(told.window_left, kClockError + (told.borrowed ? kAdvanceTravels : 0))
+             ? ""
+             : "its window ends in " + to_text(told.window_left) + " s, expected " + to_text(left);
+}
+
 std::string judge(const Ask& ask, const Outlook& outlook, const Told& told) {
   if (told.outcome == "server_busy") {
     return judge_busy(ask, outlook, told);

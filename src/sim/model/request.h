@@ -125,6 +125,9 @@ struct Outlook {
 
 // Says why the burst or the level that an answer tells is wrong. Empty if they may be right.
 std::string judge_level(const Ask& ask, const Outlook& outlook, const Told& told);
+// The same for the end of a calendar window. `asked` and `asked_wall`: when the request was made.
+std::string judge_window(const Outlook& outlook, const Told& told, const Conditions& conditions,
+                         double asked, double asked_wall);
 // Says why this answer is wrong, as far as terms and tokens go. Empty if it may be right.
 std::string judge(const Ask& ask, const Outlook& outlook, const Told& told);
 
