@@ -64,7 +64,7 @@ brigade_room(sim_model
     model/key_advances.cc model/key_bans.cc model/key_bills.cc model/key_calls.cc
     model/key_slots.cc model/notices.cc
     model/purse.cc model/range.cc
-    model/request.cc
+    model/request.cc model/sliding.cc
     model/terms.cc model/usage.cc)
 # The cluster with all features, judged by that model.
 brigade_room(sim_mix

@@ -1,6 +1,7 @@
 #include "sim/mix/additions.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <iterator>
 #include <map>
@@ -440,6 +441,59 @@ void add_client_resets(Story& story, Dice dice, Features& used) {
   }
   for (const Step& step : more) {
     story.insert(std::ranges::upper_bound(story, step.at_ms, {}, &Step::at_ms), step);
+  }
+}
+
+void add_sliding_windows(Story& story, Dice dice, Features& used) {
+  constexpr std::array kUnfit{"window", "time_zone", "starts_on", "keys_start", "overage",
+                              "notify", "count_all", "in_flight", "hold",       "charge",
+                              "adapt",  "ceilings",  "regional",  "spread",     "lend",
+                              "growth", "fairness",  "predict"};
+  if (!dice.allowed.contains("sliding") && !dice.chance(15)) {
+    return;
+  }
+  // Equal terms stay equal, and keep their burst, by which the story has chosen its costs.
+  std::map<std::string, std::string> lengths;
+  const auto slide = [&](std::string& terms) {
+    const std::string number =
+        std::to_string(std::max<std::int64_t>(30, model::Amounts(terms).burst));
+    const char* const length =
+        dice.pick({"/s,", "/2s,", "/2s,", "/5s,", "/5s,", "/12s,", "/m,", "/d,"});
+    if (terms.empty() || terms.find(',') != std::string::npos) {
+      terms = number + lengths.try_emplace(terms, length).first->second + number;
+    }
+  };
+  const auto toggles = dice.pick<std::uint64_t>({0, 10, 40});
+  std::map<std::string, bool> slides;
+  bool is_old = story.front().fields.has("version");
+  for (auto& [at_ms, verb, fields] : story) {
+    is_old = is_old && verb != "upgrade";
+    const std::string name = fields.text("limit");
+    if (verb == "apply" && name != kThrottle && !is_old) {
+      Fields window = fields;
+      std::erase_if(window.all, [&](const auto& field) {
+        return std::ranges::count(kUnfit, field.first.substr(0, field.first.find('.'))) > 0;
+      });
+      window.all.insert({{"strict", ""}, {"sliding", ""}, {"terms", ""}});
+      for (auto& [field, value] : window.all) {
+        if (field == "terms" || value.find(',') != std::string::npos) {
+          slide(value);
+        }
+      }
+      const bool is_wanted = slides.contains(name) ? slides[name] != dice.chance(toggles)
+                                                   : name == "a" || dice.chance(50);
+      slides[name] = is_wanted && spec_of(window);
+      if (slides[name]) {
+        used.emplace("sliding");
+        fields = window;
+      }
+    } else if (!slides.contains(name) || !slides[name]) {
+      continue;
+    } else if (verb == "override") {
+      slide(fields.all["terms"]);
+    } else if (verb == "ask" && !fields.has("id") && dice.chance(15)) {
+      fields.set("id", dice.pick({"once", "twice"}));
+    }
   }
 }
 

@@ -26,6 +26,8 @@ void add_ceilings(Story& story, Dice dice, Features& used);
 void add_pauses(Story& story, Dice dice, Features& used);
 // Limits get `client_reset` where they may, and clients reset the keys that they use.
 void add_client_resets(Story& story, Dice dice, Features& used);
+// From cluster version 14 on, limits of any kind become sliding windows, and change back.
+void add_sliding_windows(Story& story, Dice dice, Features& used);
 // Many waiting calls come as batches, of which their client holds all but the first few.
 void add_held_calls(Story& story, Dice dice, Features& used);
 // Where a key has one owner, many requests also name the limit "j", which has keys.

@@ -95,6 +95,8 @@ model::Told told_of(const node::Decision& decision) {
                    .burst = decision.burst.as_double(),
                    .ban_left = in_seconds(decision.ban_left),
                    .window_left = in_seconds(decision.window_left),
+                   .empty_in = in_seconds(decision.empty_in),
+                   .retry_after = in_seconds(decision.retry_after),
                    .borrowed = decision.source == node::Source::kBorrowed,
                    .repeated = decision.repeated};
   if (decision.exempt && decision.reason != node::Reason::kServerBusy) {

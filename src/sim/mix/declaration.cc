@@ -128,6 +128,7 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
   spec.name = limit.text("limit");
   spec.per_key = limit.has("per");
   spec.mode = limit.has("strict") ? bucket::Mode::kStrict : bucket::Mode::kShared;
+  spec.sliding = limit.has("sliding");
   spec.shadow = limit.has("shadow");
   spec.charges = limit.has("charge");
   spec.overage = Tokens::whole(limit.number("overage"));

@@ -8,12 +8,6 @@ namespace {
 
 using Kind = Terms::Kind;
 
-// Buckets refill as if their clock were fast, and that clock may be slow.
-constexpr double kSlowestClock = 0.9975;
-// Shard time stands still while leadership moves, and a crash loses the last second of it.
-constexpr double kHandoverStall = 0.1;
-constexpr double kFarHandoverStall = 0.6;  // three round trips between regions (protocol 3.8)
-constexpr double kUnloggedRefill = 1.1;
 // A dead node's share returns after its session.
 constexpr double kSharesSettle = 4;
 // A node keeps its share until the entry that shrinks it has arrived (protocol 4.2).
@@ -477,7 +471,7 @@ void Balance::may_return(double amount) {
 
 void Balance::observe(double level, double age) {
   const double lack = terms_.burst - level;
-  lacks_ = std::max(lacks_, lack - age * rate_.most);
+  lacks_ = std::max(lacks_, terms_.sliding ? 0 : lack - age * rate_.most);
   if (!lags_ && !(losses_ > 0 && conditions_->old_version)) {
     spent_.most = std::min(spent_.most, lack + hidden_);
   }
@@ -541,8 +535,7 @@ void Balance::lose_free_use(double unsure) {
 }
 
 void Balance::hand_over() {
-  const double stall = conditions_->has_regions ? kFarHandoverStall : kHandoverStall;
-  may_lose(bucket_.burst > 0 ? stall * rate_.most : 0);
+  may_lose(bucket_.burst > 0 ? conditions_->stall() * rate_.most : 0);
 }
 
 void Balance::may_lose(double tokens) {

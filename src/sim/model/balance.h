@@ -15,6 +15,12 @@ namespace brigade::sim::model {
 constexpr double kAdvanceLasts = 32;
 // An override ends "to within about a second".
 constexpr double kExpiryLag = 1.5;
+// Buckets refill as if their clock were fast, and that clock may be slow.
+constexpr double kSlowestClock = 0.9975;
+// Shard time stands still while leadership moves, and a crash loses the last second of it.
+constexpr double kHandoverStall = 0.1;
+constexpr double kFarHandoverStall = 0.6;  // three round trips between regions (protocol 3.8)
+constexpr double kUnloggedRefill = 1.1;
 
 // An excess over the bound, under the id of its row in docs/guarantee.md. The static checks know
 // those ids.
@@ -50,6 +56,7 @@ struct Conditions {
 
   // What a bucket refills while a settlement travels to another region, and is logged there.
   [[nodiscard]] double lag(const Terms& terms) const { return has_regions ? 0.4 * terms.rate : 0; }
+  [[nodiscard]] double stall() const { return has_regions ? kFarHandoverStall : kHandoverStall; }
   [[nodiscard]] bool troubled() const { return now < calm_from; }
   [[nodiscard]] double calm_until() const { return troubled() ? troubled_since : now; }
   [[nodiscard]] bool may_lack_holders() const { return now < holders_lost_until; }

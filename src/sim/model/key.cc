@@ -88,6 +88,7 @@ bool may_have_copy(const Ask& ask, const Outlook& outlook, double asked,
 Key::Key(const Conditions& conditions, const std::string& name)
     : conditions_(&conditions),
       branches_(conditions, name),
+      sliding_(conditions),
       bans_(conditions),
       change_spreads_((name.empty() ? kSharesReturn : kChangeSpreads) +
                       (conditions.has_regions ? kFarChangeSpreads : 0)) {}
@@ -214,6 +215,7 @@ void Key::update() {
                    std::max(ban_rule_.longest, rule.longest)};
       hold_.widen(terms.slots > 0 ? Range::of(limit->seconds("hold", 30'000)) : Range::none());
     }
+    sliding_.follow(balance, branches_.is_certain());
     follow_reservations(balance);
     notices_.follow_quota(balance);
   });
@@ -242,12 +244,13 @@ void Key::look(Open& open, double others, double slots) {
     return;  // no answer is left to judge
   }
   branches_.each([&](const Balance& balance) {
+    const Range level = sliding_.left(balance);
     if (!balance.awaits_plan()) {
-      outlook.add(balance, open.ask, others);
+      outlook.add(balance, level, open.ask, others);
     }
     const Terms& terms = balance.terms();
     const bool placed = has_place_ && terms.has_bucket() && terms.slots == 0 &&
-                        balance.left().most < terms.burst - kRounding;
+                        level.most < terms.burst - kRounding;
     note(Outlook::kLackRoom, may_lack_room(balance, *conditions_) && !placed);
     note(Outlook::kChange, awaits_counters(balance, *conditions_, changed_at_, change_spreads_));
     note(Outlook::kHideLevel | Outlook::kLackTokens, is_hot() && terms.kind == Kind::kInMemory);
@@ -309,6 +312,7 @@ void Key::may_have_taken(RequestId id, const Open& open) {
   // A reservation that nobody was told of is called off, or else it is in the bill's error.
   const bool is_use = !is_kept || !open.ask.stays_open || may_have_advances();
   unclosed_ += cost.most;
+  sliding_.add(cost.most, open.asked, false);
   add_untold(reservations_, open.ask.reserves ? cost.most : 0, open.asked);
   branches_.each([&](Balance& balance) {
     balance.spend(draw(balance, open.outlook, open.outlook.drawn(cost), cost), open.outlook.first,
@@ -366,6 +370,8 @@ std::string Key::answer(RequestId id, const Told& told) {
   open_.erase(id);
   const std::string excess = open.ask.peek ? "" : take(id, open, told);
   wrong = wrong.empty() ? excess : wrong;
+  wrong =
+      wrong.empty() ? sliding_.judge(open.ask, open.outlook, told, open.asked, open.alone) : wrong;
   const bool tells_level =
       told.outcome == "empty" || (told.outcome == "admitted" && !open.ask.peek);
   if (tells_level && told.remaining > kRounding && open.alone && !open.ask.repeats &&
@@ -446,6 +452,7 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
     balance.count({outlook.may_be(Outlook::kAbsent) ? 0 : sure, cost}, outlook.first);
   });
   moved_.push_back({.at = conditions_->now, .spent = cost});
+  sliding_.add(cost, open.asked, sure > 0);
   has_place_ = is_steady;
   if (open.ask.reserves || outlook.slots.most > 0) {
     reserve(id, open, drawn, false, true);
@@ -493,6 +500,7 @@ void Key::save_to(Key& saved) {
   }
   present.lose_advances();
   saved.branches_.widen(present.branches_);
+  saved.sliding_.widen(present.sliding_);
   saved.bans_ = present.bans_;
   saved.bans_.may_end();
   saved.open_.clear();
@@ -503,11 +511,13 @@ void Key::save_to(Key& saved) {
 }
 
 void Key::age(double seconds) {
+  sliding_.doubt();
   branches_.each([&](Balance& balance) { balance.may_regain(seconds * balance.fastest_rate()); });
 }
 
 void Key::restore(const Key& saved) {
   branches_ = saved.branches_;
+  sliding_.restore(saved.sliding_);
   bans_.restore(saved.bans_);
   notices_.restore(saved.notices_);
   unclosed_ = kEndless;
@@ -543,6 +553,7 @@ void Key::hand_over() {
   marked_at_ = conditions_->now < marked_at_ + kUnlogged ? conditions_->now : marked_at_;
   std::ranges::for_each(open_, [](auto& one) { one.second.outlook.new_leader = true; });
   slots_.may_pause(conditions_->calm_until(), conditions_->now);  // S7
+  sliding_.stall(conditions_->stall());
   // A close is not retried, and what it leaves open takes the room of older refunds (6.10).
   for (auto& [id, one] : reservations_) {
     one.due = one.due && conditions_->now > closed_at_ + kChangeSpreads;
@@ -583,6 +594,7 @@ void Key::lose_owner(bool with_slots, double withheld) {
       (conditions_->troubled_since < marked_at_ + kUnlogged || slots_.in_flight(now).most > 0)) {
     slots_.block(std::max(now, conditions_->calm_from) + hold_.most * 1.01 + kSlotsEndLate);
   }
+  sliding_.stall(kUnloggedRefill, withheld > 0);
   bans_.lose_owner();
   lost_at_ = now;
   has_place_ = false;
@@ -601,6 +613,7 @@ void Key::may_be_recovered(double lag_from) {
     balance.purse().present().follow_use = false;
   });
   slots_.may_all_end();
+  sliding_.doubt();
   bans_.may_end();
   notices_.forget(lag_from - kLingers);
   unclosed_ = kEndless;

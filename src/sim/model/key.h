@@ -14,6 +14,7 @@
 #include "sim/model/branches.h"
 #include "sim/model/notices.h"
 #include "sim/model/request.h"
+#include "sim/model/sliding.h"
 #include "sim/model/slots.h"
 #include "sim/model/usage.h"
 
@@ -197,6 +198,7 @@ class Key {
   const Conditions* conditions_;
   Branches branches_;
   Slots slots_;
+  Sliding sliding_;
   Bans bans_;
   double change_spreads_;
   BanRule ban_rule_;            // the one that bans most readily, of all that the key has had

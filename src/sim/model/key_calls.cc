@@ -41,7 +41,8 @@ void Key::follow_reservations(Balance& balance) {
     reserved += one.cost;
   }
   for (auto& [id, one] : reservations_) {
-    one.due = one.due && terms.has_bucket() && branches_.is_certain() && balance.era() == one.first;
+    one.due = one.due && terms.has_bucket() && !terms.sliding && branches_.is_certain() &&
+              balance.era() == one.first;
     one.billed = bills_alike(one.billed, balance.settings().limit) ? one.billed : nullptr;
     const double lack = one.due ? terms.burst - balance.left().most - conditions_->lag(terms) : 0;
     one.room =
@@ -149,6 +150,7 @@ void Key::charge(const Open& open, Range taken, bool billed, Era counted, Era la
                       std::max(0.0, most - std::max(0.0, outlook.left.least))},
                      outlook.first);
   });
+  sliding_.add(sliding_.has_held_since(open.asked) ? 0 : most, open.asked, false);
   moved_.push_back({.at = conditions_->now, .spent = taken.most});
   for (auto& [id, other] : open_) {
     other.outlook.charged += taken.most;
@@ -253,7 +255,8 @@ std::string Key::settled(RequestId id, const Settlement& reply) {
                        : one.due && !conditions_->troubled()
                            ? std::clamp(one.room - 1, 0.0, one.unused())
                            : 0;
-  const Range due{least, one.free && one.billed ? 0 : one.unused()};
+  const bool gets_none = (one.free && one.billed) || sliding_.has_held_since(one.asked);
+  const Range due{least, gets_none ? 0 : one.unused()};
   return !is_done || due.contains(reply.refunded)
              ? ""
              : to_text(reply.refunded) + " were refunded, expected " + to_text(due);

@@ -125,7 +125,7 @@ bool Company::may_fill(double memory_max) const {
   return memory_max > 0 && (all + of_limit + of_key) * kWaiterBytes > memory_max / 4;
 }
 
-void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
+void Outlook::add(const Balance& balance, Range level, const Ask& ask, double in_flight) {
   const Terms& terms = balance.terms();
   const auto note = [&](May what, bool holds) { may |= holds ? what : 0; };
   note(static_cast<May>(1U << static_cast<unsigned>(terms.state)), true);
@@ -171,10 +171,9 @@ void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
   if (!terms.has_bucket()) {
     return;
   }
-  const Range level = balance.left();
   left.widen({level.least - in_flight, level.most});
   fastest_rate = std::max(fastest_rate, balance.fastest_rate());
-  note(kBeFull, level.most >= terms.burst - kRounding);
+  note(kBeFull, balance.left().most >= terms.burst - kRounding);
   priced = priced || terms.priced;
   note(kLackTokens, terms.priced);
   note(kHideLevel, terms.priced || terms.kind == Terms::Kind::kSpread);

@@ -38,6 +38,8 @@ struct Told {
   std::optional<double> burst = {};
   double ban_left = 0;
   double window_left = 0;
+  double empty_in = 0;
+  std::optional<double> retry_after = {};
   bool borrowed = false;                 // from a lease or an advance
   bool nearly_waited = false;            // its owner may have expected it to wait
   std::optional<double> overdraft = {};  // of a charge that was decided: what was not taken
@@ -109,8 +111,8 @@ struct Outlook {
   Era first{.window = INT32_MAX};
   Era last;
 
-  // `in_flight`: the cost of the key's other requests that are under way.
-  void add(const Balance& balance, const Ask& ask, double in_flight);
+  // `level`: what is left. `in_flight`: the cost of the key's other requests that are under way.
+  void add(const Balance& balance, Range level, const Ask& ask, double in_flight);
   void add_pots(const Balance& balance, double in_flight, bool is_refunding);
   // The request is billed in that window, and draws whatever that has left.
   void reach_back(Era era);

@@ -52,6 +52,7 @@ Terms own_terms_of(const Fields& limit) {
   Terms terms{.state = Terms::State::kLimited,
               .slots = static_cast<double>(limit.number("in_flight")),
               .quota = limit.has("window"),
+              .sliding = limit.has("sliding"),
               .charges = limit.has("charge"),
               .priced = limit.has("adapt") && !limit.has("in_flight")};
   set_amounts(terms, Amounts(limit.text("terms")));

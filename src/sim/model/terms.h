@@ -79,6 +79,7 @@ struct Terms {
   double slots = 0;
   double overage = 0;
   bool quota = false;
+  bool sliding = false;  // no span of `burst / rate` has more than the burst
   bool charges = false;
   bool priced = false;     // its rate adapts, so a request may take more than its cost
   bool grouped = false;    // they come from a plan or a pattern
