@@ -340,13 +340,13 @@ std::string LimitTransitions::reset_bucket(const KeyChange& change) {
            "settled, or after `hold`; until then a higher `in_flight` admits more (for one key: "
            "`brigade override set --in-flight`)";
   }
+  strict_.windows().reset(change.id.key);  // the limit may become a sliding window again
   if (has_counters(change.id.limit)) {
     quotas().reset(change.id);
     return {};
   }
   const LedgerId bucket = catalog_.bucket_of(change.id, change.key);
   tables_of(bucket.limit).reset(bucket);
-  strict_.windows().reset(bucket.key);
   return {};
 }
 
