@@ -520,7 +520,7 @@ void ShardLeader::thin_strict(Instant now) {
     repeated_.end_logging(one.ticket);
   }
   Outcome outcome;
-  const StrictBatches::Batch unlogged = strict_.take_unchanging([&](const StrictTake& take) {
+  StrictBatches::Batch unlogged = strict_.take_unchanging([&](const StrictTake& take) {
     const auto answer = context_.store.preview(take, stamp(now));
     if (!answer) {
       return false;
@@ -532,6 +532,7 @@ void ShardLeader::thin_strict(Instant now) {
     outcome.answers.push_back(*answer);
     return true;
   });
+  unlogged.command.stamp = stamp(now);
   StrictBatches::add_waits(unlogged.command, room_waits(now), owned_.quotas(), outcome);
   for (std::size_t i = 0; i < unlogged.takes.size(); ++i) {
     path_.decided_strictly(unlogged.takes[i], outcome.answers[i], false, now);

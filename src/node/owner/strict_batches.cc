@@ -32,20 +32,21 @@ KeyHash id_in_store(const Request& request, const TokenStore& store) {
   return known ? request.former_id : request.id;
 }
 
-void tell_sliding_times(const StrictTake& take, const RoomWaits& waits, StrictAnswer& answer) {
-  const bucket::SlidingLog& log = waits.store.strict().windows().log_of(take.ledger.key);
+// They count from when the take was decided, as its `remaining` does.
+void tell_sliding_times(const StrictTake& take, const TokenStore& store, ShardTime decided,
+                        StrictAnswer& answer) {
+  const bucket::SlidingLog& log = store.strict().windows().log_of(take.ledger.key);
   const ConfigRecord* const policy =
-      log.empty() ? nullptr
-                  : waits.store.policy_of(take.ledger.limit, take.ledger.key, take.key_text);
+      log.empty() ? nullptr : store.policy_of(take.ledger.limit, take.ledger.key, take.key_text);
   if (policy == nullptr || !policy->spec.sliding || policy->spec.blocked()) {
     return;
   }
   const Tokens number = policy->spec.burst;
   const Duration length = bucket::sliding_length(policy->spec);
-  const Tokens left = std::max(Tokens{}, number - log.used(length, waits.stamp));
+  const Tokens left = std::max(Tokens{}, number - log.used(length, decided));
   const Tokens next = std::min(number, Tokens::whole(left.floor() + 1));
-  answer.window_left = log.wait(number - next, length, waits.stamp);
-  answer.empty_in = log.wait({}, length, waits.stamp);
+  answer.window_left = log.wait(number - next, length, decided);
+  answer.empty_in = log.wait({}, length, decided);
 }
 
 }  // namespace
@@ -250,7 +251,7 @@ void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits,
     const StrictTake& take = batch.takes[i];
     StrictAnswer& one = outcome.answers[i];
     one.window_left = counters.window_left(take.ledger, waits.now);
-    tell_sliding_times(take, waits, one);
+    tell_sliding_times(take, waits.store, batch.stamp, one);
     const bool lacks_room = one.applied == Applied::kNoRoom;
     if (one.retry_after != base::Duration::max() && !lacks_room) {
       continue;
