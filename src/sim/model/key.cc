@@ -249,8 +249,9 @@ void Key::look(Open& open, double others, double slots) {
       outlook.add(balance, level, open.ask, others);
     }
     const Terms& terms = balance.terms();
-    const bool placed = has_place_ && terms.has_bucket() && terms.slots == 0 &&
-                        level.most < terms.burst - kRounding;
+    const bool grows = terms.slots > 0 || (terms.sliding && conditions_->memory_cap);
+    const bool placed =
+        has_place_ && terms.has_bucket() && !grows && level.most < terms.burst - kRounding;
     note(Outlook::kLackRoom, may_lack_room(balance, *conditions_) && !placed);
     note(Outlook::kChange, awaits_counters(balance, *conditions_, changed_at_, change_spreads_));
     note(Outlook::kHideLevel | Outlook::kLackTokens, is_hot() && terms.kind == Kind::kInMemory);

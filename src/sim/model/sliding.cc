@@ -92,7 +92,7 @@ std::string Sliding::judge(const Ask& ask, const Outlook& outlook, const Told& t
   if (wrong.empty() && *told.remaining + 1 <= number_) {
     wrong = judge_wait("more remain", told.window_left, number_ - std::round(*told.remaining) - 1);
   }
-  return wrong.empty() && told.outcome == "empty"
+  return wrong.empty() && told.outcome == "empty" && !told.shadow
              ? judge_wait("it fits", *told.retry_after, number_ - outlook.kept.most - ask.cost)
              : wrong;
 }
