@@ -597,9 +597,10 @@ model::Told Clients::told_of_part(const Call& call, std::size_t index,
   const std::string whole = told_of(decision).outcome;
   model::Told told = told_of(own);
   told.nearly_waited =
-      call.step.has("wait") && (own.why() == node::Reason::kEmpty
-                                    ? in_seconds(own.retry_after) <= call.step.seconds("wait")
-                                    : own.why() == node::Reason::kNoSlot && call.parts.size() > 1);
+      call.step.has("wait") &&
+      (own.why() == node::Reason::kEmpty
+           ? in_seconds(own.retry_after) <= model::kWaitStretch * call.step.seconds("wait")
+           : own.why() == node::Reason::kNoSlot && call.parts.size() > 1);
   if (call.parts.size() > 1 && !decision.admitted() &&
       (index >= decision.each.size() || own.had_enough())) {
     // A refusal does not wait long for the other limits.

@@ -23,6 +23,8 @@ constexpr double kInUse = 6;
 // A node sends a copy of a request after so long. Below version 10 the copy may be charged, if the
 // request was refused or its limit's kind changes (protocol 6.1).
 constexpr double kAskedAgain = 0.199;
+// An owner hears within so long that a request does not wait after all.
+constexpr double kWaitEnds = 0.15;
 constexpr std::int64_t kFollowedKeys = 8;  // of one limit
 
 // A key may be of a limit that had shares, and those wait for the lease of a transfer.
@@ -220,7 +222,8 @@ void Key::update() {
     notices_.follow_quota(balance);
   });
   follow_open_use();
-  const double under_way = in_flight() + (advanced_.empty() ? 0 : unsettled());
+  unqueued_.spent = now < unqueued_.at ? unqueued_.spent : 0;
+  const double under_way = in_flight() + unqueued_.spent + (advanced_.empty() ? 0 : unsettled());
   const double slots = open_.empty() ? 0 : slots_.in_flight(now).most;
   for (auto& [id, open] : open_) {
     look(open, under_way - (open.ask.peek ? 0 : open.ask.cost), slots);
@@ -299,14 +302,6 @@ void Key::give_up(RequestId id) {
   bans_.may_count(ban_rule_);  // its refusal may have come already
 }
 
-Range Key::draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Range taken) {
-  balance.purse().draw(drawn, balance.era().window == outlook.first.window);
-  // The earlier window comes first for lasting credit.
-  balance.purse().present().sums[1].add(outlook.reaches_back ? -drawn[1].most : 0, 0);
-  taken.add(-total(drawn).most, -total(drawn).least);
-  return taken;
-}
-
 void Key::may_have_taken(RequestId id, const Open& open) {
   const bool is_kept = open.outlook.keeps_calls && !open.outlook.may_be(Outlook::kChange);
   const Range cost{0, is_kept && open.ask.repeats ? 0 : open.ask.cost};
@@ -369,6 +364,9 @@ std::string Key::answer(RequestId id, const Told& told) {
     return wrong;
   }
   open_.erase(id);
+  if (told.nearly_waited) {
+    unqueued_ = {.at = conditions_->now + kWaitEnds, .spent = unqueued_.spent + open.ask.cost};
+  }
   const std::string excess = open.ask.peek ? "" : take(id, open, told);
   wrong = wrong.empty() ? excess : wrong;
   wrong =

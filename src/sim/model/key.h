@@ -163,8 +163,6 @@ class Key {
   void disturb();
   void close_ended();
   void may_have_taken(RequestId id, const Open& open);
-  // Takes `drawn` from the purse, and returns the part of `taken` that the quota is left with.
-  static Range draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Range taken);
   [[nodiscard]] std::string turn_away(RequestId id, const Told& told);
   [[nodiscard]] std::string take(RequestId id, const Open& open, const Told& told);
   [[nodiscard]] std::string take_slot(RequestId id, const Open& open);
@@ -210,7 +208,8 @@ class Key {
   double unclosed_ = 0;         // the most that bills have in their errors beside `reservations_`
   std::deque<Moved> moved_;     // since shortly before the latest fault
   std::deque<Moved> advanced_;  // admissions whose advances may not be settled
-  Era advanced_in_;             // the earliest in which an advance that is held may have been given
+  Moved unqueued_;   // refused requests that their owner may still take for waiting, until `at`
+  Era advanced_in_;  // the earliest in which an advance that is held may have been given
   double window_began_ = -kEndless;
   double advances_lost_at_ = -kEndless;
   double advances_from_ = -kEndless;

@@ -214,6 +214,14 @@ Pots Outlook::drawn(Range covered) const {
   return split(covered, pots);
 }
 
+Range draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Range taken) {
+  balance.purse().draw(drawn, balance.era().window == outlook.first.window);
+  // The earlier window comes first for lasting credit.
+  balance.purse().present().sums[1].add(outlook.reaches_back ? -drawn[1].most : 0, 0);
+  taken.add(-total(drawn).most, -total(drawn).least);
+  return taken;
+}
+
 std::string judge_level(const Ask& ask, const Outlook& outlook, const Told& told) {
   if (told.burst && outlook.is_surely_limited() && outlook.burst.least > 0 &&
       !outlook.may_be(Outlook::kHideLevel) && !outlook.may_be(Outlook::kChange) &&

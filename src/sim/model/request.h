@@ -11,6 +11,9 @@ namespace brigade::sim::model {
 
 using RequestId = std::uint64_t;
 
+// A wait is told for a client whose clock is fast, so it is longer than its owner reckons.
+constexpr double kWaitStretch = 1.005;
+
 struct Ask {
   double cost = 1;
   bool low_priority = false;
@@ -125,6 +128,8 @@ struct Outlook {
   }
 };
 
+// Takes `drawn` from the purse, and returns the part of `taken` that the quota is left with.
+Range draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Range taken);
 // Says why the burst or the level that an answer tells is wrong. Empty if they may be right.
 std::string judge_level(const Ask& ask, const Outlook& outlook, const Told& told);
 // The same for the end of a calendar window. `asked` and `asked_wall`: when the request was made.

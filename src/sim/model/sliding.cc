@@ -12,8 +12,6 @@ namespace {
 constexpr double kLongest = 86'400;
 // A backup rounds the end of an entry up by this part of the length.
 constexpr double kSavedStep = 1.0 / 128;
-// A wait is told for a client whose clock is fast, and rounded up.
-constexpr double kWaitStretch = 1.005;
 constexpr double kWaitRounding = 0.002;
 
 double length_of(const Terms& terms) {
