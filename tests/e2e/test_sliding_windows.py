@@ -71,7 +71,7 @@ def test_a_waiting_call_is_admitted_when_an_entry_ends(shared_nodes: list[Node])
     ("rate: 100/2d, window: sliding", "calendar quota"), ("rate: 200000/m, window: sliding", "token bucket"),
     ("rate: 100/m, burst: 20, window: sliding", "burst"), ("rate: 100/m, window: sliding, mode: shared", "strict"),
     ("rate: 100/m, window: sliding, in_flight: 5", "two limits"), ("burst: 100, window: minute", "window: sliding"),
-    ("burst: 100, window: sliding", "rate")])
+    ("burst: 100, window: sliding", "a rate for its sliding window"), ("rate: 100/m, window: moving", "or sliding")])
 def test_an_error_names_what_to_use(shared_nodes: list[Node], fields: str, advice: str) -> None:
     code, _, errors = shared_nodes[0].run("limit", "apply", "-", "--check", stdin=f"limits: [{{name: a, {fields}}}]")
     assert code != 0 and advice in errors, errors

@@ -166,8 +166,9 @@ void check_complete(Reader& reader, const YamlNode& node, const LimitSpec& spec,
     names += (names.empty() ? "" : " and ") + one;
   }
   if (!names.empty()) {
-    reader.fail(node,
-                "a limit needs a name, and a rate or a window with a burst: expected " + names);
+    reader.fail(node, std::string("a limit needs a name, and a rate") +
+                          (spec.sliding ? " for its sliding window" : " or a window with a burst") +
+                          ": expected " + names);
   }
 }
 

@@ -94,7 +94,8 @@ base::Result<bucket::Window> read_window(std::string_view text) {
       return window;
     }
   }
-  base::Error error = base::expected_error("day or hour or month or quarter or week or year", text);
+  base::Error error =
+      base::expected_error("day or hour or month or quarter or week or year or sliding", text);
   if (base::read_period(text)) {
     error.message +=
         "; for any other time, write a `rate` such as 100/m in place of the window, "
