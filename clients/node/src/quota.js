@@ -63,7 +63,8 @@ class DeclaredQuota extends Quota {
   async ask(client, limit, key, quantity) {
     const decision = await (quantity > 0 ? client.acquire(limit, {key, cost: quantity}) : client.peek(limit, {key}));
     const isUsed = quantity > 0 || decision.remaining < this.tokens;
-    return {...decision, admitted: decision.admitted || (quantity === 0 && decision.decided),
+    return {...decision, remaining: Math.min(decision.remaining, this.tokens),
+      admitted: decision.admitted || (quantity === 0 && decision.decided),
       resetAfterMs: decision.retryAfterMs >= 0 ? decision.retryAfterMs : isUsed ? this.msFor(this.tokens) : 0};
   }
 }

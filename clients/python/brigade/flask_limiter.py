@@ -102,7 +102,7 @@ class BrigadeStrategy(RateLimiter):
             left = decision.retry_after_ms / 1000 if decision.retry_after_ms >= 0 else item.get_expiry()
         elif decision.decided and decision.remaining < 1:
             left -= quota.seconds_for(quota.tokens - 1)
-        return WindowStats(time.time() + max(0, left), decision.remaining * quota.unit)
+        return WindowStats(time.time() + max(0, left), min(decision.remaining * quota.unit, item.amount))
 
     def _admits(self, method, item, identifiers, cost):
         identifiers = _texts(identifiers)
@@ -124,12 +124,15 @@ class BrigadeStrategy(RateLimiter):
 
     def _throttle(self, item, identifiers, quantity):
         client, key, quota = self.storage.client, item.key_for(*identifiers), Quota(item.amount, item.get_expiry())
+        limit = self.storage._declared.get(_terms(item))
         try:
-            if limit := self.storage._declared.get(_terms(item)):
+            if limit:
                 return client.acquire(limit, key, cost=quantity) if quantity else client.peek(limit, key)
             return client.throttle(key, quota.tokens - 1, quota.count, quota.period, quantity)
         except RequestError as error:
             if not forbids_key(error):
+                if limit:
+                    self.storage._warn(f"the limit {limit}, which `declared` names: {error}")
                 raise
             self.storage._warn("requests are refused because their keys are not among the `keys` of this token's user")
             return Decision(decided=True, admitted=False)

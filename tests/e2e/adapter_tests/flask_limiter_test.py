@@ -55,6 +55,12 @@ class LimitsTest(unittest.TestCase):
         self.assertGreater(int(shop.get().headers["Retry-After"]), 80_000)  # a bucket has a token in half that time
         self.assertEqual(other.statuses(2), [200, 429])
 
+    def test_mistakes_in_declared(self):
+        with self.assertLogs("brigade") as logs:
+            Shop("2 per day", storage={"declared": {"2/day": "typo"}}, swallow_errors=True).get()
+        self.assertIn("typo", "".join(logs.output))
+        self.assertEqual(Shop("2 per day", storage={"declared": {"2/day": "shared"}}).get().headers["X-RateLimit-Remaining"], "2")
+
     def test_any_cost_gets_an_answer(self):
         for cost in (10**30, -1, float("inf"), float("nan")):
             shop = Shop("2 per day", route={"cost": lambda cost=cost: cost}, swallow_errors=True)
