@@ -102,7 +102,7 @@ def test_requests_without_a_decision_are_not_counted_as_refused() -> None:
         assert ask(guest, several)[0] == 503
         assert Redis(guest.redis).ask("CL.THROTTLE", "ann", "10", "10", "1", lines=5)[0].startswith((b"-UNAVAILABLE", b"-UNCERTAIN"))
         host.start()
-        until(lambda: Redis(guest.redis).ask("CL.THROTTLE", "ann", "10", "10", "1", lines=5)[0].startswith(b"*"), "it decides again")
+        until(lambda: Redis(guest.redis).ask("CL.THROTTLE", "ann", "10", "10", "1", "0", lines=5)[0].startswith(b"*"), "it decides again")
         status = guest.get("/v1/status")
         refused = {limit["name"]: sum(one["refused_total"] for one in limit["buckets"]) for limit in (*status["limits"], status["throttle"])}
         assert (refused["site"], refused["cl.throttle"]) == (0, 0)
