@@ -5,8 +5,9 @@ install(FILES deploy/brigade.sysusers DESTINATION lib/sysusers.d RENAME brigade.
 install(FILES LICENSE README.md CHANGELOG.md SECURITY.md ARCHITECTURE.md CONTRIBUTING.md deploy/alerts.yml deploy/grafana.json deploy/debian/copyright DESTINATION share/doc/brigade)
 install(DIRECTORY docs/ DESTINATION share/doc/brigade FILES_MATCHING PATTERN "*.md" PATTERN "*.svg" PATTERN "*.png" PATTERN openapi.yaml PATTERN limits.schema.json)
 install(DIRECTORY examples DESTINATION share/doc/brigade PATTERN __pycache__ EXCLUDE)
+install(DIRECTORY deploy/envoy deploy/proxies DESTINATION share/doc/brigade/deploy)
 foreach(linked clients/python/README.md clients/node/README.md clients/go/README.md clients/java/README.md
-               deploy/chart/values.yaml deploy/sidecar.yaml deploy/guest.conf deploy/envoy/envoy.yaml deploy/envoy/envoy-quota.yaml)
+               deploy/chart/values.yaml deploy/sidecar.yaml deploy/guest.conf)
   get_filename_component(folder ${linked} DIRECTORY)
   install(FILES ${linked} DESTINATION share/doc/brigade/${folder})
 endforeach()

@@ -1,8 +1,25 @@
 """Reads the commands that a page of the manual shows, and compares what they print with the page."""
 
+import pathlib
 import re
 
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 RESERVATION = r"[0-9a-f]{12}-[-0-9a-f.]+"  # as the documents have it
+
+
+def excerpt_of(block):
+    """The project's file that a block's first line names, as in `# examples/shop.py`, or None."""
+    name = re.match(r"(?:#|//|<!--) ((?:examples|deploy)/\S+)(?: -->)?\n", block)
+    return name and ROOT / name[1]
+
+
+def whole(block):
+    """For an excerpt, its whole file under its own name, as a reader would copy it. Other blocks stay."""
+    if not (path := excerpt_of(block)):
+        return block
+    text = path.read_text()
+    heading = block.partition("\n")[0].replace(str(path.relative_to(ROOT)), path.name)
+    return text if text.startswith("limits:") else f"{heading}\n{text}"
 
 
 def parts(text):
@@ -10,7 +27,7 @@ def parts(text):
     found = []
     for block in re.findall(r"^```\w*\n(.*?)^```$|((?:^    [^\n]*\n|^\n(?=    ))+)", text, re.MULTILINE | re.DOTALL):
         if block[0]:
-            found.append(("```", block[0]))
+            found.append(("```", whole(block[0])))
             continue
         for line in (line[4:] for line in block[1].splitlines()):
             if line.startswith("$ "):
