@@ -1,5 +1,6 @@
 """Runs the commands of docs/tour.md on real nodes. Each must print the lines that the page shows, with any numbers.
-What the page says about those numbers is in CLAIMS. tests/e2e/readme checks the demo and the simulator."""
+What the page says about those numbers is in CLAIMS. tests/e2e/readme checks the demo.
+The rehearsal of docs/troubleshooting.md runs here too."""
 
 import re
 
@@ -15,7 +16,7 @@ from lib.walkthrough import (
 )
 
 TOUR = "docs/tour.md"
-ELSEWHERE = ("The demo", "The simulator")
+ELSEWHERE = ("The demo",)
 
 
 def gives_way_and_recovers(text):
@@ -79,7 +80,7 @@ CLAIMS = {
 
 def test_the_table_has_each_section_in_order_and_names_folders_that_exist():
     rows = re.findall(r"^\| \[(.*?)\]\(#.*\| (`.*`) \|$", (ROOT / TOUR).read_text().split("\n## ")[0], re.MULTILINE)
-    assert [title for title, _ in rows] == [title for title in sections(TOUR) if title not in (*ELSEWHERE, "From an application")]
+    assert [title for title, _ in rows] == [title for title in sections(TOUR) if title not in ELSEWHERE]
     for _, folders in rows:
         assert all((ROOT / "src" / folder).is_dir() for folder in re.findall(r"`(.*?)`", folders)), folders
 
@@ -100,3 +101,9 @@ def test_the_commands_do_what_the_tour_says():
         for title, text in sections(TOUR).items():
             if title not in ELSEWHERE:
                 assert shell.follow(text, CLAIMS.get(title, ())) > 0, title
+
+
+def test_a_lost_shard_is_recovered_as_troubleshooting_shows():
+    with terminal(exact=re.compile("brigade acquire")) as shell:
+        shell.follow("    $ export PATH=$PWD/build/release:$PATH\n")
+        assert shell.follow(sections("docs/troubleshooting.md")["A lost shard"]) >= 7
