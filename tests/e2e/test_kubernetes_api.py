@@ -8,7 +8,6 @@ import secrets
 import shutil
 import ssl
 import subprocess
-import textwrap
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -149,7 +148,7 @@ def test_the_sidecar_is_admitted_and_its_pod_does_not_wait_for_brigade(api: ApiS
 
 @pytest.mark.parametrize("values", [
     "", EVERY_OPTION, "envoy: {existingConfigMap: mine}", "envoy: {enabled: true}",
-    (DEPLOY.parent / "docs/kubernetes.md").read_text().split("```yaml")[1].split("```")[0],
+    (DEPLOY.parent / "docs/reference/kubernetes.md").read_text().split("```yaml")[1].split("```")[0],
 ], ids=["defaults", "every option", "own rules", "no rules", "regions"])
 def test_the_chart_and_its_hook_are_admitted(api: ApiServer, values: str) -> None:
     assert [pod["spec"]["containers"][0]["name"] for pod in api.pods_of_chart(values)] == ["brigade", "check"]
@@ -163,8 +162,7 @@ def test_the_cpu_limit_is_at_least_the_request(api: ApiServer, asked: object, li
 
 def test_the_manifests_for_envoy_gateway_are_admitted(api: ApiServer) -> None:
     """Envoy Gateway gives its container a security context, and no limits."""
-    page = (DEPLOY.parent / "docs/envoy-migration.md").read_text().split("\n## Envoy Gateway\n")[1]
-    gateway, service, more = (yaml.safe_load(textwrap.dedent(block)) for block in page.split("\n\n") if block.startswith("    "))
+    gateway, service, more = yaml.safe_load_all((DEPLOY / "envoy/istio.yaml").read_text())
     api.admit(service | {"metadata": {"name": service["metadata"]["name"]}})
     settings = gateway["provider"]["kubernetes"]["rateLimitDeployment"]
     patch = settings["patch"]["value"]["spec"]["template"]["spec"]
@@ -200,7 +198,7 @@ def test_an_upgrade_leaves_the_peer_port_in_a_mesh_that_carries_it(api: ApiServe
 
 
 def test_helm_takes_replicas_back_after_kubectl_scale(api: ApiServer) -> None:
-    """By the flag of docs/kubernetes.md. The request is that of `kubectl scale`."""
+    """By the flag of docs/reference/kubernetes.md. The request is that of `kubectl scale`."""
     nodes = f"{APPS}/statefulsets/brigade"
     assert api.ask("PATCH", f"{nodes}/scale?fieldManager=kubectl", {"spec": {"replicas": 4}})[0] == 200
     refused = api.helm("upgrade", "--set", "replicas=5")
