@@ -1,4 +1,4 @@
-"""nginx and HAProxy in front of the servers of row 44, with the recipes of docs/balancers.md."""
+"""nginx and HAProxy in front of the servers of row 44, with the recipes in deploy/proxies."""
 import os
 import pathlib
 import re
@@ -27,7 +27,8 @@ def installed(name: str, need: str) -> str:
 
 
 def recipe(name: str, port: int, servers: Sequence[int]) -> str:
-    text: str = (ROOT / "docs/balancers.md").read_text().split(f"```{name}\n")[1].split("```")[0]
+    (file,) = (ROOT / "deploy/proxies" / name).glob("balancer.*")
+    text: str = re.sub(r"(?m)^#.*\n", "", file.read_text())
     text, fronts = re.subn(r"(listen|bind) :?80\b", rf"\1 {HOST}:{port}", text)
     backs = len(set(re.findall(r"10\.0\.0\.\d:8080", text)))
     text = re.sub(r"10\.0\.0\.(\d):8080", lambda found: f"{HOST}:{servers[int(found[1]) - 1]}", text)

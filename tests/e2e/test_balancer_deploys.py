@@ -1,4 +1,4 @@
-"""Every recipe of docs/balancers.md under concurrent traffic, while servers stop, start, crash and hang."""
+"""Every balancer's recipe in deploy/ under concurrent traffic, while servers stop, start, crash and hang."""
 
 import collections
 import concurrent.futures

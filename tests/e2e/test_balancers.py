@@ -1,4 +1,4 @@
-"""The recipes of docs/balancers.md in real balancers, before servers that are guarded in each way that the docs describe."""
+"""The balancers' recipes of deploy/ in real balancers, before servers that are guarded in each way that the docs describe."""
 
 import collections
 import contextlib

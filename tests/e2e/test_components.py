@@ -10,7 +10,7 @@ from lib.decisions import decided
 from lib.envoy_recipe import ENVOY, envoy
 from lib.held_service import HeldService, visit
 from lib.nodes import HOST, PATIENCE, cluster, until
-from lib.proxy_recipes import NGINX_CHECK, blocks, listens, nginx, proxies
+from lib.proxy_recipes import NGINX_CHECK, listens, nginx, proxies, recipe
 
 LIMITS = """limits:
   - {name: web, per: key, rate: 1/d, burst: 2}
@@ -64,7 +64,7 @@ def test_envoy(nodes, tmp_path):
 def test_nginx(nodes, tmp_path):
     changes = {**{f"10.0.0.{number}:7422": node.http for number, node in enumerate(nodes, 1)},
                "127.0.0.1:8000": HeldService().address,
-               NGINX_CHECK: blocks("nginx")[1],
+               NGINX_CHECK: recipe("proxies/nginx/by-header.conf"),
                # The recipe fails open, which would look like an admission.
                "@undecided { return 204; }": "@undecided { return 503; }"}
     with proxies(str(tmp_path), changes, (nginx,)) as ports:

@@ -1,4 +1,4 @@
-"""Each proxy sends the X-RateLimit headers, with the lines of that section of docs/proxies.md."""
+"""Each proxy sends the X-RateLimit headers, with its recipe in deploy/proxies."""
 
 import contextlib
 import http.client
@@ -10,7 +10,7 @@ from lib import proxy_recipes
 from lib.held_service import would_admit
 from lib.nodes import HOST, PATIENCE, Node, cluster, until
 from lib.paid_recipes import PaidService, is_installed
-from lib.proxy_recipes import blocks, proxies
+from lib.proxy_recipes import proxies, steps
 
 NAMES = ("nginx", "haproxy", "caddy", "traefik")
 LIMITS = "limits: [{name: web, per: key, rate: 1/h, burst: 2, mode: strict}]"
@@ -37,7 +37,8 @@ def visit(port: int) -> tuple[int, list[int], str | None]:
 def proxy(name: str, limit: str, node: Node, folder: pathlib.Path) -> Iterator[int]:
     if not is_installed(name):
         pytest.skip(f"{name} is not installed")
-    server, location, script, frontend, caddy = blocks("X-RateLimit headers")
+    server, location, script, frontend, caddy = (
+        step for file in ("nginx/headers.conf", "haproxy/headers.cfg", "caddy/headers.caddy") for step in steps(f"proxies/{file}"))
     check, service = f"{limit}&key={name}&headers=x-ratelimit", PaidService(["acme"])
     changes = {
         "nginx": {"check/web": f"check/{check}", "  location = /_brigade": f"{server}  location = /_brigade", "    error_page 403": f"{location}    error_page 403"},

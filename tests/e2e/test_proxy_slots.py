@@ -1,4 +1,4 @@
-"""Real nginx and Envoy tell the end of requests, with the recipes of docs/proxies.md and docs/envoy.md. Each asks three
+"""Real nginx and Envoy tell the end of requests, with the recipes of deploy/proxies and deploy/envoy. Each asks three
 nodes in turn, so a request's end is told to another node than its start."""
 
 import contextlib
@@ -17,9 +17,8 @@ import pytest
 from lib.held_answers import HeldAnswers
 from lib.held_service import HeldService, answers, begin_visit, end_visit, visit
 from lib.nodes import HOST, PATIENCE, Node, cluster, free_ports, until
-from lib.proxy_recipes import NGINX_CHECK
+from lib.proxy_recipes import NGINX_CHECK, REFERENCE, ROOT, blocks, recipe, steps
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 SLOTS = 2
 RULES = f"""domain: edge
 descriptors:
@@ -50,11 +49,6 @@ BY_NAME = {"generic_key: {descriptor_key: brigade.save, descriptor_value: slot}"
            "metadata: {descriptor_key: brigade.saved, metadata_key: {key: envoy.filters.http.ratelimit, path: [{key: slot}]}}":
            f"{ORDERS}\n          - ID",
            "- ID": "- request_headers: {header_name: x-request-id, descriptor_key: brigade.id}"}
-
-
-def blocks(page: str, title: str) -> list[str]:
-    section = (ROOT / "docs" / page).read_text().split(f"\n## {title}\n", 1)[1].split("\n## ", 1)[0]
-    return re.findall(r"^```\w+\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
 
 
 def filled(text: str, changes: dict[str, str]) -> str:
@@ -106,10 +100,10 @@ class Site:
 
 def nginx_arguments(site: Site, folder: pathlib.Path) -> list[Any]:
     """Paths under /brief/ time out. The site has a cache and an error page of its own."""
-    upstream, _, server = blocks("proxies.md", "nginx")[0].partition("server {")
+    upstream, _, server = recipe("proxies/nginx/limit.conf").partition("server {")
     upstream = filled(upstream, {f"10.0.0.{i}:7422": f"{HOST}:{site.answers.relay(node.ports['http'])}"
                                  for i, node in enumerate(site.nodes, 1)})
-    _, check, action, done = blocks("proxies.md", "Requests in flight")
+    check, action, done = steps("proxies/nginx/in-flight.conf")
     own = "proxy_cache pages; proxy_cache_key all; proxy_cache_valid 200 1h; error_page 502 /error-page;\n"
     server = filled("server {" + server, {NGINX_CHECK: check,
                                           "  location / {\n": f"{own}{done}  location / {{\n{action}proxy_cache off;\n",
@@ -131,10 +125,9 @@ def nginx_arguments(site: Site, folder: pathlib.Path) -> list[Any]:
 
 
 def envoy_routes() -> str:
-    _, slots, _, grpc_status = blocks("envoy.md", "Requests in flight")
+    _, slots, _, grpc_status = steps("envoy/in-flight.yaml")
     slots += indented(grpc_status, 10)
-    page = (ROOT / "docs/envoy.md").read_text().split("### Charging after the response")[1]
-    costs = textwrap.dedent(re.search(r"^ +typed_per_filter_config:\n(.+\n)+", page, re.MULTILINE)[0])
+    _, costs = steps("envoy/charge-after.yaml")
     by_host = filled(slots, {ORDERS: 'request_headers: {header_name: ":authority", descriptor_key: host}'})
     return "".join(f"- match: {{prefix: {prefix}}}\n  route: {{cluster: upstream, {route}}}\n{indented(limits, 2)}"
                    for prefix, route, limits in (
@@ -149,7 +142,7 @@ def envoy_arguments(site: Site, folder: pathlib.Path) -> list[Any]:
     """deploy/envoy/envoy.yaml, which like a sidecar keeps the x-request-id that it gets."""
     text = (ROOT / "deploy/envoy/envoy.yaml").read_text()
     text = re.sub(r" +- match: .*?(?= +http_filters:)", lambda _: indented(envoy_routes(), 24), text, flags=re.DOTALL)
-    grpc_filter = blocks("envoy.md", "Requests in flight")[2]
+    grpc_filter = steps("envoy/in-flight.yaml")[2]
     text = filled(text, {"http_filters:\n": f"http_filters:\n{indented(grpc_filter, 18)}"})
     listener = re.search(r"    - name: front\n.*?(?=  clusters:)", text, re.DOTALL)[0]
     closed = {"domain: edge": f"domain: edge\n{' ' * 22}rate_limited_status: {{code: 503}}",
@@ -177,9 +170,9 @@ def envoy_port(node: Node) -> int:
 def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Node]]:
     rules = tmp_path_factory.mktemp("rules")
     (rules / "edge.yaml").write_text(RULES)
-    (rules / "page.yaml").write_text("domain: page\ndescriptors:\n" + blocks("envoy.md", "Requests in flight")[0])
+    (rules / "page.yaml").write_text("domain: page\ndescriptors:\n" + steps("envoy/in-flight.yaml")[0] + steps("envoy/charge-after.yaml")[0])
     with cluster(3, "--envoy", f"{HOST}:0", "--envoy-config", rules, "--bms-term", "0s", limits=LIMITS) as started:
-        started[0].cli("limit", "apply", "-", stdin=blocks("proxies.md", "Requests in flight")[0].replace("orders", "page"))
+        started[0].cli("limit", "apply", "-", stdin=blocks("Requests in flight", REFERENCE)[0].replace("orders", "page"))
         for node in started:
             until(lambda node=node: answers(envoy_port(node), "/healthcheck") == 200, f"{node.name} has its rules")
         yield started

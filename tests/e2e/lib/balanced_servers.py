@@ -1,4 +1,4 @@
-"""Three servers, each with its own node, of which the first is busy. The recipes of docs/proxies.md and docs/envoy.md, or the
+"""Three servers, each with its own node, of which the first is busy. The recipes of deploy/proxies and deploy/envoy, or the
 Flask middleware, guard their application."""
 
 import contextlib
@@ -14,12 +14,12 @@ import pytest
 
 from lib import proxy_recipes
 from lib.balanced_traffic import WORK
-from lib.balancer_recipes import ROOT, envoy_arguments, indented, proxy
+from lib.balancer_recipes import envoy_arguments, indented, proxy
 from lib.decisions import envoy_address
 from lib.envoy_recipe import DEPLOY
 from lib.held_service import answers
 from lib.nodes import HOST, PATIENCE, Node, free_ports, running, until
-from lib.proxy_recipes import NGINX_CHECK, PAGE, blocks, filled
+from lib.proxy_recipes import NGINX_CHECK, REFERENCE, ROOT, filled, recipe, steps
 
 sys.path.insert(0, str(ROOT / "clients/python"))
 
@@ -29,8 +29,7 @@ from brigade.flask import RateLimit
 flask = pytest.importorskip("flask")
 serving = pytest.importorskip("werkzeug.serving")
 
-ENVOY_PAGE = (ROOT / "docs/envoy.md").read_text()
-SKIPPED = re.findall(r'add_middleware\(RateLimit.*skip=\["(.*?)"\]', (ROOT / "docs/servers.md").read_text())
+SKIPPED = re.findall(r'add_middleware\(RateLimit.*skip=\["(.*?)"\]', (ROOT / "docs/load-shedding.md").read_text())
 # Only memory makes a server busy here, and not the speed of the machine.
 ADAPT = "per: node, watch: app, min: 1/h, latency: 60s"
 BLOCKED = "keys: {mallory: {rate: 0}}"
@@ -109,7 +108,7 @@ class Server:
 
 @contextlib.contextmanager
 def three_servers(folder: pathlib.Path) -> Iterator[list[Server]]:
-    rule = filled(blocks("Beside each server", ENVOY_PAGE)[0], {"per: node": ADAPT})
+    rule = filled(steps("envoy/shedding.yaml")[0], {"per: node": ADAPT})
     (folder / "rules").mkdir()
     (folder / "rules/edge.yaml").write_text(f"domain: edge\ndescriptors:\n{rule}{CLIENT_RULE}")
     ports = free_ports(9)
@@ -129,10 +128,10 @@ def quoted(page: str, before: str) -> str:
 
 
 def own_envoy(folder: pathlib.Path, port: int, node: Node, application: int) -> list[Any]:
-    _, replies, no_header = blocks("Beside each server", ENVOY_PAGE)
+    _, health, replies, no_header = steps("envoy/shedding.yaml")
     by_key = "      - actions: [{request_headers: {header_name: x-customer, descriptor_key: client}}]\n"
-    route = f"- {quoted(ENVOY_PAGE, 'fails it. Make')}\n- match: {{prefix: /}}\n  route: {{cluster: upstream}}\n"
-    route += indented(blocks("Requests in flight", ENVOY_PAGE)[1] + by_key, 2)
+    route = f"{health}- match: {{prefix: /}}\n  route: {{cluster: upstream}}\n"
+    route += indented(steps("envoy/in-flight.yaml")[1] + by_key, 2)
     text = re.sub(r" +- match: .*?(?= +http_filters:)", lambda _: indented(route, 24) + indented(replies, 16),
                   (DEPLOY / "envoy.yaml").read_text(), flags=re.DOTALL)
     text = re.sub(r".*127\.0\.0\.[23].*\n", "", text)
@@ -145,21 +144,22 @@ def own_envoy(folder: pathlib.Path, port: int, node: Node, application: int) -> 
 
 def own_proxy(name: str, folder: pathlib.Path, port: int, nodes: Sequence[str], application: int) -> Sequence[Any]:
     """`nodes` has HTTP addresses, and first that of the server's own node."""
-    for_nginx, maps, for_haproxy = blocks("Beside each server")
+    for_nginx, maps = steps("proxies/nginx/shedding.conf")
+    for_haproxy = recipe("proxies/haproxy/shedding.cfg")
     if name == "nginx":
-        _, check, action, done = blocks("Requests in flight")
-        changes = {blocks("nginx")[0].partition("server {")[0]: maps + for_nginx.replace("7429", str(free_ports(1)[0])),
-                   NGINX_CHECK: check, "  location @limited {": f"{quoted(PAGE, 'nginx | Add')}\n{done}  location @limited {{\n{action}",
+        check, action, done = steps("proxies/nginx/in-flight.conf")
+        changes = {recipe("proxies/nginx/limit.conf").partition("server {")[0]: maps + for_nginx.replace("7429", str(free_ports(1)[0])),
+                   NGINX_CHECK: check, "  location @limited {": f"{quoted(REFERENCE, 'nginx | Add')}\n{done}  location @limited {{\n{action}",
                    "auth_request /_brigade;": f"auth_request /_brigade;\n{action}",
                    "/orders&": "/web&by=X-Customer&priority=$brigade_class&route=$brigade_route&",
                    "proxy_pass_request_headers off;": "proxy_pass_request_headers off; proxy_set_header X-Customer $http_x_customer;"}
     elif name == "haproxy":
-        changes = {"".join(re.findall(r"  server n\d.*\n", blocks("HAProxy")[1])): for_haproxy, "connect 100ms": "connect 30s",
+        changes = {"".join(re.findall(r"  server n\d.*\n", recipe("proxies/haproxy/haproxy.cfg"))): for_haproxy, "connect 100ms": "connect 30s",
                    "inter 1s": "inter 30s", "http-request lua.brigade web":
-                   f"http-request set-var(txn.customer) hdr(x-customer)\n  http-request lua.brigade web&by=X-Customer {quoted(PAGE, 'HAProxy | Append')}"}
+                   f"http-request set-var(txn.customer) hdr(x-customer)\n  http-request lua.brigade web&by=X-Customer {quoted(REFERENCE, 'HAProxy | Append')}"}
     elif name == "caddy":
         changes = {" 10.0.0.2:7422 10.0.0.3:7422": "", "/v1/check/web": CHECK,
-                   "forward_auth": f"{quoted(PAGE, 'Caddy | Add')}\n{quoted(PAGE, 'to the site, and write')}"}
+                   "forward_auth": f"{quoted(REFERENCE, 'Caddy | Add')}\n{quoted(REFERENCE, 'to the site, and write')}"}
     else:
         changes = {"/v1/check/web": CHECK, "http:\n": "http:\n  routers: {health: {entryPoints: [web], rule: Path(`/health`), service: site, priority: 100}}\n"}
     changes |= {f"10.0.0.{i}:7422": node for i, node in enumerate(nodes[:1] if name == "caddy" else nodes, 1)}

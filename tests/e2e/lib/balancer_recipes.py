@@ -1,4 +1,4 @@
-"""Runs real balancers with the recipes of docs/balancers.md, before any number of servers."""
+"""Runs real balancers with their recipes in deploy/, before any number of servers."""
 
 import contextlib
 import os
@@ -15,10 +15,9 @@ import pytest
 
 from lib.envoy_recipe import DEPLOY, ENVOY
 from lib.nodes import HOST, PATIENCE, free_ports, until
-from lib.proxy_recipes import blocks, filled, listens, nginx_arguments
+from lib.proxy_recipes import ROOT, blocks, filled, listens, nginx_arguments, recipe, steps
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-PAGE = (ROOT / "docs/balancers.md").read_text()
+PAGE = (ROOT / "docs/reference/balancers.md").read_text()
 BALANCERS = ("nginx", "haproxy", "envoy")
 RECIPES = (*BALANCERS, "nginx+post", "haproxy+post", "haproxy+maxconn")
 
@@ -67,8 +66,8 @@ def nginx(folder: pathlib.Path, port: int, servers: Sequence[int], variant: str,
     if variant != "timed":
         changes["upstream_timeout 1s"] = "upstream_timeout 60s"
     if variant == "post":
-        changes["proxy_next_upstream error timeout http_503;"] = blocks("What is tried again", PAGE)[0]
-    return nginx_arguments(folder, filled(with_servers(blocks("nginx", PAGE)[0], servers), changes))
+        changes["proxy_next_upstream error timeout http_503;"] = blocks("Retrying a POST", PAGE)[0]
+    return nginx_arguments(folder, filled(with_servers(recipe("proxies/nginx/balancer.conf"), servers), changes))
 
 
 def haproxy(folder: pathlib.Path, port: int, servers: Sequence[int], variant: str, timeout: int) -> Sequence[Any]:
@@ -76,15 +75,15 @@ def haproxy(folder: pathlib.Path, port: int, servers: Sequence[int], variant: st
     if variant == "post":
         changes["{ method "] = "{ method " + re.findall(r"In HAProxy, add `(.*?)`", PAGE)[0] + " "
     if variant == "maxconn":
-        lines = re.findall(r"(?m)(?:^    .*\n)+(?=\n## Envoy)", PAGE)[0]
+        lines = indented(recipe("proxies/haproxy/maxconn.cfg"), 4)
         changes["  server s0 "] = filled(lines, {"queue 300ms": "queue 60s"}) + "  server s0 "
-    (folder / "haproxy.cfg").write_text(filled(with_servers(blocks("HAProxy", PAGE)[0], servers), changes))
+    (folder / "haproxy.cfg").write_text(filled(with_servers(recipe("proxies/haproxy/balancer.cfg"), servers), changes))
     return ["-db", "-f", folder / "haproxy.cfg"]
 
 
 def envoy(folder: pathlib.Path, port: int, servers: Sequence[int], _variant: str, timeout: int) -> Sequence[Any]:
     """deploy/envoy/envoy.yaml, without what asks Brigade."""
-    route, cluster, stamp = blocks("Envoy", PAGE)
+    route, cluster, stamp = steps("envoy/balancer.yaml")
     text = (DEPLOY / "envoy.yaml").read_text().partition("    # All nodes")[0]
     text = re.sub(r" +rate_limits:.*?(?= +- name: envoy.filters.http.router)", f"{indented(route, 28)}{indented(stamp, 26)}{' ' * 16}http_filters:\n",
                   text, flags=re.DOTALL)
@@ -94,8 +93,8 @@ def envoy(folder: pathlib.Path, port: int, servers: Sequence[int], _variant: str
         "cluster: upstream\n": f"cluster: upstream\n{' ' * 28}timeout: {timeout}s\n"}))
 
 
-def balancer(recipe: str, folder: pathlib.Path, servers: Sequence[int], timeout: int = int(PATIENCE)) -> contextlib.AbstractContextManager[int]:
+def balancer(kind: str, folder: pathlib.Path, servers: Sequence[int], timeout: int = int(PATIENCE)) -> contextlib.AbstractContextManager[int]:
     """Yields its port. It waits `timeout` seconds for a server's answer."""
-    name, _, variant = recipe.partition("+")
+    name, _, variant = kind.partition("+")
     configure = {"nginx": nginx, "haproxy": haproxy, "envoy": envoy}[name]
     return proxy(name, folder, lambda own, port: configure(own, port, servers, variant, timeout))

@@ -1,4 +1,4 @@
-"""Runs a real proxy with its section "A paid API" of the manual, before a service that keeps a ledger."""
+"""Runs a real proxy with its recipe for a paid API, before a service that keeps a ledger."""
 
 import collections
 import contextlib
@@ -12,9 +12,9 @@ import threading
 from collections.abc import Iterator, Sequence
 
 from lib import proxy_recipes
-from lib.envoy_recipe import DEPLOY, ENVOY, envoy
+from lib.envoy_recipe import ENVOY, envoy
 from lib.nodes import HOST, until
-from lib.proxy_recipes import NGINX_CHECK, blocks, filled, listens, proxies
+from lib.proxy_recipes import NGINX_CHECK, filled, listens, proxies, recipe, steps
 
 PROXIES = ("nginx", "haproxy", "caddy", "traefik", "envoy")
 ENVOY_QUOTA = "envoy/edge/client"
@@ -89,19 +89,19 @@ def changes_for(proxy: str, site: Site) -> dict[str, str]:
     keys, server, check, haproxy, top, uri, traefik = (
         block.replace("https://app.example", site.origin).replace("/etc/haproxy", str(site.folder))
         .replace("sk_demo acme;", ";".join(pairs) + ";").replace("sk_demo acme", "\n".join(pairs))
-        .replace("calls&", f"{site.limits}&").replace("auth.internal/", f"{site.service.address}/auth") for block in blocks("A paid API"))
+        .replace("calls&", f"{site.limits}&").replace("auth.internal/", f"{site.service.address}/auth")
+        for file in ("nginx/paid-api.conf", "haproxy/paid-api.cfg", "caddy/paid-api.caddy", "traefik/paid-api.yaml") for block in steps(f"proxies/{file}"))
     return {
         "nginx": {"upstream brigade": f"{keys}upstream brigade", "  location = /_brigade": f"{server}  location = /_brigade", NGINX_CHECK: check},
         "haproxy": {"http-request lua.brigade web": haproxy},
         "caddy": {"\tforward_auth": f"{top}\tforward_auth @customer", "uri /v1/check/web/": uri,
                   "reverse_proxy 127.0.0.1:8000": "handle /* {\n\t\treverse_proxy 127.0.0.1:8000\n\t}"},  # it comes before `respond`
-        "traefik": {blocks("Traefik")[0]: traefik},
+        "traefik": {recipe("proxies/traefik/limit.yaml"): traefik},
     }[proxy] | {f"10.0.0.{i}:7422": node for i, node in enumerate(site.nodes, 1)} | {"127.0.0.1:8000": site.service.address}
 
 
 def envoy_blocks() -> list[str]:
-    section = (DEPLOY.parents[1] / "docs/envoy.md").read_text().split("### A paid API\n")[1].split("\n## ")[0]
-    return re.findall(r"^```yaml\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
+    return steps("envoy/paid-api.yaml")
 
 
 def for_envoy(text: str, site: Site) -> str:

@@ -1,4 +1,4 @@
-"""Runs real proxies with the files of docs/proxies.md."""
+"""Runs real proxies with the files of deploy/proxies."""
 
 import contextlib
 import os
@@ -13,13 +13,25 @@ from lib.held_service import answers
 from lib.nodes import HOST, free_ports, until
 from lib.skips import skip_part
 
-PAGE = (pathlib.Path(__file__).resolve().parents[3] / "docs/proxies.md").read_text()
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+REFERENCE = (ROOT / "docs/reference/proxies.md").read_text()
 NGINX_CHECK = "proxy_pass http://brigade/v1/check/web&refuse=403&undecided=503&id=$request_id;"  # the line that additions replace
 
 
-def blocks(title, page=PAGE):
+def blocks(title, page):
     section = page.split(f"\n## {title}\n", 1)[1].split("\n## ", 1)[0]
     return re.findall(r"^```\w+\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
+
+
+def steps(name: str) -> list[str]:
+    """The parts of a file in deploy/, without the comments between them that say where each goes."""
+    return [part for part in re.split(r"(?m)(?:^(?:#.*|---|)\n)+", (ROOT / "deploy" / name).read_text()) if part]
+
+
+def recipe(name: str) -> str:
+    """A file in deploy/ that has one part."""
+    (text,) = steps(name)
+    return text
 
 
 def filled(text, changes):
@@ -35,7 +47,7 @@ def timed(text: str, own_timeouts: bool) -> str:
 
 
 def nginx(folder, changes, port, own_timeouts=False):
-    text = filled(blocks("nginx")[0], {**changes, "listen 80;": f"listen {HOST}:{port};",
+    text = filled(recipe("proxies/nginx/limit.conf"), {**changes, "listen 80;": f"listen {HOST}:{port};",
                                        "  location / {": "  location / {\nclient_max_body_size 10m;"})
     return nginx_arguments(folder, timed(text, own_timeouts))
 
@@ -51,7 +63,7 @@ def nginx_arguments(folder, text):
 
 
 def haproxy(folder, changes, port, own_timeouts=False):
-    script, text = blocks("HAProxy")
+    script, text = recipe("proxies/haproxy/brigade.lua"), recipe("proxies/haproxy/haproxy.cfg")
     (inner,) = free_ports(1)
     listener = {"127.0.0.1:7429": f"{HOST}:{inner}"}
     of_script = {old: new for old, new in changes.items() if old in script and old not in text}
@@ -65,16 +77,16 @@ def haproxy(folder, changes, port, own_timeouts=False):
 
 def caddy(folder, changes, port, own_timeouts=False):
     (inner,) = free_ports(1)
-    text = filled(blocks("Caddy")[0], {**changes, "7999": str(inner), ":80 {": f"http://:{port} {{"})
+    text = filled(recipe("proxies/caddy/Caddyfile"), {**changes, "7999": str(inner), ":80 {": f"http://:{port} {{"})
     file = pathlib.Path(folder, "Caddyfile")
     file.write_text(f"{{\n\tadmin off\n\tdefault_bind {HOST}\n}}\n{timed(text, own_timeouts)}")
     return "run", "--config", str(file), "--adapter", "caddyfile"
 
 
 def traefik(folder, changes, port, own_timeouts=False):
-    """The page leaves out the site's router. Its first recipe has one name for all nodes."""
+    """The recipes leave out the site's router. limit.yaml has one name for all nodes."""
     (inner,) = free_ports(1)
-    text = filled(blocks("Traefik")[0], {old: new for old, new in changes.items() if old.startswith(("/", "http:"))})
+    text = filled(recipe("proxies/traefik/limit.yaml"), {old: new for old, new in changes.items() if old.startswith(("/", "http:"))})
     text = text.replace("brigade.internal", "10.0.0.1").replace("127.0.0.1:7429", f"{HOST}:{inner}")
     routes = pathlib.Path(folder, "traefik-routes")
     routes.mkdir(exist_ok=True)

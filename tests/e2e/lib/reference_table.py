@@ -1,5 +1,5 @@
 """What envoy_reference compares: files that are right and wrong, and calls. Who differs names the row of
-docs/envoy-migration.md, 'Moving from envoyproxy/ratelimit', that says so."""
+docs/reference/envoy.md, 'Differences', that says so."""
 
 from dataclasses import dataclass
 
