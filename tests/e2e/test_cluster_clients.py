@@ -1,4 +1,4 @@
-"""With the recipes of docs/redis-cluster.md, stock cluster clients use all nodes, leave a lost one, and bill no call twice."""
+"""The cluster clients of docs/reference/redis-clients.md use all nodes, leave a lost one, and bill no call twice."""
 
 import csv
 import os
@@ -18,9 +18,9 @@ import pytest
 from lib import java_programs
 from lib.frameworks import REASON, can_run
 from lib.nodes import HOST, LIBRARIES, Redis, cluster, until
-from lib.shown_commands import parts, shown_file
+from lib.shown_commands import ROOT, parts, shown_file
 
-BLOCKS = [text for _, text, *_ in parts((pathlib.Path(__file__).resolve().parents[2] / "docs/redis-cluster.md").read_text())]
+BLOCKS = [text for kind, text, *_ in parts((ROOT / "docs/reference/redis-clients.md").read_text()) if kind == "```"]
 RECIPES = {shown_file(text): text for text in BLOCKS if shown_file(text)}
 LIBRARY = {"py": "python", "js": "node", "go": "go-redis", "java": "java"}
 IN_A_ROW = 30  # keys, which have slots on every node

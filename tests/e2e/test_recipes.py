@@ -1,4 +1,4 @@
-"""The programs of docs/recipes.md keep their promises through parallel calls and faults. client_documents runs the page's commands."""
+"""The login and the C++ program of examples/applications withstand parallel calls and faults. client_documents runs the others."""
 
 import collections
 import concurrent.futures
@@ -17,13 +17,12 @@ import pytest
 from lib.decisions import peek
 from lib.faulty_relay import Relays
 from lib.nodes import BRIGADE, HOST, PATIENCE, Node, cluster, until
-from lib.shown_commands import parts, shown_file
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "clients/python"))
 from brigade import Client  # noqa: E402
 
-FILES = {shown_file(text): text for kind, text, *_ in parts((ROOT / "docs/recipes.md").read_text()) if kind == "```"}
+EXAMPLES = ROOT / "examples/applications"
 PATIENT_MS = 1000 * PATIENCE
 KEYS = (f"key{i}" for i in itertools.count())
 
@@ -42,7 +41,7 @@ def token(users: pathlib.Path) -> str:
 
 @pytest.fixture(scope="module")
 def nodes(users: pathlib.Path, token: str) -> Iterator[list[Node]]:
-    with cluster(3, "--shards", "1", "--users", str(users), limits=FILES["recipes.yaml"]) as started:
+    with cluster(3, "--shards", "1", "--users", str(users), limits=(EXAMPLES / "limits.yaml").read_text()) as started:
         yield started
 
 
@@ -55,10 +54,9 @@ def relays(nodes: list[Node]) -> Iterator[Relays]:
 
 
 @pytest.fixture
-def login(tmp_path: pathlib.Path) -> tuple[Any, str]:
+def login() -> tuple[Any, str]:
     """The function, and the name of a new account."""
-    (tmp_path / "login.py").write_text(FILES["login.py"])
-    program, name = runpy.run_path(str(tmp_path / "login.py")), next(KEYS)
+    program, name = runpy.run_path(str(EXAMPLES / "login.py")), next(KEYS)
     program["USERS"][name] = program["USERS"]["ann"]
     return program["log_in"], name
 
@@ -119,8 +117,8 @@ def limiter(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
     if not pathlib.Path("/usr/include/hiredis").exists():
         pytest.skip("hiredis is not installed: run scripts/setup frameworks")
     folder = tmp_path_factory.mktemp("limiter")
-    (folder / "limiter.cc").write_text(FILES["limiter.cc"])
-    subprocess.run(["g++", "-std=c++20", "-Wall", "-Wextra", "-Werror", "-o", "limiter", "limiter.cc", "-lhiredis"], cwd=folder, check=True)
+    subprocess.run(["g++", "-std=c++20", "-Wall", "-Wextra", "-Werror", "-o", "limiter", EXAMPLES / "limiter.cc", "-lhiredis"],
+                   cwd=folder, check=True)
     return folder / "limiter"
 
 
