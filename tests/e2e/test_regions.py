@@ -1,4 +1,4 @@
-"""Regional limits on real nodes, as docs/regions.md describes them."""
+"""Regional limits on real nodes, as docs/shares.md describes them."""
 
 import contextlib
 import pathlib
@@ -14,7 +14,7 @@ from lib.nodes import HOST, Node, Redis, ask, free_ports, running, until
 from test_envoy_rules import call as call_envoy
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-LIMITS = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/regions.md").read_text(), re.DOTALL)[1]
+LIMITS = re.search(r"## Several regions\n.*?```yaml\n(.*?)```", (ROOT / "docs/shares.md").read_text(), re.DOTALL)[1]
 
 
 @contextlib.contextmanager
