@@ -117,6 +117,11 @@ type Client struct {
 // NewClient takes the addresses that the nodes have for --redis, with commas: HOST:PORT, or a redis:// or rediss:// URL.
 // Their order is each client's own, so that they spread.
 func NewClient(nodes string, options Options) (*Client, error) {
+	return NewClientWithFallbackTLS(nodes, options, nil)
+}
+
+// NewClientWithFallbackTLS is NewClient, but the addresses in Options.Fallback use fallbackTLS in place of Options.TLS.
+func NewClientWithFallbackTLS(nodes string, options Options, fallbackTLS *tls.Config) (*Client, error) {
 	if options.TimeoutMs == 0 {
 		options.TimeoutMs = 80
 	}
@@ -135,6 +140,9 @@ func NewClient(nodes string, options Options) (*Client, error) {
 		c.routes = newRoutes(c.nodes)
 	}
 	if options.Fallback != "" {
+		if fallbackTLS != nil {
+			options.TLS = fallbackTLS
+		}
 		others, err := parseEndpoints(options.Fallback, "fallback address", options)
 		if err != nil {
 			return nil, err

@@ -81,6 +81,17 @@ def test_rediss_checks_the_certificate(language: str, node: Node, folder: pathli
         client.end()
 
 
+def test_the_fallback_alone_can_have_tls(language: str, node: Node, folder: pathlib.Path) -> None:
+    """No client trusts the fallback's certificate without the option."""
+    with cluster(1, "--shards", "1", limits="limits: [{name: web, rate: 1000/s}]") as (plain,):
+        own, fallback, client = f"{HOST}:{plain.redis[1]}", f"{HOST}:{node.redis[1]}", language_drivers.start(language)
+        until(lambda: peek(plain, "web")[0], "the limit is served")
+        client.do("open", nodes=own, fallback=f"rediss://{fallback}", fallback_ca=str(folder / "ca.pem"), timeout_ms=PATIENT_MS)
+        assert client.do("peek", limit="web")["node"] == own
+    assert client.do("peek", limit="web")["node"] == fallback
+    client.end()
+
+
 def test_only_a_bad_address_is_refused(language: str, tmp_path: pathlib.Path) -> None:
     """Creating a client opens no connection."""
     client = start(language, tmp_path / "log")

@@ -9,6 +9,7 @@ export interface Options<Rate extends string = never> {
   reasons?: boolean;
   overloadStatuses?: number[];
   fallback?: string | string[];
+  fallbackTls?: ConnectionOptions;
   /** By limit, a rate such as '100/m' that holds for each key in this process when no node decides. */
   localRates?: Record<string, Rate>;
 }

@@ -62,14 +62,15 @@ class Client {
   // `routeKeys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek() ask why a
   // request was refused; nodes of earlier releases reject that. `overloadStatuses`: the HTTP statuses that tell an adaptive
   // limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed.
+  // `fallbackTls`: in place of `tls`, for those addresses alone.
   // `localRates`: by limit, a rate such as '100/m' that holds for each key in this process when no node decides. Or
   // {'*': '50%'}: that part of what the nodes allow, for every limit.
   constructor(nodes, {timeoutMs = 80, undecided, token, tls, routeKeys = true, reasons = false,
-    overloadStatuses = OVERLOADED, fallback, localRates} = {}) {
+    overloadStatuses = OVERLOADED, fallback, fallbackTls, localRates} = {}) {
     this.#localRates = new LocalRates(localRates ?? {});
     this.#undecided = new Undecided(this, this.#courier, this.#localRates, undecided);
     const preferred = shuffled(endpoints(nodes, 'node').map((one) => new Node(one)));
-    this.nodes = [...preferred, ...endpoints(fallback || [], 'fallback').map((one) => new Node(one, true))];
+    this.nodes = [...preferred, ...endpoints(fallback || [], 'fallback').map((one) => new Node({...one, trust: fallbackTls}, true))];
     if (routeKeys && preferred.length > 1) this.#routes = new Routes(preferred);
     this.#reason = reasons ? ['REASON'] : [];
     this.timeoutMs = timeoutMs;

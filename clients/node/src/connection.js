@@ -24,7 +24,8 @@ const REMOTE = encode(['CLIENT', 'REMOTE']); // this server is not the one besid
 
 const LEFT = new Silence(true, false, 'the client was closed');
 
-function openSocket({host, port, isSealed}, trust, onOpen) {
+function openSocket({host, port, isSealed, trust: ownTrust}, usualTrust, onOpen) {
+  const trust = ownTrust ?? usualTrust;
   const to = {host, port, noDelay: true};
   return (trust || isSealed ? tls.connect({...trust, ...to}, onOpen) : net.connect(to, onOpen)).unref();
 }
@@ -262,6 +263,7 @@ class Node {
     this.host = endpoint.host;
     this.port = endpoint.port;
     this.isSealed = endpoint.isSealed;
+    this.trust = endpoint.trust;
     this.#password = endpoint.password;
     this.isFallback = isFallback;
     this.#remote = isFallback ? undefined : new Node(endpoint, true);

@@ -172,15 +172,16 @@ class BaseClient:
     in the clear. `route_keys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek()
     ask why a request was refused; nodes of earlier releases reject that. `overload_statuses`: the HTTP statuses that
     tell an adaptive limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed.
+    `fallback_tls`: in place of `tls`, for those addresses alone.
     `local_rates`: such as {"api": "100/m"}, what this process admits for each key of a limit while no node decides. Or
     {"*": "50%"}: that part of what the nodes allow, for every limit."""
 
     def __init__(self, nodes, *, timeout_ms=80, undecided="admit", token=None, tls=None, route_keys=True, reasons=False,
-                 overload_statuses=OVERLOADED, fallback=None, local_rates=None):
+                 overload_statuses=OVERLOADED, fallback=None, local_rates=None, fallback_tls=None):
         _check_undecided(undecided)
         preferred = [Node(one) for one in endpoints(nodes, "node", token, tls)]
         random.shuffle(preferred)
-        self._nodes = preferred + [Node(one, is_fallback=True) for one in endpoints(fallback or (), "fallback", token, tls)]
+        self._nodes = preferred + [Node(one, is_fallback=True) for one in endpoints(fallback or (), "fallback", token, fallback_tls or tls)]
         self._routes = Routes(preferred) if route_keys and len(preferred) > 1 else None
         self._limits = Limits()
         self._local_rates = LocalRates(local_rates or {})

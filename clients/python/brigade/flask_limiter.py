@@ -20,7 +20,7 @@ from ._keys import is_pending, key_text, wait_for
 from ._quota import Quota
 from .client import Client
 
-CLIENT_OPTIONS = ("timeout_ms", "undecided", "token", "tls", "fallback")
+CLIENT_OPTIONS = ("timeout_ms", "undecided", "token", "tls", "fallback", "fallback_tls")
 
 
 class BrigadeStorage(Storage):

@@ -178,6 +178,7 @@ final class Driver {
             told.fields().getAsJsonObject("local_rates").asMap().forEach((limit, rate) -> rates.put(limit, rate.getAsString()));
         }
         options = options.tls(told.has("tls_ca") ? trusting(told.text("tls_ca")) : null);
+        options = options.fallbackTls(told.has("fallback_ca") ? trusting(told.text("fallback_ca")) : null);
         try {
             client = new Client(String.join(",", told.texts("nodes")), options);
             rates.forEach(client::setLocalRate);

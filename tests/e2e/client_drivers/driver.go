@@ -31,6 +31,7 @@ type call struct {
 	Undecided string   `json:"undecided"`
 	Token     string   `json:"token"`
 	TLSCA     string   `json:"tls_ca"`
+	FarCA     string   `json:"fallback_ca"`
 	Limit     string   `json:"limit"`
 	Key       string   `json:"key"`
 	Cost      int      `json:"cost"`
@@ -107,16 +108,19 @@ func open(c call) (any, error) {
 	}
 	options := brigade.Options{TimeoutMs: c.TimeoutMs, Token: c.Token, Reasons: c.Reasons, Fallback: c.Fallback}
 	options.Undecided = choices[c.Undecided]
-	if c.TLSCA != "" {
-		text, err := os.ReadFile(c.TLSCA)
-		if err != nil {
-			return nil, err
+	var fallbackTLS *tls.Config
+	for config, path := range map[**tls.Config]string{&options.TLS: c.TLSCA, &fallbackTLS: c.FarCA} {
+		if path != "" {
+			text, err := os.ReadFile(path)
+			if err != nil {
+				return nil, err
+			}
+			*config = &tls.Config{RootCAs: x509.NewCertPool()}
+			(*config).RootCAs.AppendCertsFromPEM(text)
 		}
-		options.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
-		options.TLS.RootCAs.AppendCertsFromPEM(text)
 	}
 	var err error
-	client, err = brigade.NewClient(nodes, options)
+	client, err = brigade.NewClientWithFallbackTLS(nodes, options, fallbackTLS)
 	if err == nil && c.RouteKeys != nil && !*c.RouteKeys {
 		client.DisableKeyRouting()
 	}

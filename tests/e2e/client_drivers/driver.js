@@ -14,9 +14,11 @@ const snake = (named) => Object.fromEntries(
   Object.entries(named).map(([name, value]) => [name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), value]));
 
 const calls = {
-  open({nodes, timeout_ms: timeoutMs, undecided, token, tls_ca: ca, route_keys: routeKeys, reasons, fallback, local_rates: localRates}) {
+  open({nodes, timeout_ms: timeoutMs, undecided, token, tls_ca: ca, fallback_ca: fallbackCa,
+    route_keys: routeKeys, reasons, fallback, local_rates: localRates}) {
     try {
-      client = new Client(nodes, {timeoutMs, undecided, token, routeKeys, reasons, fallback, localRates, tls: ca && {ca: fs.readFileSync(ca)}});
+      client = new Client(nodes, {timeoutMs, undecided, token, routeKeys, reasons, fallback, localRates, tls: ca && {ca: fs.readFileSync(ca)},
+        fallbackTls: fallbackCa && {ca: fs.readFileSync(fallbackCa)}});
     } catch (error) {
       if (!localRates) throw error;
       return {invalid: error.message};

@@ -27,7 +27,9 @@ class Calls:
         result = getattr(self.client, name)(*args, **options)
         return asyncio.run_coroutine_threadsafe(result, self.loop).result() if self.loop else result
 
-    def open(self, tls_ca=None, **options):
+    def open(self, tls_ca=None, fallback_ca=None, **options):
+        if fallback_ca:
+            options["fallback_tls"] = ssl.create_default_context(cafile=fallback_ca)
         tls = ssl.create_default_context(cafile=tls_ca) if tls_ca else None
         try:
             self.client = (brigade.AsyncClient if self.loop else brigade.Client)(tls=tls, **options)

@@ -46,7 +46,8 @@ final class Cluster {
         Collections.shuffle(nodes);
         routes = options.routeKeys() && nodes.size() > 1 ? new Routes(List.copyOf(nodes)) : null;
         if (options.fallback() != null) {
-            Endpoint.parseAll(options.fallback(), "fallback address", options).forEach(one -> nodes.add(new Node(one, true)));
+            Options remote = options.fallbackTls() != null ? options.tls(options.fallbackTls()) : options;
+            Endpoint.parseAll(options.fallback(), "fallback address", remote).forEach(one -> nodes.add(new Node(one, true)));
         }
         lines = new Lines(nodes);
         courier = new Courier(nodes, new Backlog(limits), unsettled);

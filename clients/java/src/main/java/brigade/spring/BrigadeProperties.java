@@ -15,7 +15,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 /** The properties that begin with {@code brigade}. A misspelt one stops the application, since it might turn a limit off. */
 @ConfigurationProperties(prefix = "brigade", ignoreUnknownFields = false)
 record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided undecided, String token,
-        String sslBundle, @DefaultValue("true") boolean routeKeys, boolean reasons, Set<Integer> overloadStatuses,
+        String sslBundle, String fallbackSslBundle, @DefaultValue("true") boolean routeKeys, boolean reasons, Set<Integer> overloadStatuses,
         @DefaultValue List<String> fallback, @DefaultValue Map<String, String> localRates, @DefaultValue Filter filter) {
     record Filter(@DefaultValue List<OneLimit> limits, @DefaultValue List<String> skip, @DefaultValue("true") boolean headers,
             @DefaultValue("0") List<String> proxies, @DefaultValue("32") int ipv4Prefix, @DefaultValue("64") int ipv6Prefix, int order,
