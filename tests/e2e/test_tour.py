@@ -106,4 +106,5 @@ def test_the_commands_do_what_the_tour_says():
 def test_a_lost_shard_is_recovered_as_troubleshooting_shows():
     with terminal(exact=re.compile("brigade acquire")) as shell:
         shell.follow("    $ export PATH=$PWD/build/release:$PATH\n")
-        assert shell.follow(sections("docs/troubleshooting.md")["A lost shard"]) >= 7
+        both_are_dead = ("brigade members", lambda text: len(re.findall(r"^n[23] +dead ", text, re.MULTILINE)) == 2)
+        assert shell.follow(sections("docs/troubleshooting.md")["A lost shard"], [both_are_dead]) >= 8
