@@ -1,4 +1,4 @@
-"""Row 45: twenty processes run the program of docs/partner-quota.md, while its nodes restart and crash."""
+"""Row 45: twenty processes run examples/partner.py, while its nodes restart and crash."""
 import argparse
 import collections
 import json

@@ -47,7 +47,7 @@ def row_52(options: argparse.Namespace) -> list[Line]:
 
 
 def row_53(options: argparse.Namespace) -> list[Line]:
-    """The program of docs/partner-quota.md, through a rolling restart and a crash of the window's owner."""
+    """The program examples/partner.py, through a rolling restart and a crash of the window's owner."""
     with serving((0.05, 0.5)) as partner, Bench() as bench:
         nodes = bench.cluster(3)
         files = page_files()

@@ -1,4 +1,4 @@
-"""The program of docs/partner-quota.md does what the page says, with real nodes and a mock partner."""
+"""examples/partner.py does what docs/waiting.md says, with real nodes and a mock partner."""
 
 import concurrent.futures
 import contextlib
@@ -8,6 +8,7 @@ import re
 import runpy
 import subprocess
 import sys
+import textwrap
 import time
 from collections.abc import Callable, Iterator
 
@@ -55,7 +56,9 @@ def test_the_limits_keep_to_the_rule() -> None:
 def test_the_commands_print_what_the_page_shows(shared_nodes: list[Node], partner: Partner) -> None:
     declare(shared_nodes)
     environment = {**os.environ, "BRIGADE_NODE": shared_nodes[0].http, "PYTHONPATH": str(ROOT / "clients/python")}
-    for _, shown, wanted in (part for part in parts(PAGE.read_text()) if part[0] == "$"):
+    # These commands need the partner. They are fenced, so that client_documents runs only the page's others.
+    [commands] = re.findall(r"```console\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    for _, shown, wanted in parts(textwrap.indent(commands, "    ")):
         first, *words = shown.split()
         done = subprocess.run([{"brigade": BRIGADE, "python3": sys.executable}[first], *words], env=environment,
                               capture_output=True, text=True, timeout=2 * PATIENCE, check=False)

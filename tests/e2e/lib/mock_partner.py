@@ -1,4 +1,4 @@
-"""The service that docs/partner-quota.md calls, and that page's files. bench/run uses them too."""
+"""The service that examples/partner.py calls, and the files that docs/waiting.md shows. bench/run uses them too."""
 
 import contextlib
 import http.server
@@ -14,7 +14,7 @@ from typing import NamedTuple
 from lib.shown_commands import parts, shown_file
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-PAGE = ROOT / "docs/partner-quota.md"
+PAGE = ROOT / "docs/waiting.md"
 REQUESTS, TOKENS = 600, 600_000  # the quota for a minute
 MINUTE = 60
 
