@@ -16,6 +16,8 @@ constexpr double kOfPatience = 0.6;
 constexpr double kManyCutShort = 0.2;
 constexpr double kLeastBound = 2;
 
+// If rounds do not differ by themselves, a probe lowers the bound to this part for one round: at
+// once while on trial, and after a proof every so many seconds plus four latencies.
 constexpr double kProbedPart = 0.6;
 constexpr double kProbedEvery = 5;
 constexpr double kRoundsDiffer = 0.3;  // in the logarithm of the requests ahead
@@ -64,7 +66,7 @@ double Bound::most_in_flight(double part, const Sight& sight, const Workers& wor
   double most = pace_ * allowed_latency(this, part, sight, workers) + 0.5;
   const bool is_probed = round_ == Round::kProbe || (round_ == Round::kFirstProbe && part < 1);
   if (is_blind(sight, workers)) {
-    most /= 4;
+    most /= 4;  // all requests time out, which hides the backlog
   } else if (is_probed && kProbedPart * most < 1.5 * round_size_) {  // it spares roomy classes
     most = std::min(most, round_size_);
   } else if (round_ == Round::kWidened) {

@@ -9,6 +9,7 @@ namespace brigade::adapt {
 namespace {
 
 constexpr double kCountedEvery = 0.5;
+// A flood is so many times the usual demand, and more than chance explains.
 constexpr double kFlood = 1.6;
 constexpr double kChance = 2.5;  // times the root of the demand
 constexpr double kSureSurge = 5;

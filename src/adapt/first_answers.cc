@@ -7,6 +7,8 @@ namespace {
 
 constexpr double kFirstCount = 4;
 constexpr double kOrderedAnswers = 20;  // fewer may keep their order by chance
+// Seconds. The requests of a ceiling's first kFirstWithin took over kSlowFromStart, and within
+// kComparedUntil later ones take that much longer than any of them.
 constexpr double kSlowFromStart = 0.3;
 constexpr double kFirstWithin = 2;
 constexpr double kComparedAfter = 0.4;

@@ -15,6 +15,7 @@ constexpr double kJump = 2;
 constexpr double kGrowthWithLosses = 1.25;
 
 constexpr double kBatchDelay = 0.1;  // for which clients collect reports
+// For so many seconds after a proof, a new bound needs no other confirmation.
 constexpr double kRemembered = 60;
 
 }  // namespace
@@ -182,6 +183,7 @@ void InnerQueue::read_answers() {
     answers_.forget_quicker(latency() / 2);  // the work has changed
   }
   passing_.follow(before, newest_, usual_latency());
+  // Streams, and requests whose reports were lost, must not count as in flight for ever.
   open_.forget_before(newest_.began - std::max(2 * newest_.mean_latency, 1.0));
   rise_.follow(newest_, usual_latency());
   look_for_delay();

@@ -16,8 +16,10 @@ constexpr double kForeseen = 5;
 constexpr double kForeseenInProcess = 2;  // each process is one more chance of a false alarm
 constexpr double kSteepRise = 1.5;        // seconds per second
 constexpr double kLeftAnyway = 1.2;       // within this time, some visitors leave any page
+// During a flood: the requests in flight over those ahead, and the pace over the earlier demand.
 constexpr double kGrowthInFlood = 1.33;
 constexpr double kPaceInFlood = 1.25;
+// From these on, a rising latency may be that of a delay that has just jumped.
 constexpr double kGrowthOfJump = 3;
 constexpr double kScatterOfJump = 0.2;
 
@@ -73,7 +75,7 @@ bool is_confirmed(const Evidence& seen, bool is_older) {
 // ---- the rules ----
 
 // Neither the usual latency nor the requests ahead are known of a queue that is older than the
-// node.
+// node. Without this rule, a node that restarts would take that queue's latency as the usual one.
 Start older_queue(const Evidence& seen) {
   if (!seen.first_rise || seen.in_flight <= seen.newest.ahead ||
       !is_confirmed(seen, /*is_older=*/true)) {
@@ -94,7 +96,8 @@ Start behind_timeouts(const Evidence& seen, bool applies) {
                       .patience = seen.newest.quickest_cut};
 }
 
-// Answers kept their order and got slower, until all were cut short.
+// Answers kept their order and got slower, until all were cut short. A short timeout would
+// otherwise hide the queue.
 Start outgrown_timeout(const Evidence& seen) {
   const Answer& served = seen.last_served;
   const Typical& newest = seen.newest;
@@ -109,7 +112,8 @@ Start outgrown_timeout(const Evidence& seen) {
                                    (has_more_ahead || has_lasted));
 }
 
-// A route with few answers may show no more than the timeout of another route's queue.
+// A route with few answers may show no more than the timeout of another route's queue. Unbounded,
+// such routes would keep that queue full.
 Start same_timeout(const Evidence& seen) {
   const double timeout = seen.around.timeout;
   return behind_timeouts(seen, seen.newest.times_out() && seen.cut_short != CutShort::kFew &&
@@ -117,7 +121,8 @@ Start same_timeout(const Evidence& seen) {
                                    std::abs(seen.newest.quickest_cut - timeout) < timeout / 4);
 }
 
-// An overloaded database looks like a delay, and keeps no order.
+// An overloaded database looks like a delay, and keeps no order. Without a pool in front of it, no
+// other rule would relieve it.
 Start overloaded_database(const Evidence& seen) {
   const bool was_slow =
       seen.last_served.latency > std::max(seen.newest.quickest_cut / 2, 2 * seen.usual_latency);
@@ -163,6 +168,7 @@ Start growing_queue(const Evidence& seen) {
                       .work = half.latency / (seen.around.has_lower ? 2 : 1)};
 }
 
+// The first rule that applies begins the bound.
 struct Rule {
   std::string_view name;
   Start (*find)(const Evidence&);

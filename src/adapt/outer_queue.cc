@@ -8,6 +8,7 @@ namespace brigade::adapt {
 namespace {
 
 constexpr double kNoWait = StampClocks::kNoWait;
+// While many recent waits are below kSomeWait, an old stamp is taken for that of a retry.
 constexpr double kSomeWait = 0.15;
 constexpr double kWaitsKept = 12;
 constexpr double kManyShortWaits = 0.3;
@@ -23,6 +24,8 @@ constexpr double kStandingAtMost = 4;
 constexpr double kDraining = 0.1;     // seconds of wait per second
 constexpr double kDrainedAtMost = 4;  // times the allowed wait
 constexpr double kShedsFor = 2;       // after a refusal
+// For so long after the first refusal, a queue that may be older than the node is measured by the
+// stamps' plain ages, up to kTrustedAge. The least of them becomes the clock.
 constexpr double kTrustedFor = 2;
 constexpr double kTrustedAge = 30;
 

@@ -10,6 +10,7 @@ constexpr double kUnhindered = 1.2;
 constexpr double kHindered = 2;
 
 constexpr double kOvertakenForAtMost = 5;
+// A flood may be one visitor's until so many other requests have had the time to pass it.
 constexpr double kOthersAwaited = 5;  // requests
 constexpr double kOthersAwaitedAtMost = 4;
 

@@ -10,8 +10,10 @@ namespace {
 constexpr double kWaitedTimes = 2;
 constexpr double kRisenTimes = 1.4;
 constexpr double kWaitedBeyond = 0.1;
+// A visitor gains a point for a late answer and loses one for a quick one. This score is slow.
 constexpr int kSlowScore = 3;
 constexpr int kSlowVisitorsMax = 3;
+// Once so many visitors have waited, the queue is everybody's. A quick answer counts against that.
 constexpr double kCrowdScore = 4;
 constexpr double kSureCrowdScore = 6;
 constexpr double kQuickInCrowd = -0.5;

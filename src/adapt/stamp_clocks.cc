@@ -10,6 +10,8 @@ namespace {
 // By how much requests may overtake each other on their way to the node.
 constexpr double kDisorder = 0.15;
 constexpr double kClocksApart = 0.3;
+// One old stamp may be a retry or a forgery. A clock is believed once it has been seen for so long,
+// and is then kept for kClockKept after it was last seen.
 constexpr double kClockKnownAfter = 1;
 constexpr double kClockKept = 60;
 constexpr double kDrift = 0.001;
