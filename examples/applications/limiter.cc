@@ -110,6 +110,7 @@ int main(int argc, char** argv) {
     std::cout << (!decision.decided   ? "undecided"
                   : decision.admitted ? "admitted"
                                       : "refused")
-              << std::endl;
+              << '\n'
+              << std::flush;
   }
 }
