@@ -1,4 +1,4 @@
-"""docs/paid-api.md does what it shows on three nodes, and its export is exact across a month's end and a crash."""
+"""docs/billing.md does what it shows on three nodes, and its export is exact across a month's end and a crash."""
 
 import concurrent.futures
 import contextlib
@@ -6,6 +6,7 @@ import csv
 import itertools
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import threading
@@ -14,9 +15,9 @@ from typing import Any
 import pytest
 from lib.nodes import BRIGADE, PATIENCE, ask, cluster, until
 from lib.shifted_clock import ShiftedClock, can_shift, unix_time
-from lib.shown_commands import missing_line, parts, shown_file
+from lib.shown_commands import RESERVATION, missing_line, parts, shown_file
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/paid-api.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/billing.md"
 MIDNIGHT = unix_time("2027-02-01T00:00:00")
 CLOCK_LAG = 2  # seconds: a node reads its wall clock once a second
 CUSTOMERS = [f"customer{number}" for number in range(12)]
@@ -24,15 +25,17 @@ CUSTOMERS = [f"customer{number}" for number in range(12)]
 
 def follow(text: str, nodes: list[Any], folder: pathlib.Path) -> None:
     """Runs the page's commands, each at another node."""
+    reservation = ""
     for (kind, shown, *wanted), node in zip(parts(text), itertools.cycle(nodes)):
         if kind == "$":
-            command = shown.replace("localhost:7422", node.http).replace("brigade", BRIGADE, 1)
+            command = re.sub(RESERVATION, reservation, shown).replace("localhost:7422", node.http).replace("brigade", BRIGADE, 1)
             if "notices.cursor" in command:  # it fails while a shard is between leaders
                 command = f"until rm -f notices.cursor && told=$({command}); do sleep 0.1; done; echo \"$told\""
             done = subprocess.run(["bash", "-c", command], cwd=folder, env={**os.environ, "BRIGADE_NODE": node.http},
                                   capture_output=True, text=True, timeout=PATIENCE, check=False)
             listed = "".join(line for line in done.stdout.splitlines(keepends=True) if '"customer' not in line)
             assert done.returncode == 0 and missing_line(wanted[0], listed) is None, done
+            reservation = next(iter(re.findall(r", reservation (\S+)", done.stdout)), reservation)
         elif name := shown_file(shown):
             (folder / name).write_text(shown)
 
