@@ -94,6 +94,7 @@ constexpr auto kExamples = std::to_array<std::string_view>({
     "brigade keys status",
     "brigade keys prune keys",
     "brigade keys ca keys",
+    "brigade keys guest keys guest.keys",
     "brigade simulate access.log --per key --rate 100/m",
     "brigade simulate access.log --per key --refuse-at-most 0.1%",
     "brigade replay access.log --limit site --speed 10",

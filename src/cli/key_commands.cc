@@ -1,4 +1,4 @@
-// keys new, status, prune, ca (docs/security.md). Secrets are written to files only.
+// keys new, status, prune, ca, guest (docs/security.md). Secrets are written to files only.
 #include <algorithm>
 #include <array>
 #include <ctime>
@@ -107,6 +107,28 @@ Outcome show_authority(const std::string& path) {
   return {.exit_code = kOk, .out = secure::authority_certificate(keys->authority), .err = {}};
 }
 
+Outcome copy_for_guests(const std::string& path, const std::string& copy) {
+  const auto file = secure::read_secret_file(path, path);
+  const auto keys = file ? secure::parse_keys(file->text, path) : file.error();
+  if (!keys) {
+    return failed(keys.error().message);
+  }
+  std::error_code ignored;
+  const bool exists = std::filesystem::exists(copy, ignored);
+  if (exists) {
+    const auto old_file = secure::read_secret_file(copy, copy);
+    const auto old_keys = old_file ? secure::parse_keys(old_file->text, copy) : old_file.error();
+    if (!old_keys || !old_keys->authority.empty()) {
+      return failed(copy + " exists already, and is not a keys file for guests");
+    }
+  }
+  const std::string text = secure::without_authority(file->text);
+  const auto written =
+      exists ? secure::replace_secret_file(copy, text) : secure::create_secret_file(copy, text);
+  return written ? done(copy + " has the keys of " + path + ", and cannot sign certificates")
+                 : failed(written.error().message);
+}
+
 void add_new(CLI::App& parent, int& exit_code) {
   CLI::App* command = parent.add_subcommand("new", "make a keys file, or a new key in it");
   struct Wanted {
@@ -153,6 +175,13 @@ void add_key_commands(CLI::App& app, int& exit_code) {
       "ca", "print the certificate that clients must trust when nodes run with --tls auto");
   authority->add_option("FILE", *path, "the keys file")->required();
   authority->callback([path, &exit_code] { exit_code = tell(show_authority(*path)); });
+
+  CLI::App* guest = parent->add_subcommand(
+      "guest", "write a copy of a keys file for guests, which cannot sign certificates");
+  const auto copy = std::make_shared<std::string>();
+  guest->add_option("FILE", *path, "the keys file")->required();
+  guest->add_option("COPY", *copy, "the file for guests")->required();
+  guest->callback([path, copy, &exit_code] { exit_code = tell(copy_for_guests(*path, *copy)); });
 }
 
 }  // namespace brigade::cli

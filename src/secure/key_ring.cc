@@ -178,6 +178,18 @@ std::string with_authority(std::string_view file, std::string_view secret, std::
   return std::string(file) + (ends_line ? "" : "\n") + secret_line(kAuthorityWord, secret, date);
 }
 
+std::string without_authority(std::string_view file) {
+  std::string out;
+  while (!file.empty()) {
+    const std::string_view line = take_line(file);
+    const std::vector<std::string_view> words = words_of(line);
+    if (words.empty() || words.front() != kAuthorityWord) {
+      out += line;
+    }
+  }
+  return out;
+}
+
 std::string with_key(std::string_view file, std::string_view secret, std::string_view date) {
   std::string out;
   bool added = false;

@@ -63,6 +63,8 @@ std::string new_key_file(std::string_view secret, std::string_view date, bool al
 std::string with_authority(std::string_view file, std::string_view secret, std::string_view date);
 // The file with this key as its newest. Requires: parse_keys reads `file`, and it has room.
 std::string with_key(std::string_view file, std::string_view secret, std::string_view date);
+// The file without the line that signs certificates.
+std::string without_authority(std::string_view file);
 // The file without all keys but the newest. Requires: parse_keys reads `file`.
 std::string pruned(std::string_view file);
 
