@@ -17,6 +17,7 @@
 #include "api/limit_names.h"
 #include "base/one_of.h"
 #include "base/overloaded.h"
+#include "bucket/limit_kind.h"
 
 namespace brigade::api {
 namespace {
@@ -273,6 +274,12 @@ std::vector<std::string> retired_warnings(std::span<const bucket::LimitSpec> lim
     std::ranges::move(bucket::retired_settings(limit), std::back_inserter(all));
     if (const Doubt doubt = doubt_about_queue(limit)) {
       all.push_back(limit.name + ": `queue.max_waiting` has no effect " + *doubt);
+    }
+    if (bucket::kind_of(limit) == bucket::LimitKind::kSpread &&
+        !bucket::fills_within(limit, bucket::kSpreadSeconds)) {
+      all.push_back(limit.name +
+                    ": this limit is spread and takes over 2 minutes to fill, so the tokens that "
+                    "a crashed node held come back slowly");
     }
   }
   if (const std::size_t count = all.size(); count > kRetiredMax) {
