@@ -2,7 +2,7 @@
 # Nodes belong to one cluster when their labels job, namespace, service and cluster are the same.
 # The regions of a cluster may also differ in those labels, or have a Prometheus each.
 # Prometheus scrapes once a minute by default, so a rate needs a range of 3m. A longer `for` keeps one event from firing it.
-# A guest pages nobody, since its clients fall back to the lasting nodes. Two alerts count the guests in trouble.
+# A guest pages nobody, since its clients fall back to the storage nodes. Two alerts count the guests in trouble.
 groups:
   - name: brigade
     rules:

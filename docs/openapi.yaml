@@ -1161,7 +1161,7 @@ paths:
     post:
       operationId: recover
       tags: [nodes]
-      summary: Force a shard that has lost its majority to continue
+      summary: Force a shard that has lost its quorum to continue
       description: >-
         Read recovery.md first. Without `confirmed`, the reply is a 409 that describes what would be lost.
       x-permission: operate

@@ -59,8 +59,8 @@ void warn_of_losses(const node::Node& node) {
     spdlog::error("this node gives up waiting, and its stop costs {}{}", loss, remedy);
   } else if (const std::size_t shards = lifecycle.shards_left_short();
              shards > 0 && !node.removed()) {
-    spdlog::error("{} shards have no majority without this node, and its votes cannot move{}",
-                  shards, remedy);
+    spdlog::error("{} shards have no quorum without this node, and its votes cannot move{}", shards,
+                  remedy);
   }
 }
 

@@ -156,7 +156,7 @@ Status validate_shares(const LimitSpec& spec) {
   }
   for (const PrioritySpec& priority : spec.priorities) {
     if (priority.name.empty() || priority.name.size() > kMaxName) {
-      return Error{"priorities: expected class names of 1 to 128 bytes"};
+      return Error{"priorities: expected names of 1 to 128 bytes"};
     }
     if (!is_fraction(priority.reserved) || priority.reserved == kOne) {
       return Error{"priorities: " + priority.name + ": expected a fraction in [0, 1)"};

@@ -73,7 +73,7 @@ void add_acquire(CLI::App& app, int& exit_code) {
                    "how long to wait for tokens; capped by the limit's queue.max_wait")
       ->check(duration_validator("1h"))
       ->capture_default_str();
-  command->add_option("--priority", wanted->priority, "priority class of the limit");
+  command->add_option("--priority", wanted->priority, "one of the limit's priorities");
   command->add_option("--id", wanted->id, "strict limits only: the same id is charged once");
   command->add_flag("--reserve", wanted->reserve, "the cost is an estimate: settle it later");
   command->add_flag("--charge", wanted->charge,

@@ -146,8 +146,8 @@ Outcome recover_all(const RecoverFlags& flags) {
 }  // namespace
 
 void add_recover_command(CLI::App& app, int& exit_code) {
-  CLI::App* command = app.add_subcommand(
-      "recover", "recover a shard that has permanently lost a majority of its voters");
+  CLI::App* command =
+      app.add_subcommand("recover", "recover a shard that has permanently lost its quorum");
   const auto flags = std::make_shared<RecoverFlags>();
   const auto number = std::make_shared<std::uint32_t>(0);
   CLI::Option* shard = command->add_option("SHARD", *number, "its number, as in `brigade shards`")

@@ -241,7 +241,7 @@ std::string verdict_text(const json& status) {
   Findings findings;
   Findings notes;
   if (census.lost > 0) {
-    findings.add("no leader and no majority in " + of_shards(census.lost), kForLostShards);
+    findings.add("no leader and no quorum in " + of_shards(census.lost), kForLostShards);
   }
   const std::string clock_wait = text_at(status, "clock_wait");
   if (!clock_wait.empty()) {

@@ -151,7 +151,7 @@ std::optional<Refused> judge(const Handshake& mine, const Handshake& theirs,
   if (mine.cluster && theirs.cluster && *mine.cluster != *theirs.cluster) {
     const char* const advice =
         mine.guest || theirs.guest
-            ? ": a guest joins the cluster of its seeds once its own has no lasting node left"
+            ? ": a guest joins the cluster of its seeds once its own has no storage node left"
             : ", and each limits by itself: to have one join the other, start it with an empty "
               "--data directory and a living node of the other in --seed";
     return Refused{Refusal::kCluster, theirs.name + " belongs to cluster " +

@@ -86,7 +86,7 @@ TEST_CASE("a shard without a leader fails only if no majority can elect one") {
   status["shards"][1]["caught_up"] = json::array({"n1"});
   const std::string text = verdict_text(status);
   CHECK(text.starts_with("failing: "));
-  CHECK(has(text, "\n  no leader and no majority in 1 of 2 shards\n"));
+  CHECK(has(text, "\n  no leader and no quorum in 1 of 2 shards\n"));
   CHECK(has(text, "`brigade recover --all`"));
   CHECK(has(text, "\n  n2 does not answer, or has not caught up\n  n3 does not answer"));
   status["node"]["uptime_s"] = 0.2;

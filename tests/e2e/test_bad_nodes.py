@@ -131,7 +131,7 @@ def test_leave_names_its_node_asks_first_and_keeps_a_majority():
         until(lambda: "n3 is not alive" in first.run("health", "--cluster")[1], "n3 is missed")
         code, _, said = first.run("leave")
         assert code == 1
-        assert "no majority without n1" in said
+        assert "no quorum without n1" in said
         first.await_ready()
 
         third.start()

@@ -277,4 +277,4 @@ def test_a_dead_member_counts_as_left_unless_it_votes_and_a_costly_stop_says_so(
         hosts[2].end(signal.SIGKILL)
         until(lambda: (states(hosts[0], "spare"), states(hosts[0], "n3")) == (["left"], ["dead"]), "only the voter is missed")
         assert hosts[0].end() == 0
-        assert "no majority without this node" in log_of(hosts[0])
+        assert "no quorum without this node" in log_of(hosts[0])

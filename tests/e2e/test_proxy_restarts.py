@@ -104,5 +104,5 @@ def test_a_rolling_restart_admits_no_blocked_customer_and_bills_every_call(nodes
             over.set()
         assert [visitor.result() for visitor in visitors] == [{200}, {200}, {429}]
     assert billed(nodes[0], proxy) == service.ledger()[proxy]
-    assert not any("no majority without" in pathlib.Path(node.log).read_text() for node in nodes)
+    assert not any("no quorum without" in pathlib.Path(node.log).read_text() for node in nodes)
     service.shutdown()

@@ -70,8 +70,7 @@ TEST_CASE("a stop names the shards for which it waits, and gives up in the end")
   fleet.world.stop(1);
   fleet.pass(19);
   REQUIRE(!fleet.world.stopped(0));
-  CHECK(fleet.world.machine(0).node->lifecycle().stop_would_lose() ==
-        "the majority of the shards 0");
+  CHECK(fleet.world.machine(0).node->lifecycle().stop_would_lose() == "the quorum of the shards 0");
   fleet.pass(2);
   CHECK(fleet.world.stopped(0));
 }

@@ -72,7 +72,7 @@ class Reader : public YamlFields {
 Reader::Field priorities(Reader& reader, LimitSpec& spec) {
   return [&](const YamlNode& node) {
     if (!node.is_map() && !node.is_nothing()) {
-      reader.expected(node, "class: fraction");
+      reader.expected(node, "priority: fraction");
     }
     for (const YamlEntry& entry : node.entries()) {
       bucket::PrioritySpec one{.name = reader.text(entry.key, "a class")};

@@ -31,8 +31,9 @@ CauseWords words_of(node::ShareCause cause) {
           "maxmin", "Demand exceeds the limit, so nodes get equal shares, up to their demand.",
           "the estimated demand exceeded the limit, so nodes got equal shares, up to their demand"};
     case ShareCause::kPriority:
-      return {"priority", "Demand exceeds the limit, and a higher class gets its demand first.",
-              "the estimated demand exceeded the limit, and a higher class got its demand first"};
+      return {
+          "priority", "Demand exceeds the limit, and a higher priority gets its demand first.",
+          "the estimated demand exceeded the limit, and a higher priority got its demand first"};
     case ShareCause::kPinned:
       return {"pinned", "An override pins the share.", "an override pinned it"};
     case ShareCause::kFrozen:

@@ -120,9 +120,9 @@ DecisionError verdict_error(Verdict verdict, const std::string& limit) {
       return wrong_request(limit +
                            ": expected no key: this limit has one bucket for all (no per: key)");
     case Verdict::kUnknownPriority:
-      return wrong_request(limit +
-                           ": the priority is none of this limit's classes; `brigade limit get " +
-                           limit + "` lists them under priorities");
+      return wrong_request(
+          limit + ": the priority is none of this limit's priorities; `brigade limit get " + limit +
+          "` lists them under priorities");
     case Verdict::kIdUnwanted:
       return wrong_request(limit +
                            ": expected no id: only a limit with `mode: strict` charges the same "

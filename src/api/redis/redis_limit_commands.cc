@@ -44,7 +44,7 @@ const char* refusal_text(node::Verdict verdict) {
     case node::Verdict::kKeyUnwanted:
       return "ERR expected no KEY: this limit has one bucket for all (no per: key)";
     case node::Verdict::kUnknownPriority:
-      return "ERR the PRIORITY is none of this limit's classes; `brigade limit get` lists them";
+      return "ERR the PRIORITY is none of this limit's priorities; `brigade limit get` lists them";
     case node::Verdict::kIdUnwanted:
       return "ERR expected no ID: only a limit with `mode: strict` charges the same id once, this "
              "one would charge it every time";

@@ -67,9 +67,10 @@ std::vector<std::string> caveats_of(const bucket::LimitSpec& spec, const Traffic
   add_if(spec.charges,
          "`overdraft: charge`: each request is checked, and charged its cost at the same moment");
   add_if(spec.shadow, "`shadow`: a cluster would only count these refusals");
-  add_if(!spec.priorities.empty() && std::ranges::none_of(spec.priorities, is_in_log),
-         "`priorities` have no effect: no request has one of these classes; --priority-field names "
-         "the field with the class");
+  add_if(
+      !spec.priorities.empty() && std::ranges::none_of(spec.priorities, is_in_log),
+      "`priorities` have no effect: no request has one of these priorities; --priority-field names "
+      "the field with the class");
   add_if(spec.per_key && traffic.requests_without_key() > 0,
          "the requests without a key share one bucket: " +
              std::to_string(traffic.requests_without_key()) + " of " +

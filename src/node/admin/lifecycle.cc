@@ -163,7 +163,7 @@ std::string Lifecycle::stop_would_lose() const {
   for (const auto& [shard, replica] : node_.replicas) {
     if (awaits_spare(*replica)) {
       shards +=
-          (shards.empty() ? "the majority of the shards " : ", ") + std::to_string(shard.value());
+          (shards.empty() ? "the quorum of the shards " : ", ") + std::to_string(shard.value());
     }
   }
   return shards;
@@ -220,7 +220,7 @@ std::optional<Refusal> Lifecycle::why_needed(Instant now) const {
     }
     if (replica->votes_with(node_.config.id) && 2 * (alive + spare) <= voters - 1 + spare) {
       return Refusal::conflict("shard " + std::to_string(shard.value()) +
-                               " would have no majority without " + node_.config.name +
+                               " would have no quorum without " + node_.config.name +
                                ", which stays in service: first start the missing members, add a "
                                "node, or `brigade remove` the dead ones");
     }

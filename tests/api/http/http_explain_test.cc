@@ -127,7 +127,7 @@ TEST_CASE("a share is said to be at a bound only if it is") {
   CHECK(why(75, ShareCause::kLimitMax, 80)
             .starts_with("The plan is the limit's bucket.max, 80. The node has less"));
   CHECK(why(15, ShareCause::kLimitMin, 15).starts_with("The limit has too little"));
-  CHECK(why(50, ShareCause::kPriority, 50).ends_with("a higher class gets its demand first."));
+  CHECK(why(50, ShareCause::kPriority, 50).ends_with("a higher priority gets its demand first."));
 }
 
 TEST_CASE("a share has its node's forecast and load, and its last resize") {
