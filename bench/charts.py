@@ -1,4 +1,4 @@
-"""Draws the two SVG charts of docs/performance.md."""
+"""Draws the two SVG charts of docs/reference/benchmarks.md."""
 import html
 import math
 

@@ -1,4 +1,4 @@
-"""Row 48: what real guests cost beside three lasting nodes, and how soon a new one decides."""
+"""Row 48: what real guests cost beside three storage nodes, and how soon a new one decides."""
 import argparse
 import contextlib
 import time
@@ -49,8 +49,8 @@ def row_48(options: argparse.Namespace) -> list[Line]:
     for what, values, unit, most in (("from a guest's start to its first decisions", list(starts.values()), "s", 2),
                                      ("CPU of an idle guest", [cpu[node] for node in starts], "% of a core", 1),
                                      ("memory of an idle guest", [memory[node] for node in starts], "MiB", 32),
-                                     ("CPU of an idle lasting node", [cpu[node] for node in lasting], "% of a core", None),
-                                     ("memory of an idle lasting node", [memory[node] for node in lasting], "MiB", None)):
+                                     ("CPU of an idle storage node", [cpu[node] for node in lasting], "% of a core", None),
+                                     ("memory of an idle storage node", [memory[node] for node in lasting], "MiB", None)):
         for name, value in ((f"{what}: median", median(values)), (f"{what}: worst", max(values))):
             lines.append(below(ROW, name, value, unit, most) if most else Line(ROW, name, value, None, unit, 1, "-", True))
     return lines

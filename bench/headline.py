@@ -31,7 +31,7 @@ def traces(figures: Figures) -> str:
     return (f"On two production traces, five unevenly loaded nodes admit at least {min(line.ours for line in calm):.1f} % "
             f"of what one ideal central bucket would, and {min(line.ours for line in crashes):.1f} % when nodes crash.\n"
             f"Five fixed buckets admit at most {max(map(baseline, calm + crashes)):.1f} %. "
-            "[Burstier traffic gets less](docs/performance.md#utilisation).")
+            "[Burstier traffic gets less](docs/reference/benchmarks.md#utilisation).")
 
 
 def web(figures: Figures) -> str:

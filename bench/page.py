@@ -1,4 +1,4 @@
-"""Writes the marked blocks of docs/performance.md and the README, and the charts."""
+"""Writes the marked blocks of docs/reference/benchmarks.md and the README, and the charts."""
 import contextlib
 import pathlib
 import re
@@ -7,7 +7,6 @@ import headline
 from figures import Figures, NotMeasured
 from measure import CannotRun
 from results import Results, Setting
-from rows import ROWS
 from servers import ROOT
 from tables import CHARTS, TABLES
 
@@ -38,9 +37,9 @@ FLAGS = {
     "traffic": "",
     "guests": "",
 }
-PAGE, README = "docs/performance.md", "README.md"
-MARKS = {PAGE: ["setting", *TABLES, "other-rows"], README: [*headline.BLOCKS, "headline"]}
-WRITTEN = [*MARKS, *(f"docs/{name}" for name in CHARTS)]
+PAGE, README = "docs/reference/benchmarks.md", "README.md"
+MARKS = {PAGE: ["setting", *TABLES], README: [*headline.BLOCKS, "headline"]}
+WRITTEN = [*MARKS, *(f"docs/reference/{name}" for name in CHARTS)]
 UNMEASURED = "This was not measured at that commit."
 BLOCK = re.compile(r"^(<!-- bench: (\S+) -->\n).*?^(<!-- /bench -->)$", re.MULTILINE | re.DOTALL)
 
@@ -76,7 +75,6 @@ def blocks(figures: Figures, setting: Setting) -> dict[str, str]:
             items.append(f"* {item(figures)}")
     return {"setting": f"Unless a table says otherwise, figures are of commit {setting.commit} with the `{setting.build}` build, "
                        f"beside Redis {setting.redis}. The machine had {setting.machine}.",
-            "other-rows": ", ".join(f"`{row.name}`" for row in ROWS.values() if row.name not in FLAGS) + ".",
             "headline": "\n".join(items), **dict.fromkeys(headline.BLOCKS, UNMEASURED),
             **{name: f"{commands(rows)}\n\n{UNMEASURED}" for name, (rows, _) in TABLES.items()}, **measured_blocks(figures)}
 
@@ -86,13 +84,13 @@ def write(results: Results, root: pathlib.Path, keeps_others: bool = False) -> N
     figures, setting = Figures({name: results.load(name, flags) for name, flags in FLAGS.items()}), results.setting
     note = f"\n\nThis table is of commit {setting.commit} with the `{setting.build}` build. The machine had {setting.machine}, and Redis {setting.redis}."
     texts = measured_blocks(figures, note) if keeps_others else blocks(figures, setting)
-    (root / "docs").mkdir(exist_ok=True)
+    (root / "docs/reference").mkdir(parents=True, exist_ok=True)
     for name, chart in CHARTS.items():
         try:
-            (root / "docs" / name).write_text(chart(figures))
+            (root / "docs/reference" / name).write_text(chart(figures))
         except NotMeasured:
             if not keeps_others:
-                (root / "docs" / name).unlink(missing_ok=True)
+                (root / "docs/reference" / name).unlink(missing_ok=True)
     for path in MARKS:
         (root / path).write_text(BLOCK.sub(lambda block: f"{block[1]}\n{texts[block[2]]}\n\n{block[3]}" if block[2] in texts else block[0],
                                            (ROOT / path).read_text()))

@@ -86,7 +86,7 @@ ROWS = {row.name: row for row in (
     Row(45, "partner", partner_rows.row_45, "twenty workers share a partner's quota, while nodes restart and crash"),
     Row(46, "waiters", waiting_rows.row_46, "CPU with 10,000 waiters beside 100, and a fast limit with `queue`"),
     Row(47, "modest-rate", modest_rows.row_47, "CPU and latency at 2,000 requests/s, beside Redis"),
-    Row(48, "guests", guest_rows.row_48, "the start, CPU and memory of 50 guests beside three lasting nodes"),
+    Row(48, "guests", guest_rows.row_48, "the start, CPU and memory of 50 guests beside three storage nodes"),
     Row(49, "tenants", tenant_rows.row_49, "50 tenants share a rate through a rolling restart, two with backlogs"),
     Row(50, "callers", caller_rows.row_50, "CPU of the Python and Node clients, beside `limits` and rate-limiter-flexible on Redis"),
     Row(51, "web", web_rows.row_51, "CPU and latency of FastAPI, Flask and Express at 10 and 200 requests/s, beside their libraries on Redis"),

@@ -1,4 +1,4 @@
-"""The tables and charts of docs/performance.md."""
+"""The tables and charts of docs/reference/benchmarks.md."""
 from collections.abc import Callable
 
 import charts
