@@ -1,4 +1,4 @@
-# Prometheus alerts for Brigade; docs/monitoring.md says what to do about each. The scrape job has "brigade" in its name.
+# Prometheus alerts for Brigade; docs/on-call.md and docs/reference/monitoring.md say what to do about each. The scrape job has "brigade" in its name.
 # Nodes belong to one cluster when their labels job, namespace, service and cluster are the same.
 # The regions of a cluster may also differ in those labels, or have a Prometheus each.
 # Prometheus scrapes once a minute by default, so a rate needs a range of 3m. A longer `for` keeps one event from firing it.

@@ -181,7 +181,7 @@ paths:
       summary: Take tokens on behalf of a proxy's visitor
       description: >-
         Every HTTP method has the same effect. In a proxy's configuration, put the options into the path, where a visitor
-        cannot change them: `/v1/check/web&by=X-Api-Key`. The options `priority` and `route` work only there. See proxies.md.
+        cannot change them: `/v1/check/web&by=X-Api-Key`. The options `priority` and `route` work only there. See reference/proxies.md.
       x-permission: decide
       security: [{}, {proxyToken: []}]
       parameters:
@@ -254,7 +254,7 @@ paths:
       operationId: done
       tags: [decisions]
       summary: Tell that a visitor's request has ended
-      description: Every HTTP method has the same effect. The options may be in the path, as for the check, and `route` must be. See proxies.md.
+      description: Every HTTP method has the same effect. The options may be in the path, as for the check, and `route` must be. See reference/proxies.md.
       x-permission: decide
       security: [{}, {proxyToken: []}]
       parameters:
@@ -1163,7 +1163,7 @@ paths:
       tags: [nodes]
       summary: Force a shard that has lost its quorum to continue
       description: >-
-        Read recovery.md first. Without `confirmed`, the reply is a 409 that describes what would be lost.
+        Read troubleshooting.md first. Without `confirmed`, the reply is a 409 that describes what would be lost.
       x-permission: operate
       requestBody:
         required: true
@@ -2235,7 +2235,7 @@ components:
         troubles: {type: array, items: {type: string}, description: "Any of `overloaded`, `slow_disk`, `slow_loop`, `slow_network`, `wrong_clock`, `undecided`, `unknown_limits`, `wrong_tokens`, `other_users` and `no_users`."}
         unknown_limit: {type: string, description: "With `unknown_limits`, the latest such name. It is cut to 64 characters, and has `?` for those that no name may have."}
     Load:
-      description: monitoring.md explains each value.
+      description: reference/monitoring.md explains each value.
       type: object
       required: [cpu, memory_bytes, memory_limit_bytes, net_in_bps, net_out_bps, request_ms_p99, request_ms_p99_by_door,
                  queue_ms, offered_per_s, pressed]
@@ -2392,7 +2392,7 @@ components:
                      probes_total, since_outcome_s, controllers, at_floor]
           properties:
             limit: {type: number, format: double}
-            reason: {type: string, description: Of the last move. adaptive.md lists them.}
+            reason: {type: string, description: Of the last move. reference/concurrency.md lists them.}
             why: {type: string, description: The reason in words.}
             since_move_s: {type: number, format: double}
             latency_ms: {type: number, format: double, nullable: true}
@@ -2427,7 +2427,7 @@ components:
         properties:
           node: {type: string}
           rate_per_s: {type: number, format: double, nullable: true, description: The most tokens that the node admits. Null while it has no ceiling.}
-          cause: {type: string, nullable: true, example: cpu, description: monitoring.md lists the causes. Null without trouble.}
+          cause: {type: string, nullable: true, example: cpu, description: reference/shedding.md lists the causes. Null without trouble.}
           why: {type: string, description: "The cause in words, with its figure. Its wording may change."}
           since_s: {type: number, format: double, nullable: true, description: For how long the node has had a ceiling.}
           in_flight: {type: integer, nullable: true, description: Requests that were admitted and are not reported yet.}
@@ -2741,7 +2741,7 @@ components:
               level: {type: number, format: double}
               offered_per_s: {type: number, format: double}
               planned_size: {type: number, format: double, nullable: true, description: The size that the leader plans.}
-              cause: {type: string, nullable: true, example: demand, description: Why it plans that. customers.md lists the causes.}
+              cause: {type: string, nullable: true, example: demand, description: Why it plans that. reference/http-admin.md lists the causes.}
               why: {type: string}
               override: {$ref: "#/components/schemas/ExplainedOverride"}
               forecast: {type: number, format: double, nullable: true, description: The tokens per second that the node expects to be asked for.}

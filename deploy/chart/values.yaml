@@ -5,16 +5,16 @@ image:
 imagePullSecrets: []
 
 # Nodes. The first `founders` of them create the cluster and are the seeds of all others: it stays as it was then.
-# With `founders: 0`, `settings.seed` names all seeds, as for a cluster that spans regions (docs/kubernetes.md).
+# With `founders: 0`, `settings.seed` names all seeds, as for a cluster that spans regions (docs/reference/kubernetes.md).
 replicas: 3
 founders: 3
 
-# `preferred` or `required` spreads the pods evenly over zones, and tells each node its zone (docs/kubernetes.md).
+# `preferred` or `required` spreads the pods evenly over zones, and tells each node its zone (docs/reference/kubernetes.md).
 zoneSpread: ""
 # `required` gives each pod a machine of its own. With `preferred`, pods may share one.
 hostSpread: preferred
 
-# Before an upgrade or a rollback, a Job refuses what would stop a pod beside one that is missing (docs/kubernetes.md).
+# Before an upgrade or a rollback, a Job refuses what would stop a pod beside one that is missing (docs/reference/kubernetes.md).
 upgradeCheck: true
 # That Job's resources. Empty: {requests: {cpu: 10m, memory: 32Mi}, limits: {cpu: 100m, memory: 64Mi}}.
 upgradeCheckResources: {}
@@ -54,7 +54,7 @@ secret: ""
 # and deletes none.
 limits: []
 
-# Kubernetes refuses a `helm upgrade` that changes either value. To grow the volumes, see "Scaling" in docs/kubernetes.md.
+# Kubernetes refuses a `helm upgrade` that changes either value. To grow the volumes, see "Scaling" in docs/reference/kubernetes.md.
 storage:
   size: 1Gi
   className: ""  # empty: the default class
@@ -65,7 +65,7 @@ resources:
   requests: {cpu: 500m, memory: 256Mi}
   limits: {cpu: 2, memory: 1Gi}
 
-# The chart adds port 7420 to Istio's lists of excluded ports, unless a list is "" here (docs/kubernetes.md).
+# The chart adds port 7420 to Istio's lists of excluded ports, unless a list is "" here (docs/reference/kubernetes.md).
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

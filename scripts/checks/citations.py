@@ -66,11 +66,11 @@ def violations(root=ROOT):
             found.append(f"{path.relative_to(root)}:{text.count(chr(10), 0, offset) + 1}: {problem}")
     for name in unknown_bugs(protocol, (root / BUGS).read_text()):
         found.append(f"{PROTOCOL}: no injected bug is named {name}: see {BUGS}")
-    rows = re.findall(r"^\| `([a-z-]+)` \|", (root / "docs/guarantee.md").read_text(), re.M)
+    rows = re.findall(r"^\| `([a-z-]+)` \|", (root / "docs/reference/guarantee.md").read_text(), re.M)
     for path in sorted(root.glob("src/sim/model/*.cc")):
         for row in re.findall(r'\b(?:excused|may_exceed)\(\s*"([^"]*)"|(?<!::)\bmay_forget\(', path.read_text()):
             if row not in rows:
-                found.append(f"{path.relative_to(root)}: an excess needs a row of docs/guarantee.md, and '{row}' is none")
+                found.append(f"{path.relative_to(root)}: an excess needs a row of docs/reference/guarantee.md, and '{row}' is none")
     return found
 
 

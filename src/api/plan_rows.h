@@ -1,4 +1,4 @@
-// What a customer's plan and billing day mean in each limit (docs/customers.md).
+// What a customer's plan and billing day mean in each limit (docs/reference/plans.md).
 #pragma once
 
 #include <functional>

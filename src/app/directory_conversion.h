@@ -1,4 +1,4 @@
-// Converts the data directory at the start, if release b7c2029 wrote it (docs/upgrading.md).
+// Converts a data directory of release b7c2029 at the start (docs/reference/upgrading-0.1.md).
 #pragma once
 
 #include <string>

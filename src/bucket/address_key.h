@@ -1,4 +1,4 @@
-// The key under which a visitor's address is counted (docs/proxies.md, Which key is counted). The
+// The key under which a visitor's address is counted (docs/reference/proxies.md). The
 // client packages follow the same rule.
 #pragma once
 

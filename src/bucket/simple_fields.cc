@@ -60,8 +60,9 @@ constexpr auto kSimpleFields = std::to_array<SimpleField>({
      .version = 9,
      .in_rules = true,
      .meaning = "Whether the cluster stores the text of keys, for [`brigade "
-                "usage`](../bills.md#what-has-each-customer-used) and [bans](../limits.md#bans). "
-                "With `false` it [stores only hashes](../security.md#stored-keys). A strict limit "
+                "usage`](../reference/billing.md#usage) and [bans](../limits.md#bans). "
+                "With `false` it [stores only hashes](../reference/security.md#stored-keys). A "
+                "strict limit "
                 "with `match` cannot have it."},
     {.name = "overage",
      .member = &LimitSpec::overage,
@@ -69,7 +70,8 @@ constexpr auto kSimpleFields = std::to_array<SimpleField>({
      .version = 10,
      .in_rules = true,
      .place = SimpleField::Place::kAfterWindow,
-     .meaning = "So many tokens are [served beyond quota and credit](../bills.md#overage) in each "
+     .meaning = "So many tokens are [served beyond quota and "
+                "credit](../reference/billing.md#credit-and-overage) in each "
                 "period. A plan may have its own."},
     {.name = "count_all",
      .member = &LimitSpec::count_all,
@@ -78,7 +80,7 @@ constexpr auto kSimpleFields = std::to_array<SimpleField>({
      .in_rules = true,
      .place = SimpleField::Place::kAfterWindow,
      .meaning = "Whether exempt keys, and requests that shadow mode lets through, [count as "
-                "use](../bills.md#what-counts-as-use)."},
+                "use](../reference/billing.md#what-counts-as-usage)."},
     {.name = "regional",
      .member = &LimitSpec::regional,
      .needs = needs_keys("; for one bucket, `spread: true` lets every node decide",
@@ -86,13 +88,14 @@ constexpr auto kSimpleFields = std::to_array<SimpleField>({
      .version = 10,
      .in_rules = true,
      .place = SimpleField::Place::kAfterMode,
-     .meaning = "Whether nodes in [several regions](../regions.md) decide its keys by themselves."},
+     .meaning = "Whether nodes in [several regions](../shares.md) decide its keys by themselves."},
     {.name = "protect",
      .member = &LimitSpec::protect,
      .version = 11,
      .place = SimpleField::Place::kAfterAdapt,
-     .meaning = "Whether the limit is [protected](../customers.md#protect-a-limit) from being "
-                "deleted or pruned."},
+     .meaning =
+         "Whether the limit is [protected](../reference/plans.md#protected-limits) from being "
+         "deleted or pruned."},
     {.name = "client_reset",
      .member = &LimitSpec::client_reset,
      .needs = kNeedsRateOfKeys,

@@ -1,4 +1,4 @@
-// brigade backup, brigade restore (docs/backup.md).
+// brigade backup, brigade restore (docs/operations.md).
 #include <cerrno>
 #include <chrono>
 #include <cstdio>

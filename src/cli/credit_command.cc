@@ -1,4 +1,4 @@
-// brigade credit (docs/bills.md).
+// brigade credit (docs/reference/billing.md).
 #include <memory>
 #include <string>
 

@@ -1,4 +1,5 @@
-// Decides when each notice is posted to a webhook, and when one is given up (docs/bills.md).
+// Decides when each notice is posted to a webhook, and when one is given up
+// (docs/reference/webhooks.md).
 //
 // A failure that may concern one notice holds only that one back. It is set aside when the receiver
 // goes on rejecting it after it has accepted another, so a wrong URL or token loses nothing.

@@ -1,4 +1,4 @@
-// brigade notices (docs/bills.md).
+// brigade notices (docs/reference/webhooks.md).
 #include <memory>
 #include <optional>
 #include <string>

@@ -1,4 +1,4 @@
-// brigade usage (docs/bills.md).
+// brigade usage (docs/reference/billing.md).
 #include <algorithm>
 #include <memory>
 #include <string>

@@ -1,5 +1,5 @@
 // The entries `brigade.*` of a descriptor. They tell about one request, and choose no rule
-// (docs/envoy.md, Requests in flight).
+// (docs/reference/envoy.md, Requests in flight).
 #pragma once
 
 #include <optional>

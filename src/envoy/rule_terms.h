@@ -1,5 +1,5 @@
 // The fields in the metadata of a rule that are written as in a limits file, such as `plans`, `ban`
-// and `time_zone` (docs/envoy.md).
+// and `time_zone` (docs/reference/envoy.md).
 #pragma once
 
 #include <map>

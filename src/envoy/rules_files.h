@@ -1,4 +1,4 @@
-// Configuration files of envoyproxy/ratelimit, as rules (docs/envoy-migration.md has what is read
+// Configuration files of envoyproxy/ratelimit, as rules (docs/reference/envoy.md has what is read
 // otherwise).
 #pragma once
 

@@ -1,5 +1,6 @@
 // A descriptor that Envoy keeps in its dynamic metadata from a request's first call to its second
-// (docs/envoy.md, Saved descriptors). Routing may change the headers that it was built from.
+// (docs/reference/envoy.md, Saved descriptors). Routing may change the headers that it was built
+// from.
 //
 // As text it is "SLOT&KEY=VALUE&...", where SLOT may be empty. Keys and values are percent-encoded:
 // Envoy drops a whole answer whose metadata is not UTF-8.

@@ -1,4 +1,4 @@
-// A table of customers and their plans, as a spreadsheet saves it (docs/customers.md).
+// A table of customers and their plans, as a spreadsheet saves it (docs/reference/input.md).
 #pragma once
 
 #include <cstddef>

@@ -162,7 +162,7 @@ def test_the_cpu_limit_is_at_least_the_request(api: ApiServer, asked: object, li
 
 def test_the_manifests_for_envoy_gateway_are_admitted(api: ApiServer) -> None:
     """Envoy Gateway gives its container a security context, and no limits."""
-    gateway, service, more = yaml.safe_load_all((DEPLOY / "envoy/istio.yaml").read_text())
+    gateway, service, more = yaml.safe_load_all((DEPLOY / "envoy/gateway.yaml").read_text())
     api.admit(service | {"metadata": {"name": service["metadata"]["name"]}})
     settings = gateway["provider"]["kubernetes"]["rateLimitDeployment"]
     patch = settings["patch"]["value"]["spec"]["template"]["spec"]

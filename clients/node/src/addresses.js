@@ -1,5 +1,5 @@
 'use strict';
-// Turns a visitor's address into the key that /v1/check uses for it (docs/proxies.md).
+// Turns a visitor's address into the key that /v1/check uses for it (docs/reference/proxies.md).
 const {isIPv6, isIPv4} = require('node:net');
 
 const VISITOR_PREFIX = 64; // one visitor usually has every address of such an IPv6 network

@@ -1,4 +1,4 @@
-"""Turns a visitor's address into the key that /v1/check uses for it (docs/proxies.md)."""
+"""Turns a visitor's address into the key that /v1/check uses for it (docs/reference/proxies.md)."""
 
 import ipaddress
 import re

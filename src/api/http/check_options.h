@@ -1,5 +1,5 @@
 // The address of a check, /v1/check/LIMIT[,LIMIT...][&OPTION...][/PATH][?QUERY], and its options
-// (docs/proxies.md, The check URL). /v1/done/ has the same form, and three more options.
+// (docs/reference/proxies.md, The check URL). /v1/done/ has the same form, and three more options.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // ANY /v1/done/LIMIT: a proxy tells that a request has ended which it had asked about at
-// /v1/check (docs/proxies.md, Requests in flight).
+// /v1/check (docs/reference/proxies.md, Requests in flight).
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // Finds keys that an operator names but that proxies or Envoy's rules write differently, so that a
-// block, own terms or a reset would reach nobody (docs/proxies.md, Keys that match nobody).
+// block, own terms or a reset would reach nobody (docs/reference/proxies.md).
 //
 // Keys are never rewritten: to clients of /v1/acquire and Redis any text is a key of its own.
 #pragma once

@@ -1,4 +1,4 @@
-// How /v1/check writes a visitor's address or secret as a key (docs/proxies.md, Who is counted).
+// How /v1/check writes a visitor's address or secret as a key (docs/reference/proxies.md).
 #pragma once
 
 #include <string>

@@ -42,7 +42,7 @@ struct MemberInfo {
   bool guest = false;                       // it stores no shard (protocol 8.11)
 };
 
-// ---- status (docs/monitoring.md) ----
+// ---- status (docs/reference/monitoring.md) ----
 struct MemberView {
   MemberInfo info;
   LoadReport load;

@@ -1,4 +1,4 @@
-// What `brigade explain` asks of a node, and what it is told (docs/customers.md).
+// What `brigade explain` asks of a node, and what it is told (docs/reference/plans.md).
 #pragma once
 
 #include <cstdint>

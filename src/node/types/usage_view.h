@@ -1,4 +1,4 @@
-// What `brigade usage` asks of a node, and what it is told (docs/customers.md).
+// What `brigade usage` asks of a node, and what it is told (docs/reference/billing.md).
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// The plot of docs/adaptive.md.
+// The plot of docs/concurrency.md.
 #pragma once
 
 #include <string>

@@ -64,7 +64,7 @@ bool Upkeep::perform(const Step& step, const Done& done) {
   return true;
 }
 
-// What an operator verifies before another machine may be lost (docs/recovery.md).
+// What an operator verifies before another machine may be lost (docs/reference/recovery.md).
 bool Upkeep::is_replaced(std::size_t machine) const {
   for (std::uint32_t shard = 0; shard < stage_.config.shards; ++shard) {
     if (std::ranges::count(stage_.world.voters(node::ShardId(shard)), machine) > 0) {
@@ -285,7 +285,7 @@ void Upkeep::recover_shard(std::uint32_t shard, const Fields& step, int tries, c
   }
 }
 
-// One node at a time, as docs/upgrading.md says.
+// One node at a time, as docs/operations.md says.
 void Upkeep::upgrade(std::size_t machine, const Done& done) {
   World& world = stage_.world;
   if (machine == world.machines()) {

@@ -13,7 +13,7 @@ constexpr double kSharesSettle = 4;
 // A node keeps its share until the entry that shrinks it has arrived (protocol 4.2).
 constexpr double kSharesShrink = 1;
 constexpr double kSharesSlow = 0.3;
-// "What a crash costs" in docs/guarantee.md.
+// "What a crash costs" in docs/reference/guarantee.md.
 constexpr double kCrashPart = 0.05;
 constexpr double kAllowancePart = 0.005;
 constexpr double kAllowanceRefill = 10;

@@ -22,7 +22,7 @@ constexpr double kHandoverStall = 0.1;
 constexpr double kFarHandoverStall = 0.6;  // three round trips between regions (protocol 3.8)
 constexpr double kUnloggedRefill = 1.1;
 
-// An excess over the bound, under the id of its row in docs/guarantee.md. The static checks know
+// An excess over the bound, under the id of its row in the guarantee. The static checks know
 // those ids.
 template <class Excess>
 constexpr Excess excused(const char* /*row*/, Excess excess) {

@@ -1,4 +1,4 @@
-// The notices that one key must get, and those that it may get (docs/bills.md).
+// The notices that one key must get, and those that it may get (docs/reference/webhooks.md).
 #pragma once
 
 #include <cstddef>

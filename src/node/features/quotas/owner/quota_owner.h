@@ -21,7 +21,7 @@
 //
 // Invariant: of the admissions that clients have heard of, the log lacks at most the allowance for
 // each key. So a crash gives no key extra tokens, unless its quota was just lowered
-// (docs/guarantee.md).
+// (docs/reference/guarantee.md).
 //
 // Other files: counter_log.h makes the log entries, and counter_windows.h follows the calendar.
 // ../store/quota_log.h applies the entries, and decides strict quotas in the log.
