@@ -56,7 +56,7 @@ def test_a_new_version_must_reach_every_package(tmp_path: Path) -> None:
     (tree / "CHANGELOG.md").write_text("## 100.0.0\n")
     assert check("--write") == check() == ""
     left = git(tree, "grep", "-lwF", old, "--", "package.json", "clients", "deploy", "docs", "README.md")
-    assert left.split() == ["docs/reference/operations.md", "docs/reference/proxies.md"]  # they say what that release changed
+    assert left == "docs/reference/operations.md"  # it says what that release changed
 
 
 @pytest.mark.parametrize("command", ["status", "pack-refs --all", "checkout --detach"])
