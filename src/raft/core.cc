@@ -7,6 +7,13 @@
 #include "base/coverage.h"
 
 namespace brigade::raft {
+namespace {
+
+base::Duration transfer_lasts(const Config& config) {
+  return std::max(config.transfer_max, config.election_min);
+}
+
+}  // namespace
 
 void Actions::clear() {
   sends.clear();
@@ -124,9 +131,9 @@ void Core::on(const Timeout&) {
       if (config_.check_quorum) {
         check_quorum();
       }
-      if (role_ == Role::kLeader && now_ - transfer_since_ >= config_.transfer_max) {
-        abort_transfer();
-      }
+    }
+    if (role_ == Role::kLeader && now_ >= transfer_since_ + transfer_lasts(config_)) {
+      abort_transfer();
     }
     if (role_ == Role::kLeader && now_ - heartbeat_since_ >= config_.heartbeat) {
       // On a grid that all groups of a node share: they beat in one turn, and what goes to one
@@ -147,7 +154,8 @@ void Core::on(const Timeout&) {
 std::optional<TimePoint> Core::next_deadline() const {
   if (role_ == Role::kLeader) {
     return std::min({elapsed_since_ + config_.election_min, heartbeat_since_ + config_.heartbeat,
-                     spares_deadline()});
+                     spares_deadline(),
+                     transferee_ ? transfer_since_ + transfer_lasts(config_) : base::kNever});
   }
   if (!promotable()) {
     return std::nullopt;
