@@ -235,9 +235,9 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
     }
   }
   if (const Reservation* made = take.reserve ? reservations_.find(take.id) : nullptr) {
-    // One that was called off is not charged any more.
     reply.remaining = made->remaining;
-    return answer(made->reserved > Tokens{} ? Verdict::kAdmitted : Verdict::kRefused);
+    reply.is_late = made->reserved <= Tokens{};  // called off, so it is not charged any more
+    return answer(reply.is_late ? Verdict::kRefused : Verdict::kAdmitted);
   }
   std::optional<KeyRequest> look;
   if (spec->charges && take.cost <= Tokens{}) {

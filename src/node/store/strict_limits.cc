@@ -139,7 +139,7 @@ std::optional<StrictAnswer> StrictLimits::taken_before(const StrictTake& take,
   const bool called_off = one != nullptr && one->reserved == Tokens{} && one->settled;
   if (called_off && (one->holder == 0 || one->holder == take.holder)) {
     COVERED("an acquire that was called off is not charged any more");
-    return StrictAnswer{.applied = Applied::kDone};
+    return StrictAnswer{.applied = Applied::kDone, .is_late = true};
   }
   if (called_off) {
     reservations_.forget(take.id);  // the id is free for others

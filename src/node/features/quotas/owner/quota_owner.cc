@@ -99,6 +99,7 @@ bucket::Counter QuotaOwner::counter(const Table& table, const KeyHash& key) cons
     const bool was_admitted =
         reply.call != 0 ? !made->settled && take.cost <= made->reserved : made->reserved > Tokens{};
     reply.verdict = was_admitted ? Verdict::kAdmitted : Verdict::kRefused;
+    reply.is_late = !was_admitted && made->settled;
     return !was_admitted || confirm(ask, now);
   }
   bucket::CounterMark made;

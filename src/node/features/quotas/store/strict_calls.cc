@@ -84,7 +84,7 @@ bool StrictCalls::follow_tries(const KeyHash& id, std::uint64_t number, const Le
 
 std::optional<StrictAnswer> StrictCalls::repeat(const StrictTake& take) {
   if (!follow_tries(take.id, take.call.number, take.ledger, take.key_text)) {
-    return StrictAnswer{.applied = Applied::kDone};
+    return StrictAnswer{.applied = Applied::kDone, .is_late = true};
   }
   std::optional<StrictIdRecord> call = find(take.id);
   if (!call || call->call == 0) {
