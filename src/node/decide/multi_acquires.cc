@@ -286,7 +286,7 @@ bool MultiAcquires::take_share(RequestPart& part, const AcquireRequest& request,
 
 std::optional<Decision> MultiAcquires::wait_or_refuse(OpenRequest& open, RequestPart& part,
                                                       Instant now) {
-  const Taking& taking = open.taking;
+  Taking& taking = open.taking;
   const AcquireRequest request = with_earlier(open, part);
   Decision& decision = part.take.decision;
   SharedLimit* const limit = limits_.share_of(request.limit);
@@ -302,13 +302,17 @@ std::optional<Decision> MultiAcquires::wait_or_refuse(OpenRequest& open, Request
     const Duration loan_wait = limit->loan_wait(request, limits_.peers());
     const bool waits = part.queue.queueing.has_turn && taking.asked == 0;
     const TimePoint patience = taking.begun + (waits ? request.wait : Duration::zero());
-    const TimePoint until = std::max(patience, taking.borrows_from + loan_wait);
+    const TimePoint until =
+        std::max(patience, (waits ? taking.begun : taking.borrows_from) + loan_wait);
     const bool hopeful = limit->hopeful(request, limits_.peers(), now) ||
                          (waits && limit->least_wait(request, now) <= patience - now.slow);
     if (now.slow < until && hopeful && !limit->holds_back(request, now) &&
         !limits_.is_alone(*limit, request, decision, now)) {
       // A wish outlasts its request, and other nodes lack what is borrowed for it.
       limit->wish(request, std::min(until, now.slow + loan_wait), round_);
+      if (waits) {
+        taking.borrows_from = now.slow;  // its other limits have yet to ask for a loan
+      }
       return std::nullopt;
     }
     limit->count_refused(request, decision);

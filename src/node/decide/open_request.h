@@ -79,7 +79,7 @@ struct Taking {
   const RequestPart* refused = nullptr;      // in kRefusing: the first part that was refused
   base::TimePoint answer_by = base::kNever;  // in kRefusing: then silent owners are left out
   base::TimePoint begun = {};
-  base::TimePoint borrows_from = {};  // when kShares began
+  base::TimePoint borrows_from = {};  // when kShares began, or a wait at a turn ended
   base::TimePoint taken = {};         // fast line: when tokens were last taken on this node
   std::uint8_t retakes = 0;
 };
