@@ -348,9 +348,10 @@ TEST_CASE("W15: max_waiting counts the held calls of a node's processes") {
     scene.batches.assign(4, 18);
     scene.limit.queue.max_waiting = 20;
     const Seen seen = Batches(scene, Bug::kNone).run();
-    // One has the burst. A held call is not counted during its first try, so a few more get in.
+    // One has the burst. A held call is not counted during its first try, so more get in: at
+    // most as many as the processes send at a time.
     CHECK(seen.admitted >= 21);
-    CHECK(seen.admitted <= 21 + kSent);
+    CHECK(seen.admitted <= 21 + (kSent * scene.batches.size()));
     CHECK(seen.admitted + seen.full == 72);
   }
 }
