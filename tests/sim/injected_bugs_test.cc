@@ -4,9 +4,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 #include <doctest/doctest.h>
 
+#include "node/shard/replica.h"
 #include "sim/cluster/world.h"
 #include "wire/store_codec.h"
 
@@ -49,10 +51,11 @@ struct Quiet {
     world.declare(limit(setup.per_key, setup.rate));
   }
 
-  void load(std::size_t machine, double per_second, Duration lasts) {
+  void load(std::size_t machine, double per_second, Duration lasts, std::int64_t cost = 1) {
     world.load({.machine = machine,
                 .limit = "api",
                 .key = key,
+                .cost = Tokens::whole(cost),
                 .per_second = per_second,
                 .from = now,
                 .until = now + lasts});
@@ -145,15 +148,9 @@ TEST_CASE("an answer that comes twice is one lease") {
 
 // A rotation begins, and its heir never comes to know: cut off, it stands for election alone. The
 // old leader takes its handover back and goes on spending; then the heir is elected after all.
-bool holds_when_a_handover_was_taken_back(node::Bug bug, std::int64_t rate = 20) {
-  Quiet quiet(bug, {.per_key = true, .rate = rate, .bms_term = base::seconds(5)});
-  REQUIRE(quiet.run(base::seconds(2)));
+bool holds_when_the_transfer_fails(Quiet& quiet) {
   const auto leader = quiet.world.leader(kShard);
   REQUIRE(leader);
-  quiet.load(3, 10, base::seconds(10));
-  if (!quiet.run_until([&] { return quiet.world.transfer_target(kShard).has_value(); })) {
-    return false;  // credits go back before the handover, too
-  }
   const std::size_t transfer_target = *quiet.world.transfer_target(kShard);
   quiet.world.isolate(transfer_target, true);
   if (!quiet.run(base::milliseconds(1500))) {
@@ -168,6 +165,14 @@ bool holds_when_a_handover_was_taken_back(node::Bug bug, std::int64_t rate = 20)
   quiet.world.isolate(transfer_target, false);
   quiet.load(3, 50, base::seconds(4));
   return quiet.run(base::seconds(4));
+}
+
+bool holds_when_a_handover_was_taken_back(node::Bug bug) {
+  Quiet quiet(bug, {.per_key = true, .bms_term = base::seconds(5)});
+  REQUIRE(quiet.run(base::seconds(2)));
+  quiet.load(3, 10, base::seconds(10));
+  REQUIRE(quiet.run_until([&] { return quiet.world.transfer_target(kShard).has_value(); }));
+  return holds_when_the_transfer_fails(quiet);
 }
 
 TEST_CASE("a leader that goes on before its handover is taken back is found out") {
@@ -202,10 +207,38 @@ TEST_CASE("a handover that others followed in the log is not believed") {
   CHECK_FALSE(holds_when_a_handover_was_taken_back(node::Bug::kStaleHandover));
 }
 
+// What is left of the key's chunk. Nothing during a transfer, or while an entry is on its way.
+std::optional<Tokens> prepaid_of(const Quiet& quiet) {
+  const node::Replica* const replica = quiet.world.leading(kShard);
+  if (replica == nullptr || replica->core().transferring() ||
+      replica->core().log().applied() < replica->core().log().last()) {
+    return std::nullopt;
+  }
+  const base::KeyHash key = node::KeySpace("api").hash(quiet.key);
+  const auto* const table = replica->store().buckets().find("api", key);
+  const bucket::Prepaid* const chunk = table != nullptr ? table->keys.prepaid(key) : nullptr;
+  return chunk != nullptr ? chunk->left() : Tokens{};
+}
+
+// The same for a slow key, at a Handover that gives back a part of its chunk. The key needs chunks
+// because its cost is above the allowance, which is at most 5 % of the burst.
+bool holds_when_a_chunk_was_given_back(node::Bug bug) {
+  Quiet quiet(bug, {.per_key = true, .rate = 5, .bms_term = base::seconds(5)});
+  REQUIRE(quiet.run(base::seconds(2)));
+  quiet.load(3, 1.5, base::seconds(10), (kBurst.floor() / 20) + 1);
+  Tokens prepaid;
+  const bool held = quiet.run_until([&] {
+    prepaid = prepaid_of(quiet).value_or(prepaid);
+    return prepaid >= Tokens::whole(1) && quiet.world.transfer_target(kShard).has_value();
+  });
+  REQUIRE(prepaid >= Tokens::whole(1));
+  REQUIRE((held || !quiet.world.broken().empty()));  // else no such Handover came
+  return held && holds_when_the_transfer_fails(quiet);
+}
+
 TEST_CASE("what a handover gave back to the books is not spent when it is taken back") {
-  constexpr std::int64_t kSlow = 5;
-  CHECK(holds_when_a_handover_was_taken_back(node::Bug::kNone, kSlow));
-  CHECK_FALSE(holds_when_a_handover_was_taken_back(node::Bug::kCreditsKept, kSlow));
+  CHECK(holds_when_a_chunk_was_given_back(node::Bug::kNone));
+  CHECK_FALSE(holds_when_a_chunk_was_given_back(node::Bug::kCreditsKept));
 }
 
 // A key that has spent everything gets terms of its own and loses them, again and again, while
