@@ -178,9 +178,9 @@ final class Driver {
             told.fields().getAsJsonObject("local_rates").asMap().forEach((limit, rate) -> rates.put(limit, rate.getAsString()));
         }
         options = options.tls(told.has("tls_ca") ? trusting(told.text("tls_ca")) : null);
-        options = options.fallbackTls(told.has("fallback_ca") ? trusting(told.text("fallback_ca")) : null);
+        SSLContext fallbackTls = told.has("fallback_ca") ? trusting(told.text("fallback_ca")) : null;
         try {
-            client = new Client(String.join(",", told.texts("nodes")), options);
+            client = new Client(String.join(",", told.texts("nodes")), options, fallbackTls);
             rates.forEach(client::setLocalRate);
         } catch (IllegalArgumentException e) {
             if (rates.isEmpty()) {

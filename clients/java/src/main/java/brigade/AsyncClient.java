@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
+import javax.net.ssl.SSLContext;
 
 /**
  * The calls of {@link Client}, without blocking. A future fails only for the caller's mistakes, with a {@link RequestException}.
@@ -21,7 +22,12 @@ public final class AsyncClient implements AutoCloseable {
 
     /** Takes the nodes' {@code --redis} addresses, with commas: HOST:PORT, or a redis:// or rediss:// URL. It connects at the first request. */
     public AsyncClient(String nodes, Options options) {
-        cluster = new Cluster(nodes, options);
+        this(nodes, options, null);
+    }
+
+    /** The fallback addresses use {@code fallbackTls} in place of {@link Options#tls}, unless it is null. */
+    public AsyncClient(String nodes, Options options, SSLContext fallbackTls) {
+        cluster = new Cluster(nodes, options, fallbackTls);
         commands = new Commands(options, cluster.limits(), null);
         executor = Background.THREADS;
     }

@@ -2,6 +2,7 @@ package brigade;
 
 import java.util.List;
 import java.util.OptionalInt;
+import javax.net.ssl.SSLContext;
 import javax.sql.DataSource;
 
 /**
@@ -24,7 +25,12 @@ public final class Client implements AutoCloseable {
 
     /** Takes the nodes' {@code --redis} addresses, with commas: HOST:PORT, or a redis:// or rediss:// URL. It connects at the first request. */
     public Client(String nodes, Options options) {
-        this(new AsyncClient(nodes, options));
+        this(nodes, options, null);
+    }
+
+    /** The fallback addresses use {@code fallbackTls} in place of {@link Options#tls}, unless it is null. */
+    public Client(String nodes, Options options, SSLContext fallbackTls) {
+        this(new AsyncClient(nodes, options, fallbackTls));
     }
 
     private Client(AsyncClient async) {

@@ -18,6 +18,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import javax.net.ssl.SSLContext;
 
 /** A client's nodes: in which order they are asked, and what must reach them before the client is closed. */
 final class Cluster {
@@ -38,7 +39,7 @@ final class Cluster {
     private final RareWarning shortage = new RareWarning();
     private volatile long lacksAcquireAllUntil;
 
-    Cluster(String addresses, Options options) {
+    Cluster(String addresses, Options options, SSLContext fallbackTls) {
         Link.prepare();
         this.options = options;
         own = new OwnAnswers(options);
@@ -46,7 +47,7 @@ final class Cluster {
         Collections.shuffle(nodes);
         routes = options.routeKeys() && nodes.size() > 1 ? new Routes(List.copyOf(nodes)) : null;
         if (options.fallback() != null) {
-            Options remote = options.fallbackTls() != null ? options.tls(options.fallbackTls()) : options;
+            Options remote = fallbackTls != null ? options.tls(fallbackTls) : options;
             Endpoint.parseAll(options.fallback(), "fallback address", remote).forEach(one -> nodes.add(new Node(one, true)));
         }
         lines = new Lines(nodes);

@@ -16,10 +16,9 @@ import javax.net.ssl.SSLContext;
  * @param overloadStatuses the HTTP statuses that tell an adaptive limit of overload
  * @param fallback more addresses, with commas, which are asked in this order once all other nodes have failed; or null
  * @param servesUndecided whether the program has chosen ADMIT itself; otherwise an undecided call is billed only once it is seen to be served
- * @param fallbackTls in place of {@code tls}, for the fallback addresses alone; or null
  */
 public record Options(long timeoutMs, Undecided undecided, String token, SSLContext tls, boolean routeKeys, boolean reasons,
-        Set<Integer> overloadStatuses, String fallback, boolean servesUndecided, SSLContext fallbackTls) {
+        Set<Integer> overloadStatuses, String fallback, boolean servesUndecided) {
     public static final Options DEFAULT = new Options(80, Undecided.ADMIT, null, null, true, false, Set.of(502, 503, 504, 529), null, false);
 
     /** The answer when no node decides. */
@@ -41,45 +40,36 @@ public record Options(long timeoutMs, Undecided undecided, String token, SSLCont
         this(timeoutMs, undecided, token, tls, routeKeys, reasons, overloadStatuses, fallback, true);
     }
 
-    public Options(long timeoutMs, Undecided undecided, String token, SSLContext tls, boolean routeKeys, boolean reasons,
-            Set<Integer> overloadStatuses, String fallback, boolean servesUndecided) {
-        this(timeoutMs, undecided, token, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided, null);
-    }
-
     public Options timeoutMs(long value) {
-        return new Options(value, undecided, token, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided, fallbackTls);
+        return new Options(value, undecided, token, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided);
     }
 
     public Options undecided(Undecided value) {
-        return new Options(timeoutMs, value, token, tls, routeKeys, reasons, overloadStatuses, fallback, true, fallbackTls);
+        return new Options(timeoutMs, value, token, tls, routeKeys, reasons, overloadStatuses, fallback, true);
     }
 
     public Options token(String value) {
-        return new Options(timeoutMs, undecided, value, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided, fallbackTls);
+        return new Options(timeoutMs, undecided, value, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided);
     }
 
     public Options tls(SSLContext value) {
-        return new Options(timeoutMs, undecided, token, value, routeKeys, reasons, overloadStatuses, fallback, servesUndecided, fallbackTls);
+        return new Options(timeoutMs, undecided, token, value, routeKeys, reasons, overloadStatuses, fallback, servesUndecided);
     }
 
     public Options routeKeys(boolean value) {
-        return new Options(timeoutMs, undecided, token, tls, value, reasons, overloadStatuses, fallback, servesUndecided, fallbackTls);
+        return new Options(timeoutMs, undecided, token, tls, value, reasons, overloadStatuses, fallback, servesUndecided);
     }
 
     public Options reasons(boolean value) {
-        return new Options(timeoutMs, undecided, token, tls, routeKeys, value, overloadStatuses, fallback, servesUndecided, fallbackTls);
+        return new Options(timeoutMs, undecided, token, tls, routeKeys, value, overloadStatuses, fallback, servesUndecided);
     }
 
     public Options overloadStatuses(Set<Integer> value) {
-        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, value, fallback, servesUndecided, fallbackTls);
+        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, value, fallback, servesUndecided);
     }
 
     public Options fallback(String value) {
-        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, overloadStatuses, value, servesUndecided, fallbackTls);
-    }
-
-    public Options fallbackTls(SSLContext value) {
-        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided, value);
+        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, overloadStatuses, value, servesUndecided);
     }
 
     /** The outcome of a request that this service has answered. Its own 429 is about one visitor, and no sign of overload. */

@@ -41,10 +41,9 @@ public class BrigadeAutoConfiguration {
         if (properties.sslBundle() != null) {
             options = options.tls(bundles.getObject().getBundle(properties.sslBundle()).createSslContext());
         }
-        if (properties.fallbackSslBundle() != null) {
-            options = options.fallbackTls(bundles.getObject().getBundle(properties.fallbackSslBundle()).createSslContext());
-        }
-        Client client = new Client(String.join(",", properties.nodes()), options);
+        String fallbackBundle = properties.fallbackSslBundle();
+        Client client = new Client(String.join(",", properties.nodes()), options,
+                fallbackBundle == null ? null : bundles.getObject().getBundle(fallbackBundle).createSslContext());
         properties.localRates().forEach(client::setLocalRate);
         return client;
     }
