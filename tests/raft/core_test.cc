@@ -315,6 +315,20 @@ TEST_CASE("a transfer of leadership has the time that it is given") {
   }
 }
 
+TEST_CASE("a transfer of leadership ends on time between two checks of the quorum") {
+  Config config{.self = kSelf};
+  config.transfer_max = base::milliseconds(1250);
+  Replica one(config);
+  one.lead();
+  one.step(TransferTo{.replica = ReplicaId(2)}, 2000);
+  for (std::int64_t ms = 2050; ms <= 3250; ms += 50) {
+    CHECK(one.core.transferring());
+    one.step(Timeout{}, ms);
+    one.hear(2, 2, HeartbeatReply{}, ms);
+  }
+  CHECK_FALSE(one.core.transferring());
+}
+
 TEST_CASE("a lost snapshot is sent again after its time, where the driver says nothing") {
   for (const bool timed : {false, true}) {
     Config config{.self = kSelf};
