@@ -41,6 +41,7 @@ def send_traffic(cluster: Cluster) -> None:
     cluster.redis("BRIGADE.ACQUIRE", "api")
     for node in NODES:
         cluster.http("POST", "/v1/acquire", {"limit": "api"}, node=node)
+    cluster.get("/v1/status")  # or the history takes its samples too rarely
     time.sleep(0.1)
 
 
