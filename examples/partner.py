@@ -1,18 +1,21 @@
 """Calls a partner's API within its quota, from any number of workers: python3 partner.py
 
 Apply partner.yaml first. LIMITER_NODES has the nodes' Redis addresses, with commas, and PARTNER_URL names the service.
+Secured nodes also need LIMITER_TOKEN and LIMITER_CA.
 """
 
 import collections
 import json
 import os
+import ssl
 import urllib.error
 import urllib.request
 
 from brigade import Client
 
+tls = ssl.create_default_context(cafile=os.environ["LIMITER_CA"]) if "LIMITER_CA" in os.environ else None
 # Fail closed: while no node decides, nobody calls the partner.
-client = Client(os.environ["LIMITER_NODES"], undecided="refuse")
+client = Client(os.environ["LIMITER_NODES"], undecided="refuse", token=os.environ.get("LIMITER_TOKEN"), tls=tls)
 # The tokens and the max_tokens of the latest responses. The first pair is your guess.
 responses = collections.deque([(1000, 4000)], maxlen=200)
 
