@@ -281,6 +281,8 @@ def test_a_deletion_counts_and_asks_and_protect_forbids_it(tmp_path: pathlib.Pat
         with pytest.raises(urllib.error.HTTPError, match="409"):
             urllib.request.urlopen(urllib.request.Request(f"http://{node.http}/v1/limits?prune=true", OTHER.encode(), method="PUT"))
         node.cli("backup", str(backup))
+        code, _, warned = node.run("restore", str(backup))
+        assert code == 1 and "the cluster has limits" in warned and "protect: false" not in warned
         code, _, warned = node.run("restore", str(backup), "--replace")
         assert code == 1 and "calls has `protect: true`" in warned
         for terms in ("per: key, rate: 1/s", "window: month"):

@@ -107,7 +107,7 @@ class ClearCommand final : public RestoreCommand {
       throttles = throttles || summary.has_throttles;
       kept = std::max(kept, summary.protected_limit);
     }
-    if (!kept.empty()) {
+    if (request().replace && !kept.empty()) {
       return protected_from(kept, "be replaced by a restore");
     }
     if (request().replace || (!limits && !throttles)) {
