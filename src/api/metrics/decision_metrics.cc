@@ -215,7 +215,7 @@ void DecisionMetrics::write_tokens(MetricsText& out) const {
 
 void DecisionMetrics::write_latency(MetricsText& out) const {
   out.family("brigade_decision_seconds", "histogram",
-             "Time from a whole request to its answer, without its wait in a queue, by protocol.");
+             "Time from a whole request to its response, without its wait in a queue, by protocol.");
   for (std::size_t protocol = 0; protocol < kProtocols; ++protocol) {
     write_histogram(out, {"door", kProtocolNames.at(protocol)}, latency_.at(protocol), kFirstBound,
                     kLastBound);
@@ -251,7 +251,7 @@ std::string DecisionMetrics::text(const std::vector<SampledFamily>& sampled) con
   write_waits(out);
   write_denials(out);
   out.family("brigade_checks_undecided_total", "counter",
-             "Requests to /v1/check that got no decision; by default the visitor is let through.");
+             "Requests to /v1/check that got no decision; by default they are admitted.");
   out.sample({}, static_cast<double>(undecided_));
   out.family("brigade_forwarded_decisions_total", "counter",
              "Requests for one limit that the owner of their bucket decided for this node.");
