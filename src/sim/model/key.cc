@@ -23,7 +23,7 @@ constexpr double kInUse = 6;
 // A node sends a copy of a request after so long. Below version 10 the copy may be charged, if the
 // request was refused or its limit's kind changes (protocol 6.1).
 constexpr double kAskedAgain = 0.199;
-// An owner hears within so long that a request does not wait after all.
+// An owner hears within so long that a request does not wait after all (protocol 15.3).
 constexpr double kWaitEnds = 0.15;
 constexpr std::int64_t kFollowedKeys = 8;  // of one limit
 
