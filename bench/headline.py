@@ -14,7 +14,7 @@ def many_keys(figures: Figures) -> str:
 def modest_rate(figures: Figures) -> str:
     owner, anywhere = (figures.line("modest-rate", f"100/m, {where}: CPU").ratio for where in (OWNER, ANY))
     median = ("modest-rate", f"100/m, {OWNER}: p50")
-    return (f"**At 2,000 requests a second, Redis is cheaper:** the nodes use {owner:.1f} times its CPU, or {anywhere:.1f} with other clients.\n"
+    return (f"**At 2,000 requests a second,** the nodes use {owner:.1f} times the CPU of Redis, or {anywhere:.1f} with other clients.\n"
             f"  The median decision takes {figures.ours(*median)} (Redis: {figures.theirs(*median)}).")
 
 
