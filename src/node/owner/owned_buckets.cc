@@ -311,7 +311,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const OwnerRequest& request, I
     COVERED("a request that is repeated is charged once");
     DecisionReply reply = reply_again(*before);
     reply.window_left = quotas_.window_left(asked.ledger, now);
-    reply.call = asked.call.number != 0 ? call_of(asked.id) : 0;
+    // A report is remembered here only if it has corrected no call.
+    reply.call = asked.call.number != 0 && !asked.report ? call_of(asked.id) : 0;
     return reply;
   }
   const std::optional<UseReport>& report = *asked.report;
