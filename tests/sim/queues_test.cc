@@ -38,6 +38,10 @@ Plan mixed_costs(const bucket::LimitSpec& limit) {
   return with(with(plan, 3, {.parts = {{}}, .wait = 20}), 6, {.parts = {{}}});
 }
 
+TEST_CASE("a refusal is right if an admission that is answered with it took the last tokens") {
+  CHECK(broken(draw_plan(276)) == "");
+}
+
 TEST_CASE("waiting keeps its rules in random worlds") {
   for (const std::uint64_t seed : seeds(1, 20)) {
     CAPTURE(seed);

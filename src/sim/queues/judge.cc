@@ -40,15 +40,17 @@ class Judge {
   }
 
   Finding run() {
-    enum What : std::uint8_t { kLook, kAsk, kAnswered, kEnd };
+    // Of answers that come together, an admission may have caused a refusal, and not the reverse.
+    enum What : std::uint8_t { kLook, kAsk, kAdmitted, kRefused, kEnd };
     std::vector<std::tuple<double, What, const Call*>> moments;
     for (int tick = 0; tick * kTick < plan_.seconds; ++tick) {
       moments.emplace_back(tick * kTick, kLook, nullptr);
     }
     for (const Call& call : record_.calls) {
       moments.emplace_back(call.asked, kAsk, &call);
-      moments.emplace_back(call.answered, kAnswered, &call);
-      if (call.verdict == Verdict::kAdmitted) {
+      const bool is_admitted = call.verdict == Verdict::kAdmitted;
+      moments.emplace_back(call.answered, is_admitted ? kAdmitted : kRefused, &call);
+      if (is_admitted) {
         moments.emplace_back(call.answered + call.worker->work - kRounding, kEnd, &call);
       }
     }
@@ -64,7 +66,7 @@ class Judge {
         look();
       } else if (what == kAsk) {
         begin(*call);
-      } else if (call->verdict != Verdict::kAdmitted) {
+      } else if (what == kRefused) {
         check_refusal(*call);
       } else {
         what == kEnd ? end(*call) : admit(*call);
