@@ -57,6 +57,8 @@ void print_trace(const Farm& farm, const Record& record) {
 void declare(CLI::App& command, Options& options) {
   command.add_option("--first", options.first, "first seed");
   command.add_option("--seeds", options.seeds, "how many")->check(CLI::PositiveNumber);
+  command.add_option("--may-miss", options.may_miss,
+                     "so many seeds may shed load badly; none may exceed the limit");
   command.add_flag("--trace", options.trace, "what each server admits in every second");
   command.add_flag("--plot", options.plot, "an SVG image of five servers, in place of the seeds");
 }
@@ -68,6 +70,7 @@ int run(const Options& options) {
     return 0;
   }
   int code = 0;
+  std::uint64_t missed = 0;
   Row all;
   std::map<std::string, Row> rows;
   for (std::uint64_t seed = options.first; seed < options.first + options.seeds; ++seed) {
@@ -82,7 +85,9 @@ int run(const Options& options) {
                 farm.describe().c_str(), static_cast<unsigned long long>(contest.brigade.hash));
     if (const std::string wrong = broken_promise(farm, contest.brigade); !wrong.empty()) {
       std::printf("BROKEN: %s\n", wrong.c_str());
-      code = kBroken;
+      if (++missed > options.may_miss || !broken_guarantee(farm, contest.brigade).empty()) {
+        code = kBroken;
+      }
     }
     std::fflush(stdout);
     for (std::size_t i = 1; i < contest.brigade.phases.size(); ++i) {

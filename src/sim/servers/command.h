@@ -10,6 +10,7 @@ namespace brigade::sim::servers {
 struct Options {
   std::uint64_t first = 1;
   std::uint64_t seeds = 10;
+  std::uint64_t may_miss = 0;
   bool trace = false;
   bool plot = false;
 };

@@ -111,8 +111,12 @@ std::string judge_server(const Farm& farm, const Record& record, std::size_t ser
 
 }  // namespace
 
+std::string broken_guarantee(const Farm& farm, const Record& record) {
+  return record.broken.empty() ? judge_bound(farm, record) : record.broken;
+}
+
 std::string broken_promise(const Farm& farm, const Record& record) {
-  std::string wrong = record.broken.empty() ? judge_bound(farm, record) : record.broken;
+  std::string wrong = broken_guarantee(farm, record);
   for (std::size_t server = 0; server < farm.workers.size() && wrong.empty(); ++server) {
     wrong = judge_server(farm, record, server);
   }

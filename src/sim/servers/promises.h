@@ -15,5 +15,7 @@ namespace brigade::sim::servers {
 // * a named route that needs no worker loses none at any time.
 // The last three allow for chance.
 std::string broken_promise(const Farm& farm, const Record& record);
+// Only the first of those, and the cluster's invariants.
+std::string broken_guarantee(const Farm& farm, const Record& record);
 
 }  // namespace brigade::sim::servers
