@@ -215,7 +215,7 @@ void DecisionMetrics::write_tokens(MetricsText& out) const {
 
 void DecisionMetrics::write_latency(MetricsText& out) const {
   out.family("brigade_decision_seconds", "histogram",
-             "Time from a whole request to its response, without its wait in a queue, by protocol.");
+             "Time from a whole request to its response, without time in a queue, by protocol.");
   for (std::size_t protocol = 0; protocol < kProtocols; ++protocol) {
     write_histogram(out, {"door", kProtocolNames.at(protocol)}, latency_.at(protocol), kFirstBound,
                     kLastBound);
