@@ -40,17 +40,15 @@ class Judge {
   }
 
   Finding run() {
-    // Of answers that come together, an admission may have caused a refusal, and not the reverse.
-    enum What : std::uint8_t { kLook, kAsk, kAdmitted, kRefused, kEnd };
+    enum What : std::uint8_t { kLook, kAsk, kAdmitted, kRefused, kEnd };  // in order, at one time
     std::vector<std::tuple<double, What, const Call*>> moments;
     for (int tick = 0; tick * kTick < plan_.seconds; ++tick) {
       moments.emplace_back(tick * kTick, kLook, nullptr);
     }
     for (const Call& call : record_.calls) {
       moments.emplace_back(call.asked, kAsk, &call);
-      const bool is_admitted = call.verdict == Verdict::kAdmitted;
-      moments.emplace_back(call.answered, is_admitted ? kAdmitted : kRefused, &call);
-      if (is_admitted) {
+      moments.emplace_back(call.answered, call.admitted() ? kAdmitted : kRefused, &call);
+      if (call.admitted()) {
         moments.emplace_back(call.answered + call.worker->work - kRounding, kEnd, &call);
       }
     }
@@ -332,7 +330,7 @@ class Judge {
       // Only the bound is a reason to refund less. A node's share may be full before the limit is.
       // With slots, every running call is a reservation, and the oldest yields (protocol 6.11).
       const auto is_later = [&](const Call& one) {
-        return bucket.spec->has_slots() && one.verdict == Verdict::kAdmitted && !waits(one) &&
+        return bucket.spec->has_slots() && one.admitted() && !waits(one) &&
                one.answered > call.answered && one.answered + one.worker->work > now_;
       };
       const double missing = bucket.burst - bucket.most - others(call, part, is_later).cost;
@@ -564,7 +562,7 @@ class Judge {
     const Sum before = others(
         call, part, [&](const Call& one) { return stays(one) && precedes(one, call, bucket); });
     const auto has_taken = [&](const Call& one) {
-      return one.verdict == Verdict::kAdmitted && one.answered > call.asked && !waits(one);
+      return one.admitted() && one.answered > call.asked && !waits(one);
     };
     // No node knows the level of a spread limit, or of a key while it is blocked.
     const double level = bucket.is_spread ? std::max(bucket.most, bucket.burst)

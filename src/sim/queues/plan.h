@@ -70,6 +70,8 @@ struct Call {
   node::Reason reason = node::Reason::kNone;
   std::vector<double> refunded = {};  // by part, as its settlement was told
   double moved = -kNever;             // when it last went to another node
+
+  [[nodiscard]] bool admitted() const { return verdict == node::Verdict::kAdmitted; }
 };
 
 struct Record {
