@@ -278,3 +278,15 @@ def test_a_dead_member_counts_as_left_unless_it_votes_and_a_costly_stop_says_so(
         until(lambda: (states(hosts[0], "spare"), states(hosts[0], "n3")) == (["left"], ["dead"]), "only the voter is missed")
         assert hosts[0].end() == 0
         assert "no quorum without this node" in log_of(hosts[0])
+
+
+def test_a_restarted_node_is_not_taken_for_one_that_still_stops() -> None:
+    """Guests pass on the last digests of its former process."""
+    with cluster(3, "--shards", "1") as hosts, running([beside(hosts, f"g{i}", "--guest") for i in range(6)]):
+        for restarted, watcher in zip(hosts * 2, (hosts[1:] + hosts[:1]) * 2, strict=True):
+            assert restarted.end() == 0
+            until(lambda at=watcher, of=restarted: states(at, of.name) != ["alive"], "its stop is known")
+            restarted.start()
+            until(lambda at=watcher, of=restarted: states(at, of.name) == ["alive"], "its return is known")
+            assert restarted.name not in [one["name"] for one in watcher.get("/v1/status")["cluster"]["members"] if one["draining"]]
+            restarted.await_ready()

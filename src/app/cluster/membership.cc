@@ -164,7 +164,8 @@ void Membership::changed(const gossip::Member& member) {
                         .state = to_text(member.state),
                         .addresses = {.peer = member.address, .redis = {}, .http = {}, .envoy = {}},
                         .home = {},
-                        .live = live};
+                        .live = live,
+                        .starts = member.incarnation.starts()};
   std::vector<secure::KeyId> keys;
   if (auto meta = wire::decode_meta(member.meta.view())) {
     view.addresses.redis = std::move(meta->redis);
@@ -213,9 +214,12 @@ void Membership::forget(base::NodeId member) {
   }
 }
 
+// Others may still pass on what a member said before it restarted.
 void Membership::heard(base::NodeId from) {
   const auto view = core_.digest(from);
-  if (!view || from == core_.self().id) {
+  const gossip::Member* const member = core_.find(from);
+  if (!view || member == nullptr || from == core_.self().id ||
+      view->incarnation.starts() != member->incarnation.starts()) {
     return;
   }
   if (const auto digest = wire::decode_digest(view->content.view())) {

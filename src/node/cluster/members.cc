@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "base/hex.h"
 
@@ -11,12 +12,12 @@ void Members::seen(const MemberInfo& peer, base::TimePoint now) {
   if (peer.state == "left" && peers_.contains(peer.id) && peers_.at(peer.id).state != "left") {
     last_left_at_ = now;
   }
-  peers_[peer.id] = peer;
+  const bool restarted = std::exchange(peers_[peer.id], peer).starts != peer.starts;
   if (const NodeDigest* const last = digest(peer.id);
       peer.state == "left" && last != nullptr && last->replicas == 0) {
     present_at_.erase(peer.id);
   }
-  if (!peer.live) {
+  if (!peer.live || restarted) {
     digests_.erase(peer.id);
   }
 }

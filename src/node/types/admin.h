@@ -40,6 +40,7 @@ struct MemberInfo {
   ClusterVersion version = kOldestVersion;  // the newest that its program knows
   std::string program = {};                 // "0.1.0"; empty: not known
   bool guest = false;                       // it stores no shard (protocol 8.11)
+  std::uint32_t starts = 0;                 // tells its processes apart; not sent
 };
 
 // ---- status (docs/reference/monitoring.md) ----
