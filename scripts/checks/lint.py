@@ -5,13 +5,14 @@
 
 import functools
 import os
+import platform
 import re
 import shutil
 import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from common import ROOT, report
+from common import ROOT, report, skipped
 from linters import CACHE, NODE_MODULES, SETTINGS, ToolError, java_tool, node_tool, output_of, python_tool, run
 from new_files import all_files, language, new_files
 from tool_cache import PIP, digest
@@ -171,6 +172,9 @@ def violations(paths: list[Path]) -> list[str]:
     new = [name for name in new_files(*PROGRAMS, "typescript") if any((ROOT / name).is_relative_to(path) for path in paths)]
     for tool, languages, reads_tests in TOOLS:
         names = [name for name in new if language(name) in languages and (reads_tests or not TEST.search(name))]
+        if names and tool is phpcs and not shutil.which("phpcs") and platform.freedesktop_os_release().get("VERSION_CODENAME") == "trixie":
+            skipped("lint", "Debian 13 has no phpcs")
+            continue
         try:
             found += [f"{tool.__name__}: {line}" for line in (check(tool, names, languages) if names else [])]
         except ToolError as error:
