@@ -128,6 +128,7 @@ const Key* KeyRing::find(KeyId id) const {
 
 std::vector<KeyId> KeyRing::ids() const {
   std::vector<KeyId> all;
+  all.reserve(keys.size());
   for (const Key& key : keys) {
     all.push_back(key.id);
   }
@@ -156,7 +157,7 @@ base::Result<KeyRing> parse_keys(std::string_view file, const std::string& name)
       problem = "expected brigade-key ID DATE SECRET, or allow plain";
     }
     if (!problem.empty()) {
-      return base::Error{name + ", line " + std::to_string(number) + ": " + problem};
+      return base::Error{(name + ", line " + std::to_string(number) + ": ").append(problem)};
     }
   }
   if (ring.keys.empty()) {

@@ -25,6 +25,7 @@ bool describes_guest(const base::Bytes& bytes) {
 
 std::vector<secure::KeyId> keys_of(const node::MemberMeta& meta) {
   std::vector<secure::KeyId> keys;
+  keys.reserve(meta.keys.size());
   for (const std::uint32_t id : meta.keys) {
     keys.emplace_back(id);
   }

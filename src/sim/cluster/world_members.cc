@@ -60,7 +60,7 @@ void boot_replicas(Machine& machine, const node::Codec& codec, Instant now) {
     for (const auto& [key, record] : group.records) {
       BRIGADE_CHECK(codec.decode(record, state.records.emplace_back()));
     }
-    machine.node->add_replica(machine.node->replica_config(shard, self), std::move(state), now);
+    machine.node->add_replica(machine.node->replica_config(shard, self), state, now);
   }
 }
 
