@@ -70,6 +70,8 @@ struct Era {
   int resets = 0;
   friend auto operator<=>(const Era&, const Era&) = default;
 };
+// After every other. Its window can still be incremented.
+inline constexpr Era kLatestEra{.window = INT32_MAX / 2};
 
 // What a settlement gives back of a reservation from between two eras.
 struct Refund {
@@ -155,7 +157,7 @@ class Balance {
   void spend(Range taken, Era asked, double asked_at, double refilled = 0,
              double since_lowering = 0);
   // The use is billed in a window between these two.
-  void count(Range use, Era asked, Era last = {.window = INT32_MAX});
+  void count(Range use, Era asked, Era last = kLatestEra);
   // The part of a charge that was beyond what was left.
   void overdraw(Range debt, Era asked);
   // A request that is not counted yet may have given this back.

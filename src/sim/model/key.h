@@ -190,8 +190,7 @@ class Key {
   [[nodiscard]] std::string judge_ban(const Open& open, const Told& told);
   [[nodiscard]] std::string judge_ban_length(const Open& open, const Told& told);
   // Its use counts in full if that is `billed`, and in a window from `counted` to `last`.
-  void charge(const Open& open, Range taken, bool billed, Era counted,
-              Era last = {.window = INT32_MAX});
+  void charge(const Open& open, Range taken, bool billed, Era counted, Era last = kLatestEra);
 
   const Conditions* conditions_;
   Branches branches_;

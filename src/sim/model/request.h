@@ -111,7 +111,7 @@ struct Outlook {
   bool priced = false;      // it may have taken more than its cost
   bool ceilings = false;    // its limit may have had them
   bool new_leader = false;  // that may repeat a slot's grant, with the level as it is then
-  Era first{.window = INT32_MAX};
+  Era first = kLatestEra;
   Era last;
 
   // `level`: what is left. `in_flight`: the cost of the key's other requests that are under way.
