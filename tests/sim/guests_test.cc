@@ -130,7 +130,8 @@ TEST_CASE("a node without a next process leaves only its open slots behind") {
         Jobs jobs({.machines = kHosts + 1, .founders = kHosts, .guests = is_guest ? 1U : 0U});
         const auto ids = jobs.take(kHosts, 8);
         REQUIRE(ids.size() == 8);
-        for (const node::ReservationId& id : std::span(ids).subspan(open)) {
+        for (const node::ReservationId& id :
+             std::span(ids).subspan(static_cast<std::size_t>(open))) {
           jobs.send(kHosts, {.id = id});
         }
         if (crashes_first) {
