@@ -5,7 +5,7 @@ if(CLANG_PROGRAM AND NOT CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX} AND NOT BRI
   set(CMAKE_CXX_COMPILER ${CLANG_PROGRAM} CACHE FILEPATH "C++ compiler")
 endif()
 # C is here because Debian's CapnProto package probes libatomic with a C compiler.
-project(brigade VERSION 0.4.0 LANGUAGES C CXX)
+project(brigade VERSION 0.5.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

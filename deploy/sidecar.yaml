@@ -40,7 +40,7 @@ spec:
       initContainers:
         # Give it no probe: the pod would wait for it, and an outage of Brigade would stop the application too.
         - name: brigade
-          image: registry.example.com/brigade:0.4.0
+          image: registry.example.com/brigade:0.5.0
           restartPolicy: Always  # a sidecar: it starts before the application, and stops after it
           env:
             - name: POD

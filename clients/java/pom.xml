@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>brigade</groupId>
   <artifactId>brigade-client</artifactId>
-  <version>0.4.0</version>
+  <version>0.5.0</version>
   <description>A client and a servlet filter for Brigade, the distributed rate limiter</description>
   <licenses>
     <license><name>Apache-2.0</name></license>

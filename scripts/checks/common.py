@@ -7,7 +7,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDERS = ("src", "tests", "bench", "fuzz")
-LAST_RELEASE = "d4daac67"
+LAST_RELEASE = "358eb475"
 
 
 def sources(suffixes=(".h", ".cc"), folders=FOLDERS, root=ROOT):

@@ -14,7 +14,7 @@ using ClusterVersion = std::uint16_t;
 constexpr ClusterVersion kOldestVersion = 1;
 // Raise it with whatever an older program could not read, and add the commands that need it to the
 // table in needed_version.cc.
-constexpr ClusterVersion kNewestVersion = 14;
+constexpr ClusterVersion kNewestVersion = 15;
 
 // From this one on limits may have windows or charge overdrafts.
 constexpr ClusterVersion kDebtsVersion = 2;
@@ -140,5 +140,8 @@ constexpr ClusterVersion kKeptAllowancesVersion = 14;
 constexpr ClusterVersion kLastHoldersVersion = 14;
 // From this one on limits may have `window: sliding`.
 constexpr ClusterVersion kSlidingVersion = 14;
+
+// From this one on a declaration gets the safe defaults for the fields that it leaves unset.
+constexpr ClusterVersion kSafeDefaultsVersion = 15;
 
 }  // namespace brigade::node
