@@ -44,7 +44,7 @@ TEST_CASE("pools that get slower under mixed routes are relieved before their vi
       }
     }
   }
-  CHECK(admitted < 1.65);  // of the capacity; the demand is 1.8
+  CHECK(admitted < 1.57);  // of the capacity; the mean is 1.36, and the demand 1.8
 }
 
 TEST_CASE("a visitor's own queue refuses others only if the node cannot tell visitors apart") {
