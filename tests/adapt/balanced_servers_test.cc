@@ -535,7 +535,7 @@ TEST_CASE("streams that browsers close refuse no pages of the same route") {
   });
 }
 
-TEST_CASE("steady slow routes beside one that keeps getting slower do not look like a queue") {
+TEST_CASE("steady slow routes beside a slowing one look like a queue in at most 17.5 % of runs") {
   over_seeds([](Run& run) {
     Farm farm({.servers = 1}, run);
     const auto traffic = [&](double seconds) {
@@ -580,7 +580,7 @@ TEST_CASE("one visitor's flood of ever slower requests spares the others of a qu
   });
 }
 
-TEST_CASE("a named visitor that queues for its own lock refuses no other, however few they are") {
+TEST_CASE("a named visitor's own queue refuses others, however few, in at most 11.5 % of runs") {
   over_seeds([](Run& run) {
     Farm farm({.servers = 1, .processes = run.pick({1U, 4U})}, run);
     const double patience = run.pick({3, 1000});

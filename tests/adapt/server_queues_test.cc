@@ -310,7 +310,7 @@ TEST_CASE("a slower pool is relieved, also if its routes differ much in their wo
 
 // ---- healthy servers ----
 
-TEST_CASE("a visitor whose requests take longer and longer refuses no other on its route") {
+TEST_CASE("a visitor's ever slower requests refuse others on its route in at most 4 % of runs") {
   over_seeds([](Run& run) {
     const Flow others{.rate = 50, .work = 0.02};
     const Flow batch{.rate = 50, .part = 0.5, .work = 0.02};
@@ -325,7 +325,7 @@ TEST_CASE("a visitor whose requests take longer and longer refuses no other on i
   });
 }
 
-TEST_CASE("a flood of such requests refuses no other, also where those are few") {
+TEST_CASE("a flood of such requests refuses others, however few, in at most 10.5 % of runs") {
   over_seeds([](Run& run) {
     const Flow others{.rate = 5};
     const Flow slow{.rate = 150, .needs_worker = false, .rise = 2.5};
@@ -358,7 +358,7 @@ TEST_CASE("a climbing latency that is judged many times is seldom taken for a qu
   });
 }
 
-TEST_CASE("a route that a climbing latency spares does not make that look like a queue") {
+TEST_CASE("a climbing latency that spares a route looks like a queue in at most 16.5 % of runs") {
   over_seeds([](Run& run) {
     const auto flows = [](double rise) {
       const auto flow = [](std::uint32_t route, double rate, double work, double own_rise) {
@@ -379,7 +379,7 @@ TEST_CASE("a route that a climbing latency spares does not make that look like a
   });
 }
 
-TEST_CASE("visitors who leave at once do not turn a climbing latency into a queue") {
+TEST_CASE("a climbing latency beside visitors who leave refuses in at most 13.5 % of runs") {
   over_seeds([](Run& run) {
     const Flow leaving{.rate = 8,
                        .work = 0.3,
