@@ -8,6 +8,7 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -21,7 +22,7 @@ from lib.decisions import decided, peek
 from lib.faulty_relay import Relays
 from lib.frameworks import INSTALLED, REASON
 from lib.held_service import answers, begin_visit
-from lib.nodes import HOST, LIBRARIES, Node, cluster, free_ports, until
+from lib.nodes import BRIGADE, HOST, LIBRARIES, Node, cluster, free_ports, until
 from test_billing_shops import ENVIRONMENT
 
 HERE = pathlib.Path(__file__).resolve().parent / "contract_sites"
@@ -100,18 +101,24 @@ def name(request: pytest.FixtureRequest) -> str:
 
 
 @pytest.fixture(scope="module")
-def sites(name: str, node: Node, tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Site]]:
+def command(name: str, tmp_path_factory: pytest.TempPathFactory) -> list[object]:
+    return command_of(name, tmp_path_factory.mktemp(name))
+
+
+def start(stack: contextlib.ExitStack, command: list[object], folder: pathlib.Path, node: Node, mode: str, login: str = "") -> Site:
+    relays, log, (port,) = stack.enter_context(contextlib.closing(Relays([node.redis]))), folder / f"{mode}.log", free_ports(1)
+    with log.open("w") as output:
+        process = subprocess.Popen([*command[:-1], f"{command[-1]}{port}"], cwd=folder, stdout=output, stderr=output, start_new_session=True,
+                                   env={**ENVIRONMENT, "MODE": mode, "PYTHONHASHSEED": "0", "NODES": login + relays.addresses[0]})
+    stack.callback(stop, site := Site(process, port, relays, log))
+    return site
+
+
+@pytest.fixture(scope="module")
+def sites(name: str, command: list[object], node: Node, tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Site]]:
     folder = tmp_path_factory.mktemp(name)
-    *command, last = command_of(name, folder)
-    started = {}
     with contextlib.ExitStack() as stack:
-        for mode, port in zip(MODES, free_ports(len(MODES)), strict=True):
-            relays, log = stack.enter_context(contextlib.closing(Relays([node.redis]))), folder / f"{mode}.log"
-            with log.open("w") as output:
-                process = subprocess.Popen([*command, f"{last}{port}"], cwd=folder, stdout=output, stderr=output, start_new_session=True,
-                                           env={**ENVIRONMENT, "MODE": mode, "PYTHONHASHSEED": "0", "NODES": relays.addresses[0]})
-            stack.callback(stop, site := Site(process, port, relays, log))
-            started[mode] = site
+        started = {mode: start(stack, command, folder, node, mode) for mode in MODES}
         for site in started.values():
             until(lambda site=site: site.process.poll() is not None or answers(site.port, "/missing"), f"{name} is up")
         yield started
@@ -272,6 +279,46 @@ def test_a_request_that_the_nodes_reject_keeps_to_the_local_rate(sites: dict[str
     finally:
         site.relays.faults.clear()
     assert [status for status, _, _ in replies] == [201, 201, 429] and replies[2][1]["brigade-limit"] == "outer"
+
+
+@pytest.fixture(scope="module")
+def lacking(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Node, str]]:
+    """A node that lacks `outer`, and whose `outer-quota` takes no key. The login of a user who may not use `inner`."""
+    users = tmp_path_factory.mktemp("users") / "users"
+    token = subprocess.check_output([BRIGADE, "user", "new", "site", users, "--may", "decide", "--limits", "outer*,inner-*", "--keys", "user*"], text=True)
+    users.write_text("anonymous: [decide, read, operate]\n" + re.sub(r"(?m)^anonymous:.*", "", users.read_text()))
+    limits = re.sub(r".*name: outer,.*\n", "", LIMITS).replace("outer-quota, per: key", "outer-quota")
+    with cluster(1, "--shards", "1", "--users", str(users), limits=limits) as (one,):
+        until(lambda: free_slots(one, "both", "first") == {True}, "the slots are served")
+        yield one, f"redis://:{token.strip()}@"
+
+
+def test_a_limit_that_the_nodes_reject_costs_only_itself(command: list[object], lacking: tuple[Node, str], tmp_path: pathlib.Path) -> None:
+    node, login = lacking
+
+    def bills(user: str) -> list[int]:
+        return [100 - peek(node, limit, user)[1] for limit in ("outer-bill", "inner-bill")]
+
+    def visit(user: str) -> tuple[int, str | None]:
+        status, headers, _ = site.visit("/plain", user)
+        until(lambda: free_slots(node, "both", user) == {True}, "the slots are free")
+        return status, headers.get("brigade-limit")
+
+    with contextlib.ExitStack() as stack:
+        site, user = start(stack, command, tmp_path, node, "both", login), next(USERS)
+        until(lambda: answers(site.port, "/missing"), "the site is up")
+        assert [visit(user) for _ in range(3)] == [(201, None), (201, None), (429, "outer")], "the local rate holds"
+        assert bills(user) == [2, 2]
+        assert visit("stranger") == (429, None) and bills("stranger") == [0, 0], "the user may not use this key"
+        for limit in ("outer-bill", "inner-bill"):
+            user = next(USERS)
+            assert decided(node, {"limit": limit, "key": user, "cost": 100})[0] == 200
+            assert visit(user) == (429, limit) and site.runs(user) == 0
+            until(lambda user=user: sum(bills(user)) == 100, "the refusal is free")
+        with contextlib.closing(site.begin("/endless", user := next(USERS))) as connection, connection.getresponse():
+            time.sleep(2 * HOLD_S)
+            until(lambda: free_slots(node, "both", user) == {False}, "the slots are renewed")
+        until(lambda: "may not use the limit 'inner'" in site.log.read_text(), "it is logged")
 
 
 def test_what_is_open_keeps_its_slot(name: str, sites: dict[str, Site], node: Node) -> None:

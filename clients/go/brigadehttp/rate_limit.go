@@ -196,24 +196,12 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 		return
 	}
 	asked := time.Now()
-	decisions, err := g.acquire(r.Context(), parts, arrival)
+	decisions, err := g.acquireUsable(r.Context(), parts, arrival)
 	waited := sinceAdmission(asked, decisions)
-	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) { // the visitor is gone, or a deadline has passed: an empty answer would be a 200
+	if err != nil { // the visitor is gone, or a deadline has passed: an empty answer would be a 200
 		g.refundOuter(r)
 		http.Error(w, "no decision", http.StatusServiceUnavailable)
 		return
-	}
-	if err != nil { // a limit that somebody deleted must not take the whole site down
-		g.complain(err)
-		if mayBeChosen(err) {
-			decisions = brigade.Decisions{Decided: true}
-		} else {
-			served := append([]brigade.Part(nil), parts...)
-			for i := range served { // their reports wait for the end, since a route may refuse it
-				served[i].Reserve = served[i].Reserve || mayRefund()
-			}
-			decisions = g.client.NoDecisions(served)
-		}
 	}
 	for _, part := range parts {
 		if part.Key == noKey {
@@ -222,9 +210,9 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 	}
 	running, mustEnd := make([]*brigade.Running, len(decisions.Results)), false
 	for i, one := range decisions.Results {
-		running[i] = g.client.Begin(parts[i].Limit, one)
-		running[i].Backdate(waited)
 		if decisions.Admitted {
+			running[i] = g.client.Begin(parts[i].Limit, one)
+			running[i].Backdate(waited)
 			running[i].KeepSlot(parts[i].Key, parts[i].Priority)
 		}
 		mustEnd = mustEnd || running[i] != nil

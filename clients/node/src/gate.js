@@ -29,6 +29,7 @@ const COST_MAX = 1e12;
 const KEYS_MAX = 200 * 1024; // bytes of all keys, so that they fit into one command
 const PRIORITY_MAX = 128;
 const ASKS_MAX = 4; // for a request whose key keeps getting slots back
+const NAME_SHOWN = 64; // characters of a limit's name in a node's NOPERM
 const POOL_BUSY = 'pool_busy'; // the reason of a refusal at the gate before a pool
 /** @type {Decisions} */
 const NEVER = {decided: true, admitted: false, retryAfterMs: -2, refusedBy: null, reason: null, results: [], headers: {}};
@@ -147,8 +148,9 @@ class Gate {
    * @returns {Promise<Verdict>}
    */
   async #count(counting, wanted, request, response, raw, wait, wasOpen) {
-    const adaptive = wanted.find(({limit}) => this.#adaptive.has(limit));
-    if (adaptive) Object.assign(adaptive, {[ARRIVAL]: arrivalOf(await this.#route?.(request) || routeOf(request), request, await wait)});
+    const adaptive = wanted.filter(({limit}) => this.#adaptive.has(limit));
+    const arrival = adaptive.length > 0 && arrivalOf(await this.#route?.(request) || routeOf(request), request, await wait);
+    for (const one of adaptive) Object.assign(one, {[ARRIVAL]: arrival}); // the nodes may reject any of them
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
     for (const one of routeLimits.exist ? wanted : []) {
@@ -277,13 +279,32 @@ class Gate {
    * visitor in.
    * @param {unknown} error
    * @param {Wanted} wanted
-   * @returns {Decisions}
+   * @returns {Decisions | Promise<Decisions>}
    */
   #undecided(error, wanted) {
     if (!(error instanceof RequestError)) throw error;
     this.#complain(error.message);
     if (forbidsKey(error) || error.message.startsWith('the PRIORITY is none')) return NEVER;
+    const at = wanted.findIndex(({limit}) => isAbout(error.message, String(limit)));
+    if (at >= 0 && wanted.length > 1 && 'undecidedAll' in this.#client) return this.#decideWithout(at, wanted);
     return this.#client.undecidedAll?.(wanted) ?? {...NEVER, decided: false, admitted: this.#client.undecided().admitted, retryAfterMs: -1};
+  }
+
+  /**
+   * A limit that the nodes reject is undecided, and the others are asked without it. The client answers for the rejected one first,
+   * because the others could not take back their charge if it refused.
+   * @param {number} at
+   * @param {Wanted} wanted
+   * @returns {Promise<Decisions>}
+   */
+  async #decideWithout(at, wanted) {
+    const own = this.#client.undecidedAll([wanted[at]]);
+    if (!own.admitted) return own;
+    const usable = wanted.filter((_, i) => i !== at);
+    const others = await this.#decide(usable).catch((error) => this.#undecided(error, usable));
+    if (!others.admitted) await this.#client.settle(own.results[0], 0, {outcome: 'ignore'});
+    if (others.results.length > 0) others.results.splice(at, 0, ...own.results);
+    return others;
   }
 
   /**
@@ -342,6 +363,16 @@ class RouteGate extends Gate {
  */
 function isRefusedLater(raw) {
   return routeLimits.refused.has(raw) || (gatedRequests.byResponse.get(raw)?.isRefused && raw.statusCode >= 400);
+}
+
+/**
+ * Whether a node's error is about this one of several limits.
+ * @param {string} error
+ * @param {string} limit
+ */
+function isAbout(error, limit) {
+  const shown = limit.length <= NAME_SHOWN ? limit : `${limit.slice(0, NAME_SHOWN)}...`;
+  return error.endsWith(` (limit ${limit})`) || error.includes(` may not use the limit '${shown}'`);
 }
 
 /**

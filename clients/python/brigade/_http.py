@@ -28,6 +28,7 @@ COST_MAX = 1e12
 KEYS_MAX = 200 * 1024  # bytes of all keys, so that they fit into one command
 PRIORITY_MAX = 128
 ASKS_MAX = 4  # for a request whose key keeps getting slots back
+NAME_SHOWN = 64  # characters of a limit's name in a node's NOPERM
 PAUSE = 0.001  # seconds
 SHIPPED = (BaseClient.acquire, BaseClient.acquire_all)  # before an application can patch them
 
@@ -126,7 +127,7 @@ class HttpLimit:
     def _rejected(self, error):
         decision = self.undecided(error)
         is_plain = decision.admitted or decision == Decision(decided=False, admitted=False)
-        return _Rejected(getattr(decision, "decided", True), bool(decision.admitted)) if is_plain else _as_decisions(decision)
+        return _Rejected(getattr(decision, "decided", True), bool(decision.admitted), error=str(error)) if is_plain else _as_decisions(decision)
 
     def _judge(self, request, *paths):
         """For a Client."""
@@ -206,9 +207,7 @@ class HttpLimit:
             arrival = Arrival(self._adaptive, route_word(route, self._addresses_of(request)), wait)
         gated = (yield from self._gated(request, wanted)) if GatedRequest.is_on and not self._is_beside_route else None
         begun = time.monotonic()
-        decisions = (yield from self._decide_patiently(wanted, arrival)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
-        if isinstance(decisions, _Rejected) and issubclass(type(self.client), BaseClient):
-            decisions = self.client._answer_rejected(wanted, decisions.admitted)
+        decisions = (yield from self._decide_usable(wanted, arrival)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
         if self._serverless and issubclass(type(self.client), BaseClient) and (decisions.decided or not decisions.admitted):
             yield _Flush  # a request that is let in undecided does so when it ends
         for one in wanted:
@@ -257,6 +256,24 @@ class HttpLimit:
         if isinstance(body, (str, bytes)):
             return Verdict(headers, (), status, body.encode() if isinstance(body, str) else body)
         return Verdict(headers, (), status, json.dumps(body).encode(), "application/json")
+
+    def _decide_usable(self, wanted, arrival):
+        """A limit that the nodes reject is undecided, and the others are asked without it. The client answers for the rejected
+        one first, because the others could not take back their charge if it refused."""
+        decisions = yield from self._decide_patiently(wanted, arrival)
+        if not (isinstance(decisions, _Rejected) and issubclass(type(self.client), BaseClient)):
+            return decisions
+        at = next((i for i, one in enumerate(wanted) if _names(decisions.error, str(one["limit"]))), None)
+        if at is None or len(wanted) == 1:
+            return self.client._answer_rejected(wanted, decisions.admitted)
+        own = self.client._answer_rejected([wanted[at]], decisions.admitted)
+        if not own.admitted:
+            return own
+        others = yield from self._decide_usable(wanted[:at] + wanted[at + 1:], arrival)
+        if not others.admitted:
+            with self.client._backlog() as backlog:
+                backlog.end(own.results[0].call, 0, "ignore", time.monotonic())
+        return dataclasses.replace(others, results=(*others.results[:at], *own.results, *others.results[at:])) if others.results else others
 
     def _decide_patiently(self, wanted, arrival):
         """Asks again after `no_slot` if a settlement for that key was under way."""
@@ -336,8 +353,16 @@ class _Flush:
     """Stands for the delivery of the client's backlog."""
 
 
+@dataclasses.dataclass(frozen=True)
 class _Rejected(Decisions):
     """The middleware's answer to a RequestError, before any local rate."""
+    error: str = ""
+
+
+def _names(error, limit):
+    """Whether a node's error is about this one of several limits."""
+    shown = limit if len(limit) <= NAME_SHOWN else limit[:NAME_SHOWN] + "..."
+    return error.endswith(f" (limit {limit})") or f" may not use the limit '{shown}'" in error
 
 
 def _rules(skip):

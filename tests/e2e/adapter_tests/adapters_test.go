@@ -84,6 +84,22 @@ func TestNoKeyPassesTheMiddleware(t *testing.T) {
 	expect(t, "an ended request", statuses(ended, newClient(""), "go ended"), "[503]")
 }
 
+func TestAnUnknownLimitFollowsUndecidedAndItsRefusalIsFree(t *testing.T) {
+	for undecided, want := range map[brigade.Undecided]string{brigade.Admit: "[200 200 429] 0", brigade.Refuse: "[503 503 503] 2"} {
+		client := must(brigade.NewClient(os.Getenv("TEST_NODE"), brigade.Options{TimeoutMs: 60_000, Undecided: undecided}))
+		key := fmt.Sprint("go unknown ", undecided)
+		keyOf := func(*http.Request) string { return key }
+		limited := brigadehttp.New(client, brigadehttp.Options{Limits: []brigadehttp.Limit{{Name: "two", Key: keyOf}, {Name: "typo", Key: keyOf}}})
+		var codes []int
+		for len(codes) < 3 {
+			response := httptest.NewRecorder()
+			limited(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(response, httptest.NewRequest("GET", "/", nil))
+			codes = append(codes, response.Code)
+		}
+		expect(t, key, fmt.Sprint(codes, must(client.Peek(ctx, "two", brigade.Request{Key: key})).Remaining), want)
+	}
+}
+
 func TestEveryLimitGetsAnAnswer(t *testing.T) {
 	const day = 24 * time.Hour
 	limiter := redis_rate.NewLimiter(newClient(""))

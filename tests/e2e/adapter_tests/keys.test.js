@@ -74,6 +74,18 @@ test('a forbidden key is refused', async (t) => {
   assert.deepEqual(await post(...users('eu:js', `eu:${'js'.repeat(40_000)}`, 'us:1', null)), [200, 200, 429, 429]);
 });
 
+test('an unknown limit follows `undecided`, and its refusal is free', async (t) => {
+  const {mock} = t.mock.method(console, 'error', () => {});
+  for (const [undecided, statuses, left] of [['admit', [200, 200, 429], 0], ['refuse', [503, 503, 503], 2]]) {
+    const [key, own] = [`js unknown ${undecided}`, newClient({undecided})];
+    const post = await serve(t, rateLimit({client: own, limits: ['two', 'typo'].map((name) => ({name, key: () => key}))}));
+    assert.deepEqual(await post({}, {}, {}), statuses);
+    assert.equal((await client.peek('two', {key})).remaining, left);
+    await own.close();
+  }
+  assert.match(mock.calls[0].arguments[0], /\(limit typo\)/);
+});
+
 test('the middleware names an unknown option', (t) => {
   const warnings = captureWarnings(t);
   rateLimit({client, limit: 'two', keyGenerator: () => 'a'});

@@ -156,6 +156,16 @@ class ClientTest(unittest.TestCase):
             call.cost = 1
         self.assertIn("reserve=True", logs.output[0])
 
+    def test_an_unknown_limit_follows_undecided_and_its_refusal_is_free(self):
+        for undecided, statuses, left in (("admit", [200, 200, 429], 0), ("refuse", [503] * 3, 2)):
+            app, key = flask.Flask("shop"), f"python unknown {undecided}"
+            app.get("/")(lambda: "hello")
+            with Client(NODE, **PATIENT, undecided=undecided) as client, self.assertLogs("brigade") as logs:
+                brigade.flask.RateLimit(app, client=client, limits=[Limit(name, lambda _, key=key: key) for name in ("two", "typo")])
+                self.assertEqual([app.test_client().get("/").status_code for _ in range(3)], statuses)
+                self.assertEqual(client.peek("two", key).remaining, left)
+            self.assertIn("(limit typo)", logs.output[0])
+
     def test_a_mock_of_the_client_admits_a_request_without_a_key(self):
         app, client = flask.Flask("shop"), mock.MagicMock()
         app.get("/")(lambda: "hello")

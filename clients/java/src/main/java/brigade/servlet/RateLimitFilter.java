@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import brigade.Arrival;
 import brigade.Client;
+import brigade.Decision;
 import brigade.Decisions;
 import brigade.Outcome;
 import brigade.Request;
@@ -42,6 +43,7 @@ public final class RateLimitFilter implements Filter {
     private static final int KEYS_MAX = 200 << 10; // bytes of all keys, so that they fit into one command
     private static final int PRIORITY_MAX = 128;
     private static final int ASKS_MAX = 4; // for a request whose key keeps getting slots back
+    private static final int NAME_SHOWN = 64; // characters of a limit's name in a node's NOPERM
     private static final long SAID_AGAIN_AFTER = Duration.ofMinutes(1).toNanos();
     private static final Decisions NEVER = new Decisions(true, false, -2, null, null, List.of(), Map.of());
     private static final Decisions UNCOUNTED = new Decisions(true, true, -1, null, null, List.of(), Map.of());
@@ -336,10 +338,45 @@ public final class RateLimitFilter implements Filter {
             if (isForbiddenKey || e.getMessage().startsWith("the PRIORITY is none")) {
                 return NEVER;
             }
-            // Its reports wait for its end if a route or a gate may refuse it.
-            List<Request> served = requests.stream().map(one -> one.reserve(one.reserve() || mayRefund())).toList();
-            return client.undecidedAll(served);
+            for (int at = 0; at < requests.size() && requests.size() > 1; at++) {
+                if (isAbout(e.getMessage(), requests.get(at).limit())) {
+                    return decideWithout(at, requests, arrival);
+                }
+            }
+            return undecided(requests);
         }
+    }
+
+    /** Whether a node's error is about this one of several limits. */
+    private static boolean isAbout(String error, String limit) {
+        String shown = limit.length() <= NAME_SHOWN ? limit : limit.substring(0, NAME_SHOWN) + "...";
+        return error.endsWith(" (limit " + limit + ")") || error.contains(" may not use the limit '" + shown + "'");
+    }
+
+    /**
+     * A limit that the nodes reject is undecided, and the others are asked without it. The client answers for the rejected one first,
+     * because the others could not take back their charge if it refused.
+     */
+    private Decisions decideWithout(int at, List<Request> requests, Arrival arrival) throws ServletException {
+        List<Request> usable = new ArrayList<>(requests);
+        Decisions own = undecided(List.of(usable.remove(at)));
+        if (!own.admitted()) {
+            return own;
+        }
+        Decisions others = decide(usable, arrival);
+        if (!others.admitted()) {
+            client.settle(own.results().get(0), 0, Outcome.IGNORE);
+        }
+        List<Decision> results = new ArrayList<>(others.results());
+        if (results.size() == usable.size()) { // a refusal may have none
+            results.addAll(at, own.results());
+        }
+        return new Decisions(others.decided(), others.admitted(), others.retryAfterMs(), others.refusedBy(), others.reason(), results, others.headers());
+    }
+
+    /** The reports wait for the request's end if a route or a gate may refuse it. */
+    private Decisions undecided(List<Request> requests) {
+        return client.undecidedAll(requests.stream().map(one -> one.reserve(one.reserve() || mayRefund())).toList());
     }
 
     private static boolean mayRefund() {
