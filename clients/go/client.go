@@ -10,12 +10,15 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"brigade/internal/store"
 )
 
 const (
 	leftAlone = 2 * time.Second // a node that failed is asked last for so long
 	settling  = 2 * time.Second // a settlement has to reach whoever decided
 	charging  = 2 * time.Second // for a cost that was used already
+	storing   = 3 * time.Second // an adapter's default timeout: it outlasts an election, which would otherwise be an error
 )
 
 // RequestError is the caller's mistake, which every node would answer alike: no such limit, a key that is missing, a wrong
@@ -101,6 +104,7 @@ type Client struct {
 	nodes                           []*node
 	routes                          *routes // nil: every request goes to the first node that works
 	options                         Options
+	storeTimeout                    time.Duration
 	overloaded                      []int // HTTP statuses; nil: the usual ones
 	limits                          limits
 	local                           localRates
@@ -122,10 +126,11 @@ func NewClient(nodes string, options Options) (*Client, error) {
 
 // NewClientWithFallbackTLS is NewClient, but the addresses in Options.Fallback use fallbackTLS in place of Options.TLS.
 func NewClientWithFallbackTLS(nodes string, options Options, fallbackTLS *tls.Config) (*Client, error) {
+	storeTimeout := time.Duration(options.TimeoutMs) * time.Millisecond
 	if options.TimeoutMs == 0 {
-		options.TimeoutMs = 80
+		options.TimeoutMs, storeTimeout = 80, storing
 	}
-	c := &Client{options: options, local: localRates{byLimit: map[string]*localRate{}}}
+	c := &Client{options: options, storeTimeout: storeTimeout, local: localRates{byLimit: map[string]*localRate{}}}
 	c.courier.client, c.courier.backlog = c, newBacklog(&c.limits)
 	preferred, err := parseEndpoints(nodes, "address", options)
 	if err != nil {
@@ -227,7 +232,11 @@ func (c *Client) Throttle(ctx context.Context, key string, maxBurst, count, peri
 		words = append(words, strconv.Itoa(number))
 	}
 	limit := "cl.throttle/" + words[2] + "/" + words[3] + "/" + words[4]
-	return c.decide(ctx, &command{words: words, timeout: c.Timeout(), limit: limit, key: key, once: quantity != 0}, throttled, false)
+	asked := &command{words: words, timeout: c.Timeout(), limit: limit, key: key, once: quantity != 0}
+	if store.IsMarked(ctx) {
+		return c.throttleAsStore(ctx, asked)
+	}
+	return c.decide(ctx, asked, throttled, false)
 }
 
 // Settle gives back what cost left of a reservation. Does nothing when the decision reserved nothing. The cost of an undecided

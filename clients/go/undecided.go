@@ -2,6 +2,7 @@ package brigade
 
 import (
 	"context"
+	"errors"
 	"time"
 )
 
@@ -48,6 +49,20 @@ func (c *Client) hasLocalRate(asked *command) bool {
 
 func (c *Client) surelyServes(asked *command) bool {
 	return c.choiceFor(asked) == Admit || asked.isCharge() || asked.isRejected
+}
+
+// throttleAsStore fails as Redis would if no node decides, unless the program has said what to answer.
+func (c *Client) throttleAsStore(ctx context.Context, asked *command) (Decision, error) {
+	asked.timeout = c.storeTimeout
+	fails := c.options.Undecided == 0
+	if fails {
+		asked.undecided = Refuse
+	}
+	decision, err := c.decide(ctx, asked, throttled, false)
+	if fails && err == nil && !decision.Decided {
+		err = errors.New("brigade: no node decided")
+	}
+	return decision, err
 }
 
 func undecidedAll(isAdmitted bool, results int) Decisions {

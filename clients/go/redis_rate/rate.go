@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"brigade"
+	"brigade/internal/store"
 )
 
 // Limit is a bucket of Burst tokens for each key, and Rate more in each Period.
@@ -59,7 +60,7 @@ func (l Limiter) AllowN(ctx context.Context, key string, limit Limit, n int) (*R
 	if fits {
 		quantity = quota.quantity(n)
 	}
-	decision, err := l.client.Throttle(ctx, "rate:"+key, quota.tokens-1, quota.count, quota.period, quantity)
+	decision, err := l.client.Throttle(store.Marked(ctx), "rate:"+key, quota.tokens-1, quota.count, quota.period, quantity)
 	if err != nil {
 		return nil, err
 	}

@@ -23,11 +23,12 @@ const {Failure, SHORTAGE, Silence, encode} = require('./resp');
 const {CALL_OFF, REFUNDABLE} = require('./route_limits');
 const {Routes} = require('./routes');
 const {Stop} = require('./stops');
-const {Undecided, checkChoice} = require('./undecided');
+const {AS_STORE, NoDecision, Undecided, checkChoice} = require('./undecided');
 const {Waits, fullQueue} = require('./waits');
 const {RareWarning} = require('./warnings');
 
 const CHARGING_MS = 2000; // for a cost that was used already
+const STORE_MS = 3000; // an adapter's default timeout: it outlasts an election, which would otherwise be an error
 const UNANSWERED_MS = 30_000; // after which a handler whose visitor has left is taken to answer no more
 const DECIDING_MS = 60_000; // before its end, in which a request that has waited can have taken its tokens
 
@@ -49,6 +50,7 @@ class Client {
   #charges = new Set(); // under way: a caller who does not await one may close at once
   #localRates;
   #undecided;
+  #storeTimeoutMs;
   #toldOfCost = false;
   #shortage = new RareWarning();
   #waits;
@@ -65,7 +67,7 @@ class Client {
   // `fallbackTls`: in place of `tls`, for those addresses alone.
   // `localRates`: by limit, a rate such as '100/m' that holds for each key in this process when no node decides. Or
   // {'*': '50%'}: that part of what the nodes allow, for every limit.
-  constructor(nodes, {timeoutMs = 80, undecided, token, tls, routeKeys = true, reasons = false,
+  constructor(nodes, {timeoutMs, undecided, token, tls, routeKeys = true, reasons = false,
     overloadStatuses = OVERLOADED, fallback, fallbackTls, localRates} = {}) {
     this.#localRates = new LocalRates(localRates ?? {});
     this.#undecided = new Undecided(this, this.#courier, this.#localRates, undecided);
@@ -73,7 +75,8 @@ class Client {
     this.nodes = [...preferred, ...endpoints(fallback || [], 'fallback').map((one) => new Node({...one, trust: fallbackTls}, true))];
     if (routeKeys && preferred.length > 1) this.#routes = new Routes(preferred);
     this.#reason = reasons ? ['REASON'] : [];
-    this.timeoutMs = timeoutMs;
+    this.timeoutMs = timeoutMs ?? 80;
+    this.#storeTimeoutMs = timeoutMs ?? STORE_MS;
     this.overloadStatuses = [...overloadStatuses];
     this.admitUndecided = undecided !== 'refuse';
     this.connecting = {token: token || undefined, tls};
@@ -86,7 +89,7 @@ class Client {
   // Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were used
   // already, and are taken below zero, too. `signal`: cancels the call, which then rejects with its reason.
   async acquire(limit, {key, cost = 1, waitMs = 0, priority, reserve = false, id, charge = false, signal, undecided,
-    [ARRIVAL]: arrival, [REFUNDABLE]: refundable} = {}) {
+    [ARRIVAL]: arrival, [REFUNDABLE]: refundable, [AS_STORE]: isStore} = {}) {
     if (refundable && this.#limits.isStrictQuota(limit)) reserve = false;
     const bucket = keyWord(key ?? '');
     const words = ['BRIGADE.ACQUIRE', limit, ...options(bucket, cost, priority, id), ...this.#reason];
@@ -96,7 +99,7 @@ class Client {
     const part = {limit, key: bucket, cost: cost ?? 1, priority, reserve, id: keyWord(id ?? ''), charge, refundable};
     const once = part.id.length === 0; // a strict limit charges an id once, however often it comes
     const holds = reserve || (once && !charge && this.#limits.mayHaveSlots(limit));
-    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, holds, parts: [part], arrival, signal, undecided};
+    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, holds, parts: [part], arrival, signal, undecided, isStore};
     const decision = this.#decide(request, acquired, !reserve && !charge);
     if (!charge) return decision;
     this.#charges.add(decision);
@@ -120,21 +123,21 @@ class Client {
   }
 
   // What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans.
-  async peek(limit, {key, cost = 1, priority} = {}) {
+  async peek(limit, {key, cost = 1, priority, [AS_STORE]: isStore} = {}) {
     const bucket = keyWord(key ?? '');
     const words = ['BRIGADE.PEEK', limit, ...options(bucket, cost, priority), ...this.#reason];
-    return this.#decide({words, timeoutMs: this.timeoutMs, limit, key: bucket}, acquired);
+    return this.#decide({words, timeoutMs: this.timeoutMs, limit, key: bucket, isStore}, acquired);
   }
 
   // A bucket of maxBurst + 1 tokens for the key, `count` more in `period` seconds; nothing has to be declared.
   // `ban`: {after, withinMs, forMs} bans a key that is refused so often. `blockMs` bans it at once.
-  async throttle(key, maxBurst, count, period, quantity = 1, {ban, blockMs} = {}) {
+  async throttle(key, maxBurst, count, period, quantity = 1, {ban, blockMs, [AS_STORE]: isStore} = {}) {
     if (ban && blockMs !== undefined) throw new TypeError('brigade: expected ban or blockMs, not both');
     const option = ban ? ['BAN', ban.after, ban.withinMs, ban.forMs] : blockMs === undefined ? [] : ['BLOCK', blockMs];
     const bucket = keyWord(key);
     const limit = `cl.throttle/${maxBurst}/${count}/${period}`;
     const words = ['CL.THROTTLE', bucket, maxBurst, count, period, quantity, ...option];
-    return this.#decide({words, timeoutMs: this.timeoutMs, limit, key: bucket, once: quantity !== 0}, throttled);
+    return this.#decide({words, timeoutMs: this.timeoutMs, limit, key: bucket, once: quantity !== 0, isStore}, throttled);
   }
 
   // Frees the decision's slot, and gives back what `cost` left of its reservation; undefined: all was used. `outcome`: 'ok',
@@ -287,7 +290,11 @@ class Client {
   // `once`: each copy that arrives has its effect. An acquire has `parts`, and `holds`: its answer is likely to call for a
   // settlement.
   async #decide(request, read, showsSlot = false) {
+    const throws = request.isStore && !this.#undecided.isChosen(request);
+    if (throws) request.undecided = 'refuse';
+    if (request.isStore) request.timeoutMs = this.#storeTimeoutMs;
     const {node, answer, attempt, decision: own, results} = await this.#find(request);
+    if (!answer && throws) throw new NoDecision();
     if (!answer) return results[0] ?? own;
     const decision = read(answer, node?.address ?? null, request.parts?.[0].cost, request.arrival);
     this.#limits.note(request.limit, decision, showsSlot);

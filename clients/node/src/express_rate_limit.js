@@ -77,8 +77,7 @@ class BrigadeStore {
     let decision;
     try {
       const word = keyWord(key, String(this.prefix));
-      decision = await (this.#declared ? quota.ask(this.client, this.#declared, word, quantity)
-        : this.client.throttle(word, quota.tokens - 1, quota.count, quota.period, quantity));
+      decision = await (this.#declared ? quota.ask(this.client, this.#declared, word, quantity) : quota.throttle(this.client, word, quantity));
     } catch (error) {
       // A visitor may have chosen the key: an error would be a 500, or a pass under passOnStoreError.
       if (forbidsKey(error)) this.#warnings.say("requests are refused because their keys are not among the `keys` of this token's user");

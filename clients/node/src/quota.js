@@ -1,11 +1,13 @@
 'use strict';
 // Maps a library's "amount per window" onto the whole numbers that CL.THROTTLE accepts, or onto a declared limit.
+const {AS_STORE} = require('./undecided');
 
 const TOKENS_MAX = Math.floor(2 ** 60 / 1_000_000) - 2; // the largest burst, count or quantity of CL.THROTTLE
 const PERIOD_MAX = 100 * 366 * 86_400; // its longest period, in seconds
 // A node refills slightly slower than declared, in case its clock runs fast, and adds that to the waits that it tells.
 const CLOCK_ALLOWANCE = 1.003;
 const CLOCK_STEP_MS = 0.125;
+const STORE = {[AS_STORE]: true};
 
 class Quota {
   /**
@@ -29,6 +31,16 @@ class Quota {
    */
   quantity(cost) {
     return Math.min(Math.ceil(cost / this.unit), this.tokens);
+  }
+
+  /**
+   * @param {import('./client').Client} client
+   * @param {string | Buffer} key
+   * @param {number} quantity
+   * @param {object} [options] those of client.throttle()
+   */
+  throttle(client, key, quantity, options) {
+    return client.throttle(key, this.tokens - 1, this.count, this.period, quantity, {...options, ...STORE});
   }
 
   /** @param {number} tokens */
@@ -61,7 +73,7 @@ class DeclaredQuota extends Quota {
    * @param {number} quantity
    */
   async ask(client, limit, key, quantity) {
-    const decision = await (quantity > 0 ? client.acquire(limit, {key, cost: quantity}) : client.peek(limit, {key}));
+    const decision = await (quantity > 0 ? client.acquire(limit, {key, cost: quantity, ...STORE}) : client.peek(limit, {key, ...STORE}));
     const isUsed = quantity > 0 || decision.remaining < this.tokens;
     return {...decision, remaining: Math.min(decision.remaining, this.tokens),
       admitted: decision.admitted || (quantity === 0 && decision.decided),

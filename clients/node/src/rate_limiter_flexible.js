@@ -7,6 +7,7 @@ const {RequestError} = require('./client');
 const {keyWord} = require('./keys');
 const {MemoryBlocks} = require('./memory_blocks');
 const {DeclaredQuota, Quota, TOKENS_MAX} = require('./quota');
+const {NoDecision} = require('./undecided');
 const {Warnings} = require('./warnings');
 
 const IMPOSSIBLE = ['penalty', 'reward', 'set', 'delete'];
@@ -14,12 +15,6 @@ const BAN_MAX_MS = 3650 * 86_400_000;
 // How long a cluster that is too old for bans is asked without them.
 const BANS_RETRY_MS = 10_000;
 const TIMER_MAX_MS = 2 ** 31 - 1;
-
-class Undecided extends Error {
-  constructor() {
-    super('brigade: no node decided');
-  }
-}
 
 const banMs = (seconds) => Math.min(Math.ceil(1000 * seconds), BAN_MAX_MS);
 const lacksBans = (error) => error instanceof RequestError && /wrong number of arguments|need cluster version/.test(error.message);
@@ -58,7 +53,7 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
       else if (limiter) warnings.say('insuranceLimiter has no effect: it is not a limiter');
     }
 
-    // Rejects with a RateLimiterRes when refused, with an Error when nobody decided and the client refuses then.
+    // Rejects with a RateLimiterRes when refused, with an Error when nobody decided, unless the client is told to admit then.
     consume(key, pointsToConsume = 1, callOptions = {}) {
       return this.#insured(this.#consume(key, Number(pointsToConsume), this.#seconds(callOptions)),
         (limiter) => limiter.consume(key, pointsToConsume, callOptions));
@@ -81,7 +76,7 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
 
     #insured(asked, askInsurance) {
       return asked.catch((error) => {
-        if (this.#insurance && (error instanceof Undecided || error instanceof RequestError)) return askInsurance(this.#insurance);
+        if (this.#insurance && (error instanceof NoDecision || error instanceof RequestError)) return askInsurance(this.#insurance);
         throw error;
       });
     }
@@ -100,8 +95,8 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
       if (amount >= 1) { // with less, every key is refused anyway
         const quota = new Quota(amount, seconds);
         const word = keyWord(key, `${this.keyPrefix}:`);
-        const {decided, admitted, reason} = await client.throttle(word, quota.tokens - 1, quota.count, quota.period, 0, {blockMs});
-        if (!decided || reason === 'queue_full') throw new Undecided();
+        const {decided, admitted, reason} = await quota.throttle(client, word, 0, {blockMs});
+        if (!decided || reason === 'queue_full') throw new NoDecision();
         if (admitted) throw new Error('brigade: the key is not blocked: its shard has as many bans as it can keep');
       }
       return new RateLimiterRes(0, blockSeconds === 0 ? -1 : blockMs, amount + 1, false);
@@ -110,18 +105,17 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
     // With blockDuration the first refusal bans the key, as in the library. That includes a cost above `points`.
     async #throttle(word, quota, quantity, fits) {
       if (declared) return quota.ask(client, declared, word, quantity);
-      const numbers = [word, quota.tokens - 1, quota.count, quota.period];
       if (this.blockDuration > 0 && performance.now() >= this.#noBansUntil) {
         const ban = {after: 1, withinMs: 1, forMs: banMs(this.blockDuration)};
         try {
-          return await client.throttle(...numbers, fits || quota.tokens >= TOKENS_MAX ? quantity : quota.tokens + 1, {ban});
+          return await quota.throttle(client, word, fits || quota.tokens >= TOKENS_MAX ? quantity : quota.tokens + 1, {ban});
         } catch (error) {
           if (!lacksBans(error)) throw error;
           warnings.say('blockDuration has no effect until all nodes run a release that has bans');
           this.#noBansUntil = performance.now() + BANS_RETRY_MS;
         }
       }
-      return client.throttle(...numbers, quantity);
+      return quota.throttle(client, word, quantity);
     }
 
     async #consume(key, cost, seconds) {
@@ -160,7 +154,7 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
       const quantity = fits ? quota.quantity(cost) : 0;
       const decision = await this.#throttle(word, quota, quantity, fits);
       const {decided, remaining} = decision;
-      if (!decided && (!decision.admitted || this.#insurance || rejectIfRedisNotReady)) throw new Undecided();
+      if (!decided && (!decision.admitted || this.#insurance || rejectIfRedisNotReady)) throw new NoDecision();
       if (!decided) return {admitted: fits, result: new RateLimiterRes(amount, fits ? 0 : windowMs, cost, true)};
       const admitted = decision.admitted && fits;
       const used = quota.tokens - remaining;

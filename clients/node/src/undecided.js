@@ -12,6 +12,16 @@ const {RareWarning} = require('./warnings');
  *   isRejected?: boolean, local?: any}} Request `isRejected`: a middleware has logged its error, and serves it if it is admitted
  */
 
+// An option of a request: an adapter sends it, as the store of a limiter library.
+const AS_STORE = Symbol('brigade.asStore');
+
+// A store's error, which the library treats as it does one of Redis.
+class NoDecision extends Error {
+  constructor() {
+    super('brigade: no node decided');
+  }
+}
+
 class Undecided {
   #client;
   #courier;
@@ -56,6 +66,14 @@ class Undecided {
   /** @param {Request} request */
   hasRate(request) {
     return Boolean(request.parts?.some((part) => this.rates.covers(part))) && !isCharge(request) && this.#admits(request);
+  }
+
+  /**
+   * Whether the program has said what to answer.
+   * @param {Request} request
+   */
+  isChosen(request) {
+    return this.#choice !== undefined || this.hasRate(request);
   }
 
   /**
@@ -118,4 +136,4 @@ function checkChoice(choice) {
   if (choice !== undefined && choice !== 'admit' && choice !== 'refuse') throw new TypeError(`undecided: expected 'admit' or 'refuse': ${choice}`);
 }
 
-module.exports = {Undecided, checkChoice};
+module.exports = {AS_STORE, NoDecision, Undecided, checkChoice};

@@ -21,10 +21,11 @@ from ._quota import Quota
 from .client import Client
 
 CLIENT_OPTIONS = ("timeout_ms", "undecided", "token", "tls", "fallback", "fallback_tls")
+TIMEOUT_MS = 3000  # outlasts an election, which would otherwise be an error
 
 
 class BrigadeStorage(Storage):
-    """Keeps no counters: only BrigadeStrategy can use it. `options` are the client's; `undecided` may also be "raise"."""
+    """Keeps no counters: only BrigadeStrategy can use it. `options` are the client's. Without `undecided`, no decision is a ConnectionError."""
     STORAGE_SCHEME = ["brigade"]
 
     def __init__(self, uri, wrap_exceptions=False, declared=None, **options):
@@ -34,9 +35,8 @@ class BrigadeStorage(Storage):
         for name in options.keys() - CLIENT_OPTIONS:
             self._warn(f"the storage option {name} has no effect; Brigade's options are {', '.join(CLIENT_OPTIONS)}")
             del options[name]
-        self._raises = options.get("undecided") == "raise"
-        if self._raises:
-            options["undecided"] = "refuse"
+        self._raises = "undecided" not in options
+        options = {"timeout_ms": TIMEOUT_MS, "undecided": "refuse", **options}
         listed = uri.partition("://")[2]
         login, _, nodes = ("", "", listed) if re.search(r"(?i)(^|,)\s*rediss?://", listed) else listed.rpartition("@")
         if login:  # as in redis://:password@host

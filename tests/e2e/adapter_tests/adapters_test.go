@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -125,6 +126,19 @@ func TestEveryLimitGetsAnAnswer(t *testing.T) {
 		}
 		expect(t, limit, allowed, one.allowed)
 	}
+}
+
+func TestNoDecisionIsAnErrorUnlessTheClientHasAnAnswer(t *testing.T) {
+	allow := func(address string, undecided brigade.Undecided) (*redis_rate.Result, error) {
+		return redis_rate.NewLimiter(must(brigade.NewClient(address, brigade.Options{Undecided: undecided}))).Allow(ctx, "me", redis_rate.PerHour(5))
+	}
+	expect(t, "admit", must(allow(os.Getenv("TEST_CLOSED"), brigade.Admit)).Allowed, "1")
+	expect(t, "refuse", must(allow(os.Getenv("TEST_CLOSED"), brigade.Refuse)).Allowed, "0")
+	silent, begun := must(net.Listen("tcp", "127.0.0.1:0")), time.Now()
+	defer silent.Close()
+	_, err := allow(silent.Addr().String(), 0)
+	expect(t, "the error", err, "brigade: no node decided")
+	expect(t, "it has waited as long as an election takes", time.Since(begun) > 2*time.Second, "true")
 }
 
 func TestShortPeriodTellsAWaitThatIsLongEnough(t *testing.T) {

@@ -2,9 +2,12 @@
 // The store for express-rate-limit.
 const assert = require('node:assert/strict');
 const {randomUUID} = require('node:crypto');
+const {once} = require('node:events');
+const {createServer} = require('node:net');
 const {test} = require('node:test');
 const {setTimeout: sleep} = require('node:timers/promises');
 const {rateLimit} = require('express-rate-limit');
+const {Client} = require('../../../clients/node');
 const {BrigadeStore} = require('../../../clients/node/src/express_rate_limit');
 const {captureWarnings, clientWithoutNodes, newClient, serve} = require('./support');
 
@@ -69,11 +72,29 @@ test('no key that a visitor sends passes a limit, or is a 500', async (t) => {
   }
 });
 
-test('passOnStoreError passes when no node decides', async (t) => {
-  for (const [passOnStoreError, status] of [[true, 200], [false, 429]]) {
-    const post = await serve(t, limiter({limit: 2, passOnStoreError}, clientWithoutNodes({undecided: 'refuse'})));
-    assert.deepEqual(await post({user: 'me'}), [status]);
+test('no decision is an error of the store, unless the client has an answer', async (t) => {
+  t.mock.method(console, 'error', () => {});
+  for (const [passOnStoreError, undecided, status] of [[false, undefined, 500], [true, undefined, 200], [false, 'admit', 200],
+    [false, 'refuse', 429], [true, 'refuse', 200]]) {
+    for (const declared of [undefined, 'sliding']) {
+      const store = new BrigadeStore(clientWithoutNodes({undecided}), {declared});
+      assert.deepEqual(await (await serve(t, limiter({limit: 2, passOnStoreError, store})))({user: 'me'}), [status]);
+    }
   }
+  const store = new BrigadeStore(clientWithoutNodes({localRates: {sliding: '2/d'}}), {declared: 'sliding'});
+  assert.deepEqual(await (await serve(t, limiter({limit: 2, store})))(...thrice()), [200, 200, 429]);
+});
+
+test('waits as long as an election takes', async (t) => {
+  const silent = createServer((socket) => socket.unref()).listen(0, '127.0.0.1');
+  t.after(() => silent.close());
+  await once(silent, 'listening');
+  const [store, begun] = [new BrigadeStore(new Client(`127.0.0.1:${silent.address().port}`)), performance.now()];
+  limiter({limit: 2, store});
+  await assert.rejects(store.increment('me'), /no node decided/);
+  assert(performance.now() - begun > 2000);
+  assert.equal(store.client.timeoutMs, 80);
+  await store.client.close();
 });
 
 test('names what it cannot honour', (t) => {

@@ -1,6 +1,7 @@
 """The adapter for Flask-Limiter and `limits`. Run by tests/e2e/client_adapters."""
 
 import os
+import socket
 import time
 import unittest
 import uuid
@@ -107,9 +108,15 @@ class KeysTest(unittest.TestCase):
 
 
 class FallbackTest(unittest.TestCase):
-    def test_without_fallback_the_client_decides(self):
-        self.assertEqual(Shop("2 per day", at=CLOSED).statuses(3), [200] * 3)
-        self.assertEqual(Shop("2 per day", at=CLOSED, storage={"undecided": "refuse"}).statuses(3), [429] * 3)
+    def test_without_fallback_swallow_errors_decides_unless_undecided_is_set(self):
+        for swallows, storage, status in ((False, {}, 500), (True, {}, 200), (False, {"undecided": "admit"}, 200), (True, {"undecided": "refuse"}, 429)):
+            self.assertEqual(Shop("2 per day", at=CLOSED, swallow_errors=swallows, storage=storage).statuses(3), [status] * 3)
+
+    def test_waits_as_long_as_an_election_takes(self):
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            storage, begun = limits.storage.storage_from_string(f"brigade://127.0.0.1:{silent.getsockname()[1]}"), time.monotonic()
+            self.assertRaises(ConnectionError, brigade.flask_limiter.BrigadeStrategy(storage).hit, limits.parse("1/day"), "me")
+            self.assertGreater(time.monotonic() - begun, 2)
 
     def test_fallback_keeps_the_limits_of_routes(self):
         for route in ({}, {"deduct_when": lambda _: True}):
@@ -129,9 +136,9 @@ class FallbackTest(unittest.TestCase):
             time.sleep(0.1)
         self.fail("the fallback never ended")
 
-    def test_raises_on_request(self):
+    def test_the_error_may_be_wrapped(self):
         for wrap, raised in ((False, ConnectionError), (True, limits.errors.StorageError)):
-            storage = limits.storage.storage_from_string(f"brigade://{CLOSED}", undecided="raise", wrap_exceptions=wrap)
+            storage = limits.storage.storage_from_string(f"brigade://{CLOSED}", wrap_exceptions=wrap)
             self.assertRaises(raised, brigade.flask_limiter.BrigadeStrategy(storage).hit, limits.parse("1/day"), "me")
 
 

@@ -79,9 +79,14 @@ test('insuranceLimiter decides when no node does, and only then', async () => {
   }
 });
 
-test('without insurance the client decides, unless rejectIfRedisNotReady is set', async () => {
-  assert.deepEqual(await admits(limiter({client: clientWithoutNodes()})), [true, true, true]);
-  await assert.rejects(limiter({client: clientWithoutNodes(), rejectIfRedisNotReady: true}).consume('me'), /no node decided/);
+test('without insurance no decision is an error, unless the client is told to admit', async () => {
+  for (const options of [{}, {blockDuration: 1}, {declared: 'sliding'}]) {
+    const one = limiter({client: clientWithoutNodes(), ...options});
+    for (const method of ['consume', 'get']) await assert.rejects(one[method]('me'), /no node decided/);
+  }
+  const admitting = clientWithoutNodes({undecided: 'admit'});
+  assert.deepEqual(await admits(limiter({client: admitting})), [true, true, true]);
+  await assert.rejects(limiter({client: admitting, rejectIfRedisNotReady: true}).consume('me'), /no node decided/);
 });
 
 test('execEvenly spaces out what is admitted', async () => {
@@ -131,7 +136,7 @@ test('block() bans a key at once, and replaces its ban', async () => {
 test('blockDuration still limits, with a warning, where the nodes are too old for bans', async (t) => {
   const warnings = captureWarnings(t);
   const old = {throttle: async (...words) => {
-    if (words[5]) throw new RequestError({code: 'ERR', text: 'ERR wrong number of arguments: expected CL.THROTTLE key'});
+    if (words[5].ban) throw new RequestError({code: 'ERR', text: 'ERR wrong number of arguments: expected CL.THROTTLE key'});
     return client.throttle(...words);
   }};
   assert.deepEqual(await admits(limiter({client: old, blockDuration: 900})), [true, true, false]);
