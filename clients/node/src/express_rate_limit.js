@@ -42,7 +42,7 @@ class BrigadeStore {
       refuse(`brigade: ${name}: no hit can be taken back: reserve and settle with the client instead`);
     }
     this.limit = Number(limit);
-    if (Number.isNaN(this.limit)) this.#warnings.say('limit is not a number: nothing is limited');
+    if (Number.isNaN(this.limit)) refuse('brigade: limit must be a number');
     this.#windowMs = Number(windowMs);
     if (!(this.#windowMs > 0)) {
       this.#warnings.say(`windowMs is not a number above 0: ${DEFAULT_WINDOW_MS} is used`);
@@ -81,7 +81,7 @@ class BrigadeStore {
     } catch (error) {
       // A visitor may have chosen the key: an error would be a 500, or a pass under passOnStoreError.
       if (forbidsKey(error)) this.#warnings.say("requests are refused because their keys are not among the `keys` of this token's user");
-      else if (error instanceof KeyError && this.#passOnStoreError) this.#warnings.say('requests are refused because keyGenerator returns objects without text');
+      else if (error instanceof KeyError && this.#passOnStoreError) this.#warnings.say('requests are refused because keyGenerator returns objects that are no keys');
       else throw error;
       return {totalHits: tooMany, resetTime: after(this.#windowMs)};
     }

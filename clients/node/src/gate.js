@@ -75,6 +75,8 @@ class Gate {
     this.#customer = customer;
     this.#graceMs = graceMs;
     this.#serverless = serverless || Boolean(process.env.AWS_LAMBDA_FUNCTION_NAME);
+    requireLimiting(others, this.#limits.some((one) => one.key));
+    for (const one of this.#limits) requireLimiting({...one, key: undefined, cost: undefined, used: undefined}, Boolean(one.key));
     this.#names = this.#limits.map(({name}) => name).join(', ');
     this.#warnings = new Warnings(`rateLimit (${this.#names})`);
     this.#warnings.ignored(others);
@@ -363,6 +365,18 @@ class RouteGate extends Gate {
  */
 function isRefusedLater(raw) {
   return routeLimits.refused.has(raw) || (gatedRequests.byResponse.get(raw)?.isRefused && raw.statusCode >= 400);
+}
+
+/**
+ * Throws for a misnamed key or a misplaced cost, without which a limit would not hold. Other unknown options do no harm.
+ * @param {Record<string, unknown>} unknown
+ * @param {boolean} hasKey
+ */
+function requireLimiting(unknown, hasKey) {
+  for (const name of Object.keys(unknown).filter((one) => unknown[one] !== undefined)) {
+    if (!hasKey && /key/i.test(name)) throw new TypeError(`brigade: there is no option ${name}: pass a function of the request as key`);
+    if (name === 'cost' || name === 'used') throw new TypeError(`brigade: ${name} belongs to one of limits: [{name, key, ${name}}]`);
+  }
 }
 
 /**

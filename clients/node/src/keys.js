@@ -1,13 +1,10 @@
 'use strict';
 // Turns what a program passes as a key into the text or bytes that name its bucket.
 const {createHash} = require('node:crypto');
-const {Warnings} = require('./warnings');
 
 const KEY_MAX = 64 * 1024; // bytes of one argument that a node accepts
 const NAME_MAX = 128; // bytes of a key that the client remembers as they are
 const KEPT_PREFIX = 256; // bytes of a longer key that stay readable, so that a user's `keys: ["eu:*"]` still matches
-
-const warnings = new Warnings('key');
 
 class KeyError extends TypeError {
   /**
@@ -22,7 +19,7 @@ class KeyError extends TypeError {
 
 /**
  * Bytes as they are, anything else by its text. A key that is too long for a node ends in its SHA-256.
- * Throws a KeyError for a value whose text would put all visitors into one bucket, such as "[object Object]".
+ * Throws a KeyError for a value whose text would put all visitors into one bucket, such as "[object Object]", or lists its fields.
  * @param {unknown} key
  * @param {string} [prefix]
  * @returns {string | Buffer}
@@ -72,15 +69,21 @@ function textOf(key) {
 function requireText(part) {
   if (typeof part === 'function') throw new KeyError('a function is not a key: call it first', false);
   if (typeof part !== 'object' || part === null) return;
-  if (!/^\[object [^\]]*\]$/.test(String(part))) {
-    // A record that never changes does work, so the key stays as it is.
-    if (ArrayBuffer.isView(part) || part instanceof String || !/[={]/.test(String(part))) return;
-    warnings.say(`a ${part.constructor?.name} object is used as a key: return its id instead. Its fields are shown in bills, `
-      + 'and it gets a new bucket whenever one of them changes');
-    return;
-  }
-  if ('then' in part && typeof part.then === 'function') throw new KeyError('a promise is not a key: await it first', false);
-  throw new KeyError(`${part} is not a key: pass a string, a number or bytes`, Object.getPrototypeOf(part) === Object.prototype);
+  const text = String(part);
+  const hasText = !/^\[object [^\]]*\]$/.test(text);
+  if (hasText && (ArrayBuffer.isView(part) || part instanceof String || !showsFields(part, text))) return;
+  if (!hasText && 'then' in part && typeof part.then === 'function') throw new KeyError('a promise is not a key: await it first', false);
+  const type = Object.getPrototypeOf(part)?.constructor?.name; // not its own `constructor`, which a visitor may have sent
+  throw new KeyError(`an object of type ${type} is not a key: pass a string, a number or bytes, such as its id`, !hasText && type === 'Object');
+}
+
+/**
+ * Such a record would get a new bucket whenever a field changes, and show its fields in bills.
+ * @param {object} part
+ * @param {string} text
+ */
+function showsFields(part, text) {
+  return /\{[^{:]*:/.test(text) || [...text.matchAll(/\b(\w+)=/g)].some(([, name]) => Object.hasOwn(part, name));
 }
 
 /**

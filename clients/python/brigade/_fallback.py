@@ -17,6 +17,11 @@ def extension_with_fallback(storage: object) -> Any:
     return None
 
 
+def swallows_errors(storage: object) -> bool:
+    """Whether an exception from `storage` would let the current request pass."""
+    return any(getattr(one, "_storage", None) is storage and getattr(one, "_swallow_errors", False) for one in _extensions())
+
+
 def _extensions() -> Iterator[object]:
     flask = sys.modules.get("flask")
     if flask is not None and flask.has_request_context():

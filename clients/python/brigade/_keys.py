@@ -1,17 +1,18 @@
 """Turns what a program passes as a key into the bytes that name its bucket."""
 
 import asyncio
+import datetime
 import hashlib
-import inspect
-import logging
 import numbers
-from collections.abc import Awaitable
+import re
+from collections.abc import Awaitable, Callable
 
 KEY_MAX = 64 * 1024  # bytes of one argument that a node accepts
 KEPT_PREFIX = 256  # bytes of a longer key that stay readable, so that a user's `keys: ["eu:*"]` still matches
 PLAIN = frozenset((type(None), bool, int, str, bytes))  # spares them the slow test for an abstract class
-
-_records: set[type] = set()  # that have been warned of
+VALUES = (str, bytes, bytearray, type(None), numbers.Number, datetime.date, datetime.time, datetime.timedelta)
+FIELD = re.compile(r"\b(\w+)=")
+MAPPING_OR_PLACE = re.compile(r"\{[^{:]*:| at 0x[0-9a-fA-F]+>")
 
 
 def key_bytes(key: object) -> bytes:
@@ -20,18 +21,16 @@ def key_bytes(key: object) -> bytes:
         data = key.encode()
     else:
         data = bytes(key) if isinstance(key, (bytes, bytearray, memoryview)) else _utf8(key_text(key))
-        if key.__class__ not in PLAIN:
-            _warn_of_record(key)
     if len(data) <= KEY_MAX:
         return data
     return data[:KEPT_PREFIX] + b"#" + hashlib.sha256(data).hexdigest().encode()
 
 
 def key_text(key: object) -> str:
-    """Raises TypeError for an object whose text would be its place in memory."""
+    """Raises TypeError for an object without a text of its own, or whose text lists its fields."""
     if isinstance(key, (bytes, bytearray, memoryview)):
         return bytes(key).decode(errors="surrogateescape")
-    _require_text(key)
+    _require_key(key)
     return str(key)
 
 
@@ -52,36 +51,26 @@ def _defines(kind: type, method: str) -> bool:
     return getattr(kind, method) is not getattr(object, method)
 
 
-def _require_text(key: object) -> None:
-    parts = [key]
+def _require_key(key: object) -> None:
+    """A record would get a new bucket whenever a field changes, and show its fields in bills. The error must not show them either."""
+    parts: list[tuple[object, Callable[[object], str]]] = [(key, str)]
     seen = set()
     while parts:
-        part = parts.pop()
+        part, text_of = parts.pop()
         kind = part.__class__
-        if _defines(kind, "__str__") or id(part) in seen:
+        if issubclass(kind, VALUES) or id(part) in seen:
             continue
         seen.add(id(part))
-        if isinstance(part, dict):
-            parts += [*part.keys(), *part.values()]
-        elif isinstance(part, (tuple, list, set, frozenset)):
-            parts += part
+        if isinstance(part, (tuple, list)) and kind in (tuple, list):
+            parts += [(one, repr) for one in part]
         elif is_pending(part):
             raise TypeError(f"brigade: a {kind.__name__} is not a key: await it first")
-        elif not _defines(kind, "__repr__") or inspect.isroutine(part) or f" at {id(part):#x}" in repr(part):
-            raise TypeError(f"brigade: a {kind.__name__} object has no text that could be a key: pass a str, bytes or a number")
+        elif not _defines(kind, "__str__") or _shows_insides(part, text_of(part)):
+            raise TypeError(f"brigade: a {kind.__name__} object is not a key: pass a str, bytes or a number, such as its id")
 
 
-def _warn_of_record(key: object) -> None:
-    """The key stays as it is, since a record that never changes does work."""
-    kind = key.__class__
-    for part in key if isinstance(key, (tuple, list)) and kind in (tuple, list) else (key,):
-        kind = part.__class__
-        if kind in PLAIN or kind in (tuple, list) or kind in _records or issubclass(kind, (str, bytearray, memoryview, numbers.Number)):
-            continue
-        if not _defines(kind, "__str__") or any(sign in str(part) for sign in "={"):
-            _records.add(kind)
-            logging.getLogger("brigade").error("a %s object is used as a key: return its id instead. Its fields are shown in bills, "
-                                               "and it gets a new bucket whenever one of them changes", kind.__name__)
+def _shows_insides(part: object, text: str) -> bool:
+    return bool(MAPPING_OR_PLACE.search(text)) or any(hasattr(part, name) for name in FIELD.findall(text))
 
 
 def _utf8(text: str) -> bytes:

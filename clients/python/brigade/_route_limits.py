@@ -16,6 +16,12 @@ def is_quota(name: object, policy: object) -> bool | None:
     return int(shown[1] or 0) >= QUOTA_SECONDS if shown else None
 
 
+def require_view(view: object, instead: str) -> None:
+    """A decorator that is given a group of routes, or a view's class, would wrap it and limit nothing."""
+    if not callable(view) or hasattr(view, "view_functions") or (isinstance(view, type) and hasattr(view, "as_view")):
+        raise TypeError(f"brigade: a RouteLimit decorates a view function, not a {type(view).__name__}: {instead}")
+
+
 def x_ratelimit_headers(decisions: Any) -> dict[str, str]:
     """Of the limit that refuses, or else the one with the fewest tokens. A limit with only slots has no `t`, and is left out."""
     items = zip(*(str(decisions.headers.get(name, "")).split(", ") for name in ("RateLimit-Policy", "RateLimit")), strict=False)

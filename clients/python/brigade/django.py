@@ -24,7 +24,7 @@ from ._gated_requests import CURRENT, GATED
 from ._http import HttpLimit, Verdict
 from ._loop_lag import lag_of
 from ._outcomes import BUSY, POOL_BUSY, outcome_of_error
-from ._route_limits import Reserving, note_verdict
+from ._route_limits import Reserving, note_verdict, require_view
 from ._threads import gunicorn_queue
 from ._uploads import discard_upload, has_body
 
@@ -173,6 +173,8 @@ class RouteLimit(RateLimit):
         frame_views()
 
     def __call__(self, view: View) -> View:
+        require_view(view, "decorate each view, or what a class's as_view() returns")
+
         def limited(request: Any, /, *args: Any, **kwargs: Any) -> Any:
             refusal = self._guard(request)
             return view(request, *args, **kwargs) if refusal is None else refusal

@@ -19,7 +19,7 @@ from ._exemptions import is_preflight
 from ._gated_requests import CURRENT, GATED
 from ._http import HttpLimit, Verdict
 from ._outcomes import BUSY, outcome_of_error
-from ._route_limits import Reserving, note_verdict
+from ._route_limits import Reserving, note_verdict, require_view
 from ._threads import gunicorn_queue
 from ._uploads import discard_upload
 from ._wsgi import CALLS, Body, EndsCalls
@@ -91,6 +91,7 @@ class RouteLimit(RateLimit):
 
     def __call__(self, view):
         from flask import current_app, request
+        require_view(view, "use RateLimit(blueprint, ...) for a blueprint or an application, and `decorators` in a class")
 
         @functools.wraps(view)
         def limited(*args, **kwargs):

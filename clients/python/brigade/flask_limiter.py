@@ -5,6 +5,7 @@ instead, such as a sliding window.
 """
 
 import logging
+import math
 import re
 import time
 import urllib.parse
@@ -65,10 +66,17 @@ class BrigadeStorage(Storage):
     def _no_counters(self, *_, **__):
         self._impossible('Brigade keeps no counters: use strategy="brigade"')
 
+    def _no_count(self, *_, **__):
+        if not _fallback.swallows_errors(self):
+            self._no_counters()
+        self._warn('requests are refused because Brigade keeps no counters: use strategy="brigade"')
+        return math.inf
+
     def _no_reset(self, *_, **__):
         self._impossible("reset() and clear() are not possible: a bucket only refills with time")
 
-    incr = get = get_expiry = _no_counters
+    incr = get = _no_count
+    get_expiry = _no_counters
     reset = clear = _no_reset
 
 
@@ -105,7 +113,13 @@ class BrigadeStrategy(RateLimiter):
         return WindowStats(time.time() + max(0, left), min(decision.remaining * quota.unit, item.amount))
 
     def _admits(self, method, item, identifiers, cost):
-        identifiers = _texts(identifiers)
+        try:
+            identifiers = _texts(identifiers)
+        except TypeError as error:
+            if not _fallback.swallows_errors(self.storage):
+                raise
+            self.storage._warn(f"requests are refused: {error}")
+            return False
         cost = float(cost) if isinstance(cost, str) else cost
         if not 0 <= cost <= item.amount:  # a cost function may pass on any number that a visitor has sent
             return False

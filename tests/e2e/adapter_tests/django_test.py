@@ -14,9 +14,11 @@ import django.conf
 import django.core.asgi
 import django.core.management
 import django.test
+import django.views
 from asgiref.sync import markcoroutinefunction
 from brigade import Client, Limit, _django_visits
-from brigade.django import RateLimit
+from brigade._route_limits import Reserving
+from brigade.django import RateLimit, RouteLimit
 from django import http, urls
 
 NODE = os.environ["TEST_NODE"]
@@ -130,6 +132,11 @@ class DjangoTest(unittest.TestCase):
             DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}})
         django.setup()
         cls.client = cls.enterClassContext(Client(NODE, timeout_ms=60_000))
+
+    def test_a_route_limit_takes_no_class_and_no_included_routes(self):
+        with mock.patch.object(Reserving, "is_on", Reserving.is_on):
+            for routes in (django.views.View, urls.include(urlpatterns)):
+                self.assertRaisesRegex(TypeError, "view function", RouteLimit(self.client, "two"), routes)
 
     def visit(self, inner, path, leaves):
         """Returns what was charged, and the log."""

@@ -1,6 +1,7 @@
 'use strict';
 // The store for express-rate-limit.
 const assert = require('node:assert/strict');
+const {spawnSync} = require('node:child_process');
 const {randomUUID} = require('node:crypto');
 const {once} = require('node:events');
 const {createServer} = require('node:net');
@@ -101,6 +102,13 @@ test('names what it cannot honour', (t) => {
   const warnings = captureWarnings(t);
   limiter({limit: 2, windowMs: 250});
   assert.equal(warnings(), '');
-  limiter({limit: NaN, windowMs: 0, store: new BrigadeStore(client, {resetExpiryOnChange: true})});
-  for (const name of [/limit is not/, /windowMs/, /resetExpiryOnChange/]) assert.match(warnings(), name);
+  limiter({limit: 2, windowMs: 0, store: new BrigadeStore(client, {resetExpiryOnChange: true})});
+  for (const name of [/windowMs/, /resetExpiryOnChange/]) assert.match(warnings(), name);
+});
+
+test('a limit that is no number stops the program', () => {
+  const {status, stderr} = spawnSync(process.execPath, ['-e', `const {BrigadeStore} = require('../../../clients/node/src/express_rate_limit');
+    require('express-rate-limit').rateLimit({limit: Number(undefined), store: new BrigadeStore(require('./support').newClient())});`], {encoding: 'utf8'});
+  assert.equal(status, 1);
+  assert.match(stderr, /limit must be a number/);
 });

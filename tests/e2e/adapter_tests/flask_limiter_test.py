@@ -98,7 +98,12 @@ class KeysTest(unittest.TestCase):
     def test_object_without_text_is_an_error(self):
         shop = Shop("1 per day", key=object)
         shop.app.testing = True
-        self.assertRaisesRegex(TypeError, "no text", shop.get)
+        self.assertRaisesRegex(TypeError, "not a key", shop.get)
+
+    def test_a_record_is_refused_if_its_error_would_be_swallowed(self):
+        with self.assertLogs("brigade") as logs:
+            self.assertEqual(Shop("1 per day", key=lambda: {"sub": "ann"}, swallow_errors=True).statuses(1), [429])
+        self.assertIn("dict", logs.output[0])
 
     def test_password_of_the_uri_is_the_token(self):
         shop = Shop("1 per day", at=f":{os.environ['TEST_EU_TOKEN']}@{NODE}", swallow_errors=True)
@@ -150,7 +155,8 @@ class WarningsTest(unittest.TestCase):
 
     def test_names_a_wrong_strategy_whose_errors_are_swallowed(self):
         with self.assertLogs("brigade") as logs:
-            Shop("1 per day", strategy="fixed-window", swallow_errors=True).get()
+            self.assertEqual(Shop("1 per day", strategy="fixed-window", swallow_errors=True).statuses(1), [429])
+            self.assertEqual(Shop("1 per day", strategy="fixed-window").statuses(1), [500])
         self.assertIn("strategy", logs.output[0])
 
     def test_says_nothing_otherwise(self):

@@ -33,16 +33,20 @@ test('a key has the bucket of its text', async () => {
   }
 });
 
-test('a record as a key is warned of once, without its fields', async (t) => {
+test('a record is no key, and its error names only the type', async () => {
   class User {
-    toString() {
-      return '{ name: ann, hash: secret }';
+    hash = 'secret';
+
+    constructor(text) {
+      this.toString = () => text;
     }
   }
-  const warnings = captureWarnings(t);
-  for (const key of [new Date(0), 'YQ==', ['a', 1], {toString: () => 'ann'}, new User(), [new User()]]) await client.peek('two', {key});
-  assert.match(warnings(), /^.* a User object is used as a key: return its id instead.*$/);
-  assert.doesNotMatch(warnings(), /secret/);
+  for (const key of [new Date(0), new URL('https://a.example/?search=1'), '{a: 1}', ['a', 1], new User('YQ=='), new User('CN=ann')]) {
+    assert((await client.peek('two', {key})).admitted);
+  }
+  for (const key of [new User('{ name: ann, hash: secret }'), ['a', new User('User(hash=secret)')]]) {
+    await assert.rejects(client.acquire('two', {key}), ({message, status}) => /type User is not a key/.test(message) && !/secret/.test(message) && status === 500);
+  }
 });
 
 test('objects without text are no keys', async () => {
@@ -86,8 +90,12 @@ test('an unknown limit follows `undecided`, and its refusal is free', async (t) 
   assert.match(mock.calls[0].arguments[0], /\(limit typo\)/);
 });
 
-test('the middleware names an unknown option', (t) => {
-  const warnings = captureWarnings(t);
-  rateLimit({client, limit: 'two', keyGenerator: () => 'a'});
-  assert.match(warnings(), /keyGenerator/);
+test('the middleware names an unknown option, and throws if the limit would not hold without it', (t) => {
+  const [warnings, key] = [captureWarnings(t), () => 'a'];
+  rateLimit({client, limit: 'two', key, keyPrefix: 'a', message: 'slow down'});
+  rateLimit({client, limits: [{name: 'two', key, cost: 2, used: () => 1}, {name: 'all', note: 'a'}]});
+  assert.match(warnings(), /keyPrefix[^]*message/);
+  for (const options of [{limit: 'two', keyGenerator: key}, {limits: [{name: 'two', keyGenerator: key}]}, {limit: 'two', key, cost: 2}]) {
+    assert.throws(() => rateLimit({client, ...options}), /keyGenerator|cost/);
+  }
 });

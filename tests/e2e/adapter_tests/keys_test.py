@@ -1,7 +1,9 @@
 """Keys and costs of the Python client and its middlewares. Run by tests/e2e/client_adapters."""
 
 import asyncio
+import collections
 import dataclasses
+import datetime
 import decimal
 import fractions
 import ipaddress
@@ -61,13 +63,18 @@ class ClientTest(unittest.TestCase):
             self.client.acquire("two", key)
             self.assertEqual(self.client.peek("two", text).remaining, 1, text)
 
-    def test_a_record_as_a_key_is_warned_of_once_without_its_fields(self):
+    def test_a_record_is_no_key_and_its_error_names_only_the_type(self):
         model, row = pydantic.create_model("Model", hash=str), dataclasses.make_dataclass("Row", ["hash"])
-        with self.assertLogs("brigade") as log:
-            for key in (uuid.uuid4(), ipaddress.ip_address("::1"), Named("ann"), 1.5, "YQ==", ("a", 1), model(hash="secret"),
-                        model(hash="other"), ("a", row("secret")), {"hash": "secret"}):
-                self.client.peek("two", key)
-        self.assertEqual([record.args for record in log.records], [("Model",), ("Row",), ("dict",)])
+        named = dataclasses.make_dataclass("User", ["hash"], namespace={"__str__": lambda _: "ann"})  # a tuple shows its repr()
+        for key in (uuid.uuid4(), ipaddress.ip_address("::1"), Named("YQ=="), Named("CN=ann"), named("secret"), 1.5, "name={a: 1}",
+                    ("a", 1, None, uuid.uuid4(), datetime.timedelta(days=1))):
+            self.assertTrue(self.client.peek("two", key).admitted)
+        for key, kind in ((model(hash="secret"), "Model"), (("a", row("secret")), "Row"), ({"hash": "secret"}, "dict"), ({"secret"}, "set"),
+                          (("a", named("secret")), "User"), (("a", Named("secret")), "Named"), (Named('{"hash": "secret"}'), "Named"),
+                          (collections.namedtuple("Claims", "hash")("secret"), "Claims"), (LocalProxy(lambda: row("secret")), "Row")):
+            with self.subTest(kind), self.assertRaisesRegex(TypeError, f"a {kind} object is not a key") as raised:
+                self.client.acquire("two", key)
+            self.assertNotIn("secret", str(raised.exception))
 
     def test_objects_without_text_are_no_keys(self):
         coroutine = asyncio.sleep(0)
@@ -101,7 +108,8 @@ class MiddlewareTests:
             self.assertEqual(self.statuses(keys, token=os.environ["TEST_EU_TOKEN"]), [200, 200, 429, 429, 429])
 
     def test_object_without_text_is_an_error(self):
-        self.assertRaisesRegex(TypeError, "no text", self.statuses, [object()])
+        for key in (object(), {"sub": "ann"}):
+            self.assertRaisesRegex(TypeError, "not a key", self.statuses, [key])
 
 
 def key_function(keys, awaited):

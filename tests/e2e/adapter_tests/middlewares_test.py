@@ -12,8 +12,10 @@ import brigade.fastapi
 import brigade.flask
 import fastapi
 import flask
+import flask.views
 import flask_cors
 from brigade import AsyncClient, Client, Limit
+from brigade._route_limits import Reserving
 from starlette.middleware.cors import CORSMiddleware
 from starlette.requests import ClientDisconnect
 
@@ -165,6 +167,16 @@ class ClientTest(unittest.TestCase):
                 self.assertEqual([app.test_client().get("/").status_code for _ in range(3)], statuses)
                 self.assertEqual(client.peek("two", key).remaining, left)
             self.assertIn("(limit typo)", logs.output[0])
+
+    def test_a_route_limit_takes_only_a_view_and_the_middleware_a_blueprint(self):
+        app, login = flask.Flask("shop"), flask.Blueprint("login", "login")
+        login.get("/")(lambda: "hello")
+        with Client(NODE, **PATIENT) as client, mock.patch.object(Reserving, "is_on", Reserving.is_on):
+            for routes in (login, app, flask.views.MethodView):
+                self.assertRaisesRegex(TypeError, "view function", brigade.flask.RouteLimit(client, "two"), routes)
+            brigade.flask.RateLimit(login, client, "two", lambda _: "blueprint")
+            app.register_blueprint(login)
+            self.assertEqual([app.test_client().get("/").status_code for _ in range(3)], [200, 200, 429])
 
     def test_a_mock_of_the_client_admits_a_request_without_a_key(self):
         app, client = flask.Flask("shop"), mock.MagicMock()
