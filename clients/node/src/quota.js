@@ -7,6 +7,7 @@ const PERIOD_MAX = 100 * 366 * 86_400; // its longest period, in seconds
 // A node refills slightly slower than declared, in case its clock runs fast, and adds that to the waits that it tells.
 const CLOCK_ALLOWANCE = 1.003;
 const CLOCK_STEP_MS = 0.125;
+/** @type {object} client.d.ts leaves this option out */
 const STORE = {[AS_STORE]: true};
 
 class Quota {

@@ -371,7 +371,8 @@ public final class RateLimitFilter implements Filter {
         if (results.size() == usable.size()) { // a refusal may have none
             results.addAll(at, own.results());
         }
-        return new Decisions(others.decided(), others.admitted(), others.retryAfterMs(), others.refusedBy(), others.reason(), results, others.headers());
+        return new Decisions(others.decided(), others.admitted(), others.retryAfterMs(), others.refusedBy(), others.reason(), results,
+                others.headers());
     }
 
     /** The reports wait for the request's end if a route or a gate may refuse it. */
