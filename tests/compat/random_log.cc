@@ -1,6 +1,7 @@
 #include "tests/compat/random_log.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "bucket/limit_kind.h"
@@ -173,6 +174,7 @@ void RandomLog::change_limit(const LimitSpec& usual) {
     spec.sliding =
         knows(node::kSlidingVersion) && spec.mode == bucket::Mode::kStrict && rng_.chance(1, 2);
     if (spec.sliding) {
+      spec.charges = false;
       spec.set_rate({.amount = spec.burst, .period = base::seconds(rng_.between(1, 100))});
     }
     if (knows(node::kOnlyCeilingsVersion) && rng_.chance(1, 20)) {
@@ -327,6 +329,7 @@ void RandomLog::take_strictly(const LimitSpec& limit) {
                                .actual = amount.scaled(rng_.between(0, 1), 2),
                                .holder = one_of<std::uint64_t>(rng_, {0, 0, 1}),
                                .cost = rng_.chance(1, 2) ? amount : Tokens{}});
+      batch.settles.back().calls_off = knows(node::kSlidingVersion) && rng_.chance(1, 2);
     }
   }
   if (knows(node::kBillingVersion)) {
@@ -441,6 +444,12 @@ void RandomLog::change_leader(const LimitSpec& limit) {
     if (knows(node::kQueuesVersion)) {
       last.queues = {{.ledger = key_of(limit).id, .waiting = 2}};
     }
+    if (knows(node::kKeptAllowancesVersion) && rng_.chance(1, 2)) {
+      const Key key = key_of(limit);
+      last.allowances = {{.limit = key.policy.name,
+                          .per_key = limit.per_key,
+                          .amount = key.policy.burst.scaled(1, 20)}};
+    }
     add(last);
   }
   if (rng_.chance(1, 4)) {
@@ -530,6 +539,11 @@ void RandomLog::save(const LimitSpec& limit, Configure& step) {
     step.restore->overrides.push_back(
         {.limit = limit.name, .node = some_node(), .rule = {.pin = Tokens::whole(9)}});
   }
+  store_.strict().windows().save({}, now_, [&](const node::KeyHash& /*key*/, const auto& entries) {
+    std::ranges::copy_if(entries, std::back_inserter(step.restore->windows),
+                         [&](const node::WindowEntry& one) { return one.id.limit == limit.name; });
+    return true;
+  });
   save_use(limit, *step.restore);
   step.restore->ids.push_back({.id = some_request(), .remaining = Tokens::whole(1)});
 }

@@ -35,7 +35,7 @@ TEST_CASE("the logs of released cluster versions produce the same records and an
     CHECK(first_difference(log, {.restart_every = 50}) == "");
     ++logs;
   }
-  CHECK(logs >= 6);
+  CHECK(logs >= 7);
 }
 
 TEST_CASE("a recorded log notices a change in how entries are applied") {
@@ -61,6 +61,8 @@ TEST_CASE("a recorded log notices a change in how entries are applied") {
   notices("version-11.gz",
           {kOpenUseHidden, kOpenUseNoticed, kOtherKeysRate, kRefundedByCall, kRefundedIdFree,
            kRemovedCreditBack, kReportCalledOff, kReportRepeated});
+  notices("version-14.gz",
+          {kWindowKeepsRefused, kWindowNotStored, kWindowSettled, kWindowUnchecked});
 }
 
 TEST_CASE("a recorded log notices another answer, and not another encoding of the same") {

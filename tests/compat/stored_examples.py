@@ -66,6 +66,8 @@ STORED_LIMITS = [
     "name: no-burst, per: key, rate: 10/365d, plans: {gold: {rate: 50/365d}}, keys: {acme: gold}",
     f"name: forgiving, per: key, {SLOW}, client_reset: true, ban: {{after: 1, within: 1m, for: 3650d}}",
     f"name: strict-forgiving, per: key, mode: strict, {SLOW}, client_reset: true",
+    "name: sliding, per: key, rate: 10/24h, window: sliding, plans: {gold: {rate: 50/24h}}, keys: {acme: gold}",
+    "name: sliding-whole, rate: 10/24h, window: sliding",
     DELETED,
 ]
 STORED_OVERRIDES: list[tuple[str, dict[str, object]]] = [
@@ -134,6 +136,11 @@ def serves(limit: str, *more: object) -> Callable[[Cluster], int]:
 def debt(cluster: Cluster) -> int:
     wait_ms = field(2, "BRIGADE.PEEK", "debts", "KEY", "a", "COST", 0)(cluster)
     return -round(wait_ms / YEAR_MS)
+
+
+def hours_to_wait(*request: object) -> Callable[[Cluster], int]:
+    """Tells a sliding window from a bucket of the same rate, which has tokens again much sooner."""
+    return lambda cluster: round(field(2, "BRIGADE.PEEK", *request)(cluster) / 3_600_000)
 
 
 def is_refused_as(reason: str, limit: str, key: str = "") -> Callable[[Cluster], int]:
@@ -330,6 +337,12 @@ READINGS = [
     Reading("slow key spent at a guest", level("slow", "at-guest"), 930, CHUNK),
     Reading("bill of a call at a guest", usage("metered", "at-guest", "used"), 70),
     Reading("guest's reservation, settled now", after_settling_for_guest, 970),
+    Reading("key of a sliding window", level("sliding", "a"), 3),
+    Reading("wait for a sliding window", hours_to_wait("sliding", "KEY", "a", "COST", 4), 24),
+    Reading("plan of a sliding window", level("sliding", "acme"), 20),
+    Reading("sliding window with a settled reservation", level("sliding", "settled"), 4),
+    Reading("sliding window of a request that another limit refused", level("sliding", "refused"), 10),
+    Reading("wait for a sliding window without keys", hours_to_wait("sliding-whole", "COST", 3), 24),
     Reading("open slot", is_refused_as("no_slot", "jobs", "a"), 1),
     Reading("key with slots admits", serves("slots", "KEY", "acme"), 1),
     Reading("adaptive slots admit", serves("adapting"), 1),
@@ -380,7 +393,8 @@ def fill(cluster: Cluster) -> list[str]:
     for limit, key, cost in [("sold", "over", 1150), ("sold", "prepaid", 1100), ("sold", "staff", 9000), ("sold", "tokyo", 420),
                              ("hourly", "a", 410), ("quarterly", "a", 390), ("regional", "a", 430), *[("growing", "mallory", 600)] * 2,
                              ("no-burst", "a", 4), ("no-burst", "acme", 7), ("no-burst", "globex", 8), ("forgiving", "forgiven", 600),
-                             ("strict-forgiving", "forgiven", 600), *[("forgiving", "locked", 600)] * 2]:
+                             ("strict-forgiving", "forgiven", 600), *[("forgiving", "locked", 600)] * 2,
+                             ("sliding", "a", 4), ("sliding", "acme", 30), ("sliding-whole", "", 8)]:
         spend(limit, key, cost)
     spend("debts", "a", 1100, "CHARGE")
     cluster.redis(*THROTTLE, 250)
@@ -415,6 +429,9 @@ def fill(cluster: Cluster) -> list[str]:
     for limit in ("forgiving", "strict-forgiving"):
         cluster.redis("BRIGADE.RESET", limit, "KEY", "forgiven")
         spend(limit, "forgiven", 100)
+    spend("sliding", "a", 3)
+    cluster.redis("BRIGADE.SETTLE", spend("sliding", "settled", 6, "RESERVE")[4], 1)
+    cluster.redis("BRIGADE.ACQUIREALL", "sliding", "KEY", "refused", "AND", "sliding-whole", "EACH", "COST", 5)
     spend_at_guest(cluster)
     busy_until = time.monotonic() + 4  # shares, loans, slots and a hot key at every node
     while time.monotonic() < busy_until:

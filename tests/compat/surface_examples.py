@@ -36,6 +36,8 @@ LIMIT_FORMS = [
     "per: key, rate: 10/s, plans: {a: {rate: 5/s}}, keys: {b: {rate: 1/s}}, match: [{prefix: c, rate: 2/s}]",
     "adapt: {per: node}", "adapt: {per: node, min: 5/s, latency: 1s, watch: db}, priorities: {low: 0.5}, shadow: true, protect: true",
     f"{RATE}, per: key, client_reset: true", f"{RATE}, per: key, mode: strict, client_reset: true",
+    "rate: 100/m, window: sliding", "rate: 100000/24h, window: sliding, mode: strict, queue: {max_wait: 5s}",
+    "per: key, rate: 2/10m, window: sliding, plans: {a: {rate: 5/m}}, keys: {b: {rate: 1/s}}, match: [{prefix: c, rate: 2/s}]",
     "rate: 1/s, burst: 1.1e12", "rate: 1/s, burst: 1.5",
 ]
 LIMIT_NAMES = ["a.b_c:d/e-f", "cl.throttle/own", "x" * 128]
@@ -62,6 +64,7 @@ SURFACE_LIMITS = [
     "name: rateless, adapt: {per: node, min: 500/s}, priorities: {low: 0.5}",
     "name: logins, per: key, rate: 5/h, client_reset: true",
     "name: resting, rate: 100/s, max_pause: 1h",
+    "name: codes, per: key, rate: 2/h, window: sliding",
 ]
 ROUTE = "GET/cart#412@192.0.2.7"
 NEVER = 10 ** 6  # a cost that no limit above admits
@@ -160,6 +163,10 @@ CALLS = [
     Call("POST /v1/reset", {"limit": "logins", "key": "a", "as_client": True}),
     Call("POST /v1/reset", {"limit": "keyed", "key": "a", "as_client": True}, 400),
     Call("PUT /v1/overrides/logins?key=b", {"rate": "9/h"} | WHY),
+    Call("POST /v1/acquire", {"limit": "codes", "key": "a", "cost": 2}),
+    Call("POST /v1/acquire", {"limit": "codes", "key": "a"}, 429),
+    Call("GET /v1/check/codes&key=b&headers=x-ratelimit"),
+    Call("GET /v1/check/codes&key=a&headers=x-ratelimit", status=429),
     Call("POST /v1/renew", {"reservation": "$SLOT"}),
     Call("POST /v1/unban", {"limit": "tiers", "key": "nobody"}, 404),
     *(Call(f"GET {path}") for path in (
@@ -171,7 +178,8 @@ CALLS = [
         "/v1/usage/sold?over=50", "/v1/notices?limit=sold", "/v1/explain/sold?key=p", "/v1/plans", "/v1/plans?limit=metered",
         "/v1/usage/metered?key=m", "/v1/notices?limit=metered", "/v1/overrides/metered?key=m", "/v1/explain/metered?key=m",
         "/v1/limits/metered", "/v1/limits/predicted", "/v1/limits/servers", "/v1/buckets/servers", "/v1/limits/partner",
-        "/v1/bans?limit=partner", "/v1/explain/partner?key=a", "/readyz?caught_up=true", "/v1/limits/rateless", "/v1/limits/logins")),
+        "/v1/bans?limit=partner", "/v1/explain/partner?key=a", "/readyz?caught_up=true", "/v1/limits/rateless", "/v1/limits/logins",
+        "/v1/limits/codes", "/v1/explain/codes?key=a")),
     Call("GET /v1/explain/rateless", depth=1),
     Call("GET /v1/history/rateless", depth=1),
     Call("GET /v1/explain/servers", depth=1),
@@ -224,6 +232,8 @@ REDIS_COMMANDS = [
     "BRIGADE.ACQUIRE api WAIT 100 WAITED 10 AGE 20 STAY 1000", "BRIGADE.ACQUIREALL api WAIT 100 WAITED 10 AGE 20 STAY 1000 AND keyed KEY w",
     *(f"BRIGADE.{verb} rateless ROUTE {ROUTE} QUEUED 1 STAMPED -5 BUSY 2" for verb in ("ACQUIRE", "PEEK")),
     f"BRIGADE.ACQUIREALL rateless ROUTE {ROUTE} QUEUED 0 AND api", f"BRIGADE.REPORT rateless ROUTES ok 1500 2500 {ROUTE}",
+    "BRIGADE.ACQUIRE codes KEY r TERMS", "BRIGADE.PEEK keyed KEY r TERMS", "BRIGADE.ACQUIRE api WAIT 100 AGE 20 HELD", "CLIENT TAGS",
+    "BRIGADE.TAG 1 BRIGADE.ACQUIRE keyed KEY t", "BRIGADE.TAG 1 BRIGADE.ACQUIREALL keyed AND codes EACH KEY t",
 ]
 # Command lines, and the exit code by which a program shows that it offers them.
 COMMAND_LINES = [
@@ -247,7 +257,7 @@ COMMAND_LINES = [
         "block i --reason why --for 1h --json", "unblock i --json", "usage metered --key u --json", "forget i --force --json",
         "override set servers --node n3 --no-borrow --reason why", "unban partner --key a --json",
         "plan import plans.csv --key-column key --plan-column plan --starts-on-column starts_on --time-zone-column time_zone --json",
-        "forget i --force", "override set logins --key c --rate 9/h --reason why")),
+        "forget i --force", "override set logins --key c --rate 9/h --reason why", "keys new keys", "keys guest keys guest.keys")),
     *((line, 1) for line in (
         f"acquire api --cost {NEVER}", "settle $RESERVATION 2", "buckets nosuch", "limit delete nosuch",
         "limit apply one.yaml --diff --json", "remove nosuch", "remove nosuch --certify-stopped", "restore saved",
