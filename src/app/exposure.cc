@@ -11,13 +11,15 @@
 namespace brigade::app {
 namespace {
 
+using Ports = std::vector<std::pair<const char*, std::string>>;
+
 // Requires: check() of the options succeeded.
 bool is_reachable(const std::string& address) {
   return address != "off" && !net::is_loopback(net::parse_host_port(address)->host);
 }
 
 // "--redis A and --http B"; empty: none of them is reachable.
-std::string reachable(const std::vector<std::pair<const char*, std::string>>& ports) {
+std::string reachable(const Ports& ports) {
   std::string all;
   for (const auto& [flag, address] : ports) {
     if (is_reachable(address)) {
@@ -27,8 +29,14 @@ std::string reachable(const std::vector<std::pair<const char*, std::string>>& po
   return all;
 }
 
-std::vector<std::pair<const char*, std::string>> client_ports(const NodeOptions& options) {
-  return {{"--redis", options.redis}, {"--http", options.http}};
+Ports client_ports(const NodeOptions& options, bool with_envoy) {
+  Ports ports{{"--redis", options.redis}, {"--http", options.http}};
+  if (with_envoy) {
+    for (const std::string& address : options.envoy.listen) {
+      ports.emplace_back("--envoy", address);
+    }
+  }
+  return ports;
 }
 
 void warn(const NodeOptions& options, const secure::KeyRing& keys) {
@@ -44,15 +52,8 @@ void warn(const NodeOptions& options, const secure::KeyRing& keys) {
     spdlog::warn("--peer {} listens only on IPv4, but --advertise {} is IPv6: pass --peer [::]:{}",
                  options.peer, options.advertise, peer.port);
   }
-  const std::string clients = reachable(client_ports(options));
-  if (!clients.empty() && !options.users.empty() && !options.tls.enabled()) {
-    spdlog::warn(
-        "{}: in the clear, so anyone on that network can read tokens; encrypt with --tls auto or "
-        "--tls-cert",
-        clients);
-  }
   for (const std::string& address : options.envoy.listen) {
-    if (is_reachable(address) && options.users.empty()) {
+    if (options.is_drop_in && is_reachable(address) && options.users.empty()) {
       spdlog::warn(
           "--envoy {}: whoever reaches it can use up the limits of its rules; pass --users to "
           "require access tokens",
@@ -61,12 +62,29 @@ void warn(const NodeOptions& options, const secure::KeyRing& keys) {
   }
 }
 
+// A guest is exempt, because its keys file has no CA to make a certificate from.
+base::Status check_tokens_are_encrypted(const NodeOptions& options) {
+  const std::string ports = reachable(client_ports(options, true));
+  if (ports.empty() || options.users.empty() || options.guest || options.tls.enabled() ||
+      options.tls.mode == ClientTlsOptions::Mode::kOff) {
+    return base::ok();
+  }
+  return base::Error{ports +
+                     " can be reached from other machines without TLS, so anyone on that network "
+                     "can read access tokens: pass --tls auto or --tls-cert, or --tls optional "
+                     "until all clients use TLS; or pass --tls off if a service mesh encrypts"};
+}
+
 }  // namespace
 
 base::Status check_exposure(const NodeOptions& options, const secure::KeyRing& keys) {
   warn(options, keys);
+  if (auto status = check_tokens_are_encrypted(options); !status) {
+    return status;
+  }
   const std::string peers = keys.keys.empty() ? reachable({{"--peer", options.peer}}) : "";
-  const std::string clients = options.users.empty() ? reachable(client_ports(options)) : "";
+  const std::string clients =
+      options.users.empty() ? reachable(client_ports(options, !options.is_drop_in)) : "";
   const std::string both = peers.empty() || clients.empty() ? "" : "; ";
   if (peers.empty() && clients.empty()) {
     return base::ok();

@@ -204,6 +204,9 @@ base::Status check_tls(const ClientTlsOptions& tls) {
   if (tls.mode == ClientTlsOptions::Mode::kAuto && !tls.certificate.empty()) {
     return Error{"--tls auto makes a certificate of its own: leave it or --tls-cert out"};
   }
+  if (tls.mode == ClientTlsOptions::Mode::kOff && !tls.certificate.empty()) {
+    return Error{"--tls off uses no certificate: leave it or --tls-cert out"};
+  }
   return base::ok();
 }
 
@@ -386,8 +389,10 @@ void add_listener_flags(CLI::App& node, NodeOptions& options) {
 
 void add_protection_flags(CLI::App& node, NodeOptions& options) {
   using Mode = ClientTlsOptions::Mode;
-  static const std::map<std::string, Mode> kModes{
-      {"required", Mode::kRequired}, {"optional", Mode::kOptional}, {"auto", Mode::kAuto}};
+  static const std::map<std::string, Mode> kModes{{"required", Mode::kRequired},
+                                                  {"optional", Mode::kOptional},
+                                                  {"auto", Mode::kAuto},
+                                                  {"off", Mode::kOff}};
   node.add_option(
       "--keys", options.keys,
       "keys file, the same on every node: encrypts and authenticates traffic between nodes");
@@ -399,9 +404,9 @@ void add_protection_flags(CLI::App& node, NodeOptions& options) {
   node.add_option("--tls-key", options.tls.key, "file with its private key");
   node.add_option_function<std::string>(
           "--tls", [&](const std::string& text) { options.tls.mode = kModes.at(text); },
-          "TLS for clients: required, optional (in the clear as well), or auto (with a certificate "
-          "made from --keys)")
-      ->transform(word_reader({"required", "optional", "auto"}));
+          "TLS for clients: required, optional (in the clear as well), auto (with a certificate "
+          "made from --keys), or off")
+      ->transform(word_reader({"required", "optional", "auto", "off"}));
   node.add_flag("--insecure", options.insecure,
                 "allow unprotected ports that other machines can reach")
       ->transform(boolean_reader());
@@ -515,6 +520,7 @@ void add_node_flags(CLI::App& node, NodeOptions& options) {
 CLI::App* add_node_command(CLI::App& app, NodeOptions& options, const std::string& name,
                            const std::string& help) {
   CLI::App* node = app.add_subcommand(name, help);
+  options.is_drop_in = name == "ratelimit";
   add_node_flags(*node, options);
   // CLI11 reads configuration files of a whole program only. This one is read when its flag is met;
   // the other flags take effect after the last one was read.

@@ -66,6 +66,7 @@ struct EnvoyOptions {
 struct ClientTlsOptions {
   enum class Mode : std::uint8_t {
     kUnset,     // kRequired with a certificate, else off
+    kOff,       // tokens may travel in the clear, as within a service mesh
     kOptional,  // who speaks in the clear is served too
     kRequired,
     kAuto,  // kRequired, with a certificate that the node makes
@@ -74,7 +75,9 @@ struct ClientTlsOptions {
   std::string certificate;  // a file; empty: the node makes one
   std::string key;
 
-  [[nodiscard]] bool enabled() const { return mode != Mode::kUnset || !certificate.empty(); }
+  [[nodiscard]] bool enabled() const {
+    return mode == Mode::kUnset ? !certificate.empty() : mode != Mode::kOff;
+  }
 };
 
 // What reading the flags and the configuration file found, before the log is set up.
@@ -105,6 +108,8 @@ struct NodeOptions {
   EnvoyOptions envoy;
   ClientTlsOptions tls;
   bool insecure = false;  // ports beyond loopback may stay open
+  // `brigade ratelimit` must start wherever envoyproxy/ratelimit does.
+  bool is_drop_in = false;
   std::string region;
   std::string zone;
   // Of a cluster that is founded; unset: ClusterSettings'.
