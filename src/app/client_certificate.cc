@@ -42,7 +42,9 @@ ClientCertificate::ClientCertificate(asio::io_context& io, const NodeOptions& op
   }
   const WatchedFiles::File certificate{
       .flag = "--tls-cert", .path = options.tls.certificate, .secret = false};
-  const WatchedFiles::File key{.flag = "--tls-key", .path = options.tls.key};
+  // Envoy Gateway mounts the key with Kubernetes' default mode, which everybody can read.
+  const WatchedFiles::File key{
+      .flag = "--tls-key", .path = options.tls.key, .secret = !options.is_drop_in};
   files_.emplace(
       io, std::vector{certificate, key},
       [this, names = std::array{certificate.name(), key.name()}](const WatchedFiles::Texts& texts) {

@@ -26,8 +26,10 @@ base::Result<WatchedFiles::Contents> WatchedFiles::read() {
     if (!one) {
       return one.error();
     }
-    if (file.secret && one->others_read && !std::exchange(others_read_, true)) {
-      spdlog::warn("{} can be read by every user of this machine: chmod o-r", file.name());
+    if (file.secret && one->others_read) {
+      return base::Error{file.name() +
+                         " can be read by every user of this machine: chmod o-r, or in Kubernetes "
+                         "mount it with defaultMode 0440 and an fsGroup"};
     }
     contents.texts.push_back(std::move(one->text));
     contents.written_at = std::max(contents.written_at, one->written_at);

@@ -26,7 +26,7 @@ class WatchedFiles {
   struct File {
     std::string flag;  // that names it, such as --keys
     std::string path;
-    bool secret = true;  // others should not read it
+    bool secret = true;  // it is refused if everybody can read it
     // How complaints begin.
     [[nodiscard]] std::string name() const { return flag + " " + path; }
   };
@@ -66,7 +66,6 @@ class WatchedFiles {
   Texts seen_;  // others, seen once; none: those in force
   std::int64_t written_at_ = 0;
   std::string complaint_;  // about the files as they are now
-  bool others_read_ = false;
 };
 
 // As metrics, each by what it holds: keys, users or tls. Null: this node has no such file.
