@@ -304,7 +304,7 @@ base::Status check_values(const NodeOptions& options) {
   if (options.grace > kStopGraceMax) {
     return Error{"--grace: expected at most 10m"};
   }
-  if (options.memory_max != 0 && options.memory_max < kMemoryMin) {
+  if (options.memory_max.value_or(0) != 0 && options.memory_max < kMemoryMin) {
     return Error{"--memory-max: expected at least 16MiB, or 0 for no bound"};
   }
   if (auto status = check_breaker(breaker_settings(options)); !status) {
@@ -454,7 +454,8 @@ void add_cluster_flags(CLI::App& node, NodeOptions& options) {
   node.add_option_function<std::string>(
           "--memory-max",
           [&](const std::string& text) { options.memory_max = *base::parse_size(text); },
-          "refuse new keys beyond this much memory")
+          "refuse new keys beyond this much memory; 0: no bound (default: half of the cgroup's "
+          "limit or the machine's memory)")
       ->check(size_validator());
 }
 
@@ -565,6 +566,10 @@ base::BreakerSettings breaker_settings(const NodeOptions& options) {
   return {.failures = options.breaker_failures,
           .open = options.breaker_open,
           .open_max = options.breaker_open_max.value_or(std::max(usual_max, options.breaker_open))};
+}
+
+std::uint64_t memory_max(const NodeOptions& options, std::uint64_t available) {
+  return options.memory_max.value_or(available == 0 ? 0 : std::max(available / 2, kMemoryMin));
 }
 
 node::ClusterVersion known_version() {

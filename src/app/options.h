@@ -125,9 +125,9 @@ struct NodeOptions {
   std::uint32_t breaker_failures = base::BreakerSettings().failures;
   std::chrono::nanoseconds breaker_open = base::BreakerSettings().open;
   std::optional<std::chrono::nanoseconds> breaker_open_max;
-  std::uint64_t memory_max = 0;    // bytes, 0: no bound of our own
-  std::vector<std::string> watch;  // see read_watched()
-  std::string bandwidth;           // see parse_bandwidth(); empty: ask the kernel
+  std::optional<std::uint64_t> memory_max;  // see memory_max()
+  std::vector<std::string> watch;           // see read_watched()
+  std::string bandwidth;                    // see parse_bandwidth(); empty: ask the kernel
   std::string log_level = "info";
   LogFormat log_format = LogFormat::kText;
   bool check_only = false;
@@ -144,6 +144,10 @@ base::Status check(const NodeOptions& options);
 
 // Without --breaker-open-max, the longest time is at least that of --breaker-open.
 base::BreakerSettings breaker_settings(const NodeOptions& options);
+
+// In bytes; 0: no bound. `available` is the cgroup's limit or the machine's memory, or 0 if
+// unknown. The default leaves half of it for what --memory-max does not count.
+std::uint64_t memory_max(const NodeOptions& options, std::uint64_t available);
 
 // The newest version of a cluster that this program knows. BRIGADE_TEST_VERSION has it take itself
 // for an older or a newer one: for tests of upgrades.

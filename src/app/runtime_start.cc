@@ -17,6 +17,7 @@
 #include "host/entropy.h"
 #include "host/file_limit.h"
 #include "net/handshake.h"
+#include "node/owner/memory_budget.h"
 #include "node/shard/replica.h"
 #include "node/types/replica_id.h"
 #include "storage/error_hints.h"
@@ -73,6 +74,23 @@ void compare_setting(const char* flag, std::optional<std::uint32_t> wished, std:
         "{0} {1} has no effect: the cluster was founded with {0} {2}, which cannot be changed; "
         "leave the flag out, or found a new cluster in empty directories",
         flag, *wished, real);
+  }
+}
+
+// A restart can bring a lower bound than the keys were stored under, as on a smaller machine.
+// Requires: the node is ready, so its replicas have applied their logs.
+void warn_of_little_memory(const node::Node& node) {
+  constexpr std::size_t kWarnPercent = 80;
+  node::MemoryUse use;
+  for (const auto& [shard, replica] : node.replicas()) {
+    use.add(replica->store());
+  }
+  const std::size_t for_keys = node.config().memory_max / 2;
+  if (for_keys > 0 && use.bytes * 100 / for_keys >= kWarnPercent) {
+    spdlog::warn(
+        "stored keys take {} % of their half of --memory-max, which is {} MiB: raise it, or new "
+        "keys will be refused",
+        use.bytes * 100 / for_keys, node.config().memory_max >> 20U);
   }
 }
 
@@ -361,7 +379,7 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
       .bms_term = options_.bms_term,
       .start = facts_.starts,
       .key_seed = {.value = initial_cluster.cluster.low, .one_owner = settings->one_owner},
-      .memory_max = options_.memory_max};
+      .memory_max = memory_max(options_, host::LoadSampler().sample(now.slow).memory_limit_bytes)};
   config.former_members = former_members(initial_cluster, facts_.names);
   config.regional_throttle = options_.regional_throttle;
   config.guest = options_.guest;
@@ -529,6 +547,7 @@ void Runtime::announce() {
   if (node_ && node_->ready(now)) {
     announced_ = true;
     gateway_.explain({});
+    warn_of_little_memory(*node_);
     declare_limits();
     catch_up_->follow();
     std::fprintf(stderr, "ready name=%s peer=%s redis=%s http=%s envoy=%s\n", options_.name.c_str(),
