@@ -165,9 +165,4 @@ std::vector<ConfigSetting> parse_config(std::string_view text) {
   return ConfigParser(text).parse();
 }
 
-bool was_one_comment(std::string_view bytes) {
-  bytes = trim_blanks(bytes);
-  return is_comment(bytes) && bytes.find('\n') == kNowhere && bytes.find('\r') != kNowhere;
-}
-
 }  // namespace brigade::app

@@ -20,7 +20,4 @@ struct ConfigSetting {
 // Requires: `text` went through base::decode_text.
 std::vector<ConfigSetting> parse_config(std::string_view text);
 
-// Whether earlier releases, which knew no CR line ends, took these bytes for a single comment.
-bool was_one_comment(std::string_view bytes);
-
 }  // namespace brigade::app

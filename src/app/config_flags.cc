@@ -50,7 +50,7 @@ class ConfigApplier {
       if (fresh) {
         set(option, setting);
       } else if (first->second->values != setting.values) {
-        warn(setting, twice(*first->second, setting) + ": only the first counts");
+        refuse(setting, twice(*first->second, setting) + ": keep one");
       }
     }
   }
@@ -71,20 +71,13 @@ class ConfigApplier {
   }
   void refuse(const ConfigSetting& setting, const std::string& what) {
     ++told_;
-    (report_.config_was_ignored ? report_.warnings : report_.mistakes)
-        .push_back(base::escaped(place(setting) + what));
+    report_.mistakes.push_back(base::escaped(place(setting) + what));
   }
 
   void unknown(const ConfigSetting& setting) {
-    const std::string what = "unknown name `" + base::shortened(setting.name, 60) + "`" +
-                             base::did_you_mean(setting.name, names_) +
-                             "; expected lines of NAME=VALUE with the names of flags";
-    // Earlier releases skipped lines of one or two characters.
-    if (setting.name.size() + (setting.has_value ? 1 + setting.whole.size() : 0) < 3) {
-      warn(setting, what);
-    } else {
-      refuse(setting, what);
-    }
+    refuse(setting, "unknown name `" + base::shortened(setting.name, 60) + "`" +
+                        base::did_you_mean(setting.name, names_) +
+                        "; expected lines of NAME=VALUE with the names of flags");
   }
 
   void set(CLI::Option& option, ConfigSetting setting) {
@@ -136,7 +129,6 @@ void apply_config(const std::string& path, CLI::App& flags, SettingsReport& repo
     report.mistakes.push_back("--config " + bytes.error().message);
     return;
   }
-  report.config_was_ignored = was_one_comment(*bytes);
   ConfigApplier(path, flags, report).apply(parse_config(base::decode_text(std::move(*bytes))));
 }
 

@@ -85,7 +85,6 @@ struct SettingsReport {
   std::vector<std::string> mistakes;
   std::vector<std::string> warnings;          // of ambiguous settings, which keep their old meaning
   std::map<std::string, std::string> places;  // by flag: "FILE:LINE: " where the file set it
-  bool config_was_ignored = false;            // earlier releases read nothing in the file
 };
 
 struct NodeOptions {

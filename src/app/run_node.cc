@@ -52,10 +52,6 @@ void warn_of_settings(const SettingsReport& report) {
   for (const std::string& warning : report.warnings) {
     spdlog::log(level, "{}", warning);
   }
-  if (report.config_was_ignored) {
-    spdlog::log(level,
-                "--config: the file has CR line ends; earlier releases ignored its settings");
-  }
 }
 
 // A guest that starts anew stays in its process: a sidecar that exits makes its pod unready.

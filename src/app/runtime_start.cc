@@ -104,15 +104,9 @@ base::Status Runtime::read_limits() {
   if (!text) {
     return base::Error{"--limits " + text.error().message};
   }
-  std::string doubt;
-  auto limits = api::read_or_warn(
-      [&](api::Reading reading) { return api::read_limits(*text, options_.limits, reading); },
-      doubt);
+  auto limits = api::read_limits(*text, options_.limits);
   if (!limits) {
     return limits.error();
-  }
-  if (!doubt.empty()) {
-    spdlog::warn("--limits {}", doubt);
   }
   for (const std::string& warning : api::number_warnings(*text, options_.limits)) {
     spdlog::warn("--limits {}", warning);

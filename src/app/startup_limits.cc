@@ -56,9 +56,10 @@ StartupLimits::StartupLimits(api::AdminService& admin, Limits limits,
                              std::function<void()> done)
     : admin_(admin), limits_(std::move(limits)), done_(std::move(done)) {
   if (earlier_file) {
-    std::string doubt;
-    auto earlier = api::read_or_warn(
-        [&](api::Reading reading) { return api::read_limits(*earlier_file, "", reading); }, doubt);
+    auto earlier = api::read_limits(*earlier_file, "");
+    if (!earlier) {
+      earlier = api::read_limits(*earlier_file, "", api::Reading::kLenient);
+    }
     earlier_ = earlier ? std::move(earlier).value() : Limits();
   }
   if (limits_.empty()) {

@@ -31,15 +31,9 @@ WatchedUsers::WatchedUsers(asio::io_context& io, std::string path, std::function
             [this](const WatchedFiles::Texts& texts) { return take(texts.front()); }) {}
 
 base::Status WatchedUsers::take(const std::string& text) {
-  std::string warning;
-  const auto read = [&](api::Reading reading) { return api::read_users(text, path_, reading); };
-  auto users = was_valid_ ? read(api::Reading::kStrict) : api::read_or_warn(read, warning);
+  auto users = api::read_users(text, path_);
   if (!users) {
     return users.error();
-  }
-  was_valid_ = warning.empty();
-  if (!was_valid_) {
-    spdlog::warn("--users {}", warning);
   }
   hash_ = hash_of(*users);
   if (!control_) {

@@ -36,7 +36,6 @@ class WatchedUsers {
   std::string path_;
   std::function<void()> changed_;
   std::optional<access::AccessControl> control_;
-  bool was_valid_ = false;  // once the file was, a mistake in it changes nothing
   std::uint32_t hash_ = 1;
   WatchedFiles file_;
 };

@@ -329,7 +329,7 @@ class RulesReader {
   explicit RulesReader(const RulesOptions& options) : options_(options) {}
 
   base::Status read(const RulesFile& file) {
-    const auto tree = api::parse_yaml(file.text, file.name, {.reading = options_.reading});
+    const auto tree = api::parse_yaml(file.text, file.name, {});
     if (!tree) {
       return tree.error();
     }

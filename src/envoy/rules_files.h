@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "api/config/reading.h"
 #include "base/result.h"
 #include "envoy/rules.h"
 
@@ -23,7 +22,6 @@ struct RulesOptions {
   std::vector<std::string> charge_after;
   bool quota = false;          // every limit is in quota mode
   bool keep_metadata = false;  // all that rules say under `metadata`
-  api::Reading reading = api::Reading::kStrict;
 };
 
 // All of them or nothing: the error has a line for each mistake, with its file, its line and what

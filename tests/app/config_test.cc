@@ -87,24 +87,25 @@ TEST_CASE("settings are read as people write them") {
 }
 
 TEST_CASE("an ambiguous setting keeps its meaning, with a warning that has its lines") {
-  const Configured read("zone=west\nshards=012\nzone=east\ndata=/srv/a#b\nregion\n");
+  const Configured read("zone=west\nshards=012\nzone=west\ndata=/srv/a#b\nregion\n");
   CHECK(read.error() == "");
   CHECK(read.options.zone == "west");
   CHECK(read.options.shards == 10);
   CHECK(read.options.data == "/srv/a");
   CHECK(read.warnings() ==
         "f:2: --shards: '012' is ambiguous: write 12, or 10; it is read as 10\n"
-        "f:3: `zone` is set in line 1 and in line 3: only the first counts\n"
         "f:4: `#` begins a comment; put the value in quotes if it belongs to it\n"
         "f:5: `region` has no value, and is read as `region=true`\n");
 }
 
-TEST_CASE(
-    "a file with CR line ends is read, and its mistakes do not stop a node that it never did") {
-  const Configured read("# comment\rzone=west\rshrads=4\r");
-  CHECK(read.options.zone == "west");
-  CHECK(read.error() == "");
-  CHECK(read.warnings().starts_with("f:3: unknown name `shrads`"));
+TEST_CASE("no line of the file is ignored") {
+  CHECK(Configured("insecure=true\nzone=west\ninsecure=false\n").error() ==
+        "f:3: `insecure` is set in line 1 and in line 3: keep one");
+  CHECK(Configured("# comment\rzone=west\r").options.zone == "west");
+  CHECK(Configured("# comment\rzone=west\rlimit=a\r")
+            .error()
+            .starts_with("f:3: unknown name `limit`"));
+  CHECK(Configured("x\n").error().starts_with("f:1: unknown name `x`"));
 }
 
 TEST_CASE("all mistakes are told, each with its line") {

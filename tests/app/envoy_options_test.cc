@@ -93,6 +93,8 @@ TEST_CASE("a variable that asks for what there is not is told") {
                    options)
             .starts_with("XDS_CLIENT_BACKOFF_MAX_INTERVAL: expected a duration"));
   CHECK(mistake_in({{"GRPC_UDS", "/tmp/a"}}, options).starts_with("GRPC_UDS"));
+  CHECK(mistake_in({{"GRPC_SERVER_USE_TLS", "ture"}}, options) ==
+        "GRPC_SERVER_USE_TLS: expected true or false, got 'ture'");
 }
 
 TEST_CASE("variables follow the common grammar") {
@@ -113,7 +115,6 @@ TEST_CASE("each variable that cannot be honoured is named, without its value") {
   CHECK(mistake_in({{"REDIS_AUTH", "secret"},
                     {"USE_STATSD", "TRUE"},
                     {"TRACING_ENABLED", "0"},
-                    {"SHADOW_MODE", "perhaps"},
                     {"NEAR_LIMIT_RATIO", "most"}},
                    options) == "");
   std::string names;
@@ -121,7 +122,7 @@ TEST_CASE("each variable that cannot be honoured is named, without its value") {
     names += warning.substr(0, warning.find(": IGNORED")) + " ";
     CHECK(warning.find("secret") == std::string::npos);
   }
-  CHECK(names == "REDIS_AUTH USE_STATSD NEAR_LIMIT_RATIO SHADOW_MODE ");
+  CHECK(names == "REDIS_AUTH USE_STATSD NEAR_LIMIT_RATIO ");
 }
 
 TEST_CASE("addresses and durations are read as Go reads them") {

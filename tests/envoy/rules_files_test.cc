@@ -191,7 +191,6 @@ TEST_CASE("each document of a file is a domain, and values follow the common gra
   CHECK(specs[1].name == "envoy/e/k");
   CHECK(specs[1].declared == bucket::DeclaredRate{base::Tokens::whole(2000), base::seconds(60)});
   CHECK(specs[1].shadow);
-  CHECK(read_rules(files, {.reading = api::Reading::kLenient})->specs().size() == 1);
 }
 
 TEST_CASE("the mistakes of all rules and files are told at once") {

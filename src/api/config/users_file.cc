@@ -122,9 +122,8 @@ void read_users_document(YamlFields& fields, const YamlNode& root, UsersRead& al
 
 }  // namespace
 
-base::Result<access::Users> read_users(std::string_view text, const std::string& source,
-                                       Reading reading) {
-  const auto file = parse_yaml(text, source, {.reading = reading});
+base::Result<access::Users> read_users(std::string_view text, const std::string& source) {
+  const auto file = parse_yaml(text, source, {});
   if (!file) {
     return file.error();
   }

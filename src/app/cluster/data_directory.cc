@@ -14,7 +14,7 @@
 namespace brigade::app {
 namespace {
 
-base::Status identify(DataDirectory& found, NodeOptions& options) {
+base::Status identify(DataDirectory& found, const NodeOptions& options) {
   storage::StoredState& contents = found.contents;
   auto facts = read_facts(contents);
   storage::CommitBatch turn;
@@ -44,15 +44,9 @@ base::Status identify(DataDirectory& found, NodeOptions& options) {
     found.facts.id = host::draw_node_id();
   }
   if (found.facts.initial_cluster && found.facts.initial_cluster->cluster_name != options.cluster) {
-    const std::string problem = "--data " + options.data + " belongs to the cluster \"" +
-                                found.facts.initial_cluster->cluster_name +
-                                "\", not to --cluster " + options.cluster +
-                                ": name that one, or another directory";
-    if (!options.report.config_was_ignored) {
-      return base::Error{problem};
-    }
-    spdlog::warn("{}; the node stays in its cluster", problem);
-    options.cluster = found.facts.initial_cluster->cluster_name;
+    return base::Error{"--data " + options.data + " belongs to the cluster \"" +
+                       found.facts.initial_cluster->cluster_name + "\", not to --cluster " +
+                       options.cluster + ": name that one, or another directory"};
   }
   const auto start = started(found.facts.id, ++found.facts.starts);
   turn.identity.insert(turn.identity.end(), start.begin(), start.end());
@@ -85,7 +79,7 @@ base::Status check_guest_directory(const std::string& directory) {
 
 }  // namespace
 
-base::Result<DataDirectory> open_data_directory(NodeOptions& options) {
+base::Result<DataDirectory> open_data_directory(const NodeOptions& options) {
   if (auto status =
           options.guest ? check_guest_directory(options.data) : convert_if_old(options.data);
       !status) {

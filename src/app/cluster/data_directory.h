@@ -18,7 +18,6 @@ struct DataDirectory {
   std::map<base::ShardId, node::ReplicaSlot> slots;
 };
 
-// May set `options.cluster` to that of the directory.
-base::Result<DataDirectory> open_data_directory(NodeOptions& options);
+base::Result<DataDirectory> open_data_directory(const NodeOptions& options);
 
 }  // namespace brigade::app

@@ -51,6 +51,8 @@ class Variables {
       : environment_(environment), warnings_(warnings) {}
 
   [[nodiscard]] std::vector<std::string>& warnings() const { return warnings_; }
+  // Fails once a flag was neither true nor false: its default might turn TLS off.
+  [[nodiscard]] base::Status status() const { return status_; }
 
   [[nodiscard]] std::string text(const char* name, std::string_view otherwise = {}) const {
     const std::string value = environment_(name);
@@ -60,7 +62,7 @@ class Variables {
     const std::string text = environment_(name);
     const auto value = base::parse_boolean(text);
     if (!value && !text.empty()) {
-      warnings_.push_back(std::string(name) + ": IGNORED: expected true or false");
+      status_ = base::Error{std::string(name) + ": " + value.error().message};
     }
     return value ? *value : otherwise;
   }
@@ -72,6 +74,7 @@ class Variables {
  private:
   const Environment& environment_;
   std::vector<std::string>& warnings_;
+  mutable base::Status status_ = base::ok();
 };
 
 // What would silently not be so.
@@ -217,7 +220,7 @@ base::Status read_ratelimit_environment(const Environment& environment, NodeOpti
   if (base::ascii_lower(variables.text("LOG_FORMAT")) == "json") {
     options.log_format = LogFormat::kJson;
   }
-  return base::ok();
+  return variables.status();
 }
 
 }  // namespace brigade::app

@@ -101,13 +101,7 @@ bool RulesLoader::remember(const std::vector<envoy::RulesFile>& files) {
 }
 
 LoadedRules RulesLoader::parse(const std::vector<envoy::RulesFile>& files) {
-  const auto read = [&](api::Reading reading) {
-    envoy::RulesOptions options = options_;
-    options.reading = reading;
-    return envoy::read_rules(files, options);
-  };
-  std::string warning;
-  auto rules = were_valid_ ? read(api::Reading::kStrict) : api::read_or_warn(read, warning);
+  auto rules = envoy::read_rules(files, options_);
   if (!rules) {
     return {.problem = rules.error().message};
   }
@@ -116,9 +110,8 @@ LoadedRules RulesLoader::parse(const std::vector<envoy::RulesFile>& files) {
       on_loop([doubt] { spdlog::warn("Envoy's rules: {}", doubt); });
     }
   }
-  were_valid_ = were_valid_ || (warning.empty() && !files.empty());
   return {.rules = std::make_shared<const envoy::Rules>(std::move(rules).value()),
-          .problem = std::move(warning),
+          .problem = {},
           .files = files.size()};
 }
 

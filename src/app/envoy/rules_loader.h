@@ -78,7 +78,6 @@ class RulesLoader {
   std::optional<std::vector<envoy::RulesFile>> files_;  // as they were read last
   base::Status verdict_ = base::ok();                   // on them, for the xDS server
   bool had_siblings_ = false;                           // among rules that were right
-  bool were_valid_ = false;  // once the files were, a mistake in them changes nothing
 
   asio::thread_pool thread_{1};  // the last member: it ends before what it uses
 };
