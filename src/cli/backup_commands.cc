@@ -81,7 +81,58 @@ Failure failure_of(const base::Status& status) {
   return status ? Failure() : failed(status.error().message);
 }
 
-Failure copy_pages(const BackupClient& client, PrivateFile& file, BackupContents& contents) {
+// What decides whether one backup may replace another.
+struct BackupOutline {
+  std::optional<std::uint64_t> seed;  // a cluster keeps its seed, and a restore brings the backup's
+  bool has_limits = false;
+  bool has_contents = false;
+
+  void add(const node::BackupPage& page) {
+    seed = seed.value_or(page.seed);  // only the first page has it
+    has_limits = has_limits || !page.limits.empty();
+    has_contents = has_contents || page.has_contents();
+  }
+};
+
+// After the loss of a cluster, a nightly job may run before the restore. The new cluster is then
+// empty, or has only the limits of its --limits file, and its backup must not replace the real one.
+Failure check_replaceable(const std::string& path, const BackupOutline& fresh) {
+  struct stat facts{};
+  if (path == "-" || ::stat(path.c_str(), &facts) != 0 || !S_ISREG(facts.st_mode) ||
+      facts.st_size == 0) {
+    return std::nullopt;
+  }
+  const auto refusal = [&](const std::string& reason) {
+    return failed(path + " is not replaced, because it " + reason +
+                  ": move it away, or name another file");
+  };
+  std::ifstream in(path, std::ios::binary);
+  if (!in) {
+    return refusal("cannot be read");
+  }
+  wire::BackupReader reader(in);
+  BackupOutline old;
+  while (!old.has_limits) {
+    const auto page = reader.next();
+    if (!page) {
+      return refusal("is no backup that this program can read");
+    }
+    if (!page->has_value()) {
+      break;
+    }
+    old.add((*page)->contents);
+  }
+  if (old.has_contents && old.seed != fresh.seed) {
+    return refusal("is the backup of another cluster, and was not restored into this one");
+  }
+  if (old.has_limits && !fresh.has_limits) {
+    return refusal("has limits, and the cluster has none");
+  }
+  return std::nullopt;
+}
+
+Failure copy_pages(const BackupClient& client, PrivateFile& file, BackupContents& contents,
+                   BackupOutline& outline) {
   ProgressLine progress;
   wire::BackupWriter writer;
   std::string cursor;
@@ -102,6 +153,7 @@ Failure copy_pages(const BackupClient& client, PrivateFile& file, BackupContents
       }
     }
     contents.add(*page);
+    outline.add(*page);
     progress.show("backing up shard " + std::to_string(page->shard.value()) + " of " +
                   std::to_string(page->shards) + ": " + contents.text());
     cursor = page->next;
@@ -120,9 +172,13 @@ Outcome back_up(const BackupFlags& flags) {
   }
   PrivateFile file;
   BackupContents contents;
+  BackupOutline outline;
   Failure failure = failure_of(file.open(flags.file));
   if (!failure) {
-    failure = copy_pages(BackupClient(std::move(*access), *flags.node), file, contents);
+    failure = copy_pages(BackupClient(std::move(*access), *flags.node), file, contents, outline);
+  }
+  if (!failure) {
+    failure = check_replaceable(flags.file, outline);
   }
   if (!failure) {
     failure = failure_of(file.commit());
