@@ -7,6 +7,7 @@
 
 #include "cli/answer_text.h"
 #include "cli/table.h"
+#include "recording/plan_file.h"
 
 namespace brigade::cli {
 namespace {
@@ -50,11 +51,8 @@ std::string runs_out_cell(const json& key) {
 std::string csv_key(std::string_view key) {
   // Escaping turns a leading tab or carriage return into a backslash and a letter.
   const std::string text = printable(key) == key ? std::string(key) : printable_key(key);
-  const std::size_t first = text.find_first_not_of(' ');
-  const bool is_formula = first != std::string::npos &&
-                          std::string_view("=+-@'").find(text[first]) != std::string::npos;
-  std::string field = is_formula ? "\"'" : "\"";
-  for (const char c : text) {
+  std::string field = "\"";
+  for (const char c : recording::guard_formulas(text)) {
     field.append(c == '"' ? 2 : 1, c);
   }
   return field + '"';

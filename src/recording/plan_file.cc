@@ -66,9 +66,29 @@ bool is_doubtful_key(std::string_view key) {
   return key.starts_with('\'') || base::trim_blanks(key) != key || base::escaped(key) != key;
 }
 
-// `usage --csv` writes the key +49 as '+49, so that no spreadsheet runs it.
-bool is_guarded_formula(std::string_view key) {
-  return key.starts_with('\'') && key.find_first_of("=+-@") == 1;
+constexpr std::string_view kFormulaSigns = "=+-@";
+
+// The key without the apostrophes that follow its semicolons.
+std::string without_inner_guards(std::string_view key) {
+  std::string bare;
+  for (const char c : key) {
+    if (c != '\'' || !bare.ends_with(';')) {
+      bare += c;
+    }
+  }
+  return bare;
+}
+
+// If guard_formulas() seems to have written the key, returns the formula. Otherwise it is empty.
+std::string_view guarded_formula(std::string_view key) {
+  while (!key.starts_with('\'') || key.find_first_of(kFormulaSigns) != 1) {
+    const std::size_t semicolon = key.find(';');
+    if (semicolon == std::string_view::npos) {
+      return {};
+    }
+    key.remove_prefix(semicolon + 1);
+  }
+  return key.substr(1);
 }
 
 // pandas and R write whole numbers so if their column has an empty cell.
@@ -81,7 +101,7 @@ bool has_needless_decimals(std::string_view key) {
 std::string bare_key(std::string_view key) {
   key = base::trim_blanks(cell_text(key));
   key.remove_prefix(std::min(key.find_first_not_of("' "), key.size()));
-  std::string bare = base::escaped(key);
+  std::string bare = without_inner_guards(base::escaped(key));
   std::erase(bare, '\\');
   return bare;
 }
@@ -337,8 +357,8 @@ class PlanReader {
       return "key: a spreadsheet has put " + excerpt(key) +
              " in its place: format the column as text, and export it again";
     }
-    if (cell(kEncodedKey).empty() && is_guarded_formula(key)) {
-      return "key: an export has put an apostrophe before " + excerpt(key.substr(1)) +
+    if (const auto formula = guarded_formula(key); cell(kEncodedKey).empty() && !formula.empty()) {
+      return "key: an export has put an apostrophe before " + excerpt(formula) +
              ": remove it, or give the key in encoded_key";
     }
     if (!cell(kEncodedKey).empty() && likeness_of_cell(cell(kKey), key) == Likeness::kNone) {
@@ -401,9 +421,25 @@ base::Result<PlanFile> read_plan_file(std::istream& in, const std::string& sourc
   return PlanReader(in, source, titles).read();
 }
 
+std::string guard_formulas(std::string_view text) {
+  std::string guarded;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (i == 0 || text[i - 1] == ';') {
+      // After a semicolon, a reader takes the field's doubled quotes for an empty quoted text.
+      const std::size_t first = text.find_first_not_of(i == 0 ? " " : " \"", i);
+      if (first != std::string_view::npos &&
+          (text[first] == '\'' || kFormulaSigns.find(text[first]) != std::string_view::npos)) {
+        guarded += '\'';
+      }
+    }
+    guarded += text[i];
+  }
+  return guarded;
+}
+
 bool is_plain_key(std::string_view key) {
   return cell_text(key) == key && !is_spreadsheets_doing(key) && !is_doubtful_key(key) &&
-         !reads_as_value(key) && !key.starts_with('#');
+         !reads_as_value(key) && !key.starts_with('#') && guard_formulas(key) == key;
 }
 
 }  // namespace brigade::recording

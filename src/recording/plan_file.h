@@ -65,6 +65,10 @@ class LineNotes {
 base::Result<PlanFile> read_plan_file(std::istream& in, const std::string& source,
                                       const PlanTitles& titles = {});
 
+// Puts an apostrophe wherever a spreadsheet could see a formula begin: at the start, and after a
+// semicolon, which is the separator in many locales. An apostrophe in such a place gets one too.
+[[nodiscard]] std::string guard_formulas(std::string_view text);
+
 // Whether a quoted cell `key` with this text is read as this key, without a warning, also after a
 // spreadsheet has saved it.
 [[nodiscard]] bool is_plain_key(std::string_view key);

@@ -42,6 +42,15 @@ TEST_CASE("a key in CSV stays text in a spreadsheet") {
   CHECK(csv_key("\xff") == R"("\xff")");
 }
 
+TEST_CASE("a key in CSV stays text in a spreadsheet that splits at semicolons") {
+  CHECK(csv_key("a;=1+1;b") == R"("a;'=1+1;b")");
+  CHECK(csv_key(";+1;-1;;@a") == R"(";'+1;'-1;;'@a")");
+  CHECK(csv_key("a; =1") == R"("a;' =1")");
+  CHECK(csv_key("a;\"=1") == R"("a;'""=1")");
+  CHECK(csv_key("a;'=1") == R"("a;''=1")");
+  CHECK(csv_key("a;b=1;") == R"("a;b=1;")");
+}
+
 TEST_CASE("a bill has the dates and figures of one window, and the keys that were used in it") {
   json page = page_of({key_of("ann", 3), key_of("bob", 2)});
   const auto bill = [&](Format format) {

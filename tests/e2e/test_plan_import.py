@@ -18,7 +18,8 @@ LIMITS = """limits:
 """
 EXPORTS = "  - {name: exports, per: key, window: month, burst: 2, plans: {gold: {burst: 500}}}\n"
 KEYS = [b"plain", b"a,b;c", b'say "hi"', b"two\nlines\r\n", b" padded ", b"=1+1", b"'quoted", b"+4917", b"CORP\\ann", b"a\\nb", b"\t",
-        b"\xff\xfe", b"\0", "m\u00fcller\u00a0".encode(), "\ufeffx".encode(), b"# remark", b"1.5E+10", b"#N/A", b"%41", b"key", b"x" * 1024]
+        b"\xff\xfe", b"\0", "m\u00fcller\u00a0".encode(), "\ufeffx".encode(), b"# remark", b"1.5E+10", b"#N/A", b"%41", b"key", b"x" * 1024,
+        b"a;=1+1", b"a;'=1", b'a; "@b']
 
 
 def put_plan(node: Any, key: bytes) -> None:
@@ -36,6 +37,7 @@ def test_the_list_imports_back_whatever_its_keys_contain() -> None:
         node.cli("override", "set", "pace", "--key", "mixed", "--plan", "free", "--reason", "slowed")
         listed = node.cli("plan", "list", "--csv")
         assert '"two",gold,17,Asia/Tokyo,,\n"two",large,sunday,,,\n' in listed and '"mixed",free,,,pace,\n' in listed
+        assert "a;=" not in listed
         assert node.run("plan", "import", "-", "--diff", stdin=listed) == (0, "nothing to change\n", "")
         assert empty.cli("plan", "import", "-", stdin=listed) == f"changed {len(KEYS) + 2} of {len(KEYS) + 2} keys\n"
         assert empty.get("/v1/plans") == node.get("/v1/plans") and empty.cli("plan", "list", "--csv") == listed

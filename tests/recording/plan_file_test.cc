@@ -58,6 +58,7 @@ TEST_CASE("a mistake in a file of plans has its line and its cause") {
   fails("key,plan,encoded_key\na,gold,%4\n", "f:2: encoded_key: expected %XX");
   fails("key,plan\n1e+05,gold\n", "f:2: key: a spreadsheet has put");
   fails("key,plan\n\"'+49\",gold\n", "f:2: key: an export has put an apostrophe before '+49'");
+  fails("key,plan\n\"a;'=1\",gold\n", "f:2: key: an export has put an apostrophe before '=1'");
 }
 
 // "same", "warning" or "error".
