@@ -10,5 +10,5 @@ VOLUME /data
 EXPOSE 7420 7420/udp 7421 7422
 HEALTHCHECK --interval=10s --timeout=3s --start-period=30s CMD ["/brigade", "health"]
 ENTRYPOINT ["/brigade"]
-# A cluster of one, open to whoever reaches the container. A real one: docs/install.md.
-CMD ["node", "--data", "/data", "--redis", "[::]:7421", "--http", "[::]:7422", "--insecure"]
+# This exits, and names the flags that protect or open its ports. Whole commands: docs/install.md.
+CMD ["node", "--data", "/data", "--redis", "[::]:7421", "--http", "[::]:7422"]

@@ -62,7 +62,7 @@ class Names:
 
 
 def empty_root(image, machine, emulator=None):
-    """The image's files as the root directory, its user, its command: but with ports of its own."""
+    """The image's files as the root directory, its user, its command: but with ports of its own, on loopback."""
     processor = PROCESSORS[machine]
     with tempfile.TemporaryDirectory() as folder:
         root = pathlib.Path(folder, "root")
