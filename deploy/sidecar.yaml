@@ -1,5 +1,5 @@
 # An application with a guest in each pod, beside the chart's release `brigade` in the namespace `default` (docs/guests.md).
-# Copy `annotations`, `initContainers`, `volumes`, the two addresses and an `fsGroup` into your own Deployment. It needs Kubernetes 1.29.
+# Copy `annotations`, `initContainers`, `volumes`, the application's `env` and an `fsGroup` into your own Deployment. It needs Kubernetes 1.29.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -31,6 +31,8 @@ spec:
             - {name: LIMITER_FALLBACK, value: "brigade.default.svc.cluster.local:7421"}
             - name: LIMITER_TOKEN
               valueFrom: {secretKeyRef: {name: brigade-guest, key: app.token}}
+            - name: LIMITER_CA_PEM
+              valueFrom: {secretKeyRef: {name: brigade-guest, key: ca.pem}}
           resources:
             requests: {cpu: 500m, memory: 512Mi}
             limits: {cpu: 1, memory: 512Mi}
@@ -60,7 +62,6 @@ spec:
             - --seed=brigade-2.brigade-nodes.default.svc.cluster.local.:7420
             - --keys=/etc/brigade/secrets/keys
             - --users=/etc/brigade/secrets/users.yaml
-            - --memory-max=128MiB
           # One thread decides, so a limit under one core can delay requests. For a Guaranteed pod, raise the requests to the limits.
           resources:
             requests: {cpu: 50m, memory: 64Mi}
@@ -76,4 +77,4 @@ spec:
             - {name: brigade-secrets, mountPath: /etc/brigade/secrets, readOnly: true}
       volumes:
         - name: brigade-secrets
-          secret: {secretName: brigade-guest, defaultMode: 0440}
+          secret: {secretName: brigade-guest, defaultMode: 0440}  # a node refuses keys that everybody can read

@@ -44,11 +44,13 @@ envoy:
 # Seconds until Kubernetes kills a node that it stops: 25 more than the setting `grace`, which is 5s here.
 terminationGracePeriodSeconds: 30
 
-# Whether nodes start without `keys` and `users` among the settings: every pod that reaches them may do everything.
-insecure: true
-
-# The name of a Secret. The nodes find its files in /etc/brigade/secrets; name them in `settings`.
+# The name of a Secret with the files `keys` and `users.yaml` (docs/install.md). The nodes use both, and `tls: auto` unless
+# `settings` has `tls` or `tls-cert`. Its files are in /etc/brigade/secrets. If `settings` names `keys` or `users`, the chart
+# sets none of the three.
 secret: ""
+
+# With true, the chart secures nothing. Unless `settings` does, every pod that reaches the nodes may do everything.
+insecure: false
 
 # Limits as in a limits file: [{name: api, rate: 1000/s, burst: 1000}]. An upgrade applies those that you add or change here,
 # and deletes none.

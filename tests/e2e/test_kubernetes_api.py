@@ -23,9 +23,7 @@ PODS = f"{CORE}/pods?dryRun=All&fieldValidation=Strict"
 SIDECAR = yaml.safe_load((DEPLOY / "sidecar.yaml").read_text())
 EVERY_OPTION = """
 limits: [{name: api, rate: 9/s, burst: 9}]
-secret: keys
-insecure: false
-settings: {keys: /etc/brigade/secrets/keys, users: /etc/brigade/secrets/users.yaml, tls: auto}
+settings: {tls: optional}
 envoy: {rules: {edge.yaml: {domain: edge}}}
 zoneSpread: required
 hostSpread: required
@@ -76,11 +74,12 @@ class ApiServer:
             return all(self.ask("GET", path)[0] == 200 for path in ("/readyz", CORE))
         return False
 
-    def helm(self, command: str, *flags: str, name: str = "brigade", values: str = "") -> subprocess.CompletedProcess[str]:
+    def helm(self, command: str, *flags: str, name: str = "brigade", values: str = "",
+             secret: str = "keys") -> subprocess.CompletedProcess[str]:
         """Runs no hook, which would wait for its pod."""
         hooks = [] if command == "template" else ["--no-hooks"]
-        return subprocess.run(["helm", command, name, DEPLOY / "chart", "--values=-", *hooks, *flags], env=self.environment,
-                              input=values, capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
+        return subprocess.run(["helm", command, name, DEPLOY / "chart", "--values=-", f"--set=secret={secret}", *hooks, *flags],
+                              env=self.environment, input=values, capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
 
     def admit(self, manifest: dict[str, Any]) -> dict[str, Any]:
         """The pod that the manifest's controller would make, if it has one. Nothing is stored."""
@@ -170,6 +169,23 @@ def test_the_manifests_for_envoy_gateway_are_admitted(api: ApiServer) -> None:
     pod["spec"] = patch | {"containers": [pod["spec"]["containers"][0] | settings["container"] | patch["containers"][0] | more]}
     status, answer = api.ask("POST", PODS, pod)
     assert status == 201, answer
+
+
+def test_only_the_pods_group_can_read_a_mounted_secret(api: ApiServer) -> None:
+    """A node refuses a keys file with Kubernetes' default mode, which everybody can read."""
+    for pod in (api.admit(SIDECAR), api.pods_of_chart("")[0]):
+        assert [volume["secret"]["defaultMode"] for volume in pod["spec"]["volumes"] if "secret" in volume] == [0o440]
+        assert pod["spec"]["securityContext"]["fsGroup"]
+
+
+def test_an_upgrade_does_not_close_an_open_cluster(api: ApiServer) -> None:
+    assert "--set secret=open" in api.helm("install", name="open", secret="").stderr
+    assert api.helm("install", name="open", secret="", values="insecure: true").returncode == 0
+    before = api.ask("GET", f"{APPS}/statefulsets/open")[1]["spec"]
+    refused = api.helm("upgrade", name="open")
+    assert refused.returncode != 0 and "insecure: true" in refused.stderr
+    assert api.helm("upgrade", "--reuse-values", name="open", secret="").returncode == 0
+    assert api.ask("GET", f"{APPS}/statefulsets/open")[1]["spec"] == before
 
 
 def test_the_peer_port_bypasses_istio(api: ApiServer) -> None:

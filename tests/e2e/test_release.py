@@ -32,8 +32,8 @@ def test_the_chart_and_the_sidecar_name_the_image_that_the_workflow_pushes(tmp_p
     assert pushed == f"ghcr.io/owner/brigade:{VERSION}"
 
     assert pack(tmp_path, image).returncode == 0
-    chart = subprocess.check_output([shutil.which("helm"), "template", tmp_path / f"brigade-chart-{VERSION}.tgz"], text=True,
-                                    env={"HOME": str(tmp_path), "KUBECONFIG": str(tmp_path / "none")})
+    chart = subprocess.check_output([shutil.which("helm"), "template", tmp_path / f"brigade-chart-{VERSION}.tgz", "--set=secret=keys"],
+                                    text=True, env={"HOME": str(tmp_path), "KUBECONFIG": str(tmp_path / "none")})
     assert re.findall(r'image: "(.*)"', chart) == [pushed, pushed], "the nodes and the upgrade check"
     sidecar = yaml.safe_load((tmp_path / f"brigade-sidecar-{VERSION}.yaml").read_text())
     assert sidecar["spec"]["template"]["spec"]["initContainers"][0]["image"] == pushed

@@ -12,8 +12,8 @@
   {{- if or (kindIs "map" $item) (kindIs "slice" $item) }}
     {{- fail (printf "settings.%s: expected a string, a number, a boolean, or a list of those" $name) }}
   {{- else if kindIs "invalid" $item }}
-  {{- else if and (eq $name "tls") (has (toString $item) (list "false" "off")) }}
-  {{- else if and (eq (toString $item) "false") (has $name (list "redis" "http" "envoy" "log-level")) }}
+  {{- else if and (has $name (list "keys" "users")) (has (toString $item) (list "false" "off")) }}
+  {{- else if and (eq (toString $item) "false") (has $name (list "redis" "http" "envoy" "tls" "log-level")) }}
     {{- /* YAML reads an unquoted `off` as false. */}}
     {{- $items = append $items "off" }}
   {{- else }}
@@ -21,6 +21,16 @@
   {{- end }}
 {{- end }}
 {{- if $items }}--{{ $name }}={{ join "," $items }}{{ end }}
+{{- end }}
+
+{{- /* The arguments of the installed nodes, one in each line. Nothing on an install, or if Helm cannot see the cluster. */}}
+{{- define "brigade.installedArguments" -}}
+{{- if .Release.IsUpgrade }}
+  {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+  {{- range $container := dig "spec" "template" "spec" "containers" list $installed }}
+    {{- range $container.args }}{{ println . }}{{ end }}
+  {{- end }}
+{{- end }}
 {{- end }}
 
 {{- /*
@@ -33,13 +43,10 @@ work under any cluster domain, and an upgrade that guessed the wrong domain woul
 {{- define "brigade.peerDomain" -}}
 {{- $service := printf "%s-nodes" .Release.Name }}
 {{- $domain := printf "%s.%s.svc.%s." $service .Release.Namespace (.Values.clusterDomain | default "cluster.local" | trimAll ".") }}
-{{- if and .Release.IsUpgrade (not .Values.clusterDomain) }}
-  {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
-  {{- range $container := dig "spec" "template" "spec" "containers" list $installed }}
-    {{- range $argument := $container.args }}
-      {{- if hasPrefix (printf "--advertise=$(POD).%s" $service) $argument }}
-        {{- $domain = $argument | trimPrefix "--advertise=$(POD)." | trimSuffix ":7420" }}
-      {{- end }}
+{{- if not .Values.clusterDomain }}
+  {{- range $argument := include "brigade.installedArguments" . | splitList "\n" }}
+    {{- if hasPrefix (printf "--advertise=$(POD).%s" $service) $argument }}
+      {{- $domain = $argument | trimPrefix "--advertise=$(POD)." | trimSuffix ":7420" }}
     {{- end }}
   {{- end }}
 {{- end }}
@@ -168,6 +175,7 @@ If the mesh carries that port for the running pods, an upgrade leaves it there: 
 {{- end }}
 {{- if $envoy.enabled }}{{ $_ := set $own "envoy" (printf "%s:%d" $listen (int $envoy.port)) }}{{ end }}
 {{- if $envoy.configMap }}{{ $_ := set $own "envoy-config" "/etc/brigade/envoy" }}{{ end }}
+{{- $own = include "brigade.securityFlags" . | fromJson | merge $own }}
 {{- $settings := list }}
 {{- range $flag, $value := .Values.settings }}
   {{- with include "brigade.flag" (list $flag $value) }}

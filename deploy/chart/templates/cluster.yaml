@@ -121,7 +121,7 @@ spec:
             - {name: envoy, containerPort: {{ int $envoy.port }}}
             {{- end }}
           # Over HTTP: /healthz and /readyz ask for no credentials.
-          {{- $scheme := regexMatch "(?m)^- \"--tls(-cert)?=" $arguments | ternary "HTTPS" "HTTP" }}
+          {{- $scheme := eq (include "brigade.protection" $arguments | fromJson).tls "off" | ternary "HTTP" "HTTPS" }}
           # A node opens its ports when it has read its volume.
           startupProbe:
             httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
