@@ -470,7 +470,7 @@ paths:
       summary: Remove the overrides of a key, or the pin of an adaptive limit
       x-permission: operate
       parameters:
-        - {name: layer, in: query, description: Remove only this layer of the key., schema: {$ref: "#/components/schemas/LayerName"}}
+        - {name: layer, in: query, description: "Remove this layer of the key, and not `override` and `timed`.", schema: {$ref: "#/components/schemas/LayerName"}}
       responses:
         "200":
           description: The override is removed.

@@ -10,6 +10,7 @@
 #include <spdlog/spdlog.h>
 
 #include "api/limit_changes.h"
+#include "api/one_layer.h"
 #include "node/shard/replica.h"
 
 namespace brigade::app {
@@ -49,10 +50,21 @@ void AdminGateway::admin(node::AdminRequest request, const std::string& who,
     return;
   }
   submit(*replaced, [this, request = std::move(request), who,
-                     answer = std::move(answer)](const node::AdminReply& reply) {
-    const auto* before = std::get_if<std::vector<node::Override>>(&reply);
-    const std::vector<node::Override> none;
-    submit_audited(request, before != nullptr ? *before : none, who, answer);
+                     answer = std::move(answer)](const node::AdminReply& reply) mutable {
+    const auto* listed = std::get_if<std::vector<node::Override>>(&reply);
+    const std::vector<node::Override> before =
+        listed != nullptr ? *listed : std::vector<node::Override>();
+    const bool has_layers = node_->has_version(node::kLayersVersion);
+    if (auto* const put = std::get_if<node::PutOverride>(&request); put != nullptr && has_layers) {
+      api::name_layer(put->override_, before);
+    }
+    const auto* const clear = std::get_if<node::DeleteOverride>(&request);
+    if (has_layers && clear != nullptr && !clear->key.empty() &&
+        clear->layer == node::KeyLayer::kNone) {
+      api::clear_overrides(*this, *clear, who, answer);
+    } else {
+      submit_audited(std::move(request), before, who, answer);
+    }
   });
 }
 

@@ -216,7 +216,7 @@ bool lacks_layers(NodeFlags flags, const Subject& subject) {
 
 void add_override_clear(CLI::App& parent, int& exit_code) {
   CLI::App* command =
-      parent.add_subcommand("clear", "end an override: all layers of a key, or one");
+      parent.add_subcommand("clear", "end an override; a key keeps its plan and its block");
   const auto subject = std::make_shared<Subject>();
   const auto flags = add_reply_flags(*command);
   add_subject(*command, *subject, *flags);

@@ -61,7 +61,7 @@ def test_commands_find_a_visitor_by_any_address(shared_nodes: Any, number: int) 
     assert key not in node.run("bans", limit)[1]
     assert node.run("override", "set", limit, "--address", other, "--block", "--reason", "test")[0] == 0
     assert ask(node, {"limit": limit, "key": key})[2]["reason"] == "blocked"
-    assert node.run("override", "clear", limit, "--address", one)[0] == 0
+    assert node.run("override", "clear", limit, "--address", one, "--layer", "block")[0] == 0
 
 
 def test_address_must_be_one(shared_nodes: Any) -> None:

@@ -58,7 +58,7 @@ def test_a_key_has_its_own_windows(tmp_path: pathlib.Path) -> None:
     with cluster(1, "--shards", "3") as (node,):
         node.cli("restore", str(tmp_path / "backup"))
         check_windows(node)
-        node.cli("override", "clear", "calls", "--key", "cat")
+        node.cli("override", "clear", "calls", "--key", "cat", "--layer", "calendar")
         assert window_ends(node, "calls", "cat", "UTC") == "01 00:00" and rows(node, "calls")["cat"]["used"] == 600
 
 

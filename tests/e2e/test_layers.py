@@ -62,21 +62,36 @@ def test_commands_show_and_change_single_layers(shared_nodes: Any) -> None:
 
 def test_routes_keep_their_fields_for_the_highest_layer(shared_nodes: Any) -> None:
     node, target = shared_nodes[0], "overrides/layers-http?key=acme"
-    declare(node, "layers-http", "plans: {gold: {burst: 5000}}")
+    declare(node, "layers-http", "plans: {silver: {burst: 5000}}")
     call(node, "PUT", target, {"block": True, "reason": "abuse"})
-    reply = call(node, "PUT", target, {"plan": "gold", "layer": "plan", "reason": "paid"})[1]
-    assert (reply["plan"], reply["layer"], names(reply["layers"]), reply["removed"]) == ("gold", "plan", ["block", "plan"], [])
+    reply = call(node, "PUT", target, {"plan": "silver", "layer": "plan", "reason": "paid"})[1]
+    assert (reply["plan"], reply["layer"], names(reply["layers"]), reply["removed"]) == ("silver", "plan", ["block", "plan"], [])
     reply = call(node, "GET", target)[1]
     assert (reply["rate"], reply["reason"], names(reply["layers"])) == ("0", "abuse", ["block", "plan"])
     reply = call(node, "PUT", target, {"in_flight": 9, "reason": "batch"})[1]
-    assert (reply["layer"], names(reply["removed"])) == ("override", ["block"])
-    assert names(call(node, "DELETE", target)[1]["removed"]) == ["override", "plan"]
+    assert (reply["layer"], names(reply["removed"])) == ("override", [])
+    assert names(call(node, "DELETE", target)[1]["removed"]) == ["override"]
     for method, wrong, body in (("DELETE", f"{target}&layer=top", None), ("DELETE", f"{target}&layer=", None),
                                 ("DELETE", "overrides/layers-http?layer=block", None),
                                 ("PUT", f"{target}&layer=block", {"block": True, "reason": "abuse"}),
                                 ("PUT", target, {"block": True, "layer": "plan", "reason": "abuse"})):
         status, reply = call(node, method, wrong, body)
         assert status == 400 and "layer: " in json.dumps(reply), (method, wrong)
+
+
+def test_override_commands_leave_the_plan_and_the_block(shared_nodes: Any) -> None:
+    node, limit = shared_nodes[0], "layers-kept"
+    declare(node, limit, "plans: {bronze: {burst: 5000}}")
+    for words in ("--block", "--plan bronze --starts-on 17", "--plan bronze --for 1h", "--burst 7000", "--burst 9000 --for 2h"):
+        assert override(node, "set", limit, words)[0] == 0
+    layers = terms(node, limit)["layers"]
+    assert names(layers) == ["block", "timed", "override", "plan", "calendar", "limit"] and layers[3]["expires_ms"] == 0
+    code, said = override(node, "clear", limit)
+    assert code == 0 and "removed the layer timed" in said and "removed the layer override" in said
+    assert names(terms(node, limit)["layers"]) == ["block", "plan", "calendar", "limit"]
+    code, said = override(node, "clear", limit)
+    assert code == 1 and "`brigade plan clear` ends a plan" in said
+    assert "no limit is named" in override(node, "clear", "layers-none")[1]
 
 
 def test_a_quota_is_never_shown_as_a_rate(shared_nodes: Any) -> None:

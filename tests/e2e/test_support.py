@@ -84,7 +84,7 @@ def test_a_block_holds_in_all_limits_and_keeps_the_plan() -> None:
         assert "is unblocked in calls, files, login, pace" in second.cli("unblock", "acme")
         assert "had no block to lift" in second.cli("unblock", "acme")
         assert second.get("/v1/plans") == before and admits(first, "calls", "acme", 5000)
-        assert "plan starter" in first.cli("override", "clear", "pace", "--key", "acme")
+        assert "plan starter" in first.cli("override", "clear", "pace", "--key", "acme", "--layer", "plan")
 
 
 def test_a_trial_ends_by_itself_and_plan_clear_names_what_stays(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -190,8 +190,7 @@ def test_a_cancellation_that_is_repeated_follows_the_billing_day(tmp_path: pathl
                 node.cli("override", "set", limit, "--key", "acme", "--starts-on", str(day), "--reason", "moved")
             assert node.cli("plan", "clear", "acme", "--at-period-end").endswith(f" on 2031-01-{day} 00:00:00 UTC\n")
             assert ends("acme") == {unix_time(f"2031-01-{day}T00:00:00")}
-        for more in ((), ("--for", "2d")):
-            node.cli("override", "set", "calls", "--key", "soon", "--plan", "starter", "--reason", "test", *more)
+        node.cli("override", "set", "calls", "--key", "soon", "--plan", "starter", "--reason", "test", "--for", "2d", "--layer", "plan")
         before = ends("soon")
         for _ in range(2):
             _, said, warned = node.run("plan", "clear", "soon", "--at-period-end")

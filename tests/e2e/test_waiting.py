@@ -187,7 +187,7 @@ def test_lifting_a_timed_block_wakes_its_waiter(shared_nodes: list[Node], pool: 
     shared_nodes[0].cli("override", "set", limit.name, "--key", "acme", "--block", "--for", "10m", "--reason", "test")
     waiter = pool.submit(limit.acquire, 1, wait_ms=HOUR_MS)
     assert not concurrent.futures.wait([waiter], timeout=0.3).done
-    shared_nodes[0].cli("override", "clear", limit.name, "--key", "acme")
+    shared_nodes[0].cli("override", "clear", limit.name, "--key", "acme", "--layer", "block")
     assert admitted(waiter)
 
 

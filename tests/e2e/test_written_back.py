@@ -53,9 +53,16 @@ def test_an_override_is_extended_and_then_made_permanent(node, target, terms):
 def test_changed_terms_come_into_force_whatever_layer_was_read(node):
     target = "pace?key=changed"
     put(node, target, RATE)
-    for change in ({"rate": "0", "burst": 0}, RATE):
+    for change in ({"rate": "7/m", "burst": 70}, {"rate": "0", "burst": 0}):
         put(node, target, get(node, target) | change)
         assert get(node, target).items() >= change.items()
+
+
+@with_layers
+def test_other_terms_do_not_lift_the_block_that_was_read(node):
+    target = "pace?key=barred"
+    put(node, target, {"block": True})
+    assert [one["layer"] for one in put(node, target, get(node, target) | RATE)["layers"]] == ["block", "override"]
 
 
 def test_a_copy_must_not_name_another_subject_and_nobody_chooses_a_window(node):

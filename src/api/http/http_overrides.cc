@@ -184,7 +184,8 @@ std::size_t echoed_layers(const nlohmann::json& body) {
 
 // An echoed layer is not the client's choice: the terms may have changed, or the cluster may have
 // no layers yet. But timed terms stay timed, or they could give a lasting layer below them an end.
-void read_layer(JsonFields& fields, std::size_t echoed, node::OverrideRule& rule) {
+// A plan that is written back with an end stays the plan, and does not become a trial.
+void read_layer(JsonFields& fields, std::size_t echoed, bool same_plan, node::OverrideRule& rule) {
   std::string name;
   fields.text("layer", name, kNameMax);
   const auto layer = node::parse_layer(base::ascii_lower(name));
@@ -195,7 +196,8 @@ void read_layer(JsonFields& fields, std::size_t echoed, node::OverrideRule& rule
   rule.layer = *layer;
   const bool stays_timed =
       echoed > 1 && *layer == node::KeyLayer::kTimed && node::check_layer(rule);
-  if (echoed > 0 && !stays_timed && *layer != node::KeyLayer::kNext) {
+  const bool ends_plan = *layer == node::KeyLayer::kPlan && same_plan && rule.expires_ms > 0;
+  if (echoed > 0 && !stays_timed && !ends_plan && *layer != node::KeyLayer::kNext) {
     rule.layer = node::KeyLayer::kNone;
   }
 }
@@ -210,6 +212,9 @@ std::variant<AdminCall, HttpResponse> put_override(const HttpRequest& request, P
     return bad_request(object.error().message);
   }
   const std::size_t echoed = echoed_layers(*object);
+  const bool same_plan =
+      echoed > 0 && (*object)["layers"].front()["plan"] == object->value("plan", nlohmann::json());
+  const bool was_timed = echoed > 0 && (*object)["layer"] == "timed";
   drop_reply_fields(*object, pair, window);
   node::OverrideRule rule;
   std::int64_t for_ms = 0;
@@ -234,7 +239,7 @@ std::variant<AdminCall, HttpResponse> put_override(const HttpRequest& request, P
     rule.expires_ms = wall_ms + for_ms;
   }
   if (!pair.key.empty() && fields.has("layer")) {
-    read_layer(fields, echoed, rule);
+    read_layer(fields, echoed, same_plan, rule);
   }
   if (const auto status = fields.done(); !status) {
     return bad_request(status.error().message);
@@ -243,12 +248,12 @@ std::variant<AdminCall, HttpResponse> put_override(const HttpRequest& request, P
                               .node = std::move(pair.node),
                               .rule = std::move(rule),
                               .key = std::move(pair.key),
-                              .window = window};
+                              .window = window,
+                              .replaces_timed = was_timed};
   const auto render = [wanted](const node::Done& done) {
     node::Override set = wanted;
     if (set.rule.layer == node::KeyLayer::kNone && !done.layers.empty()) {
-      const bool is_calendar = set.rule.terms->has_only_start();
-      set.rule.layer = (is_calendar ? done.layers.front() : done.layers.back()).layer;
+      set.rule.layer = node::own_layer(set.rule, done.layers);
     }
     return override_changed(override_json(set), done, set.window);
   };

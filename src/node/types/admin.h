@@ -164,6 +164,7 @@ struct Override {
   // Of a key, in a listing. `rule` is its highest layer.
   KeyLayers layers = {};
   std::vector<std::string> missing_plans = {};  // that they name, and the limit does not have
+  bool replaces_timed = false;  // in a command: a client has read the layer `timed`, and edited it
 };
 struct PutOverride {
   Override override_;

@@ -163,6 +163,11 @@ KeyLayers converted(KeyLayers layers) {
   return layers;
 }
 
+KeyLayer own_layer(const OverrideRule& rule, KeyLayers present) {
+  std::erase_if(present, [](const OverrideRule& one) { return one.layer != KeyLayer::kOverride; });
+  return chosen_layer(rule, present);
+}
+
 KeyLayers after_command(KeyLayers layers, OverrideRule command) {
   layers = converted(std::move(layers));
   const bool named = command.layer != KeyLayer::kNone;

@@ -27,6 +27,10 @@ namespace brigade::node {
 // The same layers, with an old override in the layer that it would get today.
 [[nodiscard]] KeyLayers converted(KeyLayers layers);
 
+// The one layer that `override set` changes with these terms. Timed terms that repeat the layer
+// `override` give it an end; a plan gets one only from a command that names its layer.
+[[nodiscard]] KeyLayer own_layer(const OverrideRule& rule, KeyLayers present);
+
 // The layers after a command. With terms it sets the layer that it names. If it names none, the
 // terms choose their layer, and those above it are removed. Without terms it removes the layer that
 // it names, or those that have ended by its `expires_ms`, or else all. A `start` goes into a
