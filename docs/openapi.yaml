@@ -308,6 +308,7 @@ paths:
       x-permission: operate
       parameters:
         - {$ref: "#/components/parameters/prune"}
+        - {$ref: "#/components/parameters/erase"}
       requestBody:
         required: true
         content:
@@ -358,6 +359,8 @@ paths:
       description: >-
         An omitted field is reset to its default.
       x-permission: operate
+      parameters:
+        - {$ref: "#/components/parameters/erase"}
       requestBody:
         required: true
         content:
@@ -380,6 +383,8 @@ paths:
       tags: [limits]
       summary: Delete one limit
       x-permission: operate
+      parameters:
+        - {$ref: "#/components/parameters/erase"}
       responses:
         "200":
           description: The change is committed.
@@ -1228,6 +1233,7 @@ paths:
           in: query
           description: Lets `begin` delete the limits that the cluster has, unless one is protected.
           schema: {type: boolean, default: false}
+        - {$ref: "#/components/parameters/erase"}
       requestBody:
         required: true
         description: The page to load. For the other steps, the first page.
@@ -1369,6 +1375,11 @@ components:
       description: Without a key, the request is about the pin of an adaptive limit.
       schema: {type: string, minLength: 1, maxLength: 1024}
     format: {name: format, in: query, schema: {type: string, enum: [json, yaml], default: json}}
+    erase:
+      name: erase
+      in: query
+      description: Agree to a change that erases a limit's bills or plans. Without it, such a change gets 409.
+      schema: {type: boolean, default: false}
     prune:
       name: prune
       in: query
@@ -2198,6 +2209,17 @@ components:
         breakers: {$ref: "#/components/schemas/Breakers"}
         limits_total: {type: integer, description: Only with `top` or `search`. How many limits match.}
         clock_wait: {type: string, description: "Only while the node decides nothing because it waits for other nodes' clocks. It names them."}
+        skipped_changes:
+          description: Only if there are any. The changes of this node's `--limits` or Envoy rules that the cluster has refused.
+          type: array
+          items:
+            type: object
+            required: [limit, source, reason, command]
+            properties:
+              limit: {type: string}
+              source: {type: string, description: The flag that the change comes from.}
+              reason: {type: string}
+              command: {type: string, description: The command that completes the change.}
         limits_incomplete: {type: boolean, description: "Only if true. The node has just started or is cut off, so `limits` may lack some or be out of date."}
         limits: {type: array, items: {$ref: "#/components/schemas/LimitState"}}
         events: {type: array, items: {$ref: "#/components/schemas/Event"}}

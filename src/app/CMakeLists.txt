@@ -27,6 +27,7 @@ brigade_room(app
     runtime.cc
     runtime_start.cc
     service_watcher.cc
+    skipped_changes.cc
     startup_limits.cc
     watch_flag.cc
     watched_files.cc

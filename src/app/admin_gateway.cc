@@ -27,6 +27,7 @@ AdminGateway::AdminGateway(host::Clock& clock, Calls calls)
 void AdminGateway::serve(node::Node& node, ProcessFacts facts) {
   node_ = &node;
   facts_ = std::move(facts);
+  skipped_.emplace(node.limits());
 }
 
 std::int64_t AdminGateway::wall_ms() const {
@@ -44,6 +45,10 @@ std::int64_t AdminGateway::wall_ms() const {
 
 void AdminGateway::admin(node::AdminRequest request, const std::string& who,
                          std::function<void(node::AdminReply&&)> answer) {
+  if (const auto* put = std::get_if<node::PutLimits>(&request);
+      put != nullptr && node_ != nullptr) {
+    answer = after_declaring(*put, who, std::move(answer));
+  }
   const auto replaced = api::overrides_replaced_by(request);
   if (node_ == nullptr || !replaced) {
     submit_audited(std::move(request), {}, who, std::move(answer));
@@ -66,6 +71,20 @@ void AdminGateway::admin(node::AdminRequest request, const std::string& who,
       submit_audited(std::move(request), before, who, answer);
     }
   });
+}
+
+AdminGateway::AdminDone AdminGateway::after_declaring(const node::PutLimits& request,
+                                                      const std::string& who, AdminDone done) {
+  if (request.skips_refused) {
+    skipped_->forget(request);
+  }
+  return
+      [this, who, copy = std::move(done)](node::AdminReply&& reply) {
+        if (const auto* result = std::get_if<node::Done>(&reply)) {
+          skipped_->add(result->changed, who);
+        }
+        copy(std::move(reply));
+      };
 }
 
 void AdminGateway::submit_audited(node::AdminRequest request,
@@ -167,6 +186,7 @@ void AdminGateway::deliver(std::vector<node::AdminAnswer>& answers) {
       view.cluster_id = facts_.cluster;
       view.cluster_name = facts_.cluster_name;
       view.clock_wait = node_->clock_wait();
+      view.skipped = skipped_->listed();
       history_.saw(view, wall_ms());
     }
     found.mapped()(std::move(answer.reply));

@@ -17,6 +17,7 @@
 #include "api/adapt_events.h"
 #include "api/admin_service.h"
 #include "app/ceiling_warnings.h"
+#include "app/skipped_changes.h"
 #include "host/clock.h"
 #include "node/node.h"
 
@@ -69,6 +70,8 @@ class AdminGateway final : public api::AdminService {
   using AdminDone = std::function<void(node::AdminReply&&)>;
 
   void submit(node::AdminRequest request, AdminDone done);
+  // Returns what completes a declaration after the node's reply, and then calls `done`.
+  AdminDone after_declaring(const node::PutLimits& request, const std::string& who, AdminDone done);
   // Submits the request and records what it changed. `before` holds the overrides that it replaces.
   void submit_audited(node::AdminRequest request, const std::vector<node::Override>& before,
                       const std::string& who, AdminDone done);
@@ -84,6 +87,7 @@ class AdminGateway final : public api::AdminService {
   api::ClusterHistory history_;
   api::AdaptEvents adapt_events_;
   CeilingWarnings ceiling_warnings_;
+  std::optional<SkippedChanges> skipped_;
   node::Ticket next_ticket_ = 1;
   std::map<node::Ticket, AdminDone> admins_;
   std::vector<node::AdminAnswer> early_;

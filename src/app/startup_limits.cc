@@ -9,6 +9,7 @@
 
 #include "api/config/limits_file.h"
 #include "api/limit_changes.h"
+#include "bucket/erasure.h"
 #include "envoy/rules.h"
 
 namespace brigade::app {
@@ -73,7 +74,7 @@ void StartupLimits::follow() {
     return;
   }
   if (step_ == Step::kApply) {
-    admin_.admin(node::PutLimits{.limits = chosen_}, "--limits",
+    admin_.admin(node::PutLimits{.limits = chosen_, .skips_refused = true}, "--limits",
                  [this](const node::AdminReply& reply) { applied(reply); });
     return;
   }
@@ -101,8 +102,12 @@ void StartupLimits::choose(const node::StatusView& cluster) {
     }
   }
   for (const bucket::LimitSpec& limit : limits_) {
-    if (declared.empty() || (earlier_ && !difference_of(limit, earlier).empty() &&
-                             !difference_of(limit, declared).empty())) {
+    // The node skips such a change at every start, so `status` goes on naming it.
+    const auto stored = declared.find(limit.name);
+    const bool is_skipped = stored != declared.end() && bucket::erasure_of(*stored->second, &limit);
+    if (declared.empty() || is_skipped ||
+        (earlier_ && !difference_of(limit, earlier).empty() &&
+         !difference_of(limit, declared).empty())) {
       chosen_.push_back(limit);
     }
   }

@@ -94,8 +94,8 @@ constexpr auto kSimpleFields = std::to_array<SimpleField>({
      .version = 11,
      .place = SimpleField::Place::kAfterAdapt,
      .meaning =
-         "Whether the limit is [protected](../reference/plans.md#protected-limits) from being "
-         "deleted or pruned."},
+         "Whether the limit is [protected](../reference/plans.md#protected-limits) even from "
+         "`--yes`."},
     {.name = "client_reset",
      .member = &LimitSpec::client_reset,
      .needs = kNeedsRateOfKeys,

@@ -18,6 +18,7 @@
 #include "cli/backup_contents.h"
 #include "cli/commands.h"
 #include "cli/flags.h"
+#include "cli/limit_losses.h"
 #include "cli/private_file.h"
 #include "cli/progress_line.h"
 #include "cli/table.h"
@@ -35,6 +36,7 @@ struct BackupFlags {
   std::string file;
   bool check = false;
   bool replace = false;
+  bool yes = false;
 };
 
 // Sends the many requests of one command to a node.
@@ -286,6 +288,10 @@ class Restorer {
       contents_.add(page.contents);
       return Failure();
     });
+    if (!failure && flags_.replace &&
+        agree_to_deletion(*flags_.node, "/v1/limits", erase_) != kOk) {
+      return {.exit_code = kNegative};
+    }
     if (!failure) {
       failure = send("begin", first_page_);
     }
@@ -314,7 +320,8 @@ class Restorer {
   Failure send(const std::string& step, const std::string& page) {
     std::string body;
     const std::string query = number_.empty()
-                                  ? std::string("replace=") + (flags_.replace ? "true" : "false")
+                                  ? std::string("replace=") + (flags_.replace ? "true" : "false") +
+                                        (erase_ ? "&erase=true" : "")
                                   : "number=" + number_;
     Failure failure = client_.ask({.method = "POST",
                                    .target = "/v1/restore?step=" + step + "&" + query,
@@ -350,6 +357,7 @@ class Restorer {
 
   BackupClient client_;
   const BackupFlags& flags_;
+  bool erase_ = flags_.yes;
   BackupContents contents_;
   std::string first_page_;  // it has the seed
   std::uint64_t pages_ = 0;
@@ -388,6 +396,7 @@ void add_backup_commands(CLI::App& app, int& exit_code) {
   restore->add_option("FILE", loading->file, "the backup file; - is a pipe")->required();
   restore->add_flag("--replace", loading->replace,
                     "first delete the cluster's limits, overrides and spent amounts");
+  restore->add_flag("--yes", loading->yes, "agree that --replace erases bills and plans");
   loading->node = add_node_flags(*restore);
   restore->callback([loading, &exit_code] { exit_code = tell(restore_backup(*loading)); });
 }

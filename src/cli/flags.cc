@@ -275,10 +275,11 @@ int fetch(NodeFlags flags, ClientRequest ask, json& answer, bool complains) {
   return run(flags, {.ask = std::move(ask), .show_raw = keep, .complains = complains});
 }
 
-bool is_confirmed(const NodeFlags& flags, const std::string& question) {
-  if (flags.as_json || ::isatty(STDIN_FILENO) == 0 || ::isatty(STDOUT_FILENO) == 0) {
-    return true;
-  }
+bool can_ask(const NodeFlags& flags) {
+  return !flags.as_json && ::isatty(STDIN_FILENO) != 0 && ::isatty(STDOUT_FILENO) != 0;
+}
+
+bool is_confirmed(const std::string& question) {
   std::cerr << question << " This cannot be undone. [y/N] ";
   std::string answer;
   std::getline(std::cin, answer);

@@ -71,9 +71,11 @@ std::optional<Outcome> refuse_several_nodes(const NodeFlags& flags);
 int run(const NodeFlags& flags, const ApiCall& call, base::Duration longer = base::Duration(0));
 // Asks the node for a command's own use, and prints only a failure, if it `complains`.
 int fetch(NodeFlags flags, ClientRequest ask, json& answer, bool complains = true);
-// Asks the user on a terminal, unless the command has --json. A script that captures the output is
-// not asked.
-bool is_confirmed(const NodeFlags& flags, const std::string& question);
+// Whether the command runs on a terminal, without --json. A script that captures the output is not
+// asked.
+bool can_ask(const NodeFlags& flags);
+// Requires: can_ask().
+bool is_confirmed(const std::string& question);
 // Prints and returns the exit code.
 int tell(const Outcome& outcome);
 

@@ -60,7 +60,8 @@ int leave_cluster(NodeFlags flags, const LeaveFlags& wanted) {
     name = wanted.name;
   }
   name = name.empty() ? "the node" : name;
-  if (!wanted.yes && !is_confirmed(flags, "Remove " + name + " from the cluster for good?")) {
+  if (!wanted.yes && can_ask(flags) &&
+      !is_confirmed("Remove " + name + " from the cluster for good?")) {
     return tell({.exit_code = kNegative, .out = name + " stays\n", .err = {}});
   }
   return run(

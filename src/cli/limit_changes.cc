@@ -79,11 +79,17 @@ LimitChanges limit_changes(std::span<const LimitSpec> before, std::span<const Li
   const ByName old = by_name(before);
   const ByName now = by_name(applied);
   LimitChanges changes;
+  const auto add_erasure = [&](const LimitSpec* was, const LimitSpec* after) {
+    if (auto erasure = was != nullptr ? bucket::erasure_of(*was, after) : std::nullopt) {
+      changes.erasures.push_back(*std::move(erasure));
+    }
+  };
   for (const LimitSpec& limit : applied) {
     const LimitSpec* const was = named(old, limit.name);
     if (was != nullptr && *was == limit) {
       continue;
     }
+    add_erasure(was, &limit);
     auto fields = api::changed_fields(was, &limit);
     // The node tells classes in another order than the file.
     if (was == nullptr || !fields.empty()) {
@@ -94,6 +100,7 @@ LimitChanges limit_changes(std::span<const LimitSpec> before, std::span<const Li
   for (const LimitSpec& limit : before) {
     const bool of_rules = limit.name.starts_with(envoy::kLimitNames);  // these stay
     if (prune && !of_rules && named(now, limit.name) == nullptr) {
+      add_erasure(&limit, nullptr);
       changes.deleted.push_back(
           {.name = limit.name, .fields = api::changed_fields(&limit, nullptr)});
     }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "api/limit_changes.h"
+#include "bucket/erasure.h"
 #include "bucket/limit_spec.h"
 #include "cli/json_read.h"
 
@@ -19,6 +20,7 @@ struct LimitChanges {
   std::vector<LimitChange> created;
   std::vector<LimitChange> changed;
   std::vector<LimitChange> deleted;
+  std::vector<bucket::Erasure> erasures;  // of the changed and the deleted
 
   [[nodiscard]] bool empty() const { return created.empty() && changed.empty() && deleted.empty(); }
 };

@@ -1,5 +1,4 @@
 // limit apply, list, get, delete.
-#include <algorithm>
 #include <span>
 #include <utility>
 #include <vector>
@@ -7,7 +6,6 @@
 #include "api/config/limits_file.h"
 #include "api/http/http_request_reader.h"
 #include "api/http/key_warnings.h"
-#include "api/plan_rows.h"
 #include "cli/answer_text.h"
 #include "cli/commands.h"
 #include "cli/flags.h"
@@ -15,7 +13,6 @@
 #include "cli/limit_changes.h"
 #include "cli/limit_losses.h"
 #include "cli/limits_input.h"
-#include "cli/plan_listing.h"
 
 namespace brigade::cli {
 namespace {
@@ -47,35 +44,6 @@ base::Result<LimitChanges> changes_from(const std::string& answer,
   return limit_changes(before.value(), limits, prune);
 }
 
-// What the node would say of these limits once they are applied.
-std::vector<std::string> plan_warnings(const NodeFlags& flags, const LimitChanges& changes,
-                                       std::span<const bucket::LimitSpec> limits) {
-  const auto has_plans = [](const LimitChange& one) {
-    return std::ranges::any_of(one.fields, [](const api::FieldChange& field) {
-      return field.field.starts_with("plans.") && field.from.empty();
-    });
-  };
-  ClusterPlans present;
-  if ((std::ranges::none_of(changes.created, has_plans) &&
-       std::ranges::none_of(changes.changed, has_plans)) ||
-      fetch_plans(flags, present, false) != kOk) {
-    return {};
-  }
-  std::vector<api::GainedPlans> gained = api::plans_of(limits);
-  api::keep_gained(gained, [&](const std::string& name) {
-    const auto before = std::ranges::find(present.limits, name, &bucket::LimitSpec::name);
-    return before != present.limits.end() ? &*before : nullptr;
-  });
-  for (const api::GainedPlans& one : gained) {
-    const auto limit = std::ranges::find(limits, one.limit, &bucket::LimitSpec::name);
-    for (const bucket::NamedKeyTerms& key : limit->keys) {
-      present.entries.push_back(
-          {.limit = one.limit, .key = key.key, .plan = key.terms.plan, .start = *key.terms.start});
-    }
-  }
-  return api::missing_plan_warnings(gained, present.entries);
-}
-
 std::string diff_output(const LimitChanges& changes, std::span<const LimitLoss> losses,
                         bool as_json) {
   if (as_json) {
@@ -102,11 +70,14 @@ int show_diff(const NodeFlags& flags, std::span<const bucket::LimitSpec> limits,
     }
     return Outcome{
         .exit_code = changes->empty() ? kOk : kNegative,
-        .out = diff_output(*changes, count_losses(flags, changes->deleted), flags.as_json),
-        .err = warnings_text(api::key_warnings(limits, nullptr)) +
-               warnings_text(plan_warnings(flags, *changes, limits))};
+        .out = diff_output(*changes, count_losses(flags, changes->erasures), flags.as_json),
+        .err = warnings_text(api::key_warnings(limits, nullptr))};
   };
   return run(flags, look);
+}
+
+std::string erase_query(bool yes) {
+  return yes ? "?erase=true" : "?erase=false";
 }
 
 // A request of which only a failure is told.
@@ -118,14 +89,16 @@ int run_quietly(const NodeFlags& flags, ClientRequest ask) {
 // For a file that needs several requests: deletes what --prune deletes, and sends all bodies but
 // the last.
 int send_early_parts(const NodeFlags& flags, const LimitChanges& changes,
-                     std::span<const std::string> bodies) {
+                     std::span<const std::string> bodies, bool yes) {
   int code = kOk;
   for (std::size_t i = 0; i < changes.deleted.size() && code == kOk; ++i) {
     code = run_quietly(flags, {.method = "DELETE",
-                               .target = "/v1/limits/" + percent_encoded(changes.deleted[i].name)});
+                               .target = "/v1/limits/" + percent_encoded(changes.deleted[i].name) +
+                                         erase_query(yes)});
   }
   for (std::size_t i = 0; i + 1 < bodies.size() && code == kOk; ++i) {
-    code = run_quietly(flags, {.method = "PUT", .target = "/v1/limits", .body = bodies[i]});
+    code = run_quietly(
+        flags, {.method = "PUT", .target = "/v1/limits" + erase_query(yes), .body = bodies[i]});
   }
   return code;
 }
@@ -146,19 +119,23 @@ int send_limits(const NodeFlags& flags, std::span<const bucket::LimitSpec> limit
     changes = std::move(found).value();
     return Outcome{};
   };
-  int code = in_parts || !flags.as_json ? run(flags, look) : kOk;
-  if (const int refused = agree_to_losses(flags, changes.deleted, wanted.yes); refused != kOk) {
+  NodeFlags looking = flags;
+  looking.as_json = flags.as_json && in_parts;
+  int code = run(looking, look);
+  bool yes = wanted.yes;
+  if (const int refused = agree_to_losses(flags, changes.erasures, yes); refused != kOk) {
     return refused;
   }
   if (in_parts) {
-    code = code == kOk ? send_early_parts(flags, changes, bodies) : code;
+    code = code == kOk ? send_early_parts(flags, changes, bodies, yes) : code;
     if (code != kOk) {
       tell(failed("the file needs several requests, and may be applied in part: apply it again"));
       return code;
     }
   }
   return run(flags, {.ask = {.method = "PUT",
-                             .target = prune && !in_parts ? "/v1/limits?prune=true" : "/v1/limits",
+                             .target = "/v1/limits" + erase_query(yes) +
+                                       (prune && !in_parts ? "&prune=true" : ""),
                              .body = std::move(bodies.back())},
                      .show = [&](const json& answer) {
                        Outcome outcome = done_outcome("applied " + counted(limits.size()), answer);
@@ -202,7 +179,7 @@ void add_apply(CLI::App& limit, int& exit_code) {
                  "change nothing, show what would change: exit code 1 if anything does")
       ->excludes(check);
   command->add_flag("--prune", wanted->prune, "also delete every limit that is not in the file");
-  command->add_flag("--yes", wanted->yes, "do not ask before --prune erases plans or use");
+  command->add_flag("--yes", wanted->yes, "agree to a change that erases bills or plans");
   const auto flags = add_node_flags(*command);
   command->callback([flags, wanted, &exit_code] { exit_code = apply(*flags, *wanted); });
 }
@@ -221,21 +198,11 @@ void add_get(CLI::App& limit, int& exit_code) {
 
 int delete_limit(const NodeFlags& flags, const std::string& name, bool yes) {
   const std::string target = "/v1/limits/" + percent_encoded(name);
-  LimitChanges changes;
-  const auto keep = [&](const std::string& answer) {
-    if (auto found = changes_from(answer, {}, true)) {
-      changes = std::move(*found);
-    }
-    return Outcome();
-  };
-  if (!flags.as_json) {
-    run(flags, {.ask = {.target = target + "?format=yaml"}, .show_raw = keep, .complains = false});
-  }
-  if (const int code = agree_to_losses(flags, changes.deleted, yes); code != kOk) {
+  if (const int code = agree_to_deletion(flags, target, yes); code != kOk) {
     return code;
   }
   return run(flags,
-             {.ask = {.method = "DELETE", .target = target},
+             {.ask = {.method = "DELETE", .target = target + erase_query(yes)},
               .show = [&](const json& answer) { return done_outcome("deleted " + name, answer); }});
 }
 
@@ -244,7 +211,7 @@ void add_delete(CLI::App& limit, int& exit_code) {
   const auto name = std::make_shared<std::string>();
   command->add_option("NAME", *name, "name of the limit")->required();
   const auto yes = std::make_shared<bool>(false);
-  command->add_flag("--yes", *yes, "do not ask before it erases plans or use");
+  command->add_flag("--yes", *yes, "agree to erase its bills and plans");
   const auto flags = add_node_flags(*command);
   command->callback(
       [flags, name, yes, &exit_code] { exit_code = delete_limit(*flags, *name, *yes); });

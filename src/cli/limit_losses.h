@@ -1,4 +1,4 @@
-// What customers lose when limits are deleted.
+// What customers lose when limits are deleted, or lose their keys or their calendar.
 #pragma once
 
 #include <cstddef>
@@ -6,27 +6,30 @@
 #include <string>
 #include <vector>
 
+#include "bucket/erasure.h"
 #include "cli/flags.h"
-#include "cli/limit_changes.h"
 
 namespace brigade::cli {
 
 struct LimitLoss {
-  std::string limit;
-  bool is_protected = false;
+  bucket::Erasure erasure;
   std::size_t plans = 0;  // keys that have one
   std::size_t used = 0;   // keys with use in this window or the last, or with credit
   bool is_whole = true;   // false: there may be more, since the count has failed or was cut short
 };
 
-// Leaves out the limits that lose nothing. A failure is not told.
-std::vector<LimitLoss> count_losses(const NodeFlags& flags, std::span<const LimitChange> deleted);
+// A failure is not told.
+std::vector<LimitLoss> count_losses(const NodeFlags& flags,
+                                    std::span<const bucket::Erasure> erasures);
 
 // A sentence for each.
 std::vector<std::string> loss_texts(std::span<const LimitLoss> losses);
 json losses_json(std::span<const LimitLoss> losses);
 
-// Tells the losses, and asks first on a terminal, unless `yes`. Returns kOk if the limits may go.
-int agree_to_losses(const NodeFlags& flags, std::span<const LimitChange> deleted, bool yes);
+// Tells the losses, and asks on a terminal, unless `yes`. Returns kOk if the change may be sent,
+// and sets `yes` if the user has agreed.
+int agree_to_losses(const NodeFlags& flags, std::span<const bucket::Erasure> erasures, bool& yes);
+// The same for the limits at `target`, which are all deleted, or replaced by a restore.
+int agree_to_deletion(const NodeFlags& flags, const std::string& target, bool& yes);
 
 }  // namespace brigade::cli

@@ -261,6 +261,11 @@ std::string verdict_text(const json& status) {
   if (flag_at(status, "limits_incomplete")) {
     findings.add(lacks_limits_text(text_at(at(status, "node"), "name")), kForStartingNode);
   }
+  for (const json& one : list_at(status, "skipped_changes")) {
+    notes.add("note: " + text_at(one, "limit") + " does not follow " + text_at(one, "source") +
+                  ": " + text_at(one, "reason"),
+              printable("To complete the change, run `" + text_at(one, "command") + "`."));
+  }
   // Gossip takes some seconds to miss a node.
   const auto silent = std::ranges::count_if(census.behind, [&census](const std::string& name) {
     return !census.current.contains(name) && !census.broken.contains(name);

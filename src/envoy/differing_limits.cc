@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "bucket/erasure.h"
+
 namespace brigade::envoy {
 namespace {
 
@@ -25,7 +27,8 @@ DifferingLimits::Found DifferingLimits::compare(const Rules& rules,
     const bucket::LimitSpec* const known = cluster.declared_limit(limit->name);
     const auto before = differences_.find(limit->name);
     const bool is_new = before == differences_.end();
-    if (!limit->spec || known == nullptr || is_as_ruled(*known, *limit->spec)) {
+    if (!limit->spec || known == nullptr || is_as_ruled(*known, *limit->spec) ||
+        bucket::erasure_of(*known, &*limit->spec)) {  // only an operator may undo that difference
       if (!is_new && before->second.declare_at != base::kNever) {
         differences_.erase(before);
       } else if (!is_new) {

@@ -92,7 +92,7 @@ def test_rules_hold_again_after_a_restore(node: Node, tmp_path: pathlib.Path) ->
     assert "change the rule instead" in node.run("limit", "apply", "-", stdin=by_hand)[2]
     assert daily_quota(node) == 100
     node.cli("backup", str(tmp_path / "backup"))
-    node.cli("restore", str(tmp_path / "backup"), "--replace")
+    node.cli("restore", str(tmp_path / "backup"), "--replace", "--yes")
     until(lambda: daily_quota(node) == 5, "the rule is declared again")
 
 

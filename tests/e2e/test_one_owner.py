@@ -43,7 +43,7 @@ def test_a_backup_carries_the_rule(tmp_path, monkeypatch):
     with cluster(1, limits=LIMITS) as (node,):
         spend(node, 990)
         spend(node, 980)
-        code, _, warned = node.run("restore", "--replace", tmp_path / "new")
+        code, _, warned = node.run("restore", "--replace", "--yes", tmp_path / "new")
         assert code == 1 and "this backup needs version" in warned, warned
         monkeypatch.delenv("BRIGADE_TEST_VERSION")
         node.end()
@@ -52,7 +52,7 @@ def test_a_backup_carries_the_rule(tmp_path, monkeypatch):
         assert not has_one_owner(node)
         spend(node, 970)
         node.cli("backup", tmp_path / "old")
-        node.cli("restore", "--replace", tmp_path / "new")
+        node.cli("restore", "--replace", "--yes", tmp_path / "new")
         node.end()
         node.start()
         node.await_ready()

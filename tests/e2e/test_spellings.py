@@ -46,7 +46,7 @@ def test_a_file_means_the_same(node: Node, plain: str) -> None:
     assert apply(node, plain)[0] == 0
     for spelled in SAME[plain]:
         assert apply(node, spelled, "--diff")[::2] == (0, ""), spelled
-    node.cli("limit", "delete", "a")
+    node.cli("limit", "delete", "a", "--yes")
 
 
 @pytest.mark.parametrize(("fields", "cause"), [
@@ -88,7 +88,7 @@ def test_a_point_that_may_group_thousands_keeps_its_value_and_warns(node: Node) 
     assert code == 0 and node.get("/v1/limits/a")["overage"] == 10
     assert [line.split(" is read as ")[0] for line in said.splitlines()] == [
         "brigade: warning: standard input:1: overage: '10.000'", "brigade: warning: standard input:2: burst: '2.500'"]
-    node.cli("limit", "delete", "a")
+    node.cli("limit", "delete", "a", "--yes")
     assert apply(node, "rate: 1.024/s")[2].count("write 1024/s") == 1
     assert apply(node, "rate: 1.0240/s")[2] == ""
     for words in (("credit", "calls", "--key", "k", "--id", "1", "--add", "5.000"), ("override", "set", "calls", "--key", "k", "--burst", "5.000", "--reason", "r"),
@@ -99,7 +99,7 @@ def test_a_point_that_may_group_thousands_keeps_its_value_and_warns(node: Node) 
     assert answer["added"] == 5 and "write 5000" in answer["warnings"][0]
     assert "write 5000" in put(node, "/v1/limits/c", '{"window": "day", "burst": 5.000}')["warnings"][0]
     assert "warnings" not in put(node, "/v1/limits/c", '{"window": "day", "burst": 5.125}')
-    node.cli("limit", "delete", "a")
+    node.cli("limit", "delete", "a", "--yes")
 
 
 def test_a_node_warns_of_such_points_in_its_files(tmp_path: pathlib.Path) -> None:

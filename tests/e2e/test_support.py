@@ -295,7 +295,7 @@ def test_a_deletion_counts_and_asks_and_protect_forbids_it(tmp_path: pathlib.Pat
         node.cli("limit", "apply", "-", stdin=protected.replace("protect: true", "protect: false"))
         assert on_terminal(node, "\n", "limit", "apply", str(other), "--prune")[0] == 1
         assert on_terminal(node, "y\n", "limit", "delete", "calls")[0] == on_terminal(node, "", "limit", "delete", "pace", "--yes")[0] == 0
-        code, said, warned = node.run("limit", "apply", str(other), "--prune")
+        code, said, warned = node.run("limit", "apply", str(other), "--prune", "--yes")
         assert code == 0 and "deleted files, login" in said and loss in warned
         node.cli("restore", str(backup), "--replace")
         assert node.cli("limit", "get") == before

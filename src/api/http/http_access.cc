@@ -71,7 +71,12 @@ struct Authorizer {
     }
     return key(usage.limit, usage.key);
   }
-  Answer operator()(const node::PutLimits& put) const {
+  Answer operator()(node::PutLimits& put) const {
+    if (!user.limits.empty()) {
+      put.may_copy_from = [patterns = user.limits](const std::string& name) {
+        return access::matches(patterns, name);
+      };
+    }
     if (const Answer refusal = access::all_keys_refusal(user)) {
       return refusal;
     }
@@ -212,6 +217,10 @@ struct ReplyFilter {
     }
     std::erase_if(status.limits,
                   [&](const node::LimitView& limit) { return !sees_limit(limit.spec.name); });
+    // A reason may name any key.
+    std::erase_if(status.skipped, [&](const node::SkippedView& one) {
+      return !sees_limit(one.limit) || !sees_key({});
+    });
     if (!sees_limit(std::string(access::kThrottleLimit))) {
       status.throttle.reset();
     } else if (status.throttle && !user.keys.empty()) {

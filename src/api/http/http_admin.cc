@@ -91,6 +91,17 @@ AdminCall get_limit(const HttpRequest& request, const std::string& name) {
                      });
 }
 
+// Adds the request's `?erase=`.
+template <class Change>
+Call limits_call(const HttpRequest& request, Change change) {
+  const auto erase = query_flag(request.query, "erase");
+  if (!erase) {
+    return bad_request("erase: expected true or false");
+  }
+  change.erase = *erase;
+  return done_call(std::move(change));
+}
+
 Call put_limits(const HttpRequest& request) {
   const auto prune = query_flag(request.query, "prune");
   if (!prune) {
@@ -101,8 +112,9 @@ Call put_limits(const HttpRequest& request) {
     return bad_request(limits.error().message);
   }
   // A limits file does not list the limits of Envoy's rules, so pruning keeps them.
-  return done_call(node::PutLimits{
-      .limits = std::move(*limits), .prune = *prune, .spared = std::string(kEnvoyLimitPrefix)});
+  return limits_call(request, node::PutLimits{.limits = std::move(*limits),
+                                              .prune = *prune,
+                                              .spared = std::string(kEnvoyLimitPrefix)});
 }
 
 // The body is one limit as JSON. Its name may be left out, since the path says it.
@@ -124,11 +136,11 @@ Call put_limit(const HttpRequest& request, const std::string& name) {
   if (!limits) {
     return bad_request(limits.error().message);
   }
-  return done_call(node::PutLimits{.limits = std::move(*limits)});
+  return limits_call(request, node::PutLimits{.limits = std::move(*limits)});
 }
 
-Call delete_limit(const std::string& name) {
-  return done_call(node::DeleteLimit{.name = name});
+Call delete_limit(const HttpRequest& request, const std::string& name) {
+  return limits_call(request, node::DeleteLimit{.name = name});
 }
 
 Call get_buckets(const std::string& name) {

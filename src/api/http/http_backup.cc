@@ -58,8 +58,9 @@ std::variant<AdminCall, HttpResponse> restore_call(const HttpRequest& request,
     return bad_request("step: expected begin, clear, load or finish");
   }
   const auto replace = query_flag(request.query, "replace");
-  if (!replace) {
-    return bad_request("replace: expected true or false");
+  const auto erase = query_flag(request.query, "erase");
+  if (!replace || !erase) {
+    return bad_request(std::string(replace ? "erase" : "replace") + ": expected true or false");
   }
   const std::uint64_t number = restore_number(request);
   if (number == 0 && step->second != RestoreStep::kBegin) {
@@ -68,6 +69,7 @@ std::variant<AdminCall, HttpResponse> restore_call(const HttpRequest& request,
   return AdminCall{.request = node::RestoreBackup{.step = step->second,
                                                   .number = number,
                                                   .replace = *replace,
+                                                  .erase = *erase,
                                                   .page = std::string(request.body),
                                                   .wall_ms = wall_ms},
                    .render = rendered<node::Restored>(&restored_response)};

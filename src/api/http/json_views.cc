@@ -305,6 +305,12 @@ std::string status_text(const node::StatusView& status, std::int64_t as_of_ms) {
   if (status.limits_incomplete) {
     out["limits_incomplete"] = true;
   }
+  for (const node::SkippedView& one : status.skipped) {
+    out["skipped_changes"].push_back({{"limit", one.limit},
+                                      {"source", one.source},
+                                      {"reason", one.reason},
+                                      {"command", one.command}});
+  }
   if (!status.clock_wait.empty()) {
     out["clock_wait"] = status.clock_wait;
   }

@@ -207,7 +207,7 @@ void EnvoyPort::declare() {
   }
   declaring_ = true;
   admin_.admin(
-      node::PutLimits{.limits = std::move(specs)}, source(),
+      node::PutLimits{.limits = std::move(specs), .skips_refused = true}, source(),
       [this, alive = std::weak_ptr<int>(alive_), rules = wanted_](const node::AdminReply& reply) {
         if (!alive.expired()) {
           declaring_ = false;
@@ -260,7 +260,7 @@ void EnvoyPort::compare_limits(TimePoint now) {
   if (!found.to_declare.empty()) {
     spdlog::warn("{}: {} still differs from its rule and is declared again ({} in all)", source(),
                  found.to_declare.front().name, found.to_declare.size());
-    admin_.admin(node::PutLimits{.limits = found.to_declare}, source(),
+    admin_.admin(node::PutLimits{.limits = found.to_declare, .skips_refused = true}, source(),
                  [this, alive = std::weak_ptr<int>(alive_)](const node::AdminReply& reply) {
                    if (!alive.expired() && std::holds_alternative<node::Refusal>(reply)) {
                      declares_all_ = true;
@@ -287,10 +287,10 @@ void EnvoyPort::find_old() {
 }
 
 void EnvoyPort::drop_old(TimePoint now) {
-  node::PutLimits request;
+  node::PutLimits request{.limits = {}, .skips_refused = true};
   for (auto& [name, due] : old_) {
     if (now >= due) {
-      spdlog::info("{}: {} is in no rule any more and is deleted", source(), name);
+      spdlog::info("{}: {} is in no rule any more", source(), name);
       due = now + kDeleteAgain;
       request.dropped.push_back(name);
     }

@@ -43,7 +43,8 @@ KeyChange declaration(const bucket::LimitSpec& limit, std::size_t at, const KeyS
 class DeleteLimitCommand final : public LimitOperation {
  public:
   DeleteLimitCommand(AdminContext& context, const DeleteLimit& request)
-      : LimitOperation(context, {.dropped = {request.name}}), request_(request) {}
+      : LimitOperation(context, {.dropped = {request.name}, .erase = request.erase}),
+        request_(request) {}
 
   std::optional<Refusal> start(Ticket ticket, Instant now) override {
     const auto mistake = mistake_in(request_, context_.declared(request_.name));
@@ -76,7 +77,10 @@ LimitOperation::LimitOperation(AdminContext& context, PutLimits request)
 
 std::optional<Refusal> LimitOperation::start(Ticket /*ticket*/, Instant now) {
   begin(Step::kProbe, kEntryPatience, now);
-  if (!plan_.is_one_entry()) {
+  // A node that has just started would take a quota for a new limit, and erase its bills.
+  const auto is_known = [this](ShardId shard) { return sessions_.knows_limits_of(shard); };
+  if (!plan_.is_one_entry() ||
+      !(plan_.may_erase() || std::ranges::all_of(plan_.homes(), is_known))) {
     for (const ShardId shard : plan_.homes()) {
       entries_.try_emplace(shard);
     }

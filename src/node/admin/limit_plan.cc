@@ -25,11 +25,22 @@ bool has_many_plan_keys(const bucket::LimitSpec& limit, std::size_t keys) {
                                  std::ranges::any_of(limit.keys, has_start));
 }
 
+LimitGain gain_of(const ChangedLimit& change) {
+  LimitGain gain{.is_new = !change.before || !change.before->per_key};
+  for (const bucket::Plan& plan : change.after->plans.list()) {
+    if (gain.is_new || change.before->plans.find(plan.name) == nullptr) {
+      gain.plans.push_back(plan.name);
+    }
+  }
+  return gain;
+}
+
 }  // namespace
 
-Refusal protected_from(const std::string& limit, const std::string& loss) {
-  return Refusal::conflict(limit + " has `protect: true`, so it cannot " + loss +
-                           ": first apply it with `protect: false`; nothing was changed");
+Refusal refusal_of(const bucket::Erasure& erasure) {
+  const char* const remedy = ": if you want that, add --yes, or `erase=true` over HTTP";
+  return Refusal::conflict(erasure.text() + (erasure.is_protected ? "" : remedy) +
+                           "; nothing was changed");
 }
 
 LimitPlan::LimitPlan(const NodeContext& node, const ConfigsByName& served, PutLimits request,
@@ -118,6 +129,19 @@ bool LimitPlan::lacks_copy(const ConfigRecord& served) const {
          });
 }
 
+bool LimitPlan::may_change(const bucket::LimitSpec& before, const bucket::LimitSpec* after) {
+  const auto erasure = bucket::erasure_of(before, after);
+  if (!erasure || (request_.erase && !erasure->is_protected)) {
+    return true;
+  }
+  if (request_.skips_refused) {
+    skipped_[before.name] = erasure->text();
+  } else if (!refusal_) {
+    refusal_ = refusal_of(*erasure);
+  }
+  return false;
+}
+
 void LimitPlan::compare(bucket::LimitSpec limit) {
   if (const auto status = bucket::validate(limit); !status) {
     refusal_ = Refusal::conflict(limit.name + ": " + status.error().message);
@@ -128,10 +152,7 @@ void LimitPlan::compare(bucket::LimitSpec limit) {
   PlannedLimit planned{.home = ShardMap::home_of(limit.name, node_.config.shards)};
   bucket::LimitSpec& after = planned.change.after.emplace(std::move(limit));
   if (const auto found = served_.find(after.name); found != served_.end()) {
-    if (const bucket::LimitSpec& known = found->second.spec;
-        known.protect &&
-        (known.per_key != after.per_key || (known.has_windows() && !after.has_windows()))) {
-      refusal_ = protected_from(after.name, "change its `per` or lose its `window`");
+    if (!may_change(found->second.spec, &after)) {
       return;
     }
     if (bucket::is_spread_on_request(found->second.spec) && bucket::spreads_on_request(after)) {
@@ -140,6 +161,10 @@ void LimitPlan::compare(bucket::LimitSpec limit) {
     const bool keyed = planned.change.before.emplace(found->second.spec).per_key && after.per_key;
     if (after.per_key) {
       compare_keys(planned);
+    }
+    if (request_.skips_refused && refusal_ && refusal_->kind == Refusal::Kind::kConflict) {
+      skipped_[after.name] = std::exchange(refusal_, std::nullopt)->message;
+      return;
     }
     planned.differs = *planned.change.before != after;
     if (!planned.differs && !one_entry_ && !(keyed && !silent_.empty()) &&
@@ -155,10 +180,7 @@ void LimitPlan::compare(bucket::LimitSpec limit) {
 
 void LimitPlan::add_deletions() {
   const auto add = [&](const ConfigRecord& config) {
-    if (listed_.insert(config.spec.name).second) {
-      if (config.spec.protect && !refusal_) {
-        refusal_ = protected_from(config.spec.name, "be deleted");
-      }
+    if (listed_.insert(config.spec.name).second && may_change(config.spec, nullptr)) {
       planned_.push_back({.change = {.before = config.spec},
                           .home = ShardMap::home_of(config.spec.name, node_.config.shards)});
     }
@@ -269,10 +291,14 @@ std::optional<Refusal> LimitPlan::check_count(const std::vector<const LimitPlan*
 
 // What was declared comes first: that is what the request says.
 ChangedLimits LimitPlan::take_changed() {
+  ChangedLimits changed{.listed = {}, .skipped = std::move(skipped_)};
   std::vector<PlannedLimit*> all;
   for (PlannedLimit& one : planned_) {
     if (one.differs && one.state != PlannedLimit::State::kPlanned) {
       all.push_back(&one);
+      if (one.change.after && one.change.after->per_key) {
+        changed.gains[one.name()] = gain_of(one.change);
+      }
     }
   }
   const auto listed =
@@ -281,7 +307,6 @@ ChangedLimits LimitPlan::take_changed() {
     return std::pair(!a->change.after, std::string_view(a->name())) <
            std::pair(!b->change.after, std::string_view(b->name()));
   });
-  ChangedLimits changed;
   for (auto one = all.begin(); one != all.end(); ++one) {
     const bool confirmed = (*one)->state == PlannedLimit::State::kDecided;
     if (one < listed) {

@@ -13,6 +13,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "bucket/erasure.h"
 #include "node/admin/key_plan.h"
 #include "node/cluster/outbox.h"
 #include "node/types/admin.h"
@@ -36,8 +37,7 @@ struct PlannedLimit {
   }
 };
 
-// `loss` is what cannot happen to the limit, such as "be deleted".
-Refusal protected_from(const std::string& limit, const std::string& loss);
+Refusal refusal_of(const bucket::Erasure& erasure);
 
 class LimitPlan {
  public:
@@ -57,6 +57,8 @@ class LimitPlan {
   // One entry of one shard decides all of it. Such a request is proposed whole, also what seems
   // unchanged, so it does not depend on this node's limits being up to date.
   [[nodiscard]] bool is_one_entry() const { return one_entry_; }
+
+  [[nodiscard]] bool may_erase() const { return request_.erase; }
 
   // The limits of the request that may have keys with terms now. Only the leaders of their shards
   // know those.
@@ -79,6 +81,8 @@ class LimitPlan {
 
  private:
   void compare(bucket::LimitSpec limit);
+  // False: the change would erase what it may not, and is refused or skipped.
+  bool may_change(const bucket::LimitSpec& before, const bucket::LimitSpec* after);
   void compare_keys(PlannedLimit& planned);
   [[nodiscard]] std::optional<Refusal> check_patterns() const;
   void check_version(const bucket::LimitSpec& limit);
@@ -95,6 +99,7 @@ class LimitPlan {
   std::size_t compared_ = 0;
   std::unordered_set<std::string> listed_;
   std::vector<PlannedLimit> planned_;
+  std::map<std::string, std::string> skipped_;
   std::optional<Refusal> refusal_;
 };
 

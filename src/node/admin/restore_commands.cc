@@ -9,7 +9,10 @@
 #include "node/admin/propose_step.h"
 #include "node/admin/restore_plan.h"
 #include "node/admin/served_versions.h"
+#include "node/admin/survey_step.h"
 #include "node/admin/version_check.h"
+#include "node/decide/local_limits.h"
+#include "node/decide/sessions.h"
 
 namespace brigade::node {
 namespace {
@@ -108,7 +111,10 @@ class ClearCommand final : public RestoreCommand {
       kept = std::max(kept, summary.protected_limit);
     }
     if (request().replace && !kept.empty()) {
-      return protected_from(kept, "be replaced by a restore");
+      return refusal_of({.limit = kept, .change = "replacing " + kept, .is_protected = true});
+    }
+    if (request().replace && limits && !request().erase) {
+      return would_erase();
     }
     if (request().replace || (!limits && !throttles)) {
       return std::nullopt;
@@ -116,6 +122,21 @@ class ClearCommand final : public RestoreCommand {
     return Refusal::conflict(std::string("the cluster has ") +
                              (limits ? "limits" : "keys of CL.THROTTLE") +
                              "; to replace them and what they have spent, add --replace");
+  }
+
+  [[nodiscard]] std::optional<Refusal> would_erase() const {
+    for (std::uint32_t shard = 0; shard < context_.shards(); ++shard) {
+      if (!context_.sessions.knows_limits_of(ShardId(shard))) {
+        return no_leader_answers(ShardId(shard));
+      }
+    }
+    for (const auto& [name, config] : context_.limits.configs()) {
+      if (auto erasure = bucket::erasure_of(config.spec, nullptr)) {
+        erasure->change = "replacing " + name;
+        return refusal_of(*erasure);
+      }
+    }
+    return std::nullopt;
   }
 
   std::uint64_t next_number() {

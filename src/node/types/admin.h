@@ -5,12 +5,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "base/boxed.h"
 #include "bucket/limit_spec.h"
 #include "node/types/explanation.h"
 #include "node/types/messages.h"
@@ -98,6 +100,13 @@ struct BreakersView {
   std::vector<BreakerView> opened;   // those that ever did; the others are closed
   std::vector<std::string> unknown;  // members that did not answer, or have an older program
 };
+// A change that the node's own files ask for, and that the cluster has refused.
+struct SkippedView {
+  std::string limit;
+  std::string source;  // the flag of those files
+  std::string reason;
+  std::string command;  // that completes the change
+};
 struct StatusView {
   std::int64_t as_of_ms = 0;  // wall clock, filled by the caller
   MemberInfo node;            // that was asked
@@ -117,6 +126,7 @@ struct StatusView {
   std::optional<BreakersView> breakers = {};  // unless the user's permissions leave them out
   bool limits_incomplete = false;  // the node may lack limits, or have old ones (protocol 4.14)
   std::string clock_wait = {};     // Node::clock_wait(), filled by the caller
+  std::vector<SkippedView> skipped = {};  // likewise
 };
 
 struct Explanation {
@@ -151,9 +161,16 @@ struct PutLimits {
   bool prune = false;       // also delete every limit that is not listed
   std::string spared = {};  // with `prune`, limits whose names begin so stay; empty: none do
   std::vector<std::string> dropped = {};  // also delete these, if they exist and are not listed
+  bool erase = false;                     // it may erase bills and plans (bucket/erasure.h)
+  // A limit that cannot change keeps its stored terms, and the rest applies. For requests whose
+  // reply no operator reads.
+  bool skips_refused = false;
+  // The limits whose customers' plans and blocks the new ones may get. None: all.
+  std::function<bool(const std::string& limit)> may_copy_from = {};
 };
 struct DeleteLimit {
   std::string name;
+  bool erase = false;  // as in PutLimits
 };
 struct Override {
   std::string limit;
@@ -196,6 +213,7 @@ struct PlanEntry {
   std::int64_t next_ms = 0;
   std::string trial_plan = {};
   std::int64_t trial_ends_ms = 0;
+  base::Boxed<OverrideRule> block = {};  // only at the node that made the list
 };
 // In no order. A key may come twice, from two leaders.
 struct PlanList {
@@ -271,6 +289,7 @@ struct RestoreBackup {
   Step step = Step::kBegin;
   std::uint64_t number = 0;  // what kBegin answered
   bool replace = false;      // kBegin: also if the cluster has limits
+  bool erase = false;        // kBegin: also if those have bills or plans
   std::string page;          // encoded; the backup's first page, except for kLoad
   std::int64_t wall_ms = 0;
 };
@@ -296,6 +315,11 @@ struct ChangedLimit {
   std::optional<bucket::LimitSpec> after;
   bool confirmed = true;  // false: its shard did not answer, and may commit the change or not
 };
+// What a limit with `per: key` has got by a request.
+struct LimitGain {
+  bool is_new = false;                  // it had no keys before, or did not exist
+  std::vector<std::string> plans = {};  // sorted
+};
 // What a request did to limits.
 struct ChangedLimits {
   static constexpr std::size_t kListedMax = 20;
@@ -303,6 +327,9 @@ struct ChangedLimits {
   // Beyond those.
   std::size_t more = 0;
   std::size_t more_unconfirmed = 0;
+  // These two are by name, and of all limits.
+  std::map<std::string, LimitGain> gains = {};
+  std::map<std::string, std::string> skipped = {};  // why, with PutLimits::skips_refused
 };
 
 struct Refusal {
@@ -329,6 +356,7 @@ struct Done {
   KeyLayers layers = {};
   KeyLayers removed = {};
   std::optional<ToppedUp> topped_up = {};  // its amount is that of this command
+  std::vector<std::string> warnings = {};
 };
 struct Transferred {
   base::Tokens amount;

@@ -258,8 +258,12 @@ class BackupStory {
   }
 
   std::optional<node::Restored> send(BackupSite& site, Step step, const std::string& page) const {
-    const node::AdminReply reply = site.call(node::RestoreBackup{
-        .step = step, .number = number_, .replace = true, .page = page, .wall_ms = site.wall_ms()});
+    const node::AdminReply reply = site.call(node::RestoreBackup{.step = step,
+                                                                 .number = number_,
+                                                                 .replace = true,
+                                                                 .erase = true,
+                                                                 .page = page,
+                                                                 .wall_ms = site.wall_ms()});
     const auto* restored = std::get_if<node::Restored>(&reply);
     return restored != nullptr ? std::optional(*restored) : std::nullopt;
   }

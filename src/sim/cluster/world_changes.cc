@@ -21,11 +21,11 @@ constexpr int kKeyTries = 3;
 
 void World::change(const bucket::LimitSpec& spec) {
   checkers_->limits().change(spec);
-  insist_on(node::PutLimits{.limits = {spec}, .prune = false}, kChangeTries);
+  insist_on(node::PutLimits{.limits = {spec}, .erase = true}, kChangeTries);
 }
 
 void World::forget(const std::string& limit) {
-  insist_on(node::DeleteLimit{.name = limit}, kChangeTries);
+  insist_on(node::DeleteLimit{.name = limit, .erase = true}, kChangeTries);
 }
 
 void World::change_key(const BucketProbe& of, const std::optional<bucket::KeyTerms>& terms) {

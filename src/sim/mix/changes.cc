@@ -154,7 +154,7 @@ std::optional<Changes::Change> Changes::apply(const Fields& step) {
   const bool other_keys = before.has("per") != limit->has("per");
   stage_.estimates = stage_.estimates || (known != stage_.limits.end() && limit->has("window") &&
                                           !model::same_calendar(before, *limit));
-  return Change{.request = node::PutLimits{.limits = {*spec}},
+  return Change{.request = node::PutLimits{.limits = {*spec}, .erase = true},
                 .command = {.edit = [limit](Settings& settings) { settings.declare(limit); },
                             .half_edit = edit_without_keys(before, *limit),
                             .may_end_ban = other_keys || before.below("ban") != limit->below("ban"),
@@ -172,7 +172,7 @@ Changes::Change Changes::remove(const std::string& limit) {
       stage_.fail(limit + " was deleted", "it is protected");
     }
   };
-  return {.request = node::DeleteLimit{.name = limit},
+  return {.request = node::DeleteLimit{.name = limit, .erase = true},
           .command = {.edit = [](Settings& settings) { settings.declare(nullptr); },
                       .lifts_ban = true,
                       .may_end_slots = true,

@@ -209,6 +209,7 @@ void Upkeep::restore_step(std::uint64_t number, RestoreStep step, std::size_t pa
     return node::RestoreBackup{.step = step,
                                .number = number,
                                .replace = true,
+                               .erase = true,
                                .page = pages_[page],
                                .wall_ms = console_.wall_ms()};
   };
