@@ -189,11 +189,6 @@ base::Status check_guest(const NodeOptions& options) {
     return Error{
         "--guest founds no cluster: name the nodes that store shards with --seed or --seed-dns"};
   }
-  if (options.guest && options.apply_limits) {
-    return Error{
-        "--apply-limits compares with the last start, of which a guest stores nothing: give it to "
-        "a node without --guest"};
-  }
   return base::ok();
 }
 
@@ -419,9 +414,10 @@ void add_cluster_flags(CLI::App& node, NodeOptions& options) {
   node.add_option("--replicas", options.replicas, "voters per shard")
       ->transform(count_reader("--replicas", 1, 9, options.report))
       ->default_str("3");
-  node.add_option("--limits", options.limits, "limits file, applied if the cluster has none");
+  node.add_option("--limits", options.limits,
+                  "limits file; its changes since the last start are applied");
   node.add_flag("--apply-limits", options.apply_limits,
-                "also apply the limits that have changed in that file since the last start")
+                "on by default; false: apply that file only if the cluster has no limits")
       ->transform(boolean_reader());
   node.add_option_function<std::string>(
           "--bms-term", [&](const std::string& text) { options.bms_term = *parse_duration(text); },

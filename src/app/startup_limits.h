@@ -1,6 +1,7 @@
 // What a node that has become ready does with the file of --limits. A cluster without limits gets
-// all of them. With --apply-limits, any cluster gets those that have changed in the file since the
-// node last ran, so a restart undoes no command. Other differences are logged.
+// all of them. Any other gets those that have changed in the file since the node last ran, so a
+// restart undoes no command. A change that would erase bills or plans is skipped. Other
+// differences are logged.
 //
 // Threads: single-threaded (the loop's).
 #pragma once

@@ -23,10 +23,10 @@ def warnings_after_restart(node):
     return [line.partition("[warning] --limits: ")[2] for line in log().splitlines() if "[warning] --limits: " in line][:-1]
 
 
-def test_each_difference_is_logged_and_none_is_applied(tmp_path):
+def test_without_apply_limits_each_difference_is_logged_and_none_is_applied(tmp_path):
     file = tmp_path / "limits.yaml"
     file.write_text(limits(same=1, lowered=9, dropped=1))
-    with cluster(1, "--shards", "2", "--limits", file) as (node,):
+    with cluster(1, "--shards", "2", "--limits", file, "--apply-limits=false") as (node,):
         until(lambda: "--limits: declared" in node.said(), "the limits are declared")
         file.write_text(limits(same=1, lowered=5, added=1))
         assert warnings_after_restart(node) == ["lowered: burst is 5 in the file and 9 in the cluster", "added: the cluster lacks it",
@@ -34,10 +34,10 @@ def test_each_difference_is_logged_and_none_is_applied(tmp_path):
         assert bursts(node) == {"same": 1, "lowered": 9, "dropped": 1}
 
 
-def test_apply_limits_applies_each_change_of_the_file_once_and_undoes_no_command(tmp_path):
+def test_each_change_of_the_file_is_applied_once_and_undoes_no_command(tmp_path):
     file = tmp_path / "limits.yaml"
     file.write_text(limits(tuned=1, lowered=9, dropped=1))
-    with cluster(1, "--shards", "2", "--limits", file, "--apply-limits") as (node,):
+    with cluster(1, "--shards", "2", "--limits", file) as (node,):
         until(lambda: "--limits: declared" in node.said(), "the limits are declared")
         node.cli("limit", "apply", "-", stdin=limits(tuned=7))
         file.write_text(limits(tuned=1, lowered=5, added=1))
