@@ -15,6 +15,7 @@ configure_file(http/dashboard/assets.cc.in dashboard_assets.cc @ONLY)
 
 brigade_room(api
   SOURCES
+    customer_copies.cc
     one_layer.cc
     http/admin_exchange.cc
     http/check_options.cc

@@ -4,8 +4,6 @@
 #include <iterator>
 #include <optional>
 #include <string_view>
-#include <unordered_map>
-#include <unordered_set>
 #include <utility>
 
 #include "api/config/window_fields.h"
@@ -28,10 +26,6 @@ base::Status add_start(std::string_view day, std::string_view zone, std::span<Pl
     }
   }
   return fits || !error ? base::ok() : base::Status(*error);
-}
-
-std::string keys_text(std::size_t count, const char* one, const char* many) {
-  return std::to_string(count) + (count == 1 ? " key " : " keys ") + (count == 1 ? one : many);
 }
 
 }  // namespace
@@ -91,7 +85,7 @@ bool contradict(const bucket::KeyStart& a, const bucket::KeyStart& b) {
 SingledOutKeys::SingledOutKeys(const bucket::LimitSpec& limit)
     : match_(limit.match), plans_(limit.plans) {
   for (const bucket::NamedKeyTerms& one : limit.keys) {
-    if (!one.terms.has_only_start()) {
+    if (one.terms.needs_own_policy()) {
       keys_.push_back(one.key);
     }
   }
@@ -104,67 +98,6 @@ bool SingledOutKeys::contains(const std::string& key) const {
   terms = terms != nullptr && !terms->plan.empty() ? plans_.find(terms->plan) : terms;
   return std::ranges::binary_search(keys_, key) ||
          (terms != nullptr && (terms->blocked() || terms->exempt));
-}
-
-std::vector<GainedPlans> plans_of(std::span<const bucket::LimitSpec> limits) {
-  std::vector<GainedPlans> all;
-  for (const bucket::LimitSpec& limit : limits) {
-    if (!limit.plans.empty()) {
-      all.push_back({.limit = limit.name, .is_new = true, .singled_out = SingledOutKeys(limit)});
-      std::ranges::transform(limit.plans.list(), std::back_inserter(all.back().plans),
-                             &bucket::Plan::name);
-    }
-  }
-  return all;
-}
-
-void keep_gained(std::vector<GainedPlans>& all,
-                 const std::function<const bucket::LimitSpec*(const std::string&)>& find) {
-  for (GainedPlans& one : all) {
-    if (const bucket::LimitSpec* const before = find(one.limit)) {
-      one.is_new = false;
-      std::erase_if(one.plans,
-                    [&](const std::string& plan) { return before->plans.find(plan) != nullptr; });
-    }
-  }
-  std::erase_if(all, [](const GainedPlans& one) { return one.plans.empty(); });
-}
-
-std::vector<std::string> missing_plan_warnings(std::span<const GainedPlans> gained,
-                                               std::span<const node::PlanEntry> entries) {
-  constexpr std::size_t kLimitsMax = 20;
-  std::vector<std::string> warnings;
-  for (const GainedPlans& limit : gained.first(std::min(gained.size(), kLimitsMax))) {
-    std::unordered_map<std::string_view, bucket::KeyStart> lacking;
-    std::unordered_set<std::string_view> blocked;
-    for (const node::PlanEntry& one : entries) {
-      if (std::ranges::binary_search(limit.plans, one.plan) &&
-          !limit.singled_out.contains(one.key)) {
-        bucket::KeyStart& start = lacking[one.key];
-        start = one.start.over(start);
-      }
-      if (one.blocked && limit.is_new) {
-        blocked.insert(one.key);
-      }
-    }
-    for (const node::PlanEntry& one : entries) {
-      const auto found = one.limit == limit.limit ? lacking.find(one.key) : lacking.end();
-      if (found != lacking.end() && (!one.plan.empty() || contradict(one.start, found->second))) {
-        lacking.erase(found);
-      }
-    }
-    if (!lacking.empty()) {
-      warnings.push_back(limit.limit + ": " + keys_text(lacking.size(), "has", "have") +
-                         " one of its plans in other limits, but no plan in this one: run "
-                         "`brigade plan list --csv | brigade plan import -`");
-    }
-    if (!blocked.empty()) {
-      warnings.push_back(limit.limit + ": " + keys_text(blocked.size(), "is", "are") +
-                         " blocked in other limits, but not in this one: `brigade plan list` "
-                         "shows which; repeat `brigade block`");
-    }
-  }
-  return warnings;
 }
 
 }  // namespace brigade::api

@@ -1,14 +1,12 @@
 // What a customer's plan and billing day mean in each limit (docs/reference/plans.md).
 #pragma once
 
-#include <functional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "bucket/limit_spec.h"
-#include "node/types/admin.h"
 
 namespace brigade::api {
 
@@ -38,8 +36,8 @@ std::string starts_on_text(const bucket::KeyStart& start);
 // Whether both name a day or a zone, and not the same.
 bool contradict(const bucket::KeyStart& a, const bucket::KeyStart& b);
 
-// The keys that a limit's declaration gives terms in `keys`, or blocks or exempts in `match`. A
-// plan would hide that, so they do not get one for having it in other limits.
+// The keys that a limit's declaration gives terms other than a plan in `keys`, or blocks or exempts
+// in `match`. A plan would hide that, so they do not get one for having it in other limits.
 class SingledOutKeys {
  public:
   SingledOutKeys() = default;
@@ -52,22 +50,5 @@ class SingledOutKeys {
   bucket::Patterns match_;
   bucket::Plans plans_;
 };
-
-// The plans that a declaration adds to a limit.
-struct GainedPlans {
-  std::string limit;
-  std::vector<std::string> plans = {};
-  bool is_new = false;  // the limit is
-  SingledOutKeys singled_out = {};
-};
-// One for each limit that has plans, as if it were new. This takes long if it has many keys.
-std::vector<GainedPlans> plans_of(std::span<const bucket::LimitSpec> limits);
-// Leaves out the plans that the limits have already. `find` returns null for a new limit.
-void keep_gained(std::vector<GainedPlans>& all,
-                 const std::function<const bucket::LimitSpec*(const std::string&)>& find);
-// Tells of the keys that have one of those plans in another limit, and would get it in this one
-// by an import of the list of plans.
-std::vector<std::string> missing_plan_warnings(std::span<const GainedPlans> gained,
-                                               std::span<const node::PlanEntry> entries);
 
 }  // namespace brigade::api

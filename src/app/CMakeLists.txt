@@ -12,6 +12,7 @@ brigade_room(app
     directory_conversion.cc
     config_file.cc
     config_flags.cc
+    customer_copier.cc
     disk_watchdog.cc
     exposure.cc
     load_warnings.cc

@@ -27,6 +27,7 @@ AdminGateway::AdminGateway(host::Clock& clock, Calls calls)
 void AdminGateway::serve(node::Node& node, ProcessFacts facts) {
   node_ = &node;
   facts_ = std::move(facts);
+  copier_.emplace(*this, node.limits());
   skipped_.emplace(node.limits());
 }
 
@@ -79,7 +80,7 @@ AdminGateway::AdminDone AdminGateway::after_declaring(const node::PutLimits& req
     skipped_->forget(request);
   }
   return
-      [this, who, copy = std::move(done)](node::AdminReply&& reply) {
+      [this, who, copy = copier_->after(request, who, std::move(done))](node::AdminReply&& reply) {
         if (const auto* result = std::get_if<node::Done>(&reply)) {
           skipped_->add(result->changed, who);
         }
@@ -209,6 +210,7 @@ void AdminGateway::follow_adaptive_limits() {
 
 void AdminGateway::follow_cluster() {
   follow_adaptive_limits();
+  copier_->follow();
   const std::int64_t wall_ms = this->wall_ms();
   const node::NodeConfig& self = node_->config();
   history_.saw({.id = self.id, .name = self.name, .state = "alive", .addresses = {}, .home = {}},

@@ -17,6 +17,7 @@
 #include "api/adapt_events.h"
 #include "api/admin_service.h"
 #include "app/ceiling_warnings.h"
+#include "app/customer_copier.h"
 #include "app/skipped_changes.h"
 #include "host/clock.h"
 #include "node/node.h"
@@ -87,6 +88,7 @@ class AdminGateway final : public api::AdminService {
   api::ClusterHistory history_;
   api::AdaptEvents adapt_events_;
   CeilingWarnings ceiling_warnings_;
+  std::optional<CustomerCopier> copier_;  // these two begin with the node
   std::optional<SkippedChanges> skipped_;
   node::Ticket next_ticket_ = 1;
   std::map<node::Ticket, AdminDone> admins_;

@@ -65,20 +65,7 @@ def test_a_wrong_row_changes_nothing(tmp_path: pathlib.Path) -> None:
         assert node.get("/v1/plans") == {"plans": []}
 
 
-def test_a_new_limit_warns_and_the_list_mends_it() -> None:
-    with cluster(1, limits=LIMITS) as (node,):
-        node.cli("plan", "import", "-", stdin="key,plan,starts_on\nacme,gold,17\nbeta,gold,\ngamma,free,\n")
-        node.cli("block", "beta", "--reason", "unpaid")
-        for more in (("--diff",), ()):
-            warned = node.run("limit", "apply", "-", *more, stdin=LIMITS + EXPORTS)[2]
-            assert "exports: 2 keys have one of its plans in other limits" in warned and "exports: 1 key is blocked in other" in warned
-        assert node.cli("plan", "import", "-", stdin=node.cli("plan", "list", "--csv")) == "changed 2 of 3 keys\n"
-        terms = node.get("/v1/explain/exports?key=acme")["terms"]
-        assert (terms["burst"], terms["starts_on"]) == (500, 17)
-        assert node.run("limit", "apply", "-", stdin=LIMITS + EXPORTS)[2] == ""
-
-
-def test_the_list_leaves_alone_what_a_limit_says_of_a_key() -> None:
+def test_a_new_limit_and_the_list_leave_alone_what_a_limit_says_of_a_key() -> None:
     keys = ("custom", "barred", "free", "third", "bad-1")
     special = ("  - {name: special, per: key, window: month, burst: 2, plans: {gold: {burst: 500}}, match: [{prefix: bad-, rate: 0}],\n"
                "     keys: {custom: {burst: 1000}, barred: {rate: 0}, free: {exempt: true}, third: {starts_on: 3}}}\n")
@@ -88,10 +75,10 @@ def test_the_list_leaves_alone_what_a_limit_says_of_a_key() -> None:
             assert node.run("limit", "apply", "-", *more, stdin=LIMITS + special)[2] == ""
         before = [node.get(f"/v1/explain/special?key={key}")["terms"] for key in keys]
         assert node.cli("plan", "import", "-", stdin=node.cli("plan", "list", "--csv")) == "changed 0 of 5 keys\n"
-        assert "exports: 5 keys have" in node.run("limit", "apply", "-", stdin=LIMITS + special + EXPORTS)[2]
-        assert node.cli("plan", "import", "-", stdin=node.cli("plan", "list", "--csv")) == "changed 5 of 5 keys\n"
+        assert [one["plan"] for one in before] == [None, None, None, "gold", None] and before[3]["starts_on"] == 3
+        assert "exports: the key third gets no plan" in node.run("limit", "apply", "-", stdin=LIMITS + special + EXPORTS)[2]
         assert [node.get(f"/v1/explain/special?key={key}")["terms"] for key in keys] == before
-        assert [(one["plan"], one["starts_on"]) for one in node.get("/v1/plans?limit=exports")["plans"]] == [("gold", 17)] * 5
+        assert [(one["plan"], one["starts_on"]) for one in node.get("/v1/plans?limit=exports")["plans"]] == [("gold", 17)] * 4
 
 
 def test_an_import_warns_of_what_stays() -> None:

@@ -8,8 +8,6 @@
 #include <variant>
 #include <vector>
 
-#include <nlohmann/json.hpp>
-
 #include "api/config/number_warnings.h"
 #include "api/http/hash_veil.h"
 #include "api/http/http_access.h"
@@ -17,7 +15,6 @@
 #include "api/http/http_customers.h"
 #include "api/http/http_key_review.h"
 #include "api/http/http_plans.h"
-#include "api/http/json_views.h"
 
 namespace brigade::api {
 namespace {
@@ -29,7 +26,6 @@ constexpr std::size_t kLargeStatus = 100;  // limits with their keys and pattern
 
 using ParsedCall = std::variant<AdminCall, HttpResponse>;
 using Render = std::function<HttpResponse(const node::AdminReply&)>;
-using SharedPlans = std::shared_ptr<const std::vector<GainedPlans>>;
 
 struct Exchange {
   AdminService& service;
@@ -117,27 +113,6 @@ void list_own_bans(const Exchange& exchange, const node::BansQuery& query, node:
                          });
 }
 
-// `applied` is the answer to the declaration. It stays as it is if the plans cannot be read.
-void warn_of_missing_plans(Exchange exchange, const SharedPlans& gained,
-                           const HttpResponse& applied) {
-  const Render render = [gained, applied](const node::AdminReply& reply) {
-    const auto* list = std::get_if<node::PlanList>(&reply);
-    auto body = nlohmann::ordered_json::parse(applied.body);
-    for (std::string& warning : list != nullptr ? missing_plan_warnings(*gained, list->entries)
-                                                : std::vector<std::string>()) {
-      body["warnings"].push_back(std::move(warning));
-    }
-    return HttpResponse{.body = dump(body)};
-  };
-  exchange.answer = [answer = exchange.answer, applied](const HttpResponse& got) {
-    answer(got.status == applied.status ? got : applied);
-  };
-  exchange.service.admin(node::ListPlans{}, exchange.who,
-                         [exchange, render](node::AdminReply&& reply) {
-                           answer_with(exchange, render, std::move(reply));
-                         });
-}
-
 void veil_hashes(AdminCall& call, const DecisionService& decisions) {
   if (!std::holds_alternative<node::ListBans>(call.request) &&
       !std::holds_alternative<node::ListNotices>(call.request) &&
@@ -161,9 +136,6 @@ ParsedCall parse_call(const Routed& routed, const HttpRequest& request, std::int
     // `brigade limit apply` sends rates in quotes, and has warned already.
     admin->number_warnings =
         number_warnings(request.body, "body", declares ? Printed::kAll : Printed::kUnquoted);
-    if (const auto* const put = std::get_if<node::PutLimits>(&admin->request)) {
-      admin->plans = plans_of(put->limits);
-    }
   }
   return call;
 }
@@ -213,22 +185,10 @@ void carry_out(const Exchange& exchange, ParsedCall call) {
     list_own_bans(exchange, bans->query, {}, std::move(admin.render));
     return;
   }
-  keep_gained(admin.plans,
-              [&](const std::string& limit) { return exchange.decisions.declared_limit(limit); });
-  const auto gained = std::make_shared<const std::vector<GainedPlans>>(std::move(admin.plans));
-  exchange.service.admin(
-      std::move(admin.request), exchange.who,
-      [exchange, gained, render = std::move(admin.render)](node::AdminReply&& reply) {
-        const auto* done = std::get_if<node::Done>(&reply);
-        if (done == nullptr || done->changed.listed.empty() || gained->empty()) {
-          return answer_with(exchange, render, std::move(reply));
-        }
-        Exchange first = exchange;
-        first.answer = [exchange, gained](const HttpResponse& applied) {
-          warn_of_missing_plans(exchange, gained, applied);
-        };
-        answer_with(first, render, std::move(reply));
-      });
+  exchange.service.admin(std::move(admin.request), exchange.who,
+                         [exchange, render = std::move(admin.render)](node::AdminReply&& reply) {
+                           answer_with(exchange, render, std::move(reply));
+                         });
 }
 
 // Returns false, and answers, if there is a refusal.

@@ -14,7 +14,6 @@
 
 #include "api/http/http_message.h"
 #include "api/http/http_routes.h"
-#include "api/plan_rows.h"
 #include "base/result.h"
 #include "node/types/admin.h"
 
@@ -27,7 +26,6 @@ struct AdminCall {
   // Of a request that was parsed in the background: it may name a million keys.
   std::optional<std::vector<std::string>> key_warnings = {};
   std::vector<std::string> number_warnings = {};
-  std::vector<GainedPlans> plans = {};  // of the limits that it declares
 };
 
 HttpResponse refusal_response(const node::Refusal& refusal);

@@ -90,8 +90,11 @@ std::optional<HttpResponse> review_keys(AdminCall& call, const OpenLevels& level
   call.render = [render = std::move(call.render),
                  warnings = std::move(warnings)](const node::AdminReply& reply) {
     const auto* listed = std::get_if<std::vector<node::Override>>(&reply);
-    return with_warnings(render(reply),
-                         listed != nullptr ? key_warnings(*listed, nullptr) : warnings);
+    std::vector<std::string> all = listed != nullptr ? key_warnings(*listed, nullptr) : warnings;
+    if (const auto* done = std::get_if<node::Done>(&reply)) {
+      all.insert(all.end(), done->warnings.begin(), done->warnings.end());
+    }
+    return with_warnings(render(reply), all);
   };
   return std::nullopt;
 }

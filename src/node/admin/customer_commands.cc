@@ -17,13 +17,6 @@
 namespace brigade::node {
 namespace {
 
-bucket::KeyStart start_in_effect(bucket::KeyStart start, bucket::Window window) {
-  if (start.day_of != window) {
-    start = {.zone = start.zone, .rules = start.rules};
-  }
-  return bucket::validate(start, window) ? start : bucket::KeyStart();
-}
-
 PlanEntry plan_entry_of(const KeyRecord& key, bucket::Window window) {
   PlanEntry entry{.limit = key.id.limit, .key = key.key};
   entry.plan = key.declared ? key.declared->plan : "";
@@ -43,6 +36,9 @@ PlanEntry plan_entry_of(const KeyRecord& key, bucket::Window window) {
       entry.trial_ends_ms = layer.expires_ms;
     }
     entry.blocked = layer.layer == KeyLayer::kBlock;
+    if (entry.blocked) {
+      entry.block.set(layer);
+    }
   }
   return entry;
 }

@@ -219,6 +219,13 @@ bucket::KeyStart start_of(const KeyRecord& key) {
   return has_calendar(key.by_hand) ? key.by_hand.front().terms->start->over(declared) : declared;
 }
 
+bucket::KeyStart start_in_effect(bucket::KeyStart start, bucket::Window window) {
+  if (start.day_of != window) {
+    start = {.zone = start.zone, .rules = start.rules};
+  }
+  return bucket::validate(start, window) ? start : bucket::KeyStart();
+}
+
 bool inherits_rate(const KeyRecord& key) {
   return lowest_with_terms(key.by_hand) != key.by_hand.end() && !is_old_override(key.by_hand) &&
          key.in_force()->in_flight > 0 && !key.in_force()->sets_rate();

@@ -44,6 +44,8 @@ namespace brigade::node {
 // The plan that those terms are based on. Empty: none.
 [[nodiscard]] std::string_view plan_of(const KeyRecord& key, const bucket::LimitSpec& limit);
 [[nodiscard]] bucket::KeyStart start_of(const KeyRecord& key);
+// The part of a day and a zone that holds in a limit with this window.
+[[nodiscard]] bucket::KeyStart start_in_effect(bucket::KeyStart start, bucket::Window window);
 // Whether the key has a policy of its own whose rate may come from a plan or a pattern.
 [[nodiscard]] bool inherits_rate(const KeyRecord& key);
 
