@@ -6,6 +6,7 @@ import textwrap
 from collections.abc import Iterator
 
 import pytest
+from lib import proxy_recipes
 from lib.decisions import envoy_address
 from lib.held_answers import HeldAnswers
 from lib.held_service import visit, would_admit
@@ -45,6 +46,17 @@ def test_a_call_without_an_answer_is_served_and_billed_once_at_most(node: Node, 
             assert visit(port, "/", {"X-Api-Key": f"sk_{customer}"}) == 200
         assert billed(node, quota, customer) <= service.ledger()[customer] == 1
     service.shutdown()
+
+
+@pytest.mark.skipif(not is_installed("caddy"), reason="caddy is not installed")
+def test_the_first_recipe_of_caddy_bills_a_retried_check_once(node: Node, tmp_path: pathlib.Path) -> None:
+    service, answers = PaidService(["acme"]), HeldAnswers()
+    changes = {f"10.0.0.{i}:7422": address for i, address in enumerate(relayed(node, "caddy", answers), 1)}
+    changes |= {"check/web": "check/calls&key=first-recipe", "127.0.0.1:8000": service.address}
+    with proxy_recipes.proxies(str(tmp_path), changes, (proxy_recipes.caddy,), own_timeouts=True) as ports, answers.held():
+        assert visit(ports["caddy"], "/", {"X-Api-Key": "sk_acme"}) == 200
+    service.shutdown()
+    assert billed(node, "calls", "first-recipe") <= 1
 
 
 @pytest.mark.skipif(not is_installed("envoy"), reason="envoy is not installed")

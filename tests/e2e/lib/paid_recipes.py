@@ -94,7 +94,7 @@ def changes_for(proxy: str, site: Site) -> dict[str, str]:
     return {
         "nginx": {"upstream brigade": f"{keys}upstream brigade", "  location = /_brigade": f"{server}  location = /_brigade", NGINX_CHECK: check},
         "haproxy": {"http-request lua.brigade web": haproxy},
-        "caddy": {"\tforward_auth": f"{top}\tforward_auth @customer", "uri /v1/check/web/": uri,
+        "caddy": {"\tforward_auth": f"{top}\tforward_auth @customer", "uri /v1/check/web&id={http.request.uuid}/": uri,
                   "reverse_proxy 127.0.0.1:8000": "handle /* {\n\t\treverse_proxy 127.0.0.1:8000\n\t}"},  # it comes before `respond`
         "traefik": {recipe("proxies/traefik/limit.yaml"): traefik},
     }[proxy] | {f"10.0.0.{i}:7422": node for i, node in enumerate(site.nodes, 1)} | {"127.0.0.1:8000": site.service.address}
