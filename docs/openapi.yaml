@@ -195,7 +195,7 @@ paths:
         - {$ref: "#/components/parameters/checkHeaders"}
       responses:
         "200":
-          description: Admitted, with an empty body. With `Brigade-Decision` set to `none`, there was no decision and the body says why.
+          description: Admitted, with an empty body. With `Brigade-Decision` set to `none` or `partial`, the body says why a limit was not decided.
           content:
             text/plain:
               schema: {type: string}
@@ -222,6 +222,7 @@ paths:
             Retry-After: {$ref: "#/components/headers/Retry-After"}
             Brigade-Limit: {$ref: "#/components/headers/Brigade-Limit"}
             Brigade-Reason: {$ref: "#/components/headers/Brigade-Reason"}
+            Brigade-Decision: {$ref: "#/components/headers/Brigade-Decision"}
         "429":
           description: Refused.
           content:
@@ -236,6 +237,19 @@ paths:
             Retry-After: {$ref: "#/components/headers/Retry-After"}
             Brigade-Limit: {$ref: "#/components/headers/Brigade-Limit"}
             Brigade-Reason: {$ref: "#/components/headers/Brigade-Reason"}
+            Brigade-Decision: {$ref: "#/components/headers/Brigade-Decision"}
+        "500":
+          description: A limit was left out and the others admitted the request, if `refuse=403` and `undecided=503`.
+          content:
+            text/plain:
+              schema: {type: string}
+          headers:
+            RateLimit: {$ref: "#/components/headers/RateLimit"}
+            RateLimit-Policy: {$ref: "#/components/headers/RateLimit-Policy"}
+            X-RateLimit-Limit: {$ref: "#/components/headers/X-RateLimit-Limit"}
+            X-RateLimit-Remaining: {$ref: "#/components/headers/X-RateLimit-Remaining"}
+            X-RateLimit-Reset: {$ref: "#/components/headers/X-RateLimit-Reset"}
+            Brigade-Decision: {$ref: "#/components/headers/Brigade-Decision"}
         "503":
           description: Refused with the reason `server_busy`. With `Brigade-Decision`, there was no decision and the URL has `undecided=503`.
           content:
@@ -1399,12 +1413,12 @@ components:
       name: limit
       in: path
       required: true
-      description: Up to 32 limit names, separated by commas. All must admit the request.
+      description: Up to 32 limit names, separated by commas. All must admit the request. One that is unknown or forbidden is left out.
       schema: {type: string}
     by:
       name: by
       in: query
-      description: The header whose value is the key, or one header per limit, separated by commas.
+      description: The header whose value is the key, or one header per limit, separated by commas. Values of secret headers are listed only in part.
       schema: {type: string, default: address}
     checkedKey: {name: key, in: query, schema: {type: string}, description: One key for all visitors. Excludes `by`.}
     cost: {name: cost, in: query, schema: {type: number, format: double, minimum: 0, default: 1}}
@@ -1460,8 +1474,8 @@ components:
       description: Why it refused.
       schema: {$ref: "#/components/schemas/Reason"}
     Brigade-Decision:
-      description: "`shadow` if only shadow mode admitted the request, `none` if there was no decision."
-      schema: {type: string, enum: [shadow, none]}
+      description: "`shadow` if only shadow mode admitted the request, `partial` if a limit was left out, `none` if there was no decision."
+      schema: {type: string, enum: [shadow, partial, none]}
 
   responses:
     BadRequest:

@@ -138,6 +138,11 @@ class DecisionService {
   // Whether this limit counts by key, for buckets or for tenants; false when there is no such
   // limit.
   virtual bool is_per_key(const std::string& /*limit*/) const { return false; }
+  // The verdict that acquire() would give at once, if that is node::is_mistake().
+  [[nodiscard]] virtual std::optional<node::Verdict> mistake_in(
+      const node::AcquireRequest& /*request*/) {
+    return std::nullopt;
+  }
   // The limit as this node knows it, valid until the next turn; null when there is none.
   [[nodiscard]] virtual const bucket::LimitSpec* declared_limit(const std::string& /*name*/) const {
     return nullptr;

@@ -118,6 +118,9 @@ class Gateway final : public api::DecisionService {
   void refused_client(api::Protocol protocol, std::string_view address,
                       std::string_view why) override;
   bool is_per_key(const std::string& limit) const override;
+  std::optional<node::Verdict> mistake_in(const node::AcquireRequest& request) override {
+    return node_ != nullptr ? node_->mistake_in(request) : std::nullopt;
+  }
   [[nodiscard]] const bucket::LimitSpec* declared_limit(const std::string& name) const override;
   [[nodiscard]] bool is_unsure_of(const std::string& limit) const override;
   [[nodiscard]] std::optional<api::KeyRoute> route(std::string_view limit) const override;

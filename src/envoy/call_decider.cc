@@ -83,7 +83,7 @@ bool CallDecider::advance() {
     if (std::exchange(returned_, false)) {
       refused_ = has_refusing_part();
     }
-    const bool stopped = refused_ || failure_;
+    const bool stopped = refused_ || (failure_ && !node::is_mistake(*failure_));
     switch (stage_) {
       case Stage::kCharges:
         stage_ = Stage::kScreens;
@@ -138,7 +138,7 @@ bool CallDecider::ask_rules() {
   group_.clear();
   for (; next_ < parts_.size() && group_.size() < node::kRequestLimitsMax; ++next_) {
     if (parts_[next_].kind == CallPart::Kind::kRule && !parts_[next_].charges() &&
-        !parts_[next_].decision) {
+        !parts_[next_].decision && !parts_[next_].unanswered) {
       group_.push_back(next_);
     }
   }
@@ -256,12 +256,17 @@ void CallDecider::take_screen(CallPart& part, const node::Decision& decision) {
       reason == node::Reason::kPaused) {
     part.return_to_rule();
     returned_ = true;
-  } else if (reason == node::Reason::kUnavailable && !decision.admitted() && !failure_) {
-    failure_ = decision.verdict;
+  } else if (reason == node::Reason::kUnavailable && !decision.admitted()) {
+    fail(decision.verdict);
   }
 }
 
 void CallDecider::take_group(const node::Decision& decision) {
+  if (node::is_mistake(decision.verdict)) {
+    keep(group_[decision.refused_by], decision);
+    next_ = group_.front();  // nothing was taken, so the others are asked again
+    return;
+  }
   const bool has_each = decision.each.size() == group_.size();
   for (std::size_t i = 0; i < group_.size(); ++i) {
     if (decision.admitted()) {
@@ -287,9 +292,16 @@ void CallDecider::keep(std::size_t index, const node::Decision& decision) {
   if (is_decided(decision)) {
     part.decide(decision);
     refused_ = refused_ || (part.is_over() && holds_back(part));
-  } else if (!failure_ && stage_ != Stage::kDone) {
-    failure_ = decision.verdict;
+  } else if (stage_ != Stage::kDone) {
+    fail(decision.verdict);
     part.unanswered = true;
+  }
+}
+
+void CallDecider::fail(node::Verdict verdict) {
+  // A mistake in one limit does not stop the others, so any other failure replaces it.
+  if (!failure_ || (node::is_mistake(*failure_) && !node::is_mistake(verdict))) {
+    failure_ = verdict;
   }
 }
 

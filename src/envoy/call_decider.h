@@ -4,7 +4,8 @@
 //   2. the keys of limits that Envoy sent along are screened: one that is blocked, banned or exempt
 //      under its rule is decided by that rule
 //   3. the other limits that Envoy sent along, one by one
-//   4. the limits of the rules, all or nothing, in groups of as many as the node takes at once
+//   4. the limits of the rules, all or nothing, in groups of as many as the node takes at once;
+//      a limit that is unknown or declared otherwise is left out
 //   5. after a refusal or a failure, the parts that were not asked are looked at, so that the
 //      answer is true of each, and so that a used-up limit wins over an error
 //
@@ -67,6 +68,7 @@ class CallDecider final : private api::DecisionReceiver {
   void take(std::uint64_t token, const node::Decision& decision);
   void take_group(const node::Decision& decision);
   void keep(std::size_t index, const node::Decision& decision);
+  void fail(node::Verdict verdict);
   [[nodiscard]] bool has_refusing_part() const;
   // Whether the request is refused when this part is.
   [[nodiscard]] bool holds_back(const CallPart& part) const;

@@ -40,49 +40,65 @@ RateLimitFailure failure_of(const api::Refused& refused) {
           .message = refused.message};
 }
 
-// Why this user may not ask for these limits or their keys.
-std::optional<std::string> refusal_for(const access::User& user, std::span<const CallPart> parts) {
-  for (const CallPart& part : parts) {
-    if (!part.has_bucket() && part.kind != CallPart::Kind::kEnded) {
-      continue;
-    }
-    const std::string_view limit =
-        part.limit != nullptr ? std::string_view(part.limit->name) : access::kThrottleLimit;
-    if (auto refusal = access::limit_refusal(user, limit)) {
-      return refusal;
-    }
-    if (auto refusal = access::key_refusal(user, part.key)) {
-      return refusal;
-    }
+// Why this user may not ask for the part's limit or key.
+std::optional<std::string> refusal_for(const access::User& user, const CallPart& part) {
+  if (!part.has_bucket() && part.kind != CallPart::Kind::kEnded) {
+    return std::nullopt;
+  }
+  const std::string_view limit =
+      part.limit != nullptr ? std::string_view(part.limit->name) : access::kThrottleLimit;
+  const auto refusal = access::limit_refusal(user, limit);
+  return refusal ? refusal : access::key_refusal(user, part.key);
+}
+
+// What Envoy's configuration must add to a descriptor, so that its limit can do its work.
+// `fields` has the names that the earlier descriptors save.
+std::optional<std::string> missing_fact(const CallPart& part, std::set<std::string>& fields) {
+  const RequestFacts& facts = part.facts;
+  const bool ended = part.kind == CallPart::Kind::kEnded;
+  if (facts.unreadable) {
+    return "brigade.saved: expected the metadata that brigade.save has named";
+  }
+  if (!facts.save_as.empty() && !fields.insert(facts.save_as).second) {
+    return "brigade.save: expected another name in each descriptor of a call";
+  }
+  if (facts.id.empty() && ((part.takes_slot() && facts.save_as.empty()) ||
+                           (ended && part.limit->spec->has_slots() && !facts.saved))) {
+    return std::string("a descriptor needs the entry brigade.id or ") +
+           (ended ? "brigade.saved" : "brigade.save") +
+           ", since its rule has `in_flight`: " + part.limit->full_name();
+  }
+  if (ended && part.limit->spec->takes_reports() && !part.facts.latency) {
+    return "a descriptor with brigade.done needs brigade.duration, since its rule's rate "
+           "adapts: " +
+           part.limit->full_name();
   }
   return std::nullopt;
 }
 
-// What Envoy's configuration must add to a descriptor, so that its limit can do its work.
-std::optional<std::string> missing_fact(std::span<const CallPart> parts) {
-  std::set<std::string_view> fields;
-  for (const CallPart& part : parts) {
-    const RequestFacts& facts = part.facts;
-    const bool ended = part.kind == CallPart::Kind::kEnded;
-    if (facts.unreadable) {
-      return "brigade.saved: expected the metadata that brigade.save has named";
-    }
-    if (!facts.save_as.empty() && !fields.insert(facts.save_as).second) {
-      return "brigade.save: expected another name in each descriptor of a call";
-    }
-    if (facts.id.empty() && ((part.takes_slot() && facts.save_as.empty()) ||
-                             (ended && part.limit->spec->has_slots() && !facts.saved))) {
-      return std::string("a descriptor needs the entry brigade.id or ") +
-             (ended ? "brigade.saved" : "brigade.save") +
-             ", since its rule has `in_flight`: " + part.limit->full_name();
-    }
-    if (ended && part.limit->spec->takes_reports() && !part.facts.latency) {
-      return "a descriptor with brigade.done needs brigade.duration, since its rule's rate "
-             "adapts: " +
-             part.limit->full_name();
+// Frees the parts that cannot be asked, so that the others still hold. Returns the call's error.
+std::optional<RateLimitFailure> leave_out_faulty(std::span<CallPart> parts,
+                                                 const access::Caller& caller,
+                                                 api::DecisionService& decisions) {
+  std::optional<RateLimitFailure> denial;
+  std::optional<RateLimitFailure> mistake;
+  std::set<std::string> fields;
+  for (CallPart& part : parts) {
+    if (auto refusal = caller.restricted() ? refusal_for(caller.user(), part) : std::nullopt) {
+      denial = denial.value_or(
+          failure_of({.reason = api::Denial::kNotAllowed, .message = *std::move(refusal)}));
+      part = {};
+    } else if (auto missing = missing_fact(part, fields)) {
+      decisions.refused_client(api::Protocol::kEnvoy, "a request", *missing);
+      mistake = mistake.value_or(
+          RateLimitFailure{.status = GrpcStatus::kInvalidArgument, .message = *std::move(missing)});
+      part = {};
     }
   }
-  return std::nullopt;
+  if (denial) {
+    decisions.denied(api::Protocol::kEnvoy, api::Denial::kNotAllowed);
+  }
+  return denial ? denial : mistake;
 }
 
 // What Envoy needs for the second call of a request that passes.
@@ -138,6 +154,7 @@ struct RateLimitService::Call {
   std::shared_ptr<const Rules> rules;  // that held when it came
   Answer answer;
   std::shared_ptr<nlohmann::json> dynamic_metadata;  // null: its answer has none
+  std::optional<RateLimitFailure> left_out;          // why a descriptor is not asked
   CallDecider decider;
 };
 
@@ -240,18 +257,10 @@ RateLimitService::Ticket RateLimitService::ask(const RateLimitRequest& request,
     answer(RateLimitResponse{.code = options_.shadow ? Code::kOk : Code::kOverLimit});
     return 0;
   }
-  if (auto refusal = caller.restricted() ? refusal_for(caller.user(), parts) : std::nullopt) {
-    decisions_.denied(api::Protocol::kEnvoy, api::Denial::kNotAllowed);
-    fail(answer, {.status = GrpcStatus::kPermissionDenied, .message = *std::move(refusal)});
-    return 0;
-  }
-  if (auto missing = missing_fact(parts)) {
-    decisions_.refused_client(api::Protocol::kEnvoy, "a request", *missing);
-    fail(answer, {.status = GrpcStatus::kInvalidArgument, .message = *std::move(missing)});
-    return 0;
-  }
+  auto left_out = leave_out_faulty(parts, caller, decisions_);
   const Ticket ticket = ++last_ticket_;
   auto call = std::make_unique<Call>(*this, ticket, std::move(parts), std::move(answer));
+  call->left_out = std::move(left_out);
   if (options_.dynamic_metadata) {
     call->dynamic_metadata = dynamic_metadata_of(request);
   }
@@ -293,7 +302,8 @@ void RateLimitService::call_off(std::span<const CallPart> parts) {
   }
 }
 
-// A limit that is known to refuse wins over one that could not be decided.
+// A limit that is known to refuse wins over one that could not be decided. Otherwise the call fails
+// although the other limits have counted it, so that Envoy's `failure_mode_deny` applies.
 void RateLimitService::finish(Call& call, bool late) {
   const auto failure = call.decider.failure();
   if (failure == node::Verdict::kUnknownLimit) {
@@ -301,13 +311,17 @@ void RateLimitService::finish(Call& call, bool late) {
   }
   const std::span<const CallPart> parts = call.decider.parts();
   RateLimitResponse response = response_of(parts, options_);
-  if (response.code == Code::kOverLimit || failure || late) {
+  std::optional<RateLimitFailure> error = std::move(call.left_out);
+  if (!error && failure) {
+    error = {.message = why_undecided(*failure)};
+  } else if (!error && late) {
+    error = {.status = GrpcStatus::kDeadlineExceeded, .message = "not decided in time"};
+  }
+  if (response.code == Code::kOverLimit || error) {
     call_off(parts);
   }
-  if (response.code != Code::kOverLimit && (failure || late)) {
-    fail(call.answer, failure ? RateLimitFailure{.message = why_undecided(*failure)}
-                              : RateLimitFailure{.status = GrpcStatus::kDeadlineExceeded,
-                                                 .message = "not decided in time"});
+  if (response.code != Code::kOverLimit && error) {
+    fail(call.answer, *error);
     return;
   }
   for (std::size_t i = 0; i < parts.size(); ++i) {

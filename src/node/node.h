@@ -74,6 +74,11 @@ class Node {
   void end_assignment(std::string_view limit, ProxyId proxy, Instant now) {
     quotas_.leave(limit, proxy, now);
   }
+  // The verdict that acquire() would give at once, if that is_mistake().
+  [[nodiscard]] std::optional<Verdict> mistake_in(const AcquireRequest& request) {
+    const auto refusal = limits_.refusal(limits_.find(request.limit), request);
+    return refusal && is_mistake(*refusal) ? refusal : std::nullopt;
+  }
   // Nobody waits for this ticket any more.
   void abandon(Ticket ticket, Instant now) { path_.abandon(ticket, now); }
   // Counts a call that its client holds, until it is abandoned. See HeldCalls::add.

@@ -271,6 +271,19 @@ TEST_CASE("a limit that is used up wins over one that cannot be decided") {
   CHECK(asking.ask({charged, Asking::one("spread")}) == "error 14");
 }
 
+TEST_CASE("a limit that is not declared leaves the others in force") {
+  Asking asking;
+  asking.decisions.bursts.erase("envoy/d/three:x");
+  asking.decisions.bursts.erase("envoy/d/llm:x");
+  for (const char* unknown : {"three", "llm"}) {
+    CHECK(asking.ask({Asking::one(unknown), Asking::one("two"), Asking::one("narrow")}) ==
+          "error 14");
+  }
+  CHECK(asking.undeclared == 2);
+  CHECK(asking.ask({Asking::one("three"), Asking::one("two"), Asking::one("narrow")}) ==
+        "OVER -,!0,3");
+}
+
 TEST_CASE("QUOTA_MODE refuses only when every descriptor is used up") {
   Asking asking({.quota = true});
   const std::vector<Descriptor> both{Asking::one("two"), Asking::one("three")};

@@ -292,8 +292,10 @@ TEST_CASE("wrong uses of saved descriptors get an error") {
     CHECK_MESSAGE(envoy.call({{"brigade.saved", text}}).starts_with("brigade.saved: "), text);
   }
   const Descriptor saving{.entries = {{"pod", "a"}, {"brigade.save", "field"}}};
-  CHECK(envoy.call_all({saving, saving}).starts_with("brigade.save: "));
   CHECK(envoy.decisions.asked.empty());
+  envoy.decisions.next->reservation = kSlot;
+  CHECK(envoy.call_all({saving, saving}).starts_with("brigade.save: "));
+  CHECK(envoy.decisions.settles.size() == 1);  // the first descriptor's slot is called off
 }
 
 TEST_CASE("a slot is called off when another part refuses its request") {

@@ -173,7 +173,9 @@ void list_limits(CheckRequest& check) {
   check.limits.resize(check.charged.size());
   for (std::size_t i = 0; i < check.charged.size(); ++i) {
     check.limits[i] = check.charged[i].limit;
+    check.charged[i].place = i;
   }
+  check.left_out.clear();
 }
 
 }  // namespace
@@ -216,17 +218,29 @@ std::optional<std::string> read_done(std::string_view rest, const HttpRequest& r
   return wrong;
 }
 
-std::optional<std::string> lacks_id(const CheckRequest& check, const DecisionService& service) {
-  for (std::size_t i = 0; check.options.id.empty() && i < check.limits.size(); ++i) {
-    const bucket::LimitSpec* const spec = service.declared_limit(check.limits[i]);
-    if (spec != nullptr && spec->has_slots()) {
-      return check.limits[i] +
-             ": this limit has `in_flight`: expected id=ID, and a call of /v1/done when the "
-             "request "
-             "ends; for a proxy that cannot do so, declare a rate with `adapt: {watch: NAME}`";
-    }
+// A proxy that hands `undecided=503` to its visitor serves nothing, so nothing may be billed. One
+// that asks for 403 is nginx, whose recipe fails open in the end.
+bool CheckRequest::leave_out(std::string limit, const std::string& why) {
+  const auto is_of_limit = [&](const CheckPart& part) { return part.limit == limit; };
+  const bool fails_closed = options.statuses.undecided != 200 && options.statuses.refused != 403;
+  if (fails_closed || std::ranges::all_of(charged, is_of_limit)) {
+    return false;
   }
-  return std::nullopt;
+  std::erase_if(charged, is_of_limit);
+  std::erase_if(peeked, is_of_limit);
+  std::erase(limits, limit);
+  left_out = left_out.empty() ? why : left_out;
+  return true;
+}
+
+std::optional<std::string> needs_id(const std::string& limit, const DecisionService& service) {
+  const bucket::LimitSpec* const spec = service.declared_limit(limit);
+  if (spec == nullptr || !spec->has_slots()) {
+    return std::nullopt;
+  }
+  return limit +
+         ": this limit has `in_flight`: expected id=ID, and a call of /v1/done when the request "
+         "ends; for a proxy that cannot do so, declare a rate with `adapt: {watch: NAME}`";
 }
 
 std::string_view class_in(const std::string& limit, const CheckOptions& options,
@@ -255,8 +269,8 @@ bool name_requests(const CheckRequest& check, const DecisionService& service,
       has_quota = has_quota || spec->has_windows();
       names.resize(requests.size());
       // Apart from the names of programs and of other users. A check may name one bucket twice.
-      names[i] =
-          " check " + std::to_string(check.user) + ' ' + std::to_string(i) + ' ' + check.options.id;
+      names[i] = " check " + std::to_string(check.user) + ' ' +
+                 std::to_string(check.charged[i].place) + ' ' + check.options.id;
       if (is_strict) {
         requests[i].id = names[i];
       } else {  // the log compares the costs of an id, and an owner does not
@@ -290,6 +304,19 @@ HttpResponse check_response(std::span<const std::string> limits, const node::Dec
   add_limit_headers(response, limits, decision, service, statuses.x_ratelimit);
   add_refusal_headers(response, limits, decision);
   return response;
+}
+
+// nginx would repeat a 503 at the other nodes, and each would charge the rates again.
+HttpResponse partial_response(HttpResponse decided, const CheckRequest& check) {
+  std::erase_if(decided.headers, [](const auto& one) { return one.first == "Brigade-Decision"; });
+  decided.headers.emplace_back("Brigade-Decision", "partial");
+  if (decided.status == 200) {
+    const bool passes = check.options.statuses.undecided == 200;
+    decided.status = passes ? 200 : 500;
+    decided.content_type = "text/plain; charset=utf-8";
+    decided.body = (passes ? check.left_out : "no decision") + "\n";
+  }
+  return decided;
 }
 
 HttpResponse undecided_response(int status, const std::string& why) {

@@ -22,6 +22,7 @@ struct CheckPart {
   std::string limit;
   std::string key;  // empty: the limit has one bucket for all
   base::Tokens cost;
+  std::size_t place = 0;  // among the charged parts, before any was left out
 };
 
 // One for all requests of a connection: it keeps its memory.
@@ -32,6 +33,11 @@ struct CheckRequest {
   bool refused = false;             // no bucket is asked: it is not known which ones count
   CheckOptions options;
   std::uint64_t user = 0;  // the proxy's (access::Caller::number)
+  std::string left_out;    // why the first limit was left out; empty: none was
+
+  // Removes a limit that cannot be decided, so that the others still hold. False: the whole check
+  // gets no decision instead.
+  bool leave_out(std::string limit, const std::string& why);
 };
 
 // `rest`: what follows "/v1/check/". Answers what is wrong with it; nullopt when nothing is.
@@ -41,8 +47,20 @@ std::optional<std::string> read_check(std::string_view rest, const HttpRequest& 
 // The same for "/v1/done/", which finds the keys in the same way.
 std::optional<std::string> read_done(std::string_view rest, const HttpRequest& request,
                                      const DecisionService& service, CheckRequest& done);
-// Why the check cannot hold the slots of one of its limits; nullopt if it can.
-std::optional<std::string> lacks_id(const CheckRequest& check, const DecisionService& service);
+// Leaves out the limits for which `fault` has a message. Returns one that ends the whole check.
+template <class Fault>
+std::optional<std::string> leave_out_faulty(CheckRequest& check, const Fault& fault) {
+  for (std::size_t i = 0; i < check.limits.size();) {
+    if (auto why = fault(check.limits[i]); !why) {
+      ++i;
+    } else if (!check.leave_out(check.limits[i], *why)) {
+      return why;
+    }
+  }
+  return std::nullopt;
+}
+// Why a check without an id cannot use this limit; nullopt if it can.
+std::optional<std::string> needs_id(const std::string& limit, const DecisionService& service);
 
 // The class in which `limit` is asked; valid until the next turn. A limit without classes gets
 // none. One that does not know the check's class gets its lowest, since an error would admit the
@@ -59,6 +77,8 @@ bool name_requests(const CheckRequest& check, const DecisionService& service,
 // Requires: `decision` is one, admitted or refused.
 HttpResponse check_response(std::span<const std::string> limits, const node::Decision& decision,
                             CheckStatuses statuses, const DecisionService* service = nullptr);
+// Marks the response to a check that some limit was left out of.
+HttpResponse partial_response(HttpResponse decided, const CheckRequest& check);
 // `why` is told only where the proxy keeps it from its visitor.
 HttpResponse undecided_response(int status, const std::string& why);
 [[nodiscard]] bool is_undecided(const HttpResponse& response);

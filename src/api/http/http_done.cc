@@ -7,18 +7,17 @@
 
 namespace brigade::api {
 
-std::optional<HttpResponse> refuse_done(const CheckRequest& done, const DecisionService& service) {
-  for (const std::string& limit : done.limits) {
-    const bucket::LimitSpec* const spec = service.declared_limit(limit);
-    if (spec == nullptr) {
-      return service.is_unsure_of(limit) ? unsure_response(limit) : unknown_limit(limit);
-    }
-    if (spec->has_slots() && done.options.id.empty()) {
-      return bad_request(limit + ": expected id=ID, the same as in the check");
-    }
-    if (spec->takes_reports() && !done.options.latency) {
-      return bad_request(limit + ": expected seconds=SECONDS, the time that the request took");
-    }
+std::optional<HttpResponse> refuse_done(const std::string& limit, const CheckOptions& options,
+                                        const DecisionService& service) {
+  const bucket::LimitSpec* const spec = service.declared_limit(limit);
+  if (spec == nullptr) {
+    return service.is_unsure_of(limit) ? unsure_response(limit) : unknown_limit(limit);
+  }
+  if (spec->has_slots() && options.id.empty()) {
+    return bad_request(limit + ": expected id=ID, the same as in the check");
+  }
+  if (spec->takes_reports() && !options.latency) {
+    return bad_request(limit + ": expected seconds=SECONDS, the time that the request took");
   }
   return std::nullopt;
 }

@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <functional>
 #include <optional>
+#include <string>
+#include <utility>
 
 #include "api/decision_service.h"
 #include "api/http/http_check.h"
@@ -12,14 +14,17 @@
 
 namespace brigade::api {
 
-// The error for a request that names an unknown limit, or lacks an option that a limit needs.
-std::optional<HttpResponse> refuse_done(const CheckRequest& done, const DecisionService& service);
+// The error for a limit that is unknown, or that needs an option which the request lacks.
+std::optional<HttpResponse> refuse_done(const std::string& limit, const CheckOptions& options,
+                                        const DecisionService& service);
 
 // The answer, which waits for the settlement of each limit with slots.
 class DoneAnswer {
  public:
   explicit DoneAnswer(std::function<void(HttpResponse)> answer);
 
+  // One limit cannot be told. The others still are.
+  void fail(HttpResponse error) { failure_ = failure_.value_or(std::move(error)); }
   void count_report() { ++reported_; }
   void await_settlement() { ++awaited_; }
   // Takes what /v1/settle would answer. A slot that is not open is no error: proxies also tell the

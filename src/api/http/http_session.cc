@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 #include <utility>
 #include <variant>
 
@@ -246,12 +247,10 @@ void HttpSession::decided(std::uint64_t token, const node::Decision& decision) {
     parked.answer(pause_response(parked.limits.front(), decision));
     return;
   }
-  if (parked.check && decision.verdict == node::Verdict::kDraining) {
-    run_check(check_, parked.client, std::move(parked.answer));  // now a peer decides
-    return;
-  }
-  if (parked.after_peek && !is_refusal(decision)) {
-    run_check(*parked.after_peek, parked.client, std::move(parked.answer));
+  // After a drain, a peer decides.
+  if (parked.check && (decision.verdict == node::Verdict::kDraining ||
+                       (parked.peeks ? !is_refusal(decision) : leaves_out(decision)))) {
+    run_check(parked.client, std::move(parked.answer));
     return;
   }
   parked.answer(parked.check ? checked(parked.limits, decision, *parked.check, parked.client)
@@ -267,8 +266,8 @@ void HttpSession::check(const Routed& routed, const HttpRequest& request, Answer
   if (!wrong && caller_.restricted()) {
     wrong = refuse_proxy(request, routed.entry->needs);
   }
-  if (!wrong && !check_.refused) {
-    wrong = lacks_id(check_, service_);
+  if (!wrong && !check_.refused && check_.options.id.empty()) {
+    wrong = leave_out_faulty(check_, [&](const auto& limit) { return needs_id(limit, service_); });
   }
   check_.user = caller_.number();
   const CheckStatuses& statuses = check_.options.statuses;
@@ -281,12 +280,13 @@ void HttpSession::check(const Routed& routed, const HttpRequest& request, Answer
     // It has asked another node by now, which may have refused the request.
     answer(undecided_response(statuses.undecided, "the proxy has closed the connection"));
   } else {
-    run_check(check_, request.client, std::move(answer));
+    run_check(request.client, std::move(answer));
   }
 }
 
 // A peek that gets no decision is passed over: the visitor may have chosen its bucket.
-void HttpSession::run_check(CheckRequest& check, std::string_view client, Answer answer) {
+void HttpSession::run_check(std::string_view client, Answer answer) {
+  CheckRequest& check = check_;
   const CheckStatuses statuses = check.options.statuses;
   while (!check.peeked.empty()) {
     const CheckPart part = std::move(check.peeked.back());
@@ -299,7 +299,7 @@ void HttpSession::run_check(CheckRequest& check, std::string_view client, Answer
     if (!decision) {
       parked_.emplace(token, Parked{.limits = {part.limit},
                                     .check = statuses,
-                                    .after_peek = std::make_unique<CheckRequest>(check),
+                                    .peeks = true,
                                     .client = std::string(client),
                                     .answer = std::move(answer)});
       return;
@@ -310,7 +310,11 @@ void HttpSession::run_check(CheckRequest& check, std::string_view client, Answer
     }
   }
   const std::uint64_t token = next_token_++;
-  if (const auto decision = charge(check, token)) {
+  auto decision = charge(check, token);
+  while (decision && leaves_out(*decision)) {
+    decision = charge(check, token);
+  }
+  if (decision) {
     answer(checked(check.limits, *decision, statuses, client));
     return;
   }
@@ -318,6 +322,15 @@ void HttpSession::run_check(CheckRequest& check, std::string_view client, Answer
                                 .check = statuses,
                                 .client = std::string(client),
                                 .answer = std::move(answer)});
+}
+
+// The node finds the mistakes, since a limit may be deleted while a check is under way, and a node
+// that drains has a peer decide.
+bool HttpSession::leaves_out(const node::Decision& decision) {
+  const auto error =
+      node::is_mistake(decision.verdict) ? decision_error(check_.limits, decision) : std::nullopt;
+  return error &&
+         check_.leave_out(check_.limits[decisive(check_.limits, decision)], error->message);
 }
 
 std::optional<node::Decision> HttpSession::charge(const CheckRequest& check, std::uint64_t token) {
@@ -364,8 +377,9 @@ std::optional<std::string> HttpSession::refuse_proxy(const HttpRequest& request,
     return "Brigade-Token: " + *wrong;
   }
   auto refusal = access::refusal(caller_.user(), needs);
-  for (std::size_t i = 0; i < check_.limits.size() && !refusal; ++i) {
-    refusal = access::limit_refusal(caller_.user(), check_.limits[i]);
+  if (!refusal) {
+    refusal = leave_out_faulty(
+        check_, [&](const auto& limit) { return access::limit_refusal(caller_.user(), limit); });
   }
   for (const auto* parts : {&check_.charged, &check_.peeked}) {
     for (std::size_t i = 0; i < parts->size() && !refusal; ++i) {
@@ -375,7 +389,7 @@ std::optional<std::string> HttpSession::refuse_proxy(const HttpRequest& request,
       }
     }
   }
-  if (refusal) {
+  if (refusal || !check_.left_out.empty()) {
     service_.denied(Protocol::kHttp, Denial::kNotAllowed);
   }
   return refusal;
@@ -395,7 +409,12 @@ HttpResponse HttpSession::checked(const std::vector<std::string>& limits,
     service_.undecided(client, error->message);
     return undecided_response(statuses.undecided, error->message);
   }
-  return check_response(limits, decision, statuses, &service_);
+  HttpResponse response = check_response(limits, decision, statuses, &service_);
+  if (check_.left_out.empty()) {
+    return response;
+  }
+  service_.undecided(client, check_.left_out);
+  return partial_response(std::move(response), check_);
 }
 
 // ---- settlements ----
@@ -405,18 +424,22 @@ std::optional<HttpResponse> HttpSession::accept_done(const Routed& routed,
   if (const auto wrong = read_done(routed.rest, request, service_, check_)) {
     return bad_request(*wrong);
   }
+  check_.options.statuses = {};  // it ends what it can, however its check has failed
   if (const auto wrong =
           caller_.restricted() ? refuse_proxy(request, routed.entry->needs) : std::nullopt) {
     return error_response(403, "forbidden", *wrong);
   }
-  return refuse_done(check_, service_);
+  return std::nullopt;
 }
 
 void HttpSession::done(const Routed& routed, const HttpRequest& request, Answer answer) {
-  if (auto refused = accept_done(routed, request)) {
+  const auto logged = [&](HttpResponse error) {
     // Proxies discard this answer, so only the log shows it.
-    service_.refused_client(Protocol::kHttp, request.client, "/v1/done: " + refused->body);
-    answer(std::move(*refused));
+    service_.refused_client(Protocol::kHttp, request.client, "/v1/done: " + error.body);
+    return error;
+  };
+  if (auto refused = accept_done(routed, request)) {
+    answer(logged(std::move(*refused)));
     return;
   }
   const CheckOptions& options = check_.options;
@@ -429,7 +452,14 @@ void HttpSession::done(const Routed& routed, const HttpRequest& request, Answer 
       .remote = options.remote,
       .may_be_refused = options.outcome && options.has_other_status};
   const auto all = std::make_shared<DoneAnswer>(std::move(answer));
+  if (!check_.left_out.empty()) {
+    all->fail(logged(error_response(403, "forbidden", check_.left_out)));
+  }
   for (const CheckPart& part : check_.charged) {
+    if (auto refused = refuse_done(part.limit, options, service_)) {
+      all->fail(logged(std::move(*refused)));
+      continue;
+    }
     const bucket::LimitSpec& limit = *service_.declared_limit(part.limit);
     if (limit.has_slots()) {
       all->await_settlement();

@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -67,10 +66,10 @@ class HttpSession final : public DecisionReceiver {
     std::vector<std::string> limits;
     bool all = false;
     bool pauses = false;
-    std::uint64_t user = 0;                              // whose reservations
-    std::optional<CheckStatuses> check = std::nullopt;   // a proxy asked
-    std::unique_ptr<CheckRequest> after_peek = nullptr;  // what is left of its check
-    std::string client = {};                             // the proxy's address
+    std::uint64_t user = 0;                             // whose reservations
+    std::optional<CheckStatuses> check = std::nullopt;  // a proxy asked
+    bool peeks = false;                                 // at a bucket of that check
+    std::string client = {};                            // the proxy's address
     HttpResponse (*settled)(const node::SettleReply&) = nullptr;
     Answer answer;
   };
@@ -86,11 +85,14 @@ class HttpSession final : public DecisionReceiver {
   [[nodiscard]] HttpResponse acquired(const Parked& parked, node::Decision decision) const;
   void pause(const HttpRequest& request, Answer answer);
   void check(const Routed& routed, const HttpRequest& request, Answer answer);
-  // Why the proxy may not ask what is in check_; nullopt if it may.
+  // Leaves the limits that the proxy may not use out of check_. Returns why it gets no decision.
   std::optional<std::string> refuse_proxy(const HttpRequest& request, access::Permission needs);
-  // Peeks at the buckets that are not charged, one after the other, and then charges the others.
-  void run_check(CheckRequest& check, std::string_view client, Answer answer);
+  // Peeks at check_'s buckets that are not charged, one after the other, and then charges the
+  // others.
+  void run_check(std::string_view client, Answer answer);
   std::optional<node::Decision> charge(const CheckRequest& check, std::uint64_t token);
+  // Whether the decision is a mistake in one limit, which has now been left out of check_.
+  bool leaves_out(const node::Decision& decision);
   HttpResponse checked(const std::vector<std::string>& limits, const node::Decision& decision,
                        CheckStatuses statuses, std::string_view client);
   void done(const Routed& routed, const HttpRequest& request, Answer answer);

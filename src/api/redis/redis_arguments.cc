@@ -36,11 +36,13 @@ enum class Option : std::uint8_t {
   kRoute,
   kQueued,
   kStamped,
-  kBusy
+  kBusy,
+  kOptional
 };
-constexpr std::array<std::string_view, 19> kOptions{
-    "KEY",     "COST", "PRIORITY", "REASON", "TERMS", "WAIT",  "WAITED", "AGE",     "HELD", "STAY",
-    "RESERVE", "ID",   "CHARGE",   "SLOT",   "CALL",  "ROUTE", "QUEUED", "STAMPED", "BUSY"};
+constexpr std::array<std::string_view, 20> kOptions{
+    "KEY",  "COST",  "PRIORITY", "REASON",  "TERMS", "WAIT",    "WAITED",
+    "AGE",  "HELD",  "STAY",     "RESERVE", "ID",    "CHARGE",  "SLOT",
+    "CALL", "ROUTE", "QUEUED",   "STAMPED", "BUSY",  "OPTIONAL"};
 
 std::optional<Option> option_named(std::string_view word) {
   for (std::size_t i = 0; i < kOptions.size(); ++i) {
@@ -122,7 +124,7 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
 
 bool has_value(Option option) {
   return option != Option::kReserve && option != Option::kCharge && option != Option::kReason &&
-         option != Option::kTerms && option != Option::kHeld;
+         option != Option::kTerms && option != Option::kHeld && option != Option::kOptional;
 }
 
 void set_flag(Option option, node::AcquireRequest& request, SessionOptions& own) {
@@ -131,6 +133,7 @@ void set_flag(Option option, node::AcquireRequest& request, SessionOptions& own)
   request.holding.was_held = request.holding.was_held || option == Option::kHeld;
   own.with_reason = own.with_reason || option == Option::kReason;
   own.with_terms = own.with_terms || option == Option::kTerms;
+  own.optional |= option == Option::kOptional ? own.part : 0U;
 }
 
 // Takes the options of one limit from `words`. A value may be the word AND or EACH.
@@ -228,6 +231,9 @@ std::optional<std::string> read_options(std::span<const std::string_view> words,
       return name + " is not valid for a peek, which takes nothing; expected " +
              acquire_form(request.peek);
     }
+    if (*option == Option::kOptional && own.part == 0) {
+      return "OPTIONAL: expected only in BRIGADE.ACQUIREALL";
+    }
     if (!has_value(*option)) {
       set_flag(*option, request, own);
     } else if (++i == words.size()) {
@@ -261,6 +267,7 @@ std::optional<std::string> read_several(std::span<const std::string_view> words,
   for (std::size_t i = 0; i < requests.size(); ++i) {
     all.assign(options[i].begin(), options[i].end());
     all.insert(all.end(), words.begin(), words.end());
+    own.part = 1U << i;
     if (auto wrong = read_options(all, requests[i], own)) {
       return wrong;
     }

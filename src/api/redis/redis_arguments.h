@@ -34,7 +34,9 @@ inline constexpr const char* kChargeAlone =
 struct SessionOptions {
   bool with_reason = false;
   bool with_terms = false;
-  base::Duration stay{0};  // after which it is withdrawn; 0: never
+  base::Duration stay{0};      // after which it is withdrawn; 0: never
+  std::uint32_t optional = 0;  // a bit for each limit that has OPTIONAL
+  std::uint32_t part = 0;  // the bit of the limit that is being read; 0: the command has only one
 };
 // How BRIGADE.ACQUIRE, or BRIGADE.PEEK, is written.
 [[nodiscard]] const char* acquire_form(bool peek);

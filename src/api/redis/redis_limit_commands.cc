@@ -73,6 +73,69 @@ const char* refusal_text(node::Verdict verdict) {
   }
 }
 
+std::string naming(const std::string& error, std::string_view limit) {
+  return error + " (limit " + std::string(limit.substr(0, kShownName)) + ")";
+}
+
+std::optional<std::string> permission_error(const access::Caller& caller,
+                                            const node::AcquireRequest& request) {
+  if (!caller.restricted()) {
+    return std::nullopt;
+  }
+  const auto refusal = access::limit_refusal(caller.user(), request.limit);
+  return refusal ? refusal : access::key_refusal(caller.user(), request.key);
+}
+
+std::size_t count_errors(std::span<const std::string> errors) {
+  return errors.size() - static_cast<std::size_t>(std::ranges::count(errors, std::string_view()));
+}
+
+// Removes the `optional` requests that would fail the command. Returns an error or nothing for each
+// request. If none would be left, all stay.
+std::vector<std::string> leave_out(std::vector<node::AcquireRequest>& requests,
+                                   std::uint32_t optional, const access::Caller& caller,
+                                   DecisionService& service, DecisionReceiver* counted_for) {
+  std::vector<std::string> errors(requests.size());
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    if ((optional >> i & 1U) == 0) {
+      continue;
+    }
+    // Permissions come first: who may not use a limit must not learn whether it exists. A client
+    // that has not logged in still gets NOAUTH.
+    if (const auto refusal = permission_error(caller, requests[i])) {
+      errors[i] = caller.logged_in() ? naming("NOPERM " + *refusal, requests[i].limit) : "";
+    } else if (const auto mistake = service.mistake_in(requests[i])) {
+      errors[i] = naming(refusal_text(*mistake), requests[i].limit);
+    }
+  }
+  if (count_errors(errors) == errors.size()) {
+    return {};
+  }
+  for (std::size_t i = requests.size(); i-- > 0;) {
+    if (errors[i].empty()) {
+      continue;
+    }
+    // The metrics count it as a request of its own, which fails at once.
+    if (counted_for != nullptr && errors[i].starts_with("NOPERM")) {
+      service.denied(Protocol::kRedis, Denial::kNotAllowed);
+    } else if (counted_for != nullptr) {
+      (void)service.acquire(Protocol::kRedis, requests[i], *counted_for, 0);
+    }
+    requests.erase(requests.begin() + static_cast<std::ptrdiff_t>(i));
+  }
+  return errors;
+}
+
+// The age and HELD are the call's, whichever part has them.
+node::Holding holding_of(std::span<const node::AcquireRequest> requests, std::uint64_t line) {
+  node::Holding holding{.line = line};
+  for (const node::AcquireRequest& request : requests) {
+    holding.age = std::max(holding.age, request.holding.age);
+    holding.was_held = holding.was_held || request.holding.was_held;
+  }
+  return holding;
+}
+
 std::string pause_error(const node::Decision& decision) {
   if (decision.verdict == node::Verdict::kBadRequest) {
     return std::string("ERR ") + kPauseNotAllowed;
@@ -301,11 +364,11 @@ void RedisSession::acquire_all() {
                   .with_reason = true,
                   .with_terms = own.with_terms,
                   .is_tagged = tag_.token != 0};
-  // These two are the call's, whichever part has them.
-  node::Holding holding{.line = command.is_tagged ? static_cast<std::uint64_t>(id_) : 0};
-  for (const node::AcquireRequest& request : requests) {
-    holding.age = std::max(holding.age, request.holding.age);
-    holding.was_held = holding.was_held || request.holding.was_held;
+  const auto holding =
+      holding_of(requests, command.is_tagged ? static_cast<std::uint64_t>(id_) : 0);
+  if (own.optional != 0) {  // a held call is counted when it is sent
+    command.left_out =
+        leave_out(requests, own.optional, caller_, service_, tag_.holds ? nullptr : this);
   }
   std::vector<std::string> ids(caller_.restricted() ? requests.size() : 0);
   for (std::size_t i = 0; i < requests.size(); ++i) {
@@ -498,23 +561,48 @@ void RedisSession::reply_acquire(const node::Decision& decision, const Awaited& 
 void RedisSession::reply_acquire_all(const node::Decision& decision, const Awaited& command) {
   const std::string& limit = command.limits[decisive(command.limits, decision)];
   if (const char* refusal = refusal_text(decision.verdict)) {
-    add_error(refusal + (" (limit " + limit.substr(0, kShownName) + ")"));
+    add_error(naming(refusal, limit));
     return;
   }
-  const Retry retry = retry_of(decision);
-  add("*7\r\n");
-  add_number(decision.admitted() ? 1 : 0);
-  add_number(decision.admitted() ? -1 : retry.never ? -2 : wait_milliseconds(retry.after));
-  add_bulk_or_null(decision.admitted() ? std::string_view() : limit);
-  add_bulk_or_null(decision.admitted() ? std::string_view() : to_text(reason_of(decision)));
+  add(command.left_out.empty() ? "*7\r\n" : "*8\r\n");
+  add_summary(decision, limit);
   const std::span each = decision.each.empty() ? std::span(&decision, 1) : decision.each;
-  add("*" + std::to_string(each.size()) + "\r\n");
+  add_array(each.size() + count_errors(command.left_out));
+  std::size_t place = add_gaps(command, 0);
   for (std::size_t i = 0; i < each.size(); ++i) {
     add_decision(each[i], command, i, each[i].had_enough() ? node::Reason::kNone : each[i].why());
+    place = add_gaps(command, place + 1);
   }
   const LimitHeaders headers = limit_headers(command.limits, decision, &service_);
   add_bulk_or_null(headers.policy);
   add_bulk_or_null(headers.state);
+  add_left_out(command);
+}
+
+void RedisReplies::add_summary(const node::Decision& decision, std::string_view refused_by) {
+  const Retry retry = retry_of(decision);
+  add_number(decision.admitted() ? 1 : 0);
+  add_number(decision.admitted() ? -1 : retry.never ? -2 : wait_milliseconds(retry.after));
+  add_bulk_or_null(decision.admitted() ? std::string_view() : refused_by);
+  add_bulk_or_null(decision.admitted() ? std::string_view() : to_text(reason_of(decision)));
+}
+
+std::size_t RedisReplies::add_gaps(const Awaited& command, std::size_t place) {
+  for (; place < command.left_out.size() && !command.left_out[place].empty(); ++place) {
+    add_null();
+  }
+  return place;
+}
+
+void RedisReplies::add_left_out(const Awaited& command) {
+  if (!command.left_out.empty()) {
+    add_array(count_errors(command.left_out));
+  }
+  for (const std::string& error : command.left_out) {
+    if (!error.empty()) {
+      add_bulk(error);
+    }
+  }
 }
 
 void RedisSession::add_decision(const node::Decision& decision, const Awaited& command,

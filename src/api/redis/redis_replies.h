@@ -54,6 +54,8 @@ class RedisReplies {
     ReplyOrder::Place place = {};          // if it is tagged
     std::uint32_t named = 0;               // a bit for each limit that has CALL
     std::vector<std::string> limits = {};  // of kAcquireAll and kQueue, and with terms
+    // With OPTIONAL: for each limit of the command, why it is not among `limits`, or nothing.
+    std::vector<std::string> left_out = {};
     bool resp3 = false;
     bool answered = false;
     std::string answer = {};
@@ -77,6 +79,10 @@ class RedisReplies {
   // These are beside their commands, in redis_limit_commands.cc. `spec` is null if it is unknown.
   void add_elements(const node::Decision& decision, const Awaited& command, std::size_t index,
                     node::Reason reason, std::string_view reservation);
+  void add_summary(const node::Decision& decision, std::string_view refused_by);
+  // Adds nil for each limit that was left out, from this place on. Returns the next other place.
+  std::size_t add_gaps(const Awaited& command, std::size_t place);
+  void add_left_out(const Awaited& command);
   void add_gate_terms(const bucket::LimitSpec& spec);
   void add_terms(const node::Decision& decision, const bucket::LimitSpec* spec);
   void reply_throttle(const node::Decision& decision, const Refill& refill);

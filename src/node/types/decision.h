@@ -52,6 +52,14 @@ enum class Verdict : std::uint8_t {
   kIdCostlier,       // the quota has admitted this id with a smaller cost: nothing was taken
 };
 
+// Whether the limit does not exist, or the request does not fit it. No retry and no other node can
+// help, but the request's other limits can still be decided.
+constexpr bool is_mistake(Verdict verdict) {
+  return verdict == Verdict::kUnknownLimit || verdict == Verdict::kKeyMissing ||
+         verdict == Verdict::kKeyUnwanted || verdict == Verdict::kUnknownPriority ||
+         verdict == Verdict::kIdUnwanted || verdict == Verdict::kChargeUnwanted;
+}
+
 // The answer to a held call that its client must now send, without a wait.
 inline constexpr Verdict kSendAtOnce = Verdict::kOverloaded;
 

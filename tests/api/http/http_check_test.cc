@@ -198,9 +198,11 @@ TEST_CASE("a decision that takes time is answered the same way") {
   };
   CHECK(later("", {.verdict = Verdict::kAdmitted}).status == 200);
   CHECK(later("refuse=403", {.verdict = Verdict::kRefused}).status == 403);
-  const HttpResponse none = later("", {.verdict = Verdict::kUnknownLimit, .refused_by = 1});
-  CHECK(none.status == 200);
-  CHECK(none.body.find("'all'") != std::string::npos);
+  later("", {.verdict = Verdict::kUnknownLimit, .refused_by = 1});
+  REQUIRE(proxy.session.waiting() == 1);  // for the other limit
+  proxy.session.decided(proxy.service.parked.back().token, {.verdict = Verdict::kAdmitted});
+  CHECK(proxy.answer.status == 200);
+  CHECK(proxy.answer.body.find("'all'") != std::string::npos);
   CHECK(proxy.service.unanswered_checks.size() == 1);
 }
 

@@ -101,7 +101,7 @@ TEST_CASE("a check without an id of the proxy's own cannot hold a slot, and says
   CHECK(proxy.ask("/v1/check/plain,api").starts_with("200 api: this limit has `in_flight`"));
   CHECK(proxy.ask("/v1/check/api?id=7", "X-Forwarded-Uri: /?id=7\r\n").starts_with("200 api: "));
   CHECK(proxy.service.unanswered_checks.size() == 2);
-  CHECK(proxy.service.asked.empty());
+  CHECK(proxy.service.asked.size() == 1);  // for `plain`
 }
 
 TEST_CASE("done waits for every settlement; an unknown id is no error, a missing leader is") {
@@ -160,7 +160,7 @@ TEST_CASE("only the proxy can mark a check as remote") {
   CHECK((asked[0].remote && asked[1].remote && !asked[2].remote && !asked[3].remote));
 }
 
-TEST_CASE("a wrong done does nothing, and is logged") {
+TEST_CASE("a wrong done is logged, and ends the request only in the limits that it fits") {
   Proxy proxy;
   for (const char* rest :
        {"api", "api&id=1&status=fine", "api&id=1&outcome=fine", "api&id=1&cots=1",
@@ -169,7 +169,7 @@ TEST_CASE("a wrong done does nothing, and is logged") {
   }
   CHECK(proxy.ask("/v1/done/api,nosuch&id=1").starts_with("404 "));
   CHECK(proxy.service.refused.size() == 8);
-  CHECK(proxy.service.ends.empty());
+  CHECK(proxy.service.ends.size() == 2);  // `api`, beside `partner` and beside `nosuch`
   CHECK(proxy.service.completions.empty());
 }
 
