@@ -20,7 +20,7 @@ static_resources:
                             # What Brigade is told of a request: keys and values that its rules know.
                             rate_limits:
                               - actions: [{generic_key: {descriptor_key: route, descriptor_value: all}}]
-                              - actions: [{request_headers: {header_name: x-api-key, descriptor_key: client}}]
+                              - actions: [{request_headers: {header_name: x-customer, descriptor_key: client}}]
                 http_filters:
                   - name: envoy.filters.http.ratelimit
                     typed_config:

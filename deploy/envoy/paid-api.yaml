@@ -1,6 +1,6 @@
 # Changes to envoy.yaml: Envoy answers CORS preflights, and turns an API key into the customer's id (docs/envoy.md#a-paid-api).
 ---
-# 1. Put these filters before the rate limit filter, and count the header `x-customer` in `rate_limits`.
+# 1. Put these filters before the rate limit filter. They set the header `x-customer`, which envoy.yaml counts.
 - name: envoy.filters.http.cors
   typed_config: {"@type": type.googleapis.com/envoy.extensions.filters.http.cors.v3.Cors}
 - name: envoy.filters.http.api_key_auth

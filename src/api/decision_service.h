@@ -138,6 +138,8 @@ class DecisionService {
   // Whether this limit counts by key, for buckets or for tenants; false when there is no such
   // limit.
   virtual bool is_per_key(const std::string& /*limit*/) const { return false; }
+  // Replaces a secret with a key of the same bucket that may be stored. See KeySpace::redact.
+  virtual void redact(const std::string& /*limit*/, std::string& /*secret*/) const {}
   // The verdict that acquire() would give at once, if that is node::is_mistake().
   [[nodiscard]] virtual std::optional<node::Verdict> mistake_in(
       const node::AcquireRequest& /*request*/) {

@@ -541,6 +541,23 @@ bool Gateway::is_per_key(const std::string& limit) const {
   return spec != nullptr && (spec->per_key || spec->has_tenants());
 }
 
+// A peer with an older program would count a relayed key in another bucket, and lists the secrets
+// of its own checks anyway. The prefix of a `match` stays, because the key's owner looks for it.
+void Gateway::redact(const std::string& limit, std::string& secret) const {
+  const bucket::LimitSpec* const spec = declared_limit(limit);
+  const auto is_older = [](const auto& peer) {
+    return peer.second.live && peer.second.version < node::kSafeDefaultsVersion;
+  };
+  if (spec == nullptr || (node_->version() < node::kSafeDefaultsVersion &&
+                          std::ranges::any_of(node_->peers(), is_older))) {
+    return;
+  }
+  const bucket::Pattern* const pattern = spec->match.find(secret);
+  const bool keeps_prefix = pattern != nullptr && secret.starts_with(pattern->prefix);
+  node::KeySpace(limit, node_->config().key_seed)
+      .redact(secret, keeps_prefix ? pattern->prefix.size() : 0);
+}
+
 bool Gateway::is_unsure_of(const std::string& limit) const {
   return declared_limit(limit) == nullptr && (node_ == nullptr || !node_->would_know(limit));
 }

@@ -118,6 +118,7 @@ class Gateway final : public api::DecisionService {
   void refused_client(api::Protocol protocol, std::string_view address,
                       std::string_view why) override;
   bool is_per_key(const std::string& limit) const override;
+  void redact(const std::string& limit, std::string& secret) const override;
   std::optional<node::Verdict> mistake_in(const node::AcquireRequest& request) override {
     return node_ != nullptr ? node_->mistake_in(request) : std::nullopt;
   }

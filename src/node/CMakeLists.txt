@@ -164,6 +164,7 @@ brigade_room(node
     types/backup_page.cc
     types/decision.cc
     types/key_layers.cc
+    types/key_space.cc
     types/ledger.cc
     types/logged_calendar.cc
     types/needed_version.cc

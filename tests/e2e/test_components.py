@@ -51,7 +51,7 @@ def admits_and_then_refuses(admits):
 
 
 def proxy_admits(port, key):
-    return {200: True, 429: False, 500: None}[visit(port, "/status/200", {"X-Api-Key": key})]
+    return {200: True, 429: False, 500: None}[visit(port, "/status/200", {"X-Api-Key": key, "X-Customer": key})]
 
 
 @pytest.mark.skipif(ENVOY is None, reason="Envoy is not installed")

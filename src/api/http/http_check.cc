@@ -23,12 +23,15 @@ void read_visitor(const HttpRequest& request, const CheckOptions& options, std::
 }
 
 void read_header_key(std::string_view name, std::string_view value,
-                     bucket::VisitorPrefixes prefixes, std::string& key) {
+                     bucket::VisitorPrefixes prefixes, CheckPart& part) {
+  std::string& key = part.key;
+  part.is_secret = false;
   const bool may_differ = value.find(':') != std::string_view::npos || prefixes.ipv4 != 32;
   if (is_secret_header(name)) {
     key = secret_key(value);
   } else if (!may_differ || !address_key(value, key, prefixes)) {
     key.assign(value);
+    part.is_secret = is_redacted_header(name);
   }
 }
 
@@ -48,6 +51,7 @@ class PartsReader {
       header = by.empty() ? header : take_item(by);  // the last one for all that follow
       CheckPart& part = add();
       part.cost = options.cost;
+      part.is_secret = false;
       if (!decode_limit_name(take_item(names), part.limit)) {
         return false;
       }
@@ -81,8 +85,8 @@ class PartsReader {
         add();
         parts_[count_ - 1] = parts_[first];
       }
-      std::string& key = parts_[count_ - 1].key;
-      read_header_key(header, *value, options.prefixes, key);
+      read_header_key(header, *value, options.prefixes, parts_[count_ - 1]);
+      const std::string& key = parts_[count_ - 1].key;
       for (std::size_t i = first; i + 1 < count_; ++i) {
         if (parts_[i].key == key) {
           --count_;
@@ -241,6 +245,16 @@ std::optional<std::string> needs_id(const std::string& limit, const DecisionServ
   return limit +
          ": this limit has `in_flight`: expected id=ID, and a call of /v1/done when the request "
          "ends; for a proxy that cannot do so, declare a rate with `adapt: {watch: NAME}`";
+}
+
+void redact_secrets(CheckRequest& check, const DecisionService& service) {
+  for (auto* const parts : {&check.charged, &check.peeked}) {
+    for (CheckPart& part : *parts) {
+      if (std::exchange(part.is_secret, false)) {
+        service.redact(part.limit, part.key);
+      }
+    }
+  }
 }
 
 std::string_view class_in(const std::string& limit, const CheckOptions& options,

@@ -22,7 +22,8 @@ struct CheckPart {
   std::string limit;
   std::string key;  // empty: the limit has one bucket for all
   base::Tokens cost;
-  std::size_t place = 0;  // among the charged parts, before any was left out
+  bool is_secret = false;  // the key must be redacted before the node sees it
+  std::size_t place = 0;   // among the charged parts, before any was left out
 };
 
 // One for all requests of a connection: it keeps its memory.
@@ -61,6 +62,7 @@ std::optional<std::string> leave_out_faulty(CheckRequest& check, const Fault& fa
 }
 // Why a check without an id cannot use this limit; nullopt if it can.
 std::optional<std::string> needs_id(const std::string& limit, const DecisionService& service);
+void redact_secrets(CheckRequest& check, const DecisionService& service);
 
 // The class in which `limit` is asked; valid until the next turn. A limit without classes gets
 // none. One that does not know the check's class gets its lowest, since an error would admit the

@@ -280,6 +280,7 @@ void HttpSession::check(const Routed& routed, const HttpRequest& request, Answer
     // It has asked another node by now, which may have refused the request.
     answer(undecided_response(statuses.undecided, "the proxy has closed the connection"));
   } else {
+    redact_secrets(check_, service_);
     run_check(request.client, std::move(answer));
   }
 }
@@ -387,6 +388,9 @@ std::optional<std::string> HttpSession::refuse_proxy(const HttpRequest& request,
       if (refusal) {  // the visitor may have chosen the key: it must not let him through
         check_.options.statuses.undecided = check_.options.statuses.refused;
       }
+      if (refusal && (*parts)[i].is_secret) {  // the message quotes the key, and is logged
+        refusal = "the proxy's user may not use the key in a secret header";
+      }
     }
   }
   if (refusal || !check_.left_out.empty()) {
@@ -429,6 +433,7 @@ std::optional<HttpResponse> HttpSession::accept_done(const Routed& routed,
           caller_.restricted() ? refuse_proxy(request, routed.entry->needs) : std::nullopt) {
     return error_response(403, "forbidden", *wrong);
   }
+  redact_secrets(check_, service_);
   return std::nullopt;
 }
 

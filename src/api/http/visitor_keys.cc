@@ -1,6 +1,7 @@
 #include "api/http/visitor_keys.h"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 
 #include "access/token.h"
@@ -21,6 +22,12 @@ bool is_address_key(std::string_view key) {
 
 bool is_secret_header(std::string_view name) {
   return name == "authorization" || name == "proxy-authorization" || name == "cookie";
+}
+
+bool is_redacted_header(std::string_view name) {
+  constexpr auto kEndings =
+      std::to_array<std::string_view>({"api-key", "apikey", "token", "secret", "password"});
+  return std::ranges::any_of(kEndings, [&](std::string_view end) { return name.ends_with(end); });
 }
 
 std::string secret_key(std::string_view value) {

@@ -14,6 +14,8 @@ bool is_address_key(std::string_view key);
 
 // Whether the values of this header are hashed. Requires: `name` is in lower case.
 bool is_secret_header(std::string_view name);
+// Whether its values keep their buckets, but are stored only in redacted form. Requires the same.
+bool is_redacted_header(std::string_view name);
 // "sha256:" and a hash. "Bearer X" and "bearer  X" give the same key.
 std::string secret_key(std::string_view value);
 

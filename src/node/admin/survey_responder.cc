@@ -126,6 +126,11 @@ void SurveyResponder::report_history(const SurveyRequest& request, Instant now,
     return;
   }
   answer.explained = history_.last_refusal(request.explain, request.explain_key, now);
+  if (answer.explained.last.reason == Reason::kNone && !KeySpace::is_whole(request.only.key)) {
+    const ExplainReport redacted =
+        history_.last_refusal(request.explain, request.only.key.low, now);
+    answer.explained.last = redacted.last;
+  }
   for (const auto& [shard, replica] : replicas_) {
     if (replica->serves() && replica->store().is_home(request.explain)) {
       answer.explained.shares = replica->leading()->shares().planned(request.explain);

@@ -26,6 +26,11 @@ std::uint64_t DecisionHistory::id_of(const base::HashedName& limit, std::string_
   return key.empty() ? 0 : base::hash_key(key.substr(0, kKeyBytes), limit.hash).low;
 }
 
+std::uint64_t DecisionHistory::refusal_id(const base::HashedName& limit, std::string_view key) {
+  const ServedLimit* const served = KeySpace::is_redacted(key) ? limits_.find(limit.text) : nullptr;
+  return served != nullptr ? served->keys.hash(key).low : id_of(limit, key);
+}
+
 // ---- decisions ----
 
 [[gnu::noinline]] void DecisionHistory::note_unusual(LimitHistory& history,
@@ -50,7 +55,7 @@ std::uint64_t DecisionHistory::id_of(const base::HashedName& limit, std::string_
   history.last = {
       .at = now.slow, .cost = use.cost, .reason = reason, .shadow = decision.admitted()};
   if (!use.key.empty()) {
-    refusals_.put(id_of(limit, use.key), history.last);
+    refusals_.put(refusal_id(limit, use.key), history.last);
   }
 }
 
@@ -85,7 +90,7 @@ void DecisionHistory::note(const OpenRequest& open, const Decision& decision, In
       note(served->history, served->keys.named(request.limit), use, own, now);
     } else if (!use.key.empty() && decision.why() != Reason::kNone) {
       // Support knows the customer, and not the address that was refused.
-      refusals_.put(id_of(served->keys.named(request.limit), use.key),
+      refusals_.put(refusal_id(served->keys.named(request.limit), use.key),
                     {.at = now.slow,
                      .cost = use.cost,
                      .reason = decision.why(),

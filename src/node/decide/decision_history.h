@@ -74,6 +74,8 @@ class DecisionHistory {
   void note_unusual(LimitHistory& history, const base::HashedName& limit, const Use& use,
                     const Decision& decision, Instant now);
   void sample(LimitHistory& history, const base::HashedName& limit, const Use& use, Instant now);
+  // A redacted key goes by its bucket's hash, since `explain` may be given the secret itself.
+  [[nodiscard]] std::uint64_t refusal_id(const base::HashedName& limit, std::string_view key);
   // Null: this node does not know the limit.
   [[nodiscard]] const LimitHistory* history_of(std::string_view limit);
 

@@ -1,7 +1,9 @@
 // Which shard keeps a limit, and each of its keys: the same at all nodes.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "base/hashed_name.h"
@@ -57,8 +59,16 @@ class KeySpace {
     if (key.empty()) {
       return whole({{}, limit_});
     }
-    const KeyHash hash = base::hash_key(key, seed_);
+    const KeyHash hash = is_redacted(key) ? hash_of_redacted(key) : base::hash_key(key, seed_);
     return {.high = hash.high ^ mask_.high, .low = hash.low ^ mask_.low};
+  }
+  // Replaces a secret with a key that has the same hash(), and is safe to store and to list: the
+  // first `prefix` bytes, "...", the last four, ':' and 32 hex digits.
+  void redact(std::string& secret, std::size_t prefix) const;
+  [[nodiscard]] static bool is_redacted(std::string_view key) {
+    constexpr std::size_t kSuffix = kOmission.size() + kShownEnd + 1 + kHashDigits;
+    return key.size() >= kSuffix && key[key.size() - kHashDigits - 1] == ':' &&
+           key.substr(key.size() - kSuffix).starts_with(kOmission);
   }
   // The key of a limit's only bucket.
   [[nodiscard]] static KeyHash whole(const base::HashedName& limit) {
@@ -78,6 +88,12 @@ class KeySpace {
   static constexpr std::uint64_t kSeed = 0x6b65792d68617368;
   // Clients take a placement of 0 for that of a regional limit.
   static constexpr std::uint64_t kOnePlacement = 1;
+  // Redacted keys are stored, so never change their form.
+  static constexpr std::string_view kOmission = "...";
+  static constexpr std::size_t kShownEnd = 4;
+  static constexpr std::size_t kHashDigits = 32;
+
+  [[nodiscard]] KeyHash hash_of_redacted(std::string_view key) const;
 
   std::uint64_t limit_ = 0;  // its name's hash
   std::uint64_t seed_ = 0;

@@ -110,7 +110,7 @@ def for_envoy(text: str, site: Site) -> str:
     text = re.sub(r"(cluster_name: upstream\n.*port_value: )\d+", rf"\g<1>{site.service.server_port}", text)
     return filled(text, {"http_filters:\n": "http_filters:\n" + textwrap.indent(filters, " " * 18),
                          'domains: ["*"]\n': 'domains: ["*"]\n' + textwrap.indent(policy, " " * 22),
-                         "header_name: x-api-key": "header_name: x-customer", "https://app.example": site.origin,
+                         "https://app.example": site.origin,
                          "{key: sk_demo, client: acme}": credentials})
 
 

@@ -48,4 +48,34 @@ TEST_CASE("with one owner, a key has one shard in all limits, which clients can 
   CHECK(users.placement(true) != 0);
 }
 
+TEST_CASE("a redacted key has the hash of its secret, and shows little of it") {
+  for (const bool one_owner : {false, true}) {
+    const KeySpace keys("users", {.value = 7, .one_owner = one_owner});
+    const auto redacted = [&](std::string key, std::size_t prefix) {
+      const KeyHash hash = keys.hash(key);
+      keys.redact(key, prefix);
+      CHECK(KeySpace::is_redacted(key));
+      CHECK(keys.hash(key) == hash);
+      return key.substr(0, key.size() - 32);
+    };
+    CHECK(redacted("sk_live_0123456789abWXYZ", 0) == "...WXYZ:");
+    CHECK(redacted("sk_live_0123456789abWXYZ", 8) == "sk_live_...WXYZ:");
+    CHECK(redacted("sk_live_0123456789ab\xc3\xa4 Z", 0) == "...___Z:");
+    CHECK(redacted("hunter2", 0) == "...____:");
+  }
+}
+
+TEST_CASE("the digits of a redacted key name its bucket only with the same text and seed") {
+  const KeySpace keys("users", {.value = 7});
+  std::string key = "sk_live_0123456789abWXYZ";
+  const KeyHash hash = keys.hash(key);
+  keys.redact(key, 0);
+  CHECK(key == "...WXYZ:5f671126ecd1f7e3873187b7cd0de024");  // bills and backups hold such keys
+  CHECK(keys.hash("premium-" + key) != hash);
+  CHECK(KeySpace("users", {.value = 8}).hash(key) != hash);
+  CHECK_FALSE(KeySpace::is_whole(keys.hash("...WXYZ:" + std::string(32, '0'))));
+  CHECK(keys.hash("...WXYZ:" + std::string(32, 'x')) !=
+        keys.hash("...WXYZ:" + std::string(32, 'y')));
+}
+
 }  // namespace brigade::node::key_space_test

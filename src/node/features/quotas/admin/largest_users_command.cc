@@ -77,7 +77,10 @@ class LargestUsersCommand final : public SurveyingCommand {
       }
       if (!request_.key.empty()) {
         const auto asked = DecisionHistory::id_of(base::HashedName(request_.limit), request_.key);
-        std::erase_if(survey.users.keys, [&](const KeyCount& one) { return one.id != asked; });
+        const KeySpace keys(request_.limit, context_.node.config.key_seed);
+        std::erase_if(survey.users.keys, [&](const KeyCount& one) {
+          return one.id != asked && keys.hash(one.key) != keys.hash(request_.key);
+        });
       }
       reports.push_back(std::move(survey.users));
     }

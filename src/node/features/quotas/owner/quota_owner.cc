@@ -32,6 +32,13 @@ bool comes_late(const KeyRequest& take, const WaitedCall& call) {
                                !is_later_try(take.call.number, call.number);
 }
 
+// A redacted key replaces a stored secret, and its own form from before a change of `match`.
+bool renames(const CounterTables::Table& table, const KeyRequest& take) {
+  const bool may_differ = table.head.keeps_keys && KeySpace::is_redacted(take.text);
+  const auto* const entry = may_differ ? table.keys.find(take.key) : nullptr;
+  return entry != nullptr && entry->text.view() != take.text;
+}
+
 }  // namespace
 
 UnloggedCounters& QuotaOwner::unlogged_of(const Table& table) {
@@ -433,7 +440,8 @@ bool QuotaOwner::count(const Ask& ask, const bucket::Counter& logged, const buck
   }
   // A counter that is logged as blank loses its text.
   const bool loses_text = table.head.keeps_keys && known.sent.period != 0 && known.sent.is_blank();
-  if (known.text.empty() && !take.text.empty() && (loses_text || table.lacks_text(take.key))) {
+  if (known.text.empty() && !take.text.empty() &&
+      (loses_text || table.lacks_text(take.key) || renames(table, take))) {
     known.text = take.text.substr(0, bucket::kKeyMax);
   }
   if (is_covered) {
