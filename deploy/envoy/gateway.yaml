@@ -7,6 +7,7 @@ provider:
   type: Kubernetes
   kubernetes:
     rateLimitDeployment:
+      replicas: 1   # for more, go on with steps 2 and 3
       container:
         image: "REGISTRY/brigade:VERSION"
         resources: {requests: {cpu: 100m, memory: 512Mi}, limits: {cpu: 2, memory: 1Gi}}
@@ -19,6 +20,7 @@ provider:
                 containers:
                   - name: envoy-ratelimit
                     command: [/brigade, ratelimit, --data, /state, --memory-max, 512MiB, --envoy-charge-after, "*.httproute/default/llm/*.rule-1-*"]
+                    args: [--expect, "1"]
                     volumeMounts: [{name: state, mountPath: /state}]
                 volumes: [{name: state, emptyDir: {}}]
 ---
@@ -31,7 +33,7 @@ spec:
   publishNotReadyAddresses: true
   selector: {app.kubernetes.io/name: envoy-ratelimit}
 ---
-# 3. With step 2: add to the container of step 1. Set --expect to more than half of the number of replicas.
+# 3. With step 2: add to the container of step 1, in place of its `args`. Set --expect to more than half of the number of replicas.
 args: [--peer, "[::]:7420", --advertise, "$(POD_IP)", --seed-dns, "brigade-peers.envoy-gateway-system.svc.cluster.local:7420", --expect, "1"]
 env:
   - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}

@@ -91,9 +91,12 @@ int run_program(int argc, char** argv, const std::string& version) {
     return 2;
   }
   if (ratelimit->parsed()) {
-    if (!environment) {
+    const auto usable = environment
+                            ? app::settle_replicas(app::process_environment, ratelimit_options)
+                            : environment;
+    if (!usable) {
       std::fprintf(stderr, "brigade ratelimit: %s\n",
-                   base::escaped_lines(environment.error().message).c_str());
+                   base::escaped_lines(usable.error().message).c_str());
       return 2;
     }
     // The variables always name rules; a flag that names others wins.

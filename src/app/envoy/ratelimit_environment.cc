@@ -194,6 +194,26 @@ std::string process_environment(const char* name) {
   return value == nullptr ? "" : value;
 }
 
+base::Status settle_replicas(const Environment& environment, NodeOptions& options) {
+  if (!options.seeds.empty() || !options.seed_dns.empty()) {
+    return base::ok();
+  }
+  if (options.expect == 1U) {
+    options.expect.reset();  // a node without seeds is alone anyway
+    return base::ok();
+  }
+  for (const char* name :
+       {"REDIS_URL", "REDIS_PERSECOND_URL", "MEMCACHE_HOST_PORT", "MEMCACHE_SRV"}) {
+    if (!environment(name).empty()) {
+      return base::Error{std::string(name) +
+                         " is set, but Brigade keeps the counts itself, so each replica would "
+                         "admit the whole limit: join the replicas with --seed or --seed-dns, or "
+                         "pass --expect 1 if this is the only one"};
+    }
+  }
+  return base::ok();
+}
+
 base::Status read_ratelimit_environment(const Environment& environment, NodeOptions& options) {
   EnvoyOptions& envoy = options.envoy;
   envoy.warnings = ignored_variables(environment);

@@ -18,4 +18,8 @@ std::string process_environment(const char* name);
 // named in `options.envoy.warnings`.
 base::Status read_ratelimit_environment(const Environment& environment, NodeOptions& options);
 
+// Call after the flags are read. Replicas that shared a Redis or a Memcached must form a cluster,
+// or say with `--expect 1` that there is only one.
+base::Status settle_replicas(const Environment& environment, NodeOptions& options);
+
 }  // namespace brigade::app
