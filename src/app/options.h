@@ -56,6 +56,8 @@ struct EnvoyOptions {
   bool healthy_without_rules = false;  // before the first rules have come
   bool healthy_needs_domain = false;   // an empty set of rules is unhealthy
   double near_limit_ratio = 0.8;
+  bool counts_refused = false;  // these two as in envoy::RateLimitOptions
+  bool spares_others = false;
   std::string metrics_path;           // besides /metrics
   std::vector<std::string> warnings;  // for the log, which is not set up while these are read
 

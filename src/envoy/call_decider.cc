@@ -10,10 +10,14 @@
 namespace brigade::envoy {
 namespace {
 
-// Other tokens are the indexes of parts. That of a screen has one of the first two added.
+// Other tokens are the indexes of parts. A screen or a count has one of the first four added.
 constexpr std::uint64_t kScreenToken = std::uint64_t{1} << 32U;
 constexpr std::uint64_t kCeilingToken = 2 * kScreenToken;
+constexpr std::uint64_t kCountToken = 3 * kScreenToken;
+constexpr std::uint64_t kCountLookToken = 4 * kScreenToken;
 constexpr std::uint64_t kGroupToken = std::numeric_limits<std::uint64_t>::max();
+// Other calls may take some of what was left, between two tries.
+constexpr std::uint8_t kCountsMax = 4;
 
 bool is_decided(const node::Decision& decision) {
   return decision.admitted() || refuses(decision.verdict);
@@ -61,7 +65,7 @@ void CallDecider::settled(std::uint64_t /*token*/, const node::SettleReply& /*re
 void CallDecider::hurry() {
   decisions_.abandon(*this);
   awaited_ = 0;
-  if (std::exchange(stage_, Stage::kDone) != Stage::kDone) {
+  if (std::exchange(stage_, Stage::kDone) < Stage::kCounts) {
     look_at_others();
   }
 }
@@ -114,8 +118,12 @@ bool CallDecider::advance() {
         }
         break;
       case Stage::kLooks:
-        stage_ = Stage::kDone;
+        stage_ = Stage::kCounts;
         look_at_others();
+        break;
+      case Stage::kCounts:
+        stage_ = Stage::kDone;
+        count_refused();
         break;
       case Stage::kDone:
         return true;
@@ -161,6 +169,57 @@ void CallDecider::look_at_others() {
     if (parts_[i].has_bucket() && !parts_[i].decision && !parts_[i].unanswered) {
       ask(i, true);
     }
+  }
+}
+
+// A busy server's refusal must cost nothing, since another server is tried.
+void CallDecider::count_refused() {
+  const auto is_exceeded = [](const CallPart& part) {
+    return part.is_over() && (!part.decision || part.decision->why() != node::Reason::kServerBusy);
+  };
+  if (!options_.counts_refused || std::ranges::none_of(parts_, is_exceeded)) {
+    return;
+  }
+  for (std::size_t i = 0; i < parts_.size(); ++i) {
+    const CallPart& part = parts_[i];
+    if (!part.has_bucket() || !part.decision || part.hits <= 1 || part.paid || part.charges() ||
+        part.takes_slot()) {
+      continue;
+    }
+    if (part.decision->why() == node::Reason::kEmpty) {
+      take_count(i, /*was_look=*/true, *part.decision);
+    } else if (part.decision->why() == node::Reason::kTooCostly) {
+      count(i, 0);
+    } else if (!part.is_over() && !options_.spares_others) {
+      count(i, static_cast<std::int64_t>(part.hits));
+    }
+  }
+}
+
+void CallDecider::count(std::size_t index, std::int64_t hits) {
+  constexpr auto kProtocol = api::Protocol::kEnvoy;
+  const CallPart& part = parts_[index];
+  const std::uint64_t token = (hits == 0 ? kCountLookToken : kCountToken) + index;
+  if (part.kind == CallPart::Kind::kSent) {
+    node::ThrottleRequest request = part.sent_request(hits == 0);
+    request.quantity = hits;
+    take_or_wait(token, decisions_.throttle(kProtocol, request, *this, token));
+  } else {
+    node::AcquireRequest request = part.rule_request(hits == 0);
+    request.cost = node::Tokens::whole(hits);
+    request.remote = true;  // no request is served for it
+    take_or_wait(token, decisions_.acquire(kProtocol, request, *this, token));
+  }
+}
+
+void CallDecider::take_count(std::size_t index, bool was_look, const node::Decision& decision) {
+  CallPart& part = parts_[index];
+  const std::int64_t hits =
+      std::min(decision.remaining.floor(), static_cast<std::int64_t>(part.hits));
+  if (decision.admitted() && !was_look) {
+    part.decision->remaining = decision.remaining;
+  } else if (is_decided(decision) && hits > 0 && ++part.counts <= kCountsMax) {
+    count(index, hits);
   }
 }
 
@@ -239,6 +298,8 @@ void CallDecider::take_or_wait(std::uint64_t token, const std::optional<node::De
 void CallDecider::take(std::uint64_t token, const node::Decision& decision) {
   if (token == kGroupToken) {
     take_group(decision);
+  } else if (token >= kCountToken) {
+    take_count(token % kScreenToken, token >= kCountLookToken, decision);
   } else if (token >= kCeilingToken) {
     if (decision.refused() && decision.why() == node::Reason::kServerBusy) {
       ask(token - kCeilingToken, false);  // so that the ceiling counts it
@@ -246,6 +307,7 @@ void CallDecider::take(std::uint64_t token, const node::Decision& decision) {
   } else if (token >= kScreenToken) {
     take_screen(parts_[token - kScreenToken], decision);
   } else {
+    parts_[token].paid = decision.admitted() && stage_ < Stage::kCounts;
     keep(token, decision);
   }
 }
@@ -270,6 +332,7 @@ void CallDecider::take_group(const node::Decision& decision) {
   const bool has_each = decision.each.size() == group_.size();
   for (std::size_t i = 0; i < group_.size(); ++i) {
     if (decision.admitted()) {
+      parts_[group_[i]].paid = true;
       keep(group_[i], has_each ? decision.each[i] : decision);
     } else if (i == decision.refused_by) {
       keep(group_[i], decision);
@@ -291,8 +354,11 @@ void CallDecider::keep(std::size_t index, const node::Decision& decision) {
   CallPart& part = parts_[index];
   if (is_decided(decision)) {
     part.decide(decision);
+    if (options_.counts_refused) {
+      part.refuse_if_empty();  // no counter runs past its limit here, so empty stands for exceeded
+    }
     refused_ = refused_ || (part.is_over() && holds_back(part));
-  } else if (stage_ != Stage::kDone) {
+  } else if (stage_ < Stage::kCounts) {
     fail(decision.verdict);
     part.unanswered = true;
   }

@@ -8,6 +8,7 @@
 //      a limit that is unknown or declared otherwise is left out
 //   5. after a refusal or a failure, the parts that were not asked are looked at, so that the
 //      answer is true of each, and so that a used-up limit wins over an error
+//   6. with RateLimitOptions::counts_refused, a refused call takes what there is of its hits
 //
 // Threads: single-threaded (the loop's).
 #pragma once
@@ -47,7 +48,7 @@ class CallDecider final : private api::DecisionReceiver {
   [[nodiscard]] std::optional<node::Verdict> failure() const { return failure_; }
 
  private:
-  enum class Stage : std::uint8_t { kCharges, kScreens, kSent, kRules, kLooks, kDone };
+  enum class Stage : std::uint8_t { kCharges, kScreens, kSent, kRules, kLooks, kCounts, kDone };
 
   void decided(std::uint64_t token, const node::Decision& decision) override;
   void settled(std::uint64_t token, const node::SettleReply& reply) override;
@@ -59,6 +60,10 @@ class CallDecider final : private api::DecisionReceiver {
   bool ask_sent();
   bool ask_rules();
   void look_at_others();
+  void count_refused();
+  // Takes so many of the part's hits. With 0 it finds out how many are left.
+  void count(std::size_t index, std::int64_t hits);
+  void take_count(std::size_t index, bool was_look, const node::Decision& decision);
   void screen(std::size_t index);
   void screen_ceiling(std::size_t index);
   void take_screen(CallPart& part, const node::Decision& decision);

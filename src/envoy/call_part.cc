@@ -161,6 +161,20 @@ void CallPart::decide(const node::Decision& answer) {
   }
 }
 
+void CallPart::refuse_if_empty() {
+  if (!decision || hits > 0 || looks || charged_after || takes_slot()) {
+    return;
+  }
+  node::Decision& kept = *decision;
+  const Tokens missing = Tokens::whole(1) - kept.remaining;
+  if (kept.admitted() && !kept.exempt && kept.burst > Tokens{} && missing > Tokens{}) {
+    kept.verdict = Verdict::kRefused;
+    kept.retry_after = kept.window_left > base::Duration::zero()
+                           ? kept.window_left
+                           : node::wait_to_tell(kept.rate.time_for(missing), base::Drift());
+  }
+}
+
 void CallPart::return_to_rule() {
   kind = Kind::kRule;
   limit = replaced.limit;

@@ -36,6 +36,8 @@ struct CallPart {
   std::int64_t sent_burst = 0;             // of kSent
   std::optional<node::Decision> decision;  // nullopt: not known
   bool unanswered = false;                 // it was asked in vain
+  bool paid = false;                       // its hits were taken
+  std::uint8_t counts = 0;                 // tries to take them although the call is refused
   RequestFacts facts;
   std::uint64_t user = 0;  // who asks (access::Caller::number)
   bool looks = false;      // no request depends on it, so it counts as no refusal
@@ -57,6 +59,8 @@ struct CallPart {
   [[nodiscard]] node::ThrottleRequest sent_request(bool peek) const;
   // Keeps the node's answer to one of these.
   void decide(const node::Decision& answer);
+  // Turns the admission of 0 hits into a refusal if no token is left.
+  void refuse_if_empty();
   // Of kSent: the limit of its rule decides after all.
   void return_to_rule();
 };

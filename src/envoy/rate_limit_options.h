@@ -17,6 +17,10 @@ struct RateLimitOptions {
   bool healthy_needs_domain = false;   // an empty set of rules is unhealthy
   double near_limit_ratio = 0.8;       // a limit is near once this part of it is used
   std::string metrics_path;            // besides /metrics
+  // A refused call of several hits takes what is left of the limits that it exceeds, as the
+  // counters of envoyproxy/ratelimit do: its hits may be the cost of a response that was served.
+  bool counts_refused = false;
+  bool spares_others = false;  // the call's other limits are not charged for it
 };
 
 }  // namespace brigade::envoy

@@ -284,6 +284,20 @@ TEST_CASE("a limit that is not declared leaves the others in force") {
         "OVER -,!0,3");
 }
 
+TEST_CASE("in place of the reference, a refused call of several hits takes what is left") {
+  Asking asking({.counts_refused = true});
+  CHECK(asking.ask({Asking::one("three", 2)}) == "OK 1");
+  CHECK(asking.ask({Asking::one("three", 2), Asking::one("narrow", 2)}) == "OVER !0,3");
+  CHECK(asking.ask({Asking::one("three"), Asking::one("narrow")}) == "OVER !0,3");
+  CHECK(asking.ask({Asking::one("three", 0)}) == "OVER !0");
+  CHECK(asking.ask({Asking::one("narrow", 0)}) == "OK 3");
+  CHECK(asking.ask({Asking::one("two", 50)}) == "OVER !0");
+  CHECK(asking.ask({Asking::one("two")}) == "OVER !0");
+
+  Asking sparing({.counts_refused = true, .spares_others = true});
+  CHECK(sparing.ask({Asking::one("three", 4), Asking::one("narrow", 4)}) == "OVER !0,5");
+}
+
 TEST_CASE("QUOTA_MODE refuses only when every descriptor is used up") {
   Asking asking({.quota = true});
   const std::vector<Descriptor> both{Asking::one("two"), Asking::one("three")};

@@ -45,7 +45,9 @@ envoy::RateLimitOptions answer_options_of(const EnvoyOptions& options) {
           .healthy_without_rules = options.healthy_without_rules,
           .healthy_needs_domain = options.healthy_needs_domain,
           .near_limit_ratio = options.near_limit_ratio,
-          .metrics_path = options.metrics_path};
+          .metrics_path = options.metrics_path,
+          .counts_refused = options.counts_refused,
+          .spares_others = options.spares_others};
 }
 
 }  // namespace

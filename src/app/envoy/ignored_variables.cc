@@ -16,7 +16,7 @@ struct IgnoredGroup {
 };
 
 // All of the reference's settings.go that ratelimit_environment.cc does not read.
-constexpr std::array<IgnoredGroup, 12> kIgnoredGroups{{
+constexpr std::array<IgnoredGroup, 11> kIgnoredGroups{{
     {"BACKEND_TYPE CACHE_KEY_PREFIX EXPIRATION_JITTER_MAX_SECONDS LOCAL_CACHE_SIZE_IN_BYTES=0 "
      "REDIS_SOCKET_TYPE REDIS_TYPE REDIS_URL REDIS_POOL_SIZE REDIS_AUTH REDIS_TLS "
      "REDIS_TLS_CLIENT_CERT REDIS_TLS_CLIENT_KEY REDIS_TLS_CACERT "
@@ -31,8 +31,7 @@ constexpr std::array<IgnoredGroup, 12> kIgnoredGroups{{
      "REDIS_PERSECOND_POOL_ON_EMPTY_BEHAVIOR MEMCACHE_HOST_PORT MEMCACHE_MAX_IDLE_CONNS "
      "MEMCACHE_SRV MEMCACHE_SRV_REFRESH MEMCACHE_TLS MEMCACHE_TLS_CLIENT_CERT "
      "MEMCACHE_TLS_CLIENT_KEY MEMCACHE_TLS_CACERT MEMCACHE_TLS_SKIP_HOSTNAME_VERIFICATION",
-     "Brigade keeps the counts itself, and replicas share them only as a cluster (--seed)"},
-    {"STOP_CACHE_KEY_INCREMENT_WHEN_OVERLIMIT=true", "a refused request is never charged"},
+     "Brigade keeps the counts itself"},
     {"USE_STATSD=false USE_DOG_STATSD=false USE_DOG_STATSD_MOGRIFIERS STATSD_HOST STATSD_PORT "
      "STATS_FLUSH_INTERVAL",
      "nothing is sent to statsd; scrape /metrics"},

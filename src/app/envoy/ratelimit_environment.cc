@@ -176,6 +176,8 @@ void read_metrics(const Variables& variables, EnvoyOptions& envoy) {
 
 void read_answers(const Variables& variables, EnvoyOptions& envoy) {
   envoy.shadow = variables.flag("SHADOW_MODE");
+  envoy.counts_refused = true;
+  envoy.spares_others = variables.flag("STOP_CACHE_KEY_INCREMENT_WHEN_OVERLIMIT");
   envoy.quota = variables.flag("QUOTA_MODE");
   envoy.dynamic_metadata = variables.flag("RESPONSE_DYNAMIC_METADATA");
   envoy.healthy_without_rules = variables.flag("FORCE_START_WITHOUT_INITIAL_CONFIG");

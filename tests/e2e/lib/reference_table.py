@@ -150,6 +150,7 @@ descriptors:
 
 REFUSED = "a refused request"
 BESIDE = "0 hits after a descriptor"
+EMPTY = "0 hits when nothing is left"
 ABOVE = "`hits_addend` above what is left"
 PATTERN = "`*`"
 QUOTA = "`quota_mode`"
@@ -178,7 +179,7 @@ CALLS = {
     "hits above what is left": call("rules", of("client=g", hits=2), times=3, differs=ABOVE),
     "refused for another limit": call("rules", "client=h", "closed=a", times=4, differs=REFUSED),
     "hits of nothing when all is used": call("rules", of("day=c", hits=2), of("day=c", hits=0), differs=BESIDE),
-    "hits of nothing in the next call": call("rules", of("day=c", hits=0)),
+    "hits of nothing in the next call": call("rules", of("day=c", hits=0), differs=EMPTY),
     "more hits than there may be": call("rules", "day=d", hits=4294967295, differs=ABOVE),
     "a long value": call("rules", "client=" + 3000 * "x", times=4),
     "many descriptors without a limit": call("rules", *(f"nobody={i}" for i in range(100))),
