@@ -517,8 +517,10 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
     if (in_memory && conditions_->old_version && bucket_.burst > 0) {
       hidden_ = std::max(hidden_, (tables_.largest / bucket_.burst - 1) * bucket_.depth());
     }
-    const double allowance =
-        std::max(kAllowanceRefill * bucket_.rate, kAllowancePart * bucket_.burst);
+    double allowance = std::max(kAllowanceRefill * bucket_.rate, kAllowancePart * bucket_.burst);
+    if (!bucket_.quota && bucket_.burst > 0) {
+      allowance = std::min(allowance, bucket_.burst - 1 + bucket_.rate);  // protocol 6.15
+    }
     // Protocol 6.3: a chunk's advance is a second of refill also beside a full allowance.
     const double unused = std::min(crash_cost(bucket_), allowance);
     const double used = std::max(crash_cost(bucket_), unused + (bucket_.quota ? 0 : bucket_.rate));

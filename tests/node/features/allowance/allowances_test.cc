@@ -92,6 +92,7 @@ TEST_SUITE("node/allowances") {
     CHECK(amount(10'000, 86'400) == Tokens::whole(50));
     CHECK(amount(10, 60) == Tokens::whole(1));
     CHECK(amount(100, 86'400) < Tokens::whole(1));
+    CHECK(amount(1, 10) < Tokens::whole(1));  // or a crash would take every key's only token
   }
 
   TEST_CASE("none is opened before every member knows allowances") {

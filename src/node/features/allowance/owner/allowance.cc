@@ -23,8 +23,10 @@ bucket::KeyBuckets::Base full_beside(const bucket::KeyBuckets::Base& logged) {
 }  // namespace
 
 Tokens Allowance::amount_for(const BucketTerms& terms) {
-  return std::min(std::max(terms.rate.over(kCoversRate), small_loss(terms.size)),
-                  largest_loss(terms.size));
+  // A crash takes it from unused keys too, whose first request must find a token within a second.
+  const Tokens beside_first = terms.size - Tokens::whole(1) + terms.rate.over(base::seconds(1));
+  return std::min({std::max(terms.rate.over(kCoversRate), small_loss(terms.size)),
+                   largest_loss(terms.size), std::max(Tokens{}, beside_first)});
 }
 
 Allowance::Allowance(AllowanceChange opening, const bucket::KeyBuckets::Base& logged, Bug bug)
