@@ -1753,6 +1753,7 @@ components:
         regional: {type: boolean, default: false, description: "Needs `per: key`."}
         protect: {type: boolean, default: false}
         client_reset: {type: boolean, default: false, description: "Needs `per: key` and `rate`, without `regional` or `keep_keys: false`."}
+        keep_in_memory: {type: boolean, default: false, description: "Needs `rate`, without `mode: strict`."}
         in_flight: {type: integer, minimum: 1, maximum: 100000}
         hold: {type: string, default: 30s}
         ban:

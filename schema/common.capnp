@@ -116,6 +116,8 @@ struct LimitSpec {
   maxPauseMs @34 :UInt32;  # fills a gap, likewise
   clientReset @35 :Bool;
   sliding @36 :Bool;
+  keepInMemory @37 :Bool;
+  slowBelowOne @38 :Bool;
 
   struct Adapt {
     minSlots @0 :UInt32;

@@ -13,6 +13,7 @@
 #include "api/http/json_text.h"
 #include "base/one_of.h"
 #include "base/overloaded.h"
+#include "bucket/limit_defaults.h"
 #include "node/types/key_layers.h"
 
 namespace brigade::api {
@@ -134,7 +135,11 @@ std::string side_text(const std::vector<FieldChange>& fields, std::string FieldC
 ChangeEvent limit_event(const node::ChangedLimit& limit, std::size_t most_terms) {
   const LimitSpec* const before = limit.before ? &*limit.before : nullptr;
   const LimitSpec* const after = limit.after ? &*limit.after : nullptr;
-  const DifferingTerms differing = differing_terms(before, after, most_terms);
+  DifferingTerms differing = differing_terms(before, after, most_terms);
+  // The new default may be all that has changed.
+  if (before != nullptr && after != nullptr && after->slow_below_one && !before->slow_below_one) {
+    differing.before->keep_in_memory = bucket::may_have_low_rates(*before);
+  }
   const auto fields = compare_fields(differing);
   const std::size_t more = differing.left_out;
   ChangeEvent event{.limit = (after != nullptr ? after : before)->name,

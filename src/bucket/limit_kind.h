@@ -23,6 +23,8 @@ enum class LimitKind : std::uint8_t {
 
 // A bucket that refills within this time may start empty after a crash (protocol 6.3).
 inline constexpr std::int64_t kQuickSeconds = 10;
+// After a crash, an empty bucket with this rate has a token by the time that an election takes.
+inline constexpr base::Rate kInMemoryFrom = base::Rate::per_second(1);
 // A smaller burst is not spread: a share of it would soon be full and mint nothing, and a request
 // would find its tokens in pieces (protocol 6.2).
 inline constexpr base::Tokens kSpreadFrom = base::Tokens::whole(100);
@@ -52,7 +54,9 @@ inline constexpr std::int64_t kSpreadSeconds = 120;
        (spec.burst >= kSpreadFrom && fills_within(spec, kSpreadSeconds)))) {
     return LimitKind::kSpread;
   }
-  return fills_within(spec, kQuickSeconds) ? LimitKind::kInMemory : LimitKind::kPrepaid;
+  return fills_within(spec, kQuickSeconds) && (spec.rate >= kInMemoryFrom || !spec.slow_below_one)
+             ? LimitKind::kInMemory
+             : LimitKind::kPrepaid;
 }
 
 // Whether the limit is not spread only because of its size, so that `spread: true` would spread it.

@@ -125,12 +125,16 @@ struct LimitSpec {
   base::Tokens overage = {};  // of a quota: served in each window beyond quota and credit
   // Of a quota: the percentages whose use gives a notice, in ascending order.
   std::vector<std::uint16_t> notify_at = {};
-  bool count_all = false;     // of a quota: exempt and shadow requests count as use too
-  bool regional = false;      // other regions decide its keys from advances (protocol 6.24)
-  bool protect = false;       // no command deletes it, or takes away its keys or its use
-  bool client_reset = false;  // whoever may acquire a key may reset it
-  bool exempt = false;        // only in a key's policy (key_policy.h): never declared or sent
-  std::uint32_t plan = 0;     // likewise: the plan_id() of the key's plan
+  bool count_all = false;       // of a quota: exempt and shadow requests count as use too
+  bool regional = false;        // other regions decide its keys from advances (protocol 6.24)
+  bool protect = false;         // no command deletes it, or takes away its keys or its use
+  bool client_reset = false;    // whoever may acquire a key may reset it
+  bool keep_in_memory = false;  // it declines slow_below_one
+  // Rates below kInMemoryFrom are slow, however soon they refill. Never declared or shown: see
+  // limit_defaults.h.
+  bool slow_below_one = false;
+  bool exempt = false;     // only in a key's policy (key_policy.h): never declared or sent
+  std::uint32_t plan = 0;  // likewise: the plan_id() of the key's plan
   friend bool operator==(const LimitSpec&, const LimitSpec&) = default;
 
   [[nodiscard]] bool has_slots() const { return in_flight > 0; }

@@ -4,6 +4,8 @@
 #include <array>
 #include <string>
 
+#include "bucket/limit_kind.h"
+
 namespace brigade::bucket {
 namespace {
 
@@ -44,6 +46,15 @@ constexpr Prerequisite kNeedsRateOfKeys{
     .what = "`per: key` and `rate`, without `regional` or `keep_keys: false`",
     .why = ". Only operators reset a quota, since that changes its bill",
     .of_rule = {}};
+
+constexpr Prerequisite kNeedsSharedRate{
+    .holds =
+        [](const LimitSpec& spec) {
+          return spec.has_tokens() && !spec.has_windows() && kind_of(spec) != LimitKind::kStrict;
+        },
+    .what = "`rate`, without `mode: strict`",
+    .why = ": no other limit is in-memory",
+    .of_rule = "a rule that is neither strict nor a calendar quota"};
 
 constexpr auto kSimpleFields = std::to_array<SimpleField>({
     {.name = "max_keys",
@@ -103,6 +114,16 @@ constexpr auto kSimpleFields = std::to_array<SimpleField>({
      .place = SimpleField::Place::kAfterQueue,
      .meaning = "Whether whoever may acquire a key may also "
                 "[reset](../reference/redis.md#brigadereset) it."},
+    {.name = "keep_in_memory",
+     .member = &LimitSpec::keep_in_memory,
+     .needs = kNeedsSharedRate,
+     .version = 15,
+     .in_rules = true,
+     .place = SimpleField::Place::kAfterMode,
+     .meaning =
+         "Whether a rate below 1 a second is [in-memory](../concepts.md#kinds-of-limit) too, "
+         "if its fill time is at most 10 s. A crash then refuses every key until it has "
+         "refilled."},
     {.name = "shadow",
      .member = &LimitSpec::shadow,
      .place = SimpleField::Place::kAfterQueue,

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "bucket/erasure.h"
+#include "bucket/limit_defaults.h"
 
 namespace brigade::envoy {
 namespace {
@@ -10,11 +11,11 @@ namespace {
 // A node knows a limit without its `keys`.
 bool is_as_ruled(const bucket::LimitSpec& known, const bucket::LimitSpec& ruled) {
   if (ruled.keys.empty()) {
-    return known == ruled;
+    return bucket::is_stored_as(ruled, known);
   }
   bucket::LimitSpec bare = ruled;
   bare.keys.clear();
-  return known == bare;
+  return bucket::is_stored_as(bare, known);
 }
 
 }  // namespace

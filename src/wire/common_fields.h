@@ -113,6 +113,8 @@ void fields(auto io, Is<bucket::LimitSpec> auto& spec) {
   FIELD(CountAll, spec.count_all);
   FIELD(Protect, spec.protect);
   FIELD(ClientReset, spec.client_reset);
+  FIELD(KeepInMemory, spec.keep_in_memory);
+  FIELD(SlowBelowOne, spec.slow_below_one);
   FIELD(Regional, spec.regional);
   FIELD(Predict, spec.sizing.predict);
   FIELD(Charges, spec.charges);

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "bucket/limit_defaults.h"
 #include "envoy/rules_files.h"
 #include "tests/api/scripted_desk.h"
 
@@ -41,6 +42,14 @@ descriptors:
   DifferingLimits limits;
   base::TimePoint now{};
 };
+
+TEST_CASE("a limit does not differ from its rule by the defaults that it has got") {
+  Comparing node;
+  bucket::resolve_defaults(node.cluster.spec, true);
+  REQUIRE(node.cluster.spec.slow_below_one);
+  CHECK(node.after(10).empty());
+  CHECK(node.after(1000).empty());
+}
 
 TEST_CASE("a limit that follows its rule is left alone, also with keys") {
   Comparing node;

@@ -1,10 +1,14 @@
 // The leader of a limit's shard dies under load: the others go on answering.
 #include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include <doctest/doctest.h>
 
 #include "node/types/actions.h"
 #include "sim/cluster/world.h"
+#include "tests/sim/fleet.h"
 #include "tests/sim/seeds.h"
 #include "wire/store_codec.h"
 
@@ -97,6 +101,42 @@ TEST_CASE("an election refuses no key that is far below its rate, and admits no 
     world.crash(leader);
     CHECK_MESSAGE(world.run(end), world.broken());
     CHECK(refused == 0);
+  }
+}
+
+// How many of 40 first visits are refused, from 1.5 s after the leader's crash.
+std::int64_t refused_first_visits(const bucket::LimitSpec& limit) {
+  Fleet fleet({.machines = 3, .founders = 3, .shards = 1});
+  fleet.world.ask(0, node::PutLimits{.limits = {limit}});
+  fleet.pass(2);
+  const std::size_t leader = fleet.world.leader(node::ShardId(0)).value_or(0);
+  for (int visitor = 0; visitor < 60; ++visitor) {
+    if (visitor == 20) {
+      fleet.world.crash(leader);
+      fleet.pass(1.5);
+    }
+    fleet.ask((leader + 1) % 3, {limit.name}, "visitor-" + std::to_string(visitor));
+    fleet.pass(0.1);
+  }
+  CHECK(fleet.verdicts[node::Verdict::kAdmitted] >= 20);
+  return fleet.verdicts[node::Verdict::kRefused];
+}
+
+TEST_CASE("a crash refuses no first visit to a rate below 1 a second") {
+  for (const auto& [seconds, burst] : {std::pair(10, 1), std::pair(5, 1), std::pair(5, 2)}) {
+    CAPTURE(seconds);
+    const bucket::KeyTerms terms{
+        .rate = {.amount = Tokens::whole(1), .period = base::seconds(seconds)},
+        .burst = Tokens::whole(burst)};
+    std::vector limits(2, Fleet::limit("comments", true));
+    limits[0].set_rate(terms.rate);
+    limits[0].burst = terms.burst;
+    limits[1].match = bucket::Patterns({{.prefix = "visitor-"}}, std::vector{terms}, 0);
+    for (bucket::LimitSpec& limit : limits) {
+      CHECK(refused_first_visits(limit) == 0);
+      limit.keep_in_memory = true;
+      CHECK(refused_first_visits(limit) > 0);
+    }
   }
 }
 

@@ -21,8 +21,9 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
                priorities, queue, shadow, window, window_start, sliding, charges,
                keep_when_isolated, max_keys, keys, in_flight, hold, adapt, ban, max_pause, plans,
                match, keep_keys, overage, notify_at, count_all, regional, protect, client_reset,
-               exempt, plan] = spec;
+               keep_in_memory, slow_below_one, exempt, plan] = spec;
   CHECK_FALSE((exempt || plan != 0));  // only a key's policy has these
+  CHECK_FALSE(slow_below_one);         // nodes set it
   const bucket::LimitSpec plain;
   std::set<std::string> names;
   if (all || spec.has_ceilings()) {
@@ -41,10 +42,10 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
   FIELD(window) FIELD(window_start) FIELD(charges) FIELD(keep_when_isolated) FIELD(max_keys)
   FIELD(keys) FIELD(in_flight) FIELD(hold) FIELD(adapt) FIELD(ban) FIELD(plans) FIELD(match)
   FIELD(keep_keys) FIELD(overage) FIELD(notify_at) FIELD(count_all) FIELD(regional) FIELD(protect)
-  FIELD(max_pause) FIELD(client_reset) FIELD(sliding)
+  FIELD(max_pause) FIELD(client_reset) FIELD(sliding) FIELD(keep_in_memory)
   // clang-format on
 #undef FIELD
-                          return names;
+                              return names;
 }
 
 TEST_CASE("the seeds draw every feature, and every field of a limit") {

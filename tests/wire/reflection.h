@@ -192,11 +192,11 @@ auto fields(T& t) {
     return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
                     ab, ac, ad, ae, af, ag);
   } else {
-    static_assert(kCount == 36, "add a branch for this number of fields");
+    static_assert(kCount == 38, "add a branch for this number of fields");
     auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa, ab, ac,
-           ad, ae, af, ag, ah, ai, aj, ak] = t;
+           ad, ae, af, ag, ah, ai, aj, ak, al, am] = t;
     return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
-                    ab, ac, ad, ae, af, ag, ah, ai, aj, ak);
+                    ab, ac, ad, ae, af, ag, ah, ai, aj, ak, al, am);
   }
 }
 

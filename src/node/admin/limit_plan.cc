@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "bucket/limit_defaults.h"
 #include "bucket/limit_kind.h"
 #include "node/admin/survey_step.h"
 #include "node/admin/version_check.h"
@@ -147,6 +148,7 @@ void LimitPlan::compare(bucket::LimitSpec limit) {
     refusal_ = Refusal::conflict(limit.name + ": " + status.error().message);
     return;
   }
+  bucket::resolve_defaults(limit, !refusal_below(kSafeDefaultsVersion, node_, {}));
   listed_.insert(limit.name);
   sort_keys(limit);
   PlannedLimit planned{.home = ShardMap::home_of(limit.name, node_.config.shards)};

@@ -6,12 +6,14 @@
 
 #include "base/hex.h"
 #include "bucket/key_policy.h"
+#include "bucket/limit_defaults.h"
 #include "node/admin/change_log.h"
 #include "node/admin/commands.h"
 #include "node/admin/key_survey.h"
 #include "node/admin/lifecycle.h"
 #include "node/admin/limit_views.h"
 #include "node/admin/limits_gate.h"
+#include "node/admin/version_check.h"
 #include "node/decide/local_limits.h"
 
 namespace brigade::node {
@@ -68,6 +70,11 @@ class StatusCommand final : public KeyListingCommand {
       if (key.declared) {
         keys_[key.id.limit].emplace(key.key, *key.declared);
       }
+      for (const OverrideRule& layer : key.by_hand) {
+        if (layer.terms && layer.terms->sets_rate()) {
+          rates_by_hand_[key.id.limit].push_back(*layer.terms);
+        }
+      }
     }
   }
 
@@ -103,8 +110,12 @@ class StatusCommand final : public KeyListingCommand {
                                    .draining = context_.lifecycle.draining()});
     views_->move_to(status);
     status.limits_incomplete = incomplete_;
+    const bool is_current = !refusal_below(kSafeDefaultsVersion, context_.node, {});
     for (LimitView& limit : status.limits) {
       add_keys(limit.spec);
+      if (is_current) {
+        bucket::show_former_defaults(limit.spec, rates_by_hand_[limit.spec.name]);
+      }
     }
     status.changes = context_.changes.events();
     if (request_.matches && !request_.matches(std::string(bucket::kThrottleName))) {
@@ -120,6 +131,7 @@ class StatusCommand final : public KeyListingCommand {
   bool ranking_ = false;                // the survey in flight looks for the busiest limits
   std::optional<LimitViews> views_;     // set once the members have replied
   std::map<std::string, std::map<std::string, bucket::KeyTerms>> keys_;  // declared; by limit
+  std::map<std::string, std::vector<bucket::KeyTerms>> rates_by_hand_;   // by limit
 };
 
 class ListOverridesCommand final : public KeyListingCommand {

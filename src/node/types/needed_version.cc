@@ -40,6 +40,12 @@ bool any_take(const Command& command, bool (*holds)(const StrictTake&)) {
   return batch != nullptr && any_of(batch->takes, holds);
 }
 
+bool uses_safe_defaults(const Command& command) {
+  return any_limit(command, [](const auto& spec) {
+    return spec.slow_below_one || bucket::simple_fields_version(spec) >= kSafeDefaultsVersion;
+  });
+}
+
 bool uses_sliding_windows(const Command& command) {
   return any_limit(command, [](const auto& spec) { return spec.sliding; }) ||
          restores(command, [](const auto& step) { return !step.windows.empty(); });
@@ -236,7 +242,8 @@ struct Feature {
   ClusterVersion version;
   bool (*is_used_by)(const Command&);
 };
-constexpr std::array<Feature, 25> kFeatures{{
+constexpr std::array<Feature, 26> kFeatures{{
+    {kSafeDefaultsVersion, uses_safe_defaults},
     {kSlidingVersion, uses_sliding_windows},
     {kKeptAllowancesVersion, keeps_allowances},
     {kOnlyCeilingsVersion, uses_only_ceilings},

@@ -497,6 +497,33 @@ void add_sliding_windows(Story& story, Dice dice, Features& used) {
   }
 }
 
+void add_low_rates(Story& story, Dice dice, Features& used) {
+  if (story.front().fields.has("version") || used.contains("sliding") ||
+      (!dice.allowed.contains("low_rates") && !dice.chance(10))) {
+    return;
+  }
+  std::map<std::string, std::string> lowered;  // equal terms stay equal
+  for (auto& [at_ms, verb, fields] : story) {
+    if (fields.text("limit") != "a") {
+      continue;
+    }
+    Fields next = fields;
+    for (auto& [field, value] : next.all) {
+      if (value.find("/s,") != std::string::npos && (verb == "apply" || verb == "override")) {
+        const std::string low = dice.pick({"9/10s,9", "1/2s,4", "1/5s,1"});
+        value = lowered.try_emplace(value, dice.chance(70) ? low : value).first->second;
+        used.emplace("low_rates");
+      }
+    }
+    if (verb == "ask" && next.has("cost") && !lowered.empty() && dice.chance(70)) {
+      next.set("cost", dice.pick({1, 1, 3}));
+    }
+    fields = verb != "apply" || spec_of(next) ? next : fields;
+    next.set("keep_in_memory", "");
+    fields = verb == "apply" && dice.chance(30) && spec_of(next) ? next : fields;
+  }
+}
+
 void add_held_calls(Story& story, Dice dice, Features& used) {
   if (!dice.allowed.contains("held_calls") && !dice.chance(60)) {
     return;

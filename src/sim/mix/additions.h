@@ -28,6 +28,9 @@ void add_pauses(Story& story, Dice dice, Features& used);
 void add_client_resets(Story& story, Dice dice, Features& used);
 // From cluster version 14 on, limits of any kind become sliding windows, and change back.
 void add_sliding_windows(Story& story, Dice dice, Features& used);
+// In a cluster of the newest version, some rates fall below 1 a second and still refill within 10
+// s. Their limits get and lose `keep_in_memory`.
+void add_low_rates(Story& story, Dice dice, Features& used);
 // Many waiting calls come as batches, of which their client holds all but the first few.
 void add_held_calls(Story& story, Dice dice, Features& used);
 // Where a key has one owner, many requests also name the limit "j", which has keys.

@@ -136,6 +136,7 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
   spec.regional = limit.has("regional");
   spec.protect = limit.has("protect");
   spec.client_reset = limit.has("client_reset");
+  spec.keep_in_memory = limit.has("keep_in_memory");
   if (limit.has("notify")) {
     spec.notify_at.assign(model::kThresholds.begin(), model::kThresholds.end());
   }

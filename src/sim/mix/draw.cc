@@ -19,7 +19,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 73> kFeatures{{
+constexpr std::array<Feature, 74> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -109,6 +109,8 @@ constexpr std::array<Feature, 73> kFeatures{{
     {"held_calls", 0},
     // see add_sliding_windows()
     {"sliding", 0},
+    // see add_low_rates()
+    {"low_rates", 0},
 }};
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
@@ -518,6 +520,8 @@ Drawn draw(std::uint64_t seed, const DrawOptions& options) {
   Drawn drawn = Author(seed, options).write();
   add_sliding_windows(drawn.story, {.rng = base::Prng(~seed ^ 4U), .allowed = options.wanted},
                       drawn.features);
+  add_low_rates(drawn.story, {.rng = base::Prng(~seed ^ 5U), .allowed = options.wanted},
+                drawn.features);
   vary_clients(drawn.story, {.rng = base::Prng(~seed)});
   add_delays(drawn.story, {.rng = base::Prng(~seed ^ 1U)});
   add_guests(drawn.story, {.rng = base::Prng(~seed ^ 2U), .allowed = options.wanted}, options.calm,

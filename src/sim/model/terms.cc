@@ -12,6 +12,7 @@ namespace {
 constexpr double kHour = 3600;
 constexpr double kDay = 86'400;
 constexpr double kInMemoryFill = 10;
+constexpr double kInMemoryRate = 1;
 constexpr double kSpreadFill = 120;
 constexpr double kSpreadBurst = 100;
 
@@ -88,7 +89,9 @@ Terms::Kind kind_for(const Terms& terms, const Fields& limit, bool shares_by_han
       (large || limit.has("spread") || shares_by_hand)) {
     return Terms::Kind::kSpread;
   }
-  return terms.burst <= kInMemoryFill * terms.rate ? Terms::Kind::kInMemory : Terms::Kind::kSlow;
+  const bool is_quick = terms.burst <= kInMemoryFill * terms.rate &&
+                        (terms.rate >= kInMemoryRate || limit.has("keep_in_memory"));
+  return is_quick ? Terms::Kind::kInMemory : Terms::Kind::kSlow;
 }
 
 bool begins_window(const Fields& limit, std::chrono::sys_days day) {

@@ -24,7 +24,8 @@ TEST_CASE("each simple field is read, written, and held back until its cluster v
     CAPTURE(name);
     const auto* const flag = std::get_if<bool bucket::LimitSpec::*>(&field.member);
     const std::string value = flag == nullptr ? "7" : plain->front().**flag ? "false" : "true";
-    std::string text = name == "client_reset" ? "limits: [{name: a, per: key, rate: 5/s" : quota;
+    const bool needs_rate = name == "client_reset" || name == "keep_in_memory";
+    std::string text = needs_rate ? "limits: [{name: a, per: key, rate: 5/s" : quota;
     const auto limits =
         read_limits(text.append(", ").append(name).append(": ").append(value).append("}]"), "file");
     REQUIRE(limits);

@@ -2,6 +2,7 @@
 // (protocol 4.9, 4.10).
 #include <doctest/doctest.h>
 
+#include "bucket/limit_defaults.h"
 #include "bucket/limit_kind.h"
 #include "node/admin/key_commands.h"
 #include "node/store/token_store.h"
@@ -207,7 +208,7 @@ TEST_CASE("overrides of keys are listed, and senseless ones are refused") {
       std::get<std::vector<Override>>(alone.admin(ListOverrides{.limit = "slow", .key = "bob"}));
   CHECK(others.empty());
   const auto status = std::get<StatusView>(alone.admin(GetStatus{.keys = true}));
-  CHECK(status.limits.at(0).spec == limits[0]);
+  CHECK(bucket::is_stored_as(limits[0], status.limits.at(0).spec));
   CHECK(std::holds_alternative<Refusal>(set(alone, "shared", terms(1, 5))));
   CHECK(std::holds_alternative<Refusal>(set(alone, "none", terms(1, 5))));
   CHECK(std::holds_alternative<Refusal>(
