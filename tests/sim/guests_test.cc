@@ -72,6 +72,45 @@ TEST_CASE("the slots of a forgotten guest stay taken for their hold, also under 
   CHECK(fleet.verdicts[node::Verdict::kAdmitted] == 2);
 }
 
+// The answers of a guest that gets so many requests a second as the hosts fail. The limit is
+// 1000/s.
+std::map<node::Verdict, std::int64_t> answers_without_hosts(int rate, bool crash,
+                                                            Bug bug = Bug::kNone) {
+  Fleet fleet(with_guests(1, bug));
+  fleet.serve(8, rate, {1}, {"site"});
+  for (std::size_t host = 0; host < kHosts; ++host) {
+    crash ? fleet.world.crash(host) : fleet.world.pause(host, base::seconds(20));
+  }
+  fleet.verdicts.clear();
+  fleet.serve(5, rate, {kHosts}, {"site"});
+  return fleet.verdicts;
+}
+
+TEST_CASE("a guest that cannot ask for tokens refuses only a demand above the limit") {
+  using node::Verdict;
+  for (const bool crash : {false, true}) {
+    CAPTURE(crash);
+    for (const int rate : {330, 800}) {
+      CAPTURE(rate);
+      auto answers = answers_without_hosts(rate, crash);
+      CHECK(answers[Verdict::kRefused] == 0);
+      CHECK(answers[Verdict::kNoRights] > 0);
+    }
+    CHECK(answers_without_hosts(1500, crash)[Verdict::kRefused] > 1500);
+    CHECK(answers_without_hosts(330, crash, Bug::kUnansweredRefuses)[Verdict::kRefused] > 100);
+  }
+}
+
+TEST_CASE("a silent lender does not open a limit that several nodes use up together") {
+  Fleet fleet(with_guests(1));
+  fleet.serve(8, 1500, {0, 1, 2}, {"site"});
+  fleet.world.crash(kHosts);
+  fleet.verdicts.clear();
+  fleet.serve(5, 1500, {0, 1, 2}, {"site"});
+  CHECK(fleet.verdicts[node::Verdict::kNoRights] == 0);
+  CHECK(fleet.verdicts[node::Verdict::kRefused] > 2000);
+}
+
 // Ten slots that last for minutes, and clients that keep what they are told.
 struct Jobs {
   static constexpr int kSlots = 10;

@@ -81,6 +81,22 @@ bool SharedLimit::awaits_first_tokens(Tokens cost, std::size_t index, Instant no
          refill_time(cost, index, now) <= kFirstTokensWithin;
 }
 
+// A silent lender's share is held until its session ends, and may have the tokens. That they cannot
+// be fetched says nothing against a request, unless the demand would use them up (protocol 3.3).
+bool SharedLimit::lacks_only_answers(Instant now) const {
+  if (!borrower_.could_not_ask(rules_.tau + rules_.tau / 3, now.slow) || !may_borrow() ||
+      gate_.is_closed(now.slow) || rules_.bug == Bug::kUnansweredRefuses) {
+    return false;
+  }
+  const bucket::LimitSpec& spec = config_.spec;
+  // The others' demand may have moved here. It counts if the leader saw it drain the limit.
+  const Rate others = now.slow < drained_until_ ? drained_by_ : Rate{};
+  // One pipelined batch has no rate.
+  const Rate most_at_once = std::max(spec.rate, Rate::of(spec.burst, bucket::DemandMeter::kWindow));
+  return capped_sum(demand_.rate(now.slow), others) < spec.rate &&
+         demand_.average().surge(now.slow) <= most_at_once;
+}
+
 // The shares of crashed processes are held for up to tau. A new session that has got nothing
 // meanwhile knows nothing against the request (protocol 3.3).
 [[gnu::noinline]] Verdict SharedLimit::verdict_if_short(Tokens cost, std::size_t index,
@@ -90,7 +106,8 @@ bool SharedLimit::awaits_first_tokens(Tokens cost, std::size_t index, Instant no
                               now.slow < share_.opened_at() + rules_.tau + rules_.tau / 3;
   const bool is_too_early =
       now.slow >= used_up_until_ &&
-      (is_due_a_share || (!may_wait && awaits_first_tokens(cost, index, now)));
+      (is_due_a_share || (!may_wait && awaits_first_tokens(cost, index, now)) ||
+       lacks_only_answers(now));
   return share_.valid(now) && !is_too_early ? Verdict::kRefused : Verdict::kNoRights;
 }
 

@@ -206,6 +206,7 @@ class SharedLimit {
   [[nodiscard]] Verdict verdict_if_short(Tokens cost, std::size_t index, bool may_wait,
                                          Instant now) const;
   [[nodiscard]] bool awaits_first_tokens(Tokens cost, std::size_t index, Instant now) const;
+  [[nodiscard]] bool lacks_only_answers(Instant now) const;
   // What this class can spend: above its floor in the bucket, and of leases.
   [[nodiscard]] Tokens available(std::size_t index, Instant now) const;
   [[nodiscard]] bool covers(Tokens cost, std::size_t index, Instant now) const;
@@ -285,7 +286,9 @@ class SharedLimit {
   TimePoint asked_at_ = TimePoint::min();        // the last request, slow line
   TimePoint admitted_at_ = TimePoint::min();     // the last admission, slow line
   TimePoint failed_at_ = TimePoint::min();       // of borrowing for a request, slow line
-  std::size_t peer_count_ = 0;                   // when it last saw the table of peers
+  TimePoint drained_until_ = TimePoint::min();   // slow line
+  Rate drained_by_;  // until then: the others' demand when under half of the limit was left
+  std::size_t peer_count_ = 0;  // when it last saw the table of peers
   bool no_lend_ = false;
   bool no_borrow_ = false;
   bool is_half_full_ = true;  // the whole limit, by the last renewal

@@ -54,10 +54,16 @@ void SharedLimit::on(const TokensFound& found, Instant now) {
 
 void SharedLimit::told(const ClusterLevel* whole, const PeerTable& peers, Instant now) {
   peer_count_ = peers.size();
+  borrower_.note_renewal();
   is_half_full_ = whole == nullptr || whole->level >= config_.spec.burst.scaled(1, 2);
   // A new leader takes the limit for full and idle until the nodes have reported to it.
   if (!is_half_full_ && whole->demand >= config_.spec.rate) {
     used_up_until_ = now.slow + rules_.tau / 3;
+  }
+  // Such a leader knows only a part of the demand, so a far lower one replaces no recent report.
+  if (!is_half_full_ && (whole->demand >= drained_by_.scaled(3, 4) || now.slow >= drained_until_)) {
+    drained_by_ = whole->demand;
+    drained_until_ = now.slow + rules_.tau + rules_.tau / 3;
   }
   follow_own_part(now);
   const LevelEstimate::News news =

@@ -26,6 +26,8 @@ constexpr base::Duration kDoubtful = base::milliseconds(20);
 constexpr base::Duration kLongestLease = 10 * bucket::kLeaseLasts;
 // A node that did not ask for so long begins anew.
 constexpr base::Duration kLongAgo = base::milliseconds(250);
+// Longer than any session, so that could_not_ask() has no use for an older timeout.
+constexpr base::Duration kSilenceKept = base::seconds(60);
 
 bool is_little(Tokens got, Tokens want) {
   return got <= Tokens{} || got < want.scaled(1, 4);
@@ -50,6 +52,20 @@ void TokenBorrower::heard(NodeId peer, const bucket::BucketState& state, base::D
   if (!fresh && now - age >= known->second.at) {
     known->second = {.state = state, .at = now - age};
   }
+}
+
+void TokenBorrower::forget(NodeId peer) {
+  const auto has_share = [](const auto& one) { return one.second.state.most > Tokens{}; };
+  if (const auto gone = known_.extract(peer); gone && gone.mapped().state.most > Tokens{}) {
+    lost_lenders_ = std::ranges::none_of(known_, has_share);
+  }
+}
+
+bool TokenBorrower::could_not_ask(base::Duration lately, TimePoint now) const {
+  // A request's wait may end just before that of the round which it began.
+  const bool is_overdue = awaited_ > 0 && now + kBorrowTimeout / 2 >= answers_by_;
+  return lost_lenders_ || is_overdue ||
+         std::ranges::any_of(silent_, [&](const auto& one) { return now < one.second + lately; });
 }
 
 bool TokenBorrower::hopeful(Tokens lacks, Rate demand, TimePoint now) const {
@@ -316,6 +332,7 @@ Tokens TokenBorrower::would_add(const LeaseReply& reply, Instant now) const {
 Tokens TokenBorrower::on(NodeId from, const LeaseReply& reply, bucket::HeldLeases& held,
                          PeerTable& peers, Instant now) {
   heard(from, reply.own, base::Duration::zero(), now.slow);
+  silent_.erase(from);
   for (const PeerBucket& other : reply.others) {
     heard(other.node, other.state, other.age, now.slow);
   }
@@ -416,9 +433,11 @@ void TokenBorrower::expire(PeerTable& peers, Instant now) {
     return;
   }
   COVERED("a lender does not answer in time");
+  std::erase_if(silent_, [&](const auto& one) { return one.second + kSilenceKept < now.slow; });
   for (const auto& [number, open] : open_) {
     if (open.round == round_) {
       peers.failed(open.lender, now.slow);
+      silent_[open.lender] = now.slow;
       ++counts_.timed_out;
     }
   }

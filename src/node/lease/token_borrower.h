@@ -81,7 +81,9 @@ class TokenBorrower {
   void on(const TokensFound& found, Instant now);
   // What a peer said of its bucket, this long ago.
   void heard(NodeId peer, const bucket::BucketState& state, base::Duration age, TimePoint now);
-  void forget(NodeId peer) { known_.erase(peer); }
+  void forget(NodeId peer);
+  // The shard's leader has answered, so this node is not cut off.
+  void note_renewal() { lost_lenders_ = false; }
 
   // A round is under way.
   [[nodiscard]] bool asking() const { return awaited_ > 0; }
@@ -101,6 +103,9 @@ class TokenBorrower {
   // Whether a peer that can be asked was heard to have a share within `lately`.
   [[nodiscard]] bool knows_lender(const PeerTable& peers, base::Duration lately,
                                   TimePoint now) const;
+  // Whether tokens may lie where this node cannot get them: a request of the last `lately` is still
+  // unanswered, or all lenders have gone since the last renewal.
+  [[nodiscard]] bool could_not_ask(base::Duration lately, TimePoint now) const;
   // Whether the last rounds brought nothing: who waits for loans only is refused. Said once.
   [[nodiscard]] bool take_gave_up() { return std::exchange(gave_up_, false); }
   // What is kept from the class that those rounds were for.
@@ -153,6 +158,8 @@ class TokenBorrower {
   Bug bug_;
   std::map<NodeId, Known> known_;
   std::map<std::uint64_t, Open> open_;
+  std::map<NodeId, TimePoint> silent_;  // lenders that have not answered since they timed out then
+  bool lost_lenders_ = false;
 
   // The round under way, or the last one.
   std::uint64_t round_ = 0;
