@@ -14,6 +14,13 @@ struct CounterAge {
 
 # ---- records ----
 
+struct BeforeSkip {
+  age @0 :CounterAge;
+  present @1 :Usage.CountedWindow;
+  previous @2 :Usage.CountedWindow;
+  skippedAt @3 :Int64;
+}
+
 struct LoggedCalendar {
   ofKeys @0 :Common.KeyStart;
   windowStart @1 :Common.WindowStart;
@@ -23,6 +30,7 @@ struct LoggedCalendar {
   previousOpen @5 :Bool;
   windowSince @6 :Int64;
   changedMs @7 :Int64;
+  beforeSkip @8 :BeforeSkip;  # null: none
 }
 
 # It has the fields of the limit's own calendar.
@@ -52,6 +60,7 @@ struct CounterTableRecord {
   formerPlans @22 :List(Text);
   notifyAt @23 :List(UInt16);
   changedMs @24 :Int64;
+  beforeSkip @25 :BeforeSkip;
 
   enum Pass {
     none @0;
@@ -108,6 +117,7 @@ struct KeyCounter {
   noticed @19 :UInt16;
   rearmed @20 :UInt8;
   keepsEnded @21 :Bool;
+  beforeSkip @22 :KeyCounter;  # only its counter; null: none
 }
 
 struct CounterPage {
@@ -162,6 +172,13 @@ struct LogCounters {
   struct Window {
     calendar @0 :UInt16;
     number @1 :Int64;
+    step @2 :Step;  # from cluster version 15 on
+  }
+  enum Step {
+    begin @0;
+    skip @1;
+    return @2;
+    confirm @3;
   }
   enum Act {
     none @0;

@@ -65,7 +65,20 @@ void fields(auto io, Is<bucket::Counter> auto& counter, std::int64_t usual_quota
   }
 }
 
+void fields(auto io, Is<bucket::Counter> auto& counter) {
+  fields(io, counter, 0);
+  OPTIONAL(Purse, counter.purse);
+  OPTIONAL(Past, counter.past);
+}
+
 // ---- records ----
+
+void fields(auto io, Is<node::BeforeSkip> auto& kept) {
+  STRUCT(Age, kept.age);
+  STRUCT(Present, kept.present);
+  STRUCT(Previous, kept.previous);
+  FIELD(SkippedAt, kept.skipped_at, span);
+}
 
 // Without `of_keys`.
 void calendar_fields(auto io, Is<node::LoggedCalendar> auto& calendar) {
@@ -76,6 +89,7 @@ void calendar_fields(auto io, Is<node::LoggedCalendar> auto& calendar) {
   FIELD(PreviousOpen, calendar.previous_open);
   FIELD(WindowSince, calendar.since, span);
   FIELD(ChangedMs, calendar.changed_ms, since_1970);
+  OPTIONAL(BeforeSkip, calendar.before_skip);
 }
 
 void fields(auto io, Is<node::LoggedCalendar> auto& calendar) {
@@ -127,6 +141,7 @@ void fields(auto io, Is<node::KeyCounter> auto& one, std::int64_t usual_quota = 
   OPTIONAL(Past, one.counter.past);
   LIST_IF_ANY(TopUps, one.top_ups);
   FIELD_IF_ANY(Text, one.text, key_text);
+  OPTIONAL(BeforeSkip, one.before_skip);
 }
 
 // Most keys of a limit have the same quota. Written as zero, it packs to nothing.
@@ -155,6 +170,7 @@ void fields(auto io, Is<node::TopUp> auto& top_up) {
 void fields(auto io, Is<node::BegunWindow> auto& window) {
   FIELD(Calendar, window.calendar);
   FIELD(Number, window.number, window_number);
+  CHOICE(Step, window.step, node::BegunWindow::Step::kConfirm, "step");
 }
 
 void fields(auto io, Is<node::WaitedCall> auto& call) {

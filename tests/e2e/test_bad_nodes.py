@@ -166,3 +166,27 @@ def test_nodes_that_are_all_killed_at_once_redo_the_state_that_they_had_not_writ
         assert spend(nodes[1], 41, "too-much") == 0
         assert spend(nodes[1], 60, "first") == len(KEYS)
         assert spend(nodes[2], 40, "the-rest") == len(KEYS)
+
+
+@pytest.mark.skipif(not can_shift(BRIGADE), reason="a static program loads no library that fakes its clock")
+def test_a_single_node_that_starts_a_year_ahead_keeps_its_bills(tmp_path):
+    def restart(utc):
+        node.end()
+        node.clock.set(utc)
+        node.start()
+        node.await_ready()
+
+    def spend(cost):
+        return decided(node, {"limit": "calls", "key": "acme", "cost": cost, "id": f"call-{cost}"})[0]
+
+    ports = free_ports(3)
+    with running([BadNode(tmp_path, "n1", f"{HOST}:{ports[0]}", ports)]) as (node,):
+        node.cli("limit", "apply", "-", stdin=LIMITS)
+        assert spend(70) == 200
+        restart("2028-02-10T12:00:00")
+        assert spend(5) == 200
+        restart("2027-02-10T12:10:00")
+        assert spend(26) == 429
+        assert [(key["key"], key["used"]) for key in node.get("/v1/usage/calls")["keys"]] == [("acme", 75)]
+        restart("2027-03-01T00:00:01")
+        assert spend(100) == 200

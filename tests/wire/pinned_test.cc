@@ -34,7 +34,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     2059715324497455624U,   // ReturnSession
     14105109729952029675U,  // ReclaimSession
     4946776405984661898U,   // ChangeShares
-    5143083646750945834U,   // Configure
+    7022656700717452088U,   // Configure
     6170239201729215909U,   // StrictBatch
     16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
@@ -47,11 +47,11 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     16384398886072302090U,  // StateChecked
     2827224637177658639U,   // MarkSlots
     17125995701650873703U,  // ChangeBans
-    10820152586457879180U,  // LogCounters
+    14984195059768044102U,  // LogCounters
 };
 constexpr std::array<std::uint64_t, 22> kRecords{
     5262449215094292828U,   // MetaRecord
-    18126131525063565970U,  // ConfigRecord
+    2394094932414885854U,   // ConfigRecord
     6584520858109390695U,   // std::monostate
     13984658934448326273U,  // SessionRecord
     15709176582016918973U,  // LedgerRecord
@@ -68,8 +68,8 @@ constexpr std::array<std::uint64_t, 22> kRecords{
     3203471265035925775U,   // BanRecord
     2533034855313065957U,   // UsageTableRecord
     6402920176318050976U,   // UsageRecord
-    8825717975050112073U,   // CounterTableRecord
-    1877423111089154496U,   // CounterPage
+    18271659581305485632U,  // CounterTableRecord
+    7474962727486247834U,   // CounterPage
     3824944704303289556U,   // Notice
     15290009566147989155U,  // WindowEntry
 };
@@ -77,16 +77,16 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
     14639821776631407099U,  // RenewRequest
-    11416795182556245970U,  // RenewReply
+    3386054166233389451U,   // RenewReply
     17107092078656223574U,  // ConfigHint
     8852528140388048291U,   // LeaderHint
     11191927458964968470U,  // RightsNotice
     14257526156055647890U,  // ShrunkNotice
-    6779884589353612024U,   // LeaseRequest
+    11079835077394557850U,  // LeaseRequest
     13846697379202387686U,  // LeaseReply
-    8221270011707652607U,   // DecisionRequests
+    17668689748841795914U,  // DecisionRequests
     17998188752089454513U,  // DecisionReplies
-    17809010482902715282U,  // ProposeRequest
+    2348287433031410644U,   // ProposeRequest
     10838362933983120524U,  // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
@@ -110,7 +110,7 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     4352373629925499990U,   // AdaptReports
     4124126637989255208U,   // AdaptNotices
     9993535957252083062U,   // BackupRequest
-    894534962599856194U,    // BackupReply
+    2229594531049101982U,   // BackupReply
     15462920087915738276U,  // UsageRequest
     8578685534375589733U,   // UsageReply
     10152058466425776122U,  // SlotRenewRequest

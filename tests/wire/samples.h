@@ -127,6 +127,9 @@ constexpr auto last(node::CounterTableRecord::Pass) {
 constexpr auto last(node::CounterUpdate::Act) {
   return node::CounterUpdate::Act::kDrop;
 }
+constexpr auto last(node::BegunWindow::Step) {
+  return node::BegunWindow::Step::kConfirm;
+}
 constexpr auto last(gossip::BootstrapStage) {
   return gossip::BootstrapStage::kInitialised;
 }

@@ -104,7 +104,7 @@ class ShardLeader {
     changes_.expire_overrides(wall_ms, stamp(now), now);
   }
   void follow_calendar(const WallClock& clock, Instant now) {
-    owned_.quotas().follow_clock(clock, now);
+    owned_.quotas().follow_clock(clock, stamp(now), now);
     bans_.follow_clock(clock);
     queues_.follow_clock(clock);
   }

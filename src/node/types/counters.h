@@ -106,9 +106,12 @@ struct KeyCounter {
   bucket::Counter counter;
   std::string text = {};                // empty in the log: the store has it, or does not keep it
   std::vector<PastTopUp> top_ups = {};  // only in pages and backups
+  base::Boxed<bucket::Counter> before_skip = {};  // only in pages: see CounterTables::Table
   friend bool operator==(const KeyCounter&, const KeyCounter&) = default;
 
-  [[nodiscard]] bool is_blank() const { return counter.is_blank() && top_ups.empty(); }
+  [[nodiscard]] bool is_blank() const {
+    return counter.is_blank() && top_ups.empty() && !before_skip;
+  }
 };
 // Some keys of one limit. They replace those of earlier pages, and a blank one erases its key.
 struct CounterPage {
@@ -152,8 +155,15 @@ struct WaitedCall {
 };
 
 struct BegunWindow {
+  enum class Step : std::uint8_t {
+    kBegin,
+    kSkip,    // it begins, and what the skipped window would erase is kept
+    kReturn,  // to the window before the skip, which has this number
+    kConfirm  // the skip: what was kept goes
+  };
   std::uint16_t calendar = 0;
   std::int64_t number = 0;
+  Step step = Step::kBegin;
 };
 // Applied in the order of its fields.
 struct CounterUpdate {

@@ -258,6 +258,8 @@ namespace brigade::node {
   BUG(kSlowNodeLeads, kSlowDisk, "a node keeps its shards, however slow it is") \
   BUG(kOwnClockTrusted, kWrongClock, "a node follows its own wall clock") \
   BUG(kUnansweredRefuses, kDirected, "a node takes lenders that do not answer for an empty limit") \
+  BUG(kSkipErases, kDirected, "a skipped window erases the counters at once") \
+  BUG(kReturnForgetsUse, kDirected, "what was spent under a wrong clock is there again") \
   BUG(kAbsentClocksIgnored, kDirected, "a starting node counts only the clocks that it has met") \
   BUG(kOwnVotersSuffice, kDirected, "the voters of one shard set the time of all shards") \
   BUG(kMajorityAbandoned, kDirected, "a node stops although a spare could take its needed vote") \

@@ -11,6 +11,22 @@ std::uint16_t raised(std::uint16_t count, int more) {
   return static_cast<std::uint16_t>(std::min(count + more, int{INT16_MAX}));
 }
 
+// What crashes have cost in a window after the skip also holds for the one before it.
+BeforeSkip with_losses_of(const LoggedCalendar& calendar) {
+  BeforeSkip kept = *calendar.before_skip;
+  if (calendar.age.period != kept.age.period) {
+    kept.age.lost = raised(kept.age.lost, calendar.age.lost);
+    const std::uint16_t omitted = raised(kept.present.omitted, calendar.present.omitted);
+    kept.present.add_doubts(calendar.present);
+    kept.present.omitted = omitted;
+  }
+  return kept;
+}
+
+base::Tokens sum_of(base::Tokens a, base::Tokens b) {
+  return std::min(a + b, base::Tokens::micro(base::Tokens::kMaxMicro));
+}
+
 }  // namespace
 
 std::int64_t LoggedCalendar::before(bucket::Window window, std::int64_t number) const {
@@ -23,14 +39,26 @@ int LoggedCalendar::begin(bucket::Window window, std::int64_t number, ShardTime 
     changed_ms = 0;
     return 0;
   }
-  const std::int64_t last = before(window, number);
-  const bool skips = last > present.number;
-  previous = skips ? CountedWindow{.number = last} : present;
+  if (before_skip) {
+    before_skip.set(with_losses_of(*this));
+  }
+  const bool skips = skips_to(window, number);
+  previous = skips ? CountedWindow{.number = before(window, number)} : present;
   present = {.number = number};
   age.period += skips ? 2 : 1;
   age.lost = 0;
   since = now;
   return skips ? 2 : 1;
+}
+
+void LoggedCalendar::undo_skip(ShardTime now) {
+  const BeforeSkip kept = with_losses_of(*this);
+  age = kept.age;
+  present = kept.present;
+  previous = kept.previous;
+  previous_open = false;
+  since = now;
+  before_skip = {};
 }
 
 void LoggedCalendar::withhold(int parts) {
@@ -59,6 +87,33 @@ std::uint32_t LoggedCalendar::merge(bucket::Window window, const LoggedCalendar&
     previous.add_doubts(last);
   }
   return behind;
+}
+
+bucket::Counter with_later_use(bucket::Counter kept, const bucket::Counter& later) {
+  kept.used = sum_of(kept.used, later.used);
+  kept.spent = sum_of(kept.spent, later.spent);
+  kept.debt = sum_of(kept.debt, later.debt);
+  kept.group = later.group != 0 ? later.group : kept.group;
+  kept.keeps_ended = kept.keeps_ended || later.keeps_ended;
+  if (kept.terms() == bucket::BilledTerms()) {
+    kept.quota = later.quota;
+    kept.plan = later.plan;
+  }
+  bucket::Purse purse = *kept.purse;
+  const bucket::Purse& more = *later.purse;
+  purse.credit = more.credit;  // it lasts, so the later counter has it all
+  purse.credit_noticed = more.credit_noticed;
+  purse.window_credit = sum_of(purse.window_credit, more.window_credit);
+  purse.drawn = {.window_credit = sum_of(purse.drawn.window_credit, more.drawn.window_credit),
+                 .credit = sum_of(purse.drawn.credit, more.drawn.credit),
+                 .overage = sum_of(purse.drawn.overage, more.drawn.overage)};
+  purse.advanced = sum_of(purse.advanced, more.advanced);
+  purse.calls.open = sum_of(purse.calls.open, more.calls.open);
+  purse.calls.uncharged = sum_of(purse.calls.uncharged, more.calls.uncharged);
+  purse.calls.unpaid = sum_of(purse.calls.unpaid, more.calls.unpaid);
+  purse.calls.revoked.credit = more.calls.revoked.credit;
+  kept.purse.set(purse);
+  return kept;
 }
 
 bucket::Counter moved(const bucket::Counter& counter, const LoggedCalendar& from,

@@ -40,6 +40,16 @@ bool any_take(const Command& command, bool (*holds)(const StrictTake&)) {
   return batch != nullptr && any_of(batch->takes, holds);
 }
 
+bool keeps_skips(const Command& command) {
+  const auto has_step = [](const BegunWindow& one) {
+    return one.step != BegunWindow::Step::kBegin;
+  };
+  const auto* const entry = std::get_if<LogCounters>(&command);
+  return entry != nullptr && any_of(entry->updates, [&](const auto& update) {
+           return any_of(update.windows, has_step);
+         });
+}
+
 bool uses_safe_defaults(const Command& command) {
   return any_limit(command, [](const auto& spec) {
     return spec.slow_below_one || bucket::simple_fields_version(spec) >= kSafeDefaultsVersion;
@@ -242,7 +252,8 @@ struct Feature {
   ClusterVersion version;
   bool (*is_used_by)(const Command&);
 };
-constexpr std::array<Feature, 26> kFeatures{{
+constexpr std::array<Feature, 27> kFeatures{{
+    {kKeptSkipsVersion, keeps_skips},
     {kSafeDefaultsVersion, uses_safe_defaults},
     {kSlidingVersion, uses_sliding_windows},
     {kKeptAllowancesVersion, keeps_allowances},

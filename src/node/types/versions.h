@@ -143,5 +143,7 @@ constexpr ClusterVersion kSlidingVersion = 14;
 
 // From this one on a declaration gets the safe defaults for the fields that it leaves unset.
 constexpr ClusterVersion kSafeDefaultsVersion = 15;
+// From this one on a skipped window can be undone.
+constexpr ClusterVersion kKeptSkipsVersion = 15;
 
 }  // namespace brigade::node

@@ -96,6 +96,8 @@ bool Mishaps::perform(const Step& step) {
     begin_weather(step.fields);
   } else if (step.verb == "skew") {
     begin_skew(machine, step.fields.seconds("by"), lasts);
+  } else if (step.verb == "wrong_clock" && step.fields.has("all")) {
+    step_all_clocks(static_cast<double>(step.fields.number("days")) * 86'400, lasts);
   } else if (step.verb == "wrong_clock") {
     begin_wrong_clock(machine, static_cast<double>(step.fields.number("days")) * 86'400, lasts,
                       step.fields.has("two"));
@@ -231,6 +233,21 @@ void Mishaps::begin_wrong_clock(std::size_t machine, double error, double lasts,
       std::ranges::all_of(std::array{0, 1, 2, 3, 4}, runs)) {
     wrong_clock_[(machine + 1) % 5] = error;
   }
+  show_wrong_clocks(lasts);
+}
+
+// The nodes follow such a step, so the story must ask nothing meanwhile. Afterwards the model
+// expects every answer and bill to be as with right clocks.
+void Mishaps::step_all_clocks(double error, double lasts) {
+  stage_.has_wrong_clock = true;
+  stage_.clock_step_until = stage_.conditions.now + lasts + kClocksAgree;
+  for (std::size_t machine = 0; machine < stage_.world.machines(); ++machine) {
+    wrong_clock_[machine] = error;
+  }
+  show_wrong_clocks(lasts);
+}
+
+void Mishaps::show_wrong_clocks(double lasts) {
   show_wall_clocks();
   stage_.after(lasts, [this] {
     wrong_clock_.clear();

@@ -32,6 +32,8 @@ class Mishaps {
   void begin_skew(std::size_t machine, double error, double lasts);
   void skew(std::size_t machine, double error);
   void begin_wrong_clock(std::size_t machine, double error, double lasts, bool two);
+  void step_all_clocks(double error, double lasts);
+  void show_wrong_clocks(double lasts);
   void begin_slow_disk(std::size_t machine, Duration sync, double lasts, bool stutters);
   // Whether every shard has a leader and three voters, and all of those take requests.
   [[nodiscard]] bool has_three_voters() const;

@@ -123,7 +123,7 @@ class Play {
     clients_.look_after_calls();
     console_.look_after_calls();
     stage_.each_key("", [](const Bucket&, model::Key& key) { key.update(); });
-    if (excess_.empty()) {
+    if (excess_.empty() && stage_.conditions.now > stage_.clock_step_until) {
       excess_ = find_excess(stage_);
     }
     upkeep_.follow_backup();

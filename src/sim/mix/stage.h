@@ -112,9 +112,10 @@ class Stage {
   std::map<std::size_t, double> clock_errors;
   // The largest of those errors, which nodes may have agreed on until the cluster is calm.
   model::Range agreed_error;
-  bool has_wrong_clock = false;  // one, of which the model knows no more
-  bool copying = false;          // a backup or a restore is under way
-  double withheld = 0;           // the part of each burst that a recovery takes
+  bool has_wrong_clock = false;                // one, of which the model knows no more
+  double clock_step_until = -model::kEndless;  // all clocks are wrong: the exception `clock-step`
+  bool copying = false;                        // a backup or a restore is under way
+  double withheld = 0;                         // the part of each burst that a recovery takes
   Outcome outcome;
 
  private:

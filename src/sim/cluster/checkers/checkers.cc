@@ -119,7 +119,9 @@ void Checkers::note_applied(node::ShardId shard, const node::Command& command) {
   } else if (const auto* counted = std::get_if<node::LogCounters>(&command)) {
     for (const node::CounterUpdate& update : counted->updates) {
       for (const node::BegunWindow& window : update.windows) {
-        note_window(shard, update.limit, window.number);
+        window.step == node::BegunWindow::Step::kReturn
+            ? windows_.return_to(shard, update.limit, window.number)
+            : note_window(shard, update.limit, window.number);
       }
       scene_.totals().allowances += update.act == node::CounterUpdate::Act::kOpen ? 1 : 0;
     }

@@ -25,6 +25,10 @@ class WindowChecker {
   // Notes that a shard logged this window. Returns whether a later window than the last one has
   // begun: only that grants another burst.
   bool begin(node::ShardId shard, const std::string& limit, std::int64_t window);
+  // Notes that a shard has undone a skip. That grants nothing, but the windows after this one will.
+  void return_to(node::ShardId shard, const std::string& limit, std::int64_t window) {
+    windows_[{shard, limit}].latest = window;
+  }
 
  private:
   // What one shard has of one limit.

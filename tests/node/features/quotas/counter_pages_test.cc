@@ -152,6 +152,32 @@ TEST_CASE("a restart after any turn finds the counters of that turn") {
   CHECK(caught > 0);
 }
 
+TEST_CASE("what a skipped window keeps survives a restart and a snapshot") {
+  using Step = BegunWindow::Step;
+  constexpr std::int64_t kDay = 20'500 * bucket::kMsPerDay;
+  Stored stored;
+  const auto log = [&](std::int64_t number, Step step) {
+    stored.tables().begin_window("api", {.number = number, .step = step}, ShardTime(1));
+    stored.end_turn();
+    CHECK(stored.restart());
+  };
+  stored.declare("api");
+  log(kDay, Step::kBegin);
+  stored.spend("api", 1);
+  stored.spend("api", 2);
+  log(kDay + 9 * bucket::kMsPerDay, Step::kSkip);
+  stored.spend("api", 1);
+  stored.end_turn();
+  CHECK(stored.restart());
+  stored.install_snapshot();
+  CHECK(stored.restart());
+  log(kDay, Step::kReturn);
+  const CounterTables::Table& table = *stored.tables().find("api");
+  CHECK(table.stored(base::hash_key("customer 1", 1)).used == Tokens::whole(2));
+  CHECK(table.stored(base::hash_key("customer 2", 1)).used == Tokens::whole(1));
+  CHECK(stored.tables().boxed_bytes() == 0);
+}
+
 TEST_CASE("the pages of counters stay in proportion to the keys, and a turn to its changes") {
   constexpr std::uint64_t kKeys = 2000;
   base::Prng random(1);

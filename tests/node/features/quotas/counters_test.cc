@@ -1,6 +1,7 @@
 // Quotas at their owner: when an answer waits for the log, and who finds room (protocol 6.15).
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -168,6 +169,126 @@ TEST_CASE("the counters of a deleted limit go when their windows have ended") {
   quota.node().wall_clock(kNoon + kDayMs, quota.now());
   quota.pass(base::seconds(5));
   CHECK(quota.node().replicas().at(ShardId(0))->store().counters().all().empty());
+}
+
+constexpr std::int64_t kYearMs = 365 * kDayMs;
+
+// Ann has used 300 yesterday, and 700 today. Bob has used 5 today, and a crowd keeps the allowance
+// open.
+struct SteppedQuota : Quota {
+  explicit SteppedQuota(bucket::Mode mode, Bug bug = Bug::kNone) : Quota(mode, 100'000, bug) {
+    REQUIRE(ask("ann", 300).admitted());
+    show(kNoon + kDayMs);
+    for (int i = 0; i < 9; ++i) {
+      REQUIRE(ask("key-" + std::to_string(i), 1).admitted());
+    }
+    REQUIRE(ask("ann", 700).admitted());
+    run(500);
+    REQUIRE(ask("bob", 5).admitted());
+  }
+  void show(std::int64_t wall_ms) {
+    node().wall_clock(wall_ms, now());
+    run(5);
+  }
+  // In the present window, and in the one before.
+  std::pair<std::int64_t, std::int64_t> billed(const char* key) {
+    pass(base::seconds(2));
+    const bucket::Counter counter = table().stored(KeySpace("api").hash(key));
+    return {counter.used.floor(), counter.previous.floor()};
+  }
+};
+using Bill = std::pair<std::int64_t, std::int64_t>;
+
+TEST_CASE("a clock that returns from a step brings the bills back, with the use of that time") {
+  for (const bucket::Mode mode : {bucket::Mode::kShared, bucket::Mode::kStrict}) {
+    for (const int steps : {1, 2, 3}) {
+      CAPTURE(steps);
+      SteppedQuota quota(mode);
+      // The second step begins an ordinary window, and the third skips again.
+      for (int step = 0; step < steps; ++step) {
+        quota.show(kNoon + kYearMs + step * step * kDayMs);
+        CHECK(quota.ask("ann", 10).admitted());
+        CHECK(quota.ask("new", 1).admitted());
+        quota.pass(base::seconds(5));
+      }
+      quota.show(kNoon + kDayMs + 60'000);
+      CHECK(quota.ask("ann", 1).remaining.floor() == 2000 - 701 - 10 * steps);
+      CHECK(quota.billed("ann") == Bill(701 + 10 * steps, 300));
+      CHECK(quota.billed("bob") == Bill(5, 0));
+      CHECK(quota.billed("new") == Bill(steps, 0));
+      CHECK(quota.table().before_skip.empty());
+      quota.show(kNoon + 2 * kDayMs);
+      CHECK(quota.ask("ann", 2000).admitted());
+      quota.show(kNoon + 3 * kDayMs);
+      CHECK(quota.billed("new") == Bill(0, 0));
+    }
+  }
+}
+
+TEST_CASE("a step of the clock keeps credit, and returns none that was used meanwhile") {
+  SteppedQuota quota(bucket::Mode::kShared);
+  (void)quota.admin(AddCredit{
+      .limit = "api", .key = "ann", .amount = Tokens::whole(100), .id = "a", .wall_ms = kNoon});
+  quota.show(kNoon + kYearMs);
+  REQUIRE(quota.ask("ann", 2030).admitted());
+  quota.show(kNoon + kDayMs);
+  CHECK(quota.ask("ann", 0).remaining.floor() == 70);
+  CHECK(quota.billed("ann") == Bill(2730, 300));
+}
+
+TEST_CASE("a clock that returns after midnight leaves the bills in their own day") {
+  SteppedQuota quota(bucket::Mode::kStrict);
+  quota.show(kNoon + kYearMs);
+  quota.pass(base::seconds(60));
+  quota.show(kNoon + 2 * kDayMs);
+  CHECK(quota.ask("ann", 1).remaining.floor() == 1999);
+  CHECK(quota.billed("ann") == Bill(1, 700));
+}
+
+TEST_CASE("a skipped window is final after an hour, and the kept counters go") {
+  SteppedQuota quota(bucket::Mode::kShared);
+  quota.show(kNoon + kYearMs);
+  CHECK(quota.ask("ann", 10).remaining.floor() == 1990);
+  quota.pass(BeforeSkip::kKeptFor - base::seconds(10));
+  CHECK(quota.table().keys.size() == 11);
+  CHECK(quota.table().before_skip.size() == 1);
+  quota.pass(base::seconds(30));
+  CHECK(quota.table().keys.size() == 1);
+  CHECK(quota.table().before_skip.empty());
+  quota.show(kNoon + kDayMs);
+  CHECK(quota.billed("ann") == Bill(10, 0));
+}
+
+TEST_CASE("a clock that is set back before the skip undoes nothing") {
+  SteppedQuota quota(bucket::Mode::kShared);
+  quota.show(kNoon + 5 * kDayMs);
+  CHECK(quota.ask("ann", 10).admitted());
+  quota.show(kNoon - kYearMs);
+  CHECK(quota.billed("ann") == Bill(10, 0));
+}
+
+TEST_CASE("to give back what was spent under a wrong clock is caught") {
+  for (const Bug bug : {Bug::kNone, Bug::kReturnForgetsUse}) {
+    SteppedQuota quota(bucket::Mode::kStrict, bug);
+    quota.show(kNoon + kYearMs);
+    REQUIRE(quota.ask("ann", 1300).admitted());
+    quota.show(kNoon + kDayMs);
+    CHECK(quota.ask("ann", 1).admitted() == (bug != Bug::kNone));
+  }
+}
+
+TEST_CASE("below its cluster version, a skipped window is logged as older replicas apply it") {
+  Alone alone(Bug::kNone, 1, 0, 0, kKeptSkipsVersion - 1);
+  bucket::LimitSpec spec = keyed_limit("api", 1);
+  spec.window = bucket::Window::kDay;
+  spec.set_quota(Tokens::whole(10));
+  alone.node().wall_clock(kNoon, alone.now());
+  alone.declare({spec});
+  REQUIRE(alone.acquire(of_key("api", "ann", 10)).admitted());
+  alone.node().wall_clock(kNoon + kYearMs, alone.now());
+  CHECK(alone.acquire(of_key("api", "ann", 10)).admitted());
+  const TokenStore& store = alone.node().replicas().at(ShardId(0))->store();
+  CHECK_FALSE(store.counters().find("api")->head.own.before_skip);
 }
 
 }  // namespace

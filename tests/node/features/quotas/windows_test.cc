@@ -219,6 +219,7 @@ TEST_CASE("a clock that is set back, or jumps, brings no day twice") {
   for (const Kind& kind : kKinds) {
     CHECK(days.ask(kind, kQuota).admitted());
   }
+  days.pass(BeforeSkip::kKeptFor + base::seconds(10));  // until then, the jump could be undone
   for (const std::int64_t day : {0, 3, 1, 2, 3}) {
     days.clock_shows(kMonday + day * kDayMs + kHourMs);
     for (const Kind& kind : kKinds) {

@@ -24,6 +24,14 @@ CounterUpdate& update_of(std::map<std::string, CounterUpdate, std::less<>>& upda
                                 : updates.emplace(limit, CounterUpdate{limit}).first->second;
 }
 
+// The store copies or merges the logged counters then, so it must have them all.
+bool touches_skip(const CounterTableRecord& head, const std::vector<BegunWindow>& windows) {
+  return std::ranges::any_of(windows, [&](const BegunWindow& one) {
+    return one.step == BegunWindow::Step::kSkip ||
+           (one.step != BegunWindow::Step::kConfirm && head.logged(one.calendar).before_skip);
+  });
+}
+
 }  // namespace
 
 UnloggedCounters& CounterLog::of(std::string_view limit) {
@@ -112,6 +120,7 @@ void CounterLog::clear() {
   passing_.clear();
   busy_.clear();
   limits_.edit().clear();
+  awaits_skip_ = false;
   hurried_at_ = base::kNever;
 }
 
@@ -144,17 +153,26 @@ void CounterLog::begin_passes(Instant now) {
 
 void CounterLog::add_windows(Updates& updates, Instant now) {
   std::vector<std::string> later;
+  awaits_skip_ = false;
   while (windows_.has_due() && updates.size() < kKeysMax) {
     const std::string name = windows_.take_due();
     const CounterTables::Table* const table = tables_.find(name);
     if (table == nullptr) {
       continue;
     }
-    if (const UnloggedCounters* const limit = find(name); limit != nullptr && limit->waiting > 0) {
+    std::vector<BegunWindow> windows = windows_.unlogged(*table, now);
+    const bool needs_all = touches_skip(table->head, windows);
+    awaits_skip_ = awaits_skip_ || needs_all;
+    const UnloggedCounters* const limit = find(name);
+    if (needs_all && limit != nullptr && !limit->is_idle()) {
+      close(of(name));
+      begin_pass(of(name));
+      later.push_back(name);
+    } else if (limit != nullptr && limit->waiting > 0) {
       later.push_back(name);  // the answers of a window leave before it ends
     } else if (CounterWindows::is_spent(*table) && !busy_.contains(name)) {
       update_of(updates, name).act = CounterUpdate::Act::kDrop;
-    } else if (auto windows = windows_.unlogged(*table, now); !windows.empty()) {
+    } else if (!windows.empty()) {
       update_of(updates, name).windows = std::move(windows);
     }
   }
@@ -240,6 +258,7 @@ void CounterLog::applied(Instant now) {
   if (!tables_.passing().empty() || entry.updates.empty()) {
     windows_.changed();  // a pass may have emptied the table of a deleted limit
   }
+  awaits_skip_ = awaits_skip_ && windows_.has_due();
   not_before_ = {};
   next_work_ = tables_.converting().empty() ? now.slow + kTidyEvery : now.slow;
 }
@@ -254,6 +273,7 @@ void CounterLog::failed() {
   }
   hurried_.insert(hurried_.begin(), awaited_.begin(), awaited_.end());
   awaited_.clear();
+  awaits_skip_ = awaits_skip_ && windows_.has_due();
   hurried_at_ = hurried_.empty() ? base::kNever : base::TimePoint{};
   windows_.changed();
 }

@@ -54,6 +54,8 @@ class CounterLog {
   bool close_all(Instant now);
   // The log has everything, and no allowance is open.
   [[nodiscard]] bool is_idle() const { return !in_flight_ && busy_.empty() && hurried_.empty(); }
+  // A calendar is about to skip or to return, so nothing may be counted until that is applied.
+  [[nodiscard]] bool awaits_skip() const { return awaits_skip_; }
   // The shard is emptied for a restore.
   void clear();
 
@@ -94,6 +96,7 @@ class CounterLog {
   base::TimePoint next_work_{};
   base::TimePoint not_before_{};  // after a proposal that Raft refused
   base::TimePoint opens_from_{};
+  bool awaits_skip_ = false;
 };
 
 }  // namespace brigade::node

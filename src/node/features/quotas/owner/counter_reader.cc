@@ -54,6 +54,7 @@ KeyCounter CounterReader::key_of(const KeyHash& key) const {
   KeyCounter one =
       entry != nullptr ? table_.record_of(key, *entry) : KeyCounter{.key = key, .counter = {}};
   one.counter = table_.head.up_to_date(one.counter);
+  one.before_skip = {};
   if (const auto* const known = unlogged_ != nullptr ? unlogged_->keys().find(key) : nullptr) {
     one.counter = table_.head.up_to_date(known->counter);
     one.text = one.text.empty() ? known->text : one.text;

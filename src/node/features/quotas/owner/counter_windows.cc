@@ -5,8 +5,17 @@
 #include "base/coverage.h"
 
 namespace brigade::node {
+namespace {
 
-void CounterWindows::follow(const WallClock& clock, Instant now) {
+// The clocks of two leaders differ by far less, so no election undoes a skip.
+constexpr std::int64_t kReturnsByMs = 60'000;
+
+}  // namespace
+
+void CounterWindows::follow(const WallClock& clock, bool keeps_skips, ShardTime stamp,
+                            Instant now) {
+  keeps_skips_ = keeps_skips && bug_ != Bug::kSkipErases;
+  stamp_ = stamp;
   clock_ = clock.known() ? clock : clock_;
   if (clock_.known() && bug_ != Bug::kWindowUnlogged &&
       (clock_.ms_at(now) >= next_window_ms_ || (stale_ && now.slow >= next_scan_))) {
@@ -30,7 +39,18 @@ void CounterWindows::plan_scan(const CounterTables::Table& table, std::int64_t w
   const Head& head = table.head;
   for (std::uint16_t id = 0; id < head.calendars(); ++id) {
     next_window_ms_ = std::min(next_window_ms_, head.calendar(head.logged(id)).at(wall_ms).ends_ms);
+    stale_ = stale_ || head.logged(id).before_skip;  // the clock may return at any time
   }
+}
+
+bool CounterWindows::has_returned(const Head& head, const LoggedCalendar& calendar,
+                                  std::int64_t wall_ms) {
+  if (!calendar.before_skip) {
+    return false;
+  }
+  const bucket::Calendar windows = head.calendar(calendar);
+  return windows.at(wall_ms).number >= calendar.before_skip->present.number &&
+         windows.at(wall_ms + kReturnsByMs).number < calendar.present.number;
 }
 
 bool CounterWindows::is_spent(const CounterTables::Table& table) {
@@ -63,12 +83,19 @@ std::int64_t CounterWindows::unlogged(const Head& head, const LoggedCalendar& ca
 
 std::vector<BegunWindow> CounterWindows::unlogged(const CounterTables::Table& table,
                                                   Instant now) const {
+  using Step = BegunWindow::Step;
+  const Head& head = table.head;
   std::vector<BegunWindow> all;
-  for (std::uint16_t id = 0; id < table.head.calendars(); ++id) {
-    const std::int64_t number =
-        table.is_in_use(id) ? unlogged(table.head, table.head.logged(id), now) : 0;
-    if (number != 0) {
-      all.push_back({.calendar = id, .number = number});
+  for (std::uint16_t id = 0; id < head.calendars(); ++id) {
+    const LoggedCalendar& one = head.logged(id);
+    if (one.before_skip && stamp_ >= one.before_skip->skipped_at + BeforeSkip::kKeptFor) {
+      all.push_back({.calendar = id, .number = one.present.number, .step = Step::kConfirm});
+    } else if (clock_.known() && has_returned(head, one, clock_.ms_at(now))) {
+      all.push_back(
+          {.calendar = id, .number = one.before_skip->present.number, .step = Step::kReturn});
+    } else if (const std::int64_t number = table.is_in_use(id) ? unlogged(head, one, now) : 0) {
+      const bool skips = keeps_skips_ && head.counting && one.skips_to(head.window, number);
+      all.push_back({.calendar = id, .number = number, .step = skips ? Step::kSkip : Step::kBegin});
     }
   }
   return all;
@@ -93,6 +120,10 @@ bool CounterWindows::is_logged(const Head& head, const LoggedCalendar& calendar,
                  : head.calendar(calendar).numbered(calendar.present.number);
   }
   const std::int64_t wall_ms = clock_.ms_at(now);
+  if (wall_ms < logged.begins_ms && has_returned(head, calendar, wall_ms)) {
+    due_.insert(head.limit);
+    return false;
+  }
   if (bug_ == Bug::kWindowByTime && unlogged(head, calendar, now) == 0) {
     return true;
   }

@@ -26,8 +26,8 @@ class CounterWindows {
 
   CounterWindows(const CounterTables& tables, Bug bug) : tables_(tables), bug_(bug) {}
 
-  // Call in every turn.
-  void follow(const WallClock& clock, Instant now);
+  // Call in every turn. `keeps_skips`: the cluster has kKeptSkipsVersion.
+  void follow(const WallClock& clock, bool keeps_skips, ShardTime stamp, Instant now);
   // Call when tables have changed. They are scanned within a second.
   void changed() { stale_ = true; }
 
@@ -59,19 +59,24 @@ class CounterWindows {
   // The window that has begun and is not logged; 0: none.
   [[nodiscard]] std::int64_t unlogged(const Head& head, const LoggedCalendar& calendar,
                                       Instant now) const;
-  // All such windows of the table.
+  // All such windows of the table, and the skips to undo or to confirm.
   [[nodiscard]] std::vector<BegunWindow> unlogged(const CounterTables::Table& table,
                                                   Instant now) const;
   // Whether the table holds nothing that could matter if its limit were declared again.
   [[nodiscard]] static bool is_spent(const CounterTables::Table& table);
 
  private:
+  // Whether the clock is back in the windows that the calendar has skipped from or over.
+  [[nodiscard]] static bool has_returned(const Head& head, const LoggedCalendar& calendar,
+                                         std::int64_t wall_ms);
   void scan(Instant now);
   void plan_scan(const CounterTables::Table& table, std::int64_t wall_ms);
 
   const CounterTables& tables_;
   Bug bug_;
   WallClock clock_;
+  bool keeps_skips_ = false;
+  ShardTime stamp_{0};
   std::set<std::string, std::less<>> due_;
   bool stale_ = true;
   base::TimePoint next_scan_{};

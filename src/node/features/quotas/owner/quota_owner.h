@@ -90,7 +90,7 @@ class QuotaOwner {
   }
   std::optional<Settled> settle(const Reservation& open, const SettlementRequest& request,
                                 Instant now);
-  // Whether a Handover waits for the limit's counters, so that a refund must wait.
+  // Whether a Handover or a skip waits for the limit's counters, so that a refund must wait.
   [[nodiscard]] bool holds_refunds(std::string_view limit, Instant now) const {
     return is_paused(now) && store_.has_counters(limit);
   }
@@ -149,14 +149,16 @@ class QuotaOwner {
   // Returns whether the log has everything; call again until then.
   bool wind_down(bool last, Instant now);
   void resume() { paused_until_ = {}; }
-  [[nodiscard]] bool is_paused(Instant now) const { return now.slow < paused_until_; }
+  [[nodiscard]] bool is_paused(Instant now) const {
+    return now.slow < paused_until_ || log_.awaits_skip();
+  }
 
   // ---- the log ----
 
   // Call in every turn.
-  void follow_clock(const WallClock& clock, Instant now) {
+  void follow_clock(const WallClock& clock, ShardTime stamp, Instant now) {
     old_.windows().follow(clock, now);
-    log_.windows().follow(clock, now);
+    log_.windows().follow(clock, store_.meta().version >= kKeptSkipsVersion, stamp, now);
   }
   // Keeps the reply if its spend is not logged yet, until take_released() has it.
   bool withhold(NodeId to, const DecisionReply& reply, base::TimePoint now) {

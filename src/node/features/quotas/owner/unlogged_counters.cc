@@ -1,5 +1,6 @@
 #include "node/features/quotas/owner/unlogged_counters.h"
 
+#include <algorithm>
 #include <ranges>
 #include <utility>
 
@@ -135,6 +136,15 @@ void UnloggedCounters::applied(const CounterUpdate& update, const CounterTables:
     }
   }
   std::erase_if(calls_, [](const auto& one) { return one.second.is_sent; });
+  // A counter that changed while its calendar returned would replace the key's whole bill.
+  if (table != nullptr &&
+      std::ranges::count(update.windows, BegunWindow::Step::kReturn, &BegunWindow::step) > 0) {
+    keys_.for_each([&](const KeyHash& key, const Key& known) {
+      if (known.counter.period > table->head.age_of(known.counter).period) {
+        keys_.find(key)->counter = table->stored(key);
+      }
+    });
+  }
   if (keys_.empty()) {
     queue_.clear();
     due_ = 0;

@@ -27,7 +27,21 @@ KeyCounter CounterTables::Table::record_of(const KeyHash& key, const Entry& entr
   if (const auto found = top_ups.find(key); found != top_ups.end()) {
     whole.top_ups = found->second;
   }
+  if (const auto found = before_skip.find(key); found != before_skip.end()) {
+    whole.before_skip.set(found->second);
+  }
   return whole;
+}
+
+bucket::Counter CounterTables::Table::without_skip(const KeyHash& key, const Entry& entry) const {
+  const bucket::Counter& counter = entry.counter;
+  const bucket::CounterAge& age = head.logged(counter.calendar).before_skip->age;
+  if (counter.period <= age.period) {
+    return counter.at(age);
+  }
+  const auto kept = before_skip.find(key);
+  const bucket::Counter blank{.calendar = counter.calendar};
+  return with_later_use((kept != before_skip.end() ? kept->second : blank).at(age), counter);
 }
 
 }  // namespace brigade::node

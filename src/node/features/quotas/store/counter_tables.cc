@@ -94,6 +94,7 @@ void CounterTables::void_use(Table& table, ShardTime now) {
     one.present = {.number = one.present.number};
     one.previous = {};
     one.previous_open = false;
+    one.before_skip = {};
   }
   start_tidying(table);
 }
@@ -118,6 +119,9 @@ void CounterTables::declare(const bucket::LimitSpec& spec, ShardTime now) {
       one.present.estimated = one.previous.estimated = true;
     }
     one.start = std::move(start);
+    if (std::exchange(one.before_skip, {})) {
+      start_tidying(table);
+    }
     one.present.number = bug_ == Bug::kZoneChangeRefills ? one.present.number : 0;
   }
   head.window = spec.window;
@@ -146,11 +150,22 @@ void CounterTables::begin_window(std::string_view limit, const BegunWindow& wind
   }
   Head& head = table->head;
   LoggedCalendar& one = head.logged(window.calendar);
+  if (window.step == BegunWindow::Step::kReturn && one.before_skip) {
+    return undo_skip(*table, window.calendar, now);
+  }
+  if (window.step == BegunWindow::Step::kConfirm) {
+    one.before_skip = {};
+    return start_tidying(*table);
+  }
   if (window.number == one.present.number ||
       (window.number < one.present.number && bug_ != Bug::kWindowAgain)) {
     return;
   }
   changed(*table);
+  if (window.step == BegunWindow::Step::kSkip && !one.before_skip && head.counting) {
+    one.before_skip.set(
+        {.age = one.age, .present = one.present, .previous = one.previous, .skipped_at = now});
+  }
   const ShardTime last_began = one.since;
   const int passed = one.begin(head.window, window.number, now);
   one.previous_open = passed == 0 ? one.previous_open : head.allowance_open && passed == 1;
@@ -161,6 +176,35 @@ void CounterTables::begin_window(std::string_view limit, const BegunWindow& wind
     table->places.clear();
     start_tidying(*table);
   }
+}
+
+// The periods after the skip will come again, so no counter may go on naming one. That takes a walk
+// over all keys in this entry.
+void CounterTables::undo_skip(Table& table, std::uint16_t calendar, ShardTime now) {
+  COVERED("a calendar returns from a skipped window");
+  LoggedCalendar& one = table.head.logged(calendar);
+  const std::uint32_t period = one.before_skip->age.period;
+  if (calendar == 0) {
+    table.places.clear();
+  }
+  std::vector<KeyCounter> later;
+  table.keys.walk({}, [&](const KeyHash& key, const Entry& entry) {
+    const bucket::Counter& counter = entry.counter;
+    if (counter.calendar == calendar && counter.period > period) {
+      later.push_back({.key = key, .counter = table.without_skip(key, entry)});
+      later.back().counter.spent -= bug_ == Bug::kReturnForgetsUse ? counter.spent : Tokens{};
+    } else if (calendar == 0 && counter.place() != 0 && counter.period == period) {
+      ++table.places[counter.group];
+    }
+    return true;
+  });
+  one.undo_skip(now);
+  table.head.epoch_since = now;  // the time of a take no longer tells its window
+  for (const KeyCounter& whole : later) {
+    set_before_skip(table, whole.key, {});
+    put(table.head.limit, whole.key, whole.counter);
+  }
+  start_tidying(table);
 }
 
 // A reused calendar index keeps its age, which the counters and marks of its former keys may need.
@@ -244,6 +288,32 @@ void CounterTables::set_top_ups(Table& table, const KeyCounter& whole) {
   }
 }
 
+void CounterTables::set_before_skip(Table& table, const KeyHash& key,
+                                    const bucket::Counter& counter) {
+  constexpr std::size_t kCopyBytes = sizeof(KeyHash) + sizeof(bucket::Counter) + 32;
+  if (const auto old = table.before_skip.extract(key)) {
+    boxed_bytes_ -= kCopyBytes + boxed_bytes_of(old.mapped());
+  }
+  if (!counter.is_blank()) {
+    table.before_skip.emplace(key, counter);
+    boxed_bytes_ += kCopyBytes + boxed_bytes_of(counter);
+  }
+}
+
+void CounterTables::keep_for_return(Table& table, const KeyHash& key, const bucket::Counter& next) {
+  const bool has_skipped = static_cast<bool>(table.head.logged(next.calendar).before_skip);
+  const Entry* const entry =
+      has_skipped || !table.before_skip.empty() ? table.keys.find(key) : nullptr;
+  if (entry == nullptr) {
+    return;
+  }
+  if (!has_skipped || entry->counter.calendar != next.calendar) {
+    set_before_skip(table, key, {});
+  } else if (entry->counter.period != next.period) {
+    set_before_skip(table, key, table.without_skip(key, *entry));
+  }
+}
+
 bool CounterTables::forget(Table& table, const KeyHash& key) {
   Entry* const entry = table.keys.find(key);
   if (entry == nullptr) {
@@ -254,6 +324,7 @@ bool CounterTables::forget(Table& table, const KeyHash& key) {
   count_place(table, entry->counter, false);
   table.keys.erase(key);
   table.top_ups.erase(key);
+  set_before_skip(table, key, {});
   --keys_;
   return true;
 }
@@ -276,7 +347,8 @@ void CounterTables::put(std::string_view limit, const KeyHash& key, const bucket
     return;
   }
   const bucket::Counter next = table->head.up_to_date(counter);
-  if (next.is_blank() && !table->top_ups.contains(key)) {
+  keep_for_return(*table, key, next);
+  if (next.is_blank() && !table->top_ups.contains(key) && !table->before_skip.contains(key)) {
     return erase(*table, key);
   }
   Entry& entry = set_counter(*table, key, next);
@@ -371,14 +443,18 @@ void CounterTables::tidy(std::string_view limit, std::size_t& most) {
   Table& table = *table_of(limit);
   Head& head = table.head;
   std::vector<KeyHash> stale;
+  const auto may_return = [&](const Entry& entry) {
+    return static_cast<bool>(head.logged(entry.counter.calendar).before_skip);
+  };
   // A window's number may be a day ahead of the time at which it begins.
   const auto is_idle = [&](const KeyHash& key, const Entry& entry) {
     const auto past = table.top_ups.find(key);
     bucket::Counter counter = head.up_to_date(entry.counter);
     counter.calendar = head.counting ? counter.calendar : 0;
-    return counter.is_blank() && (past == table.top_ups.end() ||
-                                  past->second.back().at_ms <
-                                      head.own.present.number - bucket::kMsPerDay - TopUp::kKeptMs);
+    return counter.is_blank() && !may_return(entry) &&
+           (past == table.top_ups.end() || past->second.back().at_ms < head.own.present.number -
+                                                                           bucket::kMsPerDay -
+                                                                           TopUp::kKeptMs);
   };
   bool finished = true;
   table.keys.walk(KeyHash(head.next), [&](const KeyHash& key, const Entry& entry) {
@@ -388,7 +464,8 @@ void CounterTables::tidy(std::string_view limit, std::size_t& most) {
       return false;
     }
     --most;
-    if (is_idle(key, entry) || (!head.keeps_keys && !entry.text.empty())) {
+    if (is_idle(key, entry) || (!head.keeps_keys && !entry.text.empty()) ||
+        (!may_return(entry) && table.before_skip.contains(key))) {
       stale.push_back(key);
     }
     return true;
@@ -399,7 +476,12 @@ void CounterTables::tidy(std::string_view limit, std::size_t& most) {
       erase(table, key);
     } else {
       Entry& entry = *table.keys.find(key);
-      set_text(entry, {});
+      if (!head.keeps_keys) {
+        set_text(entry, {});
+      }
+      if (!may_return(entry)) {
+        set_before_skip(table, key, {});
+      }
       pages_.changed(head.limit, table.record_of(key, entry));
     }
   }
@@ -580,6 +662,7 @@ bool CounterTables::restore(const CounterPage& page) {
     } else {
       set_text(set_counter(*table, one.key, one.counter), one.text);
       set_top_ups(*table, one);
+      set_before_skip(*table, one.key, *one.before_skip);
     }
   }
   return true;

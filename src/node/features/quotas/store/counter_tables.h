@@ -41,6 +41,9 @@ class CounterTables {
     std::map<std::uint32_t, std::size_t> places = {};        // the keys of this window, by group
     std::map<KeyHash, std::vector<PastTopUp>> top_ups = {};  // each of these keys has an entry
     std::vector<std::size_t> members = {};                   // the keys of each calendar
+    // The counters that have changed since their calendar skipped a window, as they were before it.
+    // The others need no copy, since a window rewrites none. Each of these keys has an entry.
+    std::map<KeyHash, bucket::Counter> before_skip = {};
 
     [[nodiscard]] bool is_converting() const { return head.pass == Head::Pass::kConvert; }
     // Up to date. It lacks what has yet to be converted: see TokenStore::counter().
@@ -60,6 +63,8 @@ class CounterTables {
     [[nodiscard]] std::uint16_t place_for(const bucket::KeyStart& start, bool reuses = true) const;
     // With its text and its top-ups. The counter is as it is stored.
     [[nodiscard]] KeyCounter record_of(const KeyHash& key, const Entry& entry) const;
+    // The key's counter if its calendar undoes its skip. Requires: it has skipped.
+    [[nodiscard]] bucket::Counter without_skip(const KeyHash& key, const Entry& entry) const;
     // Whether the key's text must go to the log with its next spend.
     [[nodiscard]] bool lacks_text(const KeyHash& key) const;
   };
@@ -164,6 +169,11 @@ class CounterTables {
   void note_pass(const Head& head);
   void start_tidying(Table& table);
   void void_use(Table& table, ShardTime now);
+  void undo_skip(Table& table, std::uint16_t calendar, ShardTime now);
+  // Call before the key's counter is replaced by `next`.
+  void keep_for_return(Table& table, const KeyHash& key, const bucket::Counter& next);
+  // A blank counter keeps nothing.
+  void set_before_skip(Table& table, const KeyHash& key, const bucket::Counter& counter);
   // Counts the key among those of its calendar and its group, or no longer.
   void count_place(Table& table, const bucket::Counter& counter, bool taken);
   void set_text(Entry& entry, std::string_view text);
@@ -177,7 +187,7 @@ class CounterTables {
   Bug bug_;
   base::CachedMap<Tables> tables_;
   std::size_t keys_ = 0;
-  std::size_t boxed_bytes_ = 0;  // of the counters' purses and pasts
+  std::size_t boxed_bytes_ = 0;  // of the counters' purses and pasts, and their copies
   std::size_t text_bytes_ = 0;
   std::set<std::string, std::less<>> passing_;     // tables with a pass under way
   std::set<std::string, std::less<>> converting_;  // those whose pass is a conversion
