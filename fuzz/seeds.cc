@@ -198,7 +198,7 @@ void requests(const std::string& root) {
         "*5\r\n$11\r\nCL.THROTTLE\r\n$1\r\na\r\n$2\r\n15\r\n$2\r\n30\r\n$2\r\n60\r\n",
         "BRIGADE.ACQUIRE api KEY k COST 2.5 WAIT 10 PRIORITY c RESERVE ID i REASON\r\n",
         "BRIGADE.ACQUIREALL a AND b EACH ROUTE /a QUEUED 1 STAMPED -2 BUSY 3\r\n",
-        "BRIGADE.ACQUIREALL a KEY OPTIONAL AND b EACH OPTIONAL\r\n",
+        "BRIGADE.ACQUIREALL a KEY OPTIONAL AND b KEY k SECRET EACH OPTIONAL\r\n",
         "BRIGADE.TAG 1 BRIGADE.ACQUIRE a AGE 2 HELD TERMS\r\nCLIENT TAGS\r\n",
         "BRIGADE.HOLD 2 BRIGADE.ACQUIREALL a AND b EACH WAIT 9\r\nBRIGADE.CANCEL 2\r\n",
         "BRIGADE.REPORT a ROUTES ok 1 2 /a left 3 4 /b\r\n",

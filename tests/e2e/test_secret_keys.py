@@ -1,14 +1,16 @@
-"""A proxy counts by a secret header. The secret keeps its bucket, and no node stores or shows it."""
+"""A proxy counts by a secret header, or a program marks its key SECRET. The secret keeps its bucket, and no node stores or shows it."""
 
+import hashlib
 import json
 import pathlib
 import re
 from collections.abc import Iterator
 
 import pytest
-from lib.decisions import decided, peek
+import redis
+from lib.decisions import decided, decided_by_redis, peek
 from lib.held_service import visit, would_admit
-from lib.nodes import Node, cluster, until
+from lib.nodes import PATIENCE, Node, Redis, cluster, until
 
 LIMITS = """limits:
 - {name: web, per: key, rate: 1/d, burst: 2, ban: {after: 3, within: 1h, for: 1h}}
@@ -115,3 +117,53 @@ def test_a_bill_follows_a_new_pattern_and_forgets_a_stored_secret(nodes: list[No
         assert more or decided(node, {"limit": "later", "key": secret})[0] == 200
         assert check(node, "later", secret) == 200
         until(lambda shown=shown: [key[:-32] for key in bill(node, "later")] == [shown], f"the bill shows {shown}")
+
+
+def test_a_secret_keeps_its_bucket_and_plan_over_the_redis_protocol(nodes: list[Node]) -> None:
+    key = ("KEY", "sk_live_of_a_java_customer", "SECRET")
+    nodes[0].cli("plan", "set", key[1], "pro")
+    until(lambda: all(peek(node, "calls", key[1], 4)[0] for node in nodes), "the plan applies")
+    replies = [decided_by_redis(nodes[i % 2], "BRIGADE.ACQUIRE", "calls", *key[:2 + i % 2], lines=1)[1] for i in range(6)]
+    assert replies.count(b":1\r\n") == 4
+    assert decided_by_redis(nodes[0], "BRIGADE.PEEK", "calls", *key, lines=1)[1] == b":0\r\n"
+    assert decided_by_redis(nodes[0], "BRIGADE.ACQUIRE", "slots", *key, "SLOT", "lost", lines=1)[1] == b":1\r\n"
+    assert decided_by_redis(nodes[0], "BRIGADE.SETTLE", "SLOT", "lost", "slots", *key[1:], lines=2)[0] == b"*2\r\n"
+    until(lambda: peek(nodes[0], "slots", key[1])[0], "the slot is free")
+    assert Redis(nodes[0].redis).ask("BRIGADE.ACQUIRE", "calls", "SECRET", lines=0)[0].startswith(b"-ERR expected KEY")
+
+
+@pytest.mark.parametrize(("end", "command"), [
+    ("Acq1", "BRIGADE.ACQUIRE strict SECRET KEY {key} ID a"),
+    ("Each", "BRIGADE.ACQUIREALL strict ID a AND web EACH KEY {key} SECRET"),
+    ("Left", "BRIGADE.ACQUIREALL unknown OPTIONAL AND strict KEY {key} SECRET ID a AND calls KEY readable"),
+    ("Tag1", "BRIGADE.TAG 1 BRIGADE.ACQUIRE strict KEY {key} SECRET ID a"),
+    ("Used", "BRIGADE.USED strict 1 CALL a AGE 0 KEY {key} SECRET UNCHARGED")])
+def test_each_redis_command_redacts_a_secret(nodes: list[Node], tmp_path: pathlib.Path, end: str, command: str) -> None:
+    hidden, node = "8Kd3Wq5Yn1Pz6Rf0", nodes[0]
+    with redis.Redis(*node.redis, socket_timeout=PATIENCE) as client:
+        client.execute_command(*command.format(key=hidden + end).split())
+    until(lambda: [used for key, used in bill(node, "strict").items() if key.startswith(f"...{end}:")] == [1], "the key is billed")
+    assert list(bill(node, "strict", "--key", hidden + end).values()) == [1]
+    if "readable" in command:
+        until(lambda: "readable" in bill(node, "calls"), "the other limit's key is listed as it is")
+    node.cli("backup", str(tmp_path / "backup"))
+    for file in (tmp_path / "backup", *pathlib.Path(node.log).parent.rglob("*")):
+        assert not file.is_file() or hidden.encode() not in file.read_bytes(), file
+
+
+def test_permissions_apply_to_the_plain_key_and_errors_do_not_quote_it(tmp_path: pathlib.Path) -> None:
+    token = "a-token-of-the-shop-that-is-long-enough"
+    user = {"name": "shop", "may": ["decide"], "secrets": [f"sha256:{hashlib.sha256(token.encode()).hexdigest()}"], "keys": ["sk_eu_*"]}
+    (tmp_path / "users").write_text(json.dumps({"anonymous": ["read"], "users": [user]}))
+    (tmp_path / "limits").write_text(LIMITS)
+    with (cluster(1, "--shards", "1", "--users", tmp_path / "users", "--limits", tmp_path / "limits") as (node,),
+          redis.Redis(*node.redis, password=token, socket_timeout=PATIENCE) as client):
+        asking = Redis(node.redis)
+        assert asking.ask("AUTH", token, lines=0) == [b"+OK\r\n"]
+        until(lambda: asking.ask("BRIGADE.PEEK", "web", "KEY", "sk_eu_1", "SECRET", lines=1)[0].startswith(b"*"), "the limit is served")
+        for command in ("ACQUIRE web KEY", "PEEK web KEY", "ACQUIREALL web KEY", "USED calls 1 CALL a AGE 0 KEY", "SETTLE SLOT a slots"):
+            with pytest.raises(redis.ResponseError, match=" may not use the key that is marked SECRET$"):
+                client.execute_command(*f"BRIGADE.{command} sk_us_1 SECRET".split())
+        command = "BRIGADE.ACQUIREALL calls KEY sk_us_1 OPTIONAL AND web KEY sk_eu_1 EACH SECRET"
+        reply = client.execute_command(*command.split())
+        assert reply[0] == 1 and reply[7] == [b"NOPERM this user may not use the key that is marked SECRET (limit calls)"]

@@ -37,12 +37,13 @@ enum class Option : std::uint8_t {
   kQueued,
   kStamped,
   kBusy,
-  kOptional
+  kOptional,
+  kSecret
 };
-constexpr std::array<std::string_view, 20> kOptions{
-    "KEY",  "COST",  "PRIORITY", "REASON",  "TERMS", "WAIT",    "WAITED",
-    "AGE",  "HELD",  "STAY",     "RESERVE", "ID",    "CHARGE",  "SLOT",
-    "CALL", "ROUTE", "QUEUED",   "STAMPED", "BUSY",  "OPTIONAL"};
+constexpr std::array<std::string_view, 21> kOptions{
+    "KEY",  "COST",  "PRIORITY", "REASON",  "TERMS", "WAIT",     "WAITED",
+    "AGE",  "HELD",  "STAY",     "RESERVE", "ID",    "CHARGE",   "SLOT",
+    "CALL", "ROUTE", "QUEUED",   "STAMPED", "BUSY",  "OPTIONAL", "SECRET"};
 
 std::optional<Option> option_named(std::string_view word) {
   for (std::size_t i = 0; i < kOptions.size(); ++i) {
@@ -124,7 +125,8 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
 
 bool has_value(Option option) {
   return option != Option::kReserve && option != Option::kCharge && option != Option::kReason &&
-         option != Option::kTerms && option != Option::kHeld && option != Option::kOptional;
+         option != Option::kTerms && option != Option::kHeld && option != Option::kOptional &&
+         option != Option::kSecret;
 }
 
 void set_flag(Option option, node::AcquireRequest& request, SessionOptions& own) {
@@ -134,6 +136,7 @@ void set_flag(Option option, node::AcquireRequest& request, SessionOptions& own)
   own.with_reason = own.with_reason || option == Option::kReason;
   own.with_terms = own.with_terms || option == Option::kTerms;
   own.optional |= option == Option::kOptional ? own.part : 0U;
+  own.secret |= option == Option::kSecret ? std::max(own.part, 1U) : 0U;
 }
 
 // Takes the options of one limit from `words`. A value may be the word AND or EACH.
@@ -204,11 +207,11 @@ bool to_tokens(std::string_view text, Tokens& out) {
 }
 
 const char* acquire_form(bool peek) {
-  return peek ? "BRIGADE.PEEK limit [KEY k] [COST n] [PRIORITY c] [REASON] [TERMS] [ROUTE name] "
-                "[QUEUED ms] [STAMPED ms] [BUSY ms]"
-              : "BRIGADE.ACQUIRE limit [KEY k] [COST n] [WAIT ms] [WAITED ms] [AGE ms] [HELD] "
-                "[STAY ms] [PRIORITY c] [RESERVE] [ID id] [CHARGE] [REASON] [TERMS] [SLOT name] "
-                "[CALL name] [ROUTE name] [QUEUED ms] [STAMPED ms] [BUSY ms]";
+  return peek ? "BRIGADE.PEEK limit [KEY k] [SECRET] [COST n] [PRIORITY c] [REASON] [TERMS] "
+                "[ROUTE name] [QUEUED ms] [STAMPED ms] [BUSY ms]"
+              : "BRIGADE.ACQUIRE limit [KEY k] [SECRET] [COST n] [WAIT ms] [WAITED ms] [AGE ms] "
+                "[HELD] [STAY ms] [PRIORITY c] [RESERVE] [ID id] [CHARGE] [REASON] [TERMS] "
+                "[SLOT name] [CALL name] [ROUTE name] [QUEUED ms] [STAMPED ms] [BUSY ms]";
 }
 
 std::optional<std::string> read_options(std::span<const std::string_view> words,
@@ -280,15 +283,16 @@ std::optional<std::string> read_several(std::span<const std::string_view> words,
 }
 
 std::optional<std::string> read_settlement(std::span<const std::string_view> words,
-                                           node::SettleRequest& request) {
+                                           node::SettleRequest& request, bool& is_secret) {
   if (!words.empty() && same(words[0], "SLOT")) {
-    if (words.size() != 3 && words.size() != 4) {
-      return "expected BRIGADE.SETTLE SLOT name limit [key]";
+    is_secret = words.size() == 5 && same(words[4], "SECRET");
+    if (words.size() != 3 && words.size() != 4 && !is_secret) {
+      return "expected BRIGADE.SETTLE SLOT name limit [key [SECRET]]";
     }
     // Its client never heard of the admission, so nothing was used.
     request.slot_name = words[1];
     request.limit = words[2];
-    request.key = words.size() == 4 ? words[3] : std::string_view();
+    request.key = words.size() > 3 ? words[3] : std::string_view();
     request.actual = Tokens{};
     request.outcome = bucket::Outcome::kIgnore;
     return std::nullopt;
@@ -311,9 +315,10 @@ std::optional<std::string> read_settlement(std::span<const std::string_view> wor
 }
 
 std::optional<std::string> read_use_report(std::span<const std::string_view> words,
-                                           node::SettleRequest& request) {
+                                           node::SettleRequest& request, bool& is_secret) {
   constexpr const char* kForm =
-      "expected BRIGADE.USED limit used CALL name AGE ms [KEY k] [COST n] [ID id] [UNCHARGED]";
+      "expected BRIGADE.USED limit used CALL name AGE ms [KEY k] [SECRET] [COST n] [ID id] "
+      "[UNCHARGED]";
   if (words.size() < 2 || !to_tokens(words[1], request.actual.emplace())) {
     return kForm;
   }
@@ -324,6 +329,10 @@ std::optional<std::string> read_use_report(std::span<const std::string_view> wor
     const auto option = option_named(words[i]);
     if (same(words[i], "UNCHARGED")) {
       uncharged = true;
+      continue;
+    }
+    if (option == Option::kSecret) {
+      is_secret = true;
       continue;
     }
     if (++i == words.size()) {

@@ -36,6 +36,7 @@ struct SessionOptions {
   bool with_terms = false;
   base::Duration stay{0};      // after which it is withdrawn; 0: never
   std::uint32_t optional = 0;  // a bit for each limit that has OPTIONAL
+  std::uint32_t secret = 0;    // a bit for each limit that has SECRET
   std::uint32_t part = 0;  // the bit of the limit that is being read; 0: the command has only one
 };
 // How BRIGADE.ACQUIRE, or BRIGADE.PEEK, is written.
@@ -53,10 +54,11 @@ struct SessionOptions {
 
 // Reads what follows BRIGADE.SETTLE; answers the first thing that is wrong.
 [[nodiscard]] std::optional<std::string> read_settlement(std::span<const std::string_view> words,
-                                                         node::SettleRequest& request);
+                                                         node::SettleRequest& request,
+                                                         bool& is_secret);
 
 // The words behind BRIGADE.USED, likewise.
 std::optional<std::string> read_use_report(std::span<const std::string_view> words,
-                                           node::SettleRequest& request);
+                                           node::SettleRequest& request, bool& is_secret);
 
 }  // namespace brigade::api

@@ -78,31 +78,52 @@ std::string naming(const std::string& error, std::string_view limit) {
 }
 
 std::optional<std::string> permission_error(const access::Caller& caller,
-                                            const node::AcquireRequest& request) {
+                                            const node::AcquireRequest& request, bool is_secret) {
   if (!caller.restricted()) {
     return std::nullopt;
   }
-  const auto refusal = access::limit_refusal(caller.user(), request.limit);
-  return refusal ? refusal : access::key_refusal(caller.user(), request.key);
+  if (auto refusal = access::limit_refusal(caller.user(), request.limit)) {
+    return refusal;
+  }
+  auto refusal = access::key_refusal(caller.user(), request.key);
+  if (refusal && is_secret) {  // the message quotes the key, and clients log it
+    refusal = "this user may not use the key that is marked SECRET";
+  }
+  return refusal;
+}
+
+// Makes the key a view of its redacted form, which `text` keeps. Permissions need the plain key.
+template <class Request>
+void redact_if(bool is_secret, const DecisionService& service, Request& request,
+               std::string& text) {
+  if (is_secret && !request.key.empty()) [[unlikely]] {
+    text = request.key;
+    service.redact(std::string(request.limit), text);
+    request.key = text;
+  }
+}
+
+bool has_secret(const SessionOptions& own, std::size_t index) {
+  return (own.secret >> index & 1U) != 0;
 }
 
 std::size_t count_errors(std::span<const std::string> errors) {
   return errors.size() - static_cast<std::size_t>(std::ranges::count(errors, std::string_view()));
 }
 
-// Removes the `optional` requests that would fail the command. Returns an error or nothing for each
-// request. If none would be left, all stay.
-std::vector<std::string> leave_out(std::vector<node::AcquireRequest>& requests,
-                                   std::uint32_t optional, const access::Caller& caller,
-                                   DecisionService& service, DecisionReceiver* counted_for) {
+// Removes the optional requests that would fail the command, and their bits in `own.secret`.
+// Returns an error or nothing for each request. If none would be left, all stay.
+std::vector<std::string> leave_out(std::vector<node::AcquireRequest>& requests, SessionOptions& own,
+                                   const access::Caller& caller, DecisionService& service,
+                                   DecisionReceiver* counted_for) {
   std::vector<std::string> errors(requests.size());
   for (std::size_t i = 0; i < requests.size(); ++i) {
-    if ((optional >> i & 1U) == 0) {
+    if ((own.optional >> i & 1U) == 0) {
       continue;
     }
     // Permissions come first: who may not use a limit must not learn whether it exists. A client
     // that has not logged in still gets NOAUTH.
-    if (const auto refusal = permission_error(caller, requests[i])) {
+    if (const auto refusal = permission_error(caller, requests[i], has_secret(own, i))) {
       errors[i] = caller.logged_in() ? naming("NOPERM " + *refusal, requests[i].limit) : "";
     } else if (const auto mistake = service.mistake_in(requests[i])) {
       errors[i] = naming(refusal_text(*mistake), requests[i].limit);
@@ -119,9 +140,13 @@ std::vector<std::string> leave_out(std::vector<node::AcquireRequest>& requests,
     if (counted_for != nullptr && errors[i].starts_with("NOPERM")) {
       service.denied(Protocol::kRedis, Denial::kNotAllowed);
     } else if (counted_for != nullptr) {
+      std::string key;
+      redact_if(has_secret(own, i), service, requests[i], key);
       (void)service.acquire(Protocol::kRedis, requests[i], *counted_for, 0);
     }
     requests.erase(requests.begin() + static_cast<std::ptrdiff_t>(i));
+    const std::uint32_t earlier = (1U << i) - 1;
+    own.secret = (own.secret & earlier) | (own.secret >> 1U & ~earlier);
   }
   return errors;
 }
@@ -244,6 +269,17 @@ std::optional<std::string> read_throttle(std::span<const std::string_view> args,
   return std::nullopt;
 }
 
+bool read_pause(std::span<const std::string_view> args, node::PauseRequest& request) {
+  const bool has_key = args.size() == 5 && same(args[3], "KEY");
+  std::int64_t ms = 0;
+  if ((args.size() != 3 && !has_key) || !to_integer(args[2], ms) || ms < 1) {
+    return false;
+  }
+  request = {
+      .limit = args[1], .key = has_key ? args[4] : std::string_view(), .lasts = pause_of(ms)};
+  return true;
+}
+
 // Clients refuse calls by these numbers, so a time that nobody knows is 0 (protocol 16.4).
 std::array<std::int64_t, 5> queue_outlook(const node::Decision& peeked,
                                           const bucket::LimitSpec& spec) {
@@ -279,6 +315,21 @@ void deduct_age(node::AcquireRequest& request, const DecisionService& service) {
   }
 }
 
+// One limit has nothing to give back, and takes the faster way.
+std::optional<node::Decision> acquire_together(std::vector<node::AcquireRequest>& requests,
+                                               DecisionService& service, DecisionReceiver& receiver,
+                                               std::uint64_t token) {
+  return requests.size() == 1 ? service.acquire(Protocol::kRedis, requests.front(), receiver, token)
+                              : service.acquire_all(Protocol::kRedis, requests, receiver, token);
+}
+
+// A slot is found by its key's hash, so a settlement stores no key and needs no redaction.
+std::optional<std::string> permission_error(const access::Caller& caller,
+                                            const node::SettleRequest& request, bool is_secret) {
+  const node::AcquireRequest named{.limit = request.limit, .key = request.key};
+  return request.id.sequence == 0 ? permission_error(caller, named, is_secret) : std::nullopt;
+}
+
 }  // namespace
 
 void RedisSession::throttle() {
@@ -299,8 +350,8 @@ void RedisSession::throttle() {
   }
 }
 
-bool RedisSession::claim(node::AcquireRequest& request, std::string& id) {
-  if (!may_use(request.limit, request.key)) {
+bool RedisSession::claim(node::AcquireRequest& request, std::string& id, bool is_secret) {
+  if (!allowed(permission_error(caller_, request, is_secret))) {
     return false;
   }
   request.user = caller_.number();
@@ -324,9 +375,11 @@ void RedisSession::acquire(bool peek) {
     add_error("ERR " + *wrong);
     return;
   }
-  if (caller_.restricted() && !claim(request, own_id_)) {
+  if (caller_.restricted() && !claim(request, own_id_, own.secret != 0)) {
     return;
   }
+  std::string key;
+  redact_if(own.secret != 0, service_, request, key);
   request.holding.line = tag_.token != 0 ? static_cast<std::uint64_t>(id_) : 0;
   Awaited command{.token = new_token(),
                   .shape = of_queue ? Shape::kQueue : Shape::kAcquire,
@@ -367,13 +420,16 @@ void RedisSession::acquire_all() {
   const auto holding =
       holding_of(requests, command.is_tagged ? static_cast<std::uint64_t>(id_) : 0);
   if (own.optional != 0) {  // a held call is counted when it is sent
-    command.left_out =
-        leave_out(requests, own.optional, caller_, service_, tag_.holds ? nullptr : this);
+    command.left_out = leave_out(requests, own, caller_, service_, tag_.holds ? nullptr : this);
   }
   std::vector<std::string> ids(caller_.restricted() ? requests.size() : 0);
+  std::vector<std::string> keys(own.secret != 0 ? requests.size() : 0);
   for (std::size_t i = 0; i < requests.size(); ++i) {
-    if (caller_.restricted() && !claim(requests[i], ids[i])) {
+    if (caller_.restricted() && !claim(requests[i], ids[i], has_secret(own, i))) {
       return;
+    }
+    if (!keys.empty()) {
+      redact_if(has_secret(own, i), service_, requests[i], keys[i]);
     }
     requests[i].holding = holding;
     if (!tag_.holds) {
@@ -387,12 +443,7 @@ void RedisSession::acquire_all() {
     return hold(requests, std::move(command));
   }
   line_up(requests, command);
-  // One limit has nothing to give back, and takes the faster way.
-  const auto decision =
-      requests.size() == 1
-          ? service_.acquire(Protocol::kRedis, requests.front(), *this, command.token)
-          : service_.acquire_all(Protocol::kRedis, requests, *this, command.token);
-  if (decision) {
+  if (const auto decision = acquire_together(requests, service_, *this, command.token)) {
     tag_.is_admitted = decision->admitted();
     reply_decision(*decision, command);
   } else {
@@ -407,14 +458,11 @@ void RedisReplies::reply_queue(const node::Decision& peeked, const bucket::Limit
 }
 
 void RedisSession::pause_limit() {
-  const bool has_key = args_.size() == 5 && same(args_[3], "KEY");
-  std::int64_t ms = 0;
-  if ((args_.size() != 3 && !has_key) || !to_integer(args_[2], ms) || ms < 1) {
+  node::PauseRequest request;
+  if (!read_pause(args_, request)) {
     add_error("ERR expected BRIGADE.PAUSE limit milliseconds [KEY key], a whole number from 1");
     return;
   }
-  const node::PauseRequest request{
-      .limit = args_[1], .key = has_key ? args_[4] : std::string_view(), .lasts = pause_of(ms)};
   if (caller_.restricted() && !may_use(request.limit, request.key)) {
     return;
   }
@@ -455,12 +503,12 @@ void RedisReplies::reply_reset(node::Verdict verdict) {
 
 void RedisSession::settle() {
   node::SettleRequest request;
-  if (const auto wrong = read_settlement(std::span(args_).subspan(1), request)) {
+  bool is_secret = false;
+  if (const auto wrong = read_settlement(std::span(args_).subspan(1), request, is_secret)) {
     add_error("ERR " + *wrong);
     return;
   }
-  const bool named = request.id.sequence == 0;
-  if (named && caller_.restricted() && !may_use(request.limit, request.key)) {
+  if (caller_.restricted() && !allowed(permission_error(caller_, request, is_secret))) {
     return;
   }
   request.id.user = caller_.number();
@@ -484,18 +532,21 @@ void RedisReplies::reply_settle(const node::SettleReply& settled) {
 
 void RedisSession::report_use() {
   node::SettleRequest request;
-  if (const auto wrong = read_use_report(std::span(args_).subspan(1), request)) {
+  bool is_secret = false;
+  if (const auto wrong = read_use_report(std::span(args_).subspan(1), request, is_secret)) {
     add_error("ERR " + *wrong);
     return;
   }
   if (caller_.restricted() && request.report) {
     node::AcquireRequest call{.limit = request.limit, .key = request.key, .id = request.report->id};
-    if (!claim(call, own_id_)) {
+    if (!claim(call, own_id_, is_secret)) {
       return;
     }
     request.report->id = call.id;
     request.id.user = call.user;
   }
+  std::string key;
+  redact_if(is_secret, service_, request, key);
   const std::uint64_t token = next_token_++;
   if (const auto reported = service_.settle(request, *this, token)) {
     reply_used(*reported);

@@ -134,7 +134,7 @@ class RedisSession final : public DecisionReceiver, private RedisReplies {
   void acquire(bool peek);
   void acquire_all();
   // Whether the caller may make the request, which becomes its own. `id` keeps the new id.
-  bool claim(node::AcquireRequest& request, std::string& id);
+  bool claim(node::AcquireRequest& request, std::string& id, bool is_secret);
   void execute_tagged(bool holds);
   void hold(std::span<const node::AcquireRequest> requests, Awaited command);
   void cancel();

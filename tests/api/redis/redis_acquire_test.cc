@@ -91,7 +91,7 @@ TEST_CASE("each wrong option is told, with what was expected, and nobody is aske
   CHECK(
       asking.say("BRIGADE.PEEK api COST 1 RESERVE") ==
       "-ERR RESERVE is not valid for a peek, which takes nothing; expected BRIGADE.PEEK limit "
-      "[KEY k] "
+      "[KEY k] [SECRET] "
       "[COST n] [PRIORITY c] [REASON] [TERMS] [ROUTE name] [QUEUED ms] [STAMPED ms] [BUSY ms]\r\n");
   CHECK(asking.say("BRIGADE.PEEK api WAIT 5").starts_with("-ERR WAIT is not valid for a peek"));
   CHECK(asking.say("BRIGADE.PEEK").starts_with("-ERR expected BRIGADE.PEEK limit [KEY k]"));
