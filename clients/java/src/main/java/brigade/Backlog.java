@@ -76,8 +76,10 @@ final class Backlog {
     void hear(Attempt attempt, Object answer, long now) {
         attempt.answered(answer);
         if (answer instanceof Silence && attempt.namesSlot()) {
-            attempt.parts().forEach(part ->
-                    settle(List.of("BRIGADE.SETTLE", "SLOT", attempt.name(), Words.of(part.limit()), Words.key(part.key())), now));
+            for (Request part : attempt.parts()) {
+                List<String> words = List.of("BRIGADE.SETTLE", "SLOT", attempt.name(), Words.of(part.limit()), Words.key(part.key()), "SECRET");
+                settle(part.secret() ? words : words.subList(0, words.size() - 1), now);
+            }
         }
         // A second report would add to a plain quota's error.
         attempt.calls().stream().filter(call -> !call.mayHaveArrived() || call.words(now).indexOf("BRIGADE.SETTLE") == 0)

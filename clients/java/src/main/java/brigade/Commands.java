@@ -126,9 +126,7 @@ final class Commands {
 
     private static void addAsking(List<String> words, Request request) {
         Collections.addAll(words, Words.of(request.limit()), "COST", Words.cost(request.cost()));
-        if (!request.key().isEmpty()) {
-            Collections.addAll(words, "KEY", Words.key(request.key()));
-        }
+        Words.addKey(words, request);
         if (!request.priority().isEmpty()) {
             Collections.addAll(words, "PRIORITY", Words.of(request.priority()));
         }

@@ -44,7 +44,7 @@ final class Job {
     Job(List<String> command, long now) {
         this.name = UUID.randomUUID().toString();
         this.since = now;
-        this.size = BYTES + command.get(command.size() - 1).length();
+        this.size = BYTES + command.get(command.size() - (command.lastIndexOf("SECRET") == command.size() - 1 ? 2 : 1)).length();
         this.command = command;
     }
 
@@ -68,9 +68,7 @@ final class Job {
     static Job askingForWindow(Request part, long now) {
         List<String> words = new ArrayList<>(List.of(REPORT, Words.of(part.limit()), "0", "CALL", UUID.randomUUID().toString()));
         Collections.addAll(words, "AGE", "0", "COST", "0");
-        if (!part.key().isEmpty()) {
-            Collections.addAll(words, "KEY", Words.key(part.key()));
-        }
+        Words.addKey(words, part);
         Job job = new Job(words, now);
         job.limit = part.limit();
         return job;
@@ -229,9 +227,7 @@ final class Job {
         }
         List<String> words = new ArrayList<>(List.of(REPORT, Words.of(part.limit()), Words.cost(used), "CALL", attempt.name(),
                 "AGE", Long.toString((now - since) / Background.MILLISECOND), "COST", Words.cost(part.cost())));
-        if (!part.key().isEmpty()) {
-            Collections.addAll(words, "KEY", Words.key(part.key()));
-        }
+        Words.addKey(words, part);
         if (!part.id().isEmpty()) {
             Collections.addAll(words, "ID", Words.key(part.id()));
         }

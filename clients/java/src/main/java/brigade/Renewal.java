@@ -18,7 +18,7 @@ final class Renewal {
     Renewal(AsyncClient client, Limits limits, Request request, Decision decision) {
         this.client = client;
         this.limits = limits;
-        this.free = Request.of(request.limit()).key(request.key()).priority(request.priority()).cost(0);
+        this.free = Request.of(request.limit()).key(request.key()).secret(request.secret()).priority(request.priority()).cost(0);
         this.first = decision;
     }
 

@@ -13,14 +13,19 @@ import java.util.Objects;
  * @param reserve whether the unused part can be given back by a settlement
  * @param id a strict limit charges an id once, however often it comes
  * @param charge the tokens were used already, and are taken below zero too
+ * @param secret whether nodes store and list only the key's last four characters and a hash; they must be of 0.5.0 or later
  */
 public record Request(String limit, String key, double cost, long waitMs, String priority, boolean reserve, String id,
-        boolean charge) {
+        boolean charge, boolean secret) {
     public Request {
         Objects.requireNonNull(limit, "limit");
         key = key == null ? "" : key;
         priority = priority == null ? "" : priority;
         id = id == null ? "" : id;
+    }
+
+    public Request(String limit, String key, double cost, long waitMs, String priority, boolean reserve, String id, boolean charge) {
+        this(limit, key, cost, waitMs, priority, reserve, id, charge, false);
     }
 
     /** One token, without waiting. */
@@ -29,30 +34,34 @@ public record Request(String limit, String key, double cost, long waitMs, String
     }
 
     public Request key(String value) {
-        return new Request(limit, value, cost, waitMs, priority, reserve, id, charge);
+        return new Request(limit, value, cost, waitMs, priority, reserve, id, charge, secret);
     }
 
     public Request cost(double value) {
-        return new Request(limit, key, value, waitMs, priority, reserve, id, charge);
+        return new Request(limit, key, value, waitMs, priority, reserve, id, charge, secret);
     }
 
     public Request waitMs(long value) {
-        return new Request(limit, key, cost, value, priority, reserve, id, charge);
+        return new Request(limit, key, cost, value, priority, reserve, id, charge, secret);
     }
 
     public Request priority(String value) {
-        return new Request(limit, key, cost, waitMs, value, reserve, id, charge);
+        return new Request(limit, key, cost, waitMs, value, reserve, id, charge, secret);
     }
 
     public Request reserve(boolean value) {
-        return new Request(limit, key, cost, waitMs, priority, value, id, charge);
+        return new Request(limit, key, cost, waitMs, priority, value, id, charge, secret);
     }
 
     public Request id(String value) {
-        return new Request(limit, key, cost, waitMs, priority, reserve, value, charge);
+        return new Request(limit, key, cost, waitMs, priority, reserve, value, charge, secret);
     }
 
     public Request charge(boolean value) {
-        return new Request(limit, key, cost, waitMs, priority, reserve, id, value);
+        return new Request(limit, key, cost, waitMs, priority, reserve, id, value, secret);
+    }
+
+    public Request secret(boolean value) {
+        return new Request(limit, key, cost, waitMs, priority, reserve, id, charge, value);
     }
 }

@@ -6,7 +6,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.math.BigDecimal;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.util.Collections;
 import java.util.HexFormat;
+import java.util.List;
 
 /** Arguments as a node accepts them. A word is a string with one character for each byte. */
 final class Words {
@@ -23,6 +25,15 @@ final class Words {
 
     static String of(String text) {
         return new String(text.getBytes(UTF_8), ISO_8859_1);
+    }
+
+    static void addKey(List<String> words, Request request) {
+        if (!request.key().isEmpty()) {
+            Collections.addAll(words, "KEY", key(request.key()));
+        }
+        if (request.secret()) {
+            words.add("SECRET");
+        }
     }
 
     /** A key that is too long for a node ends in its SHA-256. */

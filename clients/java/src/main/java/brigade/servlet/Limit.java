@@ -18,9 +18,10 @@ import java.util.function.ToDoubleFunction;
  * @param priority of a request; it may return null
  * @param reserve whether the handler may tell the real cost with {@link RateLimitFilter#setUsed}; a 3xx or 4xx without one is free
  * @param skip whether this limit does not count a request
+ * @param secret whether the key is a secret, as for {@link Request#secret}
  */
 public record Limit(String name, Function<HttpServletRequest, String> key, ToDoubleFunction<HttpServletRequest> cost,
-        Function<HttpServletRequest, String> priority, boolean reserve, Predicate<HttpServletRequest> skip) {
+        Function<HttpServletRequest, String> priority, boolean reserve, Predicate<HttpServletRequest> skip, boolean secret) {
     static final String NO_KEY = "-"; // shared by all without a key, since the limit could not count them otherwise
 
     public Limit(String name, Function<HttpServletRequest, String> key, ToDoubleFunction<HttpServletRequest> cost,
@@ -28,12 +29,17 @@ public record Limit(String name, Function<HttpServletRequest, String> key, ToDou
         this(name, key, cost, priority, reserve, request -> false);
     }
 
+    public Limit(String name, Function<HttpServletRequest, String> key, ToDoubleFunction<HttpServletRequest> cost,
+            Function<HttpServletRequest, String> priority, boolean reserve, Predicate<HttpServletRequest> skip) {
+        this(name, key, cost, priority, reserve, skip, false);
+    }
+
     public static Limit of(String name) {
         return new Limit(name, null, request -> 1, request -> null, false);
     }
 
     public Limit key(Function<HttpServletRequest, String> value) {
-        return new Limit(name, value, cost, priority, reserve, skip);
+        return new Limit(name, value, cost, priority, reserve, skip, secret);
     }
 
     /** The key is the visitor's address. Wrappers of the request are ignored, since Spring's believes what the visitor wrote. */
@@ -45,15 +51,19 @@ public record Limit(String name, Function<HttpServletRequest, String> key, ToDou
     }
 
     public Limit cost(ToDoubleFunction<HttpServletRequest> value) {
-        return new Limit(name, key, value, priority, reserve, skip);
+        return new Limit(name, key, value, priority, reserve, skip, secret);
     }
 
     public Limit priority(Function<HttpServletRequest, String> value) {
-        return new Limit(name, key, cost, value, reserve, skip);
+        return new Limit(name, key, cost, value, reserve, skip, secret);
     }
 
     public Limit reserve(boolean value) {
-        return new Limit(name, key, cost, priority, value, skip);
+        return new Limit(name, key, cost, priority, value, skip, secret);
+    }
+
+    public Limit secret(boolean value) {
+        return new Limit(name, key, cost, priority, reserve, skip, value);
     }
 
     /** Adds what this limit does not count, as {@link RateLimitFilter#skip(List)} does for all. */
@@ -62,7 +72,7 @@ public record Limit(String name, Function<HttpServletRequest, String> key, ToDou
     }
 
     public Limit skip(Predicate<HttpServletRequest> rule) {
-        return new Limit(name, key, cost, priority, reserve, skip.or(rule));
+        return new Limit(name, key, cost, priority, reserve, skip.or(rule), secret);
     }
 
     String keyOf(HttpServletRequest request) {
@@ -71,6 +81,7 @@ public record Limit(String name, Function<HttpServletRequest, String> key, ToDou
     }
 
     Request requestFor(HttpServletRequest request, String who) {
-        return Request.of(name).key(who).cost(cost.applyAsDouble(request)).priority(priority.apply(request)).reserve(reserve);
+        return Request.of(name).key(who).cost(cost.applyAsDouble(request)).priority(priority.apply(request)).reserve(reserve)
+                .secret(secret && !NO_KEY.equals(who));
     }
 }

@@ -50,6 +50,7 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
     record OneLimit(String name, String key, @DefaultValue("1") double cost, String priority, boolean reserve,
             @DefaultValue List<String> skip) {
         private static final String HEADER = "header:";
+        private static final String SECRET_HEADERS = "(?i).*(api-?key|token|secret|password)|(proxy-)?authorization|cookie";
 
         OneLimit {
             if (name == null || !Running.isCost(cost)) {
@@ -60,7 +61,8 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
         Limit asLimit(Visitors visitors) {
             Limit limit = Limit.of(name).cost(request -> cost).reserve(reserve).skip(skip)
                     .priority(request -> isHeader(priority) ? request.getHeader(headerOf(priority)) : priority);
-            return key == null ? limit : limit.key(reader(key, visitors, "limit " + name));
+            return key == null ? limit : limit.key(reader(key, visitors, "limit " + name))
+                    .secret(isHeader(key) && headerOf(key).matches(SECRET_HEADERS));
         }
 
         static Function<HttpServletRequest, String> reader(String key, Visitors visitors, String owner) {
