@@ -91,7 +91,7 @@ def test_a_stored_limit_keeps_its_kind_until_it_is_applied_again(tmp_path: Path,
 
 
 @pytest.mark.parametrize(("fields", "warns"), [
-    ("queue: {max_waiting: 3}", True), ("per: key, queue: {max_wait: 1s, max_waiting: 3}", True),
+    ("queue: {max_waiting: 3}", True), ("per: key, queue: {max_wait: 1s, max_waiting: 3}", False),
     ("queue: {max_wait: 1s, max_waiting: 3}", False), ("per: key, queue: {max_wait: 1s}", False),
     ("per: key, in_flight: 2, queue: {max_wait: 1s, max_waiting: 3}", False)])
 def test_max_waiting_without_effect_gets_a_warning(shared_nodes: list[Node], fields: str, warns: bool) -> None:

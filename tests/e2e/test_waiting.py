@@ -92,15 +92,16 @@ def test_the_bound_holds_at_the_answers_of_requests_for_two_limits(
         assert answers <= 2 + rate * (at - opened)
 
 
-@pytest.mark.parametrize("terms", [RARE, {"in_flight": 2, "hold": "10m"}], ids=["tokens", "slots"])
+@pytest.mark.parametrize("terms", [*KINDS.values(), {"in_flight": 2, "hold": "10m"}], ids=[*KINDS, "slots"])
 def test_a_full_queue_refuses(shared_nodes: list[Node], pool: concurrent.futures.Executor, terms: dict[str, Any]) -> None:
     limit = Limit(shared_nodes, **terms, queue={"max_wait": "1h", "max_waiting": 2})
     limit.use_up()
-    answers = concurrent.futures.as_completed([pool.submit(limit.acquire, wait_ms=HOUR_MS) for _ in range(6)], PATIENCE)
+    answers = concurrent.futures.as_completed([pool.submit(limit.acquire, node, wait_ms=HOUR_MS) for node in range(6)], PATIENCE)
     for refusal in (waiter.result() for waiter in itertools.islice(answers, 4)):
         assert (refusal["admitted"], refusal["reason"]) == (False, "queue_full") and refusal["retry_after_ms"] > 0
     # Released clients admit a call that gets an error.
-    reply = Redis(shared_nodes[0].redis).ask("BRIGADE.ACQUIRE", limit.name, "WAIT", str(HOUR_MS), lines=1)
+    key = ["KEY", "acme"] if "per" in terms else []
+    reply = Redis(shared_nodes[0].redis).ask("BRIGADE.ACQUIRE", limit.name, *key, "WAIT", str(HOUR_MS), lines=1)
     assert reply == [b"*5\r\n", b":0\r\n"]
     limit.give_back(2)
     assert [admitted(waiter) for waiter in answers] == [True, True]

@@ -342,9 +342,12 @@ TEST_CASE("W15: held calls that a later batch makes hopeless are refused before 
   }
 }
 
-TEST_CASE("W15: max_waiting counts the held calls of a node's processes") {
-  for (const std::uint64_t seed : seeds(1, 5)) {
-    Scene scene{.seed = seed, .limit = queues::limit_of("jobs", 5, 1), .nodes = 1, .batches = {}};
+TEST_CASE("W15: max_waiting counts the held calls of all processes") {
+  for (const std::uint64_t seed : seeds(1, 6)) {
+    CAPTURE(seed);
+    Scene scene{.seed = seed, .limit = queues::limit_of("jobs", 5, 1), .batches = {}};
+    scene.nodes = 1 + (seed % 3);
+    scene.limit.per_key = seed % 2 == 0;
     scene.batches.assign(4, 18);
     scene.limit.queue.max_waiting = 20;
     const Seen seen = Batches(scene, Bug::kNone).run();

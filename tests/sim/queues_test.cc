@@ -114,8 +114,25 @@ TEST_CASE("W7: a full queue refuses, and one key does not fill it for another") 
   plan.limits[0].queue.max_waiting = 3;
   check_caught(plan, Bug::kQueueOverfilled, "waits in a full queue");
   plan.limits[0].per_key = true;
+  plan.nodes = 1;
+  plan.workers.clear();
+  plan = with(plan, 30, {.parts = {{}}, .wait = 9});
   plan = with(plan, 3, {.parts = {{.key = 1}}, .wait = 9});
   check_caught(plan, Bug::kKeysShareRoom, "told that a queue with room");
+}
+
+TEST_CASE("W7: max_waiting holds for all nodes together, and for each key") {
+  bucket::LimitSpec keyed = limit_of("calls", 10, 4);
+  keyed.per_key = true;
+  bucket::LimitSpec strict = keyed;
+  strict.mode = bucket::Mode::kStrict;
+  for (bucket::LimitSpec limit :
+       {limit_of("calls", 10, 4), keyed, strict, limit_of("spread", 200, 100)}) {
+    limit.queue.max_waiting = 5;
+    const Worker worker{.parts = {{.cost = limit.burst.floor() / 4}}, .wait = 9};
+    check_caught(with({.limits = {limit}, .seconds = 6}, 15, worker), Bug::kRoomAtEachNode,
+                 "waits in a full queue");
+  }
 }
 
 TEST_CASE("W9: a node that drains changes nobody's place") {

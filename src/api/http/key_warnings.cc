@@ -256,14 +256,8 @@ Doubt doubt_of_pattern(const bucket::Pattern& pattern) {
 // ---- requests ----
 
 Doubt doubt_about_queue(const bucket::LimitSpec& limit) {
-  if (limit.queue.max_waiting == bucket::QueueSpec().max_waiting) {
-    return {};
-  }
-  if (limit.queue.max_wait == base::Duration::zero()) {
-    return "without `queue.max_wait`: no request waits";
-  }
-  return limit.per_key && !limit.has_slots()
-             ? Doubt("with `per: key`: only `queue.max_wait` bounds the queue of a key")
+  return limit.queue != bucket::QueueSpec() && limit.queue.max_wait == base::Duration::zero()
+             ? Doubt("without `queue.max_wait`: no request waits")
              : Doubt();
 }
 

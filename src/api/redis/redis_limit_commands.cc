@@ -286,7 +286,7 @@ std::array<std::int64_t, 5> queue_outlook(const node::Decision& peeked,
   const bool is_timed = peeked.refused() && peeked.why() != node::Reason::kNoSlot;
   const bool is_paced = is_timed && peeked.why() == node::Reason::kEmpty && !spec.has_windows() &&
                         peeked.rate > base::Rate{};
-  const bool is_bounded = peeked.refused() && (!spec.per_key || spec.has_slots());
+  const bool is_bounded = peeked.refused() && (!spec.per_key || node::bounds_whole_queue(spec));
   return {peeked.admitted() ? 1 : 0, is_timed ? peeked.retry_after / base::milliseconds(1) : 0,
           is_paced ? peeked.rate.time_for(Tokens::whole(1)).count() - 1 : 0,  // it rounds up
           spec.queue.max_wait / base::milliseconds(1), is_bounded ? spec.queue.max_waiting : 0};

@@ -295,6 +295,7 @@ namespace brigade::node {
   BUG(kWaitersSleep, kDirected, "a change of a limit wakes no queue") \
   BUG(kQueuesNotHandedOver, kDirected, "a new leader serves the places that reach it first") \
   BUG(kQueueOverfilled, kDirected, "a request waits although its queue is full") \
+  BUG(kRoomAtEachNode, kDirected, "a leader does not count the requests that wait for tokens") \
   BUG(kWaitedCallUnlogged, kDirected, "a quota logs the cost of a waiting call without the call") \
   BUG(kRepeatedCheckBilled, kDirected, "a quota bills each try of a proxy's check") \
   BUG(kRefusedCheckBilled, kDirected, "a quota keeps the earlier try of a check that is refused") \

@@ -14,6 +14,12 @@
 
 namespace brigade::node {
 
+// Whether `max_waiting` holds for each bucket in the whole cluster (protocol 15.4). Its default
+// does so only for slots: batches of a rate or quota may be far larger.
+[[nodiscard]] inline bool bounds_whole_queue(const bucket::LimitSpec& spec) {
+  return spec.has_slots() || spec.queue.max_waiting != bucket::QueueSpec().max_waiting;
+}
+
 // When a request that may wait came to its node. It names the request, and orders every queue.
 struct QueueArrival {
   std::int64_t micros = 0;    // by the agreed clock; a process uses no value twice

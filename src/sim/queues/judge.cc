@@ -362,12 +362,7 @@ class Judge {
     for (const Part& part : call.worker->parts) {
       const Bucket& bucket = bucket_of(part);
       const bucket::LimitSpec& spec = *bucket.spec;
-      const auto takes_room = [&](const Call& one) {
-        return is_recent(one) &&
-               (spec.has_slots() || one.node == call.node || one.moved > now_ - late);
-      };
-      is_full = is_full || ((spec.has_slots() || !spec.per_key) &&
-                            others(call, part, takes_room).count >= spec.queue.max_waiting);
+      is_full = is_full || others(call, part, is_recent).count >= spec.queue.max_waiting;
       // While it waited for another limit, a later request may have got the turn here.
       const Sum ahead = others(call, part, [&](const Call& one) {
         const bool has_turn = bucket.is_spread || one.answered < now_ + kAnswer;
@@ -574,11 +569,11 @@ class Judge {
     require(call.asked < bucket.closed.first || now_ + time > bucket.closed.second, call,
             "waits for a pause that outlasts it");
     const auto is_beside = [&](const Call& one) {
-      return stays(one) && one.node == call.node && std::max(one.moved, call.moved) < call.asked;
+      return stays(one) && std::max(one.moved, call.moved) < call.asked;
     };
-    require(bucket.spec->per_key || !is_single(call) ||
-                others(call, part, is_beside).count < bucket.spec->queue.max_waiting,
-            call, "waits in a full queue");
+    require(
+        !is_single(call) || others(call, part, is_beside).count < bucket.spec->queue.max_waiting,
+        call, "waits in a full queue");
   }
 
   const Plan& plan_;

@@ -44,11 +44,10 @@ TEST_CASE("waiting requests get a quarter of the memory, and no key or limit get
 }
 
 TEST_CASE("requests from other nodes get more room than max_waiting, but not all") {
-  for (const bool has_keyed_slots : {false, true}) {
+  for (const bool per_key : {false, true}) {
     WaitingCounts counts;
     bucket::LimitSpec spec;
-    spec.per_key = has_keyed_slots;
-    spec.in_flight = has_keyed_slots ? 1 : 0;
+    spec.per_key = per_key;
     spec.queue.max_waiting = 2;
     const WaitingCounts::Stay moved{.ledger = {}, .rooms = 3};
     for (int added = 0; added < 6; ++added) {

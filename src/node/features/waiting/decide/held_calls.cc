@@ -56,8 +56,8 @@ double cost_in_round(std::span<const HeldLine> lines, std::size_t round) {
   return cost;
 }
 
-// `max_waiting` of slots holds for the whole cluster. Returns how many fresh calls of each line
-// fit, so that all nodes share the room alike.
+// Returns how many fresh calls of each line fit into a `max_waiting` that holds for the whole
+// cluster, so that all nodes share the room alike.
 std::size_t fresh_that_fit(std::vector<HeldLine> lines, std::span<const HeldLine> others,
                            std::size_t room) {
   lines.insert(lines.end(), others.begin(), others.end());
@@ -349,6 +349,27 @@ void HeldCalls::refuse(Ticket ticket, const Call& call, const Decision& own, con
   node_.outbox.answer(Answer{.ticket = ticket, .decision = std::move(decision)});
 }
 
+// Only calls that this node has let in compete, or room would be left for some that are refused.
+void HeldCalls::share_room(std::uint64_t id, Group& group, const Outlook& outlook, Instant now,
+                           const Refused& refused) {
+  const std::size_t fit = fresh_that_fit(lines_of(id, group, outlook, now.slow), outlook.others,
+                                         outlook.spec.queue.max_waiting);
+  const Decision full = outlook.refusal_as(Verdict::kRefused, Reason::kQueueFull, {});
+  std::vector<Ticket> ended;
+  for (const auto& [connection, line] : group.lines) {
+    std::size_t fresh = 0;
+    for (const auto& [ticket, call] : line) {
+      if (now.slow < call.fresh_until && ++fresh > fit) {
+        refuse(ticket, call, full, outlook, now, refused);
+        ended.push_back(ticket);
+      }
+    }
+  }
+  for (const Ticket ticket : ended) {
+    erase(ticket);
+  }
+}
+
 void HeldCalls::judge(std::uint64_t id, Group& group, Instant now, const Refused& refused) {
   const Waiting& latest = group.waiting.rbegin()->second;
   const ServedLimit* const served = limits_.find(latest.open->parts[latest.part].request.limit);
@@ -357,15 +378,9 @@ void HeldCalls::judge(std::uint64_t id, Group& group, Instant now, const Refused
   }
   const Outlook outlook = outlook_of(group, *served, now.slow);
   const WaiterPlace& place = outlook.open.place_of(outlook.part);
-  const bool shares_room = outlook.spec.has_slots() && !place.is_shared;
-  const std::size_t fit = shares_room && !outlook.others.empty()
-                              ? fresh_that_fit(lines_of(id, group, outlook, now.slow),
-                                               outlook.others, outlook.spec.queue.max_waiting)
-                              : SIZE_MAX;
   struct Rest {
     Line::iterator next;
     Line::iterator end;
-    std::size_t fresh = 0;  // so far
   };
   std::vector<Rest> lines;
   TimePoint since = now.slow;
@@ -383,14 +398,11 @@ void HeldCalls::judge(std::uint64_t id, Group& group, Instant now, const Refused
   double ahead = 0;
   for (std::size_t round = 0; !lines.empty(); ++round) {
     double of_round = cost_in_round(outlook.others, round);
-    for (auto& [next, end, fresh] : lines) {
+    for (auto& [next, end] : lines) {
       double own = 0;
       for (std::size_t staying = 0; staying < kRound && next != end; ++next) {
         auto& [ticket, call] = *next;
-        if (const auto refusal =
-                now.slow < call.fresh_until && ++fresh > fit
-                    ? outlook.refusal_as(Verdict::kRefused, Reason::kQueueFull, {})
-                    : refusal_of(group, ticket, call, outlook, ahead + own, now.slow)) {
+        if (const auto refusal = refusal_of(group, ticket, call, outlook, ahead + own, now.slow)) {
           refuse(ticket, call, *refusal, outlook, now, refused);
           ended.push_back(ticket);
         } else {
@@ -405,6 +417,10 @@ void HeldCalls::judge(std::uint64_t id, Group& group, Instant now, const Refused
   }
   for (const Ticket ticket : ended) {
     erase(ticket);  // the group stays, since a request waits
+  }
+  if (group.calls > 0 && bounds_whole_queue(outlook.spec) && !place.is_shared &&
+      !outlook.others.empty()) {
+    share_room(id, group, outlook, now, refused);
   }
   if (group.calls == 0) {
     return;

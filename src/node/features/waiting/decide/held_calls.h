@@ -95,6 +95,9 @@ class HeldCalls {
   std::optional<Decision> refusal_of(Group& group, Ticket ticket, Call& call,
                                      const Outlook& outlook, double ahead, TimePoint now);
   void recount(Group& group);
+  // Refuses the fresh calls for which the lines of other nodes leave no room.
+  void share_room(std::uint64_t id, Group& group, const Outlook& outlook, Instant now,
+                  const Refused& refused);
   [[nodiscard]] static std::vector<HeldLine> lines_of(std::uint64_t id, const Group& group,
                                                       const Outlook& outlook, TimePoint now);
   void refuse(Ticket ticket, const Call& call, const Decision& own, const Outlook& outlook,

@@ -574,12 +574,12 @@ void Waiters::keep_or_yield(Waiter& waiter, WaiterPlace& place, Duration wait, I
 
 void Waiters::tell(const Waiter& waiter, WaiterPlace& place, PlaceState state, Instant now) {
   place.told.state = state;
-  // For slots, the leader enforces `max_waiting`. It must not turn this request away because a
-  // newcomer took its place while it moved or was held by its client.
+  // A leader that enforces `max_waiting` must not turn this request away because a newcomer took
+  // its place while it moved or was held by its client.
   const ServedLimit* const served =
       waiter.has_moved || waiter.was_held ? parts_.limits.find(place.told.limit) : nullptr;
   place.told.is_accepted =
-      waiter.tries > 1 || (served != nullptr && served->config.spec.has_slots());
+      waiter.tries > 1 || (served != nullptr && bounds_whole_queue(served->config.spec));
   if (state != PlaceState::kGone) {
     queues_.set(place.shard, place.told, place.until);
   } else if (place.may_exist) {

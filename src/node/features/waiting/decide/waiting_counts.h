@@ -55,11 +55,11 @@ class WaitingCounts {
   // Whether `max_waiting` refuses it.
   [[nodiscard]] bool is_full(const bucket::LimitSpec& spec, const Stay& stay) const {
     const auto limit = limits_.find(spec.name);
-    if (limit == limits_.end() || (spec.per_key && !spec.has_slots())) {
+    if (limit == limits_.end() || (spec.per_key && !bounds_whole_queue(spec))) {
       return false;
     }
     const Use use = spec.per_key ? use_of_key(limit->second, spec, stay) : limit->second.use;
-    // The leader of a key's slots checks newcomers, but knows no held calls.
+    // The leader of a key checks newcomers, but knows no held calls.
     const bool leader_checks = spec.per_key && stay.rooms == 1 && use.placed + stay.held == 0;
     return !leader_checks && use.count + use.placed >= stay.rooms * spec.queue.max_waiting;
   }

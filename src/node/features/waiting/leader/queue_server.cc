@@ -164,8 +164,16 @@ bool QueueServer::is_repeat(const DecisionRequest& request) const {
          store.strict().has_admitted(request.id) || store.strict().has_admitted(request.former_id);
 }
 
-bool QueueServer::is_full(const Queue& queue, const bucket::LimitSpec& policy) {
-  return policy.has_slots() && queue.line.waiting() >= std::max(1U, policy.queue.max_waiting);
+bool QueueServer::is_full(const Queue& queue, const bucket::LimitSpec& policy) const {
+  // An older node does not say that a request for tokens has waited at another node before.
+  const bool counts =
+      policy.has_slots() || (context_.store.meta().version >= kSafeDefaultsVersion &&
+                             context_.rules.bug != Bug::kRoomAtEachNode);
+  // At a spread limit, a request with a turn still waits while its node collects the tokens.
+  const std::size_t collecting =
+      bucket::has_shares(bucket::kind_of(policy)) ? queue.line.turns().size() : 0;
+  return counts && bounds_whole_queue(policy) && context_.rules.bug != Bug::kQueueOverfilled &&
+         queue.line.waiting() + collecting >= std::max(1U, policy.queue.max_waiting);
 }
 
 TurnQueue::Sum QueueServer::all_before(const Queue& queue, const Entry& entry,

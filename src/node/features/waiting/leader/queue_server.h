@@ -169,7 +169,7 @@ class QueueServer {
   [[nodiscard]] Duration stalled_for(const Queue& queue, const Entry& entry,
                                      const ConfigRecord& policy, Instant now);
   void end_gathering(Queue& queue, Instant now);
-  [[nodiscard]] static bool is_full(const Queue& queue, const bucket::LimitSpec& policy);
+  [[nodiscard]] bool is_full(const Queue& queue, const bucket::LimitSpec& policy) const;
   void take_place(const QueuePlace& place, Duration farthest, Instant now);
   void await_mover(const QueuePlace& place, Instant now);
   void drop_silent(Instant now);
