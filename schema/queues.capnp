@@ -19,6 +19,9 @@ struct HeldLine {
   age @4 :Int64;
   fresh @5 :UInt32;
   settled @6 :UInt32;
+  keyHigh @7 :UInt64;
+  keyLow @8 :UInt64;
+  reserved @9 :Int32;
 }
 
 struct QueueUpdate {
@@ -73,6 +76,7 @@ struct QueueNotice {
   lasts @2 :Int64;
   reserved @3 :Int32;
   cost @4 :Int64;
+  held @5 :Int64;
 }
 
 struct WaitersMoved {

@@ -40,6 +40,8 @@ void fields(auto io, Is<node::HeldLine> auto& line) {
   FIELD(Age, line.age, span);
   FIELD(Fresh, line.fresh);
   FIELD(Settled, line.settled);
+  BITS(Key, line.key);
+  FIELD(Reserved, line.reserved);
 }
 
 void fields(auto io, Is<node::QueueUpdate> auto& message) {
@@ -74,6 +76,7 @@ void fields(auto io, Is<node::QueueNotice> auto& message) {
   FIELD(Lasts, message.lasts, span);
   FIELD(Reserved, message.reserved);
   FIELD(Cost, message.cost, held);
+  FIELD(Held, message.held, held);
 }
 
 void fields(auto io, Is<node::WaitersMoved::One> auto& one) {

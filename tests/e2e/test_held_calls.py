@@ -164,6 +164,17 @@ def test_max_waiting_of_slots_holds_for_workers_at_several_nodes(workers: list[D
     assert reasons == {None: let_in, "queue_full": 75 - let_in}
 
 
+@pytest.mark.parametrize("spread", ["true", "false"])
+def test_a_retry_time_counts_held_calls(client: Driver, nodes: list[Node], spread: str) -> None:
+    declare(nodes, limit := f"backlog-{spread}-{client.name}", f"rate: 1/s, burst: 3, spread: {spread}, queue: {{max_wait: 1h}}")
+    client.do("open", nodes=addresses(nodes)[:1], timeout_ms=PATIENT_MS)
+    client.do("begin_batch", limit=limit, keys=[""] * 300, wait_ms=HOUR_MS)
+    for node in nodes:
+        until(lambda node=node: 200_000 < ask(node, {"limit": limit})[2].get("retry_after_ms", 0) < 310_000, "it is told the batch's end")
+    declare(nodes, limit, f"rate: 900/s, spread: {spread}, queue: {{max_wait: 1h}}")
+    assert have_their_turn(*client.do("end_batch")["decisions"])
+
+
 def test_a_batch_gets_the_whole_burst_of_a_spread_limit(client: Driver, nodes: list[Node]) -> None:
     declare(nodes, limit := f"burst-{client.name}", "rate: 10/s, burst: 300, spread: true, queue: {max_wait: 10m}")
     until(lambda: all(peek(node, limit)[1] > 280 for node in nodes), "the shares are full")

@@ -1,4 +1,6 @@
 // Processes with batches, which send four calls each and hold the rest (protocol 15.10).
+#include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -35,6 +37,7 @@ struct Scene {
   double last_begins = 0;  // the last process, after the others
   bool repeats = false;    // an admitted call is followed by another
   double seconds = kWait + 3;
+  std::vector<double> asks_at = {};  // a request without a wait, at each node in turn
 };
 
 struct Seen {
@@ -43,6 +46,8 @@ struct Seen {
   std::size_t refused_late = 0;    // after two seconds
   std::size_t refused_at_end = 0;  // in the last two seconds of their wait
   std::size_t full = 0;
+  double last_admitted = 0;
+  std::vector<double> retries_at;  // as the requests without a wait were told
   std::string broken;
 };
 
@@ -80,6 +85,9 @@ class Batches {
           begin(i);
         }
       });
+    }
+    for (std::size_t i = 0; i < scene_.asks_at.size(); ++i) {
+      at(scene_.asks_at[i], [this, i] { ask_without_wait(i % 3); });
     }
     show_wall_clocks();
     plan_fault();
@@ -145,6 +153,17 @@ class Batches {
             .wait = std::max(base::Duration::zero(), adapt::to_duration(kWait) - age),
             .waited = world_.now() - call.first_sent.value_or(world_.now()),
             .holding = {.line = call.process + 1, .age = age, .was_held = call.is_queued}};
+  }
+
+  void ask_without_wait(std::size_t machine) {
+    world_.at_node(machine, [&](node::Node& node, Instant now) {
+      impatient_ = world_.new_ticket();
+      const node::AcquireRequest asked{.limit = scene_.limit.name,
+                                       .key = scene_.limit.per_key ? "ann" : ""};
+      if (const auto decision = node.acquire(asked, impatient_, now)) {
+        answered(impatient_, *decision);
+      }
+    });
   }
 
   void begin(std::size_t number) {
@@ -216,6 +235,10 @@ class Batches {
   }
 
   void answered(Ticket ticket, const node::Decision& decision) {
+    const double now = adapt::to_seconds(world_.now() - start_);
+    if (ticket == impatient_) {
+      seen_.retries_at.push_back(now + adapt::to_seconds(decision.retry_after));
+    }
     const auto found = calls_.extract(ticket);
     if (!found) {
       return;
@@ -229,6 +252,7 @@ class Batches {
     }
     CHECK((call.first_sent || !decision.admitted()));
     ++(decision.admitted() ? seen_.admitted : seen_.refused);
+    seen_.last_admitted = decision.admitted() ? now : seen_.last_admitted;
     seen_.refused_late += !decision.admitted() && age > 2 ? 1U : 0U;
     seen_.refused_at_end += !decision.admitted() && age > kWait - 2 ? 1U : 0U;
     seen_.full += decision.why() == node::Reason::kQueueFull ? 1U : 0U;
@@ -248,6 +272,7 @@ class Batches {
   World world_;
   std::vector<Process> processes_;
   std::map<Ticket, Call> calls_;
+  Ticket impatient_ = 0;  // the latest request without a wait
   TimePoint start_;
   Seen seen_;
 };
@@ -356,6 +381,33 @@ TEST_CASE("W15: max_waiting counts the held calls of all processes") {
     CHECK(seen.admitted >= 21);
     CHECK(seen.admitted <= 21 + (kSent * scene.batches.size()));
     CHECK(seen.admitted + seen.full == 72);
+  }
+}
+
+// The most by which a request without a wait is told a wrong end of the batches, in seconds.
+double retry_error(Scene scene, Bug bug) {
+  scene.asks_at = {2, 3, 4, 5, 6, 7};
+  const Seen seen = Batches(scene, bug).run();
+  CHECK(seen.refused == 0);
+  REQUIRE(seen.retries_at.size() == scene.asks_at.size());
+  double error = 0;
+  for (const double retry : seen.retries_at) {
+    error = std::max(error, std::abs(retry - seen.last_admitted));
+  }
+  return error;
+}
+
+TEST_CASE("W17: a request without a wait is told to retry when the held calls have been served") {
+  bucket::LimitSpec keyed = queues::limit_of("keyed", 20, 4);
+  keyed.per_key = true;
+  bucket::LimitSpec strict = queues::limit_of("strict", 20, 4);
+  strict.mode = bucket::Mode::kStrict;
+  for (const bucket::LimitSpec& limit : {keyed, strict, queues::limit_of("spread", 100, 100)}) {
+    CAPTURE(limit.name);
+    const auto calls = static_cast<std::size_t>(limit.rate.as_double() * 5);
+    const Scene scene{.limit = limit, .batches = {calls, calls}};
+    CHECK(retry_error(scene, Bug::kNone) < 1);
+    CHECK(retry_error(scene, Bug::kBacklogUntold) > 5);
   }
 }
 

@@ -120,9 +120,9 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     7808084106996721716U,   // DeputyReplies
     5673374765705559883U,   // ClockQuery
     6358421636630454744U,   // ClockReply
-    12259144508435754657U,  // QueueUpdate
-    3922117433101142229U,   // QueueNews
-    8966935907759736058U,   // QueueNotice
+    11589847710452244050U,  // QueueUpdate
+    929920065060025140U,    // QueueNews
+    4284636532158800781U,   // QueueNotice
     7030715291724183531U,   // WaitersMoved
     13760679378265321239U,  // LastMarksRequest
 };

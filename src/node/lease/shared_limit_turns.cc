@@ -72,6 +72,13 @@ base::Duration SharedLimit::least_wait(const AcquireRequest& request, Instant no
   out.remaining = Tokens{};
   out.retry_after = std::max(out.retry_after, least_wait(request, now));
   invite(request, now, out);
+  if (out.retry_after > request.wait && gate_.backlog() > Tokens{}) {
+    // It gets no place, and the held calls keep the queue filled.
+    const Duration backlog =
+        least_wait(request, now) +
+        std::min(config_.spec.rate.time_for(gate_.backlog()), config_.spec.queue.max_wait);
+    out.retry_after = std::max(out.retry_after, backlog);
+  }
   if (!request.peek && !again) {
     gate_.count(request.cost, now.slow);
   }

@@ -290,6 +290,7 @@ namespace brigade::node {
   BUG(kBacklogFollows, kDirected, "a backlog moves up while its first requests change their node") \
   BUG(kMovedCallsCountTwice, kDirected, "held calls count at their former node and at the next") \
   BUG(kHeldCallsUnjudged, kDirected, "a held call waits although its turn cannot come in time")    \
+  BUG(kBacklogUntold, kDirected, "a retry time leaves out the calls that clients hold") \
   BUG(kWaiterOvercounted, kDirected, "a waiting request counts for far more memory than it takes") \
   BUG(kHopelessWaits, kDirected, "a request waits although those before it take all its time") \
   BUG(kWaitersSleep, kDirected, "a change of a limit wakes no queue") \

@@ -94,6 +94,10 @@ struct HeldLine {
   std::uint32_t fresh = 0;    // of its calls, which have only just come
   std::uint32_t settled = 0;  // in a first line: all other calls and requests of the group there
   base::Duration age{0};      // since its node told it
+  // The bucket that they wait for, and their class there. Zero: it is a shared limit's, and their
+  // tenant's own limit may hold them back for longer.
+  KeyHash key = {};
+  bucket::Permille reserved = 0;
 };
 
 // Sent whenever places have changed, and every 200 ms while the node has any.
@@ -133,6 +137,7 @@ struct QueueNotice {
   base::Duration lasts{0};        // zero: nobody waits any more
   bucket::Permille reserved = 0;  // of the highest class that waits; higher ones may pass
   Tokens cost = {};               // of that class's requests
+  Tokens held = {};               // the cost of the calls that clients hold behind them
 };
 
 // A draining node tells all others the dates of its requests that name a shared limit.

@@ -213,8 +213,12 @@ std::vector<HeldLine> HeldCalls::lines_of(std::uint64_t id, const Group& group,
                                           const Outlook& outlook, TimePoint now) {
   std::vector<HeldLine> lines;
   std::size_t settled = group.waiting.size() + group.calls;
+  const WaiterPlace& place = outlook.open.place_of(outlook.part);
   for (const auto& [connection, calls] : group.lines) {
-    HeldLine line{.group = id, .calls = static_cast<std::uint32_t>(calls.size())};
+    HeldLine line{.group = id,
+                  .calls = static_cast<std::uint32_t>(calls.size()),
+                  .key = place.is_shared ? KeyHash() : place.told.id.key,
+                  .reserved = outlook.spec.reserved(outlook.part.request.priority)};
     double cost = 0;
     for (const auto& [ticket, call] : calls) {
       cost += outlook.weight_of(call, now);
@@ -425,7 +429,8 @@ void HeldCalls::judge(std::uint64_t id, Group& group, Instant now, const Refused
   if (group.calls == 0) {
     return;
   }
-  if (latest.is_queued && (outlook.rate > Rate{} || shares_room) && now.slow >= group.tells_at) {
+  if (latest.is_queued && (outlook.rate > Rate{} || !place.is_shared) &&
+      now.slow >= group.tells_at) {
     group.tells_at = now.slow + kJudgedEvery / 2;
     std::vector<HeldLine> told = lines_of(id, group, outlook, now.slow);
     told.resize(std::min(told.size(), HeldLine::kMostOfGroup));

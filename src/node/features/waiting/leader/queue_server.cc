@@ -245,6 +245,23 @@ HeldBack QueueServer::shortage(const Queue& queue, const Entry& entry,
   return lack;
 }
 
+Tokens QueueServer::backlog(const Queue& queue, bucket::Permille reserved, Instant now) const {
+  return context_.rules.bug == Bug::kBacklogUntold
+             ? Tokens{}
+             : held_.cost_of(queue.ledger.key, reserved, now.slow);
+}
+
+Duration QueueServer::retry_after(const Queue& queue, const Entry& entry, const HeldBack& lack,
+                                  const bucket::LimitSpec& policy, Instant now) {
+  const Tokens held = backlog(queue, entry.reserved, now);
+  if (held == Tokens{} || lack.reason == Reason::kNoSlot) {
+    return lack.wait;
+  }
+  const auto wait = refill_for(queue, entry, lack.ahead + held, policy, now);
+  // No call that is held now waits for longer than `max_wait`.
+  return std::max(lack.wait, std::min(wait.value_or(lack.wait), policy.queue.max_wait));
+}
+
 bool QueueServer::screen_closely(OwnerRequest& request, Instant now) {
   const DecisionRequest& asked = request.asked;
   const ConfigRecord* const policy = request.found.policy;
@@ -303,6 +320,10 @@ bool QueueServer::screen_closely(OwnerRequest& request, Instant now) {
   }
   if (is_behind) {
     COVERED("a request is refused because others wait before it");
+    // A request for several limits may try again, and its refusal then dates its own held calls.
+    if (lack.wait > asked.ban.wait && (entry.group == 0 || asked.ban.wait == Duration::zero())) {
+      lack.wait = retry_after(queue, entry, lack, spec, now);
+    }
     lack.ahead -= std::min(lack.ahead, queue.line.taken());  // the level lacks that already
     screening.refusal_counts_towards_ban = !request.peeks();
     screening.held_back = lack;
@@ -723,6 +744,7 @@ TimePoint QueueServer::send_notices(Queue& queue, bool is_spread, Instant now) {
       notice.lasts = kNoticeLasts;
       notice.reserved = first.reserved;
       notice.cost = all.cost() - first.cost;
+      notice.held = backlog(queue, first.reserved, now);
     } else if (is_spread && lacks_from > now.slow) {
       next = std::min(next, lacks_from);
     }

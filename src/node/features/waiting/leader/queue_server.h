@@ -163,6 +163,11 @@ class QueueServer {
   [[nodiscard]] Duration pace_behind(const Queue& queue, const Entry& entry,
                                      const TurnQueue::Sum& ahead,
                                      const bucket::LimitSpec& policy) const;
+  // The cost of the held calls that keep the queue filled against this class.
+  [[nodiscard]] Tokens backlog(const Queue& queue, bucket::Permille reserved, Instant now) const;
+  // When a request that gets no place should come back: after the held calls too.
+  [[nodiscard]] Duration retry_after(const Queue& queue, const Entry& entry, const HeldBack& lack,
+                                     const bucket::LimitSpec& policy, Instant now);
   [[nodiscard]] bool is_hopeless(const Queue& queue, const Entry& entry,
                                  const bucket::LimitSpec& policy, Instant now);
   // Until the bucket has enough for a stalled request and all before it.

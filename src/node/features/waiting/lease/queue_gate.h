@@ -35,6 +35,8 @@ class QueueGate {
   [[nodiscard]] Tokens waiting(Rate rate, base::TimePoint now) const {
     return std::max(Tokens{}, notice_.cost - rate.over(now - heard_at_));
   }
+  // The cost of the calls that clients hold behind those.
+  [[nodiscard]] Tokens backlog() const { return notice_.held; }
   [[nodiscard]] Rate held_back(base::TimePoint now) const {
     return held_back_ ? held_back_->rate(now) : Rate{};
   }
