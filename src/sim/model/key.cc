@@ -27,6 +27,14 @@ constexpr double kAskedAgain = 0.199;
 constexpr double kWaitEnds = 0.15;
 constexpr std::int64_t kFollowedKeys = 8;  // of one limit
 
+double spent_by(const auto& all) {
+  double sum = 0;
+  for (const auto& one : all) {
+    sum += one.spent;
+  }
+  return sum;
+}
+
 // A key may be of a limit that had shares, and those wait for the lease of a transfer.
 bool awaits_counters(const Balance& balance, const Conditions& conditions, double changed_at,
                      double change_spreads) {
@@ -222,8 +230,9 @@ void Key::update() {
     notices_.follow_quota(balance);
   });
   follow_open_use();
-  unqueued_.spent = now < unqueued_.at ? unqueued_.spent : 0;
-  const double under_way = in_flight() + unqueued_.spent + (advanced_.empty() ? 0 : unsettled());
+  std::erase_if(unqueued_, [&](const Moved& one) { return one.at + kWaitEnds <= now; });
+  const double under_way =
+      in_flight() + spent_by(unqueued_) + (advanced_.empty() ? 0 : unsettled());
   const double slots = open_.empty() ? 0 : slots_.in_flight(now).most;
   for (auto& [id, open] : open_) {
     look(open, under_way - (open.ask.peek ? 0 : open.ask.cost), slots);
@@ -365,7 +374,7 @@ std::string Key::answer(RequestId id, const Told& told) {
   }
   open_.erase(id);
   if (told.nearly_waited) {
-    unqueued_ = {.at = conditions_->now + kWaitEnds, .spent = unqueued_.spent + open.ask.cost};
+    unqueued_.push_back({.at = conditions_->now, .spent = open.ask.cost});
   }
   const std::string excess = open.ask.peek ? "" : take(id, open, told);
   wrong = wrong.empty() ? excess : wrong;

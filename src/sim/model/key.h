@@ -207,8 +207,8 @@ class Key {
   double unclosed_ = 0;         // the most that bills have in their errors beside `reservations_`
   std::deque<Moved> moved_;     // since shortly before the latest fault
   std::deque<Moved> advanced_;  // admissions whose advances may not be settled
-  Moved unqueued_;   // refused requests that their owner may still take for waiting, until `at`
-  Era advanced_in_;  // the earliest in which an advance that is held may have been given
+  std::deque<Moved> unqueued_;  // refused requests that their owner may still take for waiting
+  Era advanced_in_;             // the earliest in which an advance that is held may have been given
   double window_began_ = -kEndless;
   double advances_lost_at_ = -kEndless;
   double advances_from_ = -kEndless;
