@@ -359,6 +359,7 @@ struct DecisionReply {
   joins @24 :Bool;  # it is about another part of the request before it
   spared @25 :Bool;
   emptyIn @26 :Int64;
+  hasPlace @27 :Bool;
 }
 
 struct DecisionRequests {

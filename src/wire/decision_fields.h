@@ -39,6 +39,7 @@ void fields(auto io, Is<node::DecisionReply> auto& message) {
   FIELD(Again, message.again);
   FIELD(Logged, message.logged);
   FIELD(Spared, message.spared);
+  FIELD(HasPlace, message.has_place);
   FIELD(Call, message.call);
   FIELD(Exempt, message.exempt);
   FIELD(Declined, message.declined);

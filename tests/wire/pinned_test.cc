@@ -85,7 +85,7 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     11079835077394557850U,  // LeaseRequest
     13846697379202387686U,  // LeaseReply
     17668689748841795914U,  // DecisionRequests
-    17998188752089454513U,  // DecisionReplies
+    9096294537944016886U,   // DecisionReplies
     2348287433031410644U,   // ProposeRequest
     10838362933983120524U,  // ProposeReply
     14073997648783580514U,  // TransferRequest

@@ -124,6 +124,7 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
   const bool refused = reply.verdict == Verdict::kRefused;
   out.reason = stated_reason(reply);
   out.ban_left = reply.banned_for;
+  out.has_place = reply.has_place;
   const Duration wait = refused ? wait_after(out, terms, reply, drift) : Duration::zero();
   // A quota counts the charge of a blocked key, and says so by a wait of zero.
   const bool counted =

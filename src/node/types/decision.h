@@ -139,6 +139,7 @@ struct Decision {
   bool exempt = false;            // the key is exempt from the limit, and nothing was taken
   bool repeated = false;          // another request with its id was counted, and this one is not
   bool called_off = false;        // its owner was told to give back what it may have taken
+  bool has_place = false;         // as in DecisionReply
   Tokens remaining;               // the deciding bucket's level afterwards; below zero: in debt
   // kRefused: until the missing tokens are there, unless others take them. See wait_to_tell().
   Duration retry_after{0};

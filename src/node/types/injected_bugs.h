@@ -293,6 +293,7 @@ namespace brigade::node {
   BUG(kBacklogUntold, kDirected, "a retry time leaves out the calls that clients hold") \
   BUG(kWaiterOvercounted, kDirected, "a waiting request counts for far more memory than it takes") \
   BUG(kHopelessWaits, kDirected, "a request waits although those before it take all its time") \
+  BUG(kPlaceGivenUp, kDirected, "a node refuses a request that its leader has just queued") \
   BUG(kWaitersSleep, kDirected, "a change of a limit wakes no queue") \
   BUG(kQueuesNotHandedOver, kDirected, "a new leader serves the places that reach it first") \
   BUG(kQueueOverfilled, kDirected, "a request waits although its queue is full") \

@@ -251,8 +251,7 @@ struct DecisionReply {
   // This copy took nothing, and the leader cannot tell whether another one of its attempt did.
   bool declined = false;
   bool strict = false;  // with `declined`: the limit is strict
-  // Its number: the round that is refused or, with `elsewhere`, sent back. Its term: the leader's,
-  // if it is sent back.
+  // The round that is refused or, with `elsewhere`, sent back. The latter has the leader's term.
   Round round = {};
   base::Duration window_left{0};  // of a key with a calendar of its own, or a sliding window
   base::Duration empty_in{0};     // as in Decision
@@ -260,8 +259,9 @@ struct DecisionReply {
   bool logged = false;     // an owner's reply has waited for a commit
   std::uint64_t call = 0;  // not 0: the owner keeps the call, under this CallName::number
   std::vector<DecisionReply> others = {};  // to those of a joint request, if it was decided
-  bool spared = false;   // this part was only looked at, because another one was or may be refused
-  bool is_late = false;  // not sent: the request was refused because its call had ended
+  bool spared = false;  // this part was only looked at, because another one was or may be refused
+  bool has_place = false;  // in the queue, and its turn comes within its wait (protocol 15.2)
+  bool is_late = false;    // not sent: the request was refused because its call had ended
 };
 // Of a joint request, or of its reply. The first part is 0.
 template <class Joint>

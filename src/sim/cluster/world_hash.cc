@@ -19,12 +19,12 @@ void add_numbers(std::uint64_t& hash, auto... numbers) {
 
 void add_decision(std::uint64_t& hash, TimePoint now, const node::Decision& decision) {
   // This stops compiling when a Decision gets another field.
-  const auto& [verdict, source, reason, exempt, repeated, called_off, remaining, retry_after, burst,
-               rate, own_burst, id, valid_until, refused_by, each, overdraft, window_left, empty_in,
-               ban_left, waited, decided_by, wants_report, wants_first_byte, slots, free_slots] =
-      decision;
+  const auto& [verdict, source, reason, exempt, repeated, called_off, has_place, remaining,
+               retry_after, burst, rate, own_burst, id, valid_until, refused_by, each, overdraft,
+               window_left, empty_in, ban_left, waited, decided_by, wants_report, wants_first_byte,
+               slots, free_slots] = decision;
   add_numbers(hash, now.time_since_epoch().count(), verdict, source, reason, exempt, repeated,
-              called_off, remaining.micro(), retry_after.count(), burst.micro(),
+              called_off, has_place, remaining.micro(), retry_after.count(), burst.micro(),
               rate.nano_per_second(), own_burst.micro(), id.node, id.boot, id.sequence, id.secret,
               id.salt, id.user, valid_until.time_since_epoch().count(), refused_by, each.size(),
               overdraft.has_value(), overdraft.value_or(Tokens{}).micro(), window_left.count(),

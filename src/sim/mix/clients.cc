@@ -601,6 +601,8 @@ model::Told Clients::told_of_part(const Call& call, std::size_t index,
       (own.why() == node::Reason::kEmpty
            ? in_seconds(own.retry_after) <= model::kWaitStretch * call.step.seconds("wait")
            : own.why() == node::Reason::kNoSlot && call.parts.size() > 1);
+  told.first_try =
+      decision.each.empty() && call.parts.size() == 1 && decision.waited == Duration::zero();
   if (call.parts.size() > 1 && !decision.admitted() &&
       (index >= decision.each.size() || own.had_enough())) {
     // A refusal does not wait long for the other limits.

@@ -373,7 +373,8 @@ std::string Key::answer(RequestId id, const Told& told) {
     return wrong;
   }
   open_.erase(id);
-  if (told.nearly_waited) {
+  // A ceiling may send a request away during its first try.
+  if (told.nearly_waited && (!told.first_try || open.outlook.ceilings)) {
     unqueued_.push_back({.at = conditions_->now, .spent = open.ask.cost});
   }
   const std::string excess = open.ask.peek ? "" : take(id, open, told);

@@ -45,6 +45,7 @@ struct Told {
   std::optional<double> retry_after = {};
   bool borrowed = false;                 // from a lease or an advance
   bool nearly_waited = false;            // its owner may have expected it to wait
+  bool first_try = false;                // it names one limit, and has not waited
   std::optional<double> overdraft = {};  // of a charge that was decided: what was not taken
   std::optional<bool> repeated = {};     // its id was counted before
   bool at_once = false;                  // its node answered without any wait

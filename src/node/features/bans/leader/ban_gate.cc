@@ -24,8 +24,9 @@ bool is_final_refusal(const OwnerRequest& request, const DecisionReply& reply, D
   const bool as_declared = request.asked.strict || reply.retry_after == Duration::max();
   const Duration told =
       wait_to_tell(as_declared ? reply.retry_after : drift.derate(reply.retry_after), drift);
-  const bool waits = request.asked.ban.wait > Duration::zero() &&
-                     (reply.reason == Reason::kNoSlot || told <= request.asked.ban.wait);
+  const bool waits =
+      request.asked.ban.wait > Duration::zero() &&
+      (reply.reason == Reason::kNoSlot || reply.has_place || told <= request.asked.ban.wait);
   return reply.verdict == Verdict::kRefused && !waits && !reply.is_late &&
          (!request.peeks() || request.counts_towards_ban());
 }

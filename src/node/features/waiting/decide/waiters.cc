@@ -434,9 +434,12 @@ bool Waiters::goes_on(OpenRequest& open, Decision& decision, Instant now) {
     const Duration left = part.queue.until - now.slow;
     // Nobody knows when a slot will be free.
     const Duration needs = own.reason == Reason::kNoSlot ? Duration(1) : own.retry_after;
+    // `left` lacks the time that the answer took, so a leader that has given a place knows better.
+    const bool has_place = own.has_place && part.queue.until > waiter.tried_at &&
+                           node_.config.rules.bug != Bug::kPlaceGivenUp;
+    const bool is_late = !has_place && (left <= Duration::zero() || needs > left);
     if (lacks(open, part, decision) &&
-        (own.verdict != Verdict::kRefused || left <= Duration::zero() || needs > left ||
-         own.reason == Reason::kQueueFull)) {
+        (own.verdict != Verdict::kRefused || is_late || own.reason == Reason::kQueueFull)) {
       waiter.tries_at = now.slow + std::min(left, kRefundTakes + parts_.limits.peers().farthest());
       return left > Duration::zero() && own.why() == Reason::kEmpty &&
              may_lack_refund(open, part, parts_.limits);

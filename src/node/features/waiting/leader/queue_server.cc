@@ -353,6 +353,11 @@ void QueueServer::review_closely(const OwnerRequest& request, DecisionReply& rep
         : line.note_taken(asked.queue->arrival);
     wake(asked.ledger.key);
   }
+  // A request for several limits may be refused for good by another, so its node decides.
+  reply.has_place = reply.verdict == Verdict::kRefused && reply.reason != Reason::kNoSlot &&
+                    asked.queue->group == 0 && asked.ban.wait > Duration::zero() &&
+                    reply.retry_after <= asked.ban.wait && has(asked.ledger.key) &&
+                    queues_.at(asked.ledger.key).line.find(asked.queue->arrival) != nullptr;
 }
 
 void QueueServer::tell_block(std::string_view limit, KeyHash key, bool is_charge,

@@ -1,6 +1,0 @@
-# The owner queues a request whose wait just suffices. Its node has less time left, and refuses it.
-# Until the owner hears of that, it keeps the tokens from later requests.
-0 cluster nodes=4 seed=483
-0 apply limit=a max_wait=3000 per=key strict terms=100/s,100
-500 ask key=ann limit=a cost=75
-510 ask key=ann limit=a around cost=75 every=2 times=12 wait=483
