@@ -217,7 +217,13 @@ void Bill::in_ended_window(const Step& step) {
   }
   const CounterAge age{.period = last.period, .epoch = last.epoch};
   Bill bill(last, terms, age, {.present = unsettled_.previous}, rules_);
+  const Tokens spent = last.spent;
+  const Tokens debt = last.debt;
   step(bill);
+  // The bill may name a larger quota than the one under which the debt arose. That is no raise.
+  if (last.spent >= spent && rules_ != Rules::kReleased && rules_ != Rules::kDebtsLapse) {
+    last.debt = std::max(last.debt, debt);
+  }
   unsettled_.previous = bill.unsettled_.present;
   const Tokens before = counter_.purse->credit - counter_.spent;
   counter_.set_ended(last);

@@ -11,7 +11,8 @@ namespace brigade::bucket {
 class Bill {
  public:
   enum class Rules : std::uint8_t {
-    kReleased,  // of cluster version 10, which only count() and notice_refusal() know
+    kReleased,    // of cluster version 10, which only count() and notice_refusal() know
+    kDebtsLapse,  // of versions 11 to 14: late use cancels a debt that fits into its bill's quota
     kTotals,
     kOwnDraws  // an injected bug: a refund returns only what its own call drew
   };

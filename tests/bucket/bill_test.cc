@@ -155,6 +155,20 @@ TEST_CASE("calls that end after their window correct its bill, and not the next 
   CHECK(key.counter.purse->calls == OpenUse());
 }
 
+TEST_CASE("a late excess does not cancel a debt that arose under a lowered quota") {
+  Customer key;
+  const Call early = key.reserve(120);
+  const Call late = key.reserve(1);
+  key.policy.set_quota(Tokens::whole(100));
+  key.settle(early, 150);
+  key.begin_window();
+  REQUIRE(key.counter.spent > Tokens{});
+  const Tokens debt = key.counter.spent;
+  key.settle(late, 3);
+  CHECK(key.counter.spent >= debt);
+  CHECK(key.counter.previous == Tokens::whole(153));
+}
+
 TEST_CASE("credit that is removed during a call stays removed, and later credit is kept") {
   Customer key;
   key.take(1000);

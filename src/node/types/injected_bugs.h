@@ -246,6 +246,7 @@ namespace brigade::node {
   BUG(kJointUnreserved, kDirected, "J5: a joint request stays charged when its client leaves") \
   /* Calls and bills */ \
   BUG(kRefundedByCall, kCalls, "V1: a refund returns only what its own call drew") \
+  BUG(kLateUseCancelsDebt, kDirected, "V8: use that is settled late cancels its window's debt") \
   BUG(kOpenUseHidden, kCalls, "V2: a bill's error leaves out open reservations") \
   BUG(kOpenUseNoticed, kCalls, "V3: notices count open reservations") \
   BUG(kRefundedIdFree, kCalls, "V4: an id stays admitted after a full refund") \

@@ -45,7 +45,10 @@ bucket::Bill::Unsettled unsettled_of(const QuotaKey& key, const Reservations& re
 
 bucket::Bill QuotaKey::bill(const Reservations& reservations) const {
   using Rules = bucket::Bill::Rules;
-  const Rules rules = bug == Bug::kRefundedByCall ? Rules::kOwnDraws : Rules::kTotals;
+  const bool lapses = version < kSafeDefaultsVersion || bug == Bug::kLateUseCancelsDebt;
+  const Rules rules = bug == Bug::kRefundedByCall ? Rules::kOwnDraws
+                      : lapses                    ? Rules::kDebtsLapse
+                                                  : Rules::kTotals;
   return {counter, policy, table.age_of(counter), unsettled_of(*this, reservations),
           version < kCallsVersion ? Rules::kReleased : rules};
 }

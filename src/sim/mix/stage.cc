@@ -62,6 +62,7 @@ Stage::Stage(const Fields& cluster, RunOptions run_options)
                  .old_version = config.version < node::kCountersVersion,
                  .below_version_11 = config.version < node::kOwnRateVersion,
                  .began_below_version_9 = config.version < node::kCustomersVersion,
+                 .began_below_version_15 = config.version < node::kSafeDefaultsVersion,
                  .has_regions = config.regions > 1},
       wall_at_start(kFirstWall),
       start_(world.now() + duration_of(kBoot)) {

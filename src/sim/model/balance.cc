@@ -454,8 +454,9 @@ void Balance::overdraw(Range debt, Era asked) {
     debt_.least = std::min(debt_.least, std::max(0.0, spent_.least - bucket_.burst));
   }
   if (bucket_.quota && asked.window != era_.window) {
-    // It is charged under the quota of that window's bill, which may have room for the debt.
-    may_regain(previous_billing_.quotas.least < previous_billing_.quotas.most ? owed_ : 0);
+    // An older cluster cancels a debt that fits into the quota of that window's bill.
+    const bool has_changed = previous_billing_.quotas.least < previous_billing_.quotas.most;
+    may_regain(has_changed && conditions_->began_below_version_15 ? owed_ : 0);
     may_lose(debt.most);
     owed_ += debt.most;
     previous_billing_.covered -= asked.window + 1 < era_.window ? debt.most : 0;

@@ -52,6 +52,7 @@ struct Conditions {
   bool below_version_11 = false;
   bool upgrading = false;  // it may have reached version 11 already
   bool began_below_version_9 = false;
+  bool began_below_version_15 = false;
   bool has_regions = false;  // up to 200 ms apart
 
   // What a bucket refills while a settlement travels to another region, and is logged there.

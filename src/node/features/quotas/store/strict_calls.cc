@@ -33,7 +33,8 @@ void StrictCalls::change_counter(const LedgerId& id, std::string_view text, cons
   const bucket::LimitSpec& policy =
       shard_.catalog.policy_of(id.limit, id.key, stored != nullptr ? stored->text.view() : text)
           ->spec;
-  change(QuotaKey{table->head, policy, id.key, counter, kCallsVersion, strict_.bug()});
+  const ClusterVersion version = std::max(kCallsVersion, shard_.buckets.version());
+  change(QuotaKey{table->head, policy, id.key, counter, version, strict_.bug()});
   if (counter.group == 0 && (counter.used > used || (was_blank && !counter.is_blank()))) {
     counter.group = CounterTables::group_of(policy.name);
   }
