@@ -16,6 +16,7 @@ struct HeldBack {
   base::Duration wait{0};
   Reason reason = Reason::kNone;  // kBlocked: it only tells when the key's block ends
   Tokens ahead = {};              // the cost of the requests that come first
+  bool stays_blocked = false;     // for this request, even if the log ends the block before it
 };
 
 // What the leader has found out about a request. It stays true while the request is held.
@@ -38,7 +39,7 @@ struct Screening {
     return held_back && held_back->reason != Reason::kBlocked;
   }
   [[nodiscard]] bool forbids_taking() const {
-    return is_banned() || is_behind_queue() || is_spared;
+    return is_banned() || is_behind_queue() || is_spared || (held_back && held_back->stays_blocked);
   }
 };
 

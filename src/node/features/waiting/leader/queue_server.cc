@@ -262,6 +262,19 @@ Duration QueueServer::retry_after(const Queue& queue, const Entry& entry, const 
   return std::max(lack.wait, std::min(wait.value_or(lack.wait), policy.queue.max_wait));
 }
 
+// The log decides a strict take later, perhaps after the entry that ends the block. The take must
+// not pass the requests that have waited for that end.
+void QueueServer::screen_blocked(OwnerRequest& request, Instant now) {
+  const DecisionRequest& asked = request.asked;
+  const bool may_pass = request.found.is_strict() && has(asked.ledger.key) && !request.peeks() &&
+                        !asked.report && !is_repeat(asked);
+  request.screening.refusal_counts_towards_ban |= may_pass;
+  request.screening.held_back = {
+      .wait = supply_.block_left(asked.ledger.limit, asked.ledger.key, now),
+      .reason = Reason::kBlocked,
+      .stays_blocked = may_pass};
+}
+
 bool QueueServer::screen_closely(OwnerRequest& request, Instant now) {
   const DecisionRequest& asked = request.asked;
   const ConfigRecord* const policy = request.found.policy;
@@ -275,8 +288,7 @@ bool QueueServer::screen_closely(OwnerRequest& request, Instant now) {
   }
   const bucket::LimitSpec& spec = policy->spec;
   if (spec.blocked()) {
-    screening.held_back = {.wait = supply_.block_left(asked.ledger.limit, asked.ledger.key, now),
-                           .reason = Reason::kBlocked};
+    screen_blocked(request, now);
     return true;
   }
   const bool may_wait = asked.queue && !request.peeks() && asked.ban.wait > Duration::zero();
@@ -335,7 +347,13 @@ void QueueServer::review_closely(const OwnerRequest& request, DecisionReply& rep
   const DecisionRequest& asked = request.asked;
   const HeldBack lack = request.screening.held_back.value_or(HeldBack());
   const bool admitted = reply.verdict == Verdict::kAdmitted;
-  if (lack.reason == Reason::kBlocked) {
+  if (lack.stays_blocked && admitted) {
+    reply.verdict = Verdict::kRefused;
+    reply.exempt = false;
+    reply.remaining = {};
+    reply.retry_after = Duration::max();
+    tell_end_of_block(reply, std::max(lack.wait, kSupplyUnknown));
+  } else if (lack.reason == Reason::kBlocked) {
     tell_end_of_block(reply, lack.wait);
   } else if (request.screening.held_back && (admitted || reply.verdict == Verdict::kRefused)) {
     reply.verdict = Verdict::kRefused;

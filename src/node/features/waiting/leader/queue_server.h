@@ -147,6 +147,7 @@ class QueueServer {
   Queue& queue_of(const LedgerId& ledger, std::string_view key_text);
   Sender& sender_of(NodeId node, std::uint64_t process, Instant now);
   bool screen_closely(OwnerRequest& request, Instant now);
+  void screen_blocked(OwnerRequest& request, Instant now);
   void review_closely(const OwnerRequest& request, DecisionReply& reply);
   // Whether a copy of the request, or another with its id, has been admitted.
   [[nodiscard]] bool is_repeat(const DecisionRequest& request) const;
