@@ -157,6 +157,7 @@ void Outlook::add(const Balance& balance, Range level, const Ask& ask, double in
   const Fields& limit = *balance.settings().limit;
   note(limit.has("shadow") ? kShadow : kEnforced, true);
   note(kCharge, terms.charges);
+  note(kQueue, limit.has("max_waiting") && terms.state != Terms::State::kExempt);
   if (terms.state != Terms::State::kLimited) {
     // A node that has not heard of `in_flight` yet asks for no slot (protocol 9.1).
     slots.widen(limit.has("in_flight") ? Range::none() : Range::of(0));
@@ -167,7 +168,6 @@ void Outlook::add(const Balance& balance, Range level, const Ask& ask, double in
   kept.widen(Range::of(part * terms.burst));
   slots.widen({terms.slots - std::floor(part * terms.slots), terms.slots});
   note(kLackSlots, limit.has("adapt") || limit.has("fairness"));
-  note(kQueue, limit.has("max_waiting"));
   if (!terms.has_bucket()) {
     return;
   }
