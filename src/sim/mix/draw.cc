@@ -268,6 +268,9 @@ class Author {
     maybe(cluster, "spare", dice_.allowed.contains("members"));
     maybe(cluster, "memory_max", dice_.uses("memory_cap"), {30'000, 200'000});
     maybe(cluster, "version", dice_.uses("upgrades"), {5, 9, 10, 11, 12});
+    if (cluster.number("version") == 12 && seed % 2 == 0) {  // the same story serves both versions
+      cluster.set("version", 14);
+    }
     if (changes_around_crashes_ && dice_.chance(40)) {  // the released rules stay in the program
       dice_.used.emplace("upgrades");
       cluster.set("version", 9);
