@@ -63,7 +63,7 @@ def test_a_stored_limit_keeps_its_kind_until_it_is_applied_again(tmp_path: Path,
 
     def back_up_and_restore() -> None:
         node.cli("backup", str(tmp_path / "backup"))
-        node.cli("restore", str(tmp_path / "backup"), "--replace")
+        node.cli("restore", str(tmp_path / "backup"), "--replace", "--yes")
 
     affected = ("comments", "planned", "by-hand")
     monkeypatch.setenv("BRIGADE_TEST_VERSION", "14")

@@ -114,5 +114,5 @@ def test_the_page_runs_from_signup_to_the_export(tmp_path: pathlib.Path, monkeyp
         for node in nodes:
             until(lambda node=node: "acme" in node.run("usage", "calls", "--period", "previous", "--csv")[1], "Acme's month has ended")
         follow(second_export, nodes, tmp_path)
-        nodes[0].cli("limit", "apply", "-", stdin=(tmp_path / "limits.yaml").read_text().replace("window: month", "window: month\n    starts_on: 9"))
+        nodes[0].cli("limit", "apply", "-", "--yes", stdin=(tmp_path / "limits.yaml").read_text().replace("window: month", "window: month\n    starts_on: 9"))
         assert set(bill(nodes[1], "previous")) == {"acme"}, "January must not be billed again under other dates"

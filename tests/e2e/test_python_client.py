@@ -133,7 +133,7 @@ def test_an_invalid_request_is_free_only_for_a_limit_with_used(relays: Relays, n
 
 
 def test_the_api_of_the_recipes_is_limited_also_in_an_outage(relays: Relays, nodes: list[Node], tmp_path: Path) -> None:
-    nodes[0].cli("limit", "apply", "-", stdin=(EXAMPLES / "limits.yaml").read_text())
+    nodes[0].cli("limit", "apply", "-", "--yes", stdin=(EXAMPLES / "limits.yaml").read_text())
     until(lambda: peek(nodes[0], "user", "first", cost=10)[0], "the node serves the recipes")
     program, changes = re.subn(r'"[\d.:,]+7421"', f'"{relays.addresses[0]}", timeout_ms=60_000', (EXAMPLES / "api.py").read_text())
     assert changes == 1

@@ -105,7 +105,8 @@ class Alone {
     return answered(replies_, ticket).reply;
   }
   void declare(std::vector<bucket::LimitSpec> limits) {
-    REQUIRE(std::holds_alternative<Done>(admin(PutLimits{.limits = std::move(limits)})));
+    REQUIRE(
+        std::holds_alternative<Done>(admin(PutLimits{.limits = std::move(limits), .erase = true})));
     run(500);  // shares follow
   }
   Decision decided(const std::optional<Decision>& decision, Ticket ticket) {

@@ -152,7 +152,7 @@ class Story {
 
   void change_file() {
     if (rng_.chance(1, 4)) {
-      insist(node::PutLimits{.limits = {}, .prune = true});
+      insist(node::PutLimits{.limits = {}, .prune = true, .erase = true});
     }
     file_.a = rng_.chance(1, 3) ? "a" + std::to_string(rng_.below(2)) : file_.a;
     file_.burst_of_a = rng_.between(kLeastBurst, kMostBurst);

@@ -42,8 +42,12 @@ class Site : public Alone {
   }
 
   AdminReply step(Step step, std::uint64_t number, const std::string& page, bool replace = false) {
-    return admin(RestoreBackup{
-        .step = step, .number = number, .replace = replace, .page = page, .wall_ms = wall_ms()});
+    return admin(RestoreBackup{.step = step,
+                               .number = number,
+                               .replace = replace,
+                               .erase = replace,
+                               .page = page,
+                               .wall_ms = wall_ms()});
   }
   // Returns the restore's number once all shards are empty.
   std::uint64_t begin(const Pages& pages, bool replace = false) {

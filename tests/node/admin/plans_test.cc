@@ -138,7 +138,7 @@ TEST_CASE("a key keeps what it has spent when its plan is replaced, or its limit
     REQUIRE(shop.spend("acme", 700));
     REQUIRE(shop.put(with("pro", 2000)) == "");
     CHECK(shop.left("acme") == 1300);
-    REQUIRE(shop.refusal_of(DeleteLimit{.name = "api"}) == "");
+    REQUIRE(shop.refusal_of(DeleteLimit{.name = "api", .erase = true}) == "");
     shop.declare({with("pro", 2000)});
     CHECK(shop.left("acme") == 1300);
   }

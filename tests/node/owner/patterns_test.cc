@@ -202,7 +202,7 @@ TEST_CASE("a limit that is deleted and declared again keeps what its groups have
     Shop shop;
     shop.declare({kind.limit({{"10.0.0.0/8", kind.terms(15'000)}})});
     REQUIRE(shop.ask(9000).admitted());
-    shop.done(DeleteLimit{.name = "app"});
+    shop.done(DeleteLimit{.name = "app", .erase = true});
     shop.apply(kind.limit());
     CHECK(shop.has(kind, 1000));
   }

@@ -163,7 +163,7 @@ TEST_CASE("a flood of new keys leaves room for the customers of the last window"
 TEST_CASE("the counters of a deleted limit go when their windows have ended") {
   Quota quota;
   REQUIRE(quota.ask("ann", 5).admitted());
-  REQUIRE(std::holds_alternative<Done>(quota.admin(DeleteLimit{.name = "api"})));
+  REQUIRE(std::holds_alternative<Done>(quota.admin(DeleteLimit{.name = "api", .erase = true})));
   quota.pass(base::seconds(5));
   CHECK(quota.table().keys.size() == 1);
   quota.node().wall_clock(kNoon + kDayMs, quota.now());

@@ -115,6 +115,7 @@ class Meter : public Alone {
       done = std::get<Restored>(admin(RestoreBackup{.step = which,
                                                     .number = done.number,
                                                     .replace = true,
+                                                    .erase = true,
                                                     .page = page,
                                                     .wall_ms = wall_ms_}));
     };
@@ -372,7 +373,8 @@ TEST_SUITE("node/usage") {
       CHECK(meter.uses() == Uses{{"#", {6, 0}}});
       meter.spend("ann", 1);
       CHECK(meter.uses() == Uses{{"ann", {7, 0}}});
-      REQUIRE(std::holds_alternative<Done>(meter.admin(DeleteLimit{kLimit})));
+      REQUIRE(
+          std::holds_alternative<Done>(meter.admin(DeleteLimit{.name = kLimit, .erase = true})));
       meter.pass(base::seconds(2));
       CHECK(meter.stored() == std::pair(1, 0));  // what it has spent stays until the window ends
     }
