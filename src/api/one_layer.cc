@@ -1,5 +1,6 @@
 #include "api/one_layer.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -24,23 +25,42 @@ node::AdminReply both_removals(node::AdminReply lasting, node::AdminReply timed)
   return second != nullptr || has_failed(timed) ? std::move(timed) : std::move(lasting);
 }
 
+node::KeyLayers layers_of(const std::string& key, std::span<const node::Override> present) {
+  const auto found = std::ranges::find(present, key, &node::Override::key);
+  return found != present.end() ? found->layers : node::KeyLayers();
+}
+
+bool has_trial(const node::KeyLayers& layers) {
+  return std::ranges::any_of(layers, [](const node::OverrideRule& one) {
+    return one.layer == node::KeyLayer::kTimed && !one.terms->plan.empty();
+  });
+}
+
 }  // namespace
 
-void name_layer(node::Override& wanted, std::span<const node::Override> present) {
+std::optional<node::Refusal> name_layer(node::Override& wanted,
+                                        std::span<const node::Override> present) {
   if (wanted.key.empty() || !wanted.rule.terms || wanted.rule.layer != node::KeyLayer::kNone) {
-    return;
+    return std::nullopt;
   }
-  const bool is_known = !present.empty() && present.front().key == wanted.key;
-  const node::KeyLayers layers = is_known ? present.front().layers : node::KeyLayers();
+  const node::KeyLayers layers = layers_of(wanted.key, present);
   // Without a name, lasting terms remove the layers above them, of which `timed` is the highest.
   if (!wanted.replaces_timed || wanted.rule.expires_ms != 0 || layers.empty() ||
       layers.back().layer != node::KeyLayer::kTimed) {
     wanted.rule.layer = node::own_layer(wanted.rule, layers);
   }
+  if (wanted.rule.layer == node::KeyLayer::kTimed && wanted.rule.terms->plan.empty() &&
+      !wanted.replaces_timed && has_trial(layers)) {
+    return node::Refusal::conflict("the key " + wanted.key + " has a trial in " + wanted.limit +
+                                   ", which a timed override would end: if you want that, add "
+                                   "`--layer timed`; nothing was changed");
+  }
+  return std::nullopt;
 }
 
 // The lower layer goes first, so that its terms never come into force in between.
-void clear_overrides(AdminService& admin, node::DeleteOverride request, const std::string& who,
+void clear_overrides(AdminService& admin, node::DeleteOverride request,
+                     std::span<const node::Override> present, const std::string& who,
                      const std::function<void(node::AdminReply&&)>& answer) {
   node::DeleteOverride timed = request;
   timed.layer = node::KeyLayer::kTimed;
@@ -50,12 +70,14 @@ void clear_overrides(AdminService& admin, node::DeleteOverride request, const st
         refusal != nullptr && refusal->message == node::not_there(request).message) {
       refusal->message =
           node::not_there({.limit = request.limit, .node = {}, .key = request.key}).message +
-          "; `brigade plan clear` ends a plan, and `brigade unblock` a block";
+          "; `brigade plan clear` ends a plan, `brigade unblock` a block, and `--layer timed` a "
+          "trial";
     }
     answer(std::move(reply));
   };
-  admin.admin(std::move(request), who, [&admin, timed, who, finish](node::AdminReply&& first) {
-    if (has_failed(first)) {
+  const bool keeps_timed = has_trial(layers_of(request.key, present));
+  admin.admin(std::move(request), who, [=, &admin](node::AdminReply&& first) {
+    if (keeps_timed || has_failed(first)) {
       finish(std::move(first));
       return;
     }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -10,12 +11,15 @@
 
 namespace brigade::api {
 
-// `present` has the key's overrides, if they are known.
-void name_layer(node::Override& wanted, std::span<const node::Override> present);
+// `present` has the key's overrides, if they are known. Timed terms are refused while the key has
+// a trial, which has the same layer.
+std::optional<node::Refusal> name_layer(node::Override& wanted,
+                                        std::span<const node::Override> present);
 
-// Removes the layers `override` and `timed`, and calls `answer` once.
+// Removes the layer `override`, and `timed` unless it is a trial. Calls `answer` once.
 // Requires: `admin` outlives the call.
-void clear_overrides(AdminService& admin, node::DeleteOverride request, const std::string& who,
+void clear_overrides(AdminService& admin, node::DeleteOverride request,
+                     std::span<const node::Override> present, const std::string& who,
                      const std::function<void(node::AdminReply&&)>& answer);
 
 }  // namespace brigade::api

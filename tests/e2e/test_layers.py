@@ -82,7 +82,7 @@ def test_routes_keep_their_fields_for_the_highest_layer(shared_nodes: Any) -> No
 def test_override_commands_leave_the_plan_and_the_block(shared_nodes: Any) -> None:
     node, limit = shared_nodes[0], "layers-kept"
     declare(node, limit, "plans: {bronze: {burst: 5000}}")
-    for words in ("--block", "--plan bronze --starts-on 17", "--plan bronze --for 1h", "--burst 7000", "--burst 9000 --for 2h"):
+    for words in ("--block", "--plan bronze --starts-on 17", "--burst 7000", "--burst 9000 --for 2h"):
         assert override(node, "set", limit, words)[0] == 0
     layers = terms(node, limit)["layers"]
     assert names(layers) == ["block", "timed", "override", "plan", "calendar", "limit"] and layers[3]["expires_ms"] == 0
@@ -92,6 +92,12 @@ def test_override_commands_leave_the_plan_and_the_block(shared_nodes: Any) -> No
     code, said = override(node, "clear", limit)
     assert code == 1 and "`brigade plan clear` ends a plan" in said
     assert "no limit is named" in override(node, "clear", "layers-none")[1]
+
+    assert override(node, "set", limit, "--plan bronze --for 1h")[0] == 0
+    code, said = override(node, "set", limit, "--burst 9000 --for 2h")
+    assert code == 1 and "has a trial" in said and override(node, "clear", limit)[0] == 1
+    layers = terms(node, limit)["layers"]
+    assert (layers[1]["layer"], layers[1]["plan"], layers[2]["layer"], layers[2]["expires_ms"]) == ("timed", "bronze", "plan", 0)
 
 
 def test_a_quota_is_never_shown_as_a_rate(shared_nodes: Any) -> None:

@@ -49,7 +49,7 @@ def test_what_holds_in_one_limit_does_not_spread():
     with cluster(1, limits=file_of(CALLS, PACE)) as (node,):
         override(node, "calls", "noisy", "--block")
         node.cli("plan", "set", "tries", "gold", "--for", "14d")
-        node.cli("override", "clear", "pace", "--key", "tries")
+        node.cli("override", "clear", "pace", "--key", "tries", "--layer", "timed")
         apply(node, CALLS, PACE, LOGIN)
         assert customers(node, "pace") == customers(node, "login") == {}
 
