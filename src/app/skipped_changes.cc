@@ -23,8 +23,8 @@ void SkippedChanges::add(const node::ChangedLimits& changed, const std::string& 
                            .command = name.starts_with(envoy::kLimitNames)
                                           ? "brigade limit delete " + name + " --yes"
                                           : "brigade limit apply FILE --yes"};
-    spdlog::error("{}: {} keeps its stored terms: {}. `{}` completes the change", source, name, why,
-                  view.command);
+    spdlog::error("{}: {} keeps its stored terms: {}. Undo the edit, or complete it with `{}`",
+                  source, name, why, view.command);
     if (const auto stored = limits_.find(name); stored != limits_.end()) {
       skipped_.insert_or_assign(name, Skipped{stored->second.spec, std::move(view)});
     }

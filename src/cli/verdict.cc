@@ -264,7 +264,8 @@ std::string verdict_text(const json& status) {
   for (const json& one : list_at(status, "skipped_changes")) {
     notes.add("note: " + text_at(one, "limit") + " does not follow " + text_at(one, "source") +
                   ": " + text_at(one, "reason"),
-              printable("To complete the change, run `" + text_at(one, "command") + "`."));
+              printable("If the edit was a mistake, undo it. To complete the change, run `" +
+                        text_at(one, "command") + "`."));
   }
   // Gossip takes some seconds to miss a node.
   const auto silent = std::ranges::count_if(census.behind, [&census](const std::string& name) {

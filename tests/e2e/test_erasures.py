@@ -136,6 +136,21 @@ def test_an_edited_limits_file_costs_only_the_limit_that_would_lose_its_bills(tm
         assert "skipped_changes" not in node.get("/v1/status")
 
 
+def test_so_does_a_file_that_drops_a_plan_which_a_customer_has(tmp_path: pathlib.Path):
+    file = tmp_path / "limits.yaml"
+    file.write_text(file_of(CALLS, SITE))
+    with cluster(1, "--shards", "2", "--limits", file) as (node,):
+        until(lambda: "--limits: declared" in node.said(), "the limits are declared")
+        bill_acme(node)
+        assert node.end() == 0
+        file.write_text(file_of(CALLS.replace("pro:", "max:"), SITE.replace("5/s", "7/s")))
+        node.start()
+        node.await_ready()
+        (skipped,) = until(lambda: node.get("/v1/status").get("skipped_changes"), "the change is skipped")
+        assert "would lose the plan pro" in skipped["reason"] and "nothing was changed" not in skipped["reason"]
+        assert node.get("/v1/limits/site")["rate"] == "7/s"
+
+
 def test_an_edited_envoy_rule_keeps_its_bills_and_the_other_rules_apply(tmp_path: pathlib.Path):
     def write_rules(unit, others):
         (tmp_path / ".next").write_text(f"""domain: d

@@ -125,7 +125,7 @@ std::optional<Refusal> KeyPlan::check_plans(const bucket::LimitSpec& before,
       after_.name + " would lose the plan " + lost->plan + ", which the override of the key " +
       first->first + " names" +
       (others > 0 ? " (and " + std::to_string(others) + " more name such a plan)" : "") +
-      ": keep the plan, or first change or clear the override (`brigade override list`); nothing "
+      ": keep the plan, or first run `brigade plan set` or `plan clear` for each such key; nothing "
       "was changed");
 }
 

@@ -165,7 +165,9 @@ void LimitPlan::compare(bucket::LimitSpec limit) {
       compare_keys(planned);
     }
     if (request_.skips_refused && refusal_ && refusal_->kind == Refusal::Kind::kConflict) {
-      skipped_[after.name] = std::exchange(refusal_, std::nullopt)->message;
+      const std::string why = std::exchange(refusal_, std::nullopt)->message;
+      skipped_[after.name] =
+          why.substr(0, why.rfind("; nothing was changed"));  // the others change
       return;
     }
     planned.differs = *planned.change.before != after;
