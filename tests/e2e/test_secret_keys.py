@@ -70,6 +70,14 @@ def test_plans_patterns_and_programs_find_the_same_bucket(nodes: list[Node]) -> 
     assert admitted(nodes, "strict", "sk_live_that_a_program_uses") == 1
 
 
+def test_credit_for_the_whole_secret_does_not_put_it_into_the_bill(nodes: list[Node]) -> None:
+    secret = "sk_live_that_support_has_typed_9Zk1"
+    assert check(nodes[0], "strict", secret) == 200
+    nodes[0].cli("credit", "strict", "--key", secret, "--add", "5", "--id", "gift")
+    keys = bill(nodes[0], "strict")
+    assert secret not in keys and any(one.startswith("...9Zk1:") for one in keys)
+
+
 def test_commands_take_the_secret_and_the_listed_key(nodes: list[Node]) -> None:
     secret, node = "sk_live_of_a_noisy_one_7Q2x", nodes[0]
     assert [check(node, "web", secret) for _ in range(3)] == [200, 200, 429]

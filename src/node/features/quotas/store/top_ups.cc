@@ -37,6 +37,11 @@ void apply_top_up(const TopUp& top_up, ClusterVersion version, CounterTables& ta
     return refuse(limit + " is no such quota in this shard, or not yet: try again in a moment");
   }
   KeyCounter next{.key = key, .counter = table->stored(key), .text = top_up.text};
+  if (const auto* const entry = table->keys.find(key); version >= kSafeDefaultsVersion &&
+                                                       entry != nullptr &&
+                                                       KeySpace::is_redacted(entry->text.view())) {
+    next.text = entry->text.view();  // an operator may have typed the whole secret
+  }
   if (const auto past = table->top_ups.find(key); past != table->top_ups.end()) {
     next.top_ups = past->second;
   }
