@@ -64,6 +64,7 @@ class Gate {
     if ((limit === undefined) === !limits?.length || (limits && key)) {
       throw new TypeError('brigade: expected either limit and key, or limits');
     }
+    if (limits?.some(({name}) => !name)) throw new TypeError('brigade: each of limits needs a name, as in [{name, key}]');
     this.#client = client;
     this.#limits = limits ?? [{name: String(limit), key}];
     this.#acquire = limits ? (wanted) => client.acquireAll(wanted) : ([one]) => acquireOne(client, one);

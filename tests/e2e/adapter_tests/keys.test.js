@@ -98,4 +98,5 @@ test('the middleware names an unknown option, and throws if the limit would not 
   for (const options of [{limit: 'two', keyGenerator: key}, {limits: [{name: 'two', keyGenerator: key}]}, {limit: 'two', key, cost: 2}]) {
     assert.throws(() => rateLimit({client, ...options}), /keyGenerator|cost/);
   }
+  assert.throws(() => rateLimit({client, limits: [{limit: 'two', key}]}), /needs a name/);
 });
