@@ -176,6 +176,8 @@ class BaseClient:
     `local_rates`: such as {"api": "100/m"}, what this process admits for each key of a limit while no node decides. Or
     {"*": "50%"}: that part of what the nodes allow, for every limit."""
 
+    _refused_as = "refused"  # in the log; an adapter that raises instead has other words
+
     def __init__(self, nodes, *, timeout_ms=80, undecided="admit", token=None, tls=None, route_keys=True, reasons=False,
                  overload_statuses=OVERLOADED, fallback=None, local_rates=None, fallback_tls=None):
         _check_undecided(undecided)
@@ -471,7 +473,7 @@ class BaseClient:
         longest = max(local.values(), key=lambda one: one.wait, default=None)
         if local or request.undecided:
             decision = dataclasses.replace(decision, admitted=not longest.wait if local else request.undecided == "admit")
-        fate = "held to their local rates" if local else "admitted" if decision.admitted else "refused"
+        fate = "held to their local rates" if local else "admitted" if decision.admitted else self._refused_as
         causes = "; ".join(f"{one.address}: {one.trouble}" for one in self._nodes if one.trouble) or "no answer in time"
         if not is_rejected:
             self._warning.say(f"no node decided, so calls are {fate}: {causes}")

@@ -43,6 +43,8 @@ class BrigadeStorage(Storage):
         if login:  # as in redis://:password@host
             options.setdefault("token", urllib.parse.unquote(login.rpartition(":")[2]))
         self.client = Client(nodes, **options)
+        if self._raises:
+            self.client._refused_as = "errors of the storage"
 
     @property
     def base_exceptions(self):
