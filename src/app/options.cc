@@ -189,6 +189,11 @@ base::Status check_guest(const NodeOptions& options) {
     return Error{
         "--guest founds no cluster: name the nodes that store shards with --seed or --seed-dns"};
   }
+  if (options.guest && options.apply_limits && options.names_apply_limits) {
+    return Error{
+        "--apply-limits compares with the last start, of which a guest stores nothing: give it to "
+        "a node without --guest"};
+  }
   return base::ok();
 }
 
@@ -418,7 +423,8 @@ void add_cluster_flags(CLI::App& node, NodeOptions& options) {
                   "limits file; its changes since the last start are applied");
   node.add_flag("--apply-limits", options.apply_limits,
                 "on by default; false: apply that file only if the cluster has no limits")
-      ->transform(boolean_reader());
+      ->transform(boolean_reader())
+      ->each([&](const std::string&) { options.names_apply_limits = true; });
   node.add_option_function<std::string>(
           "--bms-term", [&](const std::string& text) { options.bms_term = *parse_duration(text); },
           "how long a node leads a shard before it hands over; 0s: never rotate")

@@ -120,8 +120,9 @@ struct NodeOptions {
   bool has_replace_after = false;     // it was given
   std::chrono::nanoseconds grace{0};  // between SIGTERM and the end of decisions
   OnStop on_stop = OnStop::kKeep;
-  std::string limits;        // a file, applied if the cluster has none
-  bool apply_limits = true;  // and so are its changes since the last start
+  std::string limits;               // a file, applied if the cluster has none
+  bool apply_limits = true;         // and so are its changes since the last start
+  bool names_apply_limits = false;  // the flag was given
   std::chrono::nanoseconds bms_term = std::chrono::seconds(60);
   std::uint32_t breaker_failures = base::BreakerSettings().failures;
   std::chrono::nanoseconds breaker_open = base::BreakerSettings().open;

@@ -1,8 +1,9 @@
 """What a restarted node does with a file of --limits that differs from the cluster."""
 
+import subprocess
 from pathlib import Path
 
-from lib.nodes import cluster, until
+from lib.nodes import BRIGADE, cluster, until
 
 
 def limits(**bursts):
@@ -46,3 +47,8 @@ def test_each_change_of_the_file_is_applied_once_and_undoes_no_command(tmp_path)
         node.cli("limit", "apply", "-", stdin=limits(lowered=6))
         warnings_after_restart(node)
         assert bursts(node)["lowered"] == 6
+
+
+def test_a_guest_refuses_apply_limits_only_if_it_is_written():
+    guest = [BRIGADE, "node", "--guest", "--seed", "127.0.0.1:1", "--check"]
+    assert [subprocess.run(guest + more, capture_output=True, check=False).returncode for more in ([], ["--apply-limits"])] == [0, 2]
