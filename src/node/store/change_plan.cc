@@ -62,9 +62,11 @@ LoggedBuckets::Terms table_terms(const bucket::LimitSpec& policy) {
           .debt = policy.debt()};
 }
 
+// slow_below_one can change the kind of plans, patterns and keys, also if the limit keeps its own.
 bool keeps_buckets(const bucket::LimitSpec& from, const bucket::LimitSpec& to) {
   return bucket::kind_of(from) == bucket::kind_of(to) && from.per_key == to.per_key &&
-         from.rate == to.rate && from.burst == to.burst && from.has_windows_of(to);
+         from.rate == to.rate && from.burst == to.burst && from.has_windows_of(to) &&
+         from.slow_below_one == to.slow_below_one;
 }
 
 TableStep plan_table(const bucket::LimitSpec* before, const bucket::LimitSpec& after,
