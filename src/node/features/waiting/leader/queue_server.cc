@@ -78,6 +78,11 @@ TurnQueue::Entry entry_of(const DecisionRequest& request, TurnQueue& line,
           .until = now.slow + request.ban.wait};
 }
 
+// The cost of earlier requests that the bucket's level lacks already.
+Tokens taken_before(const TurnQueue& line, const TurnQueue::Entry& entry) {
+  return line.taken() + std::min(line.taken_elsewhere(), line.elsewhere_before(entry).cost());
+}
+
 }  // namespace
 
 QueueServer::QueueServer(const LeaderContext& context, const Parts& parts, const Handover* handover,
@@ -336,7 +341,7 @@ bool QueueServer::screen_closely(OwnerRequest& request, Instant now) {
     if (lack.wait > asked.ban.wait && (entry.group == 0 || asked.ban.wait == Duration::zero())) {
       lack.wait = retry_after(queue, entry, lack, spec, now);
     }
-    lack.ahead -= std::min(lack.ahead, queue.line.taken());  // the level lacks that already
+    lack.ahead -= std::min(lack.ahead, taken_before(queue.line, entry));
     screening.refusal_counts_towards_ban = !request.peeks();
     screening.held_back = lack;
   }

@@ -88,6 +88,10 @@ void TurnQueue::index_in_group(const Entry& entry, bool adds) {
 void TurnQueue::index(const Entry& entry, bool adds) {
   add_or_erase(ends_.at(entry.state == State::kWaiting ? 0 : 1),
                std::pair(entry.until, entry.arrival), adds);
+  if (entry.has_taken) {
+    Sum& taken = entry.state == State::kElsewhere ? taken_elsewhere_ : taken_;
+    taken.micro += adds ? entry.cost.micro() : -entry.cost.micro();
+  }
   if (entry.state == State::kElsewhere) {
     return index_in_group(entry, adds);
   }
@@ -95,7 +99,6 @@ void TurnQueue::index(const Entry& entry, bool adds) {
   own.all.change(entry, adds);
   if (entry.state == State::kHasTurn) {
     own.turns.change(entry, adds);
-    taken_.micro += !entry.has_taken ? 0 : adds ? entry.cost.micro() : -entry.cost.micro();
     add_or_erase(turns_, entry.arrival, adds);
     if (adds) {
       tenants_turns_.insert(entry.tenant);
@@ -130,8 +133,11 @@ void TurnQueue::give_turn(QueueArrival arrival, base::TimePoint now) {
 }
 
 void TurnQueue::note_taken(QueueArrival arrival) {
-  if (turns_.contains(arrival) && !std::exchange(entries_.at(arrival).has_taken, true)) {
-    taken_.micro += entries_.at(arrival).cost.micro();
+  const auto found = entries_.find(arrival);
+  if (found != entries_.end() && found->second.state != State::kWaiting &&
+      !std::exchange(found->second.has_taken, true)) {
+    Sum& taken = found->second.state == State::kElsewhere ? taken_elsewhere_ : taken_;
+    taken.micro += found->second.cost.micro();
   }
 }
 

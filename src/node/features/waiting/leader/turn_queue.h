@@ -63,6 +63,8 @@ class TurnQueue {
   void note_taken(QueueArrival arrival);
   // The cost of the turns that have taken it already.
   [[nodiscard]] Tokens taken() const { return taken_.cost(); }
+  // The same of the requests that have taken it at the turn of another limit.
+  [[nodiscard]] Tokens taken_elsewhere() const { return taken_elsewhere_.cost(); }
 
   [[nodiscard]] const Entry* find(QueueArrival arrival) const;
   // The waiting request that gets the next turn, once its tokens are there. Null: none can. It is
@@ -133,6 +135,7 @@ class TurnQueue {
   std::set<std::pair<bucket::Permille, QueueArrival>> firsts_;  // that wait, of the other groups
   std::set<QueueArrival> turns_;
   Sum taken_;
+  Sum taken_elsewhere_;
   std::multiset<std::uint64_t> tenants_turns_;
   std::array<std::set<std::pair<base::TimePoint, QueueArrival>>, 2>
       ends_;  // kWaiting, and all others
