@@ -35,8 +35,7 @@ void append_half(std::string& text, std::uint64_t half) {
 }
 
 bool read_half(std::string_view digits, std::uint64_t& half) {
-  const char* const end = digits.data() + digits.size();
-  return std::from_chars(digits.data(), end, half, 16).ptr == end;
+  return std::from_chars(digits.begin(), digits.end(), half, 16).ptr == digits.end();
 }
 
 }  // namespace

@@ -206,7 +206,7 @@ TEST_CASE("a clock that returns from a step brings the bills back, with the use 
       SteppedQuota quota(mode);
       // The second step begins an ordinary window, and the third skips again.
       for (int step = 0; step < steps; ++step) {
-        quota.show(kNoon + kYearMs + step * step * kDayMs);
+        quota.show(kNoon + kYearMs + kDayMs * step * step);
         CHECK(quota.ask("ann", 10).admitted());
         CHECK(quota.ask("new", 1).admitted());
         quota.pass(base::seconds(5));
