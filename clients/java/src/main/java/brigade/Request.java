@@ -13,7 +13,7 @@ import java.util.Objects;
  * @param reserve whether the unused part can be given back by a settlement
  * @param id a strict limit charges an id once, however often it comes
  * @param charge the tokens were used already, and are taken below zero too
- * @param secret whether nodes store and list only the key's last four characters and a hash; they must be of 0.5.0 or later
+ * @param secret whether nodes store and list only the key's last four characters and a hash
  */
 public record Request(String limit, String key, double cost, long waitMs, String priority, boolean reserve, String id,
         boolean charge, boolean secret) {
