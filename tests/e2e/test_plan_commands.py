@@ -79,7 +79,7 @@ def test_a_user_reaches_only_its_limits_and_keys(tmp_path: pathlib.Path) -> None
 def test_a_time_beyond_the_nodes_bound_is_refused_as_it_was_written() -> None:
     with cluster(1, limits=LIMITS) as (node,):
         for words in (["block", "acme", "--reason", "unpaid"], ["plan", "set", "acme", "gold"],
-                      ["override", "set", "calls", "--key", "acme", "--burst", "5", "--reason", "trial"]):
+                      ["override", "set", "calls", "--key", "hooli", "--burst", "5", "--reason", "trial"]):
             node.cli(*words, "--for", "366d")
             code, _, warned = node.run(*words, "--for", "367d")
             assert code == 2 and "--for: expected at most 366d, got 367d" in warned
