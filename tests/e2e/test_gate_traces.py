@@ -1,6 +1,8 @@
 """The gate of every language keeps the order of gate_traces.yaml, and that of a plain model in random traces."""
 
+import collections
 import dataclasses
+import itertools
 import math
 import os
 import pathlib
@@ -17,6 +19,7 @@ from lib.language_drivers import ROOT
 HERE = pathlib.Path(__file__).resolve().parent
 PLAYERS = HERE / "gate_players"
 TRACES = yaml.safe_load((HERE / "gate_traces.yaml").read_text())
+WAIT = 3
 
 Trace = list[tuple[str, str]]  # steps, and what each admits and refuses
 
@@ -46,7 +49,7 @@ def spelled_out(short: list[str | dict[str, str]]) -> Trace:
     trace = [("gate db 1 4", ""), ("gate cache 1 4", "")]
     for one in short:
         step, woken = next(iter(one.items())) if isinstance(one, dict) else (one, "")
-        if found := re.fullmatch(r"(([a-z]+)\d)(b?)(?:@(\w+))?( low)?", step):
+        if found := re.fullmatch(r"(([a-z]+)\d)([bc]?)(?:@(\w+))?( low)?", step):
             request, customer, again, gate, low = found.groups()
             trace += [] if again else [(f"request {request} {customer} {int(bool(low))} {int(customer == 'job')}", "")]
             step = f"join {request}{again} {request} {gate or 'db'}"
@@ -61,46 +64,117 @@ def test_a_trace_of_the_table(player: list[object], name: str) -> None:
 
 
 @dataclasses.dataclass(eq=False)
-class Checkout:
+class Request:
     name: str
     customer: str
     rank: int
-    until: float
-    line_since: int  # when its customer began to wait in its class
+    has_begun: bool
+    since: float = -math.inf
+    has_jumped: bool = False
+
+
+@dataclasses.dataclass(eq=False)
+class Checkout:
+    name: str
+    request: Request
+    until: float = math.inf
+    line_since: int = 0  # when its customer began to wait in its class
+    first_since: float = math.inf  # when it was put before the others
+    is_recent: bool = False
+    is_counted: bool = False
     is_admitted: bool = False
 
 
-def random_trace(seed: int, places: int = 3, most: int = 12) -> Trace:
-    """Each request has one checkout. The model sorts all waiters at every step."""
-    def in_order() -> list[Checkout]:
-        return sorted((one for one in present if not one.is_admitted),
-                      key=lambda one: (one.rank, one.until < math.inf and (sum(other.customer == one.customer for other in present), one.line_since)))
+class Model:
+    """Protocol 16.8, with one list that is searched at every step."""
 
-    dice, present, now, stands_since = random.Random(seed), list[Checkout](), 0.0, 0.0
-    trace = [(f"gate db {places} {most}", "")]
-    for number in range(3000):
+    def __init__(self, places: int) -> None:
+        self.places, self.present, self.clock = places, list[Checkout](), itertools.count()
+        self.joined_at = self.overload_ends = -math.inf
+        self.period_began, self.entered, self.pace = 0.0, 0, math.inf
+
+    def holders(self) -> list[Checkout]:
+        return [one for one in self.present if one.is_admitted]
+
+    def waiters(self) -> list[Checkout]:
+        return [one for one in self.present if not one.is_admitted]
+
+    def newcomers(self) -> list[Checkout]:
+        loads = collections.Counter(one.request.customer for one in self.present)
+        return sorted((one for one in self.waiters() if not one.request.has_begun),
+                      key=lambda one: (one.request.rank, loads[one.request.customer], one.line_since))
+
+    def is_hurried(self, request: Request) -> bool:
+        return self.joined_at < self.overload_ends and self.joined_at < request.since + WAIT
+
+    def join(self, new: Checkout, now: float) -> None:
+        request, self.joined_at = new.request, now
+        if not self.waiters():
+            self.period_began, self.entered, self.pace = now, 0, math.inf
+        elif now - self.period_began > WAIT:
+            self.period_began, self.entered, self.pace = now, 0, self.entered * WAIT / (now - self.period_began)
+        if sum(one.is_counted for one in self.waiters()) > self.pace:
+            self.overload_ends = now + WAIT
+        if not request.has_begun:
+            is_short = now < self.overload_ends and 2 * sum(one.is_recent for one in self.holders()) > len(self.holders())
+            request.since, new.until = now, now + (WAIT / 3 if is_short else WAIT)
+            line = [one for one in self.newcomers() if (one.request.customer, one.request.rank) == (request.customer, request.rank)]
+            new.line_since = line[0].line_since if line else next(self.clock)
+        elif self.is_hurried(request):
+            new.first_since = next(self.clock)
+        elif any(one.request is request for one in self.holders()) and len(self.holders()) >= self.places and not request.has_jumped:
+            new.first_since, request.has_jumped = next(self.clock), True
+        new.is_recent = now < request.since + WAIT
+        new.is_counted = new.is_recent and all(one.request is not request for one in self.waiters())
+        self.present.append(new)
+
+    def serve(self) -> list[str]:
+        woken = []
+        while self.waiters() and len(self.holders()) < self.places:
+            chosen = min(self.waiters(), key=lambda one: one.first_since)
+            if not chosen.request.has_begun:
+                chosen = self.newcomers()[0]
+                self.entered, chosen.request.has_begun = self.entered + 1, True
+                for one in self.waiters():
+                    if one.request is chosen.request and self.is_hurried(one.request):
+                        one.first_since = next(self.clock)
+            chosen.is_admitted = True
+            woken.append(f"+{chosen.name}")
+        return woken
+
+    def refuse(self, refused: list[Checkout]) -> list[str]:
+        for one in refused:
+            self.present.remove(one)
+            self.overload_ends = self.joined_at + WAIT
+        return [f"-{one.name}" for one in refused]
+
+
+def random_trace(seed: int, most: int = 16) -> Trace:
+    dice, model, now, requests = random.Random(seed), Model(3), 0.0, list[Request]()
+    trace = [(f"gate db {model.places} {most}", "")]
+    for number in range(4000):
         refused, draw = [], dice.random() + 0.15 * math.sin(number / 100)  # the queue grows and empties
-        if draw < 0.45 or not present:
-            customer, rank = dice.choice(["ann", "ann", "ann", "bob", "bob", f"c{number}"]), dice.choice([-1, 0, 0, 0, 0, 1, 1, 2])
-            stands_since = stands_since if in_order() else now
-            since = next((one.line_since for one in in_order() if (one.customer, one.rank) == (customer, rank)), number)
-            present.append(Checkout(f"t{number}", customer, rank, math.inf if rank < 0 else now + (1 if now - stands_since > 3 else 3), since))
-            trace.append((f"request r{number} {customer} {max(rank, 0)} {int(rank < 0)}", ""))
-            step, refused = f"join t{number} r{number} db", in_order()[-1:] if len(in_order()) > most else []
+        if draw < 0.4 or not model.present:
+            if not requests or dice.random() < 0.6:
+                customer, rank = dice.choice(["ann", "ann", "ann", "bob", "bob", f"c{number}"]), dice.choice([-1, 0, 0, 0, 0, 1, 1, 2])
+                requests.append(request := Request(f"r{number}", customer, max(rank, 0), has_begun=rank < 0))
+                trace.append((f"request {request.name} {customer} {request.rank} {int(request.has_begun)}", ""))
+            else:
+                request = dice.choice(requests[-4:] + [one.request for one in model.holders()])
+            model.join(Checkout(f"t{number}", request), now)
+            step, refused = f"join t{number} {request.name} db", model.newcomers()[-1:] if len(model.waiters()) > most else []
         elif draw < 0.8:
-            present.remove(gone := dice.choice([one for one in present if one.is_admitted or dice.random() < 0.05]))
+            model.present.remove(gone := dice.choice([one for one in model.present if one.is_admitted or dice.random() < 0.05]))
             step = f"leave {gone.name}"
-        elif draw < 0.83:
-            step, refused = "room db", in_order()[-1:]
+        elif draw < 0.805:
+            step, refused = "room db", model.newcomers()[-1:]
+        elif draw < 0.81:
+            places, model.places = model.places, dice.randint(2, 4)
+            step = f"grow db {model.places - places}"
         else:
             now += dice.choice([0.125, 0.25, 0.5])
-            step, refused = f"time {now}", [one for one in present if not one.is_admitted and one.until <= now]
-        refused = [one for one in refused if one.until < math.inf]
-        present = [one for one in present if one not in refused]
-        admitted = in_order()[:places - sum(one.is_admitted for one in present)]
-        for one in admitted:
-            one.is_admitted = True
-        trace.append((step, " ".join([*(f"+{one.name}" for one in admitted), *(f"-{one.name}" for one in refused)])))
+            step, refused = f"time {now}", [one for one in model.waiters() if not one.request.has_begun and one.until <= now]
+        trace.append((step, " ".join(model.refuse(refused) + model.serve())))
     return trace
 
 

@@ -9,7 +9,7 @@ import enum
 import math
 from collections.abc import Callable, Hashable
 
-WAIT = 3.0  # seconds for which a request may wait in a burst; a third of that in a queue that has stood for so long
+WAIT = 3.0  # seconds for which a request may wait; a third of that in an overload
 WAITERS_MAX = 10_000
 
 
@@ -25,13 +25,16 @@ class Visit:
     customer: Hashable = ""
     rank: int = 0  # of its class; the smallest comes first
     has_begun: bool = False  # it has had a place, so it is never refused
-    tickets: list["Ticket"] = dataclasses.field(default_factory=list)  # that wait, until it begins
+    since: float = -math.inf  # of its last checkout before it began
+    places: int = 0  # that it holds
+    has_jumped: bool = False  # it went first because it held a place
+    tickets: dict["Ticket", None] = dataclasses.field(default_factory=dict)  # that wait
 
     def begin(self) -> None:
-        for ticket in self.tickets.copy():
-            ticket.queue._unlist(ticket)
-            ticket.queue._begun[ticket] = None
-        self.has_begun = True
+        if not self.has_begun:
+            for ticket in self.tickets:
+                ticket.queue._begin(ticket)
+            self.has_begun = True
 
 
 @dataclasses.dataclass(eq=False)
@@ -43,6 +46,7 @@ class Ticket:
     state: State = State.WAITING
     until: float = math.inf  # then its caller calls refuse()
     was_refused: bool = False
+    is_recent: bool = False  # its request came less than the allowed wait before it
 
 
 Line = collections.OrderedDict[Ticket, None]
@@ -51,26 +55,34 @@ Line = collections.OrderedDict[Ticket, None]
 class PoolQueue:
     def __init__(self, places: int, wait: float = WAIT, waiters_max: int = WAITERS_MAX) -> None:
         self._free, self.wait, self._waiters_max = places, wait, waiters_max
-        self._begun = Line()
-        self._lines: dict[int, collections.OrderedDict[Hashable, Line]] = {}  # by rank and customer, in the order in which they formed
+        self._waiters = Line()  # all, in the order of their arrival
+        self._first = Line()  # those that need not wait for their turn
+        self._requests: set[Ticket] = set()  # one waiter of each recent request
+        self._lines: dict[int, collections.OrderedDict[Hashable, Line]] = {}  # of new requests, by rank and customer, the oldest first
         self._loads = collections.Counter[Hashable]()  # each customer's tickets that wait or have a place
-        self._waiters = 0
-        self._stands_since = 0.0
+        self._majority = 0  # the places of recent requests, less those of other work
+        self._now = self._overload_ends = -math.inf  # `_now` is the time of the last join
+        self._period_began, self._entered, self._pace = 0.0, 0, math.inf
 
     def join(self, visit: Visit, wake: Callable[[], object], now: float) -> Ticket:
-        ticket = Ticket(self, visit, wake)
-        if not self._waiters:
-            self._stands_since = now
-        if visit.has_begun:
-            self._begun[ticket] = None
-        else:
-            ticket.until = now + (self.wait / 3 if now - self._stands_since > self.wait else self.wait)
+        ticket, self._now = Ticket(self, visit, wake), now
+        self._watch_pace()
+        if not visit.has_begun:
+            # Refusing early shortens the queue only if requests are what fills the pool.
+            is_short = now < self._overload_ends and self._majority > 0
+            visit.since, ticket.until = now, now + (self.wait / 3 if is_short else self.wait)
             self._lines.setdefault(visit.rank, collections.OrderedDict()).setdefault(visit.customer, Line())[ticket] = None
-            visit.tickets.append(ticket)
+        elif self._is_hurried(visit):
+            self._first[ticket] = None
+        elif visit.places and not self._free and not visit.has_jumped:
+            self._first[ticket], visit.has_jumped = None, True  # only once, or its parallel queries would keep all places
+        ticket.is_recent = now < visit.since + self.wait
+        if ticket.is_recent and not visit.tickets:
+            self._requests.add(ticket)
+        self._waiters[ticket] = visit.tickets[ticket] = None
         self._loads[visit.customer] += 1
-        self._waiters += 1
         self._serve()
-        if self._waiters > self._waiters_max:
+        if len(self._waiters) > self._waiters_max:
             self.refuse_last()
         return ticket
 
@@ -80,9 +92,10 @@ class PoolQueue:
             return
         if ticket.state is State.WAITING:
             self._unlist(ticket)
-            self._waiters -= 1
         else:
             self._free += 1
+            self._majority -= 1 if ticket.is_recent else -1
+            ticket.visit.places -= 1
         ticket.state = State.ENDED
         self._loads[ticket.visit.customer] -= 1
         if not self._loads[ticket.visit.customer]:
@@ -92,7 +105,7 @@ class PoolQueue:
     def refuse(self, ticket: Ticket) -> None:
         """Does nothing if it waits no longer, or its request has begun."""
         if ticket.state is State.WAITING and not ticket.visit.has_begun:
-            ticket.was_refused = True
+            ticket.was_refused, self._overload_ends = True, self._now + self.wait
             self.leave(ticket)
             ticket.wake()
 
@@ -102,10 +115,34 @@ class PoolQueue:
             lines = self._lines[max(self._lines)]
             self.refuse(next(reversed(lines[max(reversed(lines), key=self._loads.__getitem__)])))
 
+    def grow(self, places: int) -> None:
+        """For a pool that was resized. If `places` is negative, so many are not given out again."""
+        self._free += places
+        self._serve()
+
+    def _watch_pace(self) -> None:
+        """The pace is how many requests began in the last period of `wait`, if somebody waited throughout."""
+        if not self._waiters:
+            self._period_began, self._entered, self._pace = self._now, 0, math.inf
+        elif (period := self._now - self._period_began) > self.wait:
+            self._period_began, self._entered, self._pace = self._now, 0, self._entered * self.wait / period
+        if len(self._requests) > self._pace:
+            self._overload_ends = self._now + self.wait
+
+    def _is_hurried(self, visit: Visit) -> bool:
+        """An overloaded pool must finish requests before it begins others, or each of their queries would wait in the whole queue."""
+        return self._now < min(self._overload_ends, visit.since + self.wait)
+
     def _serve(self) -> None:
-        while self._free and self._waiters:
-            self._unlist(ticket := next(iter(self._begun or self._first_line())))
-            self._free, self._waiters = self._free - 1, self._waiters - 1
+        while self._free > 0 and self._waiters:
+            ticket = next(iter(self._first or self._waiters))
+            if not ticket.visit.has_begun:  # new requests share their turns
+                ticket = next(iter(self._first_line()))
+                self._entered += 1
+            self._unlist(ticket)
+            self._free -= 1
+            self._majority += 1 if ticket.is_recent else -1
+            ticket.visit.places += 1
             ticket.visit.begin()
             ticket.state = State.ADMITTED
             ticket.wake()
@@ -119,12 +156,20 @@ class PoolQueue:
                 break
         return first
 
+    def _begin(self, ticket: Ticket) -> None:
+        self._leave_line(ticket)
+        if self._is_hurried(ticket.visit):
+            self._first[ticket] = None
+
     def _unlist(self, ticket: Ticket) -> None:
+        del self._waiters[ticket], ticket.visit.tickets[ticket]
+        self._first.pop(ticket, None)
+        self._requests.discard(ticket)
+        if not ticket.visit.has_begun:
+            self._leave_line(ticket)
+
+    def _leave_line(self, ticket: Ticket) -> None:
         visit = ticket.visit
-        if visit.has_begun:
-            del self._begun[ticket]
-            return
-        visit.tickets.remove(ticket)
         lines = self._lines[visit.rank]
         del lines[visit.customer][ticket]
         if not lines[visit.customer]:

@@ -17,6 +17,8 @@ for line in sys.stdin:
             tickets[name].queue.leave(tickets[name])
         case ["room", gate]:
             gates[gate].refuse_last()
+        case ["grow", gate, places]:
+            gates[gate].grow(int(places))
         case ["time", seconds]:
             now = float(seconds)
             for ticket in tickets.values():
