@@ -1,7 +1,9 @@
 """A gate before a pool keeps the same promises in every framework (protocol 16.8), at the sites of pool_sites/.
 
-A site has a pool of one connection to a real PostgreSQL, with a timeout of POOL_TIMEOUT_MS. Go's has a bare gate instead. Its middleware
+A site has a pool of POOL_SIZE connections to a real PostgreSQL, with a timeout of POOL_TIMEOUT_MS. The pool has a gate unless GATE is 0.
+As it starts, the site creates the table `notes (tag text)` if that is missing, with its framework's migrations if it has any. Its middleware
 names `quota`, `bill`, `pace` and the limit LIMIT, in this order, with X-User as key and customer, and X-Class as LIMIT's priority.
+A request with the header X-Login first reads the database in a login before the limiter, in the way that its framework's users do.
 `/work?tag=T&do=STEP,...` runs these steps:
 
     q   prints "asks T", checks out the connection, prints "got T", and runs a query
@@ -10,8 +12,16 @@ names `quota`, `bill`, `pace` and the limit LIMIT, in this order, with X-User as
     w   waits for the file T, without a connection
     j   starts a job that outlives the request, waits for the file T, and then does as q
     b   as h, at a bare gate with one place
+    s   runs a query of 50 ms, and prints nothing
+    l   prints "loops T", and does as s until the file T exists
+    p   does as l eight times at once, as part of the request
+    k   starts eight jobs that do as l
+    t   in one transaction, inserts T into `notes`, streams its rows through a cursor, and inserts T again. Then it checks that there are two.
+    u   prints "shares T", and waits for one q that all requests with this tag share, whose error they all get
+    r   doubles the pool's size, in the pool's own way
 
-/catch does the same, and answers 500 to any error. /cope answers 200. /stream begins its response, and then does as q. A site prints "failed T" and the error if a step fails.
+/catch does the same, and answers 500 to any error. /cope answers 200. /stream begins its response, runs the steps, and ends with "done".
+/socket opens a WebSocket, runs the steps, and sends "done". A site prints "failed T" and the error if a step fails.
 """
 
 import contextlib
@@ -35,8 +45,10 @@ from lib.frameworks import INSTALLED, REASON
 from lib.held_service import answers, begin_visit, end_visit
 from lib.nodes import Node, cluster, free_ports, until
 from test_billing_shops import ENVIRONMENT
+from test_middleware_contract import HANDSHAKE
 
-SITES = {"flask": "python", "fastapi": "python", "fastapi-sync": "python", "express": "node", "fastify": "node", "go": "go", "spring": "java"}
+SITES = {"flask": "python", "fastapi": "python", "fastapi-sync": "python", "django": "python", "express": "node", "express4": "node",
+         "fastify": "node", "go": "go", "spring": "java"}
 LIMITS = """limits:
   - {name: quota, per: key, window: year, burst: 100}
   - {name: bill, per: key, window: year, burst: 100, mode: strict}
@@ -88,14 +100,14 @@ class Site:
         found = re.findall(rf'\nbrigade_gate_checkouts_total{{limit="{self.limit}",gate="[^"]+",event="{event}"}} (\S+)', self.node.get("/metrics"))
         return sum(map(float, found))
 
-    def declare(self, latency: str, more: str = "") -> None:
+    def declare(self, latency: str, more: str = "", gates: int = 2) -> None:
         """Returns when the gates have the new terms. They come with the answer to a report, and a gate sends one report at a time."""
         self.node.cli("limit", "apply", "-", stdin=f"limits: [{{name: {self.limit}, adapt: {{per: node, latency: {latency}}}, priorities: {{batch: 0.5, bulk: 0.8}}{more}}}]")
         self.free(tag := next(NAMES))
         for _ in range(3):
             before = self.count("entered")
             assert end_visit(self.begin("q,b", tag)) == 200
-            until(lambda before=before: self.count("entered") >= before + 2, "the node hears of both gates")
+            until(lambda before=before: self.count("entered") >= before + gates, "the node hears of the gates")
 
 
 @pytest.fixture(scope="module")
@@ -119,11 +131,12 @@ def name(request: pytest.FixtureRequest) -> str:
 
 
 @contextlib.contextmanager
-def serving(name: str, node: Node, database: int, folder: pathlib.Path, pool_timeout_s: float) -> Iterator[Site]:
+def serving(name: str, node: Node, database: int, folder: pathlib.Path, pool_timeout_s: float, **more: str) -> Iterator[Site]:
     (port,), limit = free_ports(1), f"api-{next(NAMES)}"
     command = importlib.import_module(f"pool_sites.start_{SITES[name]}").command(name, port, folder)
     with contextlib.closing(Relays([node.redis])) as relays, (folder / "log").open("w") as log:
-        settings = {"NODES": relays.addresses[0], "LIMIT": limit, "DATABASE": str(database), "POOL_TIMEOUT_MS": str(round(1000 * pool_timeout_s))}
+        settings = {"NODES": relays.addresses[0], "LIMIT": limit, "DATABASE": str(database), "POOL_TIMEOUT_MS": str(round(1000 * pool_timeout_s)),
+                    "POOL_SIZE": "1", "GATE": "1", **more}
         process = subprocess.Popen(command, cwd=folder, stdout=log, stderr=log, start_new_session=True, env={**ENVIRONMENT, **settings})
         try:
             until(lambda: process.poll() is not None or answers(port, "/missing"), f"{name} is up")
@@ -149,21 +162,30 @@ def refusal_of(visit: http.client.HTTPConnection) -> tuple[int, str | None, bool
         return reply.status, reply.headers["Brigade-Reason"], int(reply.headers["Retry-After"] or 0) > 0
 
 
+def says_done(visit: http.client.HTTPConnection) -> bool:
+    """Reads the bytes of a stream or a WebSocket, whose status comes before its steps have run."""
+    with contextlib.closing(visit):
+        received = b""
+        while b"done" not in received and (more := visit.sock.recv(4096)):
+            received += more
+        return b"done" in received
+
+
 def left(node: Node, user: str) -> set[int]:
     return {peek(node, limit, user)[1] for limit in ("quota", "bill")}
 
 
-def test_begun_work_goes_first_then_the_higher_class_then_the_customer_with_least(site: Site) -> None:
+def test_begun_work_keeps_its_turn_and_new_requests_go_by_class_then_by_customer(site: Site) -> None:
     site.declare(LONG)
     begun = site.begin("q,w,q", second := next(NAMES), **{"X-Class": "bulk"})
     site.await_line(f"got {second}")
     with site.full():
-        bulk, batch = (site.join(**{"X-Class": priority}) for priority in ("bulk", "batch"))
-        heavy = [site.join("heavy") for _ in range(2)]
-        light = site.join()
         site.free(second)
         site.await_line(f"asks {second}", times=2)
         time.sleep(JOINS_S)
+        bulk, batch = (site.join(**{"X-Class": priority}) for priority in ("bulk", "batch"))
+        heavy = [site.join("heavy") for _ in range(2)]
+        light = site.join()
     expected = [(second, begun), light, *heavy, batch, bulk]
     assert [end_visit(visit) for _, visit in expected] == [200] * len(expected)
     assert [line for line in site.lines() if line.startswith("got ")][-len(expected):] == [f"got {tag}" for tag, _ in expected]
@@ -181,6 +203,33 @@ def test_a_refusal_is_a_503_and_is_free(site: Site, node: Node, path: str, step:
     until(lambda: site.count("refused") == before + 1, "the node hears of the refusal")
 
 
+def test_a_login_before_the_limiter_waits_at_the_gate(site: Site, node: Node) -> None:
+    site.declare(SHORT)
+    with site.full():
+        assert refusal_of(site.begin("q", next(NAMES), user := next(NAMES), **{"X-Login": "yes"})) == (503, "pool_busy", True)
+    until(lambda: left(node, user) == {100}, "the request is free")
+
+
+def test_all_requests_that_share_a_refused_query_get_503(site: Site, node: Node) -> None:
+    site.declare("2s")
+    tag, users = next(NAMES), [next(NAMES) for _ in range(3)]
+    with site.full():
+        visits = [site.begin("u", tag, user) for user in users]
+        site.await_line(f"shares {tag}", times=len(users))
+        assert [refusal_of(visit) for visit in visits] == [(503, "pool_busy", True)] * len(users)
+    until(lambda: all(left(node, user) == {100} for user in users), "the quotas are refunded")
+
+
+def test_the_node_hears_which_customers_were_refused(site: Site, node: Node) -> None:
+    site.declare(SHORT)
+    flooder, other = next(NAMES), next(NAMES)
+    with site.full():
+        visits = [site.begin("q", next(NAMES), user) for user in [flooder] * 3 + [other]]
+        assert [refusal_of(visit)[0] for visit in visits] == [503] * 4
+    until(lambda: {(flooder, 3), (other, 1)} <= {(one["key"], one["refused"]) for one in node.get(f"/v1/refused/{site.limit}")["keys"]},
+          "`refused` lists both")
+
+
 def test_a_handler_that_copes_with_a_refusal_keeps_its_answer_and_its_bill(site: Site, node: Node) -> None:
     site.declare(SHORT)
     tag, user = next(NAMES), next(NAMES)
@@ -191,7 +240,7 @@ def test_a_handler_that_copes_with_a_refusal_keeps_its_answer_and_its_bill(site:
     assert left(node, user) == {99}
 
 
-def test_begun_work_streams_and_jobs_are_never_refused(site: Site) -> None:
+def test_begun_work_streams_sockets_and_jobs_are_never_refused(site: Site) -> None:
     site.declare(SHORT)
     begun = site.begin("q,w,q", second := next(NAMES))
     site.await_line(f"got {second}")
@@ -202,10 +251,13 @@ def test_begun_work_streams_and_jobs_are_never_refused(site: Site) -> None:
         site.free(job)
         site.await_line(f"asks {second}", times=2)
         site.await_line(f"asks {job}")
-        stream = site.begin("", streamed := next(NAMES), path="/stream")
+        stream = site.begin("q", streamed := next(NAMES), path="/stream")
         site.await_line(f"asks {streamed}")
+        socket = site.begin("q", opened := next(NAMES), path="/socket", **HANDSHAKE)
+        site.await_line(f"asks {opened}")
         assert refusal_of(site.begin("q", next(NAMES)))[0] == 503
     assert end_visit(begun) == end_visit(stream) == 200
+    assert says_done(socket)
     site.await_line(f"got {job}")
     site.await_line(f"got {streamed}")
 
@@ -238,7 +290,7 @@ def test_a_gate_works_while_its_node_is_down(name: str, node: Node, database: in
 
 
 def test_the_timeout_of_the_pool_ends_nested_checkouts(name: str, node: Node, database: int, tmp_path: pathlib.Path) -> None:
-    """Go's site gives the nested checkout a context with that deadline."""
+    """Go's site gives the nested checkout a context with that deadline. Django's uses a second alias or thread."""
     with serving(name, node, database, tmp_path, pool_timeout_s=2) as brief:
         brief.declare(LONG)
         assert refusal_of(brief.begin("n", next(NAMES), path="/catch")) == (500, None, False)

@@ -57,7 +57,7 @@ def site(request: pytest.FixtureRequest, node: Node, database: int, tmp_path_fac
 def test_django_keeps_the_contract(site: Site, node: Node) -> None:
     test_pools.test_a_refusal_is_a_503_and_is_free(site, node, "/work", "b")
     test_pools.test_a_handler_that_copes_with_a_refusal_keeps_its_answer_and_its_bill(site, node)
-    test_pools.test_begun_work_streams_and_jobs_are_never_refused(site)
+    test_pools.test_begun_work_streams_sockets_and_jobs_are_never_refused(site)
     test_pools.test_a_visitor_who_leaves_takes_no_place_along(site)
 
 
