@@ -149,7 +149,8 @@ base::Status validate_plans(const LimitSpec& spec) {
       return error_in("plans: " + plans[i].name, status);
     }
     if (plans[i].terms.overage && !spec.has_windows()) {
-      return base::Error{"plans: " + plans[i].name + ": overage: expected only with `window`"};
+      return base::Error{"plans: " + plans[i].name +
+                         ": overage: expected only with a calendar `window`"};
     }
     if (i > 0 && plans[i].name == plans[i - 1].name) {
       return base::Error{"plans: " + plans[i].name + " is given twice"};

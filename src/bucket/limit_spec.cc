@@ -98,7 +98,9 @@ Status validate_amounts(const LimitSpec& spec) {
   }
   if (const auto& at = spec.notify_at; !at.empty()) {
     if (!spec.has_windows()) {
-      return Error{"notify_at: expected only with `window`: only a quota can be used up"};
+      return Error{
+          "notify_at: expected only with a calendar `window`, such as month: only a quota can be "
+          "used up"};
     }
     if (at.size() > kThresholdsMax + (notifies_of_credit(spec) ? 1 : 0) ||
         at.back() > kThresholdMax ||

@@ -147,7 +147,7 @@ base::Duration usual_length(Window window) {
 
 base::Status validate(const WindowStart& start, Window window) {
   if (!start.zone.empty() && window == Window::kNone) {
-    return base::Error{"time_zone: expected only with `window`"};
+    return base::Error{"time_zone: expected only with a calendar `window`"};
   }
   if (!start.zone.empty() && window == Window::kHour) {
     return base::Error{"time_zone: expected none with `window: hour`, which follows UTC"};

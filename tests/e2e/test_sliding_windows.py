@@ -129,3 +129,6 @@ def test_simulate_tries_and_finds_a_window(shared_nodes: list[Node], tmp_path: p
 
     assert [tried("--rate", "3/m", *flags)["refused"] for flags in ((), ("--window", "sliding"))] == [1, 3]
     assert "6/m" in str(tried("--window", "sliding", "--refuse-at-most", "0%")["declaration"])
+    log.write_text('10.0.0.1 - - [05/Jan/2027:10:00:00 +0000] "GET / HTTP/1.1" 200 1\n' * 100_001)
+    advice = shared_nodes[0].run("simulate", str(log), "--window", "sliding", "--refuse-at-most", "0%")[1]
+    assert "try a shorter --period" in advice and "--burst" not in advice

@@ -98,7 +98,7 @@ TEST_CASE("what is wrong is told with file, line and what was expected") {
        "a.yaml:3: expected `window: none` or `window: sliding`, got 'day'"},
       {rule(
            "rate_limit: {unit: hour, requests_per_unit: 1}, metadata: {brigade: {time_zone: CET}}"),
-       "a.yaml:3: time_zone: expected only with `window`"},
+       "a.yaml:3: time_zone: expected only with a calendar `window`"},
       {rule("rate_limit: {unit: hour, requests_per_unit: 1}, metadata: {brigade: {ban: {after: "
             "1}}}"),
        "a.yaml:3: ban: expected three values above 0, as in {after: 20, within: 1m, for: 15m}"},

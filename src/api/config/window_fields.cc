@@ -110,7 +110,7 @@ void WindowStartFields::read(YamlFields& reader, bucket::LimitSpec& spec) const 
       if (spec.has_windows()) {
         reader.parsed(spec.window_start, "a time zone", zones::parse)(*time_zone_);
       } else {
-        reader.fail(*time_zone_, "expected only with `window`");
+        reader.fail(*time_zone_, "expected only with a calendar `window`");
       }
     });
   }

@@ -40,7 +40,8 @@ TEST_CASE("a zone or a start day that does not fit is a mistake") {
     const char* said;
   };
   for (const Case& one :
-       {Case{"rate: 1/s, time_zone: UTC", "time_zone: expected only with `window`"},
+       {Case{"rate: 1/s, time_zone: UTC", "time_zone: expected only with a calendar `window`"},
+        Case{"window: sliding, rate: 5/m, notify_at: 80%", "only with a calendar `window`"},
         Case{"window: day, time_zone: Berlin", "did you mean `Europe/Berlin`?"},
         Case{"window: day, starts_on: 1", "starts_on: expected only with `window: week` or"},
         Case{"window: year, starts_on: 6", "starts_on: expected only with `window: week` or"},
