@@ -941,7 +941,7 @@ paths:
     get:
       operationId: listRefusedKeys
       tags: [state]
-      summary: List the most refused keys of a per-key limit
+      summary: List the most refused keys of a per-key limit, or the customers that a limit's gates refused most
       x-permission: read
       responses:
         "200":
@@ -990,7 +990,7 @@ paths:
     get:
       operationId: explainKey
       tags: [state]
-      summary: Explain a key in every limit that has keys
+      summary: Explain a key in every limit that has keys, or whose gate has refused it
       x-permission: read
       responses:
         "200":
@@ -2740,7 +2740,7 @@ components:
           required: [at_ms, reason, cost, node, shadow]
           properties:
             at_ms: {type: integer, format: int64}
-            reason: {$ref: "#/components/schemas/Reason"}
+            reason: {type: string, description: "A `Reason`, or `pool_busy` from a gate, which reports no cost."}
             cost: {type: number, format: double}
             node: {type: string, description: The node that the client asked.}
             shadow: {type: boolean, description: Shadow mode admitted the request.}

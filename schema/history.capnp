@@ -17,6 +17,7 @@ struct ExplainReport {
   advances @7 :List(Advances.OpenAdvance);
   resizes @8 :List(ShareResize);
   by @9 :Text;  # the limit that refused another part of the request; null: this one refused
+  atGate @10 :Bool;
 
   struct PlannedShare {
     node @0 :UInt64;

@@ -17,6 +17,7 @@
 #include "node/types/assignment.h"
 #include "node/types/completion.h"
 #include "node/types/decision.h"
+#include "node/types/gate_refusals.h"
 
 namespace brigade::api {
 
@@ -118,7 +119,8 @@ class DecisionService {
   virtual bool report(std::string_view /*limit*/, std::span<const node::Completion> /*ended*/) {
     return false;
   }
-  virtual void report_gate(std::string_view /*limit*/, const adapt::GateReport& /*gate*/) {}
+  virtual void report_gate(std::string_view /*limit*/, const adapt::GateReport& /*gate*/,
+                           const node::GateRefusals& /*refusals*/) {}
   // A proxy wants a part of a limit to use by itself, or tells how it goes (protocol 5.7).
   virtual node::AssignmentReply assign(const node::AssignmentRequest& /*request*/) { return {}; }
   virtual void end_assignment(std::string_view /*limit*/, node::ProxyId /*proxy*/) {}

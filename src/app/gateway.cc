@@ -455,10 +455,11 @@ bool Gateway::report(std::string_view limit, std::span<const node::Completion> e
   return true;
 }
 
-void Gateway::report_gate(std::string_view limit, const adapt::GateReport& gate) {
+void Gateway::report_gate(std::string_view limit, const adapt::GateReport& gate,
+                          const node::GateRefusals& refusals) {
   if (node_ != nullptr) {
     page_.invalidate();
-    node_->report_gate(limit, gate, clock_.now());
+    node_->report_gate(limit, gate, refusals, clock_.now());
   }
 }
 

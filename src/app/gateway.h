@@ -104,7 +104,8 @@ class Gateway final : public api::DecisionService {
                                           api::DecisionReceiver& receiver,
                                           std::uint64_t token) override;
   bool report(std::string_view limit, std::span<const node::Completion> ended) override;
-  void report_gate(std::string_view limit, const adapt::GateReport& gate) override;
+  void report_gate(std::string_view limit, const adapt::GateReport& gate,
+                   const node::GateRefusals& refusals) override;
   node::AssignmentReply assign(const node::AssignmentRequest& request) override;
   void end_assignment(std::string_view limit, node::ProxyId proxy) override;
   void abandon(api::DecisionReceiver& receiver) override;

@@ -1,6 +1,7 @@
 #include "bucket/heavy_hitters.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/printable.h"
 
@@ -23,24 +24,27 @@ void keep_text(std::string& kept, std::string_view text) {
 
 }  // namespace
 
-void HeavyHitters::add(const base::KeyHash& name, std::string_view text) {
+void HeavyHitters::add(const base::KeyHash& name, std::string_view text, std::uint64_t times) {
   auto one = std::find_if(all_.begin(), all_.end(), [&](const One& o) { return o.name == name; });
   if (one == all_.end()) {
     if (all_.size() < kMost) {
-      all_.push_back({.name = name, .text = {}, .count = 1});
-      keep_text(all_.back().text, text);
-      return;
+      all_.emplace_back();
     }
     // The rarest one makes room, and its count may be the newcomer's.
-    --one;
+    one = all_.end() - 1;
     one->name = name;
     keep_text(one->text, text);
     one->over = one->count;
   }
-  const auto first_equal =
-      std::partition_point(all_.begin(), one, [&](const One& o) { return o.count > one->count; });
-  std::iter_swap(first_equal, one);
-  ++first_equal->count;
+  const std::uint64_t count = one->count + times;
+  // It changes places with the first of each lower count, so adding 1 takes one swap.
+  while (one != all_.begin() && (one - 1)->count < count) {
+    const std::uint64_t passed = (one - 1)->count;
+    const auto first =
+        std::partition_point(all_.begin(), one, [&](const One& o) { return o.count > passed; });
+    std::iter_swap(first, std::exchange(one, first));
+  }
+  one->count = count;
 }
 
 std::uint64_t HeavyHitters::most_missed() const {

@@ -30,7 +30,7 @@ class HeavyHitters {
     std::uint64_t over = 0;
   };
 
-  void add(const base::KeyHash& name, std::string_view text);
+  void add(const base::KeyHash& name, std::string_view text, std::uint64_t times = 1);
   // The most frequent one first, so it is also found first.
   [[nodiscard]] const std::vector<One>& all() const { return all_; }
   // So often at most was counted what is not here.

@@ -89,7 +89,7 @@ std::string utc_text(double ms, const char* format) {
 }
 
 std::string reason_text(const std::string& reason) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kTexts{{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 11> kTexts{{
       {"empty", "too few tokens"},
       {"blocked", "blocked (its rate is 0)"},
       {"banned", "banned (it was refused too often)"},
@@ -100,6 +100,7 @@ std::string reason_text(const std::string& reason) {
       {"queue_full", "too many requests wait"},
       {"unavailable", "no node could decide"},
       {"server_busy", "the node's server is busy"},
+      {"pool_busy", "the server's pool is full"},
   }};
   for (const auto& [name, text] : kTexts) {
     if (name == reason) {

@@ -222,10 +222,12 @@ std::string explained_refusal(const json& answer) {
   const std::string other =
       !last.contains("by") ? ""
                            : "by " + (by.empty() ? "another limit" : by) + " in the same request: ";
-  return other + reason_text(text_at(last, "reason")) + ", cost " +
-         number_text(number_at(last, "cost")) + ", at " + text_at(last, "node") + ", " +
-         utc_time_text(at_ms) + " (" + span_text((number_at(answer, "as_of_ms") - at_ms) / 1000) +
-         " ago)" + (flag_at(last, "shadow") ? ", admitted by shadow mode" : "");
+  const std::string reason = text_at(last, "reason");
+  return other + reason_text(reason) +
+         (reason == "pool_busy" ? "" : ", cost " + number_text(number_at(last, "cost"))) + ", at " +
+         text_at(last, "node") + ", " + utc_time_text(at_ms) + " (" +
+         span_text((number_at(answer, "as_of_ms") - at_ms) / 1000) + " ago)" +
+         (flag_at(last, "shadow") ? ", admitted by shadow mode" : "");
 }
 
 std::string explained_owner(const json& answer) {

@@ -125,7 +125,7 @@ void add_show_commands(CLI::App& app, int& exit_code) {
   add_show_of_limit(app, exit_code, {"buckets", "one limit's tokens, node by node", &buckets_text});
   add_show_of_limit(
       app, exit_code,
-      {"refused", "the keys of a limit, or of cl.throttle, that are refused most", &refused_text});
+      {"refused", "the keys that a limit, its gates or cl.throttle refuse most", &refused_text});
   add_explain(app, exit_code);
 
   CLI::App* health =

@@ -63,8 +63,12 @@ class Node {
   bool report(std::string_view limit, std::span<const Completion> ended, Instant now) {
     return ceilings_.report(limit, ended, now) || reporter_.report(limit, ended, now);
   }
-  void report_gate(std::string_view limit, const adapt::GateReport& gate, Instant now) {
+  void report_gate(std::string_view limit, const adapt::GateReport& gate,
+                   const GateRefusals& refusals, Instant now) {
     ceilings_.report(limit, gate, now);
+    if (gate.refused > 0) {
+      history_.note_gate(limit, refusals, now);
+    }
   }
   // A proxy wants a part of a limit to use by itself, or tells how it goes.
   AssignmentReply assign(const AssignmentRequest& request, Instant now) {

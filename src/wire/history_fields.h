@@ -71,6 +71,7 @@ void fields(auto io, Is<node::ExplainReport> auto& report) {
   LIST(Advances, report.advances);
   LIST(Resizes, report.resizes);
   FIELD_IF_ANY(By, report.last.by);
+  FIELD(AtGate, report.last.at_gate);
 }
 
 void fields(auto io, Is<node::KeyCount> auto& count) {

@@ -9,19 +9,18 @@
 
 namespace brigade::bucket::heavy_hitters_test {
 
-void add(HeavyHitters& some, std::uint64_t name) {
-  some.add({.high = name, .low = name}, std::to_string(name));
-}
-
 TEST_CASE("the names that come most are found among many, and counts are wrong by what is said") {
   HeavyHitters some;
   std::map<std::uint64_t, std::uint64_t> counted;
+  std::uint64_t total = 0;
   base::Prng rng(1);
   for (int i = 0; i < 100'000; ++i) {
     // Three of ten are one of five names, the others one of a million.
     const std::uint64_t name = rng.below(10) < 3 ? 1 + rng.below(5) : 1000 + rng.below(1'000'000);
-    ++counted[name];
-    add(some, name);
+    const std::uint64_t times = i % 100 == 0 ? 1 + rng.below(50) : 1;
+    counted[name] += times;
+    total += times;
+    some.add({.high = name, .low = name}, std::to_string(name), times);
   }
   CHECK(some.all().size() == HeavyHitters::kMost);
   for (const HeavyHitters::One& one : some.all()) {
@@ -34,7 +33,7 @@ TEST_CASE("the names that come most are found among many, and counts are wrong b
     CHECK(std::any_of(some.all().begin(), some.all().end(),
                       [&](const HeavyHitters::One& one) { return one.name.low == name; }));
   }
-  CHECK(some.most_missed() <= 100'000 / HeavyHitters::kMost);
+  CHECK(some.most_missed() <= total / HeavyHitters::kMost);
   CHECK(std::is_sorted(some.all().begin(), some.all().end(),
                        [](const auto& a, const auto& b) { return a.count > b.count; }));
 }

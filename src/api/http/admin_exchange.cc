@@ -201,9 +201,10 @@ bool is_allowed(const Exchange& exchange, const std::optional<std::string>& refu
 }
 
 // Calls `use` with the limits that have `per: key`, as far as the user may see them.
-void with_keyed_limits(const Exchange& exchange,
+// `with_gates`: also with those whose gates may have refused a customer.
+void with_keyed_limits(const Exchange& exchange, bool with_gates,
                        std::function<void(const std::vector<const bucket::LimitSpec*>&)> use) {
-  const auto serve = [exchange, use = std::move(use)](const node::AdminReply& reply) {
+  const auto serve = [exchange, with_gates, use = std::move(use)](const node::AdminReply& reply) {
     if (const auto* refusal = std::get_if<node::Refusal>(&reply)) {
       return exchange.answer(refusal_response(*refusal));
     }
@@ -211,7 +212,8 @@ void with_keyed_limits(const Exchange& exchange,
     const auto* status = std::get_if<node::StatusView>(&reply);
     for (std::size_t i = 0; status != nullptr && i < status->limits.size(); ++i) {
       const bucket::LimitSpec& spec = status->limits[i].spec;
-      if (spec.per_key && !(exchange.user && access::limit_refusal(*exchange.user, spec.name))) {
+      if ((spec.per_key || (with_gates && spec.has_ceilings())) &&
+          !(exchange.user && access::limit_refusal(*exchange.user, spec.name))) {
         limits.push_back(&spec);
       }
     }
@@ -234,7 +236,7 @@ void exchange_plans(const Exchange& exchange, const HttpRequest& request) {
     wanted->author = exchange.user->name.empty() ? wanted->author : exchange.user->name;
   }
   const auto shared = std::make_shared<const PlanImport>(std::move(*wanted));
-  with_keyed_limits(exchange, [exchange, shared](const auto& limits) {
+  with_keyed_limits(exchange, /*with_gates=*/false, [exchange, shared](const auto& limits) {
     carry_out(exchange, set_plans_call(*shared, limits));
   });
 }
@@ -264,9 +266,10 @@ void exchange_customer(const Exchange& exchange, Route route, const HttpRequest&
             inner.answer = std::move(back);
             carry_out(inner, std::move(one));
           }};
-  with_keyed_limits(exchange, [exchange, ask, call = std::move(call)](const auto& limits) {
-    serve_customer(call, limits, ask, exchange.answer);
-  });
+  with_keyed_limits(exchange, route == Route::kExplainKey,
+                    [exchange, ask, call = std::move(call)](const auto& limits) {
+                      serve_customer(call, limits, ask, exchange.answer);
+                    });
 }
 
 }  // namespace

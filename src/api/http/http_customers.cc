@@ -39,7 +39,8 @@ struct CustomerStep {
   ordered_json body = {};
   // Of an explanation: the key's period ends with that of the limit that has the highest.
   std::pair<bool, base::Duration> rank = {};
-  bool keeps_plan = false;   // likewise: the command leaves the key's plan in this limit
+  bool has_keys = true;     // likewise. Otherwise it is shown only if its gate has refused the key.
+  bool keeps_plan = false;  // likewise: the command leaves the key's plan in this limit
   bucket::Plans plans = {};  // likewise: the limit's
   ordered_json ending = {};  // the plan's layer, if it has an end that is not from `plan clear`
   bool is_sent = false;
@@ -69,6 +70,7 @@ CustomerStep put_step(const CustomerCall& call, const std::string& limit, std::s
 CustomerStep explain_step(const bucket::LimitSpec& limit, bool decides_period, bool keeps_plan) {
   return {.limit = limit.name,
           .rank = {decides_period, bucket::usual_length(limit.window)},
+          .has_keys = limit.per_key,
           .keeps_plan = keeps_plan,
           .plans = limit.plans};
 }
@@ -287,7 +289,9 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
     } else if (step.route != Route::kExplain) {
       hear_change(step, body);
     } else if (call_.route == Route::kExplainKey) {
-      limits_.push_back(std::move(body));
+      if (step.has_keys || !body.at("last_refusal").is_null()) {
+        limits_.push_back(std::move(body));
+      }
     } else if (!failure_) {
       hear_explanation(step, body);
     }

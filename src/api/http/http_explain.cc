@@ -160,7 +160,7 @@ ordered_json last_refusal_json(const Explanation& explanation) {
     return nullptr;
   }
   ordered_json out{{"at_ms", explanation.as_of_ms - last.ago / base::milliseconds(1)},
-                   {"reason", to_text(last.reason)},
+                   {"reason", last.at_gate ? "pool_busy" : to_text(last.reason)},
                    {"cost", last.cost.as_double()},
                    {"node", explanation.refused_by},
                    {"shadow", last.shadow}};

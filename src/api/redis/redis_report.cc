@@ -1,6 +1,5 @@
 // BRIGADE.REPORT and BRIGADE.GATE (docs/reference/redis.md).
 #include <algorithm>
-#include <array>
 #include <functional>
 #include <optional>
 #include <span>
@@ -8,10 +7,12 @@
 #include <utility>
 #include <vector>
 
+#include "api/http/visitor_keys.h"
 #include "api/outcome_text.h"
 #include "api/redis/redis_arguments.h"
 #include "api/redis/redis_session.h"
 #include "api/request_end.h"
+#include "bucket/heavy_hitters.h"
 
 namespace brigade::api {
 namespace {
@@ -75,29 +76,61 @@ std::optional<std::string> read_outcomes(Words args, std::vector<node::Completio
 
 constexpr std::size_t kFirstLimitOfGate = 5;
 constexpr const char* kGateForm =
-    "ERR expected BRIGADE.GATE name entered refused waited_microseconds limit [limit ...], "
-    "with a name of 1 to 64 bytes and whole numbers from 0";
+    "ERR expected BRIGADE.GATE name entered refused waited_microseconds limit [limit ...] "
+    "[@REFUSED customer count ...], with a name of 1 to 64 bytes, up to 64 customers of 1 to 1024 "
+    "bytes, and whole numbers from 0";
+
+std::optional<std::uint64_t> read_gate_number(std::string_view word) {
+  constexpr std::int64_t kMost = 1'000'000'000'000;
+  std::int64_t number = 0;
+  if (!to_integer(word, number) || number < 0) {
+    return std::nullopt;
+  }
+  return std::min(number, kMost);
+}
 
 std::optional<adapt::GateReport> read_gate(Words args) {
-  constexpr std::int64_t kMost = 1'000'000'000'000;
   if (args.size() <= kFirstLimitOfGate || args[1].empty() ||
       args[1].size() > adapt::GateStatus::kNameMax) {
     return std::nullopt;
   }
-  std::array<std::uint64_t, 3> numbers{};
-  for (std::size_t i = 0; i < numbers.size(); ++i) {
-    std::int64_t number = 0;
-    if (!to_integer(args[2 + i], number) || number < 0) {
-      return std::nullopt;
-    }
-    numbers.at(i) = static_cast<std::uint64_t>(std::min(number, kMost));
+  const auto entered = read_gate_number(args[2]);
+  const auto refused = read_gate_number(args[3]);
+  const auto waited = read_gate_number(args[4]);
+  if (!entered || !refused || !waited) {
+    return std::nullopt;
   }
   std::string name(args[1]);
   std::ranges::replace_if(name, std::not_fn(bucket::is_name_char), '_');
   return adapt::GateReport{.name = std::move(name),
-                           .entered = numbers[0],
-                           .refused = numbers[1],
-                           .waited = static_cast<double>(numbers[2]) / 1e6};
+                           .entered = *entered,
+                           .refused = *refused,
+                           .waited = static_cast<double>(*waited) / 1e6};
+}
+
+// `words` begin with the first limit. No limit's name can begin with '@'.
+std::optional<node::GateRefusals> read_gate_refusals(Words words) {
+  constexpr std::size_t kShortestSecret = 16;  // bytes; an id is shorter, and an API key is not
+  const auto mark =
+      std::ranges::find_if(words, [](std::string_view word) { return same(word, "@REFUSED"); });
+  node::GateRefusals refusals{.limits = {words.begin(), mark}, .customers = {}};
+  const Words pairs = words.subspan(std::min(refusals.limits.size() + 1, words.size()));
+  if (refusals.limits.empty() || pairs.size() % 2 != 0 ||
+      pairs.size() / 2 > bucket::HeavyHitters::kMost) {
+    return std::nullopt;
+  }
+  for (std::size_t i = 0; i < pairs.size(); i += 2) {
+    const std::string_view name = pairs[i];
+    const auto count = read_gate_number(pairs[i + 1]);
+    if (!count || name.empty() || name.size() > bucket::kKeyMax) {
+      return std::nullopt;
+    }
+    refusals.customers.push_back(
+        {.name = name,
+         .refused = *count,
+         .may_be_secret = name.size() >= kShortestSecret && !is_address_key(name)});
+  }
+  return refusals;
 }
 
 // The first that has ceilings, or else the first that exists.
@@ -135,10 +168,11 @@ void RedisSession::report() {
 
 void RedisSession::report_gate() {
   const std::optional<adapt::GateReport> gate = read_gate(args_);
-  if (!gate) {
+  auto refusals = gate ? read_gate_refusals(Words(args_).subspan(kFirstLimitOfGate)) : std::nullopt;
+  if (!gate || !refusals) {
     return add_error(kGateForm);
   }
-  const Words limits = Words(args_).subspan(kFirstLimitOfGate);
+  const Words limits = refusals->limits;
   const auto is_allowed = [&](std::string_view limit) { return may_use(limit, {}); };
   if (caller_.restricted() && !std::ranges::all_of(limits, is_allowed)) {
     return;
@@ -147,8 +181,12 @@ void RedisSession::report_gate() {
   if (spec == nullptr) {
     return add_error(error_for_unknown(service_, limits.front()));
   }
+  std::erase_if(refusals->customers, [&](const node::GateRefusals::Customer& one) {
+    return one.refused == 0 ||
+           (caller_.restricted() && access::key_refusal(caller_.user(), one.name));
+  });
   if (!remote_) {
-    service_.report_gate(spec->name, *gate);
+    service_.report_gate(spec->name, *gate, *refusals);
   }
   add_gate_terms(*spec);
 }

@@ -133,7 +133,8 @@ class ExplainCommand final : public SurveyingCommand {
       start_survey(now);
       return std::nullopt;
     }
-    if (spec == nullptr || (!request_.key.empty() && !spec->has_tenants())) {
+    if (spec == nullptr ||
+        (!request_.key.empty() && !spec->has_tenants() && !spec->has_ceilings())) {
       if (auto mistake = mistake_in_key(request_.limit, spec)) {
         return mistake;
       }

@@ -208,8 +208,10 @@ class ListRefusedCommand final : public SurveyingCommand {
       : SurveyingCommand(context), request_(std::move(request)) {}
 
   std::optional<Refusal> start(Ticket ticket, Instant now) override {
-    if (auto mistake = mistake_in_key(request_.limit, context_.declared(request_.limit));
-        mistake && request_.limit != bucket::kThrottleName) {
+    const bucket::LimitSpec* const spec = context_.declared(request_.limit);
+    const bool has_gates = spec != nullptr && spec->has_ceilings();
+    if (auto mistake = mistake_in_key(request_.limit, spec);
+        mistake && !has_gates && request_.limit != bucket::kThrottleName) {
       return mistake;
     }
     SurveyRequest survey{.ticket = ticket, .partial = true};

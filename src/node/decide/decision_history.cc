@@ -99,6 +99,38 @@ void DecisionHistory::note(const OpenRequest& open, const Decision& decision, In
   }
 }
 
+void DecisionHistory::note_gate(std::string_view limit, const GateRefusals& gate, Instant now) {
+  ServedLimit* const served = limits_.find(limit);
+  if (served == nullptr) {
+    return;
+  }
+  RefusalNote note{.at = now.slow,
+                   .cost = {},
+                   .reason = Reason::kServerBusy,
+                   .shadow = served->config.spec.shadow,
+                   .at_gate = true};
+  served->history.last = note;
+  for (const GateRefusals::Customer& customer : gate.customers) {
+    std::string shown(customer.name);
+    if (customer.may_be_secret) {
+      served->keys.redact(shown, 0);
+    }
+    limits_.refused_keys().note(limit, served->keys.hash(shown), shown, now.slow, customer.refused);
+    refusals_.put(id_of(served->keys.named(limit), shown), note);
+    refusals_.put(id_of(served->keys.named(limit), customer.name), note);
+  }
+  // A customer is usually the key of its quotas, and support looks there.
+  note.by = short_hash_of(limit);
+  for (const std::string_view name : gate.limits) {
+    const ServedLimit* const other = name != limit ? limits_.find(name) : nullptr;
+    if (other != nullptr && other->config.spec.per_key) {
+      for (const GateRefusals::Customer& customer : gate.customers) {
+        refusals_.put(id_of(other->keys.named(name), customer.name), note);
+      }
+    }
+  }
+}
+
 // ---- surveys ----
 
 const LimitHistory* DecisionHistory::history_of(std::string_view limit) {
@@ -121,8 +153,11 @@ ExplainReport DecisionHistory::last_refusal(std::string_view limit, std::uint64_
   const auto age = [&](TimePoint time) { return std::max(Duration::zero(), now.slow - time); };
   ExplainReport report{.answered = true, .sees_back = age(since)};
   if (note.reason != Reason::kNone) {
-    report.last = {
-        .reason = note.reason, .shadow = note.shadow, .cost = note.cost, .ago = age(note.at)};
+    report.last = {.reason = note.reason,
+                   .shadow = note.shadow,
+                   .at_gate = note.at_gate,
+                   .cost = note.cost,
+                   .ago = age(note.at)};
   }
   if (note.by != 0) {
     const auto& all = limits_.configs();

@@ -13,6 +13,7 @@
 #include "node/decide/local_limits.h"
 #include "node/decide/stage.h"
 #include "node/features/quotas/decide/largest_users.h"
+#include "node/types/gate_refusals.h"
 #include "node/types/wall_clock.h"
 
 namespace brigade::node {
@@ -40,6 +41,7 @@ class DecisionHistory {
     }
   }
   void note(const OpenRequest& open, const Decision& decision, Instant now);
+  void note_gate(std::string_view limit, const GateRefusals& gate, Instant now);
 
   // ---- surveys ----
 

@@ -21,6 +21,7 @@ struct RefusalNote {
   base::Tokens cost;
   Reason reason = Reason::kNone;  // kNone: there was no refusal
   bool shadow = false;
+  bool at_gate = false;
   // A hash of the limit that refused, if it was for another part of the request.
   std::uint32_t by = 0;
 };

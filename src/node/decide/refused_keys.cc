@@ -15,7 +15,7 @@ void RefusedKeys::Limit::turn(base::TimePoint now) {
 }
 
 void RefusedKeys::note(std::string_view limit, const KeyHash& key, std::string_view text,
-                       base::TimePoint now) {
+                       base::TimePoint now, std::uint64_t times) {
   auto found = limits_.find(limit);
   if (found == limits_.end()) {
     if (limits_.size() >= kLimits) {
@@ -28,7 +28,7 @@ void RefusedKeys::note(std::string_view limit, const KeyHash& key, std::string_v
   }
   found->second.turn(now);
   found->second.last = now;
-  found->second.counts[0].add(key, text);
+  found->second.counts[0].add(key, text, times);
 }
 
 RefusedReport RefusedKeys::report(std::string_view limit, base::TimePoint now) const {

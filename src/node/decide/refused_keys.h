@@ -25,7 +25,8 @@ class RefusedKeys {
   static constexpr std::size_t kLimits = 128;
   static constexpr base::Duration kPeriod = std::chrono::minutes(10);
 
-  void note(std::string_view limit, const KeyHash& key, std::string_view text, base::TimePoint now);
+  void note(std::string_view limit, const KeyHash& key, std::string_view text, base::TimePoint now,
+            std::uint64_t times = 1);
   void forget(const std::string& limit) { limits_.erase(limit); }
   [[nodiscard]] RefusedReport report(std::string_view limit, base::TimePoint now) const;
 

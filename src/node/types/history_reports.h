@@ -27,6 +27,7 @@ struct RequestCounts {
 struct LastRefusal {
   Reason reason = Reason::kNone;  // kNone: no refusal is known
   bool shadow = false;            // the limit let the request through
+  bool at_gate = false;           // the server was busy at a client's gate, which knows no cost
   Tokens cost;
   base::Duration ago{0};
   // The limit that refused, if it was for another part of the request.

@@ -99,7 +99,7 @@ void Servers::send(const Report& report) {
     if (has_gates_) {
       const double waited = adapt::to_seconds(report.ended.latency) - kUsualLatency;
       node.report_gate(report.limit,
-                       {.name = "pool", .entered = 1, .waited = std::max(0.0, waited)}, now);
+                       {.name = "pool", .entered = 1, .waited = std::max(0.0, waited)}, {}, now);
     }
     node.report(report.limit, {&report.ended, 1}, now);
   };

@@ -57,7 +57,8 @@ function useFacts({use, terms}) {
 /** @param {Explanation} explanation */
 function refusalText({last_refusal: last, refusals_since_ms: since, silent_nodes: silent}) {
   const other = last?.by === undefined ? '' : `, by ${last.by ?? 'another limit'} in the same request`;
-  const text = last ? `${clock(last.at_ms, true)} at ${last.node}${other}: ${words(last.reason)}, cost ${last.cost}${last.shadow ? ' (in shadow)' : ''}` :
+  const cost = last?.reason === 'pool_busy' ? '' : `, cost ${last?.cost}`;
+  const text = last ? `${clock(last.at_ms, true)} at ${last.node}${other}: ${words(last.reason)}${cost}${last.shadow ? ' (in shadow)' : ''}` :
       `none known since ${clock(since)}`;
   return text + (silent.length ? `; no answer from ${silent.join(', ')}` : '');
 }
