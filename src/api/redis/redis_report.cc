@@ -108,8 +108,10 @@ std::optional<adapt::GateReport> read_gate(Words args) {
                            .waited = static_cast<double>(*waited) / 1e6};
 }
 
-// `words` begin with the first limit. No limit's name can begin with '@'.
-std::optional<node::GateRefusals> read_gate_refusals(Words words) {
+// No limit's name can begin with '@'. A customer whose key the user may not use is left out, so
+// that the gate still gets its terms.
+std::optional<node::GateRefusals> read_gate_refusals(Words args, const access::Caller& caller) {
+  const Words words = args.subspan(kFirstLimitOfGate);
   constexpr std::size_t kShortestSecret = 16;  // bytes; an id is shorter, and an API key is not
   const auto mark =
       std::ranges::find_if(words, [](std::string_view word) { return same(word, "@REFUSED"); });
@@ -124,6 +126,9 @@ std::optional<node::GateRefusals> read_gate_refusals(Words words) {
     const auto count = read_gate_number(pairs[i + 1]);
     if (!count || name.empty() || name.size() > bucket::kKeyMax) {
       return std::nullopt;
+    }
+    if (*count == 0 || (caller.restricted() && access::key_refusal(caller.user(), name))) {
+      continue;
     }
     refusals.customers.push_back(
         {.name = name,
@@ -168,7 +173,7 @@ void RedisSession::report() {
 
 void RedisSession::report_gate() {
   const std::optional<adapt::GateReport> gate = read_gate(args_);
-  auto refusals = gate ? read_gate_refusals(Words(args_).subspan(kFirstLimitOfGate)) : std::nullopt;
+  const auto refusals = gate ? read_gate_refusals(args_, caller_) : std::nullopt;
   if (!gate || !refusals) {
     return add_error(kGateForm);
   }
@@ -181,10 +186,6 @@ void RedisSession::report_gate() {
   if (spec == nullptr) {
     return add_error(error_for_unknown(service_, limits.front()));
   }
-  std::erase_if(refusals->customers, [&](const node::GateRefusals::Customer& one) {
-    return one.refused == 0 ||
-           (caller_.restricted() && access::key_refusal(caller_.user(), one.name));
-  });
   if (!remote_) {
     service_.report_gate(spec->name, *gate, *refusals);
   }
