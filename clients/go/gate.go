@@ -14,7 +14,7 @@ const gateNameMax = 64 // bytes
 // ErrPoolBusy says that a gate has refused the request. Its middleware answers 503 in place of a failure.
 var ErrPoolBusy = errors.New("brigade: the pool is busy")
 
-// gates guards all gates, since a request that gets a place at one moves up at the others.
+// gates guards all gates, since a request that gets a place at one has begun at the others.
 var gates sync.Mutex
 
 // Gate stands before a pool, or before anything else that only so many can use at once. It orders the requests that wait, and refuses
@@ -38,8 +38,8 @@ func (c *Client) NamedGate(limit string, size int, name string) *Gate {
 	return &Gate{pool.NewQueue(size, pool.Wait, pool.WaitersMax), newGateReports(c, name, limit)}
 }
 
-// Enter waits for a place, which leave gives back. ctx is the request's, or derived from it; any other work goes first, and is never
-// refused. The error is ErrPoolBusy, or the context's. Calling leave twice, or after an error, does nothing.
+// Enter waits for a place, which leave gives back. ctx is the request's, or derived from it; any other work is never refused.
+// The error is ErrPoolBusy, or the context's. Calling leave twice, or after an error, does nothing.
 func (g *Gate) Enter(ctx context.Context) (leave func(), err error) {
 	if err := ctx.Err(); err != nil {
 		return func() {}, err
@@ -74,14 +74,15 @@ type checkout struct {
 	customer, priority string
 	isFirst, isCounted bool
 	asked              time.Time
+	visit              *pool.Visit
 	ticket             *pool.Ticket
 	woken              chan struct{}
 }
 
 func newCheckout(ctx context.Context, gate *Gate) *checkout {
 	c := &checkout{Gate: gate, asked: time.Now()}
-	if gated := pool.RequestOf(ctx); gated != nil && !gated.IsOver.Load() {
-		c.gated, c.isFirst = gated, !gated.HadPlace.Load()
+	if gated := pool.RequestOf(ctx); gated != nil {
+		c.gated, c.isFirst = gated, !gated.HadPlace.Load() && !gated.IsOver.Load()
 		c.priority, _ = ctx.Value(pool.PriorityKey{}).(string)
 		if c.customer, _ = ctx.Value(pool.CustomerKey{}).(string); c.customer == "" {
 			c.customer = gated.Address
@@ -92,7 +93,7 @@ func newCheckout(ctx context.Context, gate *Gate) *checkout {
 
 // mayBeRefused spares a job that has outlived its request while it waited. The other checkouts of a refused request are no jobs.
 func (c *checkout) mayBeRefused() bool {
-	return c.gated != nil && !c.gated.HadPlace.Load() && !c.reports.terms.isShadow && (!c.gated.IsOver.Load() || c.gated.IsRefused())
+	return c.isFirst && !c.gated.HadPlace.Load() && !c.reports.terms.isShadow && (!c.gated.IsOver.Load() || c.gated.IsRefused())
 }
 
 // isShadowed is whether only shadow mode spares it.
@@ -100,17 +101,24 @@ func (c *checkout) isShadowed() bool {
 	return c.reports.terms.isShadow && c.isFirst && !c.isCounted
 }
 
-func (c *checkout) join() {
-	visit := &pool.Visit{Customer: c.customer, Rank: c.reports.terms.rankOf(c.priority), HasBegun: !c.mayBeRefused()}
-	if !visit.HasBegun {
-		if c.gated.Visit == nil {
-			c.gated.Visit = visit
-		}
-		visit = c.gated.Visit
+func (c *checkout) beginIfSpared() {
+	if !c.mayBeRefused() {
+		c.visit.Begin()
 	}
+}
+
+func (c *checkout) join() {
+	c.visit = &pool.Visit{Customer: c.customer, Rank: c.reports.terms.rankOf(c.priority)}
+	if c.gated != nil {
+		if c.gated.Visit == nil {
+			c.gated.Visit = c.visit
+		}
+		c.visit = c.gated.Visit
+	}
+	c.beginIfSpared()
 	c.woken = make(chan struct{})
 	c.queue.Wait = c.reports.terms.wait
-	c.ticket = c.queue.Join(visit, func() { close(c.woken) }, time.Now())
+	c.ticket = c.queue.Join(c.visit, func() { close(c.woken) }, time.Now())
 	if c.isShadowed() {
 		c.ticket.Until = c.asked.Add(c.reports.terms.wait)
 	}
@@ -133,6 +141,7 @@ func (c *checkout) wait(ctx context.Context) {
 	}
 	gates.Lock()
 	if ctx.Err() == nil {
+		c.beginIfSpared()
 		c.queue.Refuse(c.ticket)
 		if c.ticket.State == pool.Waiting && c.isShadowed() {
 			c.count(true)

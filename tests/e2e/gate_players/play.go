@@ -42,6 +42,8 @@ func main() {
 			byName[name].gate.Leave(byName[name].ticket)
 		case "room":
 			gates[name].RefuseLast()
+		case "grow":
+			gates[name].Grow(number(words[2]))
 		case "time":
 			passed, _ := time.ParseDuration(name + "s")
 			now = time.Unix(0, 0).Add(passed)

@@ -6,11 +6,12 @@ package pool
 
 import (
 	"container/list"
+	"math"
 	"time"
 )
 
 const (
-	// Wait is how long a request may wait in a burst. It gets a third of that in a queue that has stood for so long.
+	// Wait is how long a request may wait. It gets a third of that in an overload.
 	Wait       = 3 * time.Second
 	WaitersMax = 10_000
 )
@@ -25,23 +26,48 @@ const (
 
 // Visit is one request, at however many gates. Work that is no request has begun.
 type Visit struct {
-	Customer string
-	Rank     int       // of its class; the smallest comes first
-	HasBegun bool      // it has had a place, so it is never refused
-	tickets  []*Ticket // that have waited, until it begins
+	Customer  string
+	Rank      int       // of its class; the smallest comes first
+	HasBegun  bool      // it has had a place, so it is never refused
+	since     time.Time // of its last checkout before it began
+	places    int       // that it holds
+	hasJumped bool      // it went first because it held a place
+	tickets   list.List // of *Ticket that wait
+}
+
+// Begin spares the request's tickets from now on. They keep their turns.
+func (v *Visit) Begin() {
+	for entry := v.tickets.Front(); entry != nil && !v.HasBegun; entry = entry.Next() {
+		t := entry.Value.(*Ticket)
+		if t.queue.leaveLine(t); t.queue.isHurried(v) {
+			t.inFirst = t.queue.first.PushBack(t)
+		}
+	}
+	v.HasBegun = true
 }
 
 // Ticket is one checkout.
 type Ticket struct {
-	State State
-	Until time.Time // then its caller calls Refuse; zero: never
-	queue *Queue
-	visit *Visit
-	wake  func()
-	entry *list.Element
+	State     State
+	Until     time.Time // then its caller calls Refuse; zero: never
+	queue     *Queue
+	visit     *Visit
+	wake      func()
+	isRecent  bool // its request came less than the allowed wait before it
+	isCounted bool // in Queue.requests
+
+	inWaiters, inVisit, inFirst, inLine *list.Element
 }
 
-// class has the lines of one rank.
+// vote is what its place adds to Queue.majority.
+func (t *Ticket) vote() int {
+	if t.isRecent {
+		return 1
+	}
+	return -1
+}
+
+// class has the lines of the new requests of one rank.
 type class struct {
 	byCustomer map[string]*list.Element
 	lines      list.List // of *line, in the order in which they formed
@@ -53,12 +79,19 @@ type line struct {
 }
 
 type Queue struct {
-	Wait                      time.Duration // for those who join from now on
-	free, waiters, waitersMax int
-	standsSince               time.Time
-	begun                     list.List // of *Ticket
-	classes                   map[int]*class
-	loads                     map[string]int // each customer's tickets that wait or have a place
+	Wait             time.Duration // for those who join from now on
+	free, waitersMax int
+	waiters          list.List // of *Ticket: all, in the order of their arrival
+	first            list.List // of *Ticket that need not wait for their turn
+	classes          map[int]*class
+	loads            map[string]int // each customer's tickets that wait or have a place
+	requests         int            // recent ones that wait
+	majority         int            // the places of recent requests, less those of other work
+	now              time.Time      // of the last Join
+	overloadEnds     time.Time
+	periodBegan      time.Time
+	entered          int     // requests that began in this period
+	pace             float64 // how many began in the last period of Wait, if somebody waited throughout
 }
 
 func NewQueue(places int, wait time.Duration, waitersMax int) *Queue {
@@ -68,22 +101,50 @@ func NewQueue(places int, wait time.Duration, waitersMax int) *Queue {
 // Join calls wake when the ticket is admitted or refused.
 func (q *Queue) Join(visit *Visit, wake func(), now time.Time) *Ticket {
 	t := &Ticket{queue: q, visit: visit, wake: wake}
-	if q.waiters++; q.waiters == 1 {
-		q.standsSince = now
-	}
-	if visit.HasBegun {
-		t.entry = q.begun.PushBack(t)
-	} else {
-		if t.Until = now.Add(q.Wait); now.Sub(q.standsSince) > q.Wait {
+	q.now = now
+	q.watchPace()
+	switch {
+	case !visit.HasBegun:
+		visit.since, t.Until = now, now.Add(q.Wait)
+		if now.Before(q.overloadEnds) && q.majority > 0 { // refusing early shortens the queue only if requests are what fills the pool
 			t.Until = now.Add(q.Wait / 3)
 		}
-		t.entry, visit.tickets = q.lineOf(visit).tickets.PushBack(t), append(visit.tickets, t)
+		t.inLine = q.lineOf(visit).tickets.PushBack(t)
+	case q.isHurried(visit):
+		t.inFirst = q.first.PushBack(t)
+	case visit.places > 0 && q.free <= 0 && !visit.hasJumped:
+		t.inFirst, visit.hasJumped = q.first.PushBack(t), true // only once, or its parallel queries would keep all places
 	}
+	t.isRecent = q.isRecent(visit)
+	if t.isCounted = t.isRecent && visit.tickets.Len() == 0; t.isCounted {
+		q.requests++
+	}
+	t.inWaiters, t.inVisit = q.waiters.PushBack(t), visit.tickets.PushBack(t)
 	q.loads[visit.Customer]++
-	if q.serve(); q.waiters > q.waitersMax {
+	if q.serve(); q.waiters.Len() > q.waitersMax {
 		q.RefuseLast()
 	}
 	return t
+}
+
+func (q *Queue) watchPace() {
+	if q.waiters.Len() == 0 {
+		q.periodBegan, q.entered, q.pace = q.now, 0, math.Inf(1)
+	} else if period := q.now.Sub(q.periodBegan); period > q.Wait {
+		q.periodBegan, q.entered, q.pace = q.now, 0, float64(q.entered)*q.Wait.Seconds()/period.Seconds()
+	}
+	if float64(q.requests) > q.pace {
+		q.overloadEnds = q.now.Add(q.Wait)
+	}
+}
+
+func (q *Queue) isRecent(visit *Visit) bool {
+	return q.now.Before(visit.since.Add(q.Wait))
+}
+
+// isHurried lets an overloaded pool finish requests before it begins others, or each of their queries would wait in the whole queue.
+func (q *Queue) isHurried(visit *Visit) bool {
+	return q.now.Before(q.overloadEnds) && q.isRecent(visit)
 }
 
 func (q *Queue) lineOf(visit *Visit) *line {
@@ -104,9 +165,10 @@ func (q *Queue) Leave(t *Ticket) {
 		return
 	case Waiting:
 		q.unlist(t)
-		q.waiters--
 	case Admitted:
 		q.free++
+		q.majority -= t.vote()
+		t.visit.places--
 	}
 	t.State = Ended
 	if q.loads[t.visit.Customer]--; q.loads[t.visit.Customer] == 0 {
@@ -118,6 +180,7 @@ func (q *Queue) Leave(t *Ticket) {
 // Refuse does nothing if the ticket waits no longer, or its request has begun.
 func (q *Queue) Refuse(t *Ticket) {
 	if t.State == Waiting && !t.visit.HasBegun {
+		q.overloadEnds = q.now.Add(q.Wait)
 		q.Leave(t)
 		t.wake()
 	}
@@ -137,26 +200,34 @@ func (q *Queue) RefuseLast() {
 	q.Refuse(last.tickets.Back().Value.(*Ticket))
 }
 
+// Grow is for a pool that was resized. If places is negative, so many are not given out again.
+func (q *Queue) Grow(places int) {
+	q.free += places
+	q.serve()
+}
+
 func (q *Queue) serve() {
-	for q.free > 0 && q.waiters > 0 {
-		t := q.first()
-		q.unlist(t)
-		t.State, q.free, q.waiters = Admitted, q.free-1, q.waiters-1
-		for _, other := range t.visit.tickets {
-			if other.State == Waiting {
-				other.queue.unlist(other)
-				other.entry = other.queue.begun.PushBack(other)
-			}
+	for q.free > 0 && q.waiters.Len() > 0 {
+		next := q.first.Front()
+		if next == nil {
+			next = q.waiters.Front()
 		}
-		t.visit.HasBegun, t.visit.tickets = true, nil
+		t := next.Value.(*Ticket)
+		if !t.visit.HasBegun { // new requests share their turns
+			t = q.firstNewcomer()
+			q.entered++
+		}
+		q.unlist(t)
+		q.free--
+		q.majority += t.vote()
+		t.visit.places++
+		t.visit.Begin()
+		t.State = Admitted
 		t.wake()
 	}
 }
 
-func (q *Queue) first() *Ticket {
-	if q.begun.Len() > 0 {
-		return q.begun.Front().Value.(*Ticket)
-	}
+func (q *Queue) firstNewcomer() *Ticket {
 	entry := q.classWith(func(a, b int) bool { return a < b }).lines.Front()
 	first := entry.Value.(*line)
 	for ; entry != nil && q.loads[first.customer] > 1; entry = entry.Next() { // nobody has less than one
@@ -178,12 +249,22 @@ func (q *Queue) classWith(wins func(a, b int) bool) (found *class) {
 }
 
 func (q *Queue) unlist(t *Ticket) {
-	if t.visit.HasBegun {
-		q.begun.Remove(t.entry)
-		return
+	q.waiters.Remove(t.inWaiters)
+	t.visit.tickets.Remove(t.inVisit)
+	if t.inFirst != nil {
+		q.first.Remove(t.inFirst)
 	}
+	if t.isCounted {
+		q.requests--
+	}
+	if !t.visit.HasBegun {
+		q.leaveLine(t)
+	}
+}
+
+func (q *Queue) leaveLine(t *Ticket) {
 	c, own := q.classes[t.visit.Rank], q.lineOf(t.visit)
-	if own.tickets.Remove(t.entry); own.tickets.Len() == 0 {
+	if own.tickets.Remove(t.inLine); own.tickets.Len() == 0 {
 		c.lines.Remove(c.byCustomer[own.customer])
 		delete(c.byCustomer, own.customer)
 	}
