@@ -152,7 +152,7 @@ func (c *checkout) wait(ctx context.Context) {
 
 func (c *checkout) count(isRefused bool) {
 	if !c.isCounted {
-		c.reports.count(isRefused, time.Since(c.asked))
+		c.reports.count(isRefused, c.customer, time.Since(c.asked))
 	}
 	c.isCounted = true
 }

@@ -2,6 +2,7 @@ package brigade
 
 import (
 	"context"
+	"sort"
 	"strconv"
 	"time"
 
@@ -9,8 +10,10 @@ import (
 )
 
 const (
-	gatePause = time.Second // after a report that got no terms
-	lastRank  = 1000
+	gatePause     = time.Second // after a report that got no terms
+	lastRank      = 1000
+	customersTold = 64   // in one report
+	customersKept = 1024 // until the next report
 )
 
 // gateTerms come with the answer to BRIGADE.GATE.
@@ -38,6 +41,45 @@ type gateNews struct {
 	isDue            bool
 	entered, refused int
 	waited           time.Duration
+	customers        refusedCustomers
+}
+
+// refusedCustomers counts each one's refusals.
+type refusedCustomers map[string]int
+
+// add takes one from every count if there is no room, so that a flooder is found among any number of others (Misra and Gries).
+func (c refusedCustomers) add(customer string) {
+	if len(customer) > pool.CustomerMax {
+		customer = customer[:pool.CustomerMax]
+	}
+	if c[customer] > 0 || len(c) < customersKept {
+		c[customer]++
+		return
+	}
+	for other := range c {
+		if c[other]--; c[other] == 0 {
+			delete(c, other)
+		}
+	}
+}
+
+// words end a report.
+func (c refusedCustomers) words() []string {
+	var most []string
+	for customer := range c {
+		if customer != "" {
+			most = append(most, customer)
+		}
+	}
+	if len(most) == 0 {
+		return nil
+	}
+	sort.Slice(most, func(a, b int) bool { return c[most[a]] > c[most[b]] })
+	words := []string{"@REFUSED"}
+	for i := 0; i < len(most) && i < customersTold; i++ {
+		words = append(words, most[i], strconv.Itoa(c[most[i]]))
+	}
+	return words
 }
 
 // gateReports tells the node what has happened at a gate, and keeps the terms of its answer. The mutex `gates` guards it.
@@ -53,9 +95,12 @@ func newGateReports(client *Client, name, limit string) gateReports {
 	return gateReports{client: client, name: name, limit: limit, terms: gateTerms{limit: limit, wait: pool.Wait}}
 }
 
-func (r *gateReports) count(isRefused bool, waited time.Duration) {
+func (r *gateReports) count(isRefused bool, customer string, waited time.Duration) {
 	if r.news.waited += waited; isRefused {
-		r.news.refused++
+		if r.news.refused++; r.news.customers == nil {
+			r.news.customers = refusedCustomers{}
+		}
+		r.news.customers.add(customer)
 	} else {
 		r.news.entered++
 	}
@@ -76,6 +121,7 @@ func (r *gateReports) report() {
 	gates.Unlock()
 	words := []string{"BRIGADE.GATE", r.name, strconv.Itoa(news.entered), strconv.Itoa(news.refused),
 		strconv.FormatInt(news.waited.Microseconds(), 10), r.limit}
+	words = append(words, news.customers.words()...)
 	nodes := r.client.reportedTo(r.client.inOrder(nil, false)[0].address)
 	_, answer, _ := r.client.ask(context.Background(), nodes, &command{words: words, timeout: settling, once: true, isReport: true})
 	if len(answer) < 4 {

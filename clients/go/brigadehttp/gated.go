@@ -23,12 +23,13 @@ func Customer(nameOf func(*http.Request) string) func(http.Handler) http.Handler
 	}
 }
 
+// shortened keeps what a gate reports of a name, and tells long ones apart.
 func shortened(name string) string {
-	if len(name) <= keptBytes {
+	if len(name) <= pool.CustomerMax {
 		return name
 	}
 	sum := sha256.Sum256([]byte(name))
-	return string(sum[:])
+	return name[:pool.CustomerMax] + string(sum[:])
 }
 
 // serveGated tells gates about the request, and runs the handler. The first of a request's middlewares answers for their refusals.

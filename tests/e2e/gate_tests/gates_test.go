@@ -1,9 +1,12 @@
 package gates
 
 import (
+	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -142,5 +145,81 @@ func TestCancelledCheckoutsAndLeavingTwiceKeepTheNumberOfPlaces(t *testing.T) {
 			}
 			cancel()
 		}
+	}
+}
+
+// reportsTo stands for a node that has no limits, and returns the words of each BRIGADE.GATE.
+func reportsTo(listener net.Listener) <-chan []string {
+	reports := make(chan []string, 1000)
+	read := func(connection net.Conn) {
+		defer connection.Close()
+		for in := bufio.NewReader(connection); ; {
+			var count, size int
+			if _, err := fmt.Fscanf(in, "*%d\n", &count); err != nil {
+				return
+			}
+			words := make([]string, count)
+			for i := range words {
+				_, _ = fmt.Fscanf(in, "$%d\n", &size)
+				word := make([]byte, size+2)
+				_, _ = io.ReadFull(in, word)
+				words[i] = string(word[:size])
+			}
+			answer := "-ERR no such limit\r\n"
+			switch words[0] {
+			case "PING":
+				answer = "+PONG\r\n"
+			case "BRIGADE.GATE":
+				reports <- words
+			}
+			_, _ = io.WriteString(connection, answer)
+		}
+	}
+	go func() {
+		for connection, err := listener.Accept(); err == nil; connection, err = listener.Accept() {
+			go read(connection)
+		}
+	}()
+	return reports
+}
+
+func TestAReportNamesAFlooderAmongThousandsOfRefusedCustomers(t *testing.T) {
+	const others, floods = 3000, 100
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	reports, flooder := reportsTo(listener), strings.Repeat("f", 2000)
+	reporting, _ := brigade.NewClient(listener.Addr().String(), brigade.Options{TimeoutMs: 60_000})
+	gate := reporting.Gate("api", 1)
+	_, _ = gate.Enter(context.Background())
+	named := brigadehttp.Customer(func(r *http.Request) string { return r.URL.Path[1:] })
+	site := brigadehttp.RateLimit(reporting, "api", nil)(named(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = gate.Enter(r.Context())
+	})))
+	for i := 0; i < others+floods; i++ {
+		name := strconv.Itoa(i)
+		if i >= others {
+			name = flooder
+		}
+		go site.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/"+name, nil))
+	}
+	wasFirst := false
+	for refused := 0; refused < others+floods; {
+		var words []string
+		select {
+		case words = <-reports:
+		case <-time.After(time.Minute):
+			t.Fatalf("only %d refusals were reported", refused)
+		}
+		count, _ := strconv.Atoi(words[3])
+		if refused += count; len(words) > 7+2*64 || count == 0 && len(words) > 6 {
+			t.Errorf("got %d words for %d refusals", len(words), count)
+		}
+		wasFirst = wasFirst || len(words) > 7 && words[6] == "@REFUSED" && words[7] == flooder[:1024]
+	}
+	if !wasFirst {
+		t.Error("no report began with the flooder")
 	}
 }

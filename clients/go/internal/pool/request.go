@@ -5,6 +5,9 @@ import (
 	"sync/atomic"
 )
 
+// CustomerMax is how many bytes of a customer a gate reports.
+const CustomerMax = 1024
+
 // HasGates is whether the process has a gate. Until then, a middleware notes nothing for gates.
 var HasGates atomic.Bool
 
