@@ -47,20 +47,26 @@ func (g *gate) serveGated(parts []brigade.Part, next http.Handler, response *wat
 		ctx, response.gated = context.WithValue(ctx, pool.RequestKey{}, gated), gated
 		encoding := response.Header()["Content-Encoding"] // of an earlier middleware, which will compress the refusal too
 		response.refuse = func() { g.refuseGated(response, r, encoding) }
-		defer func() {
-			if gated.IsOver.Store(true); gated.IsRefused() && response.status == 0 && response.hijacked == nil {
-				answerPanic(recover(), response)
-			}
-		}()
+		defer gated.IsOver.Store(true)
 	}
+	defer func() {
+		if response.status == 0 {
+			answerPanic(recover(), response)
+		}
+	}()
 	inner := r.WithContext(ctx)
 	defer func() { r.MultipartForm = inner.MultipartForm }()
 	next.ServeHTTP(response.withMethodsOfInner(), inner)
 }
 
-// answerPanic lets all panics go on but a gate's refusal.
+// answerPanic lets all panics go on but a gate's refusal, which may be that of a query shared with another request.
 func answerPanic(cause any, response *watchedResponse) {
-	if err, _ := cause.(error); errors.Is(err, brigade.ErrPoolBusy) {
+	err, _ := cause.(error)
+	isRefusal := errors.Is(err, brigade.ErrPoolBusy)
+	if isRefusal {
+		response.gated.HasFailed.Store(true) // each middleware refunds as the panic passes it
+	}
+	if isRefusal && response.refuse != nil {
 		response.WriteHeader(http.StatusInternalServerError)
 	} else if cause != nil {
 		panic(cause)
@@ -75,5 +81,9 @@ func (g *gate) refuseGated(response *watchedResponse, r *http.Request, encoding 
 	if encoding != nil {
 		response.Header()["Content-Encoding"] = encoding
 	}
-	g.refuse(response, r, brigade.Decisions{Decided: true, RetryAfterMs: 1000, RefusedBy: *response.gated.RefusedBy.Load(), Reason: poolBusy})
+	refusal := brigade.Decisions{Decided: true, RetryAfterMs: 1000, Reason: poolBusy}
+	if limit := response.gated.RefusedBy.Load(); limit != nil {
+		refusal.RefusedBy = *limit
+	}
+	g.refuse(response, r, refusal)
 }

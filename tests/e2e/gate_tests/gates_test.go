@@ -223,3 +223,15 @@ func TestAReportNamesAFlooderAmongThousandsOfRefusedCustomers(t *testing.T) {
 		t.Error("no report began with the flooder")
 	}
 }
+
+func TestAPanicWithAnotherRequestsRefusalIsA503(t *testing.T) {
+	gate := client.Gate("brief", 1)
+	told := visit(brigadehttp.RouteLimit(client, "pace", nil)(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		leave, _ := gate.Enter(r.Context())
+		leave()
+		panic(fmt.Errorf("shared query: %w", brigade.ErrPoolBusy))
+	})))
+	if told.Code != http.StatusServiceUnavailable || told.Body.String() != "pool_busy" {
+		t.Errorf("got %d and %q", told.Code, told.Body)
+	}
+}

@@ -18,6 +18,7 @@ type Request struct {
 	HadPlace  atomic.Bool
 	IsOver    atomic.Bool            // its response has begun, or its handler has returned
 	RefusedBy atomic.Pointer[string] // the limit of a gate that has refused it
+	HasFailed atomic.Bool            // it has panicked with a refusal, whoever made the checkout
 }
 
 // The keys of a request's context.
@@ -35,5 +36,5 @@ func RequestOf(ctx context.Context) *Request {
 
 // IsRefused accepts nil.
 func (g *Request) IsRefused() bool {
-	return g != nil && g.RefusedBy.Load() != nil && !g.HadPlace.Load()
+	return g != nil && (g.HasFailed.Load() || g.RefusedBy.Load() != nil && !g.HadPlace.Load())
 }
