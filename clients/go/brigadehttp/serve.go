@@ -211,21 +211,31 @@ func (w *watchedResponse) Unwrap() http.ResponseWriter {
 }
 
 // withMethodsOfInner offers Hijack only where it works: handlers test for it to tell HTTP/1 from HTTP/2.
+// It looks as deep as http.ResponseController does, which would otherwise take the connection unseen.
 func (w *watchedResponse) withMethodsOfInner() http.ResponseWriter {
-	if _, can := w.ResponseWriter.(http.Hijacker); can {
-		return hijackableResponse{w}
+	for inner := w.ResponseWriter; ; {
+		switch writer := inner.(type) {
+		case http.Hijacker:
+			return hijackableResponse{w, writer}
+		case interface{ Unwrap() http.ResponseWriter }:
+			inner = writer.Unwrap()
+		default:
+			return w
+		}
 	}
-	return w
 }
 
-type hijackableResponse struct{ *watchedResponse }
+type hijackableResponse struct {
+	*watchedResponse
+	hijacker http.Hijacker
+}
 
 func (w hijackableResponse) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	w.note(http.StatusSwitchingProtocols)
 	if w.headSent.Do(w.onHead); w.held != nil {
 		w.held.release()
 	}
-	connection, buffers, err := w.ResponseWriter.(http.Hijacker).Hijack()
+	connection, buffers, err := w.hijacker.Hijack()
 	w.hijacked = connection
 	return connection, buffers, err
 }

@@ -235,3 +235,35 @@ func TestAPanicWithAnotherRequestsRefusalIsA503(t *testing.T) {
 		t.Errorf("got %d and %q", told.Code, told.Body)
 	}
 }
+
+// logged is the writer of an outer middleware that leaves all other methods to http.ResponseController.
+type logged struct{ http.ResponseWriter }
+
+func (w logged) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// hijack does what http.ResponseController does, which Go 1.19 lacks.
+func hijack(w http.ResponseWriter) net.Conn {
+	if hijacker, can := w.(http.Hijacker); can {
+		connection, _, _ := hijacker.Hijack()
+		return connection
+	}
+	return hijack(w.(interface{ Unwrap() http.ResponseWriter }).Unwrap())
+}
+
+func TestAWebSocketBehindAWrappedWriterIsNeverRefused(t *testing.T) {
+	gate, _ := fullGate()
+	ended := make(chan error, 1)
+	socket := brigadehttp.RateLimit(client, "pace", nil)(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer hijack(w).Close()
+		ctx, cancel := context.WithTimeout(r.Context(), 2*learning)
+		defer cancel()
+		_, err := gate.Enter(ctx)
+		ended <- err
+	}))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { socket.ServeHTTP(logged{w}, r) }))
+	defer server.Close()
+	_, _ = server.Client().Get(server.URL)
+	if err := <-ended; !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got %v", err)
+	}
+}
