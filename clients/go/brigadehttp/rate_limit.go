@@ -3,9 +3,7 @@ package brigadehttp
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"io"
 	"log"
 	"net/http"
 	"os"
@@ -59,8 +57,8 @@ type Options struct {
 	Skip      []string // paths such as "/health" or "/static/*", and methods
 	SkipIf    func(*http.Request) bool
 	NoHeaders bool // responses get no RateLimit and RateLimit-Policy
-	// Refusal returns the body of a refusal: a string, or what JSON can hold. nil: the usual one.
-	// Or it returns an http.HandlerFunc, whose response gets the limit's headers, and the refusal's status in place of 200.
+	// Refusal returns the body of a refusal: a string, or what JSON can hold. If it returns nil or fails, the usual one is sent.
+	// Or it returns an http.Handler, whose response gets the limit's headers, and the refusal's status in place of 200.
 	Refusal func(*http.Request, brigade.Decisions) any
 	// Serverless: the process may be frozen once it has answered, so the middleware returns only after its settlements.
 	// It is always on in AWS Lambda.
@@ -300,11 +298,11 @@ func fit(parts []brigade.Part) bool {
 
 func (g *gate) refuse(w http.ResponseWriter, r *http.Request, decisions brigade.Decisions) {
 	g.refundOuter(r)
-	status, body := http.StatusTooManyRequests, any("too many requests\n")
+	status, text := http.StatusTooManyRequests, "too many requests\n"
 	if !decisions.Decided && decisions.Reason == "" { // a local rate gives a reason
-		status, body = http.StatusServiceUnavailable, "no decision\n"
+		status, text = http.StatusServiceUnavailable, "no decision\n"
 	} else if decisions.Reason == serverBusy || decisions.Reason == poolBusy {
-		status, body = http.StatusServiceUnavailable, "server busy\n"
+		status, text = http.StatusServiceUnavailable, "server busy\n"
 		w.Header().Set("Retry-After", "1") // also after a wait of 0
 	}
 	if wait := decisions.RetryAfterMs; wait > 0 {
@@ -315,28 +313,9 @@ func (g *gate) refuse(w http.ResponseWriter, r *http.Request, decisions brigade.
 			w.Header().Set(name, value)
 		}
 	}
-	if g.Refusal != nil {
-		if own := g.Refusal(r, decisions); own != nil {
-			body = own
-		}
+	if g.Refusal == nil || !g.serveOwnRefusal(w, r, status, decisions) {
+		writeText(w, status, text)
 	}
-	if page, isPage := body.(func(http.ResponseWriter, *http.Request)); isPage {
-		body = http.HandlerFunc(page)
-	}
-	if page, isPage := body.(http.HandlerFunc); isPage { // any other http.Handler may be meant as JSON
-		servePage(page, status, w, r)
-		return
-	}
-	w.Header().Set("X-Content-Type-Options", "nosniff")
-	if text, isText := body.(string); isText {
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		w.WriteHeader(status)
-		_, _ = io.WriteString(w, text)
-		return
-	}
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body)
 }
 
 func (g *gate) warnOfMissingKey(limit string, decisions brigade.Decisions) {

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
+	"math"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -265,5 +267,56 @@ func TestAWebSocketBehindAWrappedWriterIsNeverRefused(t *testing.T) {
 	_, _ = server.Client().Get(server.URL)
 	if err := <-ended; !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// problem is data, although it can serve itself too.
+type problem struct{ Title string }
+
+func (problem) ServeHTTP(http.ResponseWriter, *http.Request) {}
+
+func TestARefusalMayBeAnyHandlerAndOneThatFailsGivesTheDefault(t *testing.T) {
+	const usual = "503 text/plain; charset=utf-8 server busy\n"
+	half := func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Length", "100")
+		w.Header().Del("Retry-After")
+		_, _ = io.WriteString(w, "<h1>")
+		panic("no template")
+	}
+	gate, _ := fullGate()
+	var written strings.Builder
+	defer log.SetOutput(log.Writer())
+	for name, one := range map[string]struct {
+		refusal  func() any
+		expected string
+	}{
+		"a panic":     {func() any { panic("no template") }, usual},
+		"half a page": {func() any { return half }, usual},
+		"no JSON":     {func() any { return map[string]any{"wait": math.Inf(1)} }, usual},
+		"a nil page":  {func() any { return http.HandlerFunc(nil) }, usual},
+		"no body":     {func() any { return func(http.ResponseWriter, *http.Request) {} }, "503  "},
+		"a redirect":  {func() any { return http.RedirectHandler("/plans", http.StatusSeeOther) }, "303  "},
+		"data":        {func() any { return problem{"busy"} }, "503 application/json {\"Title\":\"busy\"}\n"},
+	} {
+		written.Reset()
+		log.SetOutput(&written)
+		told := httptest.NewRecorder()
+		brigadehttp.New(client, brigadehttp.Options{Limits: []brigadehttp.Limit{{Name: "pace"}},
+			Refusal: func(*http.Request, brigade.Decisions) any { return one.refusal() }})(failsAt(gate)).
+			ServeHTTP(told, httptest.NewRequest(http.MethodPost, "/", nil))
+		log.SetOutput(io.Discard)
+		got := fmt.Sprint(told.Code, " ", told.Header().Get("Content-Type"), " ", told.Body)
+		if got != one.expected || told.Header().Get("Retry-After") != "1" || told.Header().Get("Content-Length") != "" ||
+			strings.Contains(written.String(), "Refusal failed") != (got == usual) {
+			t.Errorf("%s: got %q and %v, and logged %q", name, got, told.Header(), &written)
+		}
+	}
+}
+
+func failsAt(gate *brigade.Gate) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if _, err := gate.Enter(r.Context()); err != nil {
+			http.Error(w, "oops", http.StatusInternalServerError)
+		}
 	}
 }
