@@ -33,7 +33,7 @@ type enteredKey struct{}
 func Entrance(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		inner := r.WithContext(context.WithValue(r.Context(), enteredKey{}, time.Now()))
-		defer func() { r.MultipartForm = inner.MultipartForm }() // the server deletes the files of its own request
+		defer copyBack(r, inner)
 		next.ServeHTTP(w, inner)
 	})
 }
@@ -110,13 +110,17 @@ func routeOf(next http.Handler, r *http.Request) string {
 			return ""
 		}
 	} else if hasPatternField {
-		pattern = reflect.ValueOf(r).Elem().FieldByIndex(patternField.Index).String()
+		pattern = patternOf(r).String()
 	}
 	isSubtree := strings.HasSuffix(pattern, "/") || strings.HasSuffix(pattern, "/*") || strings.HasSuffix(pattern, "...}")
 	if pattern == "" || isSubtree && mayRoute(next) {
 		return r.Method + " " + guessedPattern(r.URL.Path)
 	}
 	return r.Method + " " + pattern[strings.LastIndexAny(pattern, " \t")+1:] // it may have a method of its own
+}
+
+func patternOf(r *http.Request) reflect.Value {
+	return reflect.ValueOf(r).Elem().FieldByIndex(patternField.Index)
 }
 
 // mayRoute is false for a plain function. A closure, such as that of http.StripPrefix or of a middleware, may hide another router.

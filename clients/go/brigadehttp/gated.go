@@ -17,7 +17,7 @@ func Customer(nameOf func(*http.Request) string) func(http.Handler) http.Handler
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			inner := r.WithContext(context.WithValue(r.Context(), pool.CustomerKey{}, shortened(nameOf(r))))
-			defer func() { r.MultipartForm = inner.MultipartForm }() // the server deletes the files of its own request
+			defer copyBack(r, inner)
 			next.ServeHTTP(w, inner)
 		})
 	}
@@ -55,7 +55,7 @@ func (g *gate) serveGated(parts []brigade.Part, next http.Handler, response *wat
 		}
 	}()
 	inner := r.WithContext(ctx)
-	defer func() { r.MultipartForm = inner.MultipartForm }()
+	defer copyBack(r, inner)
 	next.ServeHTTP(response.withMethodsOfInner(), inner)
 }
 

@@ -32,7 +32,7 @@ func (g *gate) serve(parts []brigade.Part, results []brigade.Decision, running [
 	}
 	inner := costs.with(r)
 	defer func() {
-		r.MultipartForm = inner.MultipartForm // the server deletes the files of its own request
+		copyBack(r, inner)
 		noteRefusal()
 		outcome := outcomeOf(r.Context(), g.client, response, returned && !costs.isRefused.Load())
 		if g.Serverless && costs.isRefused.Load() {
@@ -63,6 +63,15 @@ func (g *gate) serve(parts []brigade.Part, results []brigade.Decision, running [
 		next.ServeHTTP(response.withMethodsOfInner(), inner)
 	}
 	returned = true
+}
+
+// copyBack gives a request what the handlers have noted in its copy. The server deletes the files of its own request, and outer
+// middlewares name their metrics by the pattern.
+func copyBack(r, inner *http.Request) {
+	r.MultipartForm = inner.MultipartForm
+	if hasPatternField && patternOf(r).String() != patternOf(inner).String() {
+		patternOf(r).Set(patternOf(inner))
+	}
 }
 
 func outcomeOf(ctx context.Context, client *brigade.Client, response *watchedResponse, answered bool) brigade.Outcome {

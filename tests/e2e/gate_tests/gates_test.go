@@ -1,3 +1,5 @@
+//go:debug httpmuxgo121=0
+
 package gates
 
 import (
@@ -12,6 +14,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"reflect"
 	"strconv"
 	"strings"
 	"sync"
@@ -318,5 +321,16 @@ func failsAt(gate *brigade.Gate) http.HandlerFunc {
 		if _, err := gate.Enter(r.Context()); err != nil {
 			http.Error(w, "oops", http.StatusInternalServerError)
 		}
+	}
+}
+
+func TestAnOuterMiddlewareFindsThePattern(t *testing.T) {
+	client.Gate("brief", 1) // without one, the limiter passes the request on as it is
+	mux, request := http.NewServeMux(), httptest.NewRequest(http.MethodGet, "/users/7", nil)
+	mux.HandleFunc("/users/", func(http.ResponseWriter, *http.Request) {})
+	named := brigadehttp.Customer(func(*http.Request) string { return "ann" })
+	brigadehttp.Entrance(brigadehttp.RateLimit(client, "pace", nil)(named(mux))).ServeHTTP(httptest.NewRecorder(), request)
+	if pattern := reflect.ValueOf(request).Elem().FieldByName("Pattern"); pattern.IsValid() && pattern.String() != "/users/" { // since Go 1.23
+		t.Errorf("got %q", pattern)
 	}
 }
