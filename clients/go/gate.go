@@ -3,13 +3,17 @@ package brigade
 import (
 	"context"
 	"errors"
+	"reflect"
 	"sync"
 	"time"
 
 	"brigade/internal/pool"
 )
 
-const gateNameMax = 64 // bytes
+const (
+	gateNameMax = 64                          // bytes
+	ginKey      = "_gin-gonic/gin/contextkey" // gin.ContextKey, for which a *gin.Context returns itself
+)
 
 // ErrPoolBusy says that a gate has refused the request. Its middleware answers 503 in place of a failure.
 var ErrPoolBusy = errors.New("brigade: the pool is busy")
@@ -81,6 +85,7 @@ type checkout struct {
 
 func newCheckout(ctx context.Context, gate *Gate) *checkout {
 	c := &checkout{Gate: gate, asked: time.Now()}
+	ctx = requestContext(ctx)
 	if gated := pool.RequestOf(ctx); gated != nil {
 		c.gated, c.isFirst = gated, !gated.HadPlace.Load() && !gated.IsOver.Load()
 		c.priority, _ = ctx.Value(pool.PriorityKey{}).(string)
@@ -89,6 +94,18 @@ func newCheckout(ctx context.Context, gate *Gate) *checkout {
 		}
 	}
 	return c
+}
+
+// requestContext looks behind a *gin.Context, which by default hides the values of its request's context.
+func requestContext(ctx context.Context) context.Context {
+	if gin := reflect.Indirect(reflect.ValueOf(ctx.Value(ginKey))); gin.Kind() == reflect.Struct && pool.RequestOf(ctx) == nil {
+		if field := gin.FieldByName("Request"); field.IsValid() && !field.IsZero() {
+			if request, is := field.Interface().(interface{ Context() context.Context }); is {
+				return request.Context()
+			}
+		}
+	}
+	return ctx
 }
 
 // mayBeRefused spares a job that has outlived its request while it waited. The other checkouts of a refused request are no jobs.

@@ -334,3 +334,28 @@ func TestAnOuterMiddlewareFindsThePattern(t *testing.T) {
 		t.Errorf("got %q", pattern)
 	}
 }
+
+// ginContext has what a gate sees of a *gin.Context.
+type ginContext struct {
+	context.Context
+	Request *http.Request
+}
+
+func (c *ginContext) Value(key any) any {
+	if key == "_gin-gonic/gin/contextkey" {
+		return c
+	}
+	return nil
+}
+
+func TestGinsContextStandsForItsRequest(t *testing.T) {
+	gate, _ := fullGate()
+	told := visit(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(&ginContext{context.Background(), r}, 30*time.Second)
+		defer cancel()
+		failsAt(gate)(w, r.WithContext(ctx))
+	}))
+	if told.Code != http.StatusServiceUnavailable {
+		t.Errorf("got %d", told.Code)
+	}
+}
