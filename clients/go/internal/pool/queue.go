@@ -39,7 +39,7 @@ type Visit struct {
 func (v *Visit) Begin() {
 	for entry := v.tickets.Front(); entry != nil && !v.HasBegun; entry = entry.Next() {
 		t := entry.Value.(*Ticket)
-		if t.queue.leaveLine(t); t.queue.isHurried(v) {
+		if t.queue.newcomers.remove(t); t.queue.isHurried(v) {
 			t.inFirst = t.queue.first.PushBack(t)
 		}
 	}
@@ -67,27 +67,15 @@ func (t *Ticket) vote() int {
 	return -1
 }
 
-// class has the lines of the new requests of one rank.
-type class struct {
-	byCustomer map[string]*list.Element
-	lines      list.List // of *line, in the order in which they formed
-}
-
-type line struct {
-	customer string
-	tickets  list.List
-}
-
 type Queue struct {
 	Wait             time.Duration // for those who join from now on
 	free, waitersMax int
 	waiters          list.List // of *Ticket: all, in the order of their arrival
 	first            list.List // of *Ticket that need not wait for their turn
-	classes          map[int]*class
-	loads            map[string]int // each customer's tickets that wait or have a place
-	requests         int            // recent ones that wait
-	majority         int            // the places of recent requests, less those of other work
-	now              time.Time      // of the last Join
+	newcomers        newcomers
+	requests         int       // recent ones that wait
+	majority         int       // the places of recent requests, less those of other work
+	now              time.Time // of the last Join
 	overloadEnds     time.Time
 	periodBegan      time.Time
 	entered          int     // requests that began in this period
@@ -95,7 +83,7 @@ type Queue struct {
 }
 
 func NewQueue(places int, wait time.Duration, waitersMax int) *Queue {
-	return &Queue{free: places, Wait: wait, waitersMax: waitersMax, classes: map[int]*class{}, loads: map[string]int{}}
+	return &Queue{free: places, Wait: wait, waitersMax: waitersMax, newcomers: newcomers{customers: map[string]*customer{}}}
 }
 
 // Join calls wake when the ticket is admitted or refused.
@@ -103,13 +91,14 @@ func (q *Queue) Join(visit *Visit, wake func(), now time.Time) *Ticket {
 	t := &Ticket{queue: q, visit: visit, wake: wake}
 	q.now = now
 	q.watchPace()
+	q.newcomers.addLoad(visit.Customer, 1)
 	switch {
 	case !visit.HasBegun:
 		visit.since, t.Until = now, now.Add(q.Wait)
 		if now.Before(q.overloadEnds) && q.majority > 0 { // refusing early shortens the queue only if requests are what fills the pool
 			t.Until = now.Add(q.Wait / 3)
 		}
-		t.inLine = q.lineOf(visit).tickets.PushBack(t)
+		q.newcomers.add(t)
 	case q.isHurried(visit):
 		t.inFirst = q.first.PushBack(t)
 	case visit.places > 0 && q.free <= 0 && !visit.hasJumped:
@@ -120,7 +109,6 @@ func (q *Queue) Join(visit *Visit, wake func(), now time.Time) *Ticket {
 		q.requests++
 	}
 	t.inWaiters, t.inVisit = q.waiters.PushBack(t), visit.tickets.PushBack(t)
-	q.loads[visit.Customer]++
 	if q.serve(); q.waiters.Len() > q.waitersMax {
 		q.RefuseLast()
 	}
@@ -147,17 +135,6 @@ func (q *Queue) isHurried(visit *Visit) bool {
 	return q.now.Before(q.overloadEnds) && q.isRecent(visit)
 }
 
-func (q *Queue) lineOf(visit *Visit) *line {
-	if q.classes[visit.Rank] == nil {
-		q.classes[visit.Rank] = &class{byCustomer: map[string]*list.Element{}}
-	}
-	c := q.classes[visit.Rank]
-	if c.byCustomer[visit.Customer] == nil {
-		c.byCustomer[visit.Customer] = c.lines.PushBack(&line{customer: visit.Customer})
-	}
-	return c.byCustomer[visit.Customer].Value.(*line)
-}
-
 // Leave gives back its place, or ends its wait. It does nothing the second time.
 func (q *Queue) Leave(t *Ticket) {
 	switch t.State {
@@ -171,9 +148,7 @@ func (q *Queue) Leave(t *Ticket) {
 		t.visit.places--
 	}
 	t.State = Ended
-	if q.loads[t.visit.Customer]--; q.loads[t.visit.Customer] == 0 {
-		delete(q.loads, t.visit.Customer)
-	}
+	q.newcomers.addLoad(t.visit.Customer, -1)
 	q.serve()
 }
 
@@ -188,16 +163,9 @@ func (q *Queue) Refuse(t *Ticket) {
 
 // RefuseLast refuses the ticket that would be served last.
 func (q *Queue) RefuseLast() {
-	if len(q.classes) == 0 {
-		return
+	if len(q.newcomers.lines) > 0 {
+		q.Refuse(q.newcomers.last())
 	}
-	var last *line
-	for entry := q.classWith(func(a, b int) bool { return a > b }).lines.Front(); entry != nil; entry = entry.Next() {
-		if one := entry.Value.(*line); last == nil || q.loads[one.customer] >= q.loads[last.customer] {
-			last = one
-		}
-	}
-	q.Refuse(last.tickets.Back().Value.(*Ticket))
 }
 
 // Grow is for a pool that was resized. If places is negative, so many are not given out again.
@@ -214,7 +182,7 @@ func (q *Queue) serve() {
 		}
 		t := next.Value.(*Ticket)
 		if !t.visit.HasBegun { // new requests share their turns
-			t = q.firstNewcomer()
+			t = q.newcomers.first()
 			q.entered++
 		}
 		q.unlist(t)
@@ -227,27 +195,6 @@ func (q *Queue) serve() {
 	}
 }
 
-func (q *Queue) firstNewcomer() *Ticket {
-	entry := q.classWith(func(a, b int) bool { return a < b }).lines.Front()
-	first := entry.Value.(*line)
-	for ; entry != nil && q.loads[first.customer] > 1; entry = entry.Next() { // nobody has less than one
-		if one := entry.Value.(*line); q.loads[one.customer] < q.loads[first.customer] {
-			first = one
-		}
-	}
-	return first.tickets.Front().Value.(*Ticket)
-}
-
-func (q *Queue) classWith(wins func(a, b int) bool) (found *class) {
-	best := 0
-	for rank, one := range q.classes {
-		if found == nil || wins(rank, best) {
-			found, best = one, rank
-		}
-	}
-	return found
-}
-
 func (q *Queue) unlist(t *Ticket) {
 	q.waiters.Remove(t.inWaiters)
 	t.visit.tickets.Remove(t.inVisit)
@@ -258,17 +205,6 @@ func (q *Queue) unlist(t *Ticket) {
 		q.requests--
 	}
 	if !t.visit.HasBegun {
-		q.leaveLine(t)
-	}
-}
-
-func (q *Queue) leaveLine(t *Ticket) {
-	c, own := q.classes[t.visit.Rank], q.lineOf(t.visit)
-	if own.tickets.Remove(t.inLine); own.tickets.Len() == 0 {
-		c.lines.Remove(c.byCustomer[own.customer])
-		delete(c.byCustomer, own.customer)
-	}
-	if c.lines.Len() == 0 {
-		delete(q.classes, t.visit.Rank)
+		q.newcomers.remove(t)
 	}
 }
