@@ -1,6 +1,7 @@
 'use strict';
 // Tells the gates before pools which request a checkout belongs to.
 const {AsyncLocalStorage} = require('node:async_hooks');
+const {Visit} = require('./pool_queue');
 const {replaceFailure} = require('./responses');
 
 /** @typedef {import('./responses').Replacement} Replacement */
@@ -19,8 +20,7 @@ class GatedRequest {
   customer = '';
   priority = '';
   hadPlace = false;
-  /** @type {import('./pool_queue').Visit | undefined} from its first checkout on */
-  visit;
+  visit = new Visit('', 0, false);
   #response;
   #answerOf;
   /** @type {Promise<void> | undefined} */

@@ -107,9 +107,9 @@ class Checkout {
   }
 
   join() {
-    const gated = this.#gated;
-    const visit = gated && this.#mayBeRefused
-      ? gated.visit ??= new Visit(gated.customer, this.#reports.rankOf(gated.priority), false) : new Visit(gated?.customer ?? '', 0, true);
+    const visit = this.#gated?.visit ?? new Visit('', 0, true);
+    if (this.#gated) Object.assign(visit, {customer: this.#gated.customer, rank: this.#reports.rankOf(this.#gated.priority)});
+    if (!this.#mayBeRefused) PoolQueue.begin(visit);
     let waits = false;
     this.#queue.waitMs = this.#reports.waitMs;
     this.#reports.schedule();
@@ -130,7 +130,8 @@ class Checkout {
     const ms = Math.min(until, timesOut) - performance.now();
     if (ms > TIMER_MAX_MS) return;
     this.#timer = setTimeout(() => {
-      this.#queue.refuse(ticket);
+      if (this.#mayBeRefused) this.#queue.refuse(ticket);
+      else PoolQueue.begin(ticket.visit);
       if (ticket.state !== 'waiting') return;
       if (this.#reports.isShadow && this.#isFirst) this.#count('refused'); // only shadow mode has spared it
       if (until < timesOut) return this.#watch(ticket, Infinity);

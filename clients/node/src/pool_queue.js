@@ -4,21 +4,27 @@
 // A gate has as many places as its pool has connections, so all waiting happens here, where it can be ordered and ended.
 const {Fifo} = require('./fifo');
 
-const WAIT_MS = 3000; // for which a request may wait in a burst; a third of that in a queue that has stood for so long
+const WAIT_MS = 3000; // for which a request may wait; a third of that in an overload
 const WAITERS_MAX = 10_000;
 
 /**
  * @typedef {object} Ticket one checkout
  * @property {PoolQueue} queue
  * @property {Visit} visit
+ * @property {string} customer its visit's when it joined, as is `rank`: a login may change both
+ * @property {number} rank
  * @property {() => void} wake is called when it is admitted or refused
  * @property {'waiting' | 'admitted' | 'ended'} state
  * @property {number} until then its caller calls refuse()
+ * @property {boolean} isRecent its request came less than the allowed wait before it
  */
 
 // One request, at however many gates. Work that is no request has begun.
 class Visit {
-  /** @type {Set<Ticket>} that wait, until it begins */
+  since = -Infinity; // of its last checkout before it began
+  places = 0; // that it holds
+  hasJumped = false; // it went first because it held a place
+  /** @type {Set<Ticket>} that wait */
   tickets = new Set();
 
   /**
@@ -34,14 +40,22 @@ class Visit {
 }
 
 class PoolQueue {
-  /** @type {Fifo<Ticket>} */
-  #begun = new Fifo();
-  /** @type {Map<number, Map<string, Fifo<Ticket>>>} by rank and customer, in the order in which they formed */
+  /** @type {Fifo<Ticket>} all, in the order of their arrival */
+  #waiters = new Fifo();
+  /** @type {Fifo<Ticket>} those that need not wait for their turn */
+  #first = new Fifo();
+  /** @type {Set<Ticket>} one waiter of each recent request */
+  #requests = new Set();
+  /** @type {Map<number, Map<string, Fifo<Ticket>>>} of new requests, by rank and customer, the oldest first */
   #lines = new Map();
   /** @type {Map<string, number>} each customer's tickets that wait or have a place */
   #loads = new Map();
-  #waiters = 0;
-  #standsSince = 0;
+  #majority = 0; // the places of recent requests, less those of other work
+  #now = -Infinity; // the time of the last join
+  #overloadEnds = -Infinity;
+  #periodBegan = 0;
+  #entered = 0;
+  #pace = Infinity;
   #free;
   #waitersMax;
 
@@ -53,27 +67,55 @@ class PoolQueue {
   }
 
   /**
+   * From now on it is never refused, at any gate.
+   * @param {Visit} visit
+   */
+  static begin(visit) {
+    if (visit.hasBegun) return;
+    for (const ticket of visit.tickets) {
+      ticket.queue.#leaveLine(ticket);
+      if (ticket.queue.#isHurried(visit)) ticket.queue.#first.add(ticket);
+    }
+    visit.hasBegun = true;
+  }
+
+  get isFull() {
+    return this.#free <= 0;
+  }
+
+  /**
    * @param {Visit} visit
    * @param {() => void} wake
    * @param {number} now
    */
   join(visit, wake, now) {
+    const {customer, rank} = visit;
     /** @type {Ticket} */
-    const ticket = {queue: this, visit, wake, state: 'waiting', until: Infinity};
-    if (this.#waiters++ === 0) this.#standsSince = now;
-    if (visit.hasBegun) {
-      this.#begun.add(ticket);
-    } else {
-      ticket.until = now + (now - this.#standsSince > this.waitMs ? this.waitMs / 3 : this.waitMs);
-      const lines = this.#lines.get(visit.rank) ?? new Map();
-      const line = lines.get(visit.customer) ?? new Fifo();
-      this.#lines.set(visit.rank, lines.set(visit.customer, line));
+    const ticket = {queue: this, visit, customer, rank, wake, state: 'waiting', until: Infinity, isRecent: false};
+    this.#now = now;
+    this.#watchPace();
+    if (!visit.hasBegun) {
+      // Refusing early shortens the queue only if requests are what fills the pool.
+      const isShort = now < this.#overloadEnds && this.#majority > 0;
+      visit.since = now;
+      ticket.until = now + (isShort ? this.waitMs / 3 : this.waitMs);
+      const lines = this.#lines.get(rank) ?? new Map();
+      const line = lines.get(customer) ?? new Fifo();
+      this.#lines.set(rank, lines.set(customer, line));
       line.add(ticket);
-      visit.tickets.add(ticket);
+    } else if (this.#isHurried(visit)) {
+      this.#first.add(ticket);
+    } else if (visit.places > 0 && this.#free === 0 && !visit.hasJumped) {
+      this.#first.add(ticket);
+      visit.hasJumped = true; // only once, or its parallel queries would keep all places
     }
-    this.#loads.set(visit.customer, this.#loadOf(visit.customer) + 1);
+    ticket.isRecent = now < visit.since + this.waitMs;
+    if (ticket.isRecent && visit.tickets.size === 0) this.#requests.add(ticket);
+    this.#waiters.add(ticket);
+    visit.tickets.add(ticket);
+    this.#loads.set(customer, this.#loadOf(customer) + 1);
     this.#serve();
-    if (this.#waiters > this.#waitersMax) this.refuseLast();
+    if (this.#waiters.size > this.#waitersMax) this.refuseLast();
     return ticket;
   }
 
@@ -82,11 +124,10 @@ class PoolQueue {
    * @param {Ticket} ticket
    */
   leave(ticket) {
-    const {state, visit: {customer}} = ticket;
+    const {state, customer} = ticket;
     if (state === 'ended') return;
     if (state === 'waiting') this.#unlist(ticket);
-    if (state === 'waiting') this.#waiters--;
-    else this.#free++;
+    else this.#hold(ticket, -1);
     ticket.state = 'ended';
     if (this.#loadOf(customer) > 1) this.#loads.set(customer, this.#loadOf(customer) - 1);
     else this.#loads.delete(customer);
@@ -99,6 +140,7 @@ class PoolQueue {
    */
   refuse(ticket) {
     if (ticket?.state !== 'waiting' || ticket.visit.hasBegun) return;
+    this.#overloadEnds = this.#now + this.waitMs;
     this.leave(ticket);
     ticket.wake();
   }
@@ -111,19 +153,56 @@ class PoolQueue {
     this.refuse(last.last);
   }
 
+  /**
+   * For a pool that was resized.
+   * @param {number} places if negative, so many are not given out again
+   */
+  grow(places) {
+    this.#free += places;
+    this.#serve();
+  }
+
+  // The pace is how many requests began in the last period of `waitMs`, if somebody waited throughout.
+  #watchPace() {
+    const period = this.#now - this.#periodBegan;
+    if (this.#waiters.size === 0 || period > this.waitMs) {
+      this.#pace = this.#waiters.size === 0 ? Infinity : this.#entered * this.waitMs / period;
+      this.#periodBegan = this.#now;
+      this.#entered = 0;
+    }
+    if (this.#requests.size > this.#pace) this.#overloadEnds = this.#now + this.waitMs;
+  }
+
+  /**
+   * An overloaded pool must finish requests before it begins others, or each of their queries would wait in the whole queue.
+   * @param {Visit} visit
+   */
+  #isHurried(visit) {
+    return this.#now < Math.min(this.#overloadEnds, visit.since + this.waitMs);
+  }
+
   #serve() {
-    for (let ticket; this.#free > 0 && (ticket = this.#begun.first ?? this.#firstInLine());) {
-      this.#unlist(ticket);
-      this.#free--;
-      this.#waiters--;
-      for (const other of ticket.visit.tickets) {
-        other.queue.#unlist(other);
-        other.queue.#begun.add(other);
+    for (let ticket; this.#free > 0 && (ticket = this.#first.first ?? this.#waiters.first);) {
+      if (!ticket.visit.hasBegun) { // new requests share their turns
+        ticket = this.#firstInLine() ?? ticket;
+        this.#entered++;
       }
+      this.#unlist(ticket);
+      this.#hold(ticket, 1);
+      PoolQueue.begin(ticket.visit);
       ticket.state = 'admitted';
-      ticket.visit.hasBegun = true;
       ticket.wake();
     }
+  }
+
+  /**
+   * @param {Ticket} ticket
+   * @param {1 | -1} places
+   */
+  #hold({visit, isRecent}, places) {
+    this.#free -= places;
+    this.#majority += isRecent ? places : -places;
+    visit.places += places;
   }
 
   #firstInLine() {
@@ -144,13 +223,17 @@ class PoolQueue {
 
   /** @param {Ticket} ticket */
   #unlist(ticket) {
-    const {customer, rank, tickets} = ticket.visit;
-    if (!tickets.delete(ticket)) return this.#begun.delete(ticket);
+    for (const list of [this.#waiters, this.#first, this.#requests, ticket.visit.tickets]) list.delete(ticket);
+    if (!ticket.visit.hasBegun) this.#leaveLine(ticket);
+  }
+
+  /** @param {Ticket} ticket */
+  #leaveLine(ticket) {
+    const {customer, rank} = ticket;
     const lines = this.#lines.get(rank);
     lines?.get(customer)?.delete(ticket);
     if (lines?.get(customer)?.size === 0) lines.delete(customer);
     if (lines?.size === 0) this.#lines.delete(rank);
-    return undefined;
   }
 }
 

@@ -11,6 +11,7 @@ const steps = {
   join: (name, visit, gate) => tickets.set(name, gates.get(gate).join(visits.get(visit), () => woken.push(name), now)),
   leave: (name) => tickets.get(name).queue.leave(tickets.get(name)),
   room: (gate) => gates.get(gate).refuseLast(),
+  grow: (gate, places) => gates.get(gate).grow(Number(places)),
   time(seconds) {
     now = 1000 * seconds;
     for (const ticket of tickets.values()) if (ticket.until <= now) ticket.queue.refuse(ticket);
