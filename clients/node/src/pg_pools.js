@@ -2,10 +2,11 @@
 // Puts a gate before a Pool of node-pg, whose query() goes through its connect().
 const {AsyncResource} = require('node:async_hooks');
 const {gatedRequests} = require('./gated_requests');
-const {JOIN, PoolBusy} = require('./pool_gate');
+const {JOIN, PoolBusy, RESIZE} = require('./pool_gate');
 
 /** @typedef {(error?: Error, connection?: any, release?: (error?: unknown) => void) => void} Connected */
 
+const UNBOUNDED = 1e9; // places, for a `max` that has become infinite
 /** @type {WeakSet<object>} */
 const guarded = new WeakSet();
 const timeoutError = () => new Error('timeout exceeded when trying to connect'); // as node-pg says it
@@ -30,12 +31,15 @@ function guardPool(pool, gateOf) {
  */
 function guardConnect(pool, gate) {
   const connect = pool.connect.bind(pool);
+  // node-pg too heeds a new `max` at its next checkout or release.
+  const resize = () => gate[RESIZE](pool.options.max < UNBOUNDED ? Math.ceil(pool.options.max) : UNBOUNDED);
   let waiting = 0;
 
   /** @param {Connected} done */
   function checkOut(done) {
     const scope = new AsyncResource('brigade.checkout'); // another request's release wakes it
     const ms = Number(pool.options.connectionTimeoutMillis);
+    resize();
     waiting++;
     gate[JOIN]((/** @type {Error | undefined} */ refusal, /** @type {() => void} */ leave) => {
       waiting--;
@@ -58,6 +62,7 @@ function guardConnect(pool, gate) {
         return done(error, undefined, leave);
       }
       connection.release = (/** @type {unknown} */ failure) => {
+        resize();
         leave(); // the next waiter goes on only after this turn
         release?.(failure);
       };

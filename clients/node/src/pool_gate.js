@@ -8,8 +8,9 @@ const {routeLimits} = require('./route_limits');
 
 const NAME_MAX = 64; // bytes
 const TIMER_MAX_MS = 2 ** 31 - 1;
-// The method of a gate that a guarded pool calls.
+// The methods of a gate that a guarded pool calls.
 const JOIN = Symbol('brigade.join');
+const RESIZE = Symbol('brigade.resize');
 
 /** @typedef {(error: Error | undefined, leave: () => void) => void} Done */
 
@@ -25,6 +26,7 @@ class PoolBusy extends Error {
 class PoolGate {
   #queue;
   #reports;
+  #size;
 
   /**
    * @param {string[]} limits
@@ -35,6 +37,7 @@ class PoolGate {
   constructor(limits, size, name, send) {
     if (!Number.isInteger(size) || size < 1) throw new RangeError('brigade: expected a gate with at least one place');
     if (!name || Buffer.byteLength(name) > NAME_MAX) throw new RangeError(`brigade: expected a gate's name of 1 to ${NAME_MAX} bytes`);
+    this.#size = size;
     this.#queue = new PoolQueue(size);
     this.#reports = new GateReports(name, limits, send);
     gatedRequests.areWanted = routeLimits.exist = true; // its refusals are refunded like a route's
@@ -67,6 +70,12 @@ class PoolGate {
    */
   [JOIN](done, timeout) {
     new Checkout(this.#queue, this.#reports, done, timeout).join();
+  }
+
+  /** @param {number} size */
+  [RESIZE](size) {
+    this.#queue.grow(size - this.#size);
+    this.#size = size;
   }
 }
 
@@ -166,4 +175,4 @@ class Checkout {
   }
 }
 
-module.exports = {JOIN, PoolBusy, PoolGate};
+module.exports = {JOIN, PoolBusy, PoolGate, RESIZE};

@@ -7,7 +7,7 @@ const http = require('node:http');
 const http2 = require('node:http2');
 const {text} = require('node:stream/consumers');
 const {test} = require('node:test');
-const {setTimeout: sleep} = require('node:timers/promises');
+const {setImmediate: nextTurn, setTimeout: sleep} = require('node:timers/promises');
 const {format} = require('node:util');
 const {Pool} = require('pg');
 const {Client, PoolBusy} = require('../../../clients/node');
@@ -162,4 +162,18 @@ test('a job that already waits is spared, but not the other checkouts of a refus
   assert.deepEqual([(await fetch(url)).status, (await fetch(`${url}?waits=1`)).status, await jobs[1]], [200, 503, 'PoolBusy']);
   leave();
   assert.equal(await jobs[0], 'served');
+});
+
+test('the gate follows the size of its pool', async () => {
+  const {pool} = guardedPool();
+  const first = await pool.connect();
+  pool.options.max = Infinity;
+  const second = await pool.connect();
+  pool.options.max = 1;
+  const third = pool.connect();
+  first.release();
+  await nextTurn();
+  assert.equal(pool.waitingCount, 1);
+  second.release();
+  (await third).release();
 });
