@@ -31,7 +31,7 @@ export interface Options<Rate extends string = never> {
   refusal?: (request: any, decisions: Decisions<SourceOf<Rate>>) => unknown;
   /** Names the request's kind for a ceiling, in place of the router's pattern. */
   route?: OfRequest<string | undefined>;
-  /** Pools of node-pg. Each gets a gate, which orders the requests that wait for a connection, and refuses those that wait too long. */
+  /** Pools of node-pg, or Fastify's `app.pg`. Each gets a gate, which orders the requests that wait for a connection, and refuses those that wait too long. */
   pools?: object[];
   /** Whose request it is, at a gate. Without one, the visitor's address counts. */
   customer?: Limit['key'];

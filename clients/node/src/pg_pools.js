@@ -12,10 +12,11 @@ const guarded = new WeakSet();
 const timeoutError = () => new Error('timeout exceeded when trying to connect'); // as node-pg says it
 
 /**
- * @param {any} pool
+ * @param {any} given a Pool, or the `app.pg` of Fastify's plugin
  * @param {(size: number) => any} gateOf
  */
-function guardPool(pool, gateOf) {
+function guardPool(given, gateOf) {
+  const pool = given?.pool ?? given;
   if (typeof pool?.connect !== 'function' || typeof pool.query !== 'function' || !Number.isInteger(Number(pool.options?.max))) {
     throw new TypeError('brigade: pools: expected a Pool of node-pg with a finite max. For anything else, use client.gate()');
   }
@@ -33,6 +34,7 @@ function guardConnect(pool, gate) {
   const connect = pool.connect.bind(pool);
   // node-pg too heeds a new `max` at its next checkout or release.
   const resize = () => gate[RESIZE](pool.options.max < UNBOUNDED ? Math.ceil(pool.options.max) : UNBOUNDED);
+  const asPlaced = divertBoundConnects(pool, checkOut);
   let waiting = 0;
 
   /** @param {Connected} done */
@@ -69,7 +71,8 @@ function guardConnect(pool, gate) {
       return done(undefined, connection, connection.release);
     };
     try {
-      gatedRequests.current.run(undefined, connect, connected); // a new socket would keep this request's context for all later ones
+      // A new socket would keep this request's context for all later ones.
+      gatedRequests.current.run(undefined, asPlaced, () => connect(connected));
     } catch (error) {
       if (hasAnswered) throw error;
       connected(/** @type {Error} */ (error)); // such as a malformed connection string
@@ -84,6 +87,46 @@ function guardConnect(pool, gate) {
     });
   };
   Object.defineProperty(pool, 'waitingCount', {configurable: true, get: () => waiting + Reflect.get(Object.getPrototypeOf(pool), 'waitingCount', pool)});
+}
+
+/**
+ * A connect() that was bound before the gate came, as Fastify's plugin does, is still node-pg's own. That hands each checkout to
+ * newClient() or to its queue, so those send it to the gate unless it has a place.
+ * @param {any} pool
+ * @param {(done: Connected) => void} checkOut
+ * @returns {(connect: () => void) => void} runs a checkout that has a place
+ */
+function divertBoundConnects(pool, checkOut) {
+  const pending = pool._pendingQueue;
+  // Another connect() may call node-pg's only later, and that checkout would then need a second place.
+  if (!Array.isArray(pending) || ownerOf(pool, 'connect') !== ownerOf(pool, 'newClient')) return (connect) => connect();
+  const placed = new WeakSet(pending);
+  let hasPlace = false;
+  for (const [object, name] of [[pool, 'newClient'], [pending, 'push']]) {
+    const own = object[name];
+    Object.defineProperty(object, name, {configurable: true, writable: true, value(/** @type {{callback: Connected, timedOut?: boolean}} */ item) {
+      if (hasPlace) placed.add(item);
+      if (placed.has(item)) own.call(object, item);
+      else checkOut((error, connection, release) => (item.timedOut ? release?.() : item.callback(error, connection, release)));
+    }});
+  }
+  return (connect) => {
+    hasPlace = true;
+    try {
+      connect();
+    } finally {
+      hasPlace = false;
+    }
+  };
+}
+
+/**
+ * @param {object} object
+ * @param {string} name
+ * @returns {object | null} itself, or the prototype from which it has that property
+ */
+function ownerOf(object, name) {
+  return object === null || Object.hasOwn(object, name) ? object : ownerOf(Object.getPrototypeOf(object), name);
 }
 
 /** @param {any} pool */

@@ -18,10 +18,10 @@ const {rateLimit: hook} = require('../../../clients/node/src/fastify');
 
 const client = new Client(String(process.env.TEST_NODE), {timeoutMs: 60_000});
 const LEARNING_MS = 300; // a gate that has no terms by then only refuses later
+const POOL = {host: '127.0.0.1', port: Number(process.env.DATABASE), user: 'shop', database: 'postgres', max: 1, allowExitOnIdle: true};
 
 function guardedPool(options = {}) {
-  const pool = new Pool({host: '127.0.0.1', port: Number(process.env.DATABASE), user: 'shop', database: 'postgres', max: 1, allowExitOnIdle: true,
-    ...options});
+  const pool = new Pool({...POOL, ...options});
   return {pool, limiter: rateLimit({client, limit: 'pace', pools: [pool], skip: '/health'})};
 }
 
@@ -44,6 +44,29 @@ async function serve(t, app) {
   await once(server, 'listening');
   return `http://127.0.0.1:${server.address().port}`;
 }
+
+/**
+ * @param {Test} t
+ * @param {any} app of Fastify
+ */
+function listen(t, app) {
+  t.after(() => app.close());
+  return app.listen({port: 0, host: '127.0.0.1'});
+}
+
+/**
+ * Takes its only connection, and waits for its gate to learn the terms.
+ * @param {any} pool
+ */
+async function fill(pool) {
+  const held = await pool.connect();
+  await sleep(LEARNING_MS);
+  return held;
+}
+
+/** @param {Response} response */
+const refusalOf = async (response) => [response.status, response.headers.get('Brigade-Reason'), await response.text()];
+const BUSY = [503, 'pool_busy', 'server busy\n'];
 
 /** @param {(req: any, res: any) => Promise<unknown>} work */
 const handler = (work) => (/** @type {any} */ req, /** @type {any} */ res, /** @type {any} */ next) => work(req, res).catch(next);
@@ -176,4 +199,34 @@ test('the gate follows the size of its pool', async () => {
   assert.equal(pool.waitingCount, 1);
   second.release();
   (await third).release();
+});
+
+for (const named of ['app.pg', 'app.pg.pool']) {
+  test(`app.pg.connect() waits at the gate of ${named}`, async (t) => {
+    const app = require('fastify')();
+    await app.register(require('@fastify/postgres'), {...POOL, connectionTimeoutMillis: 60_000});
+    app.addHook('onRequest', hook({client, limit: 'brief', pools: [named === 'app.pg' ? app.pg : app.pg.pool]}));
+    const url = await listen(t, app.get('/', async () => (await app.pg.connect()).release() ?? 'done'));
+    const held = await fill(app.pg);
+    assert.deepEqual(await refusalOf(await fetch(url)), BUSY);
+    const waiter = app.pg.connect();
+    held.release(true);
+    (await waiter).release();
+    assert.equal((await fetch(url)).status, 200);
+  });
+}
+
+test('a bound connect() that has timed out takes no place, and a subclass needs only one', async () => {
+  class Slow extends Pool {
+    connect = (/** @type {unknown} */ done) => nextTurn().then(() => super.connect(done));
+  }
+  const [pool, slow] = [new Pool(POOL), new Slow(POOL)];
+  const connect = pool.connect.bind(pool);
+  rateLimit({client, limit: 'pace', pools: [pool, slow]});
+  const held = await connect();
+  pool.options.connectionTimeoutMillis = 1;
+  await Promise.all([assert.rejects(connect(), /timeout exceeded/), sleep(10)]);
+  pool.options.connectionTimeoutMillis = 0;
+  held.release();
+  for (const one of [pool, slow]) assert.equal((await one.query('select 1')).rowCount, 1);
 });
