@@ -2,7 +2,7 @@
 // Tells the gates before pools which request a checkout belongs to.
 const {AsyncLocalStorage} = require('node:async_hooks');
 const {Visit} = require('./pool_queue');
-const {replaceFailure} = require('./responses');
+const {isUpgrade, replaceFailure} = require('./responses');
 
 /** @typedef {import('./responses').Replacement} Replacement */
 
@@ -22,6 +22,7 @@ class GatedRequest {
   hadPlace = false;
   visit = new Visit('', 0, false);
   #response;
+  #bytesBefore;
   #answerOf;
   /** @type {Promise<void> | undefined} */
   #refusing;
@@ -32,6 +33,7 @@ class GatedRequest {
    */
   constructor(response, answerOf) {
     this.#response = response;
+    this.#bytesBefore = isUpgrade(response.req) ? response.socket?.bytesWritten : undefined;
     this.#answerOf = answerOf;
     gatedRequests.byResponse.set(response, this);
     // The socket's events come from outside the request's context, and a body parser may go on from one of them.
@@ -42,7 +44,9 @@ class GatedRequest {
 
   // No 503 is possible any more. A visitor's leaving does not count, or abandoned requests would go first.
   get isOver() {
-    return this.#response.headersSent || this.#response.writableEnded;
+    const {headersSent, writableEnded, req, socket} = this.#response;
+    // A handshake is written to the socket. express-ws has done that already, and makes up a response without one.
+    return headersSent || writableEnded || (isUpgrade(req) && (!socket || socket.bytesWritten !== this.#bytesBefore));
   }
 
   get isRefused() {

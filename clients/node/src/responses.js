@@ -138,4 +138,4 @@ function isMadeUp(request) {
   return request !== undefined && !(request.socket instanceof Socket) && request.httpVersionMajor !== 2;
 }
 
-module.exports = {isMadeUp, replaceFailure, watchHead, watchResponse};
+module.exports = {isMadeUp, isUpgrade, replaceFailure, watchHead, watchResponse};
