@@ -13,7 +13,7 @@ function routeLimit(options) {
 }
 
 function middlewareOf(gate) {
-  return async (req, res, next) => {
+  const middleware = async (req, res, next) => {
     // Behind express-ws the socket is open already, and a message would be lost before the handler listens.
     const held = req.ws && req.socket?.readableFlowing ? req.socket.pause() : undefined;
     try { // Express 4 does not catch what an async function throws
@@ -28,6 +28,12 @@ function middlewareOf(gate) {
       held?.resume();
     }
     return proceed(res, next);
+  };
+  return (req, res, next) => {
+    if (!res?.ws || res.ws !== req) return middleware(req, res, next);
+    // A route of express-ws passes (socket, req, next), and closes a socket that no handler has taken.
+    res.wsHandled = false;
+    return middleware(res, res.res, next);
   };
 }
 

@@ -59,6 +59,23 @@ for (const framework of Object.keys(SERVERS)) {
   }
 }
 
+for (const framework of ['express', 'express4']) {
+  test(`${framework}: a limit on a route of express-ws counts its sockets`, {timeout: 60_000}, async (t) => {
+    const [app, {routeLimit}] = [require(framework)(), require('../../../clients/node/src/express')];
+    require('express-ws')(app);
+    app.ws('/', routeLimit({client: newClient(), limit: 'once', key: () => t.name}), (socket) => socket.on('message', (text) => socket.send(text)));
+    const server = app.listen(0, '127.0.0.1');
+    t.after(() => server.close());
+    await once(server, 'listening');
+    for (const event of ['message', 'close']) {
+      const socket = new (require('ws'))(`ws://127.0.0.1:${server.address().port}/`);
+      t.after(() => socket.terminate());
+      socket.on('open', () => socket.send('hello'));
+      assert.equal(await Promise.race(['message', 'close'].map((name) => once(socket, name).then(() => name))), event);
+    }
+  });
+}
+
 test('short rates and ceilings are reserved only until their first admission, and a missing key is told once', async (t) => {
   const [client, warnings] = [newClient(), captureWarnings(t)];
   const {mock} = t.mock.method(client, 'acquireAll');
