@@ -20,8 +20,7 @@ function middlewareOf(gate) {
       const {headers, refusal, isOver} = await gate.judge(req, res, res);
       if (isOver) return res;
       if (!res.headersSent) Object.entries(headers).forEach(([name, value]) => res.set(name, value));
-      if (refusal?.handler && !res.headersSent) return await refusal.handler(req, res.status(refusal.status));
-      if (refusal) return res.headersSent ? res : res.status(refusal.status).type(refusal.type).send(refusal.body);
+      if (refusal) return res.headersSent ? res : await refuse(gate.refusals, refusal, headers, req, res, next);
     } catch (error) {
       return next(error);
     } finally {
@@ -35,6 +34,27 @@ function middlewareOf(gate) {
     res.wsHandled = false;
     return middleware(res, res.res, next);
   };
+}
+
+async function refuse(refusals, refusal, headers, req, res, next) {
+  function sendUsual(error) {
+    if (error) refusals.logFailure(error);
+    return res.headersSent ? res.end() : res.status(refusal.status).type(refusal.type).send(refusal.body);
+  }
+  if (!refusal.page) return sendUsual(refusal.stream && 'Express sends a stream or a Response only from a page');
+  const [noteFailure, routersNext] = [refusals.watchPage(res, refusal, headers), req.next];
+  function handOver(error) {
+    req.next = routersNext;
+    // Without an error, Express would go on to the handler.
+    return error && error !== 'route' && error !== 'router' ? next(error) : sendUsual();
+  }
+  req.next = (error) => (res.headersSent ? handOver(error) : sendUsual(error)); // render() and sendFile() tell it of their failures
+  try {
+    return await refusal.page(req, res.status(refusal.status), handOver);
+  } catch (error) {
+    noteFailure(error);
+    return handOver(error);
+  }
 }
 
 module.exports = {rateLimit, routeLimit};

@@ -3,6 +3,7 @@
 //   app.addHook('onRequest', rateLimit({client, limit: 'web', key: (request) => addressKey(request.ip)}));
 const {Gate, RouteGate} = require('./gate');
 const {proceed} = require('./gated_requests');
+const {isResponse} = require('./refusals');
 
 /** @param {import('./middleware').Options} options */
 function rateLimit(options) {
@@ -22,12 +23,30 @@ function hookOf(gate) {
       reply.headers(headers);
       if (!refusal || reply.sent || reply.raw.headersSent) return !refusal && !isOver;
       reply.code(refusal.status);
-      const page = refusal.handler ? await refusal.handler(request, reply) : undefined; // as a route's, it may return its body
-      if (!refusal.handler) reply.type(refusal.type).send(refusal.body);
-      else if (page !== undefined && !reply.sent) reply.send(page);
+      if (refusal.page || refusal.stream) await sendPage(refusal, request, reply, gate.refusals.watchPage(reply.raw, refusal, headers));
+      else reply.type(refusal.type).send(refusal.body);
       return false;
     }).then((passes) => passes && proceed(reply.raw, done), done);
   };
+}
+
+/**
+ * @param {import('./refusals').Refusal} refusal
+ * @param {any} request
+ * @param {any} reply
+ * @param {(error: unknown) => void} noteFailure
+ */
+async function sendPage({status, page, stream}, request, reply, noteFailure) {
+  try {
+    const body = stream ?? await page?.(request, reply); // as a route's handler, a page may return its body
+    if (body === undefined || reply.sent) return;
+    if (typeof body?.pipe === 'function') body.on('error', noteFailure);
+    // A Response has the status 200 unless it was given another.
+    reply.send(isResponse(body) && body.status === 200 ? new Response(body.body, {status, headers: body.headers}) : body);
+  } catch (error) {
+    noteFailure(error);
+    throw error || new Error(String(error)); // without an error, Fastify would go on to the handler
+  }
 }
 
 module.exports = {rateLimit, routeLimit};

@@ -10,6 +10,7 @@ const {forbidsKey, keyName, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
 const {guardPool} = require('./pg_pools');
 const {Preflights, isPreflight} = require('./preflights');
+const {Refusals} = require('./refusals');
 const {Renewal} = require('./renewals');
 const {isMadeUp, watchHead, watchResponse} = require('./responses');
 const {CALL_OFF, Quotas, REFUNDABLE, routeLimits} = require('./route_limits');
@@ -20,8 +21,7 @@ const {xRateLimitHeaders} = require('./x_ratelimit');
  * @typedef {import('./middleware').Limit} Limit
  * @typedef {import('./client').Decisions} Decisions
  * @typedef {Awaited<ReturnType<typeof requestOf>>[]} Wanted
- * @typedef {{status: number, type: string, body: string | Buffer, handler?: Function}} Refusal `handler` answers in place of `body`
- * @typedef {{headers: Record<string, string>, refusal?: Refusal, isOver?: boolean}} Verdict
+ * @typedef {{headers: Record<string, string>, refusal?: import('./refusals').Refusal, isOver?: boolean}} Verdict
  *   `isOver`: something else has answered while the limit decided, so the request is free and goes no further
  */
 
@@ -30,7 +30,6 @@ const KEYS_MAX = 200 * 1024; // bytes of all keys, so that they fit into one com
 const PRIORITY_MAX = 128;
 const ASKS_MAX = 4; // for a request whose key keeps getting slots back
 const NAME_SHOWN = 64; // characters of a limit's name in a node's NOPERM
-const POOL_BUSY = 'pool_busy'; // the reason of a refusal at the gate before a pool
 /** @type {Decisions} */
 const NEVER = {decided: true, admitted: false, retryAfterMs: -2, refusedBy: null, reason: null, results: [], headers: {}};
 
@@ -42,7 +41,6 @@ class Gate {
   #skip;
   #headers;
   #xRateLimit;
-  #refusal;
   #graceMs;
   #serverless;
   #route;
@@ -71,7 +69,7 @@ class Gate {
     this.#skip = skip;
     this.#headers = headers;
     this.#xRateLimit = xRateLimit;
-    this.#refusal = refusal;
+    this.refusals = new Refusals(refusal, (what) => this.#complain(what));
     this.#route = route;
     this.#customer = customer;
     this.#graceMs = graceMs;
@@ -173,7 +171,7 @@ class Gate {
     if (isBusy) this.#adaptive.add(decisions.refusedBy);
     const headers = this.#headers && !isBusy ? {...decisions.headers} : {};
     if (this.#xRateLimit && !isBusy) Object.assign(headers, xRateLimitHeaders(decisions, response));
-    if (!decisions.admitted) return this.#refuse(request, decisions, headers);
+    if (!decisions.admitted) return {headers, refusal: await this.refusals.of(request, decisions, headers)};
     // A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
     const begun = decisions.results.every(({source}) => source === 'local') ? asked : undefined;
     const ends = decisions.results.map((one, i) => raw && this.#client.begin?.(counting[i].name, one, begun));
@@ -211,24 +209,9 @@ class Gate {
    * @param {import('node:http').ServerResponse} raw
    */
   async #introduce(wanted, request, raw) {
-    const gated = gatedRequests.byResponse.get(raw) ?? new GatedRequest(raw, (limit) => this.#answerOfPool(request, limit));
+    const gated = gatedRequests.byResponse.get(raw) ?? new GatedRequest(raw, (limit, tell) => this.refusals.atGate(request, limit, tell));
     gated.customer = keyName(keyWord(await this.#customer?.(request) || '')) || gated.customer || addressKey(visitorOf(request));
     gated.priority = String(wanted.find(({priority}) => priority)?.priority ?? gated.priority);
-  }
-
-  /**
-   * Never rejects: the handler is to get PoolBusy.
-   * @param {any} request
-   * @param {string} refusedBy
-   */
-  async #answerOfPool(request, refusedBy) {
-    /** @type {Decisions} */
-    const decisions = {...NEVER, retryAfterMs: 1000, refusedBy, reason: POOL_BUSY};
-    const {headers, refusal: {status, type, body}} = await this.#refuse(request, decisions, {}).catch((error) => {
-      this.#complain(`\`refusal\` failed: ${error}`);
-      return this.#refuse(request, decisions, {}, () => undefined);
-    });
-    return {status, headers: {...headers, 'Content-Type': type}, body};
   }
 
   /**
@@ -254,27 +237,6 @@ class Gate {
       const full = decisions.reason === 'no_slot' && asks < ASKS_MAX && wanted.find(({limit}) => limit === decisions.refusedBy);
       if (!full || !(await this.#freeing.hasFreed(full, asked, ends))) return decisions;
     }
-  }
-
-  /**
-   * @param {any} request
-   * @param {Decisions} decisions
-   * @param {Record<string, string>} headers
-   * @returns {Promise<Verdict & {refusal: Refusal}>}
-   */
-  async #refuse(request, decisions, headers, bodyOf = this.#refusal) {
-    const {decided, retryAfterMs, refusedBy, reason} = decisions;
-    if (retryAfterMs >= 0) headers['Retry-After'] = String(Math.max(1, Math.ceil(retryAfterMs / 1000)));
-    if (refusedBy) headers['Brigade-Limit'] = refusedBy;
-    if (reason) headers['Brigade-Reason'] = reason;
-    const isBusy = reason === BUSY || reason === POOL_BUSY;
-    const status = (decided || reason) && !isBusy ? 429 : 503; // a local rate gives a reason without a decision
-    const usual = isBusy ? 'server busy\n' : status === 429 ? 'too many requests\n' : 'no decision\n';
-    const body = (await bodyOf?.(request, decisions)) ?? usual;
-    const type = 'text/plain; charset=utf-8';
-    if (typeof body === 'function') return {headers, refusal: {status, type, body: usual, handler: body}};
-    if (typeof body === 'string' || Buffer.isBuffer(body)) return {headers, refusal: {status, type, body}};
-    return {headers, refusal: {status, type: 'application/json', body: JSON.stringify(body)}};
   }
 
   /**

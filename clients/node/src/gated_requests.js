@@ -24,12 +24,12 @@ class GatedRequest {
   #response;
   #bytesBefore;
   #answerOf;
-  /** @type {Promise<void> | undefined} */
-  #refusing;
+  /** @type {Replacement | undefined} */
+  #answer;
 
   /**
    * @param {import('node:http').ServerResponse} response
-   * @param {(limit: string) => Promise<Replacement>} answerOf a refusal
+   * @param {(limit: string, tell: (answer: Replacement) => void) => Promise<void>} answerOf a refusal
    */
   constructor(response, answerOf) {
     this.#response = response;
@@ -50,15 +50,19 @@ class GatedRequest {
   }
 
   get isRefused() {
-    return this.#refusing !== undefined && !this.hadPlace;
+    return this.#answer !== undefined && !this.hadPlace;
   }
 
   /**
-   * Resolves when the answer is ready that replaces a failure of the handler.
+   * Prepares the answer that replaces a failure of the handler. Only the first call waits for it, since `refusal` may be refused too.
    * @param {string} limit
    */
-  refuse(limit) {
-    return this.#refusing ??= this.#answerOf(limit).then((answer) => replaceFailure(this.#response, answer, () => this.isRefused));
+  async refuse(limit) {
+    if (this.#answer) return;
+    replaceFailure(this.#response, () => (this.isRefused ? this.#answer : undefined));
+    await this.#answerOf(limit, (answer) => {
+      this.#answer = answer;
+    });
   }
 }
 

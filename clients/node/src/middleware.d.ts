@@ -27,7 +27,10 @@ export interface Options<Rate extends string = never> {
   headers?: boolean;
   /** Whether they get X-RateLimit-Limit, -Remaining and -Reset. */
   xRateLimit?: boolean;
-  /** The body of a refusal: text, or what JSON can hold. Or a handler `(request, response)`, which finds the status and headers set. */
+  /**
+   * The body of a refusal: text, bytes, or what JSON can hold. In Fastify, also a stream or a Response. Or a handler of the framework,
+   * which finds the status and headers set. An error goes to the application's error handler, whose 500 becomes the default refusal.
+   */
   refusal?: (request: any, decisions: Decisions<SourceOf<Rate>>) => unknown;
   /** Names the request's kind for a ceiling, in place of the router's pattern. */
   route?: OfRequest<string | undefined>;

@@ -89,27 +89,28 @@ function watchHead(res, overloaded, begins) {
 }
 
 /**
- * Sends the replacement if the handler answers 500 or above while `applies`. The handler's other headers stay.
+ * Sends a replacement if the handler answers 500 or above, and `replacementOf` has one. The handler's other headers stay.
  * @param {any} res a ServerResponse
- * @param {Replacement} replacement
- * @param {() => boolean} applies
+ * @param {(status: number) => Replacement | undefined} replacementOf
  */
-function replaceFailure(res, {status, headers, body}, applies) {
+function replaceFailure(res, replacementOf) {
   const {writeHead, write, end} = res;
-  let isReplaced = false;
+  /** @type {Replacement | undefined} */
+  let replacement;
   function replaces(ownStatus = res.statusCode, ownHeaders = {}) {
-    if (isReplaced || res.headersSent || ownStatus < 500 || !applies()) return isReplaced;
+    if (replacement || res.headersSent || ownStatus < 500 || !(replacement = replacementOf(ownStatus))) return replacement !== undefined;
+    const {status, headers, body} = replacement;
     setHeaders(res, ownHeaders);
     for (const name of REPLACED_HEADERS) res.removeHeader(name);
     setHeaders(res, {...headers, 'Content-Length': Buffer.byteLength(body)});
     if (res.req.httpVersionMajor !== 2) res.statusMessage = '';
     res.statusCode = status;
-    return isReplaced = true;
+    return true;
   }
   const callbackIn = (/** @type {any[]} */ parts) => parts.find((part) => typeof part === 'function');
   let isEnding = false; // over HTTP/2, end() calls write()
   res.writeHead = (/** @type {any[]} */ ...parts) =>
-    writeHead.apply(res, replaces(parts[0], parts.find((part) => part && typeof part === 'object')) ? [status] : parts);
+    writeHead.apply(res, replaces(parts[0], parts.find((part) => part && typeof part === 'object')) ? [replacement?.status] : parts);
   res.write = (/** @type {any[]} */ ...parts) => {
     if (isEnding || !replaces()) return write.apply(res, parts);
     if (callbackIn(parts)) setImmediate(callbackIn(parts));
@@ -118,7 +119,7 @@ function replaceFailure(res, {status, headers, body}, applies) {
   res.end = (/** @type {any[]} */ ...parts) => {
     if (isEnding || !replaces()) return end.apply(res, parts);
     isEnding = true;
-    return end.call(res, body, callbackIn(parts));
+    return end.call(res, replacement?.body, callbackIn(parts));
   };
 }
 
