@@ -16,6 +16,8 @@ PROGRAMS = pathlib.Path(__file__).with_name("gate_tests")
 LIMITS = """limits:
   - {name: pace, rate: 1000/s, burst: 1000}
   - {name: brief, adapt: {per: node, latency: 100ms}}
+  - {name: alone, adapt: {per: node, latency: 100ms}}
+  - {name: patient, adapt: {per: node, latency: 10m}, priorities: {batch: 0.5}}
   - {name: shadow, adapt: {per: node, latency: 100ms}, shadow: true}
 """
 

@@ -1,9 +1,18 @@
 'use strict';
 // A hook for Fastify. middleware.d.ts explains its options.
 //   app.addHook('onRequest', rateLimit({client, limit: 'web', key: (request) => addressKey(request.ip)}));
+const diagnostics = require('node:diagnostics_channel');
 const {Gate, RouteGate} = require('./gate');
-const {proceed} = require('./gated_requests');
+const {GatedRequest, gatedRequests, proceed} = require('./gated_requests');
 const {isResponse} = require('./refusals');
+
+// A hook before the limiter may reach a gate. Node announces only its own request, and none over HTTP/2, for a WebSocket or from inject().
+diagnostics.subscribe?.('fastify.initialization', (/** @type {any} */ {fastify}) => {
+  fastify.addHook('onRequest', (/** @type {any} */ request, /** @type {any} */ reply, /** @type {() => void} */ done) => {
+    if (gatedRequests.areWanted) GatedRequest.of(reply.raw, request);
+    proceed(reply.raw, done);
+  });
+});
 
 /** @param {import('./middleware').Options} options */
 function rateLimit(options) {

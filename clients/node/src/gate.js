@@ -1,15 +1,16 @@
 'use strict';
 // What the middlewares of all frameworks do with a request and its decision.
-const {ARRIVAL, arrivalOf, routeOf, visitorOf, waitOf} = require('./arrivals');
+const {ARRIVAL, arrivalOf, routeOf, waitOf} = require('./arrivals');
 const {BUSY} = require('./calls');
-const {RequestError, addressKey} = require('./client');
+const {RequestError} = require('./client');
 const {isSkipped} = require('./exemptions');
 const {Freeing} = require('./freeing');
-const {GatedRequest, gatedRequests} = require('./gated_requests');
-const {forbidsKey, keyName, keyWord} = require('./keys');
+const {gatedRequests} = require('./gated_requests');
+const {forbidsKey, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
 const {guardPool} = require('./pg_pools');
 const {Preflights, isPreflight} = require('./preflights');
+const {Reception} = require('./reception');
 const {Refusals} = require('./refusals');
 const {Renewal} = require('./renewals');
 const {isMadeUp, watchHead, watchResponse} = require('./responses');
@@ -44,7 +45,7 @@ class Gate {
   #graceMs;
   #serverless;
   #route;
-  #customer;
+  #reception;
   /** @type {Set<string | null>} limits that may have a ceiling */
   #adaptive = new Set();
   /** @type {Set<string>} limits that were asked without a key */
@@ -71,7 +72,6 @@ class Gate {
     this.#xRateLimit = xRateLimit;
     this.refusals = new Refusals(refusal, (what) => this.#complain(what));
     this.#route = route;
-    this.#customer = customer;
     this.#graceMs = graceMs;
     this.#serverless = serverless || Boolean(process.env.AWS_LAMBDA_FUNCTION_NAME);
     requireLimiting(others, this.#limits.some((one) => one.key));
@@ -80,8 +80,9 @@ class Gate {
     this.#warnings = new Warnings(`rateLimit (${this.#names})`);
     this.#warnings.ignored(others);
     this.#preflights = new Preflights(this.#warnings);
+    this.#reception = new Reception({limits: this.#limits, skip, customer}, this.refusals, (what) => this.#complain(what));
     const names = /** @type {any} */ (this.#limits.map(({name}) => name));
-    [pools].flat().forEach((pool, i) => guardPool(pool, (size) => client.gate(names, size, {name: i === 0 ? 'pool' : `pool${i + 1}`})));
+    [pools].flat().forEach((pool, i) => guardPool(pool, this.#reception, (size) => client.gate(names, size, {name: i === 0 ? 'pool' : `pool${i + 1}`})));
   }
 
   /**
@@ -94,20 +95,21 @@ class Gate {
     // Being frozen is no queue.
     const wait = this.#adaptive.size > 0 && raw?.req && !this.#serverless && !isMadeUp(raw.req) ? waitOf(raw.req) : undefined;
     const wasOpen = !raw?.writableEnded;
-    if (await isSkipped(this.#skip, request)) return {headers: {}};
+    const skipsAll = await isSkipped(this.#skip, request);
     /** @type {Wanted} */
     const wanted = [];
     /** @type {Limit[]} */
     const counting = [];
     /** @type {Limit[]} */
     const exempt = [];
-    for (const limit of this.#limits) {
+    for (const limit of skipsAll ? [] : this.#limits) {
       if (limit.skip && await isSkipped(limit.skip, request)) continue;
       const key = await keyOf(limit, request);
       const isExempt = key === '-' && isPreflight(request);
       (isExempt ? exempt : counting).push(limit);
       if (!isExempt) wanted.push(await requestOf(limit, key, request));
     }
+    if (wanted.length === 0) this.#reception.skip(raw);
     const verdict = wanted.length > 0 ? await this.#count(counting, wanted, request, response, raw, wait, wasOpen) : {headers: {}};
     if (exempt.length === 0 || verdict.refusal || verdict.isOver) return verdict;
     const countExempt = async () => {
@@ -157,7 +159,7 @@ class Gate {
     for (const one of routeLimits.exist ? wanted : []) {
       if (!one.reserve && (this.#quotas.has(one.limit) ?? !this.#adaptive.has(one.limit))) Object.assign(one, {reserve: true, [REFUNDABLE]: true});
     }
-    if (gatedRequests.areWanted && raw?.req) await this.#introduce(wanted, request, raw);
+    if (gatedRequests.areWanted && raw?.req) await this.#reception.introduce(request, raw, wanted.find(({priority}) => priority)?.priority);
     const asked = performance.now();
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
     if (decisions.admitted && wasOpen && raw?.writableEnded) return this.#callOff(counting, decisions);
@@ -200,18 +202,6 @@ class Gate {
       watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses, serverless: this.#serverless, flush}, watchers);
     }
     return {headers};
-  }
-
-  /**
-   * Tells the gates before pools about the request. A later middleware may know its customer or its class better.
-   * @param {Wanted} wanted
-   * @param {any} request
-   * @param {import('node:http').ServerResponse} raw
-   */
-  async #introduce(wanted, request, raw) {
-    const gated = gatedRequests.byResponse.get(raw) ?? new GatedRequest(raw, (limit, tell) => this.refusals.atGate(request, limit, tell));
-    gated.customer = keyName(keyWord(await this.#customer?.(request) || '')) || gated.customer || addressKey(visitorOf(request));
-    gated.priority = String(wanted.find(({priority}) => priority)?.priority ?? gated.priority);
   }
 
   /**

@@ -1,10 +1,14 @@
 'use strict';
 // Tells the gates before pools which request a checkout belongs to.
 const {AsyncLocalStorage} = require('node:async_hooks');
+const diagnostics = require('node:diagnostics_channel');
+const {setImmediate: nextTurn} = require('node:timers/promises');
+const {addressKey} = require('./addresses');
+const {visitorOf} = require('./arrivals');
 const {Visit} = require('./pool_queue');
 const {isUpgrade, replaceFailure} = require('./responses');
 
-/** @typedef {import('./responses').Replacement} Replacement */
+/** @typedef {import('./reception').Reception} Reception */
 
 const gatedRequests = {
   /** Whether the process has a gate. */
@@ -13,28 +17,42 @@ const gatedRequests = {
   byResponse: new WeakMap(),
   /** @type {AsyncLocalStorage<GatedRequest | undefined>} */
   current: new AsyncLocalStorage(),
+  /** @type {Map<string, Reception>} of the first middleware that names each limit */
+  receptions: new Map(),
 };
 
-// One request, behind however many middlewares.
+// One request, from where it enters, behind however many middlewares.
 class GatedRequest {
-  customer = '';
+  /** @type {string | Buffer} the visitor's address, unless `customer` has named one */
+  customer;
   priority = '';
+  /** @type {Reception | undefined} of the middleware that has counted it, or before that, of its first gate */
+  reception;
+  isCounted = false;
+  isSkipped = false;
+  isAsked = false; // who it is
   hadPlace = false;
   visit = new Visit('', 0, false);
+  /** @type {any} the framework's */
+  request;
   #response;
   #bytesBefore;
-  #answerOf;
-  /** @type {Replacement | undefined} */
+  /** @type {import('./responses').Replacement | undefined} */
   #answer;
 
   /**
    * @param {import('node:http').ServerResponse} response
-   * @param {(limit: string, tell: (answer: Replacement) => void) => Promise<void>} answerOf a refusal
+   * @param {any} request the framework's
    */
-  constructor(response, answerOf) {
+  static of(response, request) {
+    return Object.assign(gatedRequests.byResponse.get(response) ?? new GatedRequest(response), {request});
+  }
+
+  /** @param {import('node:http').ServerResponse} response */
+  constructor(response) {
     this.#response = response;
+    this.customer = addressKey(visitorOf(response.req));
     this.#bytesBefore = isUpgrade(response.req) ? response.socket?.bytesWritten : undefined;
-    this.#answerOf = answerOf;
     gatedRequests.byResponse.set(response, this);
     // The socket's events come from outside the request's context, and a body parser may go on from one of them.
     const {req} = response;
@@ -49,8 +67,19 @@ class GatedRequest {
     return headersSent || writableEnded || (isUpgrade(req) && (!socket || socket.bytesWritten !== this.#bytesBefore));
   }
 
+  // No middleware is concerned with it.
+  get isExempt() {
+    return !this.isCounted && (this.isSkipped || !this.reception);
+  }
+
   get isRefused() {
     return this.#answer !== undefined && !this.hadPlace;
+  }
+
+  // For a checkout before the limiter. The application's functions get one turn, because they may wait for that very checkout.
+  async ask() {
+    this.isAsked = true;
+    await Promise.race([Promise.resolve().then(() => this.reception?.anticipate(this)), nextTurn()]);
   }
 
   /**
@@ -60,10 +89,19 @@ class GatedRequest {
   async refuse(limit) {
     if (this.#answer) return;
     replaceFailure(this.#response, () => (this.isRefused ? this.#answer : undefined));
-    await this.#answerOf(limit, (answer) => {
+    await this.reception?.refusals.atGate(this.request, limit, (answer) => {
       this.#answer = answer;
     });
   }
+}
+
+// From now on a request is known as it enters, since a login before the limiter may make its first checkout.
+function wantRequests() {
+  if (gatedRequests.areWanted) return;
+  gatedRequests.areWanted = true;
+  // The context stays with the connection, until the next request on it brings its own.
+  diagnostics.subscribe?.('http.server.request.start', (/** @type {any} */ {request, response}) =>
+    gatedRequests.current.enterWith(GatedRequest.of(response, request)));
 }
 
 /**
@@ -75,4 +113,4 @@ function proceed(response, next) {
   return gatedRequests.areWanted ? gatedRequests.current.run(gatedRequests.byResponse.get(response), next) : next();
 }
 
-module.exports = {GatedRequest, gatedRequests, proceed};
+module.exports = {GatedRequest, gatedRequests, proceed, wantRequests};

@@ -36,7 +36,7 @@ export interface Options<Rate extends string = never> {
   route?: OfRequest<string | undefined>;
   /** Pools of node-pg, or Fastify's `app.pg`. Each gets a gate, which orders the requests that wait for a connection, and refuses those that wait too long. */
   pools?: object[];
-  /** Whose request it is, at a gate. Without one, the visitor's address counts. */
+  /** Whose request it is, at a gate. It may be asked before the login has ended. Without one, or if it fails, the visitor's address counts. */
   customer?: Limit['key'];
   /** How long a handler whose visitor has left keeps its slots without answering. */
   graceMs?: number;

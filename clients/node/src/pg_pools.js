@@ -13,15 +13,16 @@ const timeoutError = () => new Error('timeout exceeded when trying to connect');
 
 /**
  * @param {any} given a Pool, or the `app.pg` of Fastify's plugin
+ * @param {import('./reception').Reception} reception of the middleware that names it
  * @param {(size: number) => any} gateOf
  */
-function guardPool(given, gateOf) {
+function guardPool(given, reception, gateOf) {
   const pool = given?.pool ?? given;
   if (typeof pool?.connect !== 'function' || typeof pool.query !== 'function' || !Number.isInteger(Number(pool.options?.max))) {
     throw new TypeError('brigade: pools: expected a Pool of node-pg with a finite max. For anything else, use client.gate()');
   }
   if (guarded.has(pool)) return;
-  guardConnect(pool, gateOf(Number(pool.options.max)));
+  guardConnect(pool, gateOf(Number(pool.options.max)), reception);
   guardQuery(pool);
   guarded.add(pool);
 }
@@ -29,8 +30,9 @@ function guardPool(given, gateOf) {
 /**
  * @param {any} pool
  * @param {any} gate
+ * @param {import('./reception').Reception} reception
  */
-function guardConnect(pool, gate) {
+function guardConnect(pool, gate, reception) {
   const connect = pool.connect.bind(pool);
   // node-pg too heeds a new `max` at its next checkout or release.
   const resize = () => gate[RESIZE](pool.options.max < UNBOUNDED ? Math.ceil(pool.options.max) : UNBOUNDED);
@@ -47,7 +49,7 @@ function guardConnect(pool, gate) {
       waiting--;
       if (refusal) scope.runInAsyncScope(done, undefined, refusal, undefined, leave);
       else take(leave, (...told) => scope.runInAsyncScope(done, undefined, ...told));
-    }, ms > 0 ? {ms, error: timeoutError} : undefined);
+    }, reception, ms > 0 ? {ms, error: timeoutError} : undefined);
   }
 
   /**

@@ -2,7 +2,8 @@
 // The gate before a pool, or before anything else that only so many can use at once (protocol 16.8).
 const {clearTimeout, setTimeout} = require('node:timers');
 const {GateReports} = require('./gate_reports');
-const {gatedRequests} = require('./gated_requests');
+const {gatedRequests, wantRequests} = require('./gated_requests');
+const {keyName} = require('./keys');
 const {PoolQueue, Visit} = require('./pool_queue');
 const {routeLimits} = require('./route_limits');
 
@@ -27,6 +28,7 @@ class PoolGate {
   #queue;
   #reports;
   #size;
+  #limit;
 
   /**
    * @param {string[]} limits
@@ -38,9 +40,11 @@ class PoolGate {
     if (!Number.isInteger(size) || size < 1) throw new RangeError('brigade: expected a gate with at least one place');
     if (!name || Buffer.byteLength(name) > NAME_MAX) throw new RangeError(`brigade: expected a gate's name of 1 to ${NAME_MAX} bytes`);
     this.#size = size;
+    [this.#limit] = limits;
     this.#queue = new PoolQueue(size);
     this.#reports = new GateReports(name, limits, send);
-    gatedRequests.areWanted = routeLimits.exist = true; // its refusals are refunded like a route's
+    wantRequests();
+    routeLimits.exist = true; // its refusals are refunded like a route's
   }
 
   /** @returns {Promise<() => void>} gives the place back */
@@ -66,10 +70,16 @@ class PoolGate {
   /**
    * Calls `done` at once if a place is free.
    * @param {Done} done
+   * @param {import('./reception').Reception} [reception] for a request that has not reached a middleware yet
    * @param {{ms: number, error: () => Error}} [timeout] the pool's own
    */
-  [JOIN](done, timeout) {
-    new Checkout(this.#queue, this.#reports, done, timeout).join();
+  [JOIN](done, reception = gatedRequests.receptions.get(this.#limit), timeout = undefined) {
+    let gated = gatedRequests.current.getStore();
+    if (gated) gated.reception ??= reception;
+    if (gated?.isOver || gated?.isExempt) gated = undefined; // such as a job that it has started
+    const checkout = new Checkout(this.#queue, this.#reports, gated, done, timeout);
+    if (gated && !gated.isAsked && !gated.hadPlace && this.#queue.isFull) gated.ask().then(() => checkout.join());
+    else checkout.join();
   }
 
   /** @param {number} size */
@@ -81,7 +91,7 @@ class PoolGate {
 
 // One wait for a place, and then that place.
 class Checkout {
-  #gated = gatedRequests.current.getStore();
+  #gated;
   #asked = performance.now();
   #queue;
   #reports;
@@ -97,27 +107,28 @@ class Checkout {
   /**
    * @param {PoolQueue} queue
    * @param {GateReports} reports
+   * @param {import('./gated_requests').GatedRequest | undefined} gated
    * @param {Done} done
    * @param {{ms: number, error: () => Error}} [timeout]
    */
-  constructor(queue, reports, done, timeout) {
+  constructor(queue, reports, gated, done, timeout) {
     this.#queue = queue;
     this.#reports = reports;
     this.#done = done;
     this.#timeout = timeout;
-    if (this.#gated?.isOver) this.#gated = undefined; // a job that it has started
-    this.#isFirst = this.#gated?.hadPlace === false;
+    this.#gated = gated;
+    this.#isFirst = gated?.hadPlace === false;
   }
 
   // A job may outlive its request while it waits. The other checkouts of a refused request are no jobs.
   get #mayBeRefused() {
     const gated = this.#gated;
-    return gated !== undefined && !gated.hadPlace && !this.#reports.isShadow && (!gated.isOver || gated.isRefused);
+    return gated !== undefined && !gated.hadPlace && !gated.isExempt && !this.#reports.isShadow && (!gated.isOver || gated.isRefused);
   }
 
   join() {
     const visit = this.#gated?.visit ?? new Visit('', 0, true);
-    if (this.#gated) Object.assign(visit, {customer: this.#gated.customer, rank: this.#reports.rankOf(this.#gated.priority)});
+    if (this.#gated) Object.assign(visit, {customer: keyName(this.#gated.customer), rank: this.#reports.rankOf(this.#gated.priority)});
     if (!this.#mayBeRefused) PoolQueue.begin(visit);
     let waits = false;
     this.#queue.waitMs = this.#reports.waitMs;
@@ -142,7 +153,7 @@ class Checkout {
       if (this.#mayBeRefused) this.#queue.refuse(ticket);
       else PoolQueue.begin(ticket.visit);
       if (ticket.state !== 'waiting') return;
-      if (this.#reports.isShadow && this.#isFirst) this.#count('refused'); // only shadow mode has spared it
+      if (this.#reports.isShadow && this.#isFirst && !this.#gated?.isExempt) this.#count('refused'); // only shadow mode has spared it
       if (until < timesOut) return this.#watch(ticket, Infinity);
       this.#queue.leave(ticket);
       this.#done(this.#timeout?.error(), () => {});

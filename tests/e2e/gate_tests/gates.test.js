@@ -230,3 +230,85 @@ test('a bound connect() that has timed out takes no place, and a subclass needs 
   held.release();
   for (const one of [pool, slow]) assert.equal((await one.query('select 1')).rowCount, 1);
 });
+
+/**
+ * Serves a login that reads the pool, then the limiter, and then an empty page.
+ * @param {Test} t
+ * @param {string} framework
+ * @param {object} options of the limiter
+ * @param {(request: any) => Promise<unknown>} login
+ */
+function serveLogin(t, framework, options, login) {
+  const app = require(framework)();
+  if (framework === 'fastify') return listen(t, app.addHook('onRequest', login).addHook('onRequest', hook(options)).get('/*', async () => 'done'));
+  app.set('env', 'test').use((/** @type {any[]} */ ...[req, , next]) => login(req).then(() => next(), next));
+  return serve(t, app.use(rateLimit(options), (/** @type {any[]} */ ...[, res]) => res.send('done')));
+}
+
+for (const framework of ['express', 'express4', 'fastify']) {
+  test(`${framework}: logins before the limiter are ordered by customer and class`, async (t) => {
+    const [pool, served, events] = [new Pool(POOL), /** @type {string[]} */ ([]), new EventEmitter()];
+    const limits = [{name: 'patient', priority: (/** @type {any} */ {query}) => query.class}];
+    const url = await serveLogin(t, framework, {client, limits, pools: [pool], customer: async (/** @type {any} */ {query}) => query.user}, async ({query}) => {
+      events.emit('asks');
+      await pool.query('select 1');
+      served.push(query.user);
+    });
+    const [held, visits] = [await fill(pool), []];
+    for (const user of ['last&class=batch', 'heavy', 'heavy', 'light']) {
+      visits.push(fetch(`${url}/?user=${user}`));
+      await once(events, 'asks');
+    }
+    await nextTurn();
+    held.release();
+    await Promise.all(visits);
+    assert.deepEqual(served, ['light', 'heavy', 'heavy', 'last']);
+  });
+
+  test(`${framework}: a login is refused also if \`customer\` waits for it, but not on a skipped path`, async (t) => {
+    const [pool, events] = [new Pool(POOL), new EventEmitter()];
+    const user = (/** @type {any} */ request) => (request.user ??= pool.query('select 1').then(() => 'ann'));
+    const url = await serveLogin(t, framework, {client, limit: 'brief', pools: [pool], customer: user, skip: '/health'}, async (request) => {
+      events.emit('asks');
+      await user(request);
+    });
+    const [held, skipped] = [await fill(pool), fetch(`${url}/health`)];
+    await once(events, 'asks');
+    assert.deepEqual(await refusalOf(await fetch(url)), BUSY);
+    held.release();
+    assert.equal((await skipped).status, 200);
+  });
+}
+
+test('a `customer` that fails leaves the address, and its own checkout and that of `refusal` can be refused', async (t) => {
+  const [pool, {mock}] = [new Pool(POOL), t.mock.method(console, 'error', () => {})];
+  const read = () => pool.query('select 1');
+  const customer = (/** @type {any} */ req) => (req.query.reads ? read() : req.user.id);
+  const url = await serveLogin(t, 'express', {client, limit: 'brief', pools: [pool], customer, refusal: read}, async () => {});
+  const held = await fill(pool);
+  t.after(() => held.release());
+  assert.equal((await fetch(url)).status, 200);
+  assert.match(String(mock.calls[0].arguments[0]), /`customer` failed/);
+  assert.deepEqual(await refusalOf(await fetch(`${url}?reads=1`)), BUSY);
+});
+
+test('each request on a kept connection is a new one, also for a standalone gate before the limiter', async (t) => {
+  const [gate, agent] = [client.gate('alone', 1), new http.Agent({keepAlive: true, maxSockets: 1})];
+  const url = await serveLogin(t, 'express', {client, limit: 'alone'}, () => gate.run(() => {}));
+  const visit = async () => (await once(http.get(url, {agent}), 'response'))[0].resume().statusCode;
+  assert.equal(await visit(), 200);
+  const leave = await gate.enter();
+  await sleep(LEARNING_MS);
+  assert.equal(await visit(), 503);
+  leave();
+  assert.equal(await visit(), 200);
+});
+
+test('a hook before the limiter is refused also in a request that no HTTP server has announced', async (t) => {
+  const [pool, app] = [new Pool(POOL), require('fastify')()];
+  app.addHook('onRequest', () => pool.query('select 1')).addHook('onRequest', hook({client, limit: 'brief', pools: [pool]})).get('/', async () => 'done');
+  const held = await fill(pool);
+  t.after(() => held.release());
+  const {statusCode, body} = await app.inject('/');
+  assert.deepEqual([statusCode, body], [503, 'server busy\n']);
+});
