@@ -95,7 +95,10 @@ export class RefusedError extends Error {
 }
 
 /** A gate has refused the request. Its middleware answers 503 in place of a failure. */
-export class PoolBusy extends Error {}
+export class PoolBusy extends Error {
+  readonly limit: string;
+  status: 503;
+}
 
 export interface Gate {
   /** Resolves to the function that gives the place back, or rejects with PoolBusy. */

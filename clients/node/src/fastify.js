@@ -9,7 +9,7 @@ const {isResponse} = require('./refusals');
 // A hook before the limiter may reach a gate. Node announces only its own request, and none over HTTP/2, for a WebSocket or from inject().
 diagnostics.subscribe?.('fastify.initialization', (/** @type {any} */ {fastify}) => {
   fastify.addHook('onRequest', (/** @type {any} */ request, /** @type {any} */ reply, /** @type {() => void} */ done) => {
-    if (gatedRequests.areWanted) GatedRequest.of(reply.raw, request);
+    note(request, reply);
     proceed(reply.raw, done);
   });
 });
@@ -24,10 +24,19 @@ function routeLimit(options) {
   return hookOf(new RouteGate(options));
 }
 
+/**
+ * @param {any} request
+ * @param {any} reply
+ */
+function note(request, reply) {
+  if (gatedRequests.areWanted) GatedRequest.of(reply.raw, request).reply = reply;
+}
+
 /** @param {Gate} gate */
 function hookOf(gate) {
   // After an async hook, Fastify would go on to the handler if the visitor left before the refusal was sent.
   return (/** @type {any} */ request, /** @type {any} */ reply, /** @type {(error?: unknown) => void} */ done) => {
+    note(request, reply);
     gate.judge(request, reply, reply.raw).then(async ({headers, refusal, isOver}) => {
       reply.headers(headers);
       if (!refusal || reply.sent || reply.raw.headersSent) return !refusal && !isOver;

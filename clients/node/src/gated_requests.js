@@ -6,7 +6,7 @@ const {setImmediate: nextTurn} = require('node:timers/promises');
 const {addressKey} = require('./addresses');
 const {visitorOf} = require('./arrivals');
 const {Visit} = require('./pool_queue');
-const {isUpgrade, replaceFailure} = require('./responses');
+const {failInstead, isUpgrade, replaceFailure} = require('./responses');
 
 /** @typedef {import('./reception').Reception} Reception */
 
@@ -32,9 +32,12 @@ class GatedRequest {
   isSkipped = false;
   isAsked = false; // who it is
   hadPlace = false;
+  isRefused = false; // since it last got a place
   visit = new Visit('', 0, false);
   /** @type {any} the framework's */
   request;
+  /** @type {any} Fastify's, which keeps its headers to itself */
+  reply;
   #response;
   #bytesBefore;
   /** @type {import('./responses').Replacement | undefined} */
@@ -72,10 +75,6 @@ class GatedRequest {
     return !this.isCounted && (this.isSkipped || !this.reception);
   }
 
-  get isRefused() {
-    return this.#answer !== undefined && !this.hadPlace;
-  }
-
   // For a checkout before the limiter. The application's functions get one turn, because they may wait for that very checkout.
   async ask() {
     this.isAsked = true;
@@ -87,11 +86,17 @@ class GatedRequest {
    * @param {string} limit
    */
   async refuse(limit) {
-    if (this.#answer) return;
+    this.isRefused = true;
+    if (this.#answer || !this.reception) return;
     replaceFailure(this.#response, () => (this.isRefused ? this.#answer : undefined));
-    await this.reception?.refusals.atGate(this.request, limit, (answer) => {
+    await this.reception.refusals.atGate(this.request, limit, (answer) => {
       this.#answer = answer;
     });
+  }
+
+  // For a refused request whose handler may never answer.
+  answer() {
+    failInstead(this.#response, this.reply?.getHeaders() ?? {});
   }
 }
 

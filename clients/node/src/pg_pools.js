@@ -2,7 +2,8 @@
 // Puts a gate before a Pool of node-pg, whose query() goes through its connect().
 const {AsyncResource} = require('node:async_hooks');
 const {gatedRequests} = require('./gated_requests');
-const {JOIN, PoolBusy, RESIZE} = require('./pool_gate');
+const {PoolBusy} = require('./pool_busy');
+const {JOIN, RESIZE} = require('./pool_gate');
 
 /** @typedef {(error?: Error, connection?: any, release?: (error?: unknown) => void) => void} Connected */
 
@@ -136,7 +137,7 @@ function guardQuery(pool) {
   const query = pool.query.bind(pool);
   pool.query = (/** @type {any[]} */ ...parts) =>
     query(...parts.map((part) => (typeof part === 'function' ? AsyncResource.bind(part) : part)))?.catch((/** @type {unknown} */ error) => {
-      if (error instanceof PoolBusy) error.stack = String(error); // node-pg has given it a traceback
+      if (error instanceof PoolBusy) error.dropTraceback(); // node-pg has given it one
       throw error;
     });
 }

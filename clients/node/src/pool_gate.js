@@ -4,6 +4,7 @@ const {clearTimeout, setTimeout} = require('node:timers');
 const {GateReports} = require('./gate_reports');
 const {gatedRequests, wantRequests} = require('./gated_requests');
 const {keyName} = require('./keys');
+const {PoolBusy, shieldProcess} = require('./pool_busy');
 const {PoolQueue, Visit} = require('./pool_queue');
 const {routeLimits} = require('./route_limits');
 
@@ -14,15 +15,6 @@ const JOIN = Symbol('brigade.join');
 const RESIZE = Symbol('brigade.resize');
 
 /** @typedef {(error: Error | undefined, leave: () => void) => void} Done */
-
-class PoolBusy extends Error {
-  /** @param {string} limit */
-  constructor(limit) {
-    super(`limit ${limit}: the pool is busy`);
-    this.name = 'PoolBusy';
-    this.stack = String(this); // frameworks log it, and there may be hundreds a second
-  }
-}
 
 class PoolGate {
   #queue;
@@ -44,6 +36,7 @@ class PoolGate {
     this.#queue = new PoolQueue(size);
     this.#reports = new GateReports(name, limits, send);
     wantRequests();
+    shieldProcess();
     routeLimits.exist = true; // its refusals are refunded like a route's
   }
 
@@ -164,7 +157,7 @@ class Checkout {
     clearTimeout(this.#timer);
     const [ticket, gated] = [this.#ticket, this.#gated];
     if (ticket?.state === 'admitted') {
-      if (gated && !gated.isOver) gated.hadPlace = true;
+      if (gated && !gated.isOver) Object.assign(gated, {hadPlace: true, isRefused: false});
       this.#count('entered');
       this.#done(undefined, () => {
         this.#queue.leave(ticket);
@@ -173,7 +166,8 @@ class Checkout {
     } else if (gated && this.#mayBeRefused) {
       const {limit} = this.#reports;
       this.#count('refused');
-      gated.refuse(limit).then(() => this.#done(new PoolBusy(limit), () => {}));
+      // Another request's checkout may have displaced it.
+      gatedRequests.current.run(gated, () => gated.refuse(limit).then(() => this.#done(new PoolBusy(limit), () => {})));
     } else {
       this.join(); // as begun work
     }
@@ -186,4 +180,4 @@ class Checkout {
   }
 }
 
-module.exports = {JOIN, PoolBusy, PoolGate, RESIZE};
+module.exports = {JOIN, PoolGate, RESIZE};

@@ -124,6 +124,22 @@ function replaceFailure(res, replacementOf) {
 }
 
 /**
+ * Answers 503 in place of a handler. That may still be running, so its own answer is dropped, where Node would throw.
+ * @param {any} res a ServerResponse
+ * @param {object} headers
+ */
+function failInstead(res, headers) {
+  setHeaders(res, headers);
+  for (const name of ['setHeader', 'setHeaders', 'appendHeader', 'removeHeader', 'writeHead', 'write', 'end']) {
+    const own = res[name];
+    const isLate = () => (name === 'write' || name === 'end' ? res.writableEnded : res.headersSent);
+    if (own) res[name] = (/** @type {unknown[]} */ ...parts) => (isLate() ? res : own.apply(res, parts));
+  }
+  res.statusCode = 503;
+  res.end();
+}
+
+/**
  * Whether the server has handed its socket over, as for a WebSocket. Its handler writes to that, and not to the response.
  * @param {any} request
  */
@@ -139,4 +155,4 @@ function isMadeUp(request) {
   return request !== undefined && !(request.socket instanceof Socket) && request.httpVersionMajor !== 2;
 }
 
-module.exports = {isMadeUp, isUpgrade, replaceFailure, watchHead, watchResponse};
+module.exports = {failInstead, isMadeUp, isUpgrade, replaceFailure, watchHead, watchResponse};

@@ -1,7 +1,7 @@
 'use strict';
 const assert = require('node:assert/strict');
 const {AsyncLocalStorage} = require('node:async_hooks');
-const {execFileSync} = require('node:child_process');
+const {execFileSync, spawn, spawnSync} = require('node:child_process');
 const {EventEmitter, once} = require('node:events');
 const http = require('node:http');
 const http2 = require('node:http2');
@@ -311,4 +311,49 @@ test('a hook before the limiter is refused also in a request that no HTTP server
   t.after(() => held.release());
   const {statusCode, body} = await app.inject('/');
   assert.deepEqual([statusCode, body], [503, 'server busy\n']);
+});
+
+for (const framework of ['express', 'express4', 'fastify']) {
+  test(`${framework}: all who share a refused query get 503 and their own body, whatever the error handler answers`, async (t) => {
+    const [pool, app, visitors] = [new Pool(POOL), require(framework)(), ['ann', 'bob', 'eve']];
+    const options = {client, limit: 'brief', pools: [pool], refusal: (/** @type {any} */ {query}) => query.user};
+    const events = new EventEmitter();
+    let arrived = 0;
+    /** @type {Promise<unknown> | undefined} */
+    let shared;
+    async function work(/** @type {any} */ {query}) {
+      if (++arrived === visitors.length) setImmediate(() => events.emit('all'));
+      await (shared ??= once(events, 'all').then(() => pool.query('select 1'))).catch((error) => Promise.reject(query.user === 'eve' ? new Error('own') : error));
+    }
+    const sorry = (/** @type {any} */ error, /** @type {any} */ response) => response.status(500).send(error.stack);
+    const url = await (framework === 'fastify'
+      ? listen(t, app.addHook('onRequest', hook(options)).setErrorHandler((/** @type {any[]} */ ...[error, , reply]) => sorry(error, reply)).get('/', work))
+      : serve(t, app.use(rateLimit(options), handler(work), (error, req, res, next) => (res.headersSent ? next(error) : sorry(error, res)))));
+    const [held, visits] = [await fill(pool), []];
+    t.after(() => held.release());
+    for (const user of visitors) {
+      visits.push(fetch(`${url}/?user=${user}`).then(refusalOf));
+      while (arrived < visits.length) await sleep(5);
+    }
+    const [ann, bob, eve] = await Promise.all(visits);
+    assert.deepEqual([ann, bob, eve.slice(0, 2)], [[503, 'pool_busy', 'ann'], [503, 'pool_busy', 'bob'], [500, null]]);
+  });
+
+  test(`${framework}: a refusal that nothing handles gives 503, and the process lives`, {timeout: 60_000}, async (t) => {
+    const site = spawn(process.execPath, [require.resolve('./careless_site.js'), framework], {stdio: ['ignore', 'pipe', 'ignore']});
+    t.after(() => site.kill());
+    const url = `http://127.0.0.1:${Number((await once(site.stdout, 'data'))[0])}`;
+    for (const path of ['awaited', 'shared', 'shared', 'two', 'wrapped', 'callback', 'forgotten']) {
+      const response = await fetch(`${url}/${path}`);
+      assert.deepEqual([...await refusalOf(response), response.headers.get('X-Own')], [...BUSY, 'kept'], path);
+    }
+    assert.equal((await fetch(`${url}/alive`)).status, 200);
+  });
+}
+
+test('other errors that nothing handles are left to Node and to the program', () => {
+  const gate = `new (require('${require.resolve('../../../clients/node')}').Client)(process.env.TEST_NODE).gate('pace', 1);`;
+  const status = (/** @type {string} */ program, /** @type {string[]} */ ...flags) => spawnSync(process.execPath, [...flags, '-e', gate + program]).status;
+  assert.deepEqual([status('Promise.reject()'), status('setImmediate(JSON.parse)'), status('Promise.reject()', '--unhandled-rejections=warn'),
+    status("process.on('unhandledRejection', () => process.exit(9)); Promise.reject()")], [1, 1, 0, 9]);
 });

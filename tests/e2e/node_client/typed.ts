@@ -41,7 +41,7 @@ export async function sources(options: Options, error: unknown): Promise<number[
 
 export function gated(pool: object): Promise<number> {
   rateLimit({client, limit: 'api', pools: [pool], customer: (request) => request.user.id});
-  return client.gate('api', 10, {name: 'gpu'}).run(async () => 1).catch((error) => (error instanceof PoolBusy ? 0 : -1));
+  return client.gate('api', 10, {name: 'gpu'}).run(async () => 1).catch((error) => (error instanceof PoolBusy ? error.limit.length : -1));
 }
 
 export async function work(signal: AbortSignal): Promise<number> {
