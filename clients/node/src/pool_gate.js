@@ -175,7 +175,7 @@ class Checkout {
 
   /** @param {'entered' | 'refused'} event */
   #count(event) {
-    if (!this.#isCounted) this.#reports.count(event, performance.now() - this.#asked);
+    if (!this.#isCounted) this.#reports.count(event, performance.now() - this.#asked, this.#gated?.customer);
     this.#isCounted = true;
   }
 }

@@ -13,6 +13,7 @@ const {Pool} = require('pg');
 const {Client, PoolBusy} = require('../../../clients/node');
 const {rateLimit} = require('../../../clients/node/src/express');
 const {rateLimit: hook} = require('../../../clients/node/src/fastify');
+const {GateReports} = require('../../../clients/node/src/gate_reports');
 
 /** @typedef {import('node:test').TestContext} Test */
 
@@ -356,4 +357,18 @@ test('other errors that nothing handles are left to Node and to the program', ()
   const status = (/** @type {string} */ program, /** @type {string[]} */ ...flags) => spawnSync(process.execPath, [...flags, '-e', gate + program]).status;
   assert.deepEqual([status('Promise.reject()'), status('setImmediate(JSON.parse)'), status('Promise.reject()', '--unhandled-rejections=warn'),
     status("process.on('unhandledRejection', () => process.exit(9)); Promise.reject()")], [1, 1, 0, 9]);
+});
+
+test('a report names the 64 customers that were refused most, by their first 1,024 bytes', async () => {
+  /** @type {any[][]} */
+  const sent = [];
+  const reports = new GateReports('pool', ['api'], async (words) => sent.push(words) && ['api', 0, 3000, []]);
+  for (const customer of [...Array(3).fill('é'.repeat(600)), ...Array(2).fill(Buffer.of(255)), ...Array(9).fill(''), ...Array(5000).keys()]) {
+    reports.count('refused', 0, typeof customer === 'number' ? String(customer) : customer);
+  }
+  while (sent.length < 1) await sleep(10);
+  reports.count('entered', 0, 'ann');
+  while (sent.length < 2) await sleep(10);
+  assert.deepEqual(sent[0].slice(5, 11), ['api', '@REFUSED', Buffer.from('é'.repeat(512)), 3, Buffer.of(255), 2]);
+  assert.deepEqual(sent.map(({length}) => length), [7 + 2 * 64, 6]);
 });
