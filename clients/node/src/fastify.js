@@ -4,6 +4,7 @@
 const diagnostics = require('node:diagnostics_channel');
 const {Gate, RouteGate} = require('./gate');
 const {GatedRequest, gatedRequests, proceed} = require('./gated_requests');
+const {noteRefusal} = require('./pool_busy');
 const {isResponse} = require('./refusals');
 
 // A hook before the limiter may reach a gate. Node announces only its own request, and none over HTTP/2, for a WebSocket or from inject().
@@ -11,6 +12,10 @@ diagnostics.subscribe?.('fastify.initialization', (/** @type {any} */ {fastify})
   fastify.addHook('onRequest', (/** @type {any} */ request, /** @type {any} */ reply, /** @type {() => void} */ done) => {
     note(request, reply);
     proceed(reply.raw, done);
+  });
+  fastify.addHook('onError', (/** @type {any[]} */ ...[, reply, error, done]) => {
+    proceed(reply.raw, () => noteRefusal(error));
+    done();
   });
 });
 

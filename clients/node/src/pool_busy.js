@@ -57,6 +57,17 @@ function refuseCurrent(limit) {
   gated.refuse(limit);
 }
 
+/**
+ * Returns whether the error is a refusal, or wraps one as Drizzle's do. The current request then counts as refused.
+ * @param {any} error
+ */
+function noteRefusal(error) {
+  let cause = error;
+  for (let i = 0; i < CAUSES_MAX && !(cause instanceof PoolBusy); i++) cause = cause?.cause;
+  if (cause instanceof PoolBusy) refuseCurrent(cause.limit);
+  return cause instanceof PoolBusy;
+}
+
 // node-pg does not fail for being full, so a program may have no handler for that. A listener would not do: it could not keep a
 // refusal from the program's own listeners, which often exit, and it would change what Node does with other errors.
 function shieldProcess() {
@@ -72,15 +83,13 @@ function shieldProcess() {
  * @param {any} error
  */
 function absorbs(error) {
-  let cause = error;
-  for (let i = 0; i < CAUSES_MAX && !(cause instanceof PoolBusy); i++) cause = cause?.cause;
-  if (cause instanceof PoolBusy) refuseCurrent(cause.limit);
+  const isRefusal = noteRefusal(error);
   const gated = gatedRequests.current.getStore();
   const awaitsAnswer = gated?.isRefused && !gated.isOver;
-  if (!awaitsAnswer && !(cause instanceof PoolBusy)) return false;
+  if (!awaitsAnswer && !isRefusal) return false;
   warning.say(`nothing has handled a gate's refusal: ${error?.stack}`);
   if (awaitsAnswer) gated.answer();
   return true;
 }
 
-module.exports = {PoolBusy, shieldProcess};
+module.exports = {PoolBusy, noteRefusal, shieldProcess};

@@ -352,6 +352,13 @@ for (const framework of ['express', 'express4', 'fastify']) {
   });
 }
 
+test('Fastify finds a refusal in the error that wraps it', async (t) => {
+  const app = require('fastify')().addHook('onRequest', hook({client, limit: 'pace'}));
+  const error = new Error('query failed', {cause: new PoolBusy('pace')});
+  client.gate('pace', 1);
+  assert.deepEqual(await refusalOf(await fetch(await listen(t, app.get('/', () => Promise.reject(error))))), BUSY);
+});
+
 test('other errors that nothing handles are left to Node and to the program', () => {
   const gate = `new (require('${require.resolve('../../../clients/node')}').Client)(process.env.TEST_NODE).gate('pace', 1);`;
   const status = (/** @type {string} */ program, /** @type {string[]} */ ...flags) => spawnSync(process.execPath, [...flags, '-e', gate + program]).status;
