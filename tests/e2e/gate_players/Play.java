@@ -29,6 +29,7 @@ final class Play {
             case "join" -> tickets.put(name, gates.get(words[3]).join(visits.get(words[2]), () -> woken.add(name), now));
             case "leave" -> tickets.get(name).leave();
             case "room" -> gates.get(name).refuseLast();
+            case "grow" -> gates.get(name).grow(Integer.parseInt(words[2]));
             default -> {
                 now = Math.round(Double.parseDouble(name) * Background.SECOND);
                 tickets.values().stream().filter(ticket -> ticket.until() <= now).forEach(PoolQueue.Ticket::refuse);

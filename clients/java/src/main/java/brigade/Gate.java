@@ -8,8 +8,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntSupplier;
 
 /**
- * A number of places before something scarce (protocol 16.8). A free one goes first to work that has begun, then to the higher class,
- * then to the customer with least. It works while no node does. All threads may share it.
+ * A number of places before something scarce (protocol 16.8). Checkouts take turns. New requests share theirs, which go to the higher
+ * class, then to the customer with least. It works while no node does. All threads may share it.
  */
 public final class Gate {
     static final long NO_TIMEOUT = Background.ofMillis(Long.MAX_VALUE);
@@ -18,7 +18,6 @@ public final class Gate {
     // How long requests may queue for a thread before waiters give up theirs. A ceiling refuses one that has queued for 0.7 s.
     private static final long THREADS_LACK = 500 * Background.MILLISECOND;
     private static final long LOOKS_AFTER = 25 * Background.MILLISECOND;
-    private static final PoolQueue.Visit JOB = new PoolQueue.Visit("", 0, true);
     private static final Lock LOCK = new ReentrantLock(); // for all gates, since a place at one begins a request at the others
 
     /** Closing gives it back, in any thread. A second time does nothing. */
@@ -62,7 +61,7 @@ public final class Gate {
             Condition woken = LOCK.newCondition();
             GateReports.Terms terms = reports.terms();
             queue.setWait(terms.patience());
-            PoolQueue.Ticket ticket = queue.join(visit == null ? JOB : visit.under(terms), woken::signal, joined);
+            PoolQueue.Ticket ticket = queue.join(visit == null ? new PoolQueue.Visit("", 0, true) : visit.under(terms), woken::signal, joined);
             boolean isCounted = false;
             if (ticket.state() == PoolQueue.State.WAITING) {
                 reports.add(0, 0, 0);
@@ -90,7 +89,9 @@ public final class Gate {
         long due = Math.min(ticket.until(), ends);
         try {
             for (long now = Background.now(); ticket.state() == PoolQueue.State.WAITING; now = Background.now()) {
-                if (now >= due && !reports.terms().shadow()) {
+                if (reports.terms().shadow()) {
+                    ticket.visit().begin();
+                } else if (now >= due) {
                     ticket.refuse();
                 }
                 if (ticket.state() != PoolQueue.State.WAITING) {
@@ -126,7 +127,7 @@ public final class Gate {
 
     /** Waiters hold threads. Once the server has lacked threads for a while, the last in line gives one up for each request that needs one. */
     private void watchThreads(IntSupplier threadless, long hadEnoughAt) {
-        watchesThreads = queue.canRefuse();
+        watchesThreads = queue.newcomers() > 0;
         if (watchesThreads) {
             Background.after(LOOKS_AFTER, () -> {
                 int needed = threadless.getAsInt();

@@ -1,38 +1,54 @@
 package brigade;
 
-import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.Deque;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.List;
+import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * The order at the gate before a pool (protocol 16.8). A gate has as many places as its pool has connections, so all waiting happens here,
  * where it can be ordered and ended. It does no I/O and reads no clock. Its caller has one lock for all gates.
  */
 final class PoolQueue {
-    /** How long a request may wait in a burst. It gets a third of that in a queue that has stood for so long. */
+    /** How long a request may wait. It gets a third of that in an overload. */
     static final long WAIT = 3 * Background.SECOND;
     static final int WAITERS_MAX = 10_000;
 
+    private static final long LONG_AGO = Long.MIN_VALUE / 2;
+    private static final Comparator<Ticket> BY_ARRIVAL = Comparator.comparingLong(ticket -> ticket.number);
+
     private final int waitersMax;
-    private final Deque<Ticket> begun = new ArrayDeque<>();
-    private final TreeMap<Integer, Map<String, Deque<Ticket>>> lines = new TreeMap<>(); // by rank and customer, in the order in which they formed
+    private final Set<Ticket> waiters = new LinkedHashSet<>(); // all, in the order of their arrival
+    private final Set<Ticket> first = new LinkedHashSet<>(); // those that need not wait for their turn
+    private final Set<Ticket> requests = new HashSet<>(); // one waiter of each recent request
+    private final TreeMap<Integer, Map<String, TreeSet<Ticket>>> lines = new TreeMap<>(); // of new requests, by rank and customer, the oldest first
     private final Map<String, Integer> loads = new HashMap<>(); // each customer's tickets that wait or have a place
     private long wait;
     private int free;
-    private int waiters;
-    private long standsSince;
+    private int majority; // the places of recent requests, less those of other work
+    private int newcomers;
+    private long joins;
+    private long entered;
+    private long now = LONG_AGO; // the time of the last join
+    private long overloadEnds = LONG_AGO;
+    private long periodBegan;
+    private long enteredBeforePeriod;
+    private double pace = Double.POSITIVE_INFINITY;
 
     /** One request, at however many gates. Work that is no request has begun. */
     static final class Visit {
         private final String customer;
         private final int rank; // of its class; the smallest comes first
-        private final List<Ticket> tickets = new ArrayList<>(); // that wait, until it begins
+        private final Set<Ticket> tickets = new LinkedHashSet<>(); // that wait
         private boolean hasBegun; // it has had a place, so it is never refused
+        private long since = LONG_AGO; // of its last checkout before it began
+        private int places; // that it holds
+        private boolean hasJumped; // it went first because it held a place
 
         Visit(String customer, int rank, boolean hasBegun) {
             this.customer = customer;
@@ -40,8 +56,23 @@ final class PoolQueue {
             this.hasBegun = hasBegun;
         }
 
+        String customer() {
+            return customer;
+        }
+
         boolean hasBegun() {
             return hasBegun;
+        }
+
+        boolean isWaiting() {
+            return !tickets.isEmpty();
+        }
+
+        void begin() {
+            if (!hasBegun) {
+                tickets.forEach(Ticket::begin);
+                hasBegun = true;
+            }
         }
     }
 
@@ -50,14 +81,20 @@ final class PoolQueue {
 
     /** One checkout. */
     final class Ticket {
+        private final long number = joins++;
         private final Visit visit;
         private final Runnable wake;
         private State state = State.WAITING;
         private long until = Long.MAX_VALUE;
+        private boolean isRecent; // its request came less than the allowed wait before it
 
         private Ticket(Visit visit, Runnable wake) {
             this.visit = visit;
             this.wake = wake;
+        }
+
+        Visit visit() {
+            return visit;
         }
 
         State state() {
@@ -76,9 +113,10 @@ final class PoolQueue {
             }
             if (state == State.WAITING) {
                 unlist();
-                waiters--;
             } else {
                 free++;
+                majority -= isRecent ? 1 : -1;
+                visit.places--;
             }
             state = State.ENDED;
             loads.computeIfPresent(visit.customer, (customer, load) -> load > 1 ? load - 1 : null);
@@ -88,26 +126,36 @@ final class PoolQueue {
         /** Does nothing if it waits no longer, or its request has begun. */
         void refuse() {
             if (state == State.WAITING && !visit.hasBegun) {
+                overloadEnds = now + wait;
                 leave();
                 wake.run();
             }
         }
 
-        private void promote() {
-            unlist();
-            begun.add(this);
+        private void begin() {
+            leaveLine();
+            if (isHurried(visit)) {
+                first.add(this);
+            }
         }
 
         private void unlist() {
-            if (!visit.tickets.remove(this)) {
-                begun.remove(this);
-                return;
+            waiters.remove(this);
+            visit.tickets.remove(this);
+            first.remove(this);
+            requests.remove(this);
+            if (!visit.hasBegun) {
+                leaveLine();
             }
-            Map<String, Deque<Ticket>> ofRank = lines.get(visit.rank);
+        }
+
+        private void leaveLine() {
+            Map<String, TreeSet<Ticket>> ofRank = lines.get(visit.rank);
             ofRank.computeIfPresent(visit.customer, (customer, line) -> line.remove(this) && line.isEmpty() ? null : line);
             if (ofRank.isEmpty()) {
                 lines.remove(visit.rank);
             }
+            newcomers--;
         }
     }
 
@@ -122,24 +170,43 @@ final class PoolQueue {
         wait = value;
     }
 
-    boolean canRefuse() {
-        return !lines.isEmpty();
+    /** How many waiters can be refused. */
+    int newcomers() {
+        return newcomers;
+    }
+
+    /** How many requests have ever begun here. */
+    long entered() {
+        return entered;
     }
 
     /** Runs {@code wake} when the ticket is admitted or refused. */
-    Ticket join(Visit visit, Runnable wake, long now) {
+    Ticket join(Visit visit, Runnable wake, long time) {
         Ticket ticket = new Ticket(visit, wake);
-        standsSince = waiters++ == 0 ? now : standsSince;
-        if (visit.hasBegun) {
-            begun.add(ticket);
-        } else {
-            ticket.until = now + (now - standsSince > wait ? wait / 3 : wait);
-            lines.computeIfAbsent(visit.rank, rank -> new LinkedHashMap<>()).computeIfAbsent(visit.customer, one -> new ArrayDeque<>()).add(ticket);
-            visit.tickets.add(ticket);
+        now = time;
+        watchPace();
+        if (!visit.hasBegun) {
+            // Refusing early shortens the queue only if requests are what fills the pool.
+            ticket.until = now + (now < overloadEnds && majority > 0 ? wait / 3 : wait);
+            visit.since = now;
+            lines.computeIfAbsent(visit.rank, rank -> new LinkedHashMap<>())
+                    .computeIfAbsent(visit.customer, customer -> new TreeSet<>(BY_ARRIVAL)).add(ticket);
+            newcomers++;
+        } else if (isHurried(visit)) {
+            first.add(ticket);
+        } else if (visit.places > 0 && free == 0 && !visit.hasJumped) {
+            first.add(ticket);
+            visit.hasJumped = true; // only once, or its parallel queries would keep all places
         }
+        ticket.isRecent = now < visit.since + wait;
+        if (ticket.isRecent && !visit.isWaiting()) {
+            requests.add(ticket);
+        }
+        waiters.add(ticket);
+        visit.tickets.add(ticket);
         loads.merge(visit.customer, 1, Integer::sum);
         serve();
-        if (waiters > waitersMax) {
+        if (waiters.size() > waitersMax) {
             refuseLast();
         }
         return ticket;
@@ -147,34 +214,61 @@ final class PoolQueue {
 
     /** For when its thread is needed. */
     void refuseLast() {
-        if (canRefuse()) {
+        if (!lines.isEmpty()) {
             lines.lastEntry().getValue().entrySet().stream()
                     .reduce((last, one) -> loads.get(one.getKey()) >= loads.get(last.getKey()) ? one : last)
-                    .ifPresent(last -> last.getValue().getLast().refuse());
+                    .ifPresent(last -> last.getValue().last().refuse());
         }
     }
 
+    /** For a pool that was resized. If {@code places} is negative, so many are not given out again. */
+    void grow(int places) {
+        free += places;
+        serve();
+    }
+
+    /** The pace is how many requests began in the last period of {@code wait}, if somebody waited throughout. */
+    private void watchPace() {
+        if (waiters.isEmpty() || now - periodBegan > wait) {
+            pace = waiters.isEmpty() ? Double.POSITIVE_INFINITY : (double) (entered - enteredBeforePeriod) * wait / (now - periodBegan);
+            periodBegan = now;
+            enteredBeforePeriod = entered;
+        }
+        if (requests.size() > pace) {
+            overloadEnds = now + wait;
+        }
+    }
+
+    /** An overloaded pool must finish requests before it begins others, or each of their queries would wait in the whole queue. */
+    private boolean isHurried(Visit visit) {
+        return now < Math.min(overloadEnds, visit.since + wait);
+    }
+
     private void serve() {
-        while (free > 0 && waiters > 0) {
-            Ticket ticket = (begun.isEmpty() ? firstLine() : begun).getFirst();
+        while (free > 0 && !waiters.isEmpty()) {
+            Ticket ticket = (first.isEmpty() ? waiters : first).iterator().next();
+            if (!ticket.visit.hasBegun) { // new requests share their turns
+                ticket = firstLine().first();
+                entered++;
+            }
             ticket.unlist();
             free--;
-            waiters--;
-            List.copyOf(ticket.visit.tickets).forEach(Ticket::promote);
+            majority += ticket.isRecent ? 1 : -1;
+            ticket.visit.places++;
+            ticket.visit.begin();
             ticket.state = State.ADMITTED;
-            ticket.visit.hasBegun = true;
             ticket.wake.run();
         }
     }
 
-    private Deque<Ticket> firstLine() {
-        Map.Entry<String, Deque<Ticket>> first = null;
-        for (Map.Entry<String, Deque<Ticket>> one : lines.firstEntry().getValue().entrySet()) {
-            first = first == null || loads.get(one.getKey()) < loads.get(first.getKey()) ? one : first;
-            if (loads.get(first.getKey()) == 1) { // nobody has less
+    private TreeSet<Ticket> firstLine() {
+        Map.Entry<String, TreeSet<Ticket>> lightest = null;
+        for (Map.Entry<String, TreeSet<Ticket>> one : lines.firstEntry().getValue().entrySet()) {
+            lightest = lightest == null || loads.get(one.getKey()) < loads.get(lightest.getKey()) ? one : lightest;
+            if (loads.get(lightest.getKey()) == 1) { // nobody has less
                 break;
             }
         }
-        return first.getValue();
+        return lightest.getValue();
     }
 }

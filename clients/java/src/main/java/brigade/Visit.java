@@ -72,9 +72,11 @@ public final class Visit {
 
     /** As which it joins a gate with these terms. */
     PoolQueue.Visit under(GateReports.Terms terms) {
-        boolean goesFirst = terms.shadow() || hasAnswered.getAsBoolean();
-        if (queued == null || goesFirst && !queued.hasBegun()) {
-            queued = new PoolQueue.Visit(customer, terms.rankOf(priority), goesFirst);
+        if (queued == null || !queued.hasBegun() && !queued.isWaiting()) {
+            queued = new PoolQueue.Visit(customer, terms.rankOf(priority), false);
+        }
+        if (!queued.hasBegun() && (terms.shadow() || hasAnswered.getAsBoolean())) {
+            queued.begin();
         }
         return queued;
     }
