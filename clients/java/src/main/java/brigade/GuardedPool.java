@@ -3,8 +3,6 @@ package brigade;
 import java.io.PrintWriter;
 import java.lang.ref.WeakReference;
 import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Method;
-import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
@@ -79,7 +77,7 @@ final class GuardedPool implements DataSource, AutoCloseable {
         Gate.Place place = enter();
         try {
             Loan loan = new Loan(checkout.run(), place);
-            Connection lent = (Connection) Proxy.newProxyInstance(GuardedPool.class.getClassLoader(), new Class<?>[] {Connection.class}, loan::call);
+            Connection lent = Lent.of(loan.real, loan::end);
             loan.lent = new WeakReference<>(lent);
             loans.add(loan);
             sweepSoon();
@@ -104,7 +102,7 @@ final class GuardedPool implements DataSource, AutoCloseable {
         }
     }
 
-    /** Finds the connections that were forgotten, taken back by the pool, or closed through a statement. A driver may block. */
+    /** Finds the connections that were forgotten, taken back by the pool, or closed after `unwrap`. A driver may block. */
     private void sweepSoon() {
         if (!loans.isEmpty() && isSweepDue.compareAndSet(false, true)) {
             Background.after(SWEPT_AFTER, () -> Background.THREADS.execute(() -> {
@@ -125,28 +123,17 @@ final class GuardedPool implements DataSource, AutoCloseable {
             this.place = place;
         }
 
-        Object call(Object proxy, Method method, Object[] arguments) throws Throwable {
-            String name = method.getName();
-            if (name.equals("equals")) {
-                return proxy == arguments[0];
-            }
-            try {
-                return method.invoke(real, arguments);
-            } catch (InvocationTargetException e) {
-                throw e.getCause();
-            } finally {
-                if (name.equals("close") || name.equals("abort")) {
-                    end();
-                }
-            }
-        }
-
         boolean isOver() {
             try {
-                return lent.get() == null || real.isClosed();
+                return lent.get() == null || real.isClosed() || isEvicted();
             } catch (SQLException | RuntimeException broken) {
                 return true;
             }
+        }
+
+        /** Hikari then closes only the driver's connection. */
+        private boolean isEvicted() throws SQLException {
+            return real.getClass().getName().startsWith("com.zaxxer.hikari.") && real.unwrap(Connection.class).isClosed();
         }
 
         void end() {

@@ -3,6 +3,7 @@ package brigade.spring;
 import brigade.Client;
 import java.lang.reflect.InvocationTargetException;
 import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -52,6 +53,9 @@ final class PoolBeans implements BeanPostProcessor, SmartInitializingSingleton, 
         factory.setProxyTargetClass(true);
         AtomicBoolean hasStarted = new AtomicBoolean();
         factory.addAdvice((MethodInterceptor) call -> {
+            if (call.getMethod().getName().equals("evictConnection") && call.getArguments()[0] instanceof Connection lent) {
+                call.getArguments()[0] = asHikaris(lent, pool);
+            }
             if (!GUARDED_METHODS.contains(call.getMethod().getName())) {
                 return call.proceed();
             }
@@ -68,6 +72,15 @@ final class PoolBeans implements BeanPostProcessor, SmartInitializingSingleton, 
             }
         });
         return factory.getProxy(pool.getClass().getClassLoader());
+    }
+
+    /** Hikari ignores the eviction of a connection that is not of its own class. */
+    private static Object asHikaris(Connection lent, DataSource pool) {
+        try {
+            return lent.unwrap(Class.forName("com.zaxxer.hikari.pool.ProxyConnection", false, pool.getClass().getClassLoader()));
+        } catch (ClassNotFoundException | SQLException ofAnotherPool) {
+            return lent;
+        }
     }
 
     /** A misspelt name would leave its pool without a gate. */
