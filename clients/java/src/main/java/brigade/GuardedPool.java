@@ -154,9 +154,10 @@ final class GuardedPool implements DataSource, AutoCloseable {
         }
     }
 
+    /** Spring Boot unwraps to a DataSource, and reads the URL by its class, so that is the pool. */
     @Override
     public <T> T unwrap(Class<T> type) throws SQLException {
-        return type.isInstance(this) ? type.cast(this) : type.isInstance(pool) ? type.cast(pool) : pool.unwrap(type);
+        return type.isInstance(pool) ? type.cast(pool) : type.isInstance(this) ? type.cast(this) : pool.unwrap(type);
     }
 
     @Override

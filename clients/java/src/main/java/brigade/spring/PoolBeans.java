@@ -59,14 +59,15 @@ final class PoolBeans implements BeanPostProcessor, SmartInitializingSingleton, 
             if (!GUARDED_METHODS.contains(call.getMethod().getName())) {
                 return call.proceed();
             }
+            Object bean = ((ProxyMethodInvocation) call).getProxy();
             try {
                 Object result = DataSource.class.getMethod(call.getMethod().getName(), call.getMethod().getParameterTypes())
                         .invoke(guarded, call.getArguments());
                 // Spring Boot's metrics read a field of the bean, which Hikari sets at its first checkout.
                 if (result instanceof Connection && !hasStarted.getAndSet(true)) {
-                    ReflectionUtils.shallowCopyFieldState(pool, ((ProxyMethodInvocation) call).getProxy());
+                    ReflectionUtils.shallowCopyFieldState(pool, bean);
                 }
-                return result;
+                return result == pool ? bean : result;
             } catch (InvocationTargetException e) {
                 throw e.getCause();
             }
