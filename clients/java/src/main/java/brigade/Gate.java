@@ -29,6 +29,7 @@ public final class Gate {
     private final String name;
     private final PoolQueue queue;
     private final GateReports reports;
+    private int size;
     private boolean watchesThreads;
 
     Gate(Cluster cluster, List<String> limits, int size, String name) {
@@ -36,6 +37,7 @@ public final class Gate {
             throw new IllegalArgumentException("expected a limit, at least one place, and a name of 1 to 64 bytes");
         }
         this.name = name;
+        this.size = size;
         queue = new PoolQueue(size, PoolQueue.WAIT, PoolQueue.WAITERS_MAX);
         reports = new GateReports(cluster, name, limits);
         Visit.setWanted();
@@ -82,6 +84,13 @@ public final class Gate {
         } finally {
             LOCK.unlock();
         }
+    }
+
+    void resize(int places) {
+        locked(() -> {
+            queue.grow(places - size);
+            size = places;
+        });
     }
 
     /** Returns whether the ticket was admitted or refused. Otherwise it still waits. */

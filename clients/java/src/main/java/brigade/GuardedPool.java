@@ -16,12 +16,15 @@ import java.util.WeakHashMap;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.UnaryOperator;
 import java.util.logging.Logger;
 import javax.sql.DataSource;
 
 /** A pool whose connections each hold a place at its gate. */
 final class GuardedPool implements DataSource, AutoCloseable {
     private static final String REJECTED = "08004"; // an SQL state
+    private static final String ROUTING = "org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource";
+    private static final String LAZY = "org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy";
     private static final long SWEPT_AFTER = 250 * Background.MILLISECOND;
     private static final Map<DataSource, Gate> GATES = Collections.synchronizedMap(new WeakHashMap<>());
 
@@ -31,28 +34,48 @@ final class GuardedPool implements DataSource, AutoCloseable {
 
     private final DataSource pool;
     private final Gate gate;
-    private final long timeout;
+    private final boolean hasStatedSize;
     private final Set<Loan> loans = ConcurrentHashMap.newKeySet();
     private final AtomicBoolean isSweepDue = new AtomicBoolean();
+    private volatile long timeout;
 
-    private GuardedPool(DataSource pool, Gate gate, long timeout) {
+    private GuardedPool(DataSource pool, Gate gate, boolean hasStatedSize, long timeout) {
         this.pool = pool;
         this.gate = gate;
+        this.hasStatedSize = hasStatedSize;
         this.timeout = timeout;
     }
 
     /** A pool has one gate, however often it is guarded. */
     static DataSource of(Cluster cluster, List<String> limits, DataSource pool, OptionalInt stated) {
+        if (PoolBounds.within(pool, LAZY) == pool) {
+            return guardTarget(pool, target -> of(cluster, limits, target, stated));
+        }
+        if (stated.isEmpty() && PoolBounds.within(pool, ROUTING) != null) {
+            throw new IllegalArgumentException("brigade: " + pool.getClass().getName() + " routes among several pools, and each needs its own "
+                    + "gate: name their beans in brigade.filter.pools, or give each to Client.guard");
+        }
         if (isGuarded(pool)) {
             return pool;
         }
         PoolBounds bounds = PoolBounds.of(pool);
         if (stated.isEmpty() && bounds.size() < 1) {
-            throw new IllegalArgumentException(pool.getClass().getName() + " is no pool with a known bound: give Client.guard a size, "
-                    + "or use a bare gate, from Client.gate");
+            throw new IllegalArgumentException("brigade: " + pool.getClass().getName() + " is no pool with a known bound: give Client.guard a "
+                    + "size, or use a bare gate, from Client.gate");
         }
         Gate gate = GATES.computeIfAbsent(pool, unguarded -> new Gate(cluster, limits, stated.orElse(bounds.size()), cluster.nextPoolName()));
-        return new GuardedPool(pool, gate, bounds.timeout());
+        return new GuardedPool(pool, gate, stated.isPresent(), bounds.timeout());
+    }
+
+    /** A lazy connection may never be checked out, or come from another pool if it only reads. So the gate belongs inside. */
+    private static DataSource guardTarget(DataSource lazy, UnaryOperator<DataSource> guard) {
+        try {
+            DataSource target = (DataSource) lazy.getClass().getMethod("getTargetDataSource").invoke(lazy);
+            lazy.getClass().getMethod("setTargetDataSource", DataSource.class).invoke(lazy, guard.apply(target));
+            return lazy;
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalArgumentException("brigade: cannot reach the pool of " + lazy.getClass().getName() + ": give that to Client.guard", e);
+        }
     }
 
     private static boolean isGuarded(DataSource pool) {
@@ -107,9 +130,19 @@ final class GuardedPool implements DataSource, AutoCloseable {
         if (!loans.isEmpty() && isSweepDue.compareAndSet(false, true)) {
             Background.after(SWEPT_AFTER, () -> Background.THREADS.execute(() -> {
                 loans.stream().filter(Loan::isOver).forEach(Loan::end);
+                followBounds();
                 isSweepDue.set(false);
                 sweepSoon();
             }));
+        }
+    }
+
+    /** A pool can be resized while it runs, and tells nobody. */
+    private void followBounds() {
+        PoolBounds bounds = PoolBounds.of(pool);
+        timeout = bounds.timeout();
+        if (!hasStatedSize) {
+            gate.resize(bounds.size() < 1 ? Integer.MAX_VALUE : bounds.size());
         }
     }
 

@@ -17,18 +17,28 @@ record PoolBounds(int size, long timeout) {
     private record Kind(String type, String size, String timeoutMs) {
         /** Returns null for a pool of another kind. */
         PoolBounds read(DataSource source) {
+            Object pool = within(source, type);
+            if (pool == null) {
+                return null;
+            }
             try {
                 Class<?> known = Class.forName(type, false, source.getClass().getClassLoader());
-                Object pool = known.isInstance(source) ? source : source.isWrapperFor(known) ? source.unwrap(known) : null;
-                if (pool == null) {
-                    return null;
-                }
                 int most = ((Number) known.getMethod(size).invoke(pool)).intValue();
                 long ms = ((Number) known.getMethod(timeoutMs).invoke(pool)).longValue();
                 return new PoolBounds(most < 0 && equals(HIKARI) ? HIKARI_SIZE : most, ms > 0 ? Background.ofMillis(ms) : Gate.NO_TIMEOUT);
-            } catch (ReflectiveOperationException | SQLException otherKind) {
+            } catch (ReflectiveOperationException otherKind) {
                 return null;
             }
+        }
+    }
+
+    /** The source or what it wraps, if that is of the named class. Otherwise null. */
+    static Object within(DataSource source, String type) {
+        try {
+            Class<?> known = Class.forName(type, false, source.getClass().getClassLoader());
+            return known.isInstance(source) ? source : source.isWrapperFor(known) ? source.unwrap(known) : null;
+        } catch (ClassNotFoundException | SQLException | RuntimeException cannotTell) {
+            return null;
         }
     }
 
