@@ -15,8 +15,6 @@ public final class Gate {
     static final long NO_TIMEOUT = Background.ofMillis(Long.MAX_VALUE);
 
     private static final int NAME_MAX = 64;
-    // How long requests may queue for a thread before waiters give up theirs. A ceiling refuses one that has queued for 0.7 s.
-    private static final long THREADS_LACK = 500 * Background.MILLISECOND;
     private static final long LOOKS_AFTER = 25 * Background.MILLISECOND;
     private static final Lock LOCK = new ReentrantLock(); // for all gates, since a place at one begins a request at the others
 
@@ -68,7 +66,7 @@ public final class Gate {
             if (ticket.state() == PoolQueue.State.WAITING) {
                 reports.add(0, 0, 0);
                 if (isFirst && !watchesThreads) {
-                    watchThreads(visit.threadless(), joined);
+                    watchThreads(visit.threadless(), new ThreadShortage(joined, queue.entered()));
                 }
                 // Shadow mode counts it as refused when it would be.
                 if (isFirst && terms.shadow() && !await(ticket, woken, joined + Math.min(terms.patience(), timeout))) {
@@ -134,18 +132,20 @@ public final class Gate {
         return () -> locked(ticket::leave);
     }
 
-    /** Waiters hold threads. Once the server has lacked threads for a while, the last in line gives one up for each request that needs one. */
-    private void watchThreads(IntSupplier threadless, long hadEnoughAt) {
+    /** Waiters hold threads. In a shortage, the last in line gives one up for each request that needs one. */
+    private void watchThreads(IntSupplier threadless, ThreadShortage shortage) {
         watchesThreads = queue.newcomers() > 0;
         if (watchesThreads) {
             Background.after(LOOKS_AFTER, () -> {
                 int needed = threadless.getAsInt();
                 long now = Background.now();
                 locked(() -> {
-                    for (int i = 0; i < needed && now - hadEnoughAt >= THREADS_LACK && !reports.terms().shadow(); i++) {
+                    GateReports.Terms terms = reports.terms();
+                    boolean isShort = shortage.holds(needed, queue, size, terms.patience(), now);
+                    for (int i = 0; i < needed && isShort && !terms.shadow(); i++) {
                         queue.refuseLast();
                     }
-                    watchThreads(threadless, needed > 0 ? hadEnoughAt : now);
+                    watchThreads(threadless, needed > 0 ? shortage : new ThreadShortage(now, queue.entered()));
                 });
             });
         }
