@@ -64,13 +64,13 @@ public final class Gate {
             PoolQueue.Ticket ticket = queue.join(visit == null ? new PoolQueue.Visit("", 0, true) : visit.under(terms), woken::signal, joined);
             boolean isCounted = false;
             if (ticket.state() == PoolQueue.State.WAITING) {
-                reports.add(0, 0, 0);
+                reports.add(0, 0);
                 if (isFirst && !watchesThreads) {
                     watchThreads(visit.threadless(), new ThreadShortage(joined, queue.entered()));
                 }
                 // Shadow mode counts it as refused when it would be.
                 if (isFirst && terms.shadow() && !await(ticket, woken, joined + Math.min(terms.patience(), timeout))) {
-                    reports.add(0, 1, Background.now() - joined);
+                    reports.addRefusal(ticket.visit().customer(), Background.now() - joined);
                     isCounted = true;
                 }
                 if (!await(ticket, woken, joined + timeout)) {
@@ -120,8 +120,10 @@ public final class Gate {
     private Place conclude(PoolQueue.Ticket ticket, Visit visit, boolean isCounted, long waited) {
         GateReports.Terms terms = reports.terms();
         boolean isAdmitted = ticket.state() == PoolQueue.State.ADMITTED;
-        if (!isCounted) {
-            reports.add(isAdmitted ? 1 : 0, isAdmitted ? 0 : 1, waited);
+        if (isAdmitted && !isCounted) {
+            reports.add(1, waited);
+        } else if (!isCounted) {
+            reports.addRefusal(ticket.visit().customer(), waited);
         }
         if (visit != null) {
             visit.setRefusedBy(isAdmitted ? null : terms.limit());

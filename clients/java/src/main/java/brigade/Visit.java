@@ -5,13 +5,12 @@ import java.util.function.IntSupplier;
 
 /** What a middleware tells gates about one request, and learns from them. Work in a thread that has none is never refused. */
 public final class Visit {
-    private static final int CUSTOMER_MAX = 128; // characters; a longer one is kept as its hash
     private static final ThreadLocal<Visit> CURRENT = new ThreadLocal<>();
     private static volatile boolean isWanted;
 
     private final IntSupplier threadless;
     private final BooleanSupplier hasAnswered;
-    private volatile String customer;
+    private volatile String customer; // a word
     private volatile String priority = "";
     private volatile String refusedBy;
     private PoolQueue.Visit queued; // from its first checkout on, under the gates' lock
@@ -44,7 +43,8 @@ public final class Visit {
     /** Counts until the first checkout. A customer that is null or empty changes nothing, and the first class stays. */
     public void describe(String who, String itsPriority) {
         if (who != null && !who.isEmpty()) {
-            customer = who.length() <= CUSTOMER_MAX ? who : Words.hash(Words.of(who));
+            String word = Words.of(who);
+            customer = word.length() <= GateReports.CUSTOMER_MAX ? word : word.substring(0, GateReports.CUSTOMER_MAX) + Words.hash(word);
         }
         priority = priority.isEmpty() ? itsPriority : priority;
     }
