@@ -64,23 +64,28 @@ final class GatedResponse extends GuardedHead {
         return !isReplaced && (visit.refusedBy() == null || getStatus() < SC_INTERNAL_SERVER_ERROR || !replace());
     }
 
-    /** Only a reset lets the refusal choose between stream and writer, so the other headers are set again. */
     private boolean replace() throws IOException {
         String limit = visit.refusedBy();
         if (limit == null || isCommitted()) {
             return false;
         }
         HttpServletResponse real = (HttpServletResponse) getResponse();
-        Map<String, List<String>> kept = new LinkedHashMap<>();
-        real.getHeaderNames().stream().filter(OF_BODY.asMatchPredicate().negate()).forEach(name -> kept.put(name, List.copyOf(getHeaders(name))));
-        real.reset();
-        kept.forEach((name, values) -> {
-            values.stream().limit(1).forEach(value -> real.setHeader(name, value));
-            values.stream().skip(1).forEach(value -> real.addHeader(name, value));
-        });
+        dropBody(real);
         isReplaced = true;
         refusing.write(real, limit);
         return true;
+    }
+
+    /** Only a reset lets the next body choose between stream and writer, so the other headers are set again. */
+    static void dropBody(HttpServletResponse response) {
+        Map<String, List<String>> kept = new LinkedHashMap<>();
+        response.getHeaderNames().stream().filter(OF_BODY.asMatchPredicate().negate())
+                .forEach(name -> kept.put(name, List.copyOf(response.getHeaders(name))));
+        response.reset();
+        kept.forEach((name, values) -> {
+            values.stream().limit(1).forEach(value -> response.setHeader(name, value));
+            values.stream().skip(1).forEach(value -> response.addHeader(name, value));
+        });
     }
 
     @Override

@@ -246,7 +246,7 @@ public final class RateLimitFilter implements Filter {
             }
             if (!request.isAsyncStarted() && ending.missesSocket() && !toldOfSockets.getAndSet(true)) {
                 log(System.Logger.Level.WARNING, "a filter sees only the handshake of a WebSocket, and frees any slot after it. "
-                        + "To bound the open ones, hold a slot in the endpoint, with Client.begin and keepSlot");
+                        + "To bound the open ones, hold a slot in the endpoint, with Client.begin and keepSlot", null);
             }
             if (request.isAsyncStarted()) {
                 if (holds) {
@@ -412,6 +412,21 @@ public final class RateLimitFilter implements Filter {
     }
 
     private void answer(HttpServletRequest request, HttpServletResponse response, Decisions decisions) throws IOException {
+        setHead(response, decisions);
+        try {
+            refusal.write(request, response, decisions);
+        } catch (IOException | RuntimeException e) {
+            if (response.isCommitted()) {
+                throw e;
+            }
+            complain("`refusal` has failed, so the default is sent", e);
+            GatedResponse.dropBody(response);
+            setHead(response, decisions);
+            Refusal.PLAIN.write(request, response, decisions);
+        }
+    }
+
+    private static void setHead(HttpServletResponse response, Decisions decisions) {
         boolean isLimited = (decisions.decided() || decisions.reason() != null) && !isBusy(decisions.reason());
         response.setStatus(isLimited ? TOO_MANY_REQUESTS : HttpServletResponse.SC_SERVICE_UNAVAILABLE);
         if (decisions.retryAfterMs() >= 0) {
@@ -424,18 +439,21 @@ public final class RateLimitFilter implements Filter {
             response.setHeader("Brigade-Reason", decisions.reason());
         }
         response.setHeader("X-Content-Type-Options", "nosniff");
-        refusal.write(request, response, decisions);
     }
 
     private void complain(String what) {
+        complain(what, null);
+    }
+
+    private void complain(String what, Throwable cause) {
         long now = System.nanoTime();
         long last = saidAt.get();
         if (now - last >= SAID_AGAIN_AFTER && saidAt.compareAndSet(last, now)) {
-            log(System.Logger.Level.ERROR, what);
+            log(System.Logger.Level.ERROR, what, cause);
         }
     }
 
-    private void log(System.Logger.Level level, String what) {
-        System.getLogger("brigade").log(level, "limit " + String.join(", ", limits.stream().map(Limit::name).toList()) + ": " + what);
+    private void log(System.Logger.Level level, String what, Throwable cause) {
+        System.getLogger("brigade").log(level, "limit " + String.join(", ", limits.stream().map(Limit::name).toList()) + ": " + what, cause);
     }
 }

@@ -5,7 +5,10 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 
-/** Answers a refusal. Its status and headers are set already. It writes a body, or calls {@code sendError} for the site's error page. */
+/**
+ * Answers a refusal. Its status and headers are set already. It writes a body, or calls {@code sendError} for the site's error page.
+ * If it throws, that is logged, and {@link #PLAIN} answers.
+ */
 @FunctionalInterface
 public interface Refusal {
     Refusal PLAIN = (request, response, decisions) -> {
