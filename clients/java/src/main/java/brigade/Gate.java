@@ -129,7 +129,7 @@ public final class Gate {
             visit.setRefusedBy(isAdmitted ? null : terms.limit());
         }
         if (!isAdmitted) {
-            throw new PoolBusyException(name);
+            throw new PoolBusyException(name, terms.limit());
         }
         return () -> locked(ticket::leave);
     }

@@ -54,6 +54,15 @@ public final class Visit {
         return refusedBy;
     }
 
+    /** Returns whether the request's error comes from a refusal. It then counts as refused, whoever made the checkout. */
+    public boolean failsWith(Throwable error) {
+        PoolBusyException refusal = PoolBusyException.within(error);
+        if (refusal != null) {
+            refusedBy = refusal.limit();
+        }
+        return refusal != null;
+    }
+
     static void setWanted() {
         isWanted = true;
     }

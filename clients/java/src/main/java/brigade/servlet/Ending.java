@@ -117,7 +117,7 @@ final class Ending implements AsyncListener {
         failure = hasLeft ? Outcome.LEFT : Outcome.IGNORE;
     }
 
-    static boolean isCausedBy(Throwable error, List<String> classNames) {
+    private static boolean isCausedBy(Throwable error, List<String> classNames) {
         return Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(CAUSES_MAX)
                 .anyMatch(cause -> classNames.contains(cause.getClass().getSimpleName()));
     }

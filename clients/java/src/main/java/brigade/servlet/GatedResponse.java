@@ -48,10 +48,11 @@ final class GatedResponse extends GuardedHead {
                 passes();
             }
         } catch (IOException | ServletException | RuntimeException e) {
+            boolean isRefusal = visit.failsWith(e);
             if (!isReplaced && (request.isAsyncStarted() || !replace())) {
                 throw e;
             }
-            if (!Ending.isCausedBy(e, List.of("PoolBusyException"))) {
+            if (!isRefusal) {
                 System.getLogger("brigade").log(System.Logger.Level.ERROR, "a handler failed after a gate had refused its request", e);
             }
         } finally {

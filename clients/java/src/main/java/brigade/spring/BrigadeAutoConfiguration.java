@@ -125,8 +125,8 @@ public class BrigadeAutoConfiguration {
     @ConditionalOnClass(name = "org.springframework.web.servlet.DispatcherServlet")
     static class Mvc {
         @Bean
-        CallableVisits brigadeCallableVisits() {
-            return new CallableVisits();
+        MvcVisits brigadeMvcVisits() {
+            return new MvcVisits();
         }
     }
 
