@@ -54,6 +54,9 @@ public final class Gate {
     /** Returns null if work that cannot be refused has no place within the timeout. */
     Place enter(long timeout) {
         Visit visit = Visit.current();
+        if (visit != null) {
+            visit.introduce();
+        }
         LOCK.lock();
         try {
             long joined = Background.now();

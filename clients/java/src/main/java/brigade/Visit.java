@@ -13,6 +13,7 @@ public final class Visit {
     private volatile String customer; // a word
     private volatile String priority = "";
     private volatile String refusedBy;
+    private volatile Runnable introduction;
     private PoolQueue.Visit queued; // from its first checkout on, under the gates' lock
 
     /**
@@ -49,6 +50,11 @@ public final class Visit {
         priority = priority.isEmpty() ? itsPriority : priority;
     }
 
+    /** Lets the next checkout call this first, so that it can {@link #describe} the request. Its own checkouts go by the address. */
+    public void introduceBy(Runnable value) {
+        introduction = value;
+    }
+
     /** The limit of the gate that has refused it. Null if none has, or it has got a place since. */
     public String refusedBy() {
         return refusedBy;
@@ -69,6 +75,15 @@ public final class Visit {
 
     static Visit current() {
         return CURRENT.get();
+    }
+
+    /** Runs the application's code, so the gates must not be locked. */
+    void introduce() {
+        Runnable due = introduction;
+        introduction = null;
+        if (due != null) {
+            due.run();
+        }
     }
 
     IntSupplier threadless() {

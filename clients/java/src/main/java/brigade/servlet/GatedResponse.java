@@ -18,9 +18,11 @@ import java.util.regex.Pattern;
 /**
  * The response to a request that a gate may refuse. An exception, or a status of 500 or above, then becomes the refusal. That cannot
  * wait for the handler to return, because Spring flushes each body.
+ * Before the limiter, so does a status of 300 or above: a login takes a failed query for wrong credentials, and answers 401 or redirects.
  */
 final class GatedResponse extends GuardedHead {
     private static final Pattern OF_BODY = Pattern.compile("(?i)content-(?!security-).*|transfer-encoding|etag|last-modified");
+    private static final String EARLY = GatedResponse.class.getName(); // of a request's attribute
 
     /** Writes the refusal. */
     interface Refusing {
@@ -29,6 +31,8 @@ final class GatedResponse extends GuardedHead {
 
     private final Visit visit;
     private final Refusing refusing;
+    private volatile int failsFrom = SC_INTERNAL_SERVER_ERROR; // a status
+    private volatile boolean isRetired;
     private volatile boolean isReplaced;
     private ServletOutputStream stream;
     private PrintWriter writer;
@@ -37,6 +41,26 @@ final class GatedResponse extends GuardedHead {
         super(response);
         this.visit = visit;
         this.refusing = refusing;
+    }
+
+    /** Runs what comes before the limiter's decision, and the rest too, but only until {@link #retireEarly}. */
+    void runEarly(ServletRequest request, FilterChain chain) throws IOException, ServletException {
+        failsFrom = SC_MULTIPLE_CHOICES;
+        request.setAttribute(EARLY, this);
+        run(request, chain);
+    }
+
+    /**
+     * Leaves the answer to the limiter, and returns false if that has happened before. What earlier filters do on the way back, such as
+     * storing a session, is never refused: the handler has run by then.
+     */
+    static boolean retireEarly(ServletRequest request) {
+        if (!(request.getAttribute(EARLY) instanceof GatedResponse early) || early.isRetired) {
+            return false;
+        }
+        early.isRetired = true;
+        Visit.bind(null);
+        return true;
     }
 
     /** Runs one dispatch, as the visit's work. */
@@ -62,12 +86,12 @@ final class GatedResponse extends GuardedHead {
 
     /** Whether the handler's body is still wanted. If that has just changed, it writes the refusal. */
     private boolean passes() throws IOException {
-        return !isReplaced && (visit.refusedBy() == null || getStatus() < SC_INTERNAL_SERVER_ERROR || !replace());
+        return !isReplaced && (visit.refusedBy() == null || getStatus() < failsFrom || !replace());
     }
 
     private boolean replace() throws IOException {
         String limit = visit.refusedBy();
-        if (limit == null || isCommitted()) {
+        if (limit == null || isRetired || isCommitted()) {
             return false;
         }
         HttpServletResponse real = (HttpServletResponse) getResponse();
@@ -104,15 +128,22 @@ final class GatedResponse extends GuardedHead {
     /** The error page would come after all filters. */
     @Override
     public void sendError(int status) throws IOException {
-        if (!isReplaced && (status < SC_INTERNAL_SERVER_ERROR || !replace())) {
+        if (!isReplaced && (status < failsFrom || !replace())) {
             super.sendError(status);
         }
     }
 
     @Override
     public void sendError(int status, String message) throws IOException {
-        if (!isReplaced && (status < SC_INTERNAL_SERVER_ERROR || !replace())) {
+        if (!isReplaced && (status < failsFrom || !replace())) {
             super.sendError(status, message);
+        }
+    }
+
+    @Override
+    public void sendRedirect(String location) throws IOException {
+        if (!isReplaced && (SC_FOUND < failsFrom || !replace())) {
+            super.sendRedirect(location);
         }
     }
 

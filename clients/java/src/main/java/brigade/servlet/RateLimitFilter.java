@@ -24,6 +24,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -50,6 +52,9 @@ public final class RateLimitFilter implements Filter {
     // For the whole program, because a route's limit may have another client than the filter before it.
     private static volatile boolean hasRouteLimits;
 
+    /** Each is logged once a minute at most. */
+    private enum Trouble { LIMIT, CUSTOMER, REFUSAL }
+
     private final Client client;
     private final List<Limit> limits;
     private final Predicate<HttpServletRequest> skips;
@@ -65,7 +70,7 @@ public final class RateLimitFilter implements Filter {
     private final Preflights preflights = new Preflights();
     private final MissingKeys missingKeys = new MissingKeys();
     private final AtomicBoolean toldOfSockets = new AtomicBoolean();
-    private final AtomicLong saidAt = new AtomicLong(System.nanoTime() - SAID_AGAIN_AFTER);
+    private final Map<Trouble, AtomicLong> saidAt = new ConcurrentHashMap<>();
     private volatile IntSupplier threadless;
 
     public RateLimitFilter(Client client, List<Limit> limits) {
@@ -134,6 +139,29 @@ public final class RateLimitFilter implements Filter {
         return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, true, customer, xRateLimit);
     }
 
+    /**
+     * A filter to register before all that may read the database, such as a login or a store of sessions. Their checkouts then belong to the
+     * request: gates order them, and may refuse it. Spring Boot registers it by itself.
+     */
+    public Filter entrance() {
+        return (in, out, chain) -> {
+            if (Visit.isWanted() && in instanceof HttpServletRequest request && out instanceof HttpServletResponse response
+                    && request.getDispatcherType() == DispatcherType.REQUEST && !isSkippedEarly(request)) {
+                enter(request, response, chain);
+            } else {
+                chain.doFilter(in, out);
+            }
+        };
+    }
+
+    private boolean isSkippedEarly(HttpServletRequest request) {
+        try {
+            return skips.test(request);
+        } catch (RuntimeException needsLogin) {
+            return false;
+        }
+    }
+
     /** Tells a request's real cost to a limit that reserves or has slots. A cost below 0 or above 1e12 is ignored. */
     public static void setUsed(HttpServletRequest request, String limit, double cost) {
         if (Running.isCost(cost)) {
@@ -144,13 +172,17 @@ public final class RateLimitFilter implements Filter {
     @Override
     public void doFilter(ServletRequest anyRequest, ServletResponse anyResponse, FilterChain chain) throws IOException, ServletException {
         if (anyRequest instanceof HttpServletRequest request && anyResponse instanceof HttpServletResponse response
-                && request.getDispatcherType() == DispatcherType.REQUEST && !skips.test(request)) {
-            // Every request passes here, and a stream costs a JVM that is not warm yet many times a loop.
-            boolean isWanted = false;
-            for (Limit limit : limits) {
-                isWanted |= client.wantsArrival(limit.name());
+                && request.getDispatcherType() == DispatcherType.REQUEST) {
+            if (skips.test(request)) {
+                if (Visit.isWanted() && GatedResponse.retireEarly(request)) {
+                    request.removeAttribute(VISIT);
+                }
+                chain.doFilter(request, response);
+            } else if (Visit.isWanted()) {
+                enter(request, response, (in, out) -> limit(request, response, chain)); // a key may read the database
+            } else {
+                limit(request, response, chain);
             }
-            guard(limits, Preflights.isOne(request), isWanted ? Arrivals.of(request, route, serverless) : null, request, response, chain);
         } else if (anyRequest.getDispatcherType() == DispatcherType.ASYNC) {
             FilterChain rest = gated(chain, (Visit) anyRequest.getAttribute(VISIT));
             if (anyRequest.getAttribute(heldName) instanceof Held held) {
@@ -163,25 +195,83 @@ public final class RateLimitFilter implements Filter {
         }
     }
 
+    private void limit(HttpServletRequest request, HttpServletResponse response, FilterChain chain) throws IOException, ServletException {
+        // Every request passes here, and a stream costs a JVM that is not warm yet many times a loop.
+        boolean isWanted = false;
+        for (Limit limit : limits) {
+            isWanted |= client.wantsArrival(limit.name());
+        }
+        guard(limits, Preflights.isOne(request), isWanted ? Arrivals.of(request, route, serverless) : null, request, response, chain);
+    }
+
     /** A request has one visit, however many filters it passes. */
-    private Visit visitOf(HttpServletRequest request, HttpServletResponse response, List<Request> requests) {
+    private void enter(HttpServletRequest request, HttpServletResponse response, FilterChain chain) throws IOException, ServletException {
         if (threadless == null) {
             threadless = ServerThreads.queueOf(request);
         }
-        Visit visit = request.getAttribute(VISIT) instanceof Visit earlier ? earlier
-                : new Visit(Arrivals.visitorOf(request), threadless, response::isCommitted);
-        request.setAttribute(VISIT, visit);
-        String priority = "";
-        for (Request one : requests) {
-            priority = priority.isEmpty() ? one.priority() : priority;
+        Visit earlier = (Visit) request.getAttribute(VISIT);
+        Visit visit = earlier != null ? earlier : new Visit(Arrivals.visitorOf(request), threadless, () -> hasAnswered(response));
+        visit.introduceBy(() -> introduce(visit, request));
+        if (earlier == null) {
+            request.setAttribute(VISIT, visit);
+            gatedResponse(request, response, visit).runEarly(request, chain);
+        } else {
+            chain.doFilter(request, response);
         }
-        visit.describe(customer.apply(request), priority);
+    }
+
+    private static boolean hasAnswered(HttpServletResponse response) {
+        try {
+            return response.isCommitted();
+        } catch (RuntimeException recycled) { // a Callable may outlive its request
+            return true;
+        }
+    }
+
+    /** Describes a request whose first checkout precedes the decision. The application's functions may need a login that is under way. */
+    private void introduce(Visit visit, HttpServletRequest request) {
+        List<Runnable> questions = new ArrayList<>();
+        limits.forEach(limit -> questions.add(() ->
+                visit.describe(null, limit.skip().test(request) ? "" : Objects.toString(limit.priority().apply(request), ""))));
+        questions.add(() -> visit.describe(customer.apply(request), ""));
+        for (Runnable question : questions) {
+            try {
+                question.run();
+            } catch (RuntimeException e) {
+                if (visit.failsWith(e)) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    /** Returns the request's visit, or null in a program without gates. */
+    private Visit describe(HttpServletRequest request, List<Request> requests) {
+        if (!Visit.isWanted() || !(request.getAttribute(VISIT) instanceof Visit visit)) {
+            return null;
+        }
+        visit.introduceBy(null);
+        requests.forEach(one -> visit.describe(null, one.priority()));
+        try {
+            visit.describe(customer.apply(request), "");
+        } catch (RuntimeException e) {
+            if (visit.failsWith(e)) {
+                throw e;
+            }
+            // The message may name the customer.
+            complain(Trouble.CUSTOMER, "`customer` has failed, so the address counts: " + e.getClass().getName(), null);
+        }
+        GatedResponse.retireEarly(request);
         return visit;
     }
 
+    private GatedResponse gatedResponse(HttpServletRequest request, HttpServletResponse response, Visit visit) {
+        return new GatedResponse(response, visit, (real, limit) ->
+                answer(request, real, new Decisions(true, false, 1000, limit, POOL_BUSY, List.of(), Map.of())));
+    }
+
     private FilterChain gated(FilterChain chain, Visit visit) {
-        return visit == null ? chain : (in, out) -> new GatedResponse((HttpServletResponse) out, visit, (response, limit) ->
-                answer((HttpServletRequest) in, response, new Decisions(true, false, 1000, limit, POOL_BUSY, List.of(), Map.of()))).run(in, chain);
+        return visit == null ? chain : (in, out) -> gatedResponse((HttpServletRequest) in, (HttpServletResponse) out, visit).run(in, chain);
     }
 
     private void guard(List<Limit> asked, boolean exemptsKeyless, Arrival arrival, HttpServletRequest request, HttpServletResponse response,
@@ -199,7 +289,7 @@ public final class RateLimitFilter implements Filter {
                 requests.add(limit.requestFor(request, key));
             }
         }
-        Visit visit = Visit.isWanted() ? visitOf(request, response, requests) : null;
+        Visit visit = describe(request, requests);
         long begun = System.nanoTime();
         Decisions decisions = requests.isEmpty() ? UNCOUNTED : decide(requests, arrival);
         missingKeys.note(requests, decisions);
@@ -419,7 +509,7 @@ public final class RateLimitFilter implements Filter {
             if (response.isCommitted()) {
                 throw e;
             }
-            complain("`refusal` has failed, so the default is sent", e);
+            complain(Trouble.REFUSAL, "`refusal` has failed, so the default is sent", e);
             GatedResponse.dropBody(response);
             setHead(response, decisions);
             Refusal.PLAIN.write(request, response, decisions);
@@ -442,13 +532,14 @@ public final class RateLimitFilter implements Filter {
     }
 
     private void complain(String what) {
-        complain(what, null);
+        complain(Trouble.LIMIT, what, null);
     }
 
-    private void complain(String what, Throwable cause) {
+    private void complain(Trouble trouble, String what, Throwable cause) {
         long now = System.nanoTime();
-        long last = saidAt.get();
-        if (now - last >= SAID_AGAIN_AFTER && saidAt.compareAndSet(last, now)) {
+        AtomicLong said = saidAt.computeIfAbsent(trouble, first -> new AtomicLong(now - SAID_AGAIN_AFTER));
+        long last = said.get();
+        if (now - last >= SAID_AGAIN_AFTER && said.compareAndSet(last, now)) {
             log(System.Logger.Level.ERROR, what, cause);
         }
     }

@@ -93,6 +93,12 @@ public class BrigadeAutoConfiguration {
             return registration;
         }
 
+        @Bean
+        FilterRegistrationBean<jakarta.servlet.Filter> brigadeEntrance(List<FilterRegistrationBean<?>> registered,
+                ObjectProvider<RateLimitFilter> beans) {
+            return Entrance.of(registered, beans.stream());
+        }
+
         /** Tomcat removes your proxies from X-Forwarded-For. Jetty and Undertow keep the header, and believe its first address. */
         private static void checkProxies(BrigadeProperties.Filter wanted, ServletContext server, Environment environment) {
             if (server != null && server.getServerInfo().matches("(?i).*(jetty|undertow).*")) {
