@@ -2,32 +2,64 @@ package site;
 
 import brigade.Client;
 import brigade.Gate;
+import brigade.servlet.Refusal;
 import com.zaxxer.hikari.HikariDataSource;
 import io.micrometer.core.instrument.MeterRegistry;
+import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
 import org.springframework.http.ResponseEntity;
 import org.springframework.jdbc.core.ConnectionCallback;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.security.authentication.ProviderManager;
+import org.springframework.security.authentication.UsernamePasswordAuthenticationToken;
+import org.springframework.security.authentication.dao.DaoAuthenticationProvider;
+import org.springframework.security.config.annotation.web.builders.HttpSecurity;
+import org.springframework.security.core.Authentication;
+import org.springframework.security.core.userdetails.User;
+import org.springframework.security.core.userdetails.UserDetailsService;
+import org.springframework.security.web.SecurityFilterChain;
+import org.springframework.security.web.authentication.AnonymousAuthenticationFilter;
+import org.springframework.security.web.authentication.www.BasicAuthenticationFilter;
 import org.springframework.stereotype.Service;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.web.bind.annotation.ExceptionHandler;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.RestController;
+import org.springframework.web.socket.TextMessage;
+import org.springframework.web.socket.WebSocketSession;
+import org.springframework.web.socket.config.annotation.EnableWebSocket;
+import org.springframework.web.socket.config.annotation.WebSocketConfigurer;
+import org.springframework.web.socket.config.annotation.WebSocketHandlerRegistry;
+import org.springframework.web.socket.handler.TextWebSocketHandler;
+import org.springframework.web.util.UriComponentsBuilder;
 
 /** The Java site of test_pools.py, which application.yaml configures. The paths from /send-error on are for test_java_pools.py. */
 @SpringBootApplication
 @RestController
-public class App {
+@EnableWebSocket
+public class App implements WebSocketConfigurer {
+    private static final int LOOPS = 8;
+
+    private final Map<String, CompletableFuture<Void>> shared = new ConcurrentHashMap<>();
     private final HikariDataSource pool;
     private final JdbcTemplate jdbc;
     private final Transactions transactions;
@@ -57,6 +89,63 @@ public class App {
         }
     }
 
+    @Configuration
+    static class Access {
+        @Bean
+        UserDetailsService users(JdbcTemplate jdbc) {
+            return name -> jdbc.queryForObject("select '{noop}yes'", (row, i) -> {
+                System.out.println("finds " + name);
+                return User.withUsername(name).password(row.getString(1)).build();
+            });
+        }
+
+        /** A failed login gets 401, or with X-Form a redirect. */
+        @Bean
+        SecurityFilterChain logins(HttpSecurity http, UserDetailsService users) {
+            var login = new BasicAuthenticationFilter(new ProviderManager(new DaoAuthenticationProvider(users)), (request, response, error) -> {
+                if (request.getHeader("X-Form") == null) {
+                    response.sendError(401);
+                } else {
+                    response.sendRedirect("/login");
+                }
+            });
+            login.setAuthenticationConverter(Access::credentialsOf);
+            return http.addFilterBefore(login, AnonymousAuthenticationFilter.class).build();
+        }
+
+        private static Authentication credentialsOf(HttpServletRequest request) {
+            String password = request.getHeader("X-Login");
+            if (password == null) {
+                return null;
+            }
+            System.out.println("logs in " + request.getParameter("tag"));
+            return UsernamePasswordAuthenticationToken.unauthenticated(request.getHeader("X-User"), password);
+        }
+
+        @Bean
+        Refusal refusal() {
+            return (request, response, decisions) -> {
+                if (request.getHeader("X-Broken-Page") != null) {
+                    response.setStatus(200);
+                    response.getOutputStream().print("half a page");
+                    throw new IllegalStateException("no such template");
+                }
+                Refusal.PLAIN.write(request, response, decisions);
+            };
+        }
+    }
+
+    @Override
+    public void registerWebSocketHandlers(WebSocketHandlerRegistry registry) {
+        registry.addHandler(new TextWebSocketHandler() {
+            @Override
+            public void afterConnectionEstablished(WebSocketSession session) throws IOException {
+                var query = UriComponentsBuilder.fromUri(session.getUri()).build().getQueryParams();
+                session.sendMessage(new TextMessage(work(List.of(query.getFirst("do").split(",")), query.getFirst("tag"))));
+            }
+        }, "/socket");
+    }
+
     @GetMapping("/work")
     String work(@RequestParam("do") List<String> steps, @RequestParam String tag) {
         try {
@@ -79,9 +168,9 @@ public class App {
     }
 
     @GetMapping("/stream")
-    void stream(@RequestParam String tag, HttpServletResponse response) throws IOException {
+    void stream(@RequestParam("do") List<String> steps, @RequestParam String tag, HttpServletResponse response) throws IOException {
         response.flushBuffer();
-        take("q", tag);
+        response.getWriter().write(work(steps, tag));
     }
 
     @GetMapping("/send-error")
@@ -114,6 +203,35 @@ public class App {
         return () -> catchAll(steps, tag);
     }
 
+    @GetMapping("/handled")
+    String handled(@RequestParam("do") List<String> steps, @RequestParam String tag) {
+        try {
+            return work(steps, tag);
+        } catch (RuntimeException e) {
+            throw new Handled(e);
+        }
+    }
+
+    static final class Handled extends RuntimeException {
+        Handled(Throwable cause) {
+            super(cause);
+        }
+    }
+
+    @ExceptionHandler(Handled.class)
+    ResponseEntity<String> apologise() {
+        return ResponseEntity.internalServerError().body("sorry");
+    }
+
+    /** Evicts the pool's connection without closing it, and tells whether the next one is another. */
+    @GetMapping("/evict")
+    boolean evict() throws SQLException {
+        Integer before = jdbc.queryForObject("select pg_backend_pid()", Integer.class);
+        Connection bad = pool.getConnection();
+        pool.unwrap(HikariDataSource.class).evictConnection(bad);
+        return !before.equals(jdbc.queryForObject("select pg_backend_pid()", Integer.class)) && bad.unwrap(Connection.class).isClosed();
+    }
+
     @GetMapping("/facts")
     String facts() throws SQLException {
         return List.of(meters.get("jdbc.connections.active").gauge().value(), meters.get("hikaricp.connections.active").gauge().value(),
@@ -138,6 +256,13 @@ public class App {
             case "n" -> query(tag, () -> jdbc.execute("select 1"));
             case "w" -> await(tag);
             case "j" -> new Thread(() -> work(List.of("w", "q"), tag)).start();
+            case "s" -> jdbc.execute("select pg_sleep(0.05)");
+            case "l" -> loop(tag);
+            case "p" -> loops(tag).forEach(CompletableFuture::join);
+            case "k" -> loops(tag);
+            case "t" -> transactions.run(() -> note(tag));
+            case "u" -> share(tag);
+            case "r" -> pool.getHikariConfigMXBean().setMaximumPoolSize(2 * pool.getMaximumPoolSize());
             default -> {
                 try (var place = gate.enter()) {
                     System.out.println("got " + tag);
@@ -145,6 +270,43 @@ public class App {
                 }
             }
         }
+    }
+
+    private void loop(String tag) {
+        System.out.println("loops " + tag);
+        while (!Files.exists(Path.of(tag))) {
+            take("s", tag);
+        }
+    }
+
+    private List<CompletableFuture<Void>> loops(String tag) {
+        return IntStream.range(0, LOOPS).mapToObj(i -> CompletableFuture.runAsync(() -> work(List.of("l"), tag), job -> new Thread(job).start()))
+                .toList();
+    }
+
+    private void note(String tag) {
+        String own = "select tag from notes where tag = ?";
+        jdbc.update("insert into notes values (?)", tag);
+        try (Stream<String> rows = jdbc.queryForStream(own, (row, i) -> row.getString(1), tag)) {
+            rows.forEach(row -> jdbc.update("insert into notes values (?)", row));
+        }
+        if (jdbc.queryForList(own, tag).size() != 2) {
+            throw new IllegalStateException("expected two notes");
+        }
+    }
+
+    /** The first request runs the query, as with a cache that loads each key once. */
+    private void share(String tag) {
+        CompletableFuture<Void> own = new CompletableFuture<>();
+        CompletableFuture<Void> earlier = shared.putIfAbsent(tag, own);
+        System.out.println("shares " + tag);
+        if (earlier == null) {
+            own.completeAsync(() -> {
+                take("q", tag);
+                return null;
+            }, Runnable::run);
+        }
+        shared.get(tag).join();
     }
 
     private void query(String tag, Runnable meanwhile) {

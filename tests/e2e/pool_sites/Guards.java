@@ -4,12 +4,18 @@ import brigade.PoolBusyException;
 import brigade.Visit;
 import com.zaxxer.hikari.HikariDataSource;
 import java.sql.Connection;
+import java.sql.PreparedStatement;
 import java.sql.SQLException;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import javax.sql.DataSource;
 import org.apache.commons.dbcp2.BasicDataSource;
 import org.postgresql.ds.PGSimpleDataSource;
+import org.springframework.boot.jdbc.DataSourceBuilder;
+import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
+import org.springframework.jdbc.datasource.lookup.IsolationLevelDataSourceRouter;
 
 /** The cases of test_java_pools.py that need no server: Guards CASE NODE DATABASE_PORT. It prints how each attempt has ended. */
 final class Guards {
@@ -54,12 +60,15 @@ final class Guards {
         attempt(() -> client.gate("api", 1, "\u00e9".repeat(32)).enter());
     }
 
-    /** The gate has the pool's size and timeout, also after a connection was closed twice, and after guarding again. */
-    void kinds() throws SQLException {
+    private HikariDataSource hikari() {
         HikariDataSource hikari = new HikariDataSource();
         hikari.setJdbcUrl(url);
         hikari.setMaximumPoolSize(1);
         hikari.setConnectionTimeout(TIMEOUT_MS);
+        return hikari;
+    }
+
+    private List<DataSource> pools() {
         var tomcat = new org.apache.tomcat.jdbc.pool.DataSource();
         tomcat.setUrl(url);
         tomcat.setDriverClassName("org.postgresql.Driver");
@@ -69,7 +78,12 @@ final class Guards {
         dbcp.setUrl(url);
         dbcp.setMaxTotal(1);
         dbcp.setMaxWait(java.time.Duration.ofMillis(TIMEOUT_MS));
-        for (DataSource pool : List.of(hikari, tomcat, dbcp)) {
+        return List.of(hikari(), tomcat, dbcp);
+    }
+
+    /** The gate has the pool's size and timeout, also after a connection was closed twice, and after guarding again. */
+    void kinds() throws SQLException {
+        for (DataSource pool : pools()) {
             DataSource guarded = client.guard("api", client.guard("api", pool));
             Connection first = guarded.getConnection();
             first.close();
@@ -79,6 +93,40 @@ final class Guards {
                 attempt(client.guard("api", pool)::getConnection);
                 Visit.bind(null);
             }
+        }
+    }
+
+    /** Whatever comes from a connection leads back to it, and keeps its interfaces. */
+    void origins() throws SQLException {
+        for (DataSource pool : pools()) {
+            List<Class<?>> unguarded;
+            try (Connection connection = pool.getConnection()) {
+                unguarded = List.of(connection.prepareStatement("select 1").getClass().getInterfaces());
+            }
+            try (Connection lent = client.guard("api", pool).getConnection()) {
+                PreparedStatement statement = lent.prepareStatement("select 1");
+                System.out.println(statement.getConnection() == lent && statement.executeQuery().getStatement() == statement
+                        && lent.prepareCall("select 1").getConnection() == lent && lent.getMetaData().getConnection() == lent
+                        && unguarded.stream().allMatch(type -> type.isInstance(statement)));
+            }
+        }
+    }
+
+    /** One gate cannot guard several pools, Spring Boot can derive from a guard, and a lazy connection takes no place until it is used. */
+    void wrappers() throws SQLException {
+        var routing = new IsolationLevelDataSourceRouter();
+        routing.setTargetDataSources(Map.of("ISOLATION_SERIALIZABLE", hikari()));
+        routing.setDefaultTargetDataSource(hikari());
+        routing.afterPropertiesSet();
+        attempt(() -> client.guard("api", routing).getConnection());
+        attempt(() -> client.guard("api", new LazyConnectionDataSourceProxy(routing)).getConnection());
+        System.out.println(DataSourceBuilder.derivedFrom(client.guard("api", hikari())).build() instanceof HikariDataSource);
+        DataSource lazy = client.guard("api", new LazyConnectionDataSourceProxy(hikari()));
+        try (Connection held = lazy.getConnection()) {
+            held.createStatement();
+            Visit.bind(new Visit("", () -> 0, () -> false));
+            attempt(lazy::getConnection);
+            attempt(() -> lazy.getConnection().createStatement());
         }
     }
 
@@ -99,12 +147,22 @@ final class Guards {
         DataSource pool = client.guard("api", plain(), 1);
         attempt(() -> pool.getConnection("unknown", ""));
         Connection kept = pool.getConnection();
-        kept.createStatement().getConnection().close();
+        kept.unwrap(Connection.class).close();
         attempt(pool::getConnection);
         System.out.println(kept.isClosed());
         pool.getConnection();
         System.gc();
         attempt(pool::getConnection);
+        forgetInRequest(pool);
+        System.gc();
+        attempt(pool::getConnection);
+    }
+
+    private static void forgetInRequest(DataSource pool) throws SQLException {
+        List<Connection> attributes = new ArrayList<>();
+        Visit.bind(new Visit("", () -> 0, () -> !attributes.isEmpty()));
+        attributes.add(pool.getConnection());
+        Visit.bind(null);
     }
 
     void errors() throws InterruptedException {
