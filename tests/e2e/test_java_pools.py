@@ -7,6 +7,7 @@ import time
 from collections.abc import Iterator
 
 import pytest
+import test_pools
 from lib import postgres
 from lib.faulty_relay import Relays
 from lib.frameworks import INSTALLED, REASON
@@ -15,7 +16,7 @@ from lib.nodes import PATIENCE, Node, free_ports, until
 from pool_sites import start_java
 from test_billing_shops import ENVIRONMENT
 from test_middleware_contract import HANDSHAKE
-from test_pools import JOINS_S, LONG, NAMES, POOL_TIMEOUT_S, SHORT, SITES, Site, database, left, node, refusal_of, says_done, serving
+from test_pools import LONG, NAMES, POOL_TIMEOUT_S, SHORT, SITES, Site, database, left, node, refusal_of, says_done, serving
 
 __all__ = ["database", "node"]  # fixtures
 pytestmark = pytest.mark.skipif(not INSTALLED["java"] or not postgres.PROGRAMS, reason=REASON)
@@ -97,7 +98,7 @@ def test_logins_go_by_class_then_by_customer(site: Site) -> None:
         for user in (batch, heavy, heavy, light):
             visits.append(site.begin("", tag := next(NAMES), user, **{"X-Login": "yes", "X-Class": "batch" if user == batch else ""}))
             site.await_line(f"logs in {tag}")
-            time.sleep(JOINS_S)
+            time.sleep(test_pools.JOINS_S)
     assert {end_visit(visit) for visit in visits} == {200}
     assert [line for line in site.lines() if line.startswith("finds ")][-4:] == [f"finds {user}" for user in (light, heavy, heavy, batch)]
 
