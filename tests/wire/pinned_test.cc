@@ -91,7 +91,7 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
     17464958563921681070U,  // SurveyRequest
-    6019178925559192250U,   // SurveyReply
+    5332355966876672868U,   // SurveyReply
     50066641168889973U,     // ReplicaGone
     14313447198215912095U,  // SnapshotPart
     18243687866992169539U,  // SnapshotHave
