@@ -205,8 +205,9 @@ def test_a_refusal_is_a_503_and_is_free(site: Site, node: Node, path: str, step:
 
 def test_a_login_before_the_limiter_waits_at_the_gate(site: Site, node: Node) -> None:
     site.declare(SHORT)
+    user = next(NAMES)
     with site.full():
-        assert refusal_of(site.begin("q", next(NAMES), user := next(NAMES), **{"X-Login": "yes"})) == (503, "pool_busy", True)
+        assert refusal_of(site.begin("q", next(NAMES), user, **{"X-Login": "yes"})) == (503, "pool_busy", True)
     until(lambda: left(node, user) == {100}, "the request is free")
 
 
