@@ -6,12 +6,14 @@ import os
 import socket
 import threading
 import typing
+from collections.abc import Callable
 
 from ._channel import Wire
 from ._connection import Clock, Connection, keep_alive, silence_of
 from ._requests import OPENING, Silence
 
 LOOKING = 0.1  # seconds after which a thread looks for what is left to send
+TIMER_STEP = 0.1  # seconds
 
 
 class ThreadLink:
@@ -54,6 +56,23 @@ class ThreadLink:
         self.stop_sending()
 
 
+class StepTimer:
+    """A step counts as one however late it ends: opening takes several turns of the loop, and those of a busy program are long."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, seconds: float, expire: Callable[[], None]) -> None:
+        self._loop, self._expire = loop, expire
+        self._step(seconds)
+
+    def _step(self, left: float) -> None:
+        if left > 0:
+            self._timer = self._loop.call_later(min(left, TIMER_STEP), self._step, left - TIMER_STEP)
+        else:
+            self._expire()
+
+    def cancel(self) -> None:
+        self._timer.cancel()
+
+
 class LoopLink(asyncio.Protocol):
     """All writes of one turn of the loop go out together."""
 
@@ -62,11 +81,12 @@ class LoopLink(asyncio.Protocol):
         self._unsent: list[bytes] = []
         self._transport: typing.Any = None
         self._opening = self._loop.create_task(self._open())
+        self._expiry = StepTimer(self._loop, OPENING, lambda: wire.end(Silence(sent=False, closed=False)))
 
     async def _open(self) -> None:
         try:
-            await asyncio.wait_for(self._loop.create_connection(lambda: self, self._wire.node.host, self._wire.node.port, ssl=self._wire.node.tls), OPENING)
-        except (TimeoutError, asyncio.TimeoutError):
+            await self._loop.create_connection(lambda: self, self._wire.node.host, self._wire.node.port, ssl=self._wire.node.tls)
+        except TimeoutError:
             self._wire.end(Silence(sent=False, closed=False))
         except OSError as error:
             self._wire.end(silence_of(error, sent=False))
@@ -87,11 +107,13 @@ class LoopLink(asyncio.Protocol):
 
     def close(self) -> None:
         self._opening.cancel()
+        self._expiry.cancel()
         if self._transport:
             self._transport.abort()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = transport
+        self._expiry.cancel()
         keep_alive(transport.get_extra_info("socket"))
         self._flush()
 
