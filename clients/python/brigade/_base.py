@@ -310,8 +310,8 @@ class BaseClient:
         if self._reports.add(target, outcome, seconds, route):
             self._run_later(COLLECTING, self._report(target))
 
-    # Generators: they yield an Ask and are sent the node's answer, or a Silence; or a Sleep; or None, to let other tasks run.
-    # _run() does what they ask.
+    # Generators: they yield an Ask and are sent the node's answer, or a Silence; or a Sleep; or None, to let other tasks run;
+    # or a turn in the lobby. _run() does what they ask.
 
     def _acquire(self, limit, key, cost, wait_ms=0, priority=None, reserve=False, id=None, charge=False, undecided=None):
         part = self._part(limit, key, cost, priority, reserve, id)
@@ -418,9 +418,14 @@ class BaseClient:
         """A node's address and its answer. Or else None, and the client's own refusal or an _Undecided."""
         if request.undecided is not None:
             _check_undecided(request.undecided)
-        begun, attempts, silences = time.monotonic(), [], []
+        begun = time.monotonic()
+        if request.wait > 0:
+            since = begun, self._lines().closings
+            if turn := self._enter_lobby():
+                yield turn
+        attempts, silences = [], []
         is_charge = bool(request.parts) and request.parts[0].charge
-        waiter = WaitingCall(self, request, attempts, silences) if request.wait > 0 else None
+        waiter = WaitingCall(self, request, attempts, silences, since) if request.wait > 0 else None
         try:
             node, answer = yield from (waiter.run() if waiter else self._ask_owner(request, attempts, silences, request.timeout < PATIENT))
         except BaseException as error:

@@ -40,6 +40,7 @@ class Host(typing.NamedTuple):
     new_event: Callable[[], Event]
     new_link: Callable[["Wire"], Link]
     later: Callable[[float, Callable[[], None]], object]
+    on_answer: Callable[[], None] = lambda: None  # a node has answered or queued a call, which makes room on its wire
 
 
 class Errand:
@@ -125,7 +126,9 @@ class Wire:
     def _answer(self, tag: int, answer: object) -> None:
         if not (errand := self.calls.get(tag) or self._held.get(tag)):
             return
-        self.deciding.discard(errand)
+        if errand in self.deciding:
+            self.deciding.remove(errand)
+            self.channel.host.on_answer()
         if answer == "QUEUED":
             errand.is_queued = True
             if errand.on_queued:
@@ -156,7 +159,8 @@ class Channel:
         self.node, self.host, self.wires_max = node, host, wires_max
         self.wires: list[Wire] = []
         self.heard_at = 0.0
-        self._unsent = collections.OrderedDict[Errand, None]()
+        self._unsent = collections.OrderedDict[Errand, None]()  # each looks several times a second whether the node still answers
+        self._behind = collections.OrderedDict[Errand, None]()  # the further ones sleep: their looking would keep the program from reading
         self._is_watching = False
 
     def exchange(self, errand: Errand, ask: Ask, ends: float, timeout: float) -> Generator[Sleep, None, object]:
@@ -164,7 +168,7 @@ class Channel:
         assert ask.charge
         charge, is_cancelled, was_idle = ask.charge, True, False
         with self.host.lock:
-            self._unsent[errand] = None
+            (self._behind if len(self._unsent) >= DECIDING_MAX else self._unsent)[errand] = None
             self.pump()
         try:
             if (yield from self._await_wire(errand, ask.pinging if self.heard_at else ask.connecting, ends + timeout)):
@@ -176,6 +180,8 @@ class Channel:
             with self.host.lock:
                 wire, answer, errand.late = errand.wire, errand.answer, charge.late
                 self._unsent.pop(errand, None)
+                self._behind.pop(errand, None)
+                self._move_up(DECIDING_MAX)
                 if is_cancelled and not wire:
                     errand.end(UNSENT)
                 elif wire and (isinstance(answer, Silence) or is_cancelled and answer is not None):
@@ -192,15 +198,30 @@ class Channel:
 
     def _await_wire(self, errand: Errand, patience: float, expires: float) -> Generator[Sleep, None, bool]:
         """Returns whether it was sent. Its patience lasts as long as the node answers others."""
+        while errand in self._behind and ((left := expires - time.monotonic()) > 0 or not self._is_crowded()):
+            yield Sleep(left if left > 0 else math.inf, errand.event)
+            errand.event.clear()
         begun, missed = time.monotonic(), 0
         while not errand.wire and errand.answer is None and missed < STEPS:
             now, heard_at, is_crowded = time.monotonic(), self.heard_at, self._is_crowded()
             if is_crowded and now >= expires:
                 break
-            step = patience / STEPS if missed else max(patience / STEPS, (now - begun) / 2)  # thousands may stand here
+            step = patience / STEPS if missed else max(patience / STEPS, (now - begun) / 2)
             yield from _sleep(errand, min(step, expires - now) if is_crowded else step)
             missed = 0 if is_crowded or self.heard_at > heard_at else missed + 1
+        if missed == STEPS and not errand.wire:
+            self._move_up(math.inf)  # the node is silent, and each call has its own patience with that
         return bool(errand.wire)
+
+    def _move_up(self, most: float) -> None:
+        with self.host.lock:
+            while self._behind and len(self._unsent) < most:
+                self._unsent[errand := self._behind.popitem(last=False)[0]] = None
+                errand.event.set()
+
+    def count_undecided(self) -> int:
+        """The calls that the node has neither answered nor queued."""
+        return len(self._unsent) + len(self._behind) + sum(len(wire.deciding) for wire in self.wires)
 
     def _is_crowded(self) -> bool:
         return sum(bool(wire.calls) and not wire.has_tags for wire in self.wires.copy()) >= self.wires_max
@@ -228,8 +249,10 @@ class Channel:
                 wire.greet()
                 break
             wire.send(self._unsent.popitem(last=False)[0])
+            self._move_up(DECIDING_MAX)
 
     def end_unsent(self, why: Silence | Failure) -> None:
+        self._move_up(math.inf)
         while self._unsent:
             self._unsent.popitem(last=False)[0].end(why._replace(sent=False) if isinstance(why, Silence) else why)
 

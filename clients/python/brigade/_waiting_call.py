@@ -29,14 +29,14 @@ class Closed(Exception):
 
 
 class WaitingCall:
-    def __init__(self, client: Any, request: Any, attempts: list[Attempt], silences: list[Silence]) -> None:
-        """`attempts` gets the requests that may have arrived, and `silences` those of the last round."""
+    def __init__(self, client: Any, request: Any, attempts: list[Attempt], silences: list[Silence], since: tuple[float, int]) -> None:
+        """`attempts` gets the requests that may have arrived, and `silences` those of the last round. `since`: the time at which the
+        program made the call, and how often it had closed the client by then."""
         self._client, self._request, self._attempts, self._silences = client, request, attempts, silences
         self._lines = client._lines()
-        self._closings = self._lines.closings
-        self._begun = time.monotonic()
+        self._begun, self._closings = since
         self._ends: float = self._begun + request.wait
-        self._place = Place(lambda has_tags: self._words(request.words, None, has_tags), self._lines.host.new_event())
+        self._place = Place(self._held_words, self._lines.host.new_event())
         self.queued_at: float | None = None  # its arrival, for the nodes' queues; None: that of its next request
         self.replaced_at = -math.inf  # when it last gave up a request that may have arrived
         self._was_held = True  # unless its line lets it pass at once
@@ -72,6 +72,7 @@ class WaitingCall:
             return node, answer
         finally:
             self._lines.leave(place)
+            del self._place  # it refers back, and a cycle would be left to the garbage collector
 
     def exchange(self, ask: Ask) -> Generator[Any, Any, object]:
         """One try at a node."""
@@ -85,6 +86,9 @@ class WaitingCall:
             limit = next((part.limit for part in self._request.parts if answer.endswith(f"(limit {part.limit})")), None)
             return full_queue(ask.words[0], self._request.parts, limit)
         return answer
+
+    def _held_words(self, has_tags: bool) -> list[object]:
+        return self._words(self._request.words, None, has_tags)
 
     def _words(self, words: list[object], node: Any, has_tags: bool) -> list[object]:
         """The times begin with WAITED, so that an old node rejects both by that name."""

@@ -3,13 +3,15 @@
 import asyncio
 import collections
 import contextlib
+import math
 
 from ._base import SETTLING, BaseClient
 from ._calls import AsyncScope
 from ._channel import Host
 from ._connection import keep_alive, silence_of
 from ._lines import Lines
-from ._links import LoopLink, end_sending
+from ._links import LoopLink, StepTimer, end_sending
+from ._lobby import Lobby
 from ._renewals import RenewingTask
 from ._requests import CLAIMING, LISTENING, OPENING, REMOTE, TRUSTED, Silence, Sleep
 from ._resp import Failure, decode, encode
@@ -81,6 +83,9 @@ class AsyncClient(BaseClient):
     def _lines(self):
         return self._pool().lines
 
+    def _enter_lobby(self):
+        return self._pool().lobby.enter()
+
     def _run_later(self, seconds, steps):
         """A thread without an event loop borrows one that uses this client. If none runs, the steps are dropped."""
         if loop := asyncio._get_running_loop():
@@ -91,28 +96,27 @@ class AsyncClient(BaseClient):
 
     async def _run(self, steps):
         try:
-            return await self._follow(steps)
+            pool = self._pool()
+            if pool.closer is None:
+                pool.closer = self._close_with_loop()
+                await anext(pool.closer)
+            answer = None
+            while True:
+                try:
+                    ask = steps.send(answer)
+                except StopIteration as end:
+                    return end.value
+                if ask is None or isinstance(ask, Sleep):
+                    answer = await (ask.event.sleep(ask.seconds) if ask else asyncio.sleep(0))
+                elif isinstance(ask, asyncio.Future):
+                    answer = await ask
+                else:
+                    request = encode(ask.words)  # may raise: then no connection waits for an answer
+                    answer = await self._exchange(pool, pool.connection(ask), ask, request)
+                    if isinstance(answer, Silence) and answer.is_shortage and (shared := pool.open_connection(ask)):
+                        answer = await self._exchange(pool, shared, ask, request)
         finally:
             steps.close()  # they must learn of a cancellation
-
-    async def _follow(self, steps):
-        pool = self._pool()
-        if pool.closer is None:
-            pool.closer = self._close_with_loop()
-            await anext(pool.closer)
-        answer = None
-        while True:
-            try:
-                ask = steps.send(answer)
-            except StopIteration as end:
-                return end.value
-            if ask is None or isinstance(ask, Sleep):
-                answer = await (_sleep(ask) if ask else asyncio.sleep(0))
-                continue
-            request = encode(ask.words)  # may raise: then no connection waits for an answer
-            answer = await self._exchange(pool, pool.connection(ask), ask, request)
-            if isinstance(answer, Silence) and answer.is_shortage and (shared := pool.open_connection(ask)):
-                answer = await self._exchange(pool, shared, ask, request)
 
     async def _exchange(self, pool, connection, ask, request):
         seconds = ask.answering
@@ -159,7 +163,8 @@ class _Pool:
         self.tasks = set()  # settlements and reports; the loop keeps only weak references
         self.in_flight = 0  # requests
         self.closer = None
-        self.lines = Lines(Host(contextlib.nullcontext(), asyncio.Event, LoopLink, loop.call_later), nodes)
+        self.lines = Lines(Host(contextlib.nullcontext(), _Event, LoopLink, loop.call_later, lambda: self.lobby.let_one_in()), nodes)
+        self.lobby = Lobby(loop, self.lines.channels.values())
 
     def connection(self, ask):
         if ask.batch is not None:
@@ -219,7 +224,7 @@ class _Connection(asyncio.Protocol):
         self.clock = 0.0  # seconds in which answers could be read, see _tick()
         self.ticking = None
         # It ends a connection that does not open, or on which only late answers are awaited.
-        self.expiry = self.loop.call_later(max(OPENING, ask.connecting), self.close)
+        self.expiry = StepTimer(self.loop, max(OPENING, ask.connecting), self.close)
         self.asked_at = 0.0  # on that clock, the latest request
         self.opened_at = self.heard_at = None  # on the loop's clock; the latter is of the latest answer
         self.node, self.token, self.begun = ask.node, ask.node.token, self.loop.time()
@@ -388,12 +393,33 @@ class _Connection(asyncio.Protocol):
             self.close()  # the node may know the token by the next request
 
 
-async def _sleep(sleep):
-    timer = asyncio.get_running_loop().call_later(sleep.seconds, sleep.event.set)
-    try:
-        await sleep.event.wait()
-    finally:
-        timer.cancel()
+class _Event:
+    """For one sleeper. It is much smaller than asyncio's, and each waiting call has one."""
+
+    __slots__ = ("_is_set", "_woken")
+
+    def __init__(self):
+        self._is_set, self._woken = False, None
+
+    def set(self):
+        self._is_set = True
+        if self._woken:
+            _end(self._woken, None)
+
+    def clear(self):
+        self._is_set = False
+
+    async def sleep(self, seconds):
+        if self._is_set:
+            return
+        loop = asyncio.get_running_loop()
+        self._woken, timer = loop.create_future(), loop.call_later(seconds, self.set) if seconds < math.inf else None
+        try:
+            await self._woken
+        finally:
+            self._woken = None
+            if timer:
+                timer.cancel()
 
 
 def _end(answer, value):

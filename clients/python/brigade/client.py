@@ -57,6 +57,9 @@ class Client(BaseClient):
             self._waiting = self._new_lines()
         return self._waiting
 
+    def _enter_lobby(self):
+        """Threads have none: each call has cost one already."""
+
     def _new_lines(self):
         lock = threading.RLock()  # the collector may end a call in any thread
         return Lines(Host(lock, threading.Event, ThreadLink, _later), self._nodes)
