@@ -4,7 +4,6 @@ import asyncio
 import dataclasses
 import functools
 import inspect
-import json
 import logging
 import numbers
 import os
@@ -19,6 +18,7 @@ from ._freeing import Freeing
 from ._gated_requests import GatedRequest
 from ._keys import is_pending, key_bytes, key_text, wait_for
 from ._outcomes import BUSY, POOL_BUSY
+from ._refusal_pages import RefusalPages
 from ._requests import REFUNDABLE
 from ._route_limits import Reserving, is_quota, retry_after, x_ratelimit_headers
 from ._sqlalchemy import guard
@@ -56,6 +56,7 @@ class Verdict(typing.NamedTuple):
     content_type: str = "text/plain; charset=utf-8"
     gated: typing.Optional[GatedRequest] = None  # of a request that may pass, in a process with a gate
     page: typing.Any = None  # the application's own response to a refusal, in place of `body`
+    error: typing.Optional[Exception] = None  # of `refusal`: a route's limit raises it, and the application's handlers make the page
 
     def own_response(self) -> typing.Any:
         """`page`, if there is one, with the status and the headers."""
@@ -66,12 +67,12 @@ class Verdict(typing.NamedTuple):
         return self.page
 
 
-class HttpLimit:
+class HttpLimit(RefusalPages):
     """`limit` and `key` name one limit, and `limits` is a list of Limit. `skip`: paths such as "/health" or "/static/*", methods,
     and functions of the request. `headers`: whether responses get RateLimit and RateLimit-Policy. `x_ratelimit`: whether
     they get X-RateLimit-Limit, -Remaining and -Reset. `refusal` is given the request and the Decisions, and returns the body of a
-    refusal: text, bytes, or what JSON can hold. Or it returns a new response of the framework, which gets the limit's headers, and
-    the refusal's status in place of 200. `serverless`: the process
+    refusal: text, bytes, or what JSON can hold. Or it returns or raises whatever a view may. That gets the limit's headers, and
+    the refusal's status in place of 200. If it fails, the default refusal is sent. `serverless`: the process
     may be frozen once it has answered, so a response ends only after its settlement. It is always on in AWS Lambda.
     `route` is given the request, and names its kind for a ceiling, in place of the router's pattern. `pools`: SQLAlchemy
     engines, each of which gets a gate. `customer` is given the request, and says whose turn it takes at a gate; by default
@@ -249,13 +250,8 @@ class HttpLimit:
         status, body = (429, "too many requests\n") if decisions.decided or isinstance(decisions.reason, str) else (503, "no decision\n")
         if is_busy:
             status, body = 503, "server busy\n"
-        if self._refusal and (own := (yield self._refusal(request, decisions))) is not None:
-            body = own
-        if hasattr(body, "status_code") and hasattr(body, "headers") and not isinstance(body, (dict, list, tuple)):
-            return Verdict(headers, (), status if body.status_code == 200 else body.status_code, page=body)
-        if isinstance(body, (str, bytes)):
-            return Verdict(headers, (), status, body.encode() if isinstance(body, str) else body)
-        return Verdict(headers, (), status, json.dumps(body).encode(), "application/json")
+        default = Verdict(headers, (), status, body.encode())
+        return (yield from self._with_own_page(request, decisions, default)) if self._refusal else default
 
     def _decide_usable(self, wanted, arrival):
         """A limit that the nodes reject is undecided, and the others are asked without it. The client answers for the rejected

@@ -7,6 +7,7 @@ from typing_extensions import Unpack
 from ._base import BaseClient, Cost, Decision, Decisions, RequestError
 from ._calls import Call
 from ._gated_requests import GatedRequest
+from ._refusal_pages import RefusalPages
 
 OfRequest: TypeAlias = Callable[[Any], object]
 _Skip: TypeAlias = str | OfRequest | Iterable[str | OfRequest]
@@ -39,9 +40,10 @@ class Verdict(NamedTuple):
     content_type: str = ...
     gated: GatedRequest | None = None
     page: Any = None
+    error: Exception | None = None
     def own_response(self) -> Any: ...
 
-class HttpLimit:
+class HttpLimit(RefusalPages):
     client: Any
     limit: str | None
     key: OfRequest | None

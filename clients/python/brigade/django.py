@@ -24,6 +24,8 @@ from ._gated_requests import CURRENT, GATED
 from ._http import HttpLimit, Verdict
 from ._loop_lag import lag_of
 from ._outcomes import BUSY, POOL_BUSY, outcome_of_error
+from ._refusal_pages import verdict_with
+from ._refusals_in_django import page_for_error, page_of
 from ._route_limits import Reserving, note_verdict, require_view
 from ._threads import gunicorn_queue
 from ._uploads import discard_upload, has_body
@@ -143,6 +145,16 @@ class RateLimit(HttpLimit):
         except Exception:  # noqa: BLE001 (a converter may need a later middleware)
             return UNMATCHED
 
+    def _page_of(self, request: Any, value: Any, default: Verdict) -> Any:
+        def instead(error: Exception) -> Any:
+            self._note_failed_page(error)
+            return self._refuse(request, default)
+
+        return self._page_for_error(request, value) if isinstance(value, Exception) else page_of(value, instead)
+
+    def _page_for_error(self, request: Any, error: Exception) -> Any:
+        return error if self._is_beside_route else page_for_error(request, error)
+
     def _refuse(self, request: Any, verdict: Verdict) -> Any:
         if (response := verdict.own_response()) is None:
             response = self._response(verdict.body, status=verdict.status, content_type=verdict.content_type, headers=verdict.headers)
@@ -198,6 +210,8 @@ class RouteLimit(RateLimit):
         """Returns the refusal, if any. The rest is done once the decorators above have made a response of the view's value."""
         verdict = self._ask(request)
         request.META[ROUTE_LIMITS].append(functools.partial(self._conclude, verdict))
+        if verdict.error:
+            raise verdict.error
         return self._refuse(request, verdict) if verdict.status else None
 
     def _conclude(self, verdict: Verdict, request: Any, respond: Respond) -> Any:
@@ -214,10 +228,23 @@ class RouteLimit(RateLimit):
 
         if not verdict.status:
             return self._serve(request, verdict, noting_status)
+        if verdict.error:
+            return self._refuse(request, self._with_handled_error(request, verdict, verdict.error, respond))
         with contextlib.suppress(Exception):  # a decorator above may have taken the refusal for the view's value
             if (response := respond()).status_code == verdict.status:
                 return response
         return self._refuse(request, verdict)
+
+    def _with_handled_error(self, request: Any, verdict: Verdict, error: Exception, respond: Respond) -> Any:
+        """A decorator above, such as that of REST Framework, may have made the page of what `refusal` has raised."""
+        with contextlib.suppress(Exception):
+            if 300 <= (page := respond()).status_code != 500:
+                return verdict_with(self._page_of(request, page, verdict), verdict)
+        try:
+            return verdict_with(page_for_error(request, error), verdict)
+        except Exception as failure:  # noqa: BLE001 (the application's own error)
+            self._note_failed_page(failure)
+            return verdict
 
 
 def _enter_gates(request: Any, verdict: Verdict) -> None:

@@ -56,7 +56,17 @@ class _Replayed:
         return self.messages.popleft() if self.messages else await self.receive()
 
 
-class RateLimit(HttpLimit):
+class _AsgiLimit(HttpLimit):
+    def _page_of(self, request, value, default):
+        from ._asgi_refusal import page_of
+        return self._page_for_error(request, value) if isinstance(value, Exception) else page_of(value)
+
+    def _page_for_error(self, request, error):
+        from ._asgi_refusal import page_for_error
+        return page_for_error(request, error, getattr(self, "app", None))
+
+
+class RateLimit(_AsgiLimit):
     __doc__ = HttpLimit.__doc__
 
     def __init__(self, app, client, limit=None, key=None, **options):
@@ -157,7 +167,7 @@ class RouteLimits:
         return await _serve(calls, _gated(self.app, scope), scope, receive, pass_on)
 
 
-class RouteLimit(HttpLimit):
+class RouteLimit(_AsgiLimit):
     """A dependency with the arguments of RateLimit. A key may also be `Depends(function)`, which then returns it."""
 
     _is_beside_route = True
@@ -189,7 +199,7 @@ class RouteLimit(HttpLimit):
         if verdict.status:
             from ._asgi_refusal import Refusal
             scope[_REFUSALS].append(refusal := Refusal(scope, verdict))
-            raise refusal
+            raise verdict.error or refusal
         scope[_ROUTE_LIMITS](self.client, verdict)
 
     def _wait_of(self, request):

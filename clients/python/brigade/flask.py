@@ -11,6 +11,7 @@
 import asyncio
 import functools
 import traceback
+from collections.abc import Iterator
 from typing import Any
 
 from ._arrivals import UNMATCHED, wsgi_addresses, wsgi_wait
@@ -46,6 +47,17 @@ class RateLimit(HttpLimit):
 
     def _route_of(self, request):
         return f"{request.method} {request.url_rule.rule}" if request.url_rule else UNMATCHED
+
+    def _page_of(self, request, value, default):
+        from flask import jsonify, make_response
+        page = make_response(value) if callable(value) or isinstance(value, (tuple, bytearray, Iterator)) else jsonify(value)  # a response is callable
+        page.direct_passthrough = False  # that of a file
+        page.make_sequence()  # a stream that fails must do so here
+        return page
+
+    def _page_for_error(self, request, error):
+        from flask import current_app, make_response
+        return make_response(current_app.handle_user_exception(error))
 
     def _before_request(self):
         from flask import request
@@ -143,7 +155,6 @@ def _refusal_of(verdict: Verdict) -> tuple[bytes, int, Any]:
     if (page := verdict.own_response()) is None:
         return verdict.body, verdict.status, {**verdict.headers, "Content-Type": verdict.content_type}
     with page:
-        page.direct_passthrough = False  # that of a file
         return page.get_data(), page.status_code, page.headers
 
 
