@@ -64,6 +64,7 @@ def serving(command: str, relays: Relays, folder: Path = PROGRAMS, **settings: s
         address, file = listening.getsockname(), listening.fileno()
         flags = [f"--fd={file}"] if command.startswith("uvicorn") else [f"--bind=fd://{file}", "--no-control-socket", "--timeout=0"]
         server = subprocess.Popen([sys.executable, "-m", *command.split(), *flags], cwd=folder, env=environment, pass_fds=[file])
+    visit.address = address  # type: ignore[attr-defined]
     with server:
         try:
             yield visit

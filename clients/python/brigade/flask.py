@@ -24,6 +24,7 @@ from ._route_limits import Reserving, note_verdict, require_view
 from ._threads import gunicorn_queue
 from ._uploads import discard_upload
 from ._wsgi import CALLS, Body, EndsCalls
+from ._wsgi_sockets import MOVED, close_socket, offer_to_sock
 
 WAITING = "brigade.waiting"  # in the environ of a preflight: what counts it if it reaches a view
 
@@ -108,13 +109,16 @@ class RouteLimit(RateLimit):
         @functools.wraps(view)
         def limited(*args, **kwargs):
             def respond():
-                if refusal := self._guard():
+                if limited not in request.environ.get(MOVED, ()) and (refusal := self._guard()):
+                    if close_socket(args):
+                        return None
                     raise _refusing(*refusal)
                 is_awaited = asyncio._get_running_loop() is not None  # by an async decorator above
                 return (view if is_awaited else current_app.ensure_sync(view))(*args, **kwargs)
 
             return respond() if CALLS in request.environ else self._ending_calls(respond)
 
+        offer_to_sock(limited, self)
         return limited
 
     def _ending_calls(self, respond):

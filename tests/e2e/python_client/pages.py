@@ -56,6 +56,42 @@ def flask_site() -> Any:
     return app
 
 
+def socket_site() -> Any:
+    import flask
+    import flask_sock
+    from brigade.flask import RouteLimit
+    app, client = flask.Flask(__name__), connect(Client)
+    sock = flask_sock.Sock(app)
+
+    @app.before_request
+    def find_user() -> None:
+        flask.g.user = flask.request.args["user"]
+
+    def signed_in(handler: Callable[..., None]) -> Callable[..., None]:
+        @functools.wraps(handler)
+        def sign_in(socket: Any) -> None:
+            flask.g.member = flask.g.user
+            handler(socket)
+
+        return sign_in
+
+    @sock.route("/chat/<room>")
+    @RouteLimit(client, "bill", lambda _: flask.g.user)
+    @RouteLimit(client, "once", lambda _: flask.g.user)
+    def chat(socket: Any, room: str) -> None:
+        socket.send(room)
+        socket.receive()
+
+    @sock.route("/members")
+    @signed_in
+    @RouteLimit(client, "once", lambda _: flask.g.member)
+    def members(socket: Any) -> None:
+        socket.send("hello")
+        socket.receive()
+
+    return app
+
+
 def fastapi_site() -> Any:
     import pydantic
     from brigade.fastapi import RateLimit, RouteLimit
@@ -120,7 +156,7 @@ def django_site(kind: str = "wsgi") -> Any:
     settings.BRIGADE, limit = {"client": client, "skip": ["/route", "/rest"], **own}, RouteLimit(client, **own)
     globals().update(urlpatterns=[path("route", limit(hello if kind == "asgi" else lambda _: HttpResponse("hello"))),
                                   path("rest", api_view()(limit(lambda _: Response("hello"))))],
-                     handler403=lambda _, exception: HttpResponse(TEXT, status=403))  # noqa: ARG005 (Django passes it by name)
+                     handler403=lambda _, exception: HttpResponse(TEXT, status=403))
     return asgi.get_asgi_application() if kind == "asgi" else wsgi.get_wsgi_application()
 
 
