@@ -7,7 +7,6 @@ from typing_extensions import Unpack
 from ._base import BaseClient, Cost, Decision, Decisions, RequestError
 from ._calls import Call
 from ._gated_requests import GatedRequest
-from ._refusal_pages import RefusalPages
 
 OfRequest: TypeAlias = Callable[[Any], object]
 _Skip: TypeAlias = str | OfRequest | Iterable[str | OfRequest]
@@ -43,7 +42,7 @@ class Verdict(NamedTuple):
     error: Exception | None = None
     def own_response(self) -> Any: ...
 
-class HttpLimit(RefusalPages):
+class HttpLimit:
     client: Any
     limit: str | None
     key: OfRequest | None
@@ -51,6 +50,7 @@ class HttpLimit(RefusalPages):
     _serverless: bool
     _is_beside_route: bool
     def __init__(self, client: BaseClient, limit: str | None = None, key: OfRequest | None = None, **options: Unpack[Options]) -> None: ...
+    def _note_failed_page(self, error: Exception) -> None: ...
     def key_of(self, request: Any) -> object: ...
     def undecided(self, error: RequestError) -> Decision: ...
     def _judge(self, request: Any, *paths: str) -> Verdict: ...

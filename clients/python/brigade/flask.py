@@ -10,6 +10,7 @@
 
 import asyncio
 import functools
+import json
 import traceback
 from collections.abc import Iterator
 from typing import Any
@@ -51,7 +52,13 @@ class RateLimit(HttpLimit):
 
     def _page_of(self, request, value, default):
         from flask import jsonify, make_response
-        page = make_response(value) if callable(value) or isinstance(value, (tuple, bytearray, Iterator)) else jsonify(value)  # a response is callable
+        if not (callable(value) or isinstance(value, (tuple, bytearray, Iterator))):  # a response is callable
+            try:
+                json.dumps(value)
+            except TypeError:
+                return jsonify(value)
+            return value  # as every middleware writes it
+        page = make_response(value)
         page.direct_passthrough = False  # that of a file
         page.make_sequence()  # a stream that fails must do so here
         return page
