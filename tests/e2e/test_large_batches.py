@@ -17,6 +17,7 @@ __all__ = ["client"]  # a fixture
 
 LIMITS = """limits:
   - {name: pace, per: key, rate: 1000/s, burst: 20, queue: {max_wait: 10m}}
+  - {name: fifth, per: key, rate: 200/s, burst: 20, queue: {max_wait: 10m}}
   - {name: slow, per: key, rate: 60/m, burst: 1, queue: {max_wait: 10m}}
   - {name: bill, per: key, window: year, burst: 1000, queue: {max_wait: 1h}, max_pause: 10m}
 """
@@ -39,12 +40,13 @@ def size_for(client: Driver, calls: int) -> int:
 @pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGKILL], ids=["drain", "crash"])
 def test_a_batch_keeps_its_order_and_lets_another_process_pass(client: Driver, hosts: list[Node], how: signal.Signals) -> None:
     key, size = next(KEYS), size_for(client, 10_000)
+    pace = "fifth" if client.name == "python" else "pace"  # on a busy machine, its threads do not keep up with the other, so none would wait
     with running([guest := guest_of(hosts, "128MiB")]), open_files(client, 256):
-        until(lambda: decided(guest, {"limit": "pace", "key": "first"})[0] == 200, "the guest decides")
+        until(lambda: decided(guest, {"limit": pace, "key": "first"})[0] == 200, "the guest decides")
         client.do("open", nodes=addresses([guest]), fallback=",".join(addresses(hosts)), timeout_ms=PATIENT_MS)
-        client.do("begin_batch", limit="pace", keys=[key] * size, wait_ms=LONG_MS)
-        until(lambda: waiting([guest], "pace") > 10 * WIDTH, "the guest counts the batch")
-        assert ask(guest, {"limit": "pace", "key": key, "wait_ms": 1000})[0] == 200
+        client.do("begin_batch", limit=pace, keys=[key] * size, wait_ms=LONG_MS)
+        until(lambda: waiting([guest], pace) > 10 * WIDTH, "the guest counts the batch")
+        assert ask(guest, {"limit": pace, "key": key, "wait_ms": 1000})[0] == 200
         guest.end(how)
         batch = client.do("end_batch")
     client.do("close")
