@@ -23,12 +23,13 @@ def _attach(gate: Gate, pool: Any) -> Any:
     from sqlalchemy import exc, util
     connect, take_back, recreate = pool.connect, pool._do_return_conn, pool.recreate
     places: dict[object, Leave] = {}  # by the record of a connection that is checked out
+    wait_for = getattr(util, "await_", None) or util.await_only  # its name before SQLAlchemy 2.1
     timeout = math.inf if pool.timeout() is None else pool.timeout()
     error = functools.partial(exc.TimeoutError, f"QueuePool limit of size {pool.size()} overflow {pool._max_overflow} reached, "
                                                 f"connection timed out, timeout {timeout:.2f}", code="3o7r")
 
     def enter_and_connect() -> Any:
-        leave = util.await_only(gate._enter_async(timeout, error)) if pool._is_asyncio else gate._enter(timeout, error)
+        leave = wait_for(gate._enter_async(timeout, error)) if pool._is_asyncio else gate._enter(timeout, error)
         try:
             connection = connect()
             places[connection._connection_record] = leave
