@@ -1,11 +1,13 @@
-"""What test_pools.py cannot see of Python's gates: Django, the servers' threads, and SQLAlchemy's ways to lose a connection."""
+"""What test_pools.py cannot see of Python's gates: Django under ASGI, logins, the servers' threads, and the ways to lose a connection."""
 
 import asyncio
 import contextlib
 import gc
+import math
 import os
 import pathlib
 import signal
+import subprocess
 import sys
 import threading
 import time
@@ -21,25 +23,29 @@ from lib.faulty_relay import Relays
 from lib.frameworks import INSTALLED, REASON
 from lib.held_service import end_visit
 from lib.nodes import LIBRARIES, PATIENCE, Node, until
-from test_pools import LONG, NAMES, POOL_TIMEOUT_S, SHORT, Site, database, left, node, refusal_of, serving
+from test_billing_shops import ENVIRONMENT
+from test_pools import JOINS_S, LONG, NAMES, POOL_TIMEOUT_S, SHORT, Site, database, left, node, refusal_of, serving
 
 if not (INSTALLED["python"] and postgres.PROGRAMS):
     pytest.skip(REASON, allow_module_level=True)
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients/python"))
 sys.path.append(str(LIBRARIES / "python"))
 
+import brigade.flask
+import flask
 import sqlalchemy.ext.asyncio
 import sqlalchemy.orm
-from brigade import AsyncClient, Client, _threads
+from brigade import AsyncClient, Client, Limit, _gate_reports, _threads
 from brigade._gate_lock import LOCK
-from brigade._gated_requests import GatedRequest
+from brigade._gated_requests import CURRENT, GatedRequest
 from brigade._route_limits import Reserving
 from brigade.fastapi import RateLimit
 from brigade.flask import RouteLimit
+from werkzeug.middleware.dispatcher import DispatcherMiddleware
 
 __all__ = ["database", "node"]  # fixtures
 
-THREADED, DJANGOS = ["flask", "fastapi-sync", "django"], ["django", "django-asgi"]
+THREADED = ["flask", "fastapi-sync", "django"]
 THREADS = 4
 BRIEF_S = 0.2  # a pool's timeout
 
@@ -53,10 +59,11 @@ def site(request: pytest.FixtureRequest, node: Node, database: int, tmp_path_fac
         yield one
 
 
-@pytest.mark.parametrize("site", DJANGOS, indirect=True)
-def test_django_keeps_the_contract(site: Site, node: Node) -> None:
-    test_pools.test_a_refusal_is_a_503_and_is_free(site, node, "/work", "b")
+@pytest.mark.parametrize("site", ["django-asgi"], indirect=True)
+def test_django_keeps_the_contract_under_asgi(site: Site, node: Node) -> None:
+    test_pools.test_a_refusal_is_a_503_and_is_free(site, node, "/work", "h")
     test_pools.test_a_handler_that_copes_with_a_refusal_keeps_its_answer_and_its_bill(site, node)
+    test_pools.test_all_requests_that_share_a_refused_query_get_503(site, node)
     test_pools.test_begun_work_streams_sockets_and_jobs_are_never_refused(site)
     test_pools.test_a_visitor_who_leaves_takes_no_place_along(site)
 
@@ -88,19 +95,77 @@ def test_a_handlers_400_stands_and_is_free(site: Site, node: Node) -> None:
     until(lambda: left(node, user) == {100}, "the quotas are refunded")
 
 
-def test_a_skipped_path_is_never_refused(site: Site) -> None:
+def test_a_skipped_path_is_never_refused_nor_is_its_login(site: Site) -> None:
     site.declare(SHORT)
     with site.full():
+        login = site.begin("", next(NAMES), path="/skipped", **{"X-Login": "yes"})
         skipped = site.begin("q", tag := next(NAMES), path="/skipped")
         site.await_line(f"asks {tag}")
         assert refusal_of(site.begin("q", next(NAMES)))[0] == 503
-    assert end_visit(skipped) == 200
+    assert end_visit(skipped) == end_visit(login) == 200
+
+
+def assert_refused_quietly(site: Site, login: str) -> None:
+    site.declare(SHORT)
+    before = len(site.lines())
+    with site.full(), contextlib.closing(site.begin("", next(NAMES), **{"X-Login": login})) as visit:
+        reply = visit.getresponse()
+        assert (reply.status, reply.read(), reply.headers["Brigade-Limit"]) == (503, b'{"why": "pool_busy"}', site.limit)
+    assert not any("Traceback" in line for line in site.lines()[before:])
+
+
+def test_a_refused_login_has_the_middlewares_body_and_no_traceback(site: Site) -> None:
+    assert_refused_quietly(site, "yes")
+
+
+@pytest.mark.parametrize(("site", "login"), [("flask", "session"), ("flask", "customer"), ("django", "customer"), ("django-asgi", "customer")],
+                         indirect=["site"])
+def test_a_session_or_customer_that_reads_the_database_waits_at_the_gate(site: Site, login: str) -> None:
+    assert_refused_quietly(site, login)
+
+
+def test_logins_go_by_class(site: Site) -> None:
+    """The first login tells the middleware that there are any."""
+    site.declare(LONG)
+    assert end_visit(site.begin("", next(NAMES), **{"X-Login": "yes"})) == 200
+    with site.full():
+        low = site.begin("q", low_tag := next(NAMES), **{"X-Login": "yes", "X-Class": "bulk"})
+        time.sleep(JOINS_S)
+        high_tag, high = site.join(**{"X-Class": "batch"})
+    assert end_visit(high) == end_visit(low) == 200
+    assert site.lines().index(f"got {high_tag}") < site.lines().index(f"asks {low_tag}")
+
+
+def test_a_refused_login_is_told_as_its_customers(site: Site, node: Node) -> None:
+    site.declare(SHORT)
+    assert end_visit(site.begin("", next(NAMES), **{"X-Login": "yes"})) == 200
+    user = next(NAMES)
+    with site.full():
+        assert refusal_of(site.begin("", next(NAMES), user, **{"X-Login": "yes"}))[0] == 503
+    until(lambda: user in {one["key"] for one in node.get(f"/v1/refused/{site.limit}")["keys"]}, "`refused` lists the customer")
+
+
+def test_a_login_that_has_returned_its_connection_does_not_take_the_request_past_the_gate(site: Site) -> None:
+    site.declare(SHORT)
+    with site.full("b"):
+        assert refusal_of(site.begin("b", next(NAMES), **{"X-Login": "brief"})) == (503, "pool_busy", True)
+
+
+def test_a_begun_request_that_shares_a_refused_query_gets_503(site: Site, node: Node) -> None:
+    site.declare(SHORT)
+    begun = site.begin("q,w,u", tag := next(NAMES), user := next(NAMES), "/route")
+    site.await_line(f"got {tag}")
+    with site.full():
+        assert refusal_of(site.begin("u", tag))[0] == 503
+    site.free(tag)
+    assert refusal_of(begun) == (503, "pool_busy", True)
+    until(lambda: left(node, user) == {100} and peek(node, "export", user)[1] == 100, "the quotas are refunded")
 
 
 @pytest.mark.parametrize("site", THREADED, indirect=True)
 def test_the_last_waiter_gives_up_its_thread(site: Site) -> None:
-    """The node could refuse a request that has waited for a thread, so it is not asked about that one."""
-    site.declare(LONG)
+    """It does so after a quarter of the allowed wait. The node could refuse a request that has waited for a thread, so it is not asked about that one."""
+    site.declare("8s")
     with site.full():
         light, heavy, last = site.join(), site.join("heavy"), site.join("heavy")
         assert end_visit(site.begin("", next(NAMES), path="/skipped")) == 200
@@ -108,17 +173,45 @@ def test_the_last_waiter_gives_up_its_thread(site: Site) -> None:
     assert (end_visit(light[1]), end_visit(heavy[1])) in ((200, 200), (200, 503), (503, 503)), "more are refused while the freed thread is slow"
 
 
+@pytest.mark.parametrize("site", ["fastapi-sync"], indirect=True)
+def test_begun_requests_that_wait_leave_fastapi_its_threads(site: Site) -> None:
+    def count_threads() -> int:
+        with contextlib.closing(site.begin("", "", path="/threads")) as visit:
+            return round(float(visit.getresponse().read()))
+
+    site.declare(LONG)
+    tag = next(NAMES)
+    begun = [site.begin("q,w,q", tag) for _ in range(THREADS - 1)]
+    site.await_line(f"got {tag}", times=len(begun))
+    with site.full():
+        site.free(tag)
+        site.await_line(f"asks {tag}", times=2 * len(begun))
+        assert end_visit(site.begin("", next(NAMES), path="/skipped")) == 200
+    assert {end_visit(visit) for visit in begun} == {200}
+    assert count_threads() == THREADS
+
+
 def test_a_shortage_of_threads_begins_and_ends_late() -> None:
     shortage, steps = _threads.ThreadShortage(), round(_threads.PATIENCE / _threads.LOOKING)
     times = (1.01 * _threads.LOOKING * step for step in range(1000))
 
     def refusals(*queues: int) -> list[bool]:
-        return [shortage.needs_thread(queued, next(times), is_newcomer=False) for queued in queues]
+        return [shortage.needs_thread(queued, next(times), waiting=100, places=1, wait=3, is_newcomer=False) for queued in queues]
 
     assert not any(refusals(*[1, 1, 0] * steps)), "a queue that empties is no shortage"
     assert refusals(*[1] * (steps + 1))[::steps] == [False, True]
     assert refusals(0, 1) == [False, True]
     assert not any(refusals(*[0] * steps, 1))
+
+
+@pytest.mark.parametrize(("requests", "query_s", "is_short"), [(120, 0.06, False), (20, 0.95, False), (10, 2.9, False), (400, 0.06, True), (20, math.inf, True)])
+def test_threads_are_short_only_if_the_pool_cannot_serve_the_burst_in_time(requests: int, query_s: float, is_short: bool) -> None:
+    shortage, places, threads, served, refuses = _threads.ThreadShortage(), 5, 8, 0, False
+    for now in (_threads.LOOKING * step for step in range(40)):
+        done = min(requests, places * int(now / query_s))
+        shortage.served, served = shortage.served + done - served, done
+        refuses |= shortage.needs_thread(max(0, requests - done - threads), now, waiting=threads - places, places=places, wait=3, is_newcomer=False)
+    assert refuses == is_short
 
 
 @pytest.fixture
@@ -175,6 +268,49 @@ def test_a_place_comes_back(client: Client, database: int, way: str) -> None:
     engine.dispose()
 
 
+@pytest.mark.parametrize("holds", ["connection", "bare gate"])
+def test_a_place_does_not_keep_its_request_alive(client: Client, database: int, holds: str) -> None:
+    """Nor does what a job or a connection inherits from the request's context."""
+    engine, app, kept = engine_of(client, database), flask.Flask("site"), []
+    brigade.flask.RateLimit(app, client, limits=[Limit("pace", lambda _: "acme", used=lambda _: 1)])
+
+    def hold() -> Iterator[None]:
+        with engine.pool._brigade_gate:
+            yield
+
+    @app.get("/")
+    def forget() -> str:
+        kept.append(CURRENT.get())
+        flask.request.kept = engine.connect() if holds == "connection" else [held := hold(), next(held)]
+        return ""
+
+    assert app.test_client().get("/", buffered=True).status_code == 200
+    until(lambda: gc.collect() is None or engine.pool._brigade_gate._queue._free, "the collector returns the place")
+    engine.dispose()
+
+
+def test_only_a_blueprints_own_logins_are_refused(client: Client, database: int) -> None:
+    engine, app, limited = engine_of(client, database), flask.Flask("site"), flask.Blueprint("limited", "site")
+    app.before_request(lambda: engine.connect().close())
+    app.register_error_handler(sqlalchemy.exc.TimeoutError, lambda _: ("", 504))
+    brigade.flask.RateLimit(limited, client, "pace", lambda _: "acme")
+    limited.add_url_rule("/limited", "limited", lambda: "")
+    app.add_url_rule("/free", "free", lambda: "")
+    app.register_blueprint(limited)
+    with engine.connect():
+        assert [app.test_client().get(path).status_code for path in ("/limited", "/free")] == [503, 504]
+    engine.dispose()
+
+
+def test_an_application_beside_flasks_is_never_refused(client: Client, database: int) -> None:
+    engine, app = engine_of(client, database), flask.Flask("site")
+    app.wsgi_app = DispatcherMiddleware(app.wsgi_app, {"/other": lambda *_: engine.connect()})
+    brigade.flask.RateLimit(app, client, "pace", lambda _: "acme")
+    with engine.connect(), pytest.raises(sqlalchemy.exc.TimeoutError):
+        app.test_client().get("/other")
+    engine.dispose()
+
+
 def test_a_failed_connection_gives_its_place_back(client: Client, database: int) -> None:
     engine = engine_of(client, database, connect_args={"dbname": "missing"})
     for _ in range(2):
@@ -202,7 +338,7 @@ def test_a_cancelled_checkout_gives_its_place_back(relays: Relays, database: int
             async with gate:
                 waiter = asyncio.ensure_future(engine.connect().start())
                 await asyncio.sleep(0)
-                assert gate._queue._waiters == 1
+                assert len(gate._queue._waiters) == 1
                 if not has_place:
                     waiter.cancel()
                     await asyncio.wait([waiter])
@@ -251,6 +387,17 @@ def test_an_idle_gate_is_silent_and_names_its_pools(client: Client, relays: Rela
     assert sorted((*words[:3], *words[4:]) for words in reports(relays)) == [("pool", "1", "0", "pace"), ("pool2", "1", "0", "pace")]
 
 
+def test_a_report_names_the_customers_that_were_refused_most(client: Client, relays: Relays) -> None:
+    told = client.gate("pace", 1)._reports
+    with LOCK:  # keeps all in one report
+        for customer in [b"x" * 2000] * 3 + [b"acme"] * 2 + [b""] * 4 + [b"%d" % number for number in range(5000)]:
+            told.note(refused=1, customer=customer)
+        assert len(told._refused) <= _gate_reports.CUSTOMERS_KEPT
+    until(lambda: reports(relays), "the gate reports")
+    words = reports(relays)[0]
+    assert (words[4:10], len(words[6:])) == (["pace", "@REFUSED", "x" * 1024, "3", "acme", "2"], 2 * 64)
+
+
 def test_an_old_node_is_asked_once_a_second(client: Client, relays: Relays) -> None:
     gate, begun = client.gate("pace", 1), time.monotonic()
 
@@ -261,6 +408,16 @@ def test_an_old_node_is_asked_once_a_second(client: Client, relays: Relays) -> N
     with mock.patch.object(relays, "_rejection", return_value=b"-ERR unknown command 'BRIGADE.GATE'; Brigade is a rate limiter\r\n"):
         until(lambda: enter_and_count() >= 3, "it goes on reporting")
     assert time.monotonic() - begun > 2
+
+
+@pytest.mark.parametrize(("alias", "backend"), [("default", "postgresql"), ("default", "sqlite3"), ("missing", "postgresql")])
+def test_django_does_not_start_with_a_database_that_has_no_pool(alias: str, backend: str) -> None:
+    program = f"""import brigade, django.conf, django.core.wsgi
+django.conf.settings.configure(MIDDLEWARE=["brigade.django.RateLimit"], DATABASES={{"default": {{"ENGINE": "django.db.backends.{backend}"}}}},
+                               BRIGADE={{"client": brigade.Client("127.0.0.1:1"), "limit": "api", "pools": ["{alias}"]}})
+django.core.wsgi.get_wsgi_application()"""
+    ended = subprocess.run([sys.executable, "-c", program], env=ENVIRONMENT, capture_output=True, text=True, check=False)
+    assert ended.stderr.splitlines()[-1].startswith("TypeError: brigade: expected `pools`")
 
 
 def test_bad_arguments_are_named(client: Client) -> None:

@@ -42,7 +42,7 @@ class Gate:
 
     def __exit__(self, *_: object) -> None:
         with LOCK:
-            holder = CURRENT.get()
+            holder = _current_visit()
             if holder not in self._holders:  # the block has ended in another context, and any place is as good as its own
                 holder = next(iter(self._holders), None)
             if places := self._holders.get(holder):
@@ -58,21 +58,28 @@ class Gate:
 
     def _empty(self) -> None:
         self._queue = PoolQueue(self._size)
-        self._holders: dict[GatedRequest | None, list[Leave]] = {}
+        self._holders: dict[Visit | None, list[Leave]] = {}
         self._shortage = ThreadShortage()
         self._reports.forget()
 
+    def _resize(self, size: int) -> None:
+        with LOCK:
+            self._queue.grow(size - self._size)
+            self._size = size
+
     def _hold(self, leave: Leave) -> None:
         with LOCK:
-            self._holders.setdefault(CURRENT.get(), []).append(leave)
+            self._holders.setdefault(_current_visit(), []).append(leave)
 
     def _enter(self, timeout: float = math.inf, error: Callable[[], Exception] = TimeoutError) -> Leave:
         """Begun work gets `error` after `timeout` seconds."""
         with (checkout := _Checkout(self, timeout, error)).leaving_on_error():
             woken = threading.Event()
-            for seconds in checkout.waits(woken.set, holds_thread=True):
-                woken.wait(min(seconds, threading.TIMEOUT_MAX))
-        return checkout.leave
+            ticket = checkout.join(woken.set)
+            with checkout.sparing_thread(ticket):
+                for seconds in checkout.waits(ticket, holds_thread=True):
+                    woken.wait(min(seconds, threading.TIMEOUT_MAX))
+        return functools.partial(_leave, ticket)
 
     async def _enter_async(self, timeout: float = math.inf, error: Callable[[], Exception] = TimeoutError) -> Leave:
         loop, woken = asyncio.get_running_loop(), asyncio.Event()
@@ -82,14 +89,24 @@ class Gate:
                 loop.call_soon_threadsafe(woken.set)
 
         with (checkout := _Checkout(self, timeout, error)).leaving_on_error():
-            for seconds in checkout.waits(wake, holds_thread=False):
+            ticket = checkout.join(wake)
+            for seconds in checkout.waits(ticket, holds_thread=False):
                 timer = loop.call_later(min(seconds, threading.TIMEOUT_MAX), woken.set)
                 try:
                     await woken.wait()
                 finally:
                     timer.cancel()
                 woken.clear()
-        return checkout.leave
+        return functools.partial(_leave, ticket)
+
+
+def _current_visit() -> Visit | None:
+    return request.visit if (request := CURRENT.get()) else None
+
+
+def _leave(ticket: Ticket) -> None:
+    """A place refers to its ticket alone. It must not keep the request alive, whose collection may be what returns the connection."""
+    LOCK.run(functools.partial(ticket.queue.leave, ticket))
 
 
 class _Checkout:
@@ -100,6 +117,7 @@ class _Checkout:
         self._request = CURRENT.get()
         self._visit = self._request.visit if self._request else Visit(has_begun=True)
         self._is_first = not self._visit.has_begun
+        self._customer = self._request.customer if self._request else b""
         self._since = time.monotonic()
         self._ends = self._since + timeout
         self._ticket: Ticket | None = None
@@ -110,27 +128,44 @@ class _Checkout:
         try:
             yield
         except BaseException:
-            self.leave()
+            if self._ticket:
+                _leave(self._ticket)
             raise
 
-    def leave(self) -> None:
-        if self._ticket:
-            LOCK.run(functools.partial(self._ticket.queue.leave, self._ticket))
+    def join(self, wake: Callable[[], object]) -> Ticket:
+        terms, queue = self._reports.terms, self._gate._queue
+        if self._request:
+            self._request.note_checkout()
+        with LOCK:
+            if terms.is_shadow:
+                self._visit.begin()
+            elif self._request and not self._visit.tickets:
+                self._visit.rank = terms.rank_of(self._request.priority)
+            queue.wait = terms.wait
+            self._ticket = queue.join(self._visit, wake, self._since)
+        return self._ticket
 
-    def waits(self, wake: Callable[[], object], *, holds_thread: bool) -> Iterator[float]:
-        """Yields for how many seconds to sleep unless `wake` is called. Ends with a place, or raises."""
-        ticket, request = self._join(wake), self._request
-        count_queued = request.count_queued if request and holds_thread else None
+    def sparing_thread(self, ticket: Ticket) -> contextlib.AbstractContextManager[None]:
+        """A request that has had its turn cannot be refused to free its thread, which the holders may need to finish.
+        Other begun work has passed no queue, so its threads would have no bound."""
+        threads, had_turn = self._request and self._request.threads, not self._is_first and self._visit.since > -math.inf
+        return threads.one_more() if threads and had_turn and ticket.state is State.WAITING else contextlib.nullcontext()
+
+    def waits(self, ticket: Ticket, *, holds_thread: bool) -> Iterator[float]:
+        """Yields for how many seconds to sleep unless the ticket is woken. Ends with a place, or raises."""
+        request = self._request
+        count_queued = request.threads.count_queued if request and request.threads and holds_thread else None
         if ticket.state is State.WAITING:
             self._reports.note()
         while ticket.state is State.WAITING and (seconds := self._look(ticket, count_queued)) > 0:
             yield min(seconds, self._count_if_late())
         terms, has_place = self._reports.terms, ticket.state is State.ADMITTED
+        self._gate._shortage.served += has_place
         if (has_place or ticket.was_refused) and not self._is_counted:
-            self._reports.note(entered=has_place, refused=ticket.was_refused, waited=time.monotonic() - self._since)
+            self._reports.note(entered=has_place, refused=ticket.was_refused, waited=time.monotonic() - self._since, customer=self._customer)
         if request and ticket.was_refused:
             request.refused_by = terms.limit
-            raise PoolBusy(f"limit {terms.limit}: gate {self._gate._name} has no free place")
+            raise PoolBusy(f"limit {terms.limit}: gate {self._gate._name} has no free place", limit=terms.limit)
         if not has_place:
             raise self._error()
 
@@ -142,19 +177,8 @@ class _Checkout:
         if waited < terms.wait:
             return terms.wait - waited
         self._is_counted = True
-        self._reports.note(refused=1, waited=waited)
+        self._reports.note(refused=1, waited=waited, customer=self._customer)
         return math.inf
-
-    def _join(self, wake: Callable[[], object]) -> Ticket:
-        terms, queue = self._reports.terms, self._gate._queue
-        with LOCK:
-            if terms.is_shadow:
-                self._visit.begin()
-            elif self._request and not self._visit.tickets:
-                self._visit.rank = terms.rank_of(self._request.priority)
-            queue.wait = terms.wait
-            self._ticket = queue.join(self._visit, wake, self._since)
-        return self._ticket
 
     def _look(self, ticket: Ticket, count_queued: Callable[[], int] | None) -> float:
         """Ends the waits that are due. Returns the seconds until the next look, or 0 if this wait is over."""
@@ -162,7 +186,8 @@ class _Checkout:
         with LOCK:
             if self._reports.terms.is_shadow:
                 self._visit.begin()
-            elif count_queued and self._gate._shortage.needs_thread(queued, now, is_newcomer=now - self._since < LOOKING):
+            elif count_queued and self._gate._shortage.needs_thread(queued, now, waiting=len(ticket.queue._waiters), places=self._gate._size,
+                                                                    wait=ticket.queue.wait, is_newcomer=now - self._since < LOOKING):
                 ticket.queue.refuse_last()
             ends = self._ends if self._visit.has_begun else min(self._ends, ticket.until)
             if now >= ends and ticket.state is State.WAITING:

@@ -1,5 +1,6 @@
 """Tells the client's own node what happens at a gate, and keeps the terms that it answers (BRIGADE.GATE)."""
 
+import collections
 import contextlib
 import math
 import time
@@ -13,6 +14,8 @@ from ._requests import Steps
 
 PAUSE = 1.0  # seconds after a report that has brought no terms
 RANK_MAX = 1000
+CUSTOMER_MAX = 1024  # bytes
+CUSTOMERS_TOLD, CUSTOMERS_KEPT = 64, 1024
 
 
 class Terms(NamedTuple):
@@ -33,14 +36,19 @@ class GateReports:
 
     def forget(self) -> None:
         self._numbers: tuple[int, int, float] | None = None  # None: nothing has happened since the last report
+        self._refused = collections.Counter[bytes]()  # by customer
         self._planned = -math.inf  # when the report was planned that is due or under way
         self._paused_until = -math.inf
 
-    def note(self, *, entered: int = 0, refused: int = 0, waited: float = 0.0) -> None:
+    def note(self, *, entered: int = 0, refused: int = 0, waited: float = 0.0, customer: bytes = b"") -> None:
         now = time.monotonic()
         with LOCK:
             before = self._numbers or (0, 0, 0.0)
             self._numbers = before[0] + entered, before[1] + refused, before[2] + waited
+            if refused and customer:
+                if len(self._refused) >= CUSTOMERS_KEPT:
+                    self._refused = collections.Counter(dict(self._refused.most_common(CUSTOMERS_KEPT // 2)))
+                self._refused[customer[:CUSTOMER_MAX]] += refused
             if now - self._planned < STALE:
                 return
             self._planned = now
@@ -49,7 +57,9 @@ class GateReports:
     def _report(self) -> Steps:
         with LOCK:
             (entered, refused, waited), self._numbers = self._numbers or (0, 0, 0.0), None
-        answer = yield from self._client._ask_own(["BRIGADE.GATE", self._name, entered, refused, round(waited * 1e6), *self._limits])
+            customers, self._refused = self._refused, collections.Counter()
+        told = ["@REFUSED", *(word for pair in customers.most_common(CUSTOMERS_TOLD) for word in pair)] if customers else []
+        answer = yield from self._client._ask_own(["BRIGADE.GATE", self._name, entered, refused, round(waited * 1e6), *self._limits, *told])
         self._paused_until = time.monotonic() + PAUSE
         with contextlib.suppress(TypeError, ValueError):  # there was no answer
             limit, shadow, wait_ms, classes = answer[:4]

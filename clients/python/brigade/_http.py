@@ -1,6 +1,7 @@
 """What the middlewares of all frameworks do with a request and its decision. No socket."""
 
 import asyncio
+import contextlib
 import dataclasses
 import functools
 import inspect
@@ -15,7 +16,7 @@ from ._base import BaseClient, Decision, Decisions, RequestError, forbids_key
 from ._calls import Call, is_local
 from ._exemptions import is_preflight, skips
 from ._freeing import Freeing
-from ._gated_requests import GatedRequest
+from ._gated_requests import CURRENT, Standing
 from ._keys import is_pending, key_bytes, key_text, wait_for
 from ._outcomes import BUSY, POOL_BUSY
 from ._refusal_pages import RefusalPages
@@ -54,7 +55,6 @@ class Verdict(typing.NamedTuple):
     status: typing.Optional[int] = None  # None: it may pass
     body: bytes = b""
     content_type: str = "text/plain; charset=utf-8"
-    gated: typing.Optional[GatedRequest] = None  # of a request that may pass, in a process with a gate
     page: typing.Any = None  # the application's own response to a refusal, in place of `body`
     error: typing.Optional[Exception] = None  # of `refusal`: a route's limit raises it, and the application's handlers make the page
 
@@ -75,10 +75,11 @@ class HttpLimit(RefusalPages):
     the refusal's status in place of 200. If it fails, the default refusal is sent. `serverless`: the process
     may be frozen once it has answered, so a response ends only after its settlement. It is always on in AWS Lambda.
     `route` is given the request, and names its kind for a ceiling, in place of the router's pattern. `pools`: SQLAlchemy
-    engines, each of which gets a gate. `customer` is given the request, and says whose turn it takes at a gate; by default
-    its visitor's. A RouteLimit takes neither of these two."""
+    engines or Django's database aliases, each of which gets a gate. `customer` is given the request, and says whose turn it takes
+    at a gate; by default its visitor's. A RouteLimit takes neither of these two."""
 
     _is_beside_route = False
+    _follows_login = False  # a request has come to a gate before it came here
 
     def __init__(self, client, limit=None, key=None, *, limits=None, skip=(), headers=True, refusal=None, serverless=False, route=None,
                  pools=(), customer=None, x_ratelimit=False):
@@ -101,7 +102,10 @@ class HttpLimit(RefusalPages):
         self._adaptive = set()  # limits that may have a ceiling
         self._customer = customer
         for number, pool in enumerate(pools if isinstance(pools, (list, tuple)) else [pools], 1):
-            guard(client, [one.name for one in self.limits], pool, f"pool{number}" if number > 1 else "pool")
+            self._guard_pool([one.name for one in self.limits], pool, f"pool{number}" if number > 1 else "pool")
+
+    def _guard_pool(self, limits, pool, name):
+        guard(self.client, limits, pool, name)
 
     def key_of(self, request):
         """Visitors without a key share one: without any the limit could not count them."""
@@ -186,6 +190,7 @@ class HttpLimit(RefusalPages):
         """Yields what may have to be awaited, and is sent its result. Returns a Verdict."""
         wait = self._wait_of(request) if self._adaptive and not self._serverless else Wait()  # being frozen is no queue
         if self._skip and (yield from _is_skipped(self._skip, request, paths)):
+            yield from self._tell_gates(request, ())
             return Verdict({})
         counting, wanted = [], []
         for limit in self.limits:
@@ -199,6 +204,7 @@ class HttpLimit(RefusalPages):
             is_refundable = self._reserving.applies_to(limit.name) and limit.name not in self._adaptive
             wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
                            "reserve": limit.used is not None or (is_refundable and REFUNDABLE)})
+        yield from self._tell_gates(request, [one["priority"] for one in wanted])
         if not wanted:
             return Verdict({})
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
@@ -206,7 +212,6 @@ class HttpLimit(RefusalPages):
         if self._adaptive and any(limit.name in self._adaptive for limit in counting):
             route = (self._route and (yield self._route(request))) or self._route_of(request)
             arrival = Arrival(self._adaptive, route_word(route, self._addresses_of(request)), wait)
-        gated = (yield from self._gated(request, wanted)) if GatedRequest.is_on and not self._is_beside_route else None
         begun = time.monotonic()
         decisions = (yield from self._decide_usable(wanted, arrival)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
         if self._serverless and issubclass(type(self.client), BaseClient) and (decisions.decided or not decisions.admitted):
@@ -229,13 +234,39 @@ class HttpLimit(RefusalPages):
             if calls and all(getattr(one, "source", None) == "local" for one in decisions.results):
                 for call in calls:
                     call._begun = begun
-            return Verdict(headers, calls, gated=gated)
+            return Verdict(headers, calls)
         return (yield from self._refused(request, decisions, headers, is_busy))
 
-    def _gated(self, request, wanted):
-        customer = self._customer and (yield self._customer(request))
-        priority = next((key_text(one["priority"]) for one in wanted if one["priority"]), None)
-        return GatedRequest(key_bytes(customer) if customer else None, visitor_of(self._addresses_of(request)), priority, self)
+    def _tell_gates(self, request, priorities):
+        """`priorities` has an entry for each limit that counts the request."""
+        if self._is_beside_route or not (gated := CURRENT.get()):
+            return
+        gated.ahead.discard(self)
+        customer = priorities and self._customer and (yield self._customer(request))
+        gated.note(self, self._standing(request, customer, priorities) if priorities else None)
+
+    def _expect(self, gated, request, *paths):
+        """Steps for where the request enters the application, since a login may come to a gate before the limiter has seen it.
+        The application's functions are written to run after the login, so they are tried only once there has been one, and may fail."""
+        def tried(function):
+            return functools.partial(_or_none, function) if self._follows_login else lambda _: None
+
+        def is_skipped(skip):
+            return _is_skipped([tried(rule) if callable(rule) else rule for rule in _rules(skip)], request, paths)
+
+        gated.ahead.add(self)
+        gated.note(self, self._standing(request, None, ()))  # for the functions' own checkouts
+        priorities = []
+        for limit in () if (yield from is_skipped(self._skip)) else self.limits:
+            if not (limit.skip and (yield from is_skipped(limit.skip))):
+                priorities.append((yield tried(limit.priority)(request)) if callable(limit.priority) else limit.priority)
+        customer = priorities and self._customer and (yield tried(self._customer)(request))
+        with contextlib.suppress(TypeError):  # it is no key
+            gated.note(self, self._standing(request, customer, priorities) if priorities else None)
+
+    def _standing(self, request, customer, priorities):
+        priority = next((key_text(one) for one in priorities if one), None)
+        return Standing(visitor_of(self._addresses_of(request)), key_bytes(customer) if customer else None, priority)
 
     def _refused_at_gate(self, request, limit):
         return self._refused(request, Decisions(True, False, 1000, limit, POOL_BUSY), {}, is_busy=True)
@@ -370,6 +401,17 @@ def _is_skipped(rules, request, paths):
         if (yield rule(request)) if callable(rule) else any(skips(rule, getattr(request, "method", "GET"), path) for path in paths):
             return True
     return False
+
+
+def _or_none(function, request):
+    async def awaited(value):
+        with contextlib.suppress(Exception):
+            return await value
+
+    with contextlib.suppress(Exception):
+        value = function(request)
+        return awaited(value) if is_pending(value) else value
+    return None
 
 
 def _has_own(client, name):

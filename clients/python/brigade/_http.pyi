@@ -6,7 +6,6 @@ from typing_extensions import Unpack
 
 from ._base import BaseClient, Cost, Decision, Decisions, RequestError
 from ._calls import Call
-from ._gated_requests import GatedRequest
 
 OfRequest: TypeAlias = Callable[[Any], object]
 _Skip: TypeAlias = str | OfRequest | Iterable[str | OfRequest]
@@ -37,7 +36,6 @@ class Verdict(NamedTuple):
     status: int | None = None
     body: bytes = b""
     content_type: str = ...
-    gated: GatedRequest | None = None
     page: Any = None
     error: Exception | None = None
     def own_response(self) -> Any: ...
@@ -49,8 +47,10 @@ class HttpLimit:
     limits: list[Limit]
     _serverless: bool
     _is_beside_route: bool
+    _follows_login: bool
     def __init__(self, client: BaseClient, limit: str | None = None, key: OfRequest | None = None, **options: Unpack[Options]) -> None: ...
     def _note_failed_page(self, error: Exception) -> None: ...
     def key_of(self, request: Any) -> object: ...
     def undecided(self, error: RequestError) -> Decision: ...
+    def _guard_pool(self, limits: Sequence[str], pool: Any, name: str) -> None: ...
     def _judge(self, request: Any, *paths: str) -> Verdict: ...

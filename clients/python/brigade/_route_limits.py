@@ -68,4 +68,4 @@ def note_verdict(notes: MutableMapping[str, Any], verdict: Any, *, beside_route:
                 outer.headers[name] += f", {verdict.headers.pop(name)}"
         for call in outer.calls if verdict.status else ():
             call._call_off()
-    admissions.append(verdict._replace(gated=None) if verdict.gated else verdict)  # a cycle would keep its calls alive
+    admissions.append(verdict)

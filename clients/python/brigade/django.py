@@ -17,17 +17,18 @@ from typing import Any, TypeVar, cast
 
 from ._arrivals import ENTERED, UNMATCHED, Wait, since_entered, since_stamp, wsgi_addresses, wsgi_wait
 from ._calls import Call, end_calls, is_serverless, report_first_byte
+from ._django_gates import serve_gated, watch_handlers
+from ._django_pools import guard_database
 from ._django_views import ROUTE_LIMITS, Respond, deferred, frame_views, framed, is_async
 from ._django_visits import Visit, begin_anyway, server_loop
 from ._exemptions import is_preflight
-from ._gated_requests import CURRENT, GATED
+from ._gated_requests import CURRENT, GATED, GatedRequest
 from ._http import HttpLimit, Verdict
 from ._loop_lag import lag_of
 from ._outcomes import BUSY, POOL_BUSY, outcome_of_error
 from ._refusal_pages import verdict_with
 from ._refusals_in_django import page_for_error, page_of
 from ._route_limits import Reserving, note_verdict, require_view
-from ._threads import gunicorn_queue
 from ._uploads import discard_upload, has_body
 
 View = TypeVar("View", bound=Callable[..., Any])
@@ -44,6 +45,14 @@ class RateLimit(HttpLimit):
         self._sees_views = type(self) in listed and type(self).process_view is RateLimit.process_view
         self._get_response = get_response
         self._connect()
+        if GatedRequest.is_on:
+            watch_handlers()
+
+    def _guard_pool(self, limits: Sequence[str], pool: Any, name: str) -> None:
+        if isinstance(pool, str):
+            guard_database(self.client, limits, pool, name)
+        else:
+            super()._guard_pool(limits, pool, name)
 
     def _connect(self) -> None:
         self._response = importlib.import_module("django.http").HttpResponse
@@ -54,6 +63,12 @@ class RateLimit(HttpLimit):
 
     def __call__(self, request: Any) -> Any:
         _import_views()
+        if GatedRequest.is_on and not (GATED in request.META and request.META[GATED] is CURRENT.get()):
+            watch_handlers()  # the views may have made the first gate
+            return serve_gated([self], request, self._limit)
+        return self._limit(request)
+
+    def _limit(self, request: Any) -> Any:
         if self._sees_views and is_preflight(request):
             verdict = vars(request).setdefault("brigade_waiting", {})[self] = Verdict({}, [])  # process_view() fills it
         else:
@@ -63,16 +78,11 @@ class RateLimit(HttpLimit):
             return self._refuse(request, verdict)
         request.brigade_calls = verdict.calls
         visit = Visit()
-        return self._serve(request, verdict, lambda: self._respond(request, verdict, visit), visit)
+        return self._serve(request, verdict, lambda: self._answer(request, visit.respond(self._get_response, request)), visit)
 
-    def _respond(self, request: Any, verdict: Verdict, visit: Visit) -> Any:
-        outer = CURRENT.get()
-        _enter_gates(request, verdict)
-        try:
-            response = visit.respond(self._get_response, request)
-        finally:
-            CURRENT.set(outer)
-        gated = verdict.gated or request.META.get(GATED)  # that of a preflight
+    def _answer(self, request: Any, response: Any) -> Any:
+        """The response, or a gate's refusal in its place."""
+        gated = request.META.get(GATED)
         if not (gated and gated.answer(getattr(response, "status_code", 200))):
             return response
         refusal = self._refuse(request, gated.refusal(request))
@@ -127,7 +137,6 @@ class RateLimit(HttpLimit):
             return self._refuse(request, verdict)
         waiting.headers.update(verdict.headers)
         waiting.calls.extend(verdict.calls)
-        _enter_gates(request, verdict)
         return None
 
     def _wait_of(self, request: Any) -> Wait:
@@ -166,7 +175,7 @@ class RateLimit(HttpLimit):
 
     def process_exception(self, request: Any, error: BaseException) -> Any:
         """Django answers every exception with 500, also a timeout. It would log a gate's refusal."""
-        if GATED in request.META and request.META[GATED].was_refused_with(error):
+        if GATED in request.META and request.META[GATED].note_error(error):
             return self._response(status=503)
         for call in getattr(request, "brigade_calls", ()):
             call.outcome = outcome_of_error(error, outgoing=False)
@@ -219,7 +228,7 @@ class RouteLimit(RateLimit):
             try:
                 response = respond()
             except Exception as error:
-                _refund_if_refused(request, _status_of(error))
+                _refund_if_refused(request, _status_of(error), error)
                 for call in verdict.calls:
                     call.status = _status_of(error)
                 raise
@@ -247,14 +256,10 @@ class RouteLimit(RateLimit):
             return verdict
 
 
-def _enter_gates(request: Any, verdict: Verdict) -> None:
-    if verdict.gated:
-        verdict.gated.enter(request.META, gunicorn_queue(request.META))
-
-
-def _refund_if_refused(request: Any, status: int) -> None:
+def _refund_if_refused(request: Any, status: int, error: Exception | None = None) -> None:
     """A route's calls end before the middleware sees the response."""
     if GATED in request.META and status >= 400:
+        request.META[GATED].note_error(error)
         request.META[GATED].answer(status)
 
 

@@ -18,15 +18,14 @@ import time
 from ._base import BaseClient
 from ._arrivals import asgi_addresses
 from ._asgi_arrivals import asgi_route, asgi_wait
-from ._asgi_gates import serve_gated
+from ._asgi_gates import Entrance, add_entrance, serve_gated
 from ._asgi_preflights import defer
 from ._calls import is_serverless, must_flush, report_first_byte
 from ._exemptions import is_preflight, skips
-from ._gated_requests import CURRENT, GATED
+from ._gated_requests import CURRENT, GATED, GatedRequest
 from ._http import HttpLimit
 from ._outcomes import BUSY
 from ._route_limits import ADMISSIONS, Reserving, note_verdict
-from ._threads import anyio_queue
 
 # For the OpenAPI page: `responses` of the application, a router or a route.
 RESPONSES = {429: {"description": "Too Many Requests", "headers": {
@@ -73,9 +72,19 @@ class RateLimit(_AsgiLimit):
         super().__init__(client, limit, key, **options)
         self.app = RouteLimits(app) if Reserving.is_on else app
         self._lifespan_recurs = False  # Mangum begins and ends it around every request
-        self._told_of_sockets = False
+        self._told_of_sockets = self._has_entrance = False
 
     async def __call__(self, scope, receive, send):
+        if GatedRequest.is_on and not self._has_entrance:
+            self._has_entrance = add_entrance(self, scope.get("app"))  # for later requests
+        if GatedRequest.is_on and not (GATED in scope and scope[GATED] is CURRENT.get()):
+            return await Entrance(self, self._limit)(scope, receive, send)
+        return await self._limit(scope, receive, send)
+
+    def _paths_of(self, scope):
+        return scope["path"], _routed_path(scope)
+
+    async def _limit(self, scope, receive, send):
         if scope["type"] == "lifespan" and isinstance(self.client, BaseClient):
             send = _draining(self, [self.client], send)
         if scope["type"] == "websocket" and not self._told_of_sockets:
@@ -85,14 +94,14 @@ class RateLimit(_AsgiLimit):
         from starlette.requests import Request
         self._lifespan_recurs = "aws.event" in scope
         scope.setdefault("state", {})  # `used` must see the handler's, also if another middleware copies the scope
-        paths = scope["path"], _routed_path(scope)
+        paths = self._paths_of(scope)
         if scope["method"] == "OPTIONS" and is_preflight(Request(scope)) and defer(self.app, scope, functools.partial(self._guard, paths)):
             return await self.app(scope, receive, send)
         return await self._guard(paths, self.app, scope, receive, send)
 
     def _warning_of_socket(self, scope, send):
         """Its functions are written for HTTP requests, and an HTTP middleware that signs users in does not see a WebSocket."""
-        admissions, paths = scope.setdefault(ADMISSIONS, []), (scope["path"], _routed_path(scope))
+        admissions, paths = scope.setdefault(ADMISSIONS, []), self._paths_of(scope)
         is_skipped = any(skips(rule, "GET", path) for rule in self._skip if isinstance(rule, str) for path in paths)
 
         async def warn_and_send(message):
@@ -128,14 +137,8 @@ class RateLimit(_AsgiLimit):
             return await response_of(verdict)(scope, receive, send)
         if verdict.headers:
             send = _adding([verdict], send)
-        if not verdict.gated:
-            return await (_serve(verdict.calls, app, scope, receive, send) if verdict.calls else app(scope, receive, send))
-        outer = CURRENT.get()
-        verdict.gated.enter(scope, anyio_queue())
-        try:
-            return await _serve(verdict.calls, app if isinstance(app, RouteLimits) else _gated(app, scope), scope, receive, send)
-        finally:
-            CURRENT.set(outer)
+        app = app if isinstance(app, RouteLimits) else _gated(app, scope)
+        return await (_serve(verdict.calls, app, scope, receive, send) if verdict.calls else app(scope, receive, send))
 
 
 class RouteLimits:

@@ -18,11 +18,10 @@ from typing import Any
 from ._arrivals import UNMATCHED, wsgi_addresses, wsgi_wait
 from ._calls import end_calls, report_first_byte
 from ._exemptions import is_preflight
-from ._gated_requests import CURRENT, GATED
+from ._flask_gates import expect_requests, serve_gated
 from ._http import HttpLimit, Verdict
 from ._outcomes import BUSY, outcome_of_error
 from ._route_limits import Reserving, note_verdict, require_view
-from ._threads import gunicorn_queue
 from ._uploads import discard_upload
 from ._wsgi import CALLS, Body, EndsCalls
 from ._wsgi_sockets import MOVED, close_socket, offer_to_sock
@@ -36,6 +35,7 @@ class RateLimit(HttpLimit):
     def __init__(self, app, client, limit=None, key=None, **options):
         super().__init__(client, limit, key, **options)
         app.before_request(self._before_request)
+        expect_requests(self, app)
         if hasattr(app, "record"):  # a blueprint
             app.record(lambda state: _attach(state.app))
         else:
@@ -88,9 +88,6 @@ class RateLimit(HttpLimit):
             else:  # dispatched without WSGI, as in a test_request_context()
                 call.outcome = "ignore"
                 call.end()
-        if verdict.gated:
-            verdict.gated.enter(request.environ, gunicorn_queue(request.environ))
-            after_this_request(functools.partial(_answering, verdict.gated))
 
         @after_this_request
         def add_headers(response):
@@ -212,25 +209,10 @@ def _discarding_upload(response):
 
 def _attach(app):
     if "brigade" not in app.extensions:
+        serve_gated(app, _answering)
         app.wsgi_app = app.extensions["brigade"] = EndsCalls(app.wsgi_app)
         app.dispatch_request = _guarding_views(app, app.dispatch_request)
-        app.handle_user_exception = _sparing_refusals(app.handle_user_exception)
         app.teardown_request(_note_end)
-
-
-def _sparing_refusals(handle):
-    """The application's error handlers come first. Without one, Flask would log a gate's refusal, or propagate it."""
-    from flask import request
-
-    def handle_or_answer(*arguments):
-        try:
-            return handle(*arguments)
-        except Exception as error:
-            if GATED in request.environ and request.environ[GATED].was_refused_with(error):
-                return "", 503
-            raise
-
-    return handle_or_answer
 
 
 def _guarding_views(app, dispatch):
@@ -275,6 +257,3 @@ def _note_end(error):
     if error is not None:
         for call in request.environ.get(CALLS, ()):
             call.outcome = outcome_of_error(error, outgoing=False)
-    if GATED in request.environ:
-        request.environ[GATED].answer(0)  # a propagated exception makes no response
-        CURRENT.set(None)
