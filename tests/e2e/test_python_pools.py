@@ -35,9 +35,10 @@ import brigade.flask
 import flask
 import sqlalchemy.ext.asyncio
 import sqlalchemy.orm
-from brigade import AsyncClient, Client, Limit, _gate_reports, _threads
+from brigade import AsyncClient, Client, Decisions, Limit, _gate_reports, _threads
 from brigade._gate_lock import LOCK
 from brigade._gated_requests import CURRENT, GatedRequest
+from brigade._outcomes import BUSY
 from brigade._route_limits import Reserving
 from brigade.fastapi import RateLimit
 from brigade.flask import RouteLimit
@@ -191,8 +192,14 @@ def test_begun_requests_that_wait_leave_fastapi_its_threads(site: Site) -> None:
     assert count_threads() == THREADS
 
 
-def test_a_shortage_of_threads_begins_and_ends_late() -> None:
-    shortage, steps = _threads.ThreadShortage(), round(_threads.PATIENCE / _threads.LOOKING)
+@pytest.fixture
+def shortage() -> Iterator[_threads.ThreadShortage]:
+    with mock.patch.object(_threads.ThreadShortage, "busy_at", -math.inf):
+        yield _threads.ThreadShortage()
+
+
+def test_a_shortage_of_threads_begins_and_ends_late(shortage: _threads.ThreadShortage) -> None:
+    steps = round(_threads.PATIENCE / _threads.LOOKING)
     times = (1.01 * _threads.LOOKING * step for step in range(1000))
 
     def refusals(*queues: int) -> list[bool]:
@@ -205,13 +212,23 @@ def test_a_shortage_of_threads_begins_and_ends_late() -> None:
 
 
 @pytest.mark.parametrize(("requests", "query_s", "is_short"), [(120, 0.06, False), (20, 0.95, False), (10, 2.9, False), (400, 0.06, True), (20, math.inf, True)])
-def test_threads_are_short_only_if_the_pool_cannot_serve_the_burst_in_time(requests: int, query_s: float, is_short: bool) -> None:
-    shortage, places, threads, served, refuses = _threads.ThreadShortage(), 5, 8, 0, False
+def test_threads_are_short_only_if_the_pool_cannot_serve_the_burst_in_time(shortage: _threads.ThreadShortage, requests: int, query_s: float,
+                                                                           is_short: bool) -> None:
+    places, threads, served, refuses = 5, 8, 0, False
     for now in (_threads.LOOKING * step for step in range(40)):
         done = min(requests, places * int(now / query_s))
         shortage.served, served = shortage.served + done - served, done
         refuses |= shortage.needs_thread(max(0, requests - done - threads), now, waiting=threads - places, places=places, wait=3, is_newcomer=False)
     assert refuses == is_short
+
+
+def test_any_lack_of_threads_is_a_shortage_soon_after_a_refusal(shortage: _threads.ThreadShortage) -> None:
+    def refuses(begin: float) -> bool:
+        return any(shortage.needs_thread(1, begin + 0.3 * step, waiting=1, places=5, wait=3, is_newcomer=False) for step in range(3))
+
+    full = mock.Mock(**{"acquire_all.return_value": Decisions(True, False, 1000, "api", BUSY)})
+    assert brigade.flask.RateLimit(flask.Flask("site"), full, limits=[Limit("api")])._judge(flask.Request({})).status == 503
+    assert [refuses(shortage.busy_at + seconds) for seconds in (0, 2.8, 7)] == [True, True, False], "the ceiling's, then its own, then none"
 
 
 @pytest.fixture

@@ -23,6 +23,7 @@ from ._refusal_pages import RefusalPages
 from ._requests import REFUNDABLE
 from ._route_limits import Reserving, is_quota, retry_after, x_ratelimit_headers
 from ._sqlalchemy import guard
+from ._threads import ThreadShortage
 
 SAID_AGAIN_AFTER = 60.0  # seconds
 COST_MAX = 1e12
@@ -224,6 +225,7 @@ class HttpLimit(RefusalPages):
         is_busy = not decisions.admitted and decisions.reason == BUSY  # this server is full, not the visitor's quota
         if is_busy:
             self._adaptive.add(decisions.refused_by)
+            ThreadShortage.busy_at = time.monotonic()
         headers = dict(decisions.headers) if self._headers and not is_busy else {}
         if self._x_ratelimit and not is_busy:
             headers.update(x_ratelimit_headers(decisions))

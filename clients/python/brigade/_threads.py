@@ -20,7 +20,12 @@ class Threads(NamedTuple):
 
 class ThreadShortage:
     """It begins when requests have lacked a thread throughout PATIENCE, and the gate is too slow to serve its backlog in time.
-    It ends when none has lacked one for as long."""
+    It ends when none has lacked one for as long.
+
+    Within the allowed wait after a refusal, the lack alone begins it. A ceiling would otherwise keep the backlog short by refusing
+    whoever has waited for a thread, and the gate would never get to choose."""
+
+    busy_at = -math.inf  # when a ceiling last refused a request of this process
 
     def __init__(self) -> None:
         self._since = self._seen = self._freed = self._counted_since = -math.inf
@@ -35,7 +40,7 @@ class ThreadShortage:
             return False
         self._seen = now
         if now - self._since >= PATIENCE and not self._has_begun:
-            self._has_begun = self._is_too_slow(queued + waiting, now, places, wait)
+            self._has_begun = now - max(self.busy_at, self._freed) < wait or self._is_too_slow(queued + waiting, now, places, wait)
         if not (self._has_begun and (is_newcomer or now - self._freed >= LOOKING)):
             return False
         self._freed = now
