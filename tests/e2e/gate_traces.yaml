@@ -18,6 +18,10 @@ the class outweighs the customer:
   [ann1: +ann1, bob1 low, cy1, cy2, leave ann1: +cy1, leave cy1: +cy2]
 begun work waits for its turn, and no longer, whatever its class:
   [ann1 low: +ann1, bob1, leave ann1: +bob1, cy1, ann1b, di1, leave bob1: +cy1, leave cy1: +ann1b, leave ann1b: +di1]
+a recent request keeps the lead of its class, and of a light customer:
+  [ann1: +ann1, bob1, leave ann1: +bob1, cy1 low, ann1b, leave bob1: +ann1b, di1, di2, bob1b, leave ann1b: +bob1b]
+a request that is not recent does not:
+  [ann1: +ann1, bob1, leave ann1: +bob1, time 3, cy1 low, ann1b, leave bob1: +cy1]
 a higher class takes the turn of a lower one:
   [ann1: +ann1, bob1 low, job1, cy1, leave ann1: +cy1, leave cy1: +bob1, leave bob1: +job1]
 a request that holds a place goes first, once:

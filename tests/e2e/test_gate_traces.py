@@ -107,6 +107,11 @@ class Model:
     def is_hurried(self, request: Request) -> bool:
         return self.joined_at < self.overload_ends and self.joined_at < request.since + WAIT
 
+    def outranks_newcomers(self, request: Request) -> bool:
+        loads = collections.Counter(one.request.customer for one in self.present)
+        others = [(one.request.rank, loads[one.request.customer]) for one in self.newcomers()]
+        return bool(others) and self.joined_at < request.since + WAIT and (request.rank, loads[request.customer] + 1) < min(others)
+
     def join(self, new: Checkout, now: float) -> None:
         request, self.joined_at = new.request, now
         if not self.waiters():
@@ -120,7 +125,7 @@ class Model:
             request.since, new.until = now, now + (WAIT / 3 if is_short else WAIT)
             line = [one for one in self.newcomers() if (one.request.customer, one.request.rank) == (request.customer, request.rank)]
             new.line_since = line[0].line_since if line else next(self.clock)
-        elif self.is_hurried(request):
+        elif self.is_hurried(request) or self.outranks_newcomers(request):
             new.first_since = next(self.clock)
         elif any(one.request is request for one in self.holders()) and len(self.holders()) >= self.places and not request.has_jumped:
             new.first_since, request.has_jumped = next(self.clock), True

@@ -72,7 +72,7 @@ class PoolQueue:
             is_short = now < self._overload_ends and self._majority > 0
             visit.since, ticket.until = now, now + (self.wait / 3 if is_short else self.wait)
             self._lines.setdefault(visit.rank, collections.OrderedDict()).setdefault(visit.customer, Line())[ticket] = None
-        elif self._is_hurried(visit):
+        elif self._is_hurried(visit) or self._outranks_newcomers(visit):
             self._first[ticket] = None
         elif visit.places and not self._free and not visit.has_jumped:
             self._first[ticket], visit.has_jumped = None, True  # only once, or its parallel queries would keep all places
@@ -132,6 +132,13 @@ class PoolQueue:
     def _is_hurried(self, visit: Visit) -> bool:
         """An overloaded pool must finish requests before it begins others, or each of their queries would wait in the whole queue."""
         return self._now < min(self._overload_ends, visit.since + self.wait)
+
+    def _outranks_newcomers(self, visit: Visit) -> bool:
+        """A recent request keeps the lead of its class or its customer for its further checkouts."""
+        if not self._lines or self._now >= visit.since + self.wait:
+            return False
+        best = next(iter(self._first_line())).visit
+        return (visit.rank, self._loads[visit.customer] + 1) < (best.rank, self._loads[best.customer])
 
     def _serve(self) -> None:
         while self._free > 0 and self._waiters:
