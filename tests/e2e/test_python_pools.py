@@ -222,6 +222,15 @@ def test_threads_are_short_only_if_the_pool_cannot_serve_the_burst_in_time(short
     assert refuses == is_short
 
 
+def test_a_lower_class_gives_up_its_threads_although_the_pool_keeps_pace(shortage: _threads.ThreadShortage) -> None:
+    def refuses(now: float, last_rank: int) -> bool:
+        return shortage.needs_thread(1, now, waiting=1, places=5, wait=3, is_newcomer=True, last_rank=last_rank)
+
+    assert not any(refuses(now, 500) for now in (0, 0.3, 0.6)), "no higher class has come"
+    shortage.best_rank = 0
+    assert [refuses(0.7, 500), refuses(0.8, 0)] == [True, False]
+
+
 def test_any_lack_of_threads_is_a_shortage_soon_after_a_refusal(shortage: _threads.ThreadShortage) -> None:
     def refuses(begin: float) -> bool:
         return any(shortage.needs_thread(1, begin + 0.3 * step, waiting=1, places=5, wait=3, is_newcomer=False) for step in range(3))

@@ -160,7 +160,10 @@ class _Checkout:
         while ticket.state is State.WAITING and (seconds := self._look(ticket, count_queued)) > 0:
             yield min(seconds, self._count_if_late())
         terms, has_place = self._reports.terms, ticket.state is State.ADMITTED
-        self._gate._shortage.served += has_place
+        shortage = self._gate._shortage
+        shortage.served += has_place
+        if has_place and self._is_first:
+            shortage.best_rank = min(shortage.best_rank, self._visit.rank)
         if (has_place or ticket.was_refused) and not self._is_counted:
             self._reports.note(entered=has_place, refused=ticket.was_refused, waited=time.monotonic() - self._since, customer=self._customer)
         if request and ticket.was_refused:
@@ -187,7 +190,8 @@ class _Checkout:
             if self._reports.terms.is_shadow:
                 self._visit.begin()
             elif count_queued and self._gate._shortage.needs_thread(queued, now, waiting=len(ticket.queue._waiters), places=self._gate._size,
-                                                                    wait=ticket.queue.wait, is_newcomer=now - self._since < LOOKING):
+                                                                    wait=ticket.queue.wait, is_newcomer=now - self._since < LOOKING,
+                                                                    last_rank=max(ticket.queue._lines, default=0)):
                 ticket.queue.refuse_last()
             ends = self._ends if self._visit.has_begun else min(self._ends, ticket.until)
             if now >= ends and ticket.state is State.WAITING:

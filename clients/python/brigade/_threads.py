@@ -20,7 +20,7 @@ class Threads(NamedTuple):
 
 class ThreadShortage:
     """It begins when requests have lacked a thread throughout PATIENCE, and the gate is too slow to serve its backlog in time.
-    It ends when none has lacked one for as long.
+    It ends when none has lacked one for as long. A class below one that was served meanwhile gives up its threads whatever the pace.
 
     Within the allowed wait after a refusal, the lack alone begins it. A ceiling would otherwise keep the backlog short by refusing
     whoever has waited for a thread, and the gate would never get to choose."""
@@ -28,20 +28,23 @@ class ThreadShortage:
     busy_at = -math.inf  # when a ceiling last refused a request of this process
 
     def __init__(self) -> None:
-        self._since = self._seen = self._freed = self._counted_since = -math.inf
+        self._since = self._seen = self._freed = self._short_at = self._counted_since = -math.inf
         self._has_begun = False
         self.served = 0  # checkouts
+        self.best_rank = math.inf  # of the requests that began
 
-    def needs_thread(self, queued: int, now: float, *, waiting: int, places: int, wait: float, is_newcomer: bool) -> bool:
+    def needs_thread(self, queued: int, now: float, *, waiting: int, places: int, wait: float, is_newcomer: bool, last_rank: int = 0) -> bool:
         """Whether the last waiter must be refused. A newcomer has taken the thread that was freed before."""
         if now - self._seen > PATIENCE or not (queued or self._has_begun):
-            self._since, self._counted_since, self.served, self._has_begun = now, now, 0, False
+            self._since, self._counted_since, self.served, self.best_rank, self._has_begun = now, now, 0, math.inf, False
         if not queued:
             return False
         self._seen = now
-        if now - self._since >= PATIENCE and not self._has_begun:
-            self._has_begun = now - max(self.busy_at, self._freed) < wait or self._is_too_slow(queued + waiting, now, places, wait)
-        if not (self._has_begun and (is_newcomer or now - self._freed >= LOOKING)):
+        if now - self._since < PATIENCE:
+            return False
+        if self._has_begun or now - max(self.busy_at, self._short_at) < wait or self._is_too_slow(queued + waiting, now, places, wait):
+            self._has_begun, self._short_at = True, now
+        if not ((self._has_begun or last_rank > self.best_rank) and (is_newcomer or now - self._freed >= LOOKING)):
             return False
         self._freed = now
         return True
