@@ -103,7 +103,7 @@ class PoolQueue {
       const line = lines.get(customer) ?? new Fifo();
       this.#lines.set(rank, lines.set(customer, line));
       line.add(ticket);
-    } else if (this.#isHurried(visit)) {
+    } else if (this.#isHurried(visit) || this.#outranksNewcomers(visit)) {
       this.#first.add(ticket);
     } else if (visit.places > 0 && this.#free === 0 && !visit.hasJumped) {
       this.#first.add(ticket);
@@ -179,6 +179,15 @@ class PoolQueue {
    */
   #isHurried(visit) {
     return this.#now < Math.min(this.#overloadEnds, visit.since + this.waitMs);
+  }
+
+  /**
+   * A recent request keeps the lead of its class or its customer for its further checkouts.
+   * @param {Visit} visit
+   */
+  #outranksNewcomers({since, rank, customer}) {
+    const best = this.#now < since + this.waitMs && this.#firstInLine();
+    return best && (rank === best.rank ? this.#loadOf(customer) + 1 < this.#loadOf(best.customer) : rank < best.rank);
   }
 
   #serve() {

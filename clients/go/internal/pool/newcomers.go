@@ -42,6 +42,12 @@ func (n *newcomers) last() *Ticket {
 	return n.lines[len(n.lines)-1].tickets.Back().Value.(*Ticket)
 }
 
+// areOutrankedBy lets a request keep the lead of its class or its customer. Its further ticket must be in its customer's load.
+func (n *newcomers) areOutrankedBy(v *Visit) bool {
+	youngest := line{customer: n.customers[v.Customer], rank: v.Rank, number: n.formed + 1}
+	return len(n.lines) > 0 && youngest.isBefore(n.lines[0])
+}
+
 func (n *newcomers) addLoad(name string, tickets int) {
 	c := n.customers[name]
 	if c == nil {

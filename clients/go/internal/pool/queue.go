@@ -99,7 +99,7 @@ func (q *Queue) Join(visit *Visit, wake func(), now time.Time) *Ticket {
 			t.Until = now.Add(q.Wait / 3)
 		}
 		q.newcomers.add(t)
-	case q.isHurried(visit):
+	case q.isHurried(visit), q.isRecent(visit) && q.newcomers.areOutrankedBy(visit):
 		t.inFirst = q.first.PushBack(t)
 	case visit.places > 0 && q.free <= 0 && !visit.hasJumped:
 		t.inFirst, visit.hasJumped = q.first.PushBack(t), true // only once, or its parallel queries would keep all places

@@ -192,7 +192,7 @@ final class PoolQueue {
             lines.computeIfAbsent(visit.rank, rank -> new LinkedHashMap<>())
                     .computeIfAbsent(visit.customer, customer -> new TreeSet<>(BY_ARRIVAL)).add(ticket);
             newcomers++;
-        } else if (isHurried(visit)) {
+        } else if (isHurried(visit) || outranksNewcomers(visit)) {
             first.add(ticket);
         } else if (visit.places > 0 && free == 0 && !visit.hasJumped) {
             first.add(ticket);
@@ -242,6 +242,15 @@ final class PoolQueue {
     /** An overloaded pool must finish requests before it begins others, or each of their queries would wait in the whole queue. */
     private boolean isHurried(Visit visit) {
         return now < Math.min(overloadEnds, visit.since + wait);
+    }
+
+    /** A recent request keeps the lead of its class or its customer for its further checkouts. */
+    private boolean outranksNewcomers(Visit visit) {
+        if (lines.isEmpty() || now >= visit.since + wait) {
+            return false;
+        }
+        Visit best = firstLine().first().visit;
+        return visit.rank == best.rank ? loads.getOrDefault(visit.customer, 0) + 1 < loads.get(best.customer) : visit.rank < best.rank;
     }
 
     private void serve() {
