@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"reflect"
-	"sync"
 	"time"
 
 	"brigade/internal/pool"
@@ -18,8 +17,7 @@ const (
 // ErrPoolBusy says that a gate has refused the request. Its middleware answers 503 in place of a failure.
 var ErrPoolBusy = errors.New("brigade: the pool is busy")
 
-// gates guards all gates, since a request that gets a place at one has begun at the others.
-var gates sync.Mutex
+var gates = &pool.Gates
 
 // Gate stands before a pool, or before anything else that only so many can use at once. It orders the requests that wait, and refuses
 // those that wait too long (protocol 16.8).

@@ -4,6 +4,7 @@ A site has a pool of POOL_SIZE connections to a real PostgreSQL, with a timeout 
 As it starts, the site creates the table `notes (tag text)` if that is missing, with its framework's migrations if it has any. Its middleware
 names `quota`, `bill`, `pace` and the limit LIMIT, in this order, with X-User as key and customer, and X-Class as LIMIT's priority.
 A request with the header X-Login first reads the database in a login before the limiter, in the way that its framework's users do.
+With `X-Login: brief`, that login gives its connection back before the limiter.
 `/work?tag=T&do=STEP,...` runs these steps:
 
     q   prints "asks T", checks out the connection, prints "got T", and runs a query
@@ -209,6 +210,12 @@ def test_a_login_before_the_limiter_waits_at_the_gate(site: Site, node: Node) ->
     with site.full():
         assert refusal_of(site.begin("q", next(NAMES), user, **{"X-Login": "yes"})) == (503, "pool_busy", True)
     until(lambda: left(node, user) == {100}, "the request is free")
+
+
+def test_a_login_that_has_returned_its_connection_does_not_take_the_request_past_the_gate(site: Site) -> None:
+    site.declare(SHORT)
+    with site.full("b"):
+        assert refusal_of(site.begin("b", next(NAMES), **{"X-Login": "brief"})) == (503, "pool_busy", True)
 
 
 def test_all_requests_that_share_a_refused_query_get_503(site: Site, node: Node) -> None:

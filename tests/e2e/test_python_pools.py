@@ -146,12 +146,6 @@ def test_a_refused_login_is_told_as_its_customers(site: Site, node: Node) -> Non
     until(lambda: user in {one["key"] for one in node.get(f"/v1/refused/{site.limit}")["keys"]}, "`refused` lists the customer")
 
 
-def test_a_login_that_has_returned_its_connection_does_not_take_the_request_past_the_gate(site: Site) -> None:
-    site.declare(SHORT)
-    with site.full("b"):
-        assert refusal_of(site.begin("b", next(NAMES), **{"X-Login": "brief"})) == (503, "pool_busy", True)
-
-
 def test_a_begun_request_that_shares_a_refused_query_gets_503(site: Site, node: Node) -> None:
     site.declare(SHORT)
     begun = site.begin("q,w,u", tag := next(NAMES), user := next(NAMES), "/route")

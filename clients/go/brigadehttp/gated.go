@@ -48,6 +48,8 @@ func (g *gate) serveGated(parts []brigade.Part, next http.Handler, response *wat
 		encoding := response.Header()["Content-Encoding"] // of an earlier middleware, which will compress the refusal too
 		response.refuse = func() { g.refuseGated(response, r, encoding) }
 		defer gated.IsOver.Store(true)
+	} else {
+		response.gated.Renew()
 	}
 	defer func() {
 		if response.status == 0 {

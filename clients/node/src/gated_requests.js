@@ -75,6 +75,13 @@ class GatedRequest {
     return !this.isCounted && (this.isSkipped || !this.reception);
   }
 
+  // At a limiter, a request without a place is new again, or a quick login would take a whole flood past the order and the refusals.
+  renew() {
+    if (this.visit.places > 0 || this.visit.tickets.size > 0) return;
+    this.visit = new Visit('', 0, false);
+    this.hadPlace = false;
+  }
+
   // For a checkout before the limiter. The application's functions get one turn, because they may wait for that very checkout.
   async ask() {
     this.isAsked = true;

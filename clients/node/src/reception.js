@@ -34,7 +34,7 @@ class Reception {
    */
   async introduce(request, raw, priority) {
     const gated = GatedRequest.of(raw, request);
-    if (!gated.isCounted) gated.reception = this;
+    if (!gated.isCounted) Object.assign(gated, {reception: this, priority: ''}); // a class from before the login was a guess
     gated.isCounted = gated.isAsked = true;
     gated.priority = String(priority ?? gated.priority);
     try {
@@ -43,6 +43,7 @@ class Reception {
       if (gated.isRefused) throw error;
       this.#complain(`\`customer\` failed, so the address counts: ${error}`);
     }
+    gated.renew();
   }
 
   /** @param {import('node:http').ServerResponse} raw of a request that the middleware does not count */

@@ -281,6 +281,32 @@ for (const framework of ['express', 'express4', 'fastify']) {
   });
 }
 
+test('behind a login, a request has the class that the limiter knows', async (t) => {
+  const [pool, served, events] = [new Pool(POOL), /** @type {string[]} */ ([]), new EventEmitter()];
+  const [bare, app] = [await fullGate(t, 'patient'), require('express')()];
+  app.use((/** @type {any[]} */ ...[req, , next]) => {
+    events.emit('asks');
+    pool.query('select 1').then(() => Object.assign(req, {user: req.query.user})).then(() => next(), next);
+  });
+  app.use(rateLimit({client, pools: [pool], limits: [{name: 'patient', priority: (/** @type {any} */ {user}) => (user ? undefined : 'batch')}]}));
+  app.use((/** @type {any} */ req, /** @type {any} */ res) => {
+    bare.gate.run(() => served.push(req.user)).then(() => res.end());
+    events.emit('waits');
+  });
+  const [url, visits] = [await serve(t, app), []];
+  for (const user of ['', 'ann']) {
+    const held = await fill(pool);
+    visits.push(fetch(`${url}/?user=${user}`));
+    await once(events, 'asks');
+    await nextTurn();
+    held.release();
+    await once(events, 'waits');
+  }
+  bare.leave();
+  await Promise.all(visits);
+  assert.deepEqual(served, ['ann', '']);
+});
+
 test('a `customer` that fails leaves the address, and its own checkout and that of `refusal` can be refused', async (t) => {
   const [pool, {mock}] = [new Pool(POOL), t.mock.method(console, 'error', () => {})];
   const read = () => pool.query('select 1');

@@ -2,6 +2,7 @@ package pool
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 )
 
@@ -10,6 +11,9 @@ const CustomerMax = 1024
 
 // HasGates is whether the process has a gate. Until then, a middleware notes nothing for gates.
 var HasGates atomic.Bool
+
+// Gates guards all gates, since a request that gets a place at one has begun at the others.
+var Gates sync.Mutex
 
 // Request is what a middleware and the gates know about one request.
 type Request struct {
@@ -32,6 +36,17 @@ type (
 func RequestOf(ctx context.Context) *Request {
 	gated, _ := ctx.Value(RequestKey{}).(*Request)
 	return gated
+}
+
+// Renew makes a request without a place new again, or a quick login would take a whole flood past the order and the refusals.
+func (g *Request) Renew() {
+	Gates.Lock()
+	defer Gates.Unlock()
+	if g.Visit != nil && g.Visit.places == 0 && g.Visit.tickets.Len() == 0 && !g.IsOver.Load() {
+		if g.Visit = nil; g.HadPlace.Swap(false) {
+			g.RefusedBy.Store(nil)
+		}
+	}
 }
 
 // IsRefused accepts nil.

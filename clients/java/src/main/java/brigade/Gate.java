@@ -156,7 +156,7 @@ public final class Gate {
         }
     }
 
-    private static void locked(Runnable work) {
+    static void locked(Runnable work) {
         LOCK.lock();
         try {
             work.run();

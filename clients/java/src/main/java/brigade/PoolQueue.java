@@ -64,6 +64,10 @@ final class PoolQueue {
             return hasBegun;
         }
 
+        boolean hasPlace() {
+            return places > 0;
+        }
+
         boolean isWaiting() {
             return !tickets.isEmpty();
         }

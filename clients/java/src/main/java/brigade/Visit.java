@@ -14,6 +14,7 @@ public final class Visit {
     private volatile String priority = "";
     private volatile String refusedBy;
     private volatile Runnable introduction;
+    private boolean isCounted; // by a limiter
     private PoolQueue.Visit queued; // from its first checkout on, under the gates' lock
 
     /**
@@ -41,13 +42,27 @@ public final class Visit {
         return before;
     }
 
-    /** Counts until the first checkout. A customer that is null or empty changes nothing, and the first class stays. */
+    /** Counts until the request has begun. A customer that is null or empty changes nothing, and the first class stays. */
     public void describe(String who, String itsPriority) {
         if (who != null && !who.isEmpty()) {
             String word = Words.of(who);
             customer = word.length() <= GateReports.CUSTOMER_MAX ? word : word.substring(0, GateReports.CUSTOMER_MAX) + Words.hash(word);
         }
         priority = priority.isEmpty() ? itsPriority : priority;
+    }
+
+    /**
+     * For each limiter that counts the request. Its class replaces one that was told before the login. A request without a place is new
+     * again, or a quick login would take a whole flood past the order and the refusals.
+     */
+    public void renew(String itsPriority) {
+        Gate.locked(() -> {
+            priority = isCounted && itsPriority.isEmpty() ? priority : itsPriority;
+            isCounted = true;
+            if (queued != null && !queued.hasPlace() && !queued.isWaiting()) {
+                queued = null;
+            }
+        });
     }
 
     /** Lets the next checkout call this first, so that it can {@link #describe} the request. Its own checkouts go by the address. */

@@ -261,6 +261,9 @@ public final class RateLimitFilter implements Filter {
             // The message may name the customer.
             complain(Trouble.CUSTOMER, "`customer` has failed, so the address counts: " + e.getClass().getName(), null);
         }
+        if (!requests.isEmpty()) {
+            visit.renew(requests.stream().map(Request::priority).filter(name -> !name.isEmpty()).findFirst().orElse(""));
+        }
         GatedResponse.retireEarly(request);
         return visit;
     }
