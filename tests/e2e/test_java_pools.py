@@ -42,7 +42,7 @@ def site(request: pytest.FixtureRequest, node: Node, database: int, tmp_path_fac
 
 @pytest.fixture(scope="module")
 def guards(tmp_path_factory: pytest.TempPathFactory) -> list[str]:
-    return [*start_java.compiled(["Guards.java"], tmp_path_factory.mktemp("guards"), without="logback"), "Guards"]
+    return [*start_java.compiled(["Guards.java", "Shortages.java"], tmp_path_factory.mktemp("guards"), without="logback"), "Guards"]
 
 
 def printed(*command: object) -> list[str]:
@@ -66,6 +66,11 @@ def test_the_heaviest_customer_gives_up_threads(site: Site) -> None:
         _, light = site.join()
     assert end_visit(light) == 200
     assert [end_visit(visit) for visit in heavy].count(503) >= THREADS
+
+
+@pytest.mark.parametrize(("case", "refused"), [("classes", "01"), ("refusals", "001001000"), ("slowing", "001")])
+def test_waiters_give_up_threads_to_a_higher_class_after_a_refusal_and_once_the_pool_slows(guards: list[str], case: str, refused: str) -> None:
+    assert printed(*guards[:-1], "brigade.Shortages", case) == list(refused)
 
 
 @pytest.mark.parametrize("path", ["/work", "/catch", "/send-error", "/writer", "/later/work", "/later/catch"])

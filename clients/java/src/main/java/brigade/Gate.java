@@ -27,6 +27,7 @@ public final class Gate {
     private final String name;
     private final PoolQueue queue;
     private final GateReports reports;
+    private final ThreadShortage shortage = new ThreadShortage();
     private int size;
     private boolean watchesThreads;
 
@@ -69,7 +70,7 @@ public final class Gate {
             if (ticket.state() == PoolQueue.State.WAITING) {
                 reports.add(0, 0);
                 if (isFirst && !watchesThreads) {
-                    watchThreads(visit.threadless(), new ThreadShortage(joined, queue.entered()));
+                    watchThreads(visit.threadless());
                 }
                 // Shadow mode counts it as refused when it would be.
                 if (isFirst && terms.shadow() && !await(ticket, woken, joined + Math.min(terms.patience(), timeout))) {
@@ -80,6 +81,9 @@ public final class Gate {
                     ticket.leave();
                     return null;
                 }
+            }
+            if (isFirst && ticket.state() == PoolQueue.State.ADMITTED) {
+                shortage.noteBegun(ticket.visit().rank());
             }
             return conclude(ticket, visit, isCounted, Background.now() - joined);
         } finally {
@@ -138,7 +142,7 @@ public final class Gate {
     }
 
     /** Waiters hold threads. In a shortage, the last in line gives one up for each request that needs one. */
-    private void watchThreads(IntSupplier threadless, ThreadShortage shortage) {
+    private void watchThreads(IntSupplier threadless) {
         watchesThreads = queue.newcomers() > 0;
         if (watchesThreads) {
             Background.after(LOOKS_AFTER, () -> {
@@ -146,11 +150,8 @@ public final class Gate {
                 long now = Background.now();
                 locked(() -> {
                     GateReports.Terms terms = reports.terms();
-                    boolean isShort = shortage.holds(needed, queue, size, terms.patience(), now);
-                    for (int i = 0; i < needed && isShort && !terms.shadow(); i++) {
-                        queue.refuseLast();
-                    }
-                    watchThreads(threadless, needed > 0 ? shortage : new ThreadShortage(now, queue.entered()));
+                    shortage.relieve(terms.shadow() ? 0 : needed, queue, size, terms.patience(), now);
+                    watchThreads(threadless);
                 });
             });
         }

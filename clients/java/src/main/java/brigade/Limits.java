@@ -70,7 +70,11 @@ final class Limits {
     }
 
     void noteIfAdapts(String limit, Decision decision) {
-        if (decision.wantsReport() || "server_busy".equals(decision.reason())) {
+        boolean isBusy = "server_busy".equals(decision.reason());
+        if (isBusy) {
+            ThreadShortage.noteBusy(Background.now());
+        }
+        if (decision.wantsReport() || isBusy) {
             adapting.add(limit);
         }
     }

@@ -18,8 +18,8 @@ final class PoolQueue {
     /** How long a request may wait. It gets a third of that in an overload. */
     static final long WAIT = 3 * Background.SECOND;
     static final int WAITERS_MAX = 10_000;
+    static final long LONG_AGO = Long.MIN_VALUE / 2;
 
-    private static final long LONG_AGO = Long.MIN_VALUE / 2;
     private static final Comparator<Ticket> BY_ARRIVAL = Comparator.comparingLong(ticket -> ticket.number);
 
     private final int waitersMax;
@@ -58,6 +58,10 @@ final class PoolQueue {
 
         String customer() {
             return customer;
+        }
+
+        int rank() {
+            return rank;
         }
 
         boolean hasBegun() {
@@ -177,6 +181,11 @@ final class PoolQueue {
     /** How many waiters can be refused. */
     int newcomers() {
         return newcomers;
+    }
+
+    /** Among the waiters that can be refused. */
+    boolean hasClassBelow(int rank) {
+        return lines.higherKey(rank) != null;
     }
 
     /** How many requests have ever begun here. */

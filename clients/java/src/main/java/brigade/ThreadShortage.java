@@ -1,26 +1,62 @@
 package brigade;
 
-/** Judges one period in which requests lack a thread of the server. Those cannot be ordered, and may need no pool. */
+/**
+ * Keeps a gate's waiters from taking all of a server's threads. Requests that lack one cannot be ordered, and may need no pool.
+ *
+ * <p>A shortage begins when requests have lacked a thread throughout PATIENCE, and the gate is too slow to serve its backlog in time. It
+ * ends when none has lacked one for as long. Within the allowed wait after a shortage or a ceiling's refusal, the lack alone begins it. A
+ * ceiling would otherwise keep the backlog short by refusing whoever has waited for a thread, and the gate would never get to choose.
+ */
 final class ThreadShortage {
     // How long requests queue for a thread at least, before waiters give up theirs. A ceiling refuses one that has queued for 0.7 s.
     private static final long PATIENCE = 500 * Background.MILLISECOND;
 
-    private final long since;
-    private final long enteredBefore;
+    private static volatile long busyAt = PoolQueue.LONG_AGO; // when a ceiling last refused a request of this process
+
+    private long seen = PoolQueue.LONG_AGO;
+    private long shortAt = PoolQueue.LONG_AGO;
+    private long since;
+    private long countedSince;
+    private long enteredBefore;
+    private int bestRank; // of the requests that began during the lack
     private boolean hasBegun;
 
-    ThreadShortage(long since, long enteredBefore) {
-        this.since = since;
-        this.enteredBefore = enteredBefore;
+    static void noteBusy(long now) {
+        busyAt = now;
     }
 
-    /**
-     * It begins once the backlog cannot be served within the allowed wait. The pace counts all places as about to be free, since slow
-     * queries would otherwise look like a pool that stands still.
-     */
-    boolean holds(int threadless, PoolQueue queue, int places, long wait, long now) {
-        double pace = (double) (queue.entered() - enteredBefore + places) / (now - since);
-        hasBegun |= now - since >= PATIENCE && queue.newcomers() + threadless > pace * wait;
-        return hasBegun;
+    void noteBegun(int rank) {
+        bestRank = Math.min(bestRank, rank);
+    }
+
+    /** The last waiter is refused for each request that lacks a thread. A class below one that began meanwhile needs no shortage for that. */
+    void relieve(int threadless, PoolQueue queue, int places, long wait, long now) {
+        if (now - seen > PATIENCE || threadless == 0 && !hasBegun) {
+            since = countedSince = now;
+            enteredBefore = queue.entered();
+            bestRank = Integer.MAX_VALUE;
+            hasBegun = false;
+        }
+        seen = threadless > 0 ? now : seen;
+        if (threadless == 0 || now - since < PATIENCE) {
+            return;
+        }
+        if (hasBegun || now - Math.max(busyAt, shortAt) < wait || isTooSlow(threadless, queue, places, wait, now)) {
+            hasBegun = true;
+            shortAt = now;
+        }
+        for (int i = 0; i < threadless && (hasBegun || queue.hasClassBelow(bestRank)); i++) {
+            queue.refuseLast();
+        }
+    }
+
+    /** The pace counts all places as about to be free, since slow queries would otherwise look like a pool that stands still. */
+    private boolean isTooSlow(int threadless, PoolQueue queue, int places, long wait, long now) {
+        double pace = (double) (queue.entered() - enteredBefore + places) / (now - countedSince);
+        if (now - countedSince > wait) { // an older pace would hide a database that has become slow
+            countedSince = now;
+            enteredBefore = queue.entered();
+        }
+        return queue.newcomers() + threadless > pace * wait;
     }
 }

@@ -1,0 +1,59 @@
+package brigade;
+
+/** The cases of test_java_pools.py that set the clock: Shortages CASE. It prints how many waiters each period has refused. */
+final class Shortages {
+    private static final int PLACES = 100; // they keep pace with a few waiters even if none is given back
+    private static final int FLOOD = 1000;
+
+    private final PoolQueue queue = new PoolQueue(0, PoolQueue.WAIT, PoolQueue.WAITERS_MAX);
+    private final ThreadShortage shortage = new ThreadShortage();
+    private long now;
+
+    public static void main(String[] arguments) throws Exception {
+        Shortages.class.getDeclaredMethod(arguments[0]).invoke(new Shortages());
+    }
+
+    private PoolQueue.Ticket join(int rank) {
+        return queue.join(new PoolQueue.Visit("", rank, false), () -> { }, now);
+    }
+
+    /** So many requests lack a thread for so many tenths of a second. */
+    private void lack(int threadless, int tenths) {
+        int before = queue.newcomers();
+        for (int i = 0; i < tenths; i++) {
+            shortage.relieve(threadless, queue, PLACES, PoolQueue.WAIT, now += Background.SECOND / 10);
+        }
+        System.out.println(before - queue.newcomers());
+    }
+
+    void classes() {
+        join(0);
+        join(1);
+        lack(2, 6);
+        shortage.noteBegun(0);
+        lack(2, 1);
+    }
+
+    /** After a ceiling's refusal, after the shortage that this has begun, and after neither. */
+    void refusals() {
+        ThreadShortage.noteBusy(now);
+        for (int pause : new int[] {0, 22, 40}) {
+            join(0);
+            lack(0, pause);
+            lack(1, 5);
+            lack(1, 1);
+        }
+    }
+
+    void slowing() {
+        queue.grow(1);
+        lack(FLOOD, 1);
+        for (int i = 0; i < 100 * FLOOD; i++) {
+            join(0).leave();
+        }
+        queue.grow(-1);
+        join(0);
+        lack(FLOOD, 31);
+        lack(FLOOD, 6);
+    }
+}
