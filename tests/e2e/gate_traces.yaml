@@ -22,6 +22,10 @@ a recent request keeps the lead of its class, and of a light customer:
   [ann1: +ann1, bob1, leave ann1: +bob1, cy1 low, ann1b, leave bob1: +ann1b, di1, di2, bob1b, leave ann1b: +bob1b]
 a request that is not recent does not:
   [ann1: +ann1, bob1, leave ann1: +bob1, time 3, cy1 low, ann1b, leave bob1: +cy1]
+new requests get every other place behind a backlog of jobs:
+  [ann1: +ann1, job1, job2, bob1, cy1, leave ann1: +job1, leave job1: +bob1, leave bob1: +job2, leave job2: +cy1]
+and behind parallel queries:
+  [ann1: +ann1, bob1, bob1b, bob1c, leave ann1: +bob1, cy1, leave bob1: +bob1b, leave bob1b: +cy1]
 a higher class takes the turn of a lower one:
   [ann1: +ann1, bob1 low, job1, cy1, leave ann1: +cy1, leave cy1: +bob1, leave bob1: +job1]
 a request that holds a place goes first, once:

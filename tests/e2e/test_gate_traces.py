@@ -91,6 +91,7 @@ class Model:
     def __init__(self, places: int) -> None:
         self.places, self.present, self.clock = places, list[Checkout](), itertools.count()
         self.joined_at = self.overload_ends = -math.inf
+        self.bulk_went_last = False
         self.period_began, self.entered, self.pace = 0.0, 0, math.inf
 
     def holders(self) -> list[Checkout]:
@@ -137,7 +138,10 @@ class Model:
         woken = []
         while self.waiters() and len(self.holders()) < self.places:
             chosen = min(self.waiters(), key=lambda one: one.first_since)
-            if not chosen.request.has_begun:
+            is_bulk = chosen.request.has_begun and chosen.first_since == math.inf and not chosen.is_counted
+            self.bulk_went_last, yields = is_bulk, is_bulk and self.bulk_went_last and self.newcomers()
+            if yields or not chosen.request.has_begun:
+                self.bulk_went_last = False
                 chosen = self.newcomers()[0]
                 self.entered, chosen.request.has_begun = self.entered + 1, True
                 for one in self.waiters():

@@ -51,6 +51,7 @@ class PoolQueue {
   /** @type {Map<string, number>} each customer's tickets that wait or have a place */
   #loads = new Map();
   #majority = 0; // the places of recent requests, less those of other work
+  #bulkWentLast = false; // a job, a stream or parallel queries; a new request is then next, however long their backlog
   #now = -Infinity; // the time of the last join
   #overloadEnds = -Infinity;
   #periodBegan = 0;
@@ -192,10 +193,12 @@ class PoolQueue {
 
   #serve() {
     for (let ticket; this.#free > 0 && (ticket = this.#first.first ?? this.#waiters.first);) {
-      if (!ticket.visit.hasBegun) { // new requests share their turns
+      const isBulk = ticket.visit.hasBegun && !this.#first.first && !this.#requests.has(ticket);
+      if (!ticket.visit.hasBegun || (isBulk && this.#bulkWentLast && this.#lines.size > 0)) { // new requests share their turns
         ticket = this.#firstInLine() ?? ticket;
         this.#entered++;
       }
+      this.#bulkWentLast = isBulk && ticket.visit.hasBegun;
       this.#unlist(ticket);
       this.#hold(ticket, 1);
       PoolQueue.begin(ticket.visit);

@@ -61,6 +61,7 @@ class PoolQueue:
         self._lines: dict[int, collections.OrderedDict[Hashable, Line]] = {}  # of new requests, by rank and customer, the oldest first
         self._loads = collections.Counter[Hashable]()  # each customer's tickets that wait or have a place
         self._majority = 0  # the places of recent requests, less those of other work
+        self._bulk_went_last = False  # a job, a stream or parallel queries; a new request is then next, however long their backlog
         self._now = self._overload_ends = -math.inf  # `_now` is the time of the last join
         self._period_began, self._entered, self._pace = 0.0, 0, math.inf
 
@@ -143,9 +144,11 @@ class PoolQueue:
     def _serve(self) -> None:
         while self._free > 0 and self._waiters:
             ticket = next(iter(self._first or self._waiters))
-            if not ticket.visit.has_begun:  # new requests share their turns
-                ticket = next(iter(self._first_line()))
+            is_bulk = ticket.visit.has_begun and not self._first and ticket not in self._requests
+            if not ticket.visit.has_begun or (is_bulk and self._bulk_went_last and self._lines):  # new requests share their turns
+                ticket, is_bulk = next(iter(self._first_line())), False
                 self._entered += 1
+            self._bulk_went_last = is_bulk
             self._unlist(ticket)
             self._free -= 1
             self._majority += 1 if ticket.is_recent else -1

@@ -75,6 +75,7 @@ type Queue struct {
 	newcomers        newcomers
 	requests         int       // recent ones that wait
 	majority         int       // the places of recent requests, less those of other work
+	bulkWentLast     bool      // a job, a stream or parallel queries; a new request is then next, however long their backlog
 	now              time.Time // of the last Join
 	overloadEnds     time.Time
 	periodBegan      time.Time
@@ -181,10 +182,12 @@ func (q *Queue) serve() {
 			next = q.waiters.Front()
 		}
 		t := next.Value.(*Ticket)
-		if !t.visit.HasBegun { // new requests share their turns
-			t = q.newcomers.first()
+		isBulk := t.visit.HasBegun && q.first.Len() == 0 && !t.isCounted
+		if !t.visit.HasBegun || isBulk && q.bulkWentLast && len(q.newcomers.lines) > 0 { // new requests share their turns
+			t, isBulk = q.newcomers.first(), false
 			q.entered++
 		}
+		q.bulkWentLast = isBulk
 		q.unlist(t)
 		q.free--
 		q.majority += t.vote()

@@ -31,6 +31,7 @@ final class PoolQueue {
     private long wait;
     private int free;
     private int majority; // the places of recent requests, less those of other work
+    private boolean bulkWentLast; // a job, a stream or parallel queries; a new request is then next, however long their backlog
     private int newcomers;
     private long joins;
     private long entered;
@@ -269,10 +270,12 @@ final class PoolQueue {
     private void serve() {
         while (free > 0 && !waiters.isEmpty()) {
             Ticket ticket = (first.isEmpty() ? waiters : first).iterator().next();
-            if (!ticket.visit.hasBegun) { // new requests share their turns
+            boolean isBulk = ticket.visit.hasBegun && first.isEmpty() && !requests.contains(ticket);
+            if (!ticket.visit.hasBegun || isBulk && bulkWentLast && !lines.isEmpty()) { // new requests share their turns
                 ticket = firstLine().first();
                 entered++;
             }
+            bulkWentLast = isBulk && ticket.visit.hasBegun;
             ticket.unlist();
             free--;
             majority += ticket.isRecent ? 1 : -1;
