@@ -68,7 +68,7 @@ def test_the_heaviest_customer_gives_up_threads(site: Site) -> None:
     assert [end_visit(visit) for visit in heavy].count(503) >= THREADS
 
 
-@pytest.mark.parametrize(("case", "refused"), [("classes", "01"), ("refusals", "001001000"), ("slowing", "001")])
+@pytest.mark.parametrize(("case", "refused"), [("classes", "01"), ("refusals", "011011000"), ("slowing", "001")])
 def test_waiters_give_up_threads_to_a_higher_class_after_a_refusal_and_once_the_pool_slows(guards: list[str], case: str, refused: str) -> None:
     assert printed(*guards[:-1], "brigade.Shortages", case) == list(refused)
 

@@ -188,7 +188,7 @@ def test_begun_requests_that_wait_leave_fastapi_its_threads(site: Site) -> None:
 
 @pytest.fixture
 def shortage() -> Iterator[_threads.ThreadShortage]:
-    with mock.patch.object(_threads.ThreadShortage, "busy_at", -math.inf):
+    with mock.patch.object(_threads.ThreadShortage, "excused_until", -math.inf):
         yield _threads.ThreadShortage()
 
 
@@ -225,13 +225,12 @@ def test_a_lower_class_gives_up_its_threads_although_the_pool_keeps_pace(shortag
     assert [refuses(0.7, 500), refuses(0.8, 0)] == [True, False]
 
 
-def test_any_lack_of_threads_is_a_shortage_soon_after_a_refusal(shortage: _threads.ThreadShortage) -> None:
-    def refuses(begin: float) -> bool:
-        return any(shortage.needs_thread(1, begin + 0.3 * step, waiting=1, places=5, wait=3, is_newcomer=False) for step in range(3))
+def test_a_ceiling_hears_of_a_lack_of_threads_only_in_a_shortage_and_the_next_begins_soon(shortage: _threads.ThreadShortage) -> None:
+    def after_lack(begin: float, queued: int) -> tuple[bool, bool]:
+        refusals = [shortage.needs_thread(queued, begin + 0.3 * step, waiting=1, places=5, wait=3, is_newcomer=False) for step in range(3)]
+        return any(refusals), begin + 0.7 < shortage.excused_until
 
-    full = mock.Mock(**{"acquire_all.return_value": Decisions(True, False, 1000, "api", BUSY)})
-    assert brigade.flask.RateLimit(flask.Flask("site"), full, limits=[Limit("api")])._judge(flask.Request({})).status == 503
-    assert [refuses(shortage.busy_at + seconds) for seconds in (0, 2.8, 7)] == [True, True, False], "the ceiling's, then its own, then none"
+    assert [after_lack(0, 1), after_lack(2, 1000), after_lack(4, 1), after_lack(9, 1)] == [(False, True), (True, False), (True, False), (False, True)]
 
 
 @pytest.fixture

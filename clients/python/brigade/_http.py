@@ -189,7 +189,8 @@ class HttpLimit(RefusalPages):
 
     def _steps(self, request, *paths):
         """Yields what may have to be awaited, and is sent its result. Returns a Verdict."""
-        wait = self._wait_of(request) if self._adaptive and not self._serverless else Wait()  # being frozen is no queue
+        is_excused = self._serverless or time.monotonic() < ThreadShortage.excused_until  # being frozen is no queue
+        wait = self._wait_of(request) if self._adaptive and not is_excused else Wait()
         if self._skip and (yield from _is_skipped(self._skip, request, paths)):
             yield from self._tell_gates(request, ())
             return Verdict({})
@@ -225,7 +226,6 @@ class HttpLimit(RefusalPages):
         is_busy = not decisions.admitted and decisions.reason == BUSY  # this server is full, not the visitor's quota
         if is_busy:
             self._adaptive.add(decisions.refused_by)
-            ThreadShortage.busy_at = time.monotonic()
         headers = dict(decisions.headers) if self._headers and not is_busy else {}
         if self._x_ratelimit and not is_busy:
             headers.update(x_ratelimit_headers(decisions))

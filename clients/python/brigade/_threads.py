@@ -8,7 +8,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-PATIENCE = 0.5  # seconds; from 0.7 on, a ceiling refuses those who have waited for a thread, whoever they are
+PATIENCE = 0.5  # seconds for which requests may lack a thread in any case
 LOOKING = 0.05  # seconds between a waiter's looks at the server, in which a refused one can pass its thread on
 
 
@@ -22,10 +22,11 @@ class ThreadShortage:
     """It begins when requests have lacked a thread throughout PATIENCE, and the gate is too slow to serve its backlog in time.
     It ends when none has lacked one for as long. A class below one that was served meanwhile gives up its threads whatever the pace.
 
-    Within the allowed wait after a refusal, the lack alone begins it. A ceiling would otherwise keep the backlog short by refusing
-    whoever has waited for a thread, and the gate would never get to choose."""
+    Within the allowed wait after a shortage, the lack alone begins the next."""
 
-    busy_at = -math.inf  # when a ceiling last refused a request of this process
+    # Until then a request's wait for a thread is a gate's queue, and a ceiling is not told of it. It would refuse a burst that the
+    # pool can serve, and keep the backlog so short that no shortage begins.
+    excused_until = -math.inf
 
     def __init__(self) -> None:
         self._since = self._seen = self._freed = self._short_at = self._counted_since = -math.inf
@@ -40,10 +41,11 @@ class ThreadShortage:
         if not queued:
             return False
         self._seen = now
+        ThreadShortage.excused_until = now + PATIENCE
         if now - self._since < PATIENCE:
             return False
-        if self._has_begun or now - max(self.busy_at, self._short_at) < wait or self._is_too_slow(queued + waiting, now, places, wait):
-            self._has_begun, self._short_at = True, now
+        if self._has_begun or now - self._short_at < wait or self._is_too_slow(queued + waiting, now, places, wait):
+            self._has_begun, self._short_at, ThreadShortage.excused_until = True, now, now
         if not ((self._has_begun or last_rank > self.best_rank) and (is_newcomer or now - self._freed >= LOOKING)):
             return False
         self._freed = now

@@ -34,14 +34,13 @@ final class Shortages {
         lack(2, 1);
     }
 
-    /** After a ceiling's refusal, after the shortage that this has begun, and after neither. */
+    /** A flood, a lack soon after it, and a later one. The third figure of each is 1 if a ceiling hears of the wait. */
     void refusals() {
-        ThreadShortage.noteBusy(now);
         for (int pause : new int[] {0, 22, 40}) {
             join(0);
             lack(0, pause);
-            lack(1, 5);
-            lack(1, 1);
+            lack(pause == 0 ? FLOOD : 1, 6);
+            System.out.println(ThreadShortage.excusesWaits(now) ? 0 : 1);
         }
     }
 

@@ -27,7 +27,7 @@ public final class Arrival {
      */
     public Arrival(String route, String visitor, OptionalLong stampedMs) {
         this.route = (route.isEmpty() ? UNMATCHED : Words.route(route)) + "@" + lastAddress(visitor);
-        this.stampedMs = stampedMs;
+        this.stampedMs = ThreadShortage.excusesWaits(Background.now()) ? OptionalLong.empty() : stampedMs;
     }
 
     static String lastAddress(String list) {

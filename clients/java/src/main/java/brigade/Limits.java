@@ -70,11 +70,7 @@ final class Limits {
     }
 
     void noteIfAdapts(String limit, Decision decision) {
-        boolean isBusy = "server_busy".equals(decision.reason());
-        if (isBusy) {
-            ThreadShortage.noteBusy(Background.now());
-        }
-        if (decision.wantsReport() || isBusy) {
+        if (decision.wantsReport() || "server_busy".equals(decision.reason())) {
             adapting.add(limit);
         }
     }

@@ -4,14 +4,13 @@ package brigade;
  * Keeps a gate's waiters from taking all of a server's threads. Requests that lack one cannot be ordered, and may need no pool.
  *
  * <p>A shortage begins when requests have lacked a thread throughout PATIENCE, and the gate is too slow to serve its backlog in time. It
- * ends when none has lacked one for as long. Within the allowed wait after a shortage or a ceiling's refusal, the lack alone begins it. A
- * ceiling would otherwise keep the backlog short by refusing whoever has waited for a thread, and the gate would never get to choose.
+ * ends when none has lacked one for as long. Within the allowed wait after a shortage, the lack alone begins the next.
  */
 final class ThreadShortage {
-    // How long requests queue for a thread at least, before waiters give up theirs. A ceiling refuses one that has queued for 0.7 s.
+    // How long requests queue for a thread at least, before waiters give up theirs.
     private static final long PATIENCE = 500 * Background.MILLISECOND;
 
-    private static volatile long busyAt = PoolQueue.LONG_AGO; // when a ceiling last refused a request of this process
+    private static volatile long excusedUntil = PoolQueue.LONG_AGO;
 
     private long seen = PoolQueue.LONG_AGO;
     private long shortAt = PoolQueue.LONG_AGO;
@@ -21,8 +20,12 @@ final class ThreadShortage {
     private int bestRank; // of the requests that began during the lack
     private boolean hasBegun;
 
-    static void noteBusy(long now) {
-        busyAt = now;
+    /**
+     * Whether a request's wait for a thread is a gate's queue, so that a ceiling is not told of it. It would refuse a burst that the pool
+     * can serve, and keep the backlog so short that no shortage begins.
+     */
+    static boolean excusesWaits(long now) {
+        return now < excusedUntil;
     }
 
     void noteBegun(int rank) {
@@ -37,13 +40,16 @@ final class ThreadShortage {
             bestRank = Integer.MAX_VALUE;
             hasBegun = false;
         }
-        seen = threadless > 0 ? now : seen;
+        if (threadless > 0) {
+            seen = now;
+            excusedUntil = now + PATIENCE;
+        }
         if (threadless == 0 || now - since < PATIENCE) {
             return;
         }
-        if (hasBegun || now - Math.max(busyAt, shortAt) < wait || isTooSlow(threadless, queue, places, wait, now)) {
+        if (hasBegun || now - shortAt < wait || isTooSlow(threadless, queue, places, wait, now)) {
             hasBegun = true;
-            shortAt = now;
+            shortAt = excusedUntil = now;
         }
         for (int i = 0; i < threadless && (hasBegun || queue.hasClassBelow(bestRank)); i++) {
             queue.refuseLast();
