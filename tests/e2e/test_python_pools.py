@@ -125,6 +125,13 @@ def test_a_session_or_customer_that_reads_the_database_waits_at_the_gate(site: S
     assert_refused_quietly(site, login)
 
 
+def test_the_page_of_a_refusal_does_not_wait_at_the_gate(site: Site) -> None:
+    site.declare(SHORT)
+    with site.full("b"), contextlib.closing(site.begin("b", next(NAMES), **{"X-Page-Reads": "yes"})) as visit:
+        reply = visit.getresponse()
+        assert (reply.status, reply.read(), reply.headers["Brigade-Reason"]) == (503, b"server busy\n", "pool_busy")
+
+
 def test_logins_go_by_class(site: Site) -> None:
     """The first login tells the middleware that there are any."""
     site.declare(LONG)

@@ -156,6 +156,8 @@ class _Checkout:
         request = self._request
         count_queued = request.threads.count_queued if request and request.threads and holds_thread else None
         if ticket.state is State.WAITING:
+            if request and not request.may_wait:
+                raise PoolBusy(f"gate {self._gate._name} has no free place for the page of its refusal")
             self._reports.note()
         while ticket.state is State.WAITING and (seconds := self._look(ticket, count_queued)) > 0:
             yield min(seconds, self._count_if_late())

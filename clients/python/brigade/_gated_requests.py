@@ -2,7 +2,7 @@
 
 import contextlib
 import contextvars
-from collections.abc import Iterator, MutableMapping
+from collections.abc import Generator, Iterator, MutableMapping
 from typing import Any, NamedTuple
 
 from ._gate_lock import LOCK
@@ -40,6 +40,7 @@ class GatedRequest:
         self.customer = b""
         self.priority: str | None = None
         self.refused_by: str | None = None
+        self.may_wait = True
         self.ahead: set[Any] = set()  # the middlewares that it has yet to pass
         self._standings: dict[Any, Standing] = {}  # by middleware, in the order in which they told
         self._middleware: Any = None  # makes the refusal
@@ -92,8 +93,16 @@ class GatedRequest:
         self._is_refused = False
         for verdict in self._admissions:  # they count what is refunded
             verdict.headers.clear()
-        steps = self._middleware._refused_at_gate(request, self.refused_by)
+        steps = self._without_waiting(self._middleware._refused_at_gate(request, self.refused_by))
         return self._middleware._follow_async(steps) if is_async else self._middleware._follow(steps)
+
+    def _without_waiting(self, steps: Generator[Any, Any, Any]) -> Generator[Any, Any, Any]:
+        """A page that shows the user would otherwise bring each refused request back to the full pool, where it holds a thread."""
+        self.may_wait = False
+        try:
+            return (yield from steps)
+        finally:
+            self.may_wait = True
 
     def end(self) -> None:
         """Jobs and connections that began in its context keep this object, and must not keep the framework's request through it."""

@@ -42,6 +42,9 @@ def user(request: Any) -> str | None:
 
 
 def refusal(request: Any, told: Any) -> object:
+    if "x-page-reads" in request.headers:
+        with bare:
+            pass
     if "x-page" not in request.headers:
         return {"why": told.reason}
     module, kind = {"fastapi": ("starlette.responses", "HTMLResponse"), "flask": ("flask", "Response"),
