@@ -35,10 +35,9 @@ import brigade.flask
 import flask
 import sqlalchemy.ext.asyncio
 import sqlalchemy.orm
-from brigade import AsyncClient, Client, Decisions, Limit, _gate_reports, _threads
+from brigade import AsyncClient, Client, Limit, _gate_reports, _threads
 from brigade._gate_lock import LOCK
 from brigade._gated_requests import CURRENT, GatedRequest
-from brigade._outcomes import BUSY
 from brigade._route_limits import Reserving
 from brigade.fastapi import RateLimit
 from brigade.flask import RouteLimit
@@ -132,12 +131,17 @@ def test_the_page_of_a_refusal_does_not_wait_at_the_gate(site: Site) -> None:
         assert (reply.status, reply.read(), reply.headers["Brigade-Reason"]) == (503, b"server busy\n", "pool_busy")
 
 
-def test_logins_go_by_class(site: Site) -> None:
+@pytest.mark.parametrize("site", ["flask", "django"], indirect=True)
+def test_a_checkout_of_customer_goes_by_class(site: Site) -> None:
+    test_logins_go_by_class(site, "customer")
+
+
+def test_logins_go_by_class(site: Site, login: str = "yes") -> None:
     """The first login tells the middleware that there are any."""
     site.declare(LONG)
     assert end_visit(site.begin("", next(NAMES), **{"X-Login": "yes"})) == 200
     with site.full():
-        low = site.begin("q", low_tag := next(NAMES), **{"X-Login": "yes", "X-Class": "bulk"})
+        low = site.begin("q", low_tag := next(NAMES), **{"X-Login": login, "X-Class": "bulk"})
         time.sleep(JOINS_S)
         high_tag, high = site.join(**{"X-Class": "batch"})
     assert end_visit(high) == end_visit(low) == 200

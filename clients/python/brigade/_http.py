@@ -244,8 +244,7 @@ class HttpLimit(RefusalPages):
         if self._is_beside_route or not (gated := CURRENT.get()):
             return
         gated.ahead.discard(self)
-        customer = priorities and self._customer and (yield self._customer(request))
-        gated.note(self, self._standing(request, customer, priorities) if priorities else None)
+        yield from self._note_standing(gated, request, priorities, self._customer)
 
     def _expect(self, gated, request, *paths):
         """Steps for where the request enters the application, since a login may come to a gate before the limiter has seen it.
@@ -262,9 +261,14 @@ class HttpLimit(RefusalPages):
         for limit in () if (yield from is_skipped(self._skip)) else self.limits:
             if not (limit.skip and (yield from is_skipped(limit.skip))):
                 priorities.append((yield tried(limit.priority)(request)) if callable(limit.priority) else limit.priority)
-        customer = priorities and self._customer and (yield tried(self._customer)(request))
         with contextlib.suppress(TypeError):  # it is no key
-            gated.note(self, self._standing(request, customer, priorities) if priorities else None)
+            yield from self._note_standing(gated, request, priorities, self._customer and tried(self._customer))
+
+    def _note_standing(self, gated, request, priorities, customer_of):
+        """The class is noted first, because `customer` may make a checkout."""
+        gated.note(self, self._standing(request, None, priorities) if priorities else None)
+        if priorities and customer_of:
+            gated.note(self, self._standing(request, (yield customer_of(request)), priorities))
 
     def _standing(self, request, customer, priorities):
         priority = next((key_text(one) for one in priorities if one), None)
