@@ -55,7 +55,7 @@ class _Replayed:
         return self.messages.popleft() if self.messages else await self.receive()
 
 
-class _AsgiLimit(HttpLimit):
+class _AsgiPages:
     def _page_of(self, request, value, default):
         from ._asgi_refusal import page_of
         return self._page_for_error(request, value) if isinstance(value, Exception) else page_of(value)
@@ -65,7 +65,7 @@ class _AsgiLimit(HttpLimit):
         return page_for_error(request, error, getattr(self, "app", None))
 
 
-class RateLimit(_AsgiLimit):
+class RateLimit(_AsgiPages, HttpLimit):
     __doc__ = HttpLimit.__doc__
 
     def __init__(self, app, client, limit=None, key=None, **options):
@@ -170,7 +170,7 @@ class RouteLimits:
         return await _serve(calls, _gated(self.app, scope), scope, receive, pass_on)
 
 
-class RouteLimit(_AsgiLimit):
+class RouteLimit(_AsgiPages, HttpLimit):
     """A dependency with the arguments of RateLimit. A key may also be `Depends(function)`, which then returns it."""
 
     _is_beside_route = True
