@@ -77,7 +77,7 @@ def node_surface(package: Path) -> Iterator[str]:
 
 def go_surface(module: Path) -> Iterator[str]:
     for path in module.rglob("*.go"):
-        if path.name.endswith("_test.go"):
+        if path.name.endswith("_test.go") or "internal" in path.relative_to(module).parts:  # no program can import those
             continue
         name = f"client go {path.parent.relative_to(module)}"
         source = re.sub(r"//.*|`.*`", "", path.read_text())
