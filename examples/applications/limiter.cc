@@ -1,5 +1,5 @@
 // Calls Brigade with hiredis, and fails over between nodes. It never repeats a request that may
-// have been charged. Build it with: g++ -std=c++20 -o limiter limiter.cc -lhiredis
+// have been charged. Build it with: g++ -std=c++23 -o limiter limiter.cc -lhiredis
 
 #include <chrono>
 #include <csignal>

@@ -6,7 +6,7 @@ from common import report, skipped
 from linters import run
 from new_files import all_files, language, new_files
 
-TOOL = "clang-format-19"
+TOOL = "clang-format-22"
 
 
 def violations() -> list[str]:

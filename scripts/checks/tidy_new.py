@@ -12,13 +12,13 @@ from common import ROOT, only_changed, report
 from linters import CACHE, ToolError, output_of, run
 from new_files import new_files
 
-TOOL = "clang-tidy-19"
+TOOL = "clang-tidy-22"
 GENERATED = "build/checks/generated"  # relative, so that a result serves every clone
 UNITS = ROOT / "build/checks/units"
 RESULTS = CACHE / "compiled"
 SMALL_ROOM = 10  # files
 # The build's include paths and definitions, for all targets together.
-FLAGS = ["-xc++", "-std=c++20", "-Isrc", "-I.", "-isystem", GENERATED,
+FLAGS = ["-xc++", "-std=c++23", "-Isrc", "-I.", "-isystem", GENERATED,
          "-DASIO_STANDALONE", "-DASIO_SEPARATE_COMPILATION", "-DFMT_HEADER_ONLY=1", "-DSPDLOG_FMT_EXTERNAL",
          '-DBRIGADE_VERSION="0"', '-DBRIGADE_PROCESSOR="any"', '-DOLD_DIRECTORIES="."', '-DBRIGADE_ZONEINFO="."',
          "-Wno-pragma-once-outside-header"]

@@ -48,7 +48,7 @@ std::string CatchUp::lack_in(const node::ShardView& shard, const node::StatusVie
   }
   const auto replica = node_.replicas().find(base::ShardId(shard.id));
   if (replica != node_.replicas().end() && replica->second->votes_with(self.id)) {
-    if (std::ranges::find(shard.caught_up, self.name) == shard.caught_up.end()) {
+    if (!std::ranges::contains(shard.caught_up, self.name)) {
       return "this node has not caught up in " + name;
     }
     return shard.outgoing.empty() ? "" : name + " is changing its voters";

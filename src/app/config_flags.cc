@@ -30,7 +30,7 @@ class ConfigApplier {
   void apply(std::vector<ConfigSetting> settings) {
     for (std::size_t i = 0; i < settings.size() && told_ < kConfigMistakesMax; ++i) {
       ConfigSetting& setting = settings[i];
-      if (std::find(names_.begin(), names_.end(), setting.name) == names_.end()) {
+      if (!std::ranges::contains(names_, setting.name)) {
         unknown(setting);
         continue;
       }

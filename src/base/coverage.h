@@ -41,12 +41,10 @@ struct MarkOf {
 }  // namespace brigade::base
 
 // A branch that is common enough to be on the acquire path must not carry a mark.
-#define COVERED(text)                           \
-  do {                                          \
-    struct Place {                              \
-      static const char* name() {               \
-        return text;                            \
-      }                                         \
-    };                                          \
-    ::brigade::base::MarkOf<Place>::mark.hit(); \
+#define COVERED(text)                            \
+  do {                                           \
+    struct Place {                               \
+      static const char* name() { return text; } \
+    };                                           \
+    ::brigade::base::MarkOf<Place>::mark.hit();  \
   } while (false)

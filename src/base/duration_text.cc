@@ -46,7 +46,7 @@ Result<long double> take_term(std::string_view& rest, std::string_view text) {
   const bool alone = first && rest.empty();
   const auto count = parse_number(digits);
   if (!count) {
-    const bool has_comma = digits.size() > 1 && digits.find(',') != std::string_view::npos;
+    const bool has_comma = digits.size() > 1 && digits.contains(',');
     return has_comma ? count.error() : expected_error(kDurationExamples, text);
   }
   if (name == "M" && alone) {
@@ -72,12 +72,12 @@ Result<long double> take_term(std::string_view& rest, std::string_view text) {
 }  // namespace
 
 std::optional<TimeUnit> time_unit(std::string_view name) {
-  if (name == "M" || name.find(' ') != std::string_view::npos) {
+  if (name == "M" || name.contains(' ')) {
     return std::nullopt;
   }
   const std::string word = " " + ascii_lower(name) + " ";
   for (std::size_t i = 0; i < kTimeUnits.size(); ++i) {
-    if (kTimeUnits.at(i).names.find(word) != std::string_view::npos) {
+    if (kTimeUnits.at(i).names.contains(word)) {
       return static_cast<TimeUnit>(i);
     }
   }

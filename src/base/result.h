@@ -1,4 +1,4 @@
-// Result: a value or an error, with the names of std::expected (absent from C++20 libraries).
+// Result: a value or an error. Unlike std::expected, it converts from an Error and checks reads.
 #pragma once
 
 #include <string>

@@ -59,7 +59,7 @@ Result<std::string> without_commas(std::string digits, std::string_view text) {
                        digits.find(',', end) == std::string::npos;
   std::string whole = digits;
   std::erase(whole, ',');
-  if (grouped && (end > first + 4 || digits.find('.') != std::string::npos)) {
+  if (grouped && (end > first + 4 || digits.contains('.'))) {
     return whole;
   }
   if (digits.find_first_of(",.", first + 1) != std::string::npos || digits.find('.') < first) {

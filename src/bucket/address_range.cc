@@ -213,8 +213,7 @@ std::optional<AddressRange> address_of(std::string_view key) {
   if (!bare.ends_with('%')) {
     bare = bare.substr(0, bare.find('%'));  // without the interface
   }
-  const bool is_ipv6 = bare.size() < key.size() && bare.find(':') != std::string_view::npos &&
-                       bare.find('/') == std::string_view::npos;
+  const bool is_ipv6 = bare.size() < key.size() && bare.contains(':') && !bare.contains('/');
   return is_ipv6 ? read_network(bare) : std::nullopt;
 }
 

@@ -18,7 +18,7 @@ std::string why_unfit(const std::string& voter, const json& shard,
   if (member == members.end()) {
     return voter + " is not alive";
   }
-  if (std::ranges::find(caught_up, voter) == caught_up.end()) {
+  if (!std::ranges::contains(caught_up, voter)) {
     return voter + " does not answer, or has not caught up";
   }
   if (flag_at(*member, "draining")) {

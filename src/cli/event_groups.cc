@@ -19,11 +19,10 @@ constexpr double kOneRequestMs = 50;
 bool changes_declaration(const json& event) {
   const std::string limit = text_at(event, "limit");
   const std::string to = text_at(event, "to");
-  return text_at(event, "who") != "brigade" && !limit.empty() &&
-         limit.find(' ') == std::string::npos && text_at(event, "key").empty() &&
-         text_at(event, "member").empty() && !text_at(event, "from").starts_with("pin ") &&
-         !to.starts_with("pin ") && !to.starts_with("reset") &&
-         to.find("(not confirmed") == std::string::npos;
+  return text_at(event, "who") != "brigade" && !limit.empty() && !limit.contains(' ') &&
+         text_at(event, "key").empty() && text_at(event, "member").empty() &&
+         !text_at(event, "from").starts_with("pin ") && !to.starts_with("pin ") &&
+         !to.starts_with("reset") && !to.contains("(not confirmed");
 }
 
 bool of_one_request(const json& newer, const json& older) {

@@ -200,7 +200,7 @@ base::Result<NodeAccess> access_by(const NodeFlags& flags) {
   if (!token) {
     return token.error();
   }
-  auto trust = trust_of(flags, node_address(flags.node).find(kHttps) != std::string::npos);
+  auto trust = trust_of(flags, node_address(flags.node).contains(kHttps));
   if (!trust) {
     return trust.error();
   }

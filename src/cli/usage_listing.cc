@@ -67,7 +67,7 @@ bool SharedTime::narrow_to(const json& page) {
 std::string UsageListing::add(json page) {
   exact_ = exact_ && flag_at(page, "exact");
   for (std::string& note : texts_at(page, "notes")) {
-    if (std::ranges::find(notes_, note) == notes_.end()) {
+    if (!std::ranges::contains(notes_, note)) {
       notes_.push_back(std::move(note));
     }
   }

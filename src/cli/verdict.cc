@@ -108,7 +108,7 @@ ShardCensus census_of(const std::vector<json>& shards, const std::set<std::strin
         at(shard, "caught_up").is_array() ? texts_at(shard, "caught_up") : voters;
     std::size_t ready = 0;
     for (const std::string& voter : voters) {
-      if (std::ranges::find(caught_up, voter) != caught_up.end()) {
+      if (std::ranges::contains(caught_up, voter)) {
         ready += alive.count(voter);
         census.current.insert(voter);
       } else if (alive.contains(voter)) {

@@ -70,7 +70,7 @@ base::Result<WebhookUrl> parse_webhook_url(std::string_view url) {
     user = host.substr(0, at);
     host.erase(0, at + 1);
   }
-  if (host.ends_with(']') || host.find(':') == std::string::npos) {
+  if (host.ends_with(']') || !host.contains(':')) {
     host += scheme == "https" ? ":443" : ":80";
   }
   const auto address = net::parse_host_port(host);
@@ -96,8 +96,7 @@ base::Result<std::optional<HttpProxy>> proxy_for(const WebhookUrl& url, const Va
       bypasses_proxy(variable(name_of("NO_PROXY").c_str()), url.address)) {
     return std::optional<HttpProxy>();
   }
-  const auto proxy =
-      parse_webhook_url(text.find("://") == std::string::npos ? "http://" + text : text);
+  const auto proxy = parse_webhook_url(!text.contains("://") ? "http://" + text : text);
   const auto user = proxy ? api::percent_decoded(proxy->user) : std::nullopt;
   if (!user || proxy->tls) {
     return base::Error{name + ": expected http://HOST:PORT or http://USER:PASSWORD@HOST:PORT"};

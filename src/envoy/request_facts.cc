@@ -50,7 +50,7 @@ bucket::Outcome outcome_despite_ok(std::string_view details, std::string_view gr
 }  // namespace
 
 bool RequestFacts::is_fact(const Entry& entry) {
-  return std::find(kFactEntries.begin(), kFactEntries.end(), entry.key) != kFactEntries.end();
+  return std::ranges::contains(kFactEntries, entry.key);
 }
 
 RequestFacts RequestFacts::take_from(std::vector<Entry>& entries) {

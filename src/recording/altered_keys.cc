@@ -175,7 +175,7 @@ bool is_truth_value(const std::string& lower) {
   constexpr std::array<std::string_view, 12> kWords{"true",      "false", "wahr",   "falsch",
                                                     "vrai",      "faux",  "vero",   "falso",
                                                     "verdadero", "waar",  "onwaar", "verdadeiro"};
-  return std::ranges::find(kWords, lower) != kWords.end();
+  return std::ranges::contains(kWords, lower);
 }
 
 // The numbers in a date, a time or an amount, with a month's name as one and years without their
@@ -203,8 +203,7 @@ std::optional<std::multiset<std::string>> parts_of_value(std::string_view lower)
       parts.emplace(digits.substr(std::min(digits.find_first_not_of('0'), digits.size())));
     } else if (month != kMonths.end()) {
       parts.insert(std::to_string(month - kMonths.begin() + 1));
-    } else if (!word.empty() &&
-               (parts.empty() || std::ranges::find(kMarks, word) == kMarks.end())) {
+    } else if (!word.empty() && (parts.empty() || !std::ranges::contains(kMarks, word))) {
       return std::nullopt;
     }
   }
@@ -248,8 +247,7 @@ bool reads_as_value(std::string_view key) {
   if (has_only_digits(key)) {
     return key.size() > kDigitsShown || (key.size() > 1 && key.front() == '0');
   }
-  return is_truth_value(lower) || parts_of_value(lower) ||
-         std::ranges::find(kMissing, lower) != kMissing.end();
+  return is_truth_value(lower) || parts_of_value(lower) || std::ranges::contains(kMissing, lower);
 }
 
 std::vector<std::string> numbers_in(std::string_view key) {
@@ -282,7 +280,7 @@ Likeness likeness(std::string_view cell, std::string_view key) {
   Likeness best = Likeness::kNone;
   for (const Decimal& one : decimals_in(cell)) {
     for (const Decimal& other : wanted) {
-      const bool rounded = is_rounded(one, other, lower.find('e') != std::string::npos);
+      const bool rounded = is_rounded(one, other, lower.contains('e'));
       best = std::max(best, one.text() == other.text() ? Likeness::kSame
                             : rounded                  ? Likeness::kPerhaps
                                                        : Likeness::kNone);

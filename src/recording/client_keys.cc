@@ -57,7 +57,7 @@ std::string_view ClientKeys::address_in(std::string_view text) {
       !bare.empty() && ((has_seen_port_ && !has_seen_no_port_) || !is_ip_address(text))) {
     return bare;
   }
-  lists_ += client != text && text.find(',') != std::string_view::npos ? 1U : 0U;
+  lists_ += client != text && text.contains(',') ? 1U : 0U;
   return client;
 }
 

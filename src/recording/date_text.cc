@@ -200,7 +200,7 @@ bool is_time_of_day(std::string_view text) {
 }
 
 bool is_date_and_time(std::string_view date, std::string_view time) {
-  return is_time_of_day(time) && date.find(':') == std::string_view::npos &&
+  return is_time_of_day(time) && !date.contains(':') &&
          parse_date(std::string(date).append(" ").append(time));
 }
 

@@ -192,7 +192,7 @@ base::Duration unit_called(std::string_view word) {
   }};
   const std::string spaced = " " + base::ascii_lower(base::trim_blanks(word)) + " ";
   for (const auto& [names, unit] : kUnits) {
-    if (names.find(spaced) != std::string_view::npos) {
+    if (names.contains(spaced)) {
       return unit;
     }
   }

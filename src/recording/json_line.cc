@@ -35,7 +35,7 @@ class FieldCollector {
 
  private:
   bool add(std::string_view value) {
-    if (wanted_.empty() || std::find(wanted_.begin(), wanted_.end(), path_) != wanted_.end()) {
+    if (wanted_.empty() || std::ranges::contains(wanted_, path_)) {
       fields_.push_back({.name = path_, .value = std::string(value)});
     }
     return ++count_ <= kJsonFieldsMax;

@@ -57,7 +57,7 @@ bool is_spreadsheets_doing(std::string_view key) {
   const auto has_only = [](std::string_view text, std::string_view signs) {
     return !text.empty() && text.find_first_not_of(signs) == std::string_view::npos;
   };
-  return std::ranges::find(kErrors, key) != kErrors.end() ||
+  return std::ranges::contains(kErrors, key) ||
          (exponent != std::string_view::npos && has_only(key.substr(0, exponent), "0123456789.,") &&
           has_only(key.substr(exponent + 2), "0123456789"));
 }

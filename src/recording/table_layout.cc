@@ -348,7 +348,7 @@ bool TableFinder::is_row_without_header(std::size_t index) {
   for (const char separator : {'\t', ';', ',', '|'}) {
     Header row{.line = std::nullopt, .separator = separator, .columns = cells_of(line, separator)};
     const std::size_t time = position_in(chooser_.named(Role::kTime)).value_or(0);
-    const bool is_separated = line.find(separator) != std::string::npos;
+    const bool is_separated = line.contains(separator);
     if (time >= row.columns.size() || !is_time(row.columns[time].name) ||
         (separator == ',' ? has_comma_in_time(line) : !is_separated)) {
       continue;

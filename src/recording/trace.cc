@@ -51,7 +51,7 @@ class TraceBuilder {
       return Problem{Problem::Kind::kFatal,
                      "more than " + std::to_string(kRequestsMax) + " requests"};
     }
-    if (total_ += *cost; total_.micro() > Tokens::kMaxMicro) {
+    if (total_ += * cost; total_.micro() > Tokens::kMaxMicro) {
       return Problem{Problem::Kind::kFatal, "the costs so far are more than 1e12 tokens together"};
     }
     if (key_bytes_ > kAllKeysBytesMax) {

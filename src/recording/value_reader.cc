@@ -73,7 +73,7 @@ std::optional<Problem> ValueReader::read_number(std::string_view text, const cha
   if (mark_ == 0 && text.find_first_of(".,") != std::string_view::npos) {
     observe_number(text);
     if (mark_ == 0 && plain_number(text, '.', plain) && plain_number(text, ',', other_reading_)) {
-      if (may_have_decimal_commas_ || text.find(',') != std::string_view::npos) {
+      if (may_have_decimal_commas_ || text.contains(',')) {
         return ambiguous(what, text,
                          "it is " + plain + " with --decimal point, and " + other_reading_ +
                              " with --decimal comma");

@@ -117,7 +117,7 @@ def limiter(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
     if not pathlib.Path("/usr/include/hiredis").exists():
         pytest.skip("hiredis is not installed: run scripts/setup frameworks")
     folder = tmp_path_factory.mktemp("limiter")
-    subprocess.run(["g++", "-std=c++20", "-Wall", "-Wextra", "-Werror", "-o", "limiter", EXAMPLES / "limiter.cc", "-lhiredis"],
+    subprocess.run(["g++", "-std=c++23", "-Wall", "-Wextra", "-Werror", "-o", "limiter", EXAMPLES / "limiter.cc", "-lhiredis"],
                    cwd=folder, check=True)
     return folder / "limiter"
 

@@ -90,7 +90,7 @@ base::Result<bucket::Window> read_window(std::string_view text) {
   }
   word = bare_word(word, {"calendar "});
   for (const auto& [names, window] : kNames) {
-    if (word.find('|') == std::string::npos && names.find('|' + word + '|') != names.npos) {
+    if (!word.contains('|') && names.find('|' + word + '|') != names.npos) {
       return window;
     }
   }

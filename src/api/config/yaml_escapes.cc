@@ -36,7 +36,7 @@ std::pair<char32_t, std::size_t> hard_escape(std::string_view text) {
 }  // namespace
 
 bool wrap_escapes(std::string& text) {
-  if (text.find(kWrapMark) != std::string::npos) {
+  if (text.contains(kWrapMark)) {
     return false;
   }
   std::string wrapped;

@@ -45,7 +45,7 @@ bool YamlFields::map(const YamlNode& node, const char* example, const Fields& fi
     if (field == fields.end()) {
       known = false;
       fail(entry.key, unknown(base::shortened(key, kShownNameMax), fields));
-    } else if (std::find(seen.begin(), seen.end(), key) != seen.end()) {
+    } else if (std::ranges::contains(seen, key)) {
       fail(entry.key, "'" + field->first + "' is given twice");
     } else {
       seen.push_back(key);

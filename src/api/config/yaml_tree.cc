@@ -51,9 +51,8 @@ class YamlEvents final : public YAML::EventHandler, private std::streambuf {
     const std::size_t size = std::min(kPart, text_.size() - handed_);
     char* const begin = text_.data() + handed_;
     handed_ += size;
-    tokens_ahead_ += std::count_if(begin, begin + size, [](char c) {
-      return std::string_view(",:[]{}?&*!\"'").find(c) != std::string_view::npos;
-    });
+    tokens_ahead_ += std::count_if(
+        begin, begin + size, [](char c) { return std::string_view(",:[]{}?&*!\"'").contains(c); });
     if (tokens_ahead_ > kTokensAheadMax) {
       throw YamlRefusal{builder_.line(),
                         "expected valid JSON, or YAML with at most 500000 punctuation marks in one "

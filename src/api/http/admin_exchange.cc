@@ -290,7 +290,7 @@ void exchange_admin(AdminService& service, DecisionService& decisions, const Rou
                                       : exchange_customer(exchange, *route, request, wall_ms);
   }
   if (routed.entry->input != RouteEntry::Input::kLimits ||
-      (request.body.size() <= kLargeBody && request.body.find('*') == std::string_view::npos)) {
+      (request.body.size() <= kLargeBody && !request.body.contains('*'))) {
     HttpRequest known = request;
     known.user = name;
     // Who may not use a limit learns nothing of it from an error.

@@ -16,7 +16,7 @@ namespace brigade::api {
 namespace {
 
 bool decode_into(std::string_view text, std::string& out) {
-  if (text.find('%') == std::string_view::npos) {
+  if (!text.contains('%')) {
     out.assign(text);
     return true;
   }

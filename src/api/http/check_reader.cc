@@ -25,7 +25,7 @@ constexpr std::array<std::string_view, 5> kNeededHeaders{"host", "origin", "sec-
 // RFC 9110, 5.6.2.
 bool is_token_char(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-         std::string_view("!#$%&'*+-.^_`|~").find(c) != std::string_view::npos;
+         std::string_view("!#$%&'*+-.^_`|~").contains(c);
 }
 
 bool is_header_blank(char c) {
@@ -135,7 +135,7 @@ CheckReader::State CheckReader::read_target(char c) {
     return State::kOther;
   }
   if (path_.empty()) {
-    const bool after_host = target.find("://") != std::string_view::npos;
+    const bool after_host = target.contains("://");
     if (c == '/' && (target.empty() || after_host)) {
       path_ += c;
     }
@@ -284,8 +284,8 @@ void CheckReader::end_value() {
     const bool repeated = std::exchange(at_.has_length, true);
     at_.ends_connection = at_.ends_connection || repeated || error != std::errc{} || parsed != end;
   } else if (at_.keep == Keep::kConnection) {
-    at_.ends_connection = at_.ends_connection || value_.find("close") != std::string::npos;
-    at_.wants_keep_alive = at_.wants_keep_alive || value_.find("keep-alive") != std::string::npos;
+    at_.ends_connection = at_.ends_connection || value_.contains("close");
+    at_.wants_keep_alive = at_.wants_keep_alive || value_.contains("keep-alive");
   } else if (at_.keep == Keep::kLastAddress || at_.keep == Keep::kAddresses) {
     value_.erase(0, value_.size() > kChainKept ? value_.size() - kChainKept : 0);
     address_.clear();

@@ -26,7 +26,7 @@ void read_header_key(std::string_view name, std::string_view value,
                      bucket::VisitorPrefixes prefixes, CheckPart& part) {
   std::string& key = part.key;
   part.is_secret = false;
-  const bool may_differ = value.find(':') != std::string_view::npos || prefixes.ipv4 != 32;
+  const bool may_differ = value.contains(':') || prefixes.ipv4 != 32;
   if (is_secret_header(name)) {
     key = secret_key(value);
   } else if (!may_differ || !address_key(value, key, prefixes)) {
@@ -47,7 +47,7 @@ class PartsReader {
     std::string_view by = options.by;
     std::string_view header;
     for (bool more = true; more;) {
-      more = names.find(',') != std::string_view::npos;
+      more = names.contains(',');
       header = by.empty() ? header : take_item(by);  // the last one for all that follow
       CheckPart& part = add();
       part.cost = options.cost;

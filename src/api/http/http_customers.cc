@@ -383,7 +383,7 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
       warn(step, "the key keeps the plan " + plan +
                      (call_.plan.empty() ? " " + layer_origin(step.limit, name)
                                          : ", since the limit has no plan " + call_.plan));
-      if (std::ranges::find(kept_, plan) == kept_.end()) {
+      if (!std::ranges::contains(kept_, plan)) {
         kept_.push_back(plan);
       }
       return;

@@ -56,7 +56,7 @@ std::optional<Pair> subject_of(const HttpRequest& request, std::string_view rest
     return std::nullopt;
   }
   const auto key = query_value(request.query, "key");
-  if (!key && rest.find('/') != std::string_view::npos) {
+  if (!key && rest.contains('/')) {
     return split_pair(rest);
   }
   auto limit = percent_decoded(rest);

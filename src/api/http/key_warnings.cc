@@ -130,7 +130,7 @@ Doubt doubt_of_check(std::string_view key) {
   if (key.starts_with(' ') || key.ends_with(' ')) {
     return "/v1/check removes the blanks around a key";
   }
-  return key.find('*') == std::string_view::npos ? Doubt() : Doubt(kNoRanges);
+  return !key.contains('*') ? Doubt() : Doubt(kNoRanges);
 }
 
 // ---- keys of Envoy's rules ----
@@ -147,8 +147,7 @@ std::vector<std::string> levels_in_name(std::string_view name) {
   name.remove_prefix(kEnvoyLimitPrefix.size());
   take_item(name, '/');  // the domain
   while (!name.empty()) {
-    if (const std::string_view level = take_item(name, '/');
-        level.find(':') == std::string_view::npos) {
+    if (const std::string_view level = take_item(name, '/'); !level.contains(':')) {
       levels.emplace_back(level);
     }
   }
@@ -193,7 +192,7 @@ Doubt wrong_form(std::string_view key, const std::vector<std::string>& levels) {
 Doubt doubt_of_value(std::string_view value, std::string_view level) {
   const auto written = written_addresses(value);
   if (!written) {
-    return value.find('*') == std::string_view::npos ? Doubt() : Doubt(kNoRanges);
+    return !value.contains('*') ? Doubt() : Doubt(kNoRanges);
   }
   const std::string used = written->address.to_string();
   if (level == "masked_remote_address") {
@@ -248,8 +247,8 @@ Doubt doubt_of_pattern(const bucket::Pattern& pattern) {
   if (pattern.prefix.ends_with('*')) {
     return "matches only keys that contain this `*`: a prefix needs none";
   }
-  const bool is_network = pattern.prefix.find('/') != std::string::npos &&
-                          bucket::address_of(pattern.prefix).has_value();
+  const bool is_network =
+      pattern.prefix.contains('/') && bucket::address_of(pattern.prefix).has_value();
   return is_network ? Doubt("is compared as text: write `range` for a network") : Doubt();
 }
 

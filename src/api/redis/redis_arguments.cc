@@ -188,7 +188,7 @@ bool to_tokens(std::string_view text, Tokens& out) {
   const std::size_t dot = text.find('.');
   std::int64_t whole = 0;
   // "-0" is a whole number too, and its sign would be lost.
-  if (text.find('-') != std::string_view::npos || !to_integer(text.substr(0, dot), whole) ||
+  if (text.contains('-') || !to_integer(text.substr(0, dot), whole) ||
       whole > Tokens::kMaxMicro / Tokens::kMicro - 1) {
     return false;
   }

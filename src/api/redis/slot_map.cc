@@ -34,7 +34,7 @@ SlotMap::SlotMap(const std::vector<ClusterNode>& nodes) : asked_(nodes.front()) 
   }
   std::ranges::sort(ranges_, {}, [](const Range& range) { return range.node.id; });
   const int count = static_cast<int>(ranges_.size());
-  for (int place = 0; Range & range : ranges_) {
+  for (int place = 0; Range& range : ranges_) {
     range.first = place * kHashSlots / count;
     ++place;
     range.last = (place * kHashSlots / count) - 1;

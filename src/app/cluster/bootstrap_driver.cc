@@ -276,7 +276,7 @@ std::string BootstrapDriver::waiting_to_join(const gossip::BootstrapProgress& pr
   const bool listed = std::find(config_.seeds.begin(), config_.seeds.end(), config_.self.address) !=
                       config_.seeds.end();
   const std::string why = config_.guest ? "is a guest"
-                          : listed      ? "is not among the first " +
+                          : listed ? "is not among the first " +
                                          std::to_string(gossip::kFoundersMax) + " of its seed list"
                                    : "is not in its own seed list";
   return "waiting to join (" + config_.self.address + ", this node, " + why +

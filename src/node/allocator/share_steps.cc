@@ -152,7 +152,7 @@ std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, Sh
     }
   }
   for (const auto& [account, target] : plan.targets) {
-    const bool moves = std::find(busy.begin(), busy.end(), account) == busy.end();
+    const bool moves = !std::ranges::contains(busy, account);
     const Step one{.account = account, .target = target, .share = held_share(ledger, account)};
     if (target.lacks) {
       lacking += one.lacking(ledger);
@@ -173,7 +173,7 @@ std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, Sh
   if (steps.empty() && busy.empty() && in_pool(ledger) >= Rate{}) {
     match_rooms(id, ledger, settled, left, steps);
   }
-  const bool free = std::find(busy.begin(), busy.end(), plan.rest) == busy.end();
+  const bool free = !std::ranges::contains(busy, plan.rest);
   if (steps.empty() && plan.rest && free) {
     // Nobody needs it: it is lent from where everybody asks.
     const Share share = held_share(ledger, plan.rest);

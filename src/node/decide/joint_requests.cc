@@ -115,7 +115,7 @@ void DecisionClient::finish_jointly(Ticket ticket, NodeId from, const DecisionRe
     endings[i] = ending_of(part_at(joint, i), part_at(reply, i));
   }
   // Without a refusal, parts were spared for a strict one that has fitted after all.
-  const bool is_refused = std::ranges::find(endings, Ending::kRefused) != endings.end();
+  const bool is_refused = std::ranges::contains(endings, Ending::kRefused);
   std::vector<PendingDecision> others = std::exchange(joint.others, {});
   for (const Ending ending : {Ending::kPassed, Ending::kRefused, Ending::kSpared}) {
     for (std::size_t i = 0; i <= others.size(); ++i) {

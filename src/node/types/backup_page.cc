@@ -22,7 +22,7 @@ bool is_date(std::int64_t wall_ms) {
 // It must not name the table of a key or a group, and a zero byte would end its record's key.
 bool is_storable_name(std::string_view name) {
   return !name.empty() && name.size() <= kSavedNameMax && TableId(name).is_of_limit() &&
-         name.find('\0') == std::string_view::npos;
+         !name.contains('\0');
 }
 
 bool has_valid_terms(const KeyRecord& key) {

@@ -61,7 +61,7 @@ struct ToldRequests {
     if (numbers.empty()) {
       numbers.push_back(first);
     }
-    if (std::ranges::find(numbers, number) == numbers.end() && numbers.size() <= kMost) {
+    if (!std::ranges::contains(numbers, number) && numbers.size() <= kMost) {
       numbers.push_back(number);
     }
   }

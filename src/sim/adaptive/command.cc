@@ -165,9 +165,8 @@ void declare(CLI::App& command, Options& options) {
 
 int run(const Options& options) {
   std::vector<Scenario> scenarios = all_scenarios();
-  std::erase_if(scenarios, [&](const Scenario& scenario) {
-    return scenario.name.find(options.rows) == std::string::npos;
-  });
+  std::erase_if(scenarios,
+                [&](const Scenario& scenario) { return !scenario.name.contains(options.rows); });
   if (scenarios.empty()) {
     std::fprintf(stderr, "no row has this in its name: see --list\n");
     return 2;

@@ -109,9 +109,8 @@ void declare(CLI::App& command, PredictionOptions& options) {
 
 int run(const PredictionOptions& options) {
   std::vector<PredictionSetting> settings = prediction_settings();
-  std::erase_if(settings, [&](const PredictionSetting& one) {
-    return one.name.find(options.rows) == std::string::npos;
-  });
+  std::erase_if(settings,
+                [&](const PredictionSetting& one) { return !one.name.contains(options.rows); });
   const auto all = read_folder(options.folder);
   if (!all || settings.empty()) {
     std::fprintf(stderr, "%s\n", all ? "no row has such a name" : all.error().message.c_str());

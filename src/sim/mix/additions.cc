@@ -459,7 +459,7 @@ void add_sliding_windows(Story& story, Dice dice, Features& used) {
         std::to_string(std::max<std::int64_t>(30, model::Amounts(terms).burst));
     const char* const length =
         dice.pick({"/s,", "/2s,", "/2s,", "/5s,", "/5s,", "/12s,", "/m,", "/d,"});
-    if (terms.empty() || terms.find(',') != std::string::npos) {
+    if (terms.empty() || terms.contains(',')) {
       terms = number + lengths.try_emplace(terms, length).first->second + number;
     }
   };
@@ -476,7 +476,7 @@ void add_sliding_windows(Story& story, Dice dice, Features& used) {
       });
       window.all.insert({{"strict", ""}, {"sliding", ""}, {"terms", ""}});
       for (auto& [field, value] : window.all) {
-        if (field == "terms" || value.find(',') != std::string::npos) {
+        if (field == "terms" || value.contains(',')) {
           slide(value);
         }
       }
@@ -509,7 +509,7 @@ void add_low_rates(Story& story, Dice dice, Features& used) {
     }
     Fields next = fields;
     for (auto& [field, value] : next.all) {
-      if (value.find("/s,") != std::string::npos && (verb == "apply" || verb == "override")) {
+      if (value.contains("/s,") && (verb == "apply" || verb == "override")) {
         const std::string low = dice.pick({"9/10s,9", "1/2s,4", "1/5s,1"});
         value = lowered.try_emplace(value, dice.chance(70) ? low : value).first->second;
         used.emplace("low_rates");

@@ -423,8 +423,8 @@ void Changes::send(const Step& step, const Change& change, const std::function<v
           if (step.verb == "apply" && stage_.conditions.calm_from < 0 &&
               !stage_.conditions.old_version &&
               !(stage_.conditions.below_version_11 && step.fields.text("notify") == "credit") &&
-              refusal->message.find("override") == std::string::npos &&
-              refusal->message.find("`protect: true`") == std::string::npos) {
+              !refusal->message.contains("override") &&
+              !refusal->message.contains("`protect: true`")) {
             stage_.fail("a valid limit was applied", refusal->message);
           }
           // A transfer that finds no tokens has spread its limit all the same.

@@ -173,7 +173,7 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
   }
   // A story may lose the field that another one needs, when it is shrunk.
   const bool amounts_fit = std::ranges::all_of(limit.all, [&](const auto& field) {
-    return field.second.find(',') == std::string::npos || fits(field.second, spec.window);
+    return !field.second.contains(',') || fits(field.second, spec.window);
   });
   if (!amounts_fit || (limit.has("adapt") && limit.has("ceilings")) || !bucket::validate(spec) ||
       !bucket::meaningful(spec)) {

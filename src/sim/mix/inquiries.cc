@@ -108,7 +108,7 @@ void Inquiries::read_page(const std::shared_ptr<Listing>& listing, const std::st
     listing->exact = listing->exact && page->exact;
     listing->is_whole =
         listing->is_whole && std::ranges::all_of(page->notes, [](const std::string& note) {
-          return note.find("calls") != std::string::npos;
+          return note.contains("calls");
         });
     for (const node::KeyUsage& row : page->keys) {
       listing->rows[row.hash.value_or(stage_.keys_of(listing->limit).hash(""))] = row;

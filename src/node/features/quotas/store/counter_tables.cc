@@ -564,7 +564,7 @@ void CounterTables::load(const SavedCounters& saved, ShardTime now) {
   Head& head = table.head;
   changed(table);
   for (const std::string& plan : page.former_plans) {
-    if (std::ranges::find(head.former_plans, plan) == head.former_plans.end()) {
+    if (!std::ranges::contains(head.former_plans, plan)) {
       head.former_plans.push_back(plan);
     }
   }
