@@ -5,6 +5,7 @@ import contextlib
 import json
 import pathlib
 import random
+import sys
 import time
 from collections.abc import Sequence
 
@@ -23,7 +24,7 @@ MOST = {("100/m", QUIET, SERVERS): 10, ("100/m", QUIET, LATENCY): 1.2, ("100/m",
 COUNTS = {"100/m": {"minute": (100, 60)}, "paid": {"pace": (RATE, 1), "calls": (QUOTA, 30 * 86_400)}}  # for the libraries on Redis
 CUSTOMERS, SKEW = 100_000, 0.8
 TOOLS, OWN_TOOLS = ROOT / "build/tools", ROOT / "build/bench_libraries"
-PYTHON = "/usr/bin/python3"  # for which the libraries are installed
+PYTHON = sys.executable
 
 
 def server_command(framework: str, port: int) -> list[str]:

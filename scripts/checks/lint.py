@@ -15,14 +15,14 @@ from pathlib import Path
 from common import ROOT, report, skipped
 from linters import CACHE, NODE_MODULES, SETTINGS, ToolError, java_tool, node_tool, output_of, python_tool, run
 from new_files import all_files, language, new_files
-from tool_cache import PIP, digest
+from tool_cache import PYTHON, digest
 
 TEST = re.compile(r"(^|/)tests?/|[._]test\.\w+$")
 # The libraries that an adapter imports are installed by its users, so their types are unknown here.
 ABSENT_LIBRARY = re.compile(r"TS2307: Cannot find module '(?!\.|node:)")
 SETTING = re.compile(r"^scripts/checks/lint|(^|/)(\.?shellcheckrc|package\.json|go\.(mod|sum))$")
 # The programs that are not pinned, and on which the verdict about a language depends.
-PROGRAMS = {"python": [PIP[0]], "shell": ["shellcheck"], "javascript": ["node"], "go": ["go", "gofmt"], "java": ["java"],
+PROGRAMS = {"python": [PYTHON], "shell": ["shellcheck"], "javascript": ["node"], "go": ["go", "gofmt"], "java": ["java"],
             "ruby": ["rubocop"], "php": ["phpcs"]}
 Linter = Callable[[list[str]], list[str]]
 

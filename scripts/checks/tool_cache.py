@@ -7,13 +7,15 @@ import os
 import platform
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 USER_CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
 HOME = Path(os.environ.get("BRIGADE_CACHE") or USER_CACHE / "brigade").resolve()
 MAY_INSTALL = os.environ.get("BRIGADE_NO_INSTALL") != "1"
 # The real name has the version, on which wheels depend.
-PIP = [os.path.realpath("/usr/bin/python3"), "-m", "pip", "install", "--quiet", "--target", "."]
+PYTHON = os.path.realpath(sys.executable)
+PIP = [PYTHON, "-m", "pip", "install", "--quiet", "--target", "."]
 NPM = ["npm", "--no-audit", "--no-fund", "--ignore-scripts"]
 # Maven does not lock its repository. This one has only downloads, and never a clone's own jar.
 MAVEN = ["flock", f"{HOME}/maven.lock", "mvn", "-B", "-q", f"-Dmaven.repo.local={HOME}/maven"]

@@ -8,8 +8,7 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 E2E = "tests/e2e/"
-# The system's interpreter has the packages of scripts/setup.
-PYTEST = "/usr/bin/python3 -m pytest -q -p no:cacheprovider --confcutdir tests"
+PYTEST = "python3 -m pytest -q -p no:cacheprovider --confcutdir tests"
 
 
 @dataclasses.dataclass(frozen=True)

@@ -43,7 +43,7 @@ def test_a_name_is_announced_without_its_last_dot(tmp_path: pathlib.Path) -> Non
         "$0" node --data data --peer 0.0.0.0:7420 --redis 0.0.0.0:7421 --advertise brigade-0.test.:7420 --keys keys --tls auto --insecure --redis-cluster &
         trap 'kill $!; wait' EXIT
         for _ in $(seq 600); do "$0" health --tls-ca ca >/dev/null 2>&1 && break; sleep 0.1; done
-        /usr/bin/python3 -c "$1"
+        python3 -c "$1"
     """
     client = """import redis, ssl, socket
 host = redis.Redis("brigade-0.test", 7421, ssl=True, ssl_ca_certs="ca").execute_command("CLUSTER", "SLOTS")[0][2][0].decode()

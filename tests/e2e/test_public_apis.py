@@ -110,7 +110,7 @@ def site() -> Iterator[pathlib.Path]:
                            env={**os.environ, **java_programs.own_repository(folder)})
         shutil.copytree(ROOT / "clients/go", folder / "go")
         subprocess.run([ROOT / "scripts/client_packages", folder], check=True)
-        subprocess.run(["/usr/bin/python3", "-m", "pip", "install", "--quiet", "--no-index", "--target", folder / "python",
+        subprocess.run(["python3", "-m", "pip", "install", "--quiet", "--no-index", "--target", folder / "python",
                         *folder.glob("*.whl")], check=True)
         subprocess.run(["tar", "-xf", *folder.glob("*.tgz"), "-C", folder], check=True)  # npm would ask its registry about the frameworks
         (folder / "package").rename(folder / "node_modules/brigade-client")
