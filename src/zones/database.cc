@@ -61,6 +61,11 @@ Source open_embedded(const std::string& name,
   return zone == nullptr ? nullptr : std::make_unique<EmbeddedSource>(zone->tzif);
 }
 
+struct alignas(std::int64_t) Known {
+  std::int32_t day = INT32_MIN;
+  std::int32_t after_utc_ms = 0;  // how much later than in UTC the day begins
+};
+
 // Decisions ask for the same few days again and again, so it remembers the library's answers.
 class LoadedZone final : public bucket::ZoneRules {
  public:
@@ -79,10 +84,6 @@ class LoadedZone final : public bucket::ZoneRules {
  private:
   // No window is a multiple of this many days long, so its two ends never share a slot.
   static constexpr std::size_t kSlots = 64;
-  struct alignas(std::int64_t) Known {
-    std::int32_t day = INT32_MIN;
-    std::int32_t after_utc_ms = 0;  // how much later than in UTC the day begins
-  };
 
   [[nodiscard]] std::int32_t look_up(std::int64_t day) const {
     const auto midnight = zone_.lookup(cctz::civil_second(cctz::civil_day(1970, 1, 1) + day));
