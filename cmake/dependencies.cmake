@@ -61,10 +61,8 @@ brigade_library(http_parser http_parser)
 brigade_library(cctz absl_time_zone)
 
 brigade_library(capnp capnp kj)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  target_compile_options(brigade_capnp INTERFACE
-    $<$<COMPILE_LANGUAGE:CXX>:SHELL:-include ${CMAKE_CURRENT_LIST_DIR}/kj_for_clang.h>)
-endif()
+target_compile_options(brigade_capnp INTERFACE
+  $<$<COMPILE_LANGUAGE:CXX>:SHELL:-include ${CMAKE_CURRENT_LIST_DIR}/kj_for_clang.h>)
 
 # HTTP/2 and protobuf's encoding, for Envoy. protozero has headers only.
 brigade_library(nghttp2 nghttp2)

@@ -1,5 +1,5 @@
-// Cap'n Proto 0.9 compares a C string with a StringPtr in its headers. In C++20, kj hides that
-// comparison, and clang 16 and later refuse what is hidden.
+// Cap'n Proto 0.9 compares a C string with a StringPtr in its headers. Since C++20, kj hides that
+// comparison, and both clang and GCC refuse what is hidden.
 #pragma once
 
 #include <kj/string.h>
