@@ -1,9 +1,13 @@
 # Builds the image from source: docs/install.md. deploy/Dockerfile makes the same image from a finished release.
 ARG BASE=debian:12
+ARG MICROMAMBA=mambaorg/micromamba:2
+FROM ${MICROMAMBA} AS micromamba
+
 FROM ${BASE} AS build
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
 WORKDIR /brigade
 COPY scripts scripts
-RUN scripts/setup && scripts/install ca-certificates
+RUN scripts/toolchains && scripts/setup
 COPY . .
 RUN cmake --preset dist && cmake --build --preset dist && cmake --install build/dist --strip --prefix /out \
     && mkdir /out/data && cat /usr/share/ca-certificates/mozilla/*.crt >/out/roots.crt

@@ -13,11 +13,14 @@ jobs:
       pieces: ${{ steps.all.outputs.pieces || '["change"]' }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with: {init-shell: none, generate-run-shell: false}
       - id: all
         if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         shell: bash
         run: |
-          listed=$(scripts/test --list)
+          micromamba create -qy -p "$RUNNER_TEMP/python" --override-channels -c conda-forge python=3.15
+          listed=$(PATH=$RUNNER_TEMP/python/bin:$PATH scripts/test --list)
           pieces=$(grep -oE '^\w+' <<<"$listed" | jq -Rnc '[inputs]')
           echo "pieces=$pieces" >>"$GITHUB_OUTPUT"
 
@@ -48,9 +51,8 @@ jobs:
             ${{ matrix.piece }}-
             change-
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
-        if: contains(fromJSON('["change", "clients", "long_clients", "proxies", "deploy", "scripts"]'), matrix.piece)
         with: {init-shell: none, generate-run-shell: false}
-      - run: git config --global --add safe.directory "$PWD"
+      - run: git config --global --add safe.directory "$PWD" && scripts/toolchains --clients
       - run: .ci/run
         if: matrix.piece == 'change'
       - run: scripts/test --strict ${{ matrix.piece }}

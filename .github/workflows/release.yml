@@ -17,7 +17,10 @@ jobs:
     steps:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-      - run: git config --global --add safe.directory "$PWD" && scripts/setup && scripts/profile profile.tar
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with: {init-shell: none, generate-run-shell: false}
+      - run: git config --global --add safe.directory "$PWD" && scripts/toolchains
+      - run: scripts/setup && scripts/profile profile.tar
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: profile-${{ matrix.runner }}
@@ -41,7 +44,10 @@ jobs:
         with:
           name: profile-${{ matrix.runner }}
           path: /tmp/profile
-      - run: git config --global --add safe.directory "$PWD" && scripts/setup && scripts/release "$GITHUB_REF_NAME"
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with: {init-shell: none, generate-run-shell: false}
+      - run: git config --global --add safe.directory "$PWD" && scripts/toolchains --clients
+      - run: scripts/setup && scripts/release "$GITHUB_REF_NAME"
         env: {PROFILE: /tmp/profile/profile.tar}
       - run: scripts/install debootstrap systemd-container && tests/e2e/packages --release
         if: matrix.build == 1
