@@ -23,6 +23,8 @@ class Machine:
         for name in HARMLESS:
             (self.path / name).symlink_to(shutil.which(name))
         (self.path / "python3").symlink_to(sys.executable)
+        self.stub("g++", "echo 'g++ (GCC) 16.1.0'")
+        self.stub("cmake", "echo cmake version 4.10.0")
         self.stub("id", "echo 1000")
         self.stub("sudo", '[ "$1" != tee ] || cat')
 
@@ -31,7 +33,7 @@ class Machine:
         (self.path / name).chmod(0o755)
 
     def has_packages(self, *names):
-        self.stub("dpkg-query", "".join(f"echo installed {name}:amd64\n" for name in ("python3", "ca-certificates", *names)))
+        self.stub("dpkg-query", "".join(f"echo installed {name}:amd64\n" for name in ("ca-certificates", *names)))
         for name, code in (("dpkg", "echo amd64"), ("apt-get", ""), ("flock", "")):
             self.stub(name, code)
 
@@ -45,8 +47,8 @@ class Machine:
                 (root / part).symlink_to(ROOT / part)
         return root
 
-    def setup(self, *words, clone="first", **variables):
-        done = subprocess.run([self.clone(clone) / "scripts/setup", *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+    def setup(self, *words, clone="first", script="setup", **variables):
+        done = subprocess.run([self.clone(clone) / "scripts" / script, *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               text=True, check=False, env={"PATH": str(self.path), "HOME": str(self.folder), **variables})
         return done.returncode, done.stdout
 
@@ -61,6 +63,23 @@ def test_without_apt_it_names_the_other_ways(machine):
     assert code == 2 and all(words in said for words in ("docker build .", "BRIGADE_NO_INSTALL=system", "librocksdb-dev"))
     assert machine.setup(BRIGADE_NO_INSTALL="system")[0] == 0
     assert not machine.calls("sudo")
+
+
+def test_old_toolchains_are_named_before_anything_is_installed(machine):
+    machine.has_packages()
+    machine.stub("g++", "echo 'g++ (Debian 12.2.0-14) 12.2.0'")
+    machine.stub("g++-16", "echo 'g++-16 (GCC) 16.1.0'")
+    assert machine.setup(CXX="g++-16", BRIGADE_NO_INSTALL="1")[0] == 0
+    assert machine.setup("network", BRIGADE_NO_INSTALL="1")[0] == 0
+    for name in ("cmake", "python3"):
+        (machine.path / name).unlink()
+    machine.stub("python3", '[ "$1" = --version ] && echo Python 3.9.2')
+    for script in ("setup", "demo", "test"):
+        code, said = machine.setup(script=script)
+        assert code == 2 and "scripts/toolchains" in said
+        assert [line.strip() for line in said.splitlines() if "found" in line] == [
+            "python3 3.15 or later (found: 3.9.2)", "g++ 16 or later (found: 12.2.0)", "cmake 4.4 or later (found: none)"]
+    assert not machine.calls("sudo", "apt-get")
 
 
 def test_looking_changes_nothing(machine):
@@ -85,7 +104,7 @@ def test_apt_gets_only_what_is_missing(machine):
 
 
 def test_clones_share_a_tool_only_if_their_pins_are_equal(machine):
-    machine.has_packages("python3-yaml")
+    machine.has_packages()
     machine.stub("micromamba", MICROMAMBA)
     pins, clones = machine.clone("older") / "scripts/tools", ("first", "second", "older")
     pins.write_text(pins.read_text().replace("kubernetes-helm=", "kubernetes-helm=0."))
@@ -96,7 +115,7 @@ def test_clones_share_a_tool_only_if_their_pins_are_equal(machine):
 
 
 def test_a_failed_install_fails_and_is_not_remembered(machine):
-    machine.has_packages("python3-yaml")
+    machine.has_packages()
     helm = machine.clone("first") / "build/tools/bin/helm"
     assert "missing: helm, which needs micromamba" in machine.setup("helm")[1]
     machine.stub("micromamba", f"{MICROMAMBA}; echo no space left; exit 1")
