@@ -10,6 +10,23 @@ option(BRIGADE_STATIC "a program that asks nothing of the machine it runs on" OF
 if(BRIGADE_STATIC)
   add_compile_options(-fPIE -fstack-protector-strong)
   add_compile_definitions(_FORTIFY_SOURCE=2)
+  # A GCC that was built for a C library before 2.34, as conda-forge's is, refers to these weakly. They would stay null.
+  foreach(name create detach join once sigmask key_create key_delete getspecific setspecific mutex_lock mutex_unlock
+               cond_wait cond_signal cond_broadcast cond_destroy rwlock_rdlock rwlock_wrlock rwlock_unlock)
+    add_link_options(LINKER:-u,pthread_${name})
+  endforeach()
+  add_link_options(LINKER:-u,__pthread_key_create LINKER:-u,sched_yield)
+endif()
+
+# Clang takes the C++ library of the system's GCC, which can be older than the g++ of the path.
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  include(CheckSourceCompiles)
+  check_source_compiles(CXX "#include <version>\nstatic_assert(_GLIBCXX_RELEASE >= 16);\nint main() {}" CLANG_HAS_LIBSTDCXX_16)
+  if(NOT CLANG_HAS_LIBSTDCXX_16)
+    execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+    cmake_path(GET libgcc PARENT_PATH gcc_folder)
+    string(APPEND CMAKE_CXX_FLAGS " --gcc-install-dir=${gcc_folder}")
+  endif()
 endif()
 
 option(BRIGADE_FUZZ "build the fuzzers; needs clang" OFF)
