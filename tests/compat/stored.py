@@ -63,7 +63,6 @@ def pack(folder: Path, archive: Path) -> None:
 def unpack(archive: Path, cluster: Cluster, recorded: str) -> None:
     """Also sets the clock: in a later window, a program that loses all use would show the right figures."""
     with tarfile.open(archive) as tar:
-        tar.extraction_filter = getattr(tarfile, "tar_filter", None)  # from Python 3.11.4 on
         tar.extractall(cluster.folder)
     cluster.write_addresses()
     cluster.set_clock(datetime.datetime.fromisoformat(recorded) + AFTER_RECORDING)

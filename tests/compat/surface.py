@@ -1,4 +1,4 @@
-"""Records and checks surface.json. A later program may offer more and require less."""
+"""Records and checks surface.json, which only the last release has. A later program may offer more and require less."""
 
 import json
 import re
@@ -13,24 +13,26 @@ from three_nodes import cluster_of
 
 
 def recorded_surface(release: Path) -> set[str]:
-    changed = release / "changed.json"  # beginnings of the lines that a later release overruled
+    changed = release / "changed.json"  # beginnings of the lines that the changelog overrules
     overruled = tuple(json.loads(changed.read_text())) if changed.exists() else ()
     return {line for line in json.loads((release / "surface.json").read_text()) if not line.startswith(overruled)}
 
 
-def surface(program: Path, clients: Path, releases: list[Path]) -> set[str]:
-    """Where a reply depends on the moment, this waits for what the releases showed."""
-    expected = {line for release in releases for line in recorded_surface(release)}
+def surface(program: Path, clients: Path, expected: set[str]) -> set[str]:
+    """Where a reply depends on the moment, this waits for the expected lines."""
     with cluster_of(program) as cluster:
         return {*help_surface(cluster), *limits_surface(cluster), *serving_surface(cluster, expected), *client_surface(clients)}
 
 
 def record_surface(program: Path, clients: Path, release: Path) -> None:
-    earlier = [one for one in release.parent.iterdir() if one != release]
+    (former,) = release.parent.glob("*/surface.json")
+    earlier = recorded_surface(former.parent)
     lines = surface(program, clients, earlier) & surface(program, clients, earlier)  # drops what was there by chance
     lines = {line for line in lines if not re.search(r"\.lent_to\b", line)}  # no example is sure to cause a loan
     left_out = {line for line in lines if NOT_OFFERED in line}
     (release / "surface.json").write_text(json.dumps(sorted(lines - left_out), indent=1) + "\n")
+    former.unlink()
+    former.with_name("changed.json").unlink(missing_ok=True)
     for line in sorted(left_out):
         print(f"surface: left out: {line}")
     print(f"surface: {len(lines - left_out)} lines")
