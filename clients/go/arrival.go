@@ -1,6 +1,7 @@
 package brigade
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"strings"
@@ -36,14 +37,8 @@ func (a *Arrival) routeWord() string {
 	if len(route) > routeMax {
 		route = strings.ToValidUTF8(route[:routeMax], "")
 	}
-	if route == "" {
-		route = "*"
-	}
 	visitor := a.Visitor[strings.LastIndexAny(a.Visitor, ", \t@")+1:]
-	if len(visitor) > visitorMax {
-		visitor = visitor[len(visitor)-visitorMax:]
-	}
-	return route + "@" + visitor
+	return cmp.Or(route, "*") + "@" + visitor[max(0, len(visitor)-visitorMax):]
 }
 
 // words has no wait of the server's own: net/http accepts and reads at once.

@@ -55,7 +55,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			continue
 		}
 		if asked.waiter != nil {
-			tried.sent = tried.sent.Add(longer(0, time.Since(tried.sent)-deciding))
+			tried.sent = tried.sent.Add(max(0, time.Since(tried.sent)-deciding))
 		}
 		wrong, _ := told.(failure)
 		mayBeCharged := silent.sent || wrong.code() == "UNCERTAIN"
@@ -178,10 +178,7 @@ func isOnlyAddress(n *node, nodes []*node) bool {
 // try asks one node. The route of the limit is fetched on the way when it is due.
 func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attempt, ends *time.Time, hasNext bool) any {
 	left := time.Until(*ends)
-	waiting := left - asked.timeout
-	if waiting < 0 {
-		waiting = 0
-	}
+	waiting := max(left-asked.timeout, 0)
 	patience := left - waiting
 	if hasNext {
 		patience /= 2
@@ -203,7 +200,7 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 		}
 	}
 	if asked.waiter != nil {
-		patience = longer(patience, shorter(waiting/4, watching))
+		patience = max(patience, min(waiting/4, watching))
 		c.fetchRoute(func() *connection { return n.connection(patience) }, n, asked.limit, patience)
 		return asked.waiter.exchange(ctx, n, words, late, patience)
 	}

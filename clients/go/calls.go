@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -40,12 +41,9 @@ func outcomeOfStatus(status int, overloaded []int) Outcome {
 	if overloaded == nil {
 		overloaded = []int{502, 503, 504, 529}
 	}
-	for _, one := range overloaded {
-		if status == one {
-			return Overload
-		}
-	}
 	switch {
+	case slices.Contains(overloaded, status):
+		return Overload
 	case status >= 200 && status < 400:
 		return OK
 	default:
@@ -76,11 +74,7 @@ func isTimeout(err error) bool {
 		return true
 	}
 	if joined, is := err.(interface{ Unwrap() []error }); is {
-		for _, cause := range joined.Unwrap() {
-			if isTimeout(cause) {
-				return true
-			}
-		}
+		return slices.ContainsFunc(joined.Unwrap(), isTimeout)
 	}
 	return err != nil && isTimeout(errors.Unwrap(err))
 }

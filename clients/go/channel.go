@@ -37,14 +37,12 @@ func (s signal) raise() {
 
 // sleep needs the mutex, and gives it up meanwhile.
 func (s signal) sleep(ctx context.Context, mutex *sync.Mutex, most time.Duration) {
-	timer := time.NewTimer(most)
 	mutex.Unlock()
 	select {
 	case <-s:
-	case <-timer.C:
+	case <-time.After(most):
 	case <-ctx.Done():
 	}
-	timer.Stop()
 	mutex.Lock()
 }
 
@@ -116,10 +114,7 @@ func (w *wire) run() {
 }
 
 func (w *wire) flush(conn net.Conn) {
-	go func() { // also ends a write that blocks
-		<-w.ctx.Done()
-		conn.Close()
-	}()
+	context.AfterFunc(w.ctx, func() { conn.Close() }) // also ends a write that blocks
 	for w.ctx.Err() == nil {
 		w.channel.mutex.Lock()
 		w.changed.sleep(w.ctx, w.channel.mutex, time.Hour)
@@ -267,10 +262,10 @@ func (c *channel) exchange(ctx context.Context, e *errand, late *lateAnswer, pat
 	for missed := 0; e.wire == nil && e.answer == nil && ctx.Err() == nil && missed < steps; missed++ {
 		heardAt, isCrowded, step := c.heardAt, c.isCrowded(), patience/steps
 		if missed == 0 { // thousands may stand here
-			step = longer(step, time.Since(begun)/2)
+			step = max(step, time.Since(begun)/2)
 		}
 		if isCrowded {
-			if step = shorter(step, time.Until(ends.Add(timeout))); step <= 0 {
+			if step = min(step, time.Until(ends.Add(timeout))); step <= 0 {
 				e.answer = crowded
 			}
 		}
@@ -282,7 +277,7 @@ func (c *channel) exchange(ctx context.Context, e *errand, late *lateAnswer, pat
 		return silence{wasIdle: ctx.Err() == nil && c.closeIdle()}
 	}
 	sleep(ends)
-	for step := 0; step < steps; step++ {
+	for range steps {
 		sleep(time.Now().Add(timeout / steps))
 	}
 	if lost, _ := e.answer.(silence); lost.sent {

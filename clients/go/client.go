@@ -4,7 +4,7 @@ package brigade
 import (
 	"context"
 	"crypto/tls"
-	"math/rand"
+	"math/rand/v2"
 	"sort"
 	"strconv"
 	"strings"
@@ -139,8 +139,7 @@ func NewClientWithFallbackTLS(nodes string, options Options, fallbackTLS *tls.Co
 	for _, at := range preferred {
 		c.nodes = append(c.nodes, newNode(at))
 	}
-	dice := rand.New(rand.NewSource(time.Now().UnixNano()))
-	dice.Shuffle(len(c.nodes), func(i, j int) { c.nodes[i], c.nodes[j] = c.nodes[j], c.nodes[i] })
+	rand.Shuffle(len(c.nodes), func(i, j int) { c.nodes[i], c.nodes[j] = c.nodes[j], c.nodes[i] })
 	if len(c.nodes) > 1 {
 		c.routes = newRoutes(c.nodes)
 	}

@@ -131,8 +131,8 @@ func (c *courier) work(ends time.Time, drains bool) {
 			}
 			if done = c.deliver(nodes[at], jobs, opens+greeting, ends); done > 0 || drains {
 				pause = pauseMin
-			} else if pause *= 2; pause > pauseMax {
-				pause = pauseMax
+			} else {
+				pause = min(2*pause, pauseMax)
 			}
 		}
 		if refusals++; done != refusedToOpen {
@@ -153,13 +153,7 @@ func (c *courier) work(ends time.Time, drains bool) {
 func (c *courier) deliver(n *node, jobs []*job, greeted time.Duration, ends time.Time) (done int) {
 	begun := time.Now()
 	within := func(span time.Duration) time.Duration {
-		if span -= time.Since(begun); span > time.Until(ends) {
-			span = time.Until(ends)
-		}
-		if span < 0 {
-			return 0
-		}
-		return span
+		return max(0, min(span-time.Since(begun), time.Until(ends)))
 	}
 	var connection *connection
 	if n.isShort() {

@@ -144,9 +144,7 @@ func (c *checkout) join() {
 func (c *checkout) wait(ctx context.Context) {
 	var expired <-chan time.Time
 	if !c.ticket.Until.IsZero() {
-		timer := time.NewTimer(time.Until(c.ticket.Until))
-		defer timer.Stop()
-		expired = timer.C
+		expired = time.After(time.Until(c.ticket.Until))
 	}
 	gates.Unlock()
 	select {

@@ -86,7 +86,7 @@ func (l *limits) noteWindow(name string, has bool) {
 func (l *limits) noteHold(name string, hold time.Duration) {
 	now := time.Now()
 	l.learn(name, func(facts limitFacts) limitFacts {
-		if facts.firstRenewal, facts.renewedAt = shorter(hold/3, holdTrusted), now; hold == 0 {
+		if facts.firstRenewal, facts.renewedAt = min(hold/3, holdTrusted), now; hold == 0 {
 			facts.firstRenewal = holdTrusted
 		}
 		return facts

@@ -123,7 +123,7 @@ func (r *localRate) bucket(key string, now time.Time) *localBucket {
 	}
 	r.buckets.add(key, b)
 	b.terms = terms{math.Max(1, r.usual.size*(own.size/r.ofLimit.size)), r.usual.perSecond * (own.perSecond / r.ofLimit.perSecond)}
-	passed := longer(0, now.Sub(b.filledAt))
+	passed := max(0, now.Sub(b.filledAt))
 	b.tokens, b.filledAt = math.Min(b.size, b.tokens+passed.Seconds()*b.perSecond), b.filledAt.Add(passed)
 	return b
 }

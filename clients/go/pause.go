@@ -11,7 +11,7 @@ import (
 // Pause makes the limit, or its key, admit nothing for so long, for all clients. The limit needs max_pause, and the key is empty if
 // the limit has none. It returns for how long the pause now lasts, or 0 if no node confirmed it.
 func (c *Client) Pause(ctx context.Context, limit string, lasts time.Duration, key string) (time.Duration, error) {
-	lasts = longer(lasts, time.Millisecond) // Retry-After may be 0, or a date that has passed
+	lasts = max(lasts, time.Millisecond) // Retry-After may be 0, or a date that has passed
 	ms := lasts.Milliseconds()
 	if lasts%time.Millisecond > 0 {
 		ms++
@@ -32,7 +32,7 @@ func (c *Client) Reset(ctx context.Context, limit, key string) (bool, error) {
 func (c *Client) control(ctx context.Context, action, key string, arguments ...string) (int, error) {
 	words := append([]string{"BRIGADE." + strings.ToUpper(action)}, arguments...)
 	words = append(words, Request{Key: key}.options()...)
-	_, answer, err := c.ask(ctx, awake(c.inOrder(nil, true), c.Timeout()), &command{words: words, timeout: longer(settling, c.Timeout())})
+	_, answer, err := c.ask(ctx, awake(c.inOrder(nil, true), c.Timeout()), &command{words: words, timeout: max(settling, c.Timeout())})
 	var wrong *RequestError
 	if errors.As(err, &wrong) && strings.HasPrefix(wrong.Message, "unknown command") {
 		return 0, &RequestError{"ERR", "this node is too old for a " + action + ": upgrade the cluster"}

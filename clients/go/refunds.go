@@ -2,6 +2,7 @@ package brigade
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"brigade/internal/policy"
@@ -10,7 +11,7 @@ import (
 // AcquireRefundable is AcquireArrived for a request that something later may still refuse. Running.Used(0) then takes it back from
 // each quota, and from each rate that takes an hour or more to refill. All but strict quotas need a settlement for each request.
 func (c *Client) AcquireRefundable(ctx context.Context, parts []Part, arrival *Arrival) (Decisions, error) {
-	parts = append([]Part(nil), parts...)
+	parts = slices.Clone(parts)
 	for i, part := range parts {
 		facts := c.limits.of(part.Limit)
 		isStrictQuota := facts.source == "strict" && facts.hasWindow == yes

@@ -79,10 +79,8 @@ func (r *renewal) run() {
 
 // wait returns false if the call has ended.
 func (r *renewal) wait(pause time.Duration) bool {
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(pause):
 		return true
 	case <-r.ended:
 		return false
@@ -95,13 +93,12 @@ func (r *renewal) step() time.Duration {
 	if r.slot.Reservation == "" {
 		err = r.replace()
 	}
-	var wrong *RequestError
-	switch {
+	switch wrong, isWrong := errors.AsType[*RequestError](err); {
 	case hold > 0:
 		r.hold = hold
 		r.client.limits.noteHold(r.limit, hold)
 		return hold / 3
-	case errors.As(err, &wrong) && wrong.Code == "GONE":
+	case isWrong && wrong.Code == "GONE":
 		r.slot = Decision{}
 		if r.wait(r.hold / 10) { // otherwise the call has just settled it
 			log.Printf("brigade: limit %s: a call has lost its slot, and takes the next free one", r.limit)

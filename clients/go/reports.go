@@ -2,6 +2,8 @@ package brigade
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sort"
 	"strconv"
 	"sync"
@@ -69,13 +71,10 @@ func (r *reports) take(target reportTarget) []report {
 }
 
 // targets returns those with unsent outcomes.
-func (r *reports) targets() (targets []reportTarget) {
+func (r *reports) targets() []reportTarget {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	for target := range r.batches {
-		targets = append(targets, target)
-	}
-	return targets
+	return slices.Collect(maps.Keys(r.batches))
 }
 
 func (c *Client) addOutcome(limit, address string, one report) {
@@ -103,7 +102,7 @@ func (c *Client) reportUnheard(n *node, a *attempt, told any) {
 
 // reportedTo returns the node at the address. A report that has not reached it goes to another, which must not take it as its own.
 func (c *Client) reportedTo(address string) []*node {
-	nodes := append([]*node(nil), c.nodes...)
+	nodes := slices.Clone(c.nodes)
 	sort.SliceStable(nodes, func(i, j int) bool {
 		return nodes[j].address != address && (nodes[i].address == address || nodes[i].failed().Before(nodes[j].failed()))
 	})

@@ -13,8 +13,7 @@ import (
 const sparing = 5 * time.Second // after a shortage, requests make do with the connections that are open
 
 func isShortage(err error) bool {
-	var lookup *net.DNSError
-	if errors.As(err, &lookup) { // a resolver hides why it failed
+	if _, isLookup := errors.AsType[*net.DNSError](err); isLookup { // a resolver hides why it failed
 		var file *os.File
 		if file, err = os.Open(os.DevNull); err == nil {
 			file.Close()

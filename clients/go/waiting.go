@@ -2,7 +2,8 @@ package brigade
 
 import (
 	"context"
-	"math/rand"
+	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -66,7 +67,7 @@ func (c *Client) askInTurn(ctx context.Context, asked *command) (*node, []any, e
 // askInRounds asks the nodes round after round, each time for the wait that is left. The last round begins as the wait ends.
 func (w *waiter) askInRounds(ctx context.Context) (n *node, answer []any, err error) {
 	c, l := w.client, w.line
-	for most := backOff; w.goesOn() && ctx.Err() == nil; most = shorter(2*most, backOffMax) {
+	for most := backOff; w.goesOn() && ctx.Err() == nil; most = min(2*most, backOffMax) {
 		w.hasRate = c.hasLocalRate(w.asked) // a percentage needs the answer to some call first
 		if n, answer = nil, nil; !(w.hasRate && time.Now().Before(l.aloneUntil) && c.isCutOff()) {
 			n, answer, err = w.round(ctx)
@@ -74,7 +75,7 @@ func (w *waiter) askInRounds(ctx context.Context) (n *node, answer []any, err er
 				l.aloneUntil = time.Now().Add(cutOff)
 			}
 		}
-		sleep, left := most/2+time.Duration(rand.Int63n(int64(most/2))), time.Until(w.ends)
+		sleep, left := most/2+rand.N(most/2), time.Until(w.ends)
 		if answer != nil { // its own earlier request may be why it is refused
 			sleep = time.Until(w.replacedAt.Add(lingering))
 		}
@@ -86,11 +87,11 @@ func (w *waiter) askInRounds(ctx context.Context) (n *node, answer []any, err er
 				w.local = &local
 				return nil, nil, nil
 			} else if local.RetryAfterMs > 0 {
-				sleep = shorter(time.Duration(local.RetryAfterMs)*time.Millisecond, backOffMax)
+				sleep = min(time.Duration(local.RetryAfterMs)*time.Millisecond, backOffMax)
 			}
 		}
 		if w.goesOn() {
-			w.changed.sleep(ctx, &c.lines.mutex, shorter(sleep, left))
+			w.changed.sleep(ctx, &c.lines.mutex, min(sleep, left))
 		}
 	}
 	return nil, nil, ctx.Err()
@@ -104,7 +105,7 @@ func (w *waiter) round(ctx context.Context) (*node, []any, error) {
 	}
 	c.lines.mutex.Unlock()
 	defer c.lines.mutex.Lock()
-	w.asked.wait = longer(0, time.Until(w.ends))
+	w.asked.wait = max(0, time.Until(w.ends))
 	return c.ask(ctx, c.inOrder(first, false), w.asked)
 }
 
@@ -131,7 +132,7 @@ func (w *waiter) exchange(ctx context.Context, n *node, words []string, late *la
 
 // withTimes begins with WAITED, so that an old node rejects both times by that name.
 func (w *waiter) withTimes(words []string, knowsTimes, hasTags bool) []string {
-	ms := func(d time.Duration) string { return strconv.FormatInt(longer(0, d).Milliseconds(), 10) }
+	ms := func(d time.Duration) string { return strconv.FormatInt(max(0, d).Milliseconds(), 10) }
 	words = words[:len(words):len(words)]
 	if waited := time.Duration(0); knowsTimes && (w.wasHeld || !w.queuedAt.IsZero()) {
 		if !w.queuedAt.IsZero() {
@@ -147,7 +148,7 @@ func (w *waiter) withTimes(words []string, knowsTimes, hasTags bool) []string {
 
 // isCutOff is whether each node stays silent, or has failed for long. It keeps all probes going.
 func (c *Client) isCutOff() bool {
-	for _, n := range awake(append([]*node(nil), c.nodes...), 0) {
+	for _, n := range awake(slices.Clone(c.nodes), 0) {
 		if !n.hasFailedFor(cutOff) {
 			return false
 		}
@@ -178,15 +179,4 @@ func resultsOf(answer []any) []any {
 		return each
 	}
 	return []any{answer}
-}
-
-func shorter(a, b time.Duration) time.Duration {
-	if a < b {
-		return a
-	}
-	return b
-}
-
-func longer(a, b time.Duration) time.Duration {
-	return -shorter(-a, -b)
 }

@@ -23,8 +23,6 @@ const (
 var (
 	stampForm    = regexp.MustCompile(`^(?:t=)?(\d{1,20}(?:\.\d{1,9})?)$`)
 	redirectType = reflect.TypeOf(http.RedirectHandler("/", http.StatusFound))
-	// Only Go 1.23 and later have it.
-	patternField, hasPatternField = reflect.TypeOf(http.Request{}).FieldByName("Pattern")
 )
 
 type enteredKey struct{}
@@ -100,7 +98,7 @@ func stampOf(r *http.Request, now time.Time) time.Time {
 
 // routeOf asks a ServeMux behind the middleware, or before it. It is empty if that does not know the request.
 func routeOf(next http.Handler, r *http.Request) string {
-	pattern := ""
+	pattern := r.Pattern
 	if mux, isMux := next.(*http.ServeMux); isMux {
 		next, pattern = mux.Handler(r)
 		if _, isNested := next.(*http.ServeMux); isNested {
@@ -109,18 +107,12 @@ func routeOf(next http.Handler, r *http.Request) string {
 		if pattern == "" || reflect.TypeOf(next) == redirectType { // the pattern of a redirect may be the visitor's path
 			return ""
 		}
-	} else if hasPatternField {
-		pattern = patternOf(r).String()
 	}
 	isSubtree := strings.HasSuffix(pattern, "/") || strings.HasSuffix(pattern, "/*") || strings.HasSuffix(pattern, "...}")
 	if pattern == "" || isSubtree && mayRoute(next) {
 		return r.Method + " " + guessedPattern(r.URL.Path)
 	}
 	return r.Method + " " + pattern[strings.LastIndexAny(pattern, " \t")+1:] // it may have a method of its own
-}
-
-func patternOf(r *http.Request) reflect.Value {
-	return reflect.ValueOf(r).Elem().FieldByIndex(patternField.Index)
 }
 
 // mayRoute is false for a plain function. A closure, such as that of http.StripPrefix or of a middleware, may hide another router.

@@ -61,10 +61,7 @@ func (h *heldEnd) holdBody(bytes []byte) (int, error) {
 	if kept == 0 {
 		return 0, http.ErrBodyNotAllowed
 	}
-	if kept > len(bytes) {
-		kept = len(bytes)
-	}
-	h.bytes = append(h.bytes, bytes[:kept]...)
+	h.bytes = append(h.bytes, bytes[:min(kept, len(bytes))]...)
 	return len(bytes), nil
 }
 

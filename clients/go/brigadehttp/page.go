@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"runtime/debug"
 
@@ -17,12 +18,8 @@ func (g *gate) serveOwnRefusal(w http.ResponseWriter, r *http.Request, status in
 	if page == nil {
 		return false
 	}
-	for name := range w.Header() {
-		delete(w.Header(), name)
-	}
-	for name, values := range page.header {
-		w.Header()[name] = values
-	}
+	clear(w.Header())
+	maps.Copy(w.Header(), page.header)
 	if page.status != 0 && page.status != http.StatusOK {
 		status = page.status
 	}

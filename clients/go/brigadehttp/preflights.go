@@ -72,14 +72,13 @@ func (p *preflights) awaitTrial() bool {
 		return true
 	default:
 	}
-	timer := time.NewTimer(time.Until(p.begunAt.Add(trialAwaited)))
-	defer timer.Stop()
+	expired := time.After(time.Until(p.begunAt.Add(trialAwaited)))
 	p.mutex.Unlock()
 	defer p.mutex.Lock()
 	select {
 	case p.trials <- struct{}{}:
 		return true
-	case <-timer.C:
+	case <-expired:
 		return false
 	}
 }

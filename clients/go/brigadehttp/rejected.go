@@ -3,6 +3,7 @@ package brigadehttp
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"brigade"
@@ -32,7 +33,7 @@ func (g *gate) acquireUsable(visit context.Context, parts []brigade.Part, arriva
 	}
 	others, err := g.acquireUsable(visit, append(parts[:at:at], parts[at+1:]...), arrival)
 	if len(others.Results) >= len(parts)-1 { // a refusal may have none
-		others.Results = append(append(others.Results[:at:at], own.Results...), others.Results[at:]...)
+		others.Results = slices.Insert(others.Results, at, own.Results...)
 	}
 	if !others.Admitted {
 		unserved := g.client.Begin(parts[at].Limit, own.Results[0])
@@ -43,7 +44,7 @@ func (g *gate) acquireUsable(visit context.Context, parts []brigade.Part, arriva
 }
 
 func (g *gate) undecided(parts ...brigade.Part) brigade.Decisions {
-	served := append([]brigade.Part(nil), parts...)
+	served := slices.Clone(parts)
 	for i := range served { // their reports wait for the end, since a route may refuse it
 		served[i].Reserve = served[i].Reserve || mayRefund()
 	}

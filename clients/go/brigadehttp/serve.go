@@ -69,8 +69,8 @@ func (g *gate) serve(parts []brigade.Part, results []brigade.Decision, running [
 // middlewares name their metrics by the pattern.
 func copyBack(r, inner *http.Request) {
 	r.MultipartForm = inner.MultipartForm
-	if hasPatternField && patternOf(r).String() != patternOf(inner).String() {
-		patternOf(r).Set(patternOf(inner))
+	if r.Pattern != inner.Pattern {
+		r.Pattern = inner.Pattern
 	}
 }
 
@@ -169,10 +169,11 @@ func (w *watchedResponse) Flush() {
 }
 
 func (w *watchedResponse) FlushError() error {
-	send := flusherOf(w.ResponseWriter)
-	if send == nil {
-		return http.ErrNotSupported
+	_, flushes := innerAs[http.Flusher](w.ResponseWriter)
+	if _, tellsErrors := innerAs[interface{ FlushError() error }](w.ResponseWriter); !flushes && !tellsErrors {
+		return http.ErrNotSupported // the handler may still set a status
 	}
+	send := http.NewResponseController(w.ResponseWriter).Flush
 	w.begin()
 	if w.headSent.Do(w.onHead); w.held != nil {
 		return w.held.flush(send)
@@ -180,23 +181,13 @@ func (w *watchedResponse) FlushError() error {
 	return send()
 }
 
-// flusherOf does what http.ResponseController does, which Go 1.19 lacks. It returns nil if the writer cannot flush.
-func flusherOf(inner http.ResponseWriter) func() error {
-	for {
-		switch writer := inner.(type) {
-		case interface{ FlushError() error }:
-			return writer.FlushError
-		case http.Flusher:
-			return func() error {
-				writer.Flush()
-				return nil
-			}
-		case interface{ Unwrap() http.ResponseWriter }:
-			inner = writer.Unwrap()
-		default:
-			return nil
-		}
+// innerAs finds the writer whose method http.ResponseController would call.
+func innerAs[T any](w http.ResponseWriter) (T, bool) {
+	found, is := w.(T)
+	if wrapper, wraps := w.(interface{ Unwrap() http.ResponseWriter }); wraps && !is {
+		return innerAs[T](wrapper.Unwrap())
 	}
+	return found, is
 }
 
 // CloseNotify is deprecated, but frameworks such as Gin still assert it. A nil channel never fires.
@@ -222,16 +213,10 @@ func (w *watchedResponse) Unwrap() http.ResponseWriter {
 // withMethodsOfInner offers Hijack only where it works: handlers test for it to tell HTTP/1 from HTTP/2.
 // It looks as deep as http.ResponseController does, which would otherwise take the connection unseen.
 func (w *watchedResponse) withMethodsOfInner() http.ResponseWriter {
-	for inner := w.ResponseWriter; ; {
-		switch writer := inner.(type) {
-		case http.Hijacker:
-			return hijackableResponse{w, writer}
-		case interface{ Unwrap() http.ResponseWriter }:
-			inner = writer.Unwrap()
-		default:
-			return w
-		}
+	if hijacker, can := innerAs[http.Hijacker](w.ResponseWriter); can {
+		return hijackableResponse{w, hijacker}
 	}
+	return w
 }
 
 type hijackableResponse struct {

@@ -47,10 +47,7 @@ func (q quota) quantity(n int) int {
 	if n <= 0 {
 		return n
 	}
-	if tokens := (n-1)/q.unit + 1; tokens < q.tokens {
-		return tokens
-	}
-	return q.tokens
+	return min((n-1)/q.unit+1, q.tokens)
 }
 
 // wait is the time for the missing tokens. A node rounds it up to whole seconds, which is far too long for a short period.

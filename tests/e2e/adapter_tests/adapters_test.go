@@ -65,7 +65,7 @@ func TestInvalidCostsAreErrors(t *testing.T) {
 
 func statuses(within context.Context, client *brigade.Client, keys ...string) (codes []int) {
 	for _, key := range keys {
-		key, response := key, httptest.NewRecorder()
+		response := httptest.NewRecorder()
 		limited := brigadehttp.RateLimit(client, "two", func(*http.Request) string { return key })
 		limited(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).
 			ServeHTTP(response, httptest.NewRequest("GET", "/", nil).WithContext(within))
@@ -177,12 +177,13 @@ func TestFlushReachesTheServerAndItsErrorTheHandler(t *testing.T) {
 	flush := func(key string, w http.ResponseWriter) (err error) {
 		limited := brigadehttp.RateLimit(newClient(""), "slots", func(*http.Request) string { return key })
 		limited(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			err = w.(interface{ FlushError() error }).FlushError()
+			err = http.NewResponseController(w).Flush()
 		})).ServeHTTP(unwrapsOnly{w}, httptest.NewRequest("GET", "/", nil))
 		return err
 	}
 	recorder := httptest.NewRecorder()
 	expect(t, "the error", flush("go flushes", recorder), "<nil>")
 	expect(t, "flushed", recorder.Flushed, "true")
+	expect(t, "the error", flush("go cannot", struct{ http.ResponseWriter }{recorder}), http.ErrNotSupported.Error())
 	expect(t, "the error", flush("go fails", flushFails{recorder}), http.ErrHandlerTimeout.Error())
 }

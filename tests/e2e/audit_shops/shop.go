@@ -26,7 +26,7 @@ func work(r *http.Request, step int) {
 	}
 	used := step * number(r, "used")
 	fmt.Println(r.FormValue("call"), used)
-	for _, part := range strings.Split(r.URL.Path, "/") {
+	for part := range strings.SplitSeq(r.URL.Path, "/") {
 		if name, kind, _ := strings.Cut(part, "-"); kind == "reserved" {
 			brigadehttp.SetUsed(r, name, float64(used))
 		}
@@ -58,7 +58,7 @@ func main() {
 	}
 	for _, route := range os.Args[3:] {
 		var limits []brigadehttp.Limit
-		for _, part := range strings.Split(route[1:], "/") {
+		for part := range strings.SplitSeq(route[1:], "/") {
 			name, kind, _ := strings.Cut(part, "-")
 			limit := brigadehttp.Limit{Name: name, Reserve: kind == "reserved"}
 			limit.Key = func(r *http.Request) string { return r.FormValue("key") }

@@ -1,6 +1,4 @@
 // The shop of test_billing_shops.py with net/http: shop PORT NODES TIMEOUT_MS
-//
-//go:debug httpmuxgo121=0
 package main
 
 import (
@@ -55,7 +53,7 @@ func page(w http.ResponseWriter, r *http.Request) {
 func steps(w http.ResponseWriter, r *http.Request) {
 	var seen []any
 	defer func() { log.Printf("saw %s %v.", r.FormValue("name"), seen) }()
-	for _, step := range strings.Split(r.FormValue("do"), ",") {
+	for step := range strings.SplitSeq(r.FormValue("do"), ",") {
 		var err error
 		switch step {
 		case "length":

@@ -1,6 +1,6 @@
 module brigade/gateplayer
 
-go 1.19
+go 1.27
 
 require brigade v0.0.0
 

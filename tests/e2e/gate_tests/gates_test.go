@@ -1,5 +1,3 @@
-//go:debug httpmuxgo121=0
-
 package gates
 
 import (
@@ -14,7 +12,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"reflect"
 	"strconv"
 	"strings"
 	"sync"
@@ -130,20 +127,18 @@ func TestCancelledCheckoutsAndLeavingTwiceKeepTheNumberOfPlaces(t *testing.T) {
 			leave()
 			leave()
 		}
-		for i := 0; i < 200; i++ {
+		for i := range 200 {
 			patience := time.Duration(i) * 2 * time.Millisecond
-			checkouts.Add(1)
-			go func() {
-				defer checkouts.Done()
+			checkouts.Go(func() {
 				visit(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 					checkouts.Add(2)
 					go checkOut(r.Context(), patience)
 					checkOut(r.Context(), patience)
 				}))
-			}()
+			})
 		}
 		checkouts.Wait()
-		for i := 0; i < places; i++ {
+		for range places {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 			if _, err := gate.Enter(ctx); err != nil {
 				t.Errorf("%s has lost a place: %v", limit, err)
@@ -203,7 +198,7 @@ func TestAReportNamesAFlooderAmongThousandsOfRefusedCustomers(t *testing.T) {
 	site := brigadehttp.RateLimit(reporting, "api", nil)(named(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = gate.Enter(r.Context())
 	})))
-	for i := 0; i < others+floods; i++ {
+	for i := range others + floods {
 		name := strconv.Itoa(i)
 		if i >= others {
 			name = flooder
@@ -246,20 +241,12 @@ type logged struct{ http.ResponseWriter }
 
 func (w logged) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// hijack does what http.ResponseController does, which Go 1.19 lacks.
-func hijack(w http.ResponseWriter) net.Conn {
-	if hijacker, can := w.(http.Hijacker); can {
-		connection, _, _ := hijacker.Hijack()
-		return connection
-	}
-	return hijack(w.(interface{ Unwrap() http.ResponseWriter }).Unwrap())
-}
-
 func TestAWebSocketBehindAWrappedWriterIsNeverRefused(t *testing.T) {
 	gate, _ := fullGate()
 	ended := make(chan error, 1)
 	socket := brigadehttp.RateLimit(client, "pace", nil)(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		defer hijack(w).Close()
+		connection, _, _ := http.NewResponseController(w).Hijack()
+		defer connection.Close()
 		ctx, cancel := context.WithTimeout(r.Context(), 2*learning)
 		defer cancel()
 		_, err := gate.Enter(ctx)
@@ -330,8 +317,8 @@ func TestAnOuterMiddlewareFindsThePattern(t *testing.T) {
 	mux.HandleFunc("/users/", func(http.ResponseWriter, *http.Request) {})
 	named := brigadehttp.Customer(func(*http.Request) string { return "ann" })
 	brigadehttp.Entrance(brigadehttp.RateLimit(client, "pace", nil)(named(mux))).ServeHTTP(httptest.NewRecorder(), request)
-	if pattern := reflect.ValueOf(request).Elem().FieldByName("Pattern"); pattern.IsValid() && pattern.String() != "/users/" { // since Go 1.23
-		t.Errorf("got %q", pattern)
+	if request.Pattern != "/users/" {
+		t.Errorf("got %q", request.Pattern)
 	}
 }
 

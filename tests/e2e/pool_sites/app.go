@@ -32,12 +32,6 @@ type sharedQuery struct {
 	err error
 }
 
-// detached is context.WithoutCancel, which Go 1.19 lacks.
-type detached struct{ context.Context }
-
-func (detached) Done() <-chan struct{} { return nil }
-func (detached) Err() error            { return nil }
-
 func header(name string) func(*http.Request) string {
 	return func(r *http.Request) string { return r.Header.Get(name) }
 }
@@ -131,10 +125,10 @@ func loop(ctx context.Context, tag string) (err error) {
 
 func loopInParallel(ctx context.Context, tag string) (err error) {
 	ended := make(chan error)
-	for i := 0; i < parallel; i++ {
+	for range parallel {
 		go func() { ended <- loop(ctx, tag) }()
 	}
-	for i := 0; i < parallel; i++ {
+	for range parallel {
 		if one := <-ended; one != nil {
 			err = one
 		}
@@ -157,7 +151,7 @@ func run(ctx context.Context, step, tag string) error {
 	case "w":
 		return awaitFile(tag)
 	case "j":
-		go runAll(detached{ctx}, "w,q", tag)
+		go runAll(context.WithoutCancel(ctx), "w,q", tag)
 	case "b":
 		fmt.Println("asks", tag)
 		return within(ctx, bare, func() error {
@@ -185,7 +179,7 @@ func run(ctx context.Context, step, tag string) error {
 }
 
 func runAll(ctx context.Context, steps, tag string) error {
-	for _, step := range strings.Split(steps, ",") {
+	for step := range strings.SplitSeq(steps, ",") {
 		if err := run(ctx, step, tag); err != nil {
 			fmt.Println("failed", tag, err)
 			return err

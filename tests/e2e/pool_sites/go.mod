@@ -1,6 +1,6 @@
 module shop
 
-go 1.19
+go 1.27
 
 require brigade v0.0.0
 

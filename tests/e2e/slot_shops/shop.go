@@ -48,7 +48,6 @@ func main() {
 		log.Fatal(err)
 	}
 	for limit, key := range map[string]string{"slots": "go", "adaptive": "", "plain": ""} {
-		limit, key := limit, key
 		var keyOf func(*http.Request) string
 		if key != "" {
 			keyOf = func(*http.Request) string { return key }

@@ -2,6 +2,7 @@ package pool
 
 import (
 	"container/list"
+	"slices"
 	"sort"
 )
 
@@ -90,14 +91,10 @@ func (n *newcomers) indexOf(l *line) int {
 }
 
 func (n *newcomers) insertLine(l *line) {
-	at := n.indexOf(l)
-	n.lines = append(n.lines, nil)
-	copy(n.lines[at+1:], n.lines[at:])
-	n.lines[at] = l
+	n.lines = slices.Insert(n.lines, n.indexOf(l), l)
 }
 
 func (n *newcomers) removeLine(l *line) {
-	at, last := n.indexOf(l), len(n.lines)-1
-	copy(n.lines[at:], n.lines[at+1:])
-	n.lines[last], n.lines = nil, n.lines[:last]
+	at := n.indexOf(l)
+	n.lines = slices.Delete(n.lines, at, at+1)
 }
