@@ -7,8 +7,6 @@ import (
 
 // Which node is asked next, and what its answer means.
 
-const oldNode = time.Minute // a node that rejected an option, or BRIGADE.ACQUIREALL, is asked without it for so long
-
 // command is a request, for however many nodes are asked.
 type command struct {
 	words         []string
@@ -92,10 +90,6 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 				if moves && isOnlyAddress(node, nodes) {
 					nodes = append(nodes[:i+1:i+1], nodes[i:]...) // asks it again
 				}
-			case tried != nil && node.learnRelease(tried, answer):
-				ends = ends.Add(time.Since(tried.sent))
-				i--
-				continue
 			case code != "UNCERTAIN" && code != "TRYAGAIN":
 				return nil, nil, newRequestError(answer)
 			}
@@ -152,12 +146,8 @@ func (c *Client) attemptAt(n *node, asked *command) *attempt {
 	if asked.parts == nil {
 		return nil
 	}
-	tried := &attempt{parts: asked.parts, name: newName(), sent: time.Now(), isNamed: n.knows("CALL"),
-		namesSlot: asked.once && !asked.isCharge() && n.knows("SLOT")}
+	tried := &attempt{parts: asked.parts, name: newName(), sent: time.Now(), namesSlot: asked.once && !asked.isCharge(), arrival: asked.arrival}
 	tried.isServed.Store(c.surelyServes(asked))
-	if n.knows("ROUTE") {
-		tried.arrival = asked.arrival
-	}
 	if tried.arrival != nil && !n.isFallback && len(c.nodes) > 1 && c.nodes[1].isFallback {
 		n.isOwn.Store(true)
 	}
@@ -188,15 +178,12 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 	if tried != nil {
 		words = tried.withOptions(words)
 		late = &lateAnswer{holds: asked.holds, serves: c.serves(asked), isServed: &tried.isServed}
-		if c.local.needsTerms(asked.parts) && n.knows("TERMS") {
+		if c.local.needsTerms(asked.parts) {
 			words = append(words, "TERMS")
 		}
 		late.hear = func(answer any) {
 			c.reportUnheard(n, tried, answer)
-			c.courier.change(func(b *backlog, now time.Time) {
-				n.learnRelease(tried, answer)
-				b.hear(tried, answer, now)
-			})
+			c.courier.change(func(b *backlog, now time.Time) { b.hear(tried, answer, now) })
 		}
 	}
 	if asked.waiter != nil {
@@ -251,9 +238,7 @@ func (a *attempt) withOptions(words []string) []string {
 	if a.namesSlot {
 		words = append(words, "SLOT", a.name)
 	}
-	if a.isNamed {
-		words = append(words, "CALL", a.name)
-	}
+	words = append(words, "CALL", a.name)
 	if a.arrival != nil {
 		words = append(words, a.arrival.words()...)
 	}

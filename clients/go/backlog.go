@@ -33,16 +33,16 @@ type taking struct {
 	refundable                     bool // it may be taken back in full
 }
 
-// attempt is an acquire as it is sent to one node. Its random name is its CALL if isNamed, and its SLOT if namesSlot.
+// attempt is an acquire as it is sent to one node. Its random name is its CALL, and its SLOT if namesSlot.
 type attempt struct {
-	parts              []taking
-	name               string
-	sent               time.Time
-	isNamed, namesSlot bool
-	arrival            *Arrival    // nil: it tells none
-	answer             any         // nil: it may still come
-	calls              []*job      // one for each part, once nobody waits for the answer
-	isServed           atomic.Bool // the program goes on with the call if no node decides, and the client knows it
+	parts     []taking
+	name      string
+	sent      time.Time
+	namesSlot bool
+	arrival   *Arrival    // nil: it tells none
+	answer    any         // nil: it may still come
+	calls     []*job      // one for each part, once nobody waits for the answer
+	isServed  atomic.Bool // the program goes on with the call if no node decides, and the client knows it
 }
 
 func newName() string {
@@ -89,7 +89,7 @@ func (j *job) giveBack() []string {
 	if !j.isUnclaimed || reservation == "" || part.id != "" {
 		return nil
 	}
-	j.attempt = &attempt{parts: []taking{part}, name: newName(), sent: j.since, isNamed: j.attempt.isNamed, answer: failure("UNAVAILABLE")}
+	j.attempt = &attempt{parts: []taking{part}, name: newName(), sent: j.since, answer: failure("UNAVAILABLE")}
 	j.index = 0
 	return []string{"BRIGADE.SETTLE", reservation, "0", "OUTCOME", string(Ignore)}
 }
@@ -138,7 +138,7 @@ func (j *job) words(now time.Time) []string {
 	}
 	wrong, failed := j.attempt.answer.(failure)
 	isUncharged := answer != nil && !isTaken || failed && wrong.code() != "UNCERTAIN"
-	if !j.attempt.isNamed || isTaken && stands || used == "0" && (isUncharged || part.cost == "0") {
+	if isTaken && stands || used == "0" && (isUncharged || part.cost == "0") {
 		return nil
 	}
 	age := strconv.FormatInt(now.Sub(j.since).Milliseconds(), 10)

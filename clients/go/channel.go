@@ -13,7 +13,7 @@ import (
 )
 
 // A channel carries a client's waiting calls to one node (protocol 16.4). They share one connection, a wire, and their tags let the
-// answers come in any order. A node of 0.3.0 or earlier knows no tags, so there each call needs a wire of its own.
+// answers come in any order.
 
 const (
 	watching    = time.Second // between the PINGs to a node at which calls wait, and for their answers
@@ -21,8 +21,7 @@ const (
 	idleBeats   = 30          // after which a channel without calls closes its wires
 	decidingMax = 256         // calls on a wire that the node has neither answered nor queued
 	steps       = 8           // of a timeout; a step counts as one however late it ends, so a busy program does not take its nodes for dead
-
-	crowded = failure("UNAVAILABLE too many requests wait") // as an old node says it
+	wiresMax    = 32          // to one address: a wire whose node cannot decide stays open for the calls that wait there
 )
 
 // signal wakes a call, which then looks at what has changed.
@@ -48,7 +47,7 @@ func (s signal) sleep(ctx context.Context, mutex *sync.Mutex, most time.Duration
 
 // errand is one command.
 type errand struct {
-	words    func(hasTags bool) []string
+	words    func() []string
 	changed  signal      // at its answer
 	onQueued func(*wire) // a held call has none
 	wire     *wire
@@ -71,11 +70,10 @@ type wire struct {
 	channel         *channel
 	calls, held     map[int]*errand
 	deciding        map[*errand]bool
-	hasTags, leaves bool // the latter: it takes no further calls
+	leaves          bool // it takes no further calls
 	greetings, tags int  // the former: answers that are due
 	heardAt         time.Time
 	unsent          []byte
-	endsSending     bool
 	changed         signal // wakes its writer
 	ctx             context.Context
 	close           func()
@@ -118,13 +116,10 @@ func (w *wire) flush(conn net.Conn) {
 	for w.ctx.Err() == nil {
 		w.channel.mutex.Lock()
 		w.changed.sleep(w.ctx, w.channel.mutex, time.Hour)
-		bytes, ends := w.unsent, w.endsSending
+		bytes := w.unsent
 		w.unsent = nil
 		w.channel.mutex.Unlock()
 		_, _ = conn.Write(bytes) // the reader hears of a failure
-		if sender, can := conn.(interface{ CloseWrite() error }); can && ends {
-			_ = sender.CloseWrite()
-		}
 	}
 }
 
@@ -138,7 +133,6 @@ func (w *wire) greet(words ...string) {
 	w.write(words...)
 }
 
-// ping needs an answer, and an old node's error does as well as a PONG.
 func (w *wire) ping() {
 	if w.greetings == 0 {
 		w.greet("CLIENT", "TAGS")
@@ -154,10 +148,7 @@ func (w *wire) send(e *errand) {
 	} else {
 		tag[0], w.calls[e.tag], w.deciding[e] = "BRIGADE.TAG", e, true
 	}
-	if !w.hasTags {
-		tag = nil
-	}
-	w.write(append(tag, e.words(w.hasTags)...)...)
+	w.write(append(tag, e.words()...)...)
 }
 
 func (w *wire) cancel(e *errand) {
@@ -165,10 +156,7 @@ func (w *wire) cancel(e *errand) {
 		return
 	}
 	delete(w.held, e.tag)
-	if w.endsSending = !w.hasTags; w.hasTags {
-		w.write("BRIGADE.CANCEL", strconv.Itoa(e.tag))
-	}
-	w.changed.raise()
+	w.write("BRIGADE.CANCEL", strconv.Itoa(e.tag))
 }
 
 func (w *wire) receive(answer any) {
@@ -180,14 +168,11 @@ func (w *wire) receive(answer any) {
 	case len(fields) == 3 && fields[0] == "TAG":
 		tag, _ := fields[1].(int)
 		w.answer(tag, fields[2])
-	case w.greetings > 0 && (!isWrong || strings.HasPrefix(string(wrong), "ERR unknown") || strings.HasPrefix(string(wrong), "ERR no password")):
+	case w.greetings > 0 && (!isWrong || strings.HasPrefix(string(wrong), "ERR no password")):
 		if w.greetings--; w.greetings > 0 {
 			return
 		}
-		_, w.hasTags = answer.(int)
-	case len(w.calls) > 0 && !w.hasTags:
-		w.answer(w.tags, answer)
-	case isWrong: // such as a wrong token
+	case isWrong: // such as a wrong token, or a server that knows no CLIENT TAGS
 		w.end(wrong)
 	default:
 		w.end(silence{closed: true, cause: errors.New("an answer to nothing")})
@@ -213,7 +198,7 @@ func (w *wire) answer(tag int, answer any) {
 	delete(w.held, tag)
 	wrong, _ := answer.(failure)
 	// Another connection to the same address may lead to a node that decides.
-	w.leaves = w.leaves || wrong.moves() && len(w.channel.wires) < w.channel.wiresMax
+	w.leaves = w.leaves || wrong.moves() && len(w.channel.wires) < wiresMax
 	if wrong.code() == "CANCELLED" {
 		answer = silence{sent: true}
 	}
@@ -233,7 +218,7 @@ func (w *wire) end(why any) {
 	for _, e := range w.calls {
 		e.end(silence{sent: true, closed: lost.closed, cause: lost.cause})
 	}
-	if w.calls, w.held, w.leaves = nil, nil, true; why != nil && (w.hasTags || w.greetings > 0) {
+	if w.calls, w.held, w.leaves = nil, nil, true; why != nil {
 		w.channel.endUnsent(why)
 	}
 	w.channel.pump()
@@ -243,7 +228,6 @@ func (w *wire) end(why any) {
 type channel struct {
 	mutex      *sync.Mutex
 	node       *node
-	wiresMax   int
 	wires      map[*wire]bool
 	heardAt    time.Time
 	unsent     list.List // of *errand
@@ -260,16 +244,11 @@ func (c *channel) exchange(ctx context.Context, e *errand, late *lateAnswer, pat
 	entry, begun := c.unsent.PushBack(e), time.Now()
 	c.pump()
 	for missed := 0; e.wire == nil && e.answer == nil && ctx.Err() == nil && missed < steps; missed++ {
-		heardAt, isCrowded, step := c.heardAt, c.isCrowded(), patience/steps
+		heardAt, step := c.heardAt, patience/steps
 		if missed == 0 { // thousands may stand here
 			step = max(step, time.Since(begun)/2)
 		}
-		if isCrowded {
-			if step = min(step, time.Until(ends.Add(timeout))); step <= 0 {
-				e.answer = crowded
-			}
-		}
-		if sleep(time.Now().Add(step)); isCrowded || c.heardAt.After(heardAt) { // its patience lasts as long as the node answers others
+		if sleep(time.Now().Add(step)); c.heardAt.After(heardAt) { // its patience lasts as long as the node answers others
 			missed = -1
 		}
 	}
@@ -299,16 +278,6 @@ func (c *channel) exchange(ctx context.Context, e *errand, late *lateAnswer, pat
 	return silence{sent: true}
 }
 
-func (c *channel) isCrowded() bool {
-	busy := 0
-	for w := range c.wires {
-		if len(w.calls) > 0 && !w.hasTags {
-			busy++
-		}
-	}
-	return busy >= c.wiresMax
-}
-
 // closeIdle is for wires that a gateway may have forgotten. One that is still opening goes on, for later calls.
 func (c *channel) closeIdle() (closed bool) {
 	for w := range c.wires {
@@ -322,7 +291,7 @@ func (c *channel) closeIdle() (closed bool) {
 
 func (c *channel) freeWire() (free *wire) {
 	for w := range c.wires {
-		if !w.leaves && (w.hasTags || len(w.calls) == 0) && (free == nil || w.heardAt.After(free.heardAt)) {
+		if !w.leaves && (free == nil || w.heardAt.After(free.heardAt)) {
 			free = w
 		}
 	}
@@ -338,12 +307,12 @@ func (c *channel) freeWire() (free *wire) {
 
 // pump sends what it can, in order. A node must show that it answers before it gets a call.
 func (c *channel) pump() {
-	for c.unsent.Len() > 0 && !c.isCrowded() {
+	for c.unsent.Len() > 0 {
 		w := c.freeWire()
 		if len(w.deciding) >= decidingMax {
 			return
 		}
-		if time.Since(w.heardAt) > trusted || w.greetings > 0 && !w.hasTags {
+		if time.Since(w.heardAt) > trusted {
 			w.ping()
 			return
 		}

@@ -84,7 +84,7 @@ type Options struct {
 	Undecided Undecided
 	Token     string      // sent as AUTH, in place of a URL's password
 	TLS       *tls.Config // nil: in the clear, except to rediss://
-	Reasons   bool        // Acquire and Peek ask why a request was refused; nodes of earlier releases reject that
+	Reasons   bool        // Acquire and Peek ask why a request was refused
 	Fallback  string      // more addresses, with commas, which are asked in this order once all other nodes have failed
 }
 
@@ -115,7 +115,6 @@ type Client struct {
 	courier                         courier
 	undecided, failovers, unsettled atomic.Int64
 	closings                        atomic.Int64 // Close ends the calls that wait
-	lacksAllUntil                   atomic.Int64 // in Unix nanoseconds: a node does not know BRIGADE.ACQUIREALL
 }
 
 // NewClient takes the addresses that the nodes have for --redis, with commas: HOST:PORT, or a redis:// or rediss:// URL.
@@ -368,7 +367,7 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, De
 	}
 	if answer == nil && err == nil {
 		if asked.lacksRoom && asked.attempts == nil && !asked.isCharge() && !asked.wasClosed && asked.waiter.local == nil {
-			return nil, fullQueue(asked, ""), Decisions{}, nil
+			return nil, fullQueue(asked), Decisions{}, nil
 		}
 		return nil, nil, c.answerAlone(asked, now), nil
 	}

@@ -109,7 +109,7 @@ func (c *connection) run(n *node, patience time.Duration) {
 	if c.closed {
 		conn.Close()
 	}
-	if n.isFallback { // this server is not the one beside the node; the error of an earlier release does no harm
+	if n.isFallback { // this server is not the one beside the node
 		c.putFirst("CLIENT", "REMOTE")
 	}
 	var login *request

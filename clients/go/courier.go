@@ -3,7 +3,7 @@ package brigade
 import (
 	"context"
 	"log"
-	"sort"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -108,12 +108,7 @@ func (c *courier) flush(span time.Duration) {
 }
 
 func (c *courier) bestFirst() []*node {
-	nodes := append([]*node{}, c.client.nodes...)
-	sort.SliceStable(nodes, func(i, j int) bool {
-		one, other := nodes[i].failed(), nodes[j].failed()
-		return one.Before(other) || one.Equal(other) && nodes[i].knows("CALL") && !nodes[j].knows("CALL")
-	})
-	return nodes
+	return slices.SortedStableFunc(slices.Values(c.client.nodes), func(a, b *node) int { return a.failed().Compare(b.failed()) })
 }
 
 func (c *courier) work(ends time.Time, drains bool) {

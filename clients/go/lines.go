@@ -14,14 +14,13 @@ import (
 // them, counts them, and refuses those that cannot wait.
 
 const (
-	width    = 4  // calls that a line sends while its limits have no tokens to spare
-	widest   = 32 // otherwise; once a client has sent so many, each line sends one
-	oldWires = 96 // to all nodes that know no tags
+	width  = 4  // calls that a line sends while its limits have no tokens to spare
+	widest = 32 // otherwise; once a client has sent so many, each line sends one
 )
 
 // place is a call in its line.
 type place struct {
-	words   func(hasTags bool) []string
+	words   func() []string
 	changed signal
 	line    *line
 	entry   *list.Element
@@ -92,7 +91,7 @@ type lines struct {
 func (all *lines) open(nodes []*node) {
 	all.byName, all.channels = map[string]*line{}, map[*node]*channel{}
 	for _, n := range nodes {
-		all.channels[n] = &channel{mutex: &all.mutex, node: n, wiresMax: 1 + (oldWires-1)/len(nodes), wires: map[*wire]bool{}}
+		all.channels[n] = &channel{mutex: &all.mutex, node: n, wires: map[*wire]bool{}}
 	}
 }
 

@@ -1,7 +1,6 @@
 package brigade
 
 import (
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,9 +25,8 @@ type node struct {
 	outage      outage
 	isOwn       atomic.Bool // it is the only node before the fallback, and a middleware asks its ceiling
 
-	rejectsUntil sync.Map     // a time.Time for each option that its release does not know
-	openingTook  atomic.Int64 // nanoseconds, for its latest connection
-	shortUntil   atomic.Int64 // in Unix nanoseconds: see sparing
+	openingTook atomic.Int64 // nanoseconds, for its latest connection
+	shortUntil  atomic.Int64 // in Unix nanoseconds: see sparing
 }
 
 func newNode(at endpoint) *node {
@@ -94,27 +92,6 @@ func troubles(nodes []*node) string {
 		return "no answer in time"
 	}
 	return strings.Join(causes, "; ")
-}
-
-func (n *node) knows(option string) bool {
-	until, was := n.rejectsUntil.Load(option)
-	return !was || time.Now().After(until.(time.Time))
-}
-
-var newerOption = regexp.MustCompile("^ERR unknown option '(SLOT|CALL|ROUTE|WAITED|TERMS)'")
-
-// learnRelease returns whether the node has rejected an option of the attempt that its release does not know.
-func (n *node) learnRelease(a *attempt, answer any) bool {
-	wrong, _ := answer.(failure)
-	found := newerOption.FindStringSubmatch(string(wrong))
-	if found == nil {
-		return false
-	}
-	if n.rejectsUntil.Store(found[1], time.Now().Add(oldNode)); found[1] == "SLOT" || found[1] == "CALL" { // CALL is the newer one
-		n.rejectsUntil.Store("CALL", time.Now().Add(oldNode))
-		a.isNamed = false
-	}
-	return true
 }
 
 // expectsHolding is whether an answer that nobody waits for may still call for a settlement.

@@ -2,9 +2,7 @@ package brigade
 
 import (
 	"context"
-	"errors"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -16,7 +14,7 @@ func (c *Client) Pause(ctx context.Context, limit string, lasts time.Duration, k
 	if lasts%time.Millisecond > 0 {
 		ms++
 	}
-	paused, err := c.control(ctx, "pause", key, limit, strconv.FormatInt(ms, 10))
+	paused, err := c.control(ctx, key, "BRIGADE.PAUSE", limit, strconv.FormatInt(ms, 10))
 	return time.Duration(paused) * time.Millisecond, err
 }
 
@@ -24,19 +22,14 @@ func (c *Client) Pause(ctx context.Context, limit string, lasts time.Duration, k
 // the key, or no node confirmed it.
 func (c *Client) Reset(ctx context.Context, limit, key string) (bool, error) {
 	c.local.reset(limit, keyWord(key))
-	done, err := c.control(ctx, "reset", key, limit)
+	done, err := c.control(ctx, key, "BRIGADE.RESET", limit)
 	return done == 1, err
 }
 
 // control returns the number that a node answers, or 0 if none does.
-func (c *Client) control(ctx context.Context, action, key string, arguments ...string) (int, error) {
-	words := append([]string{"BRIGADE." + strings.ToUpper(action)}, arguments...)
+func (c *Client) control(ctx context.Context, key string, words ...string) (int, error) {
 	words = append(words, Request{Key: key}.options()...)
 	_, answer, err := c.ask(ctx, awake(c.inOrder(nil, true), c.Timeout()), &command{words: words, timeout: max(settling, c.Timeout())})
-	var wrong *RequestError
-	if errors.As(err, &wrong) && strings.HasPrefix(wrong.Message, "unknown command") {
-		return 0, &RequestError{"ERR", "this node is too old for a " + action + ": upgrade the cluster"}
-	}
 	if answer == nil {
 		return 0, err
 	}

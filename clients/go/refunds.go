@@ -28,7 +28,7 @@ func (c *Client) AcquireRefundable(ctx context.Context, parts []Part, arrival *A
 
 // keepCall lets a settlement take back the admission of a refundable part.
 func (c *Client) keepCall(a *attempt, answer []any, index int, decision *Decision) {
-	if a.parts[index].refundable && a.isNamed && decision.Source == "strict" && c.limits.of(a.parts[index].limit).isSlow != no {
+	if a.parts[index].refundable && decision.Source == "strict" && c.limits.of(a.parts[index].limit).isSlow != no {
 		c.courier.change(func(b *backlog, now time.Time) {
 			a.answer = answer
 			decision.call = b.keep(a, index, now)

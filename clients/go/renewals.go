@@ -105,7 +105,7 @@ func (r *renewal) step() time.Duration {
 			return time.Nanosecond
 		}
 		return 0
-	case err != nil: // it is no slot, the limit is deleted, or the nodes are of an earlier release
+	case err != nil: // it is no slot, or the limit is deleted
 		r.client.limits.noteHold(r.limit, 0)
 		return 0
 	}

@@ -122,7 +122,7 @@ func (r *routes) beginQuery(name string, n *node, now time.Time) bool {
 	return true
 }
 
-// learn takes the reply to CLIENT ROUTE. An error means an older node, or a user who is not told routes.
+// learn takes the reply to CLIENT ROUTE. An error means a user who is not told routes.
 func (r *routes) learn(name string, n *node, reply any) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()

@@ -2,8 +2,6 @@ package brigade
 
 import (
 	"context"
-	"errors"
-	"strings"
 	"time"
 )
 
@@ -32,31 +30,6 @@ type Decisions struct {
 // AcquireAll takes the tokens of all parts, or of none. It waits for tokens for up to waitMs.
 func (c *Client) AcquireAll(ctx context.Context, parts []Part, waitMs int) (Decisions, error) {
 	return c.acquireAll(ctx, parts, waitMs, nil, false)
-}
-
-func (c *Client) acquireAll(ctx context.Context, parts []Part, waitMs int, arrival *Arrival, refundable bool) (Decisions, error) {
-	if len(parts) == 0 {
-		return Decisions{}, &RequestError{"ERR", "expected at least one part"}
-	}
-	if len(parts) > 1 || c.lacksAllUntil.Load() <= time.Now().UnixNano() {
-		decisions, err := c.decideAll(ctx, parts, waitMs, arrival, refundable)
-		var wrong *RequestError
-		if len(parts) > 1 || !errors.As(err, &wrong) || !strings.HasPrefix(wrong.Message, "unknown command") {
-			return decisions, err
-		}
-		c.lacksAllUntil.Store(time.Now().Add(oldNode).UnixNano())
-	}
-	part := parts[0]
-	one, err := c.AcquireFloat(ctx, part.Limit, part.cost(),
-		Request{Key: part.Key, WaitMs: waitMs, Priority: part.Priority, Reserve: part.Reserve, ID: part.ID})
-	decisions := Decisions{Decided: one.Decided, Admitted: one.Admitted, RetryAfterMs: one.RetryAfterMs, Reason: one.Reason}
-	if one.Decided || one.Admitted {
-		decisions.Results = []Decision{one}
-	}
-	if !one.Admitted && (one.Decided || one.Reason != "") {
-		decisions.RefusedBy = part.Limit
-	}
-	return decisions, err
 }
 
 func (p Part) cost() float64 {
@@ -109,7 +82,10 @@ func (c *Client) commandFor(parts []Part, waitMs int) *command {
 	return asked
 }
 
-func (c *Client) decideAll(ctx context.Context, parts []Part, waitMs int, arrival *Arrival, refundable bool) (Decisions, error) {
+func (c *Client) acquireAll(ctx context.Context, parts []Part, waitMs int, arrival *Arrival, refundable bool) (Decisions, error) {
+	if len(parts) == 0 {
+		return Decisions{}, &RequestError{"ERR", "expected at least one part"}
+	}
 	asked := c.commandFor(parts, waitMs)
 	asked.arrival = arrival
 	for i := range parts {

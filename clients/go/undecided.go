@@ -117,8 +117,5 @@ func (c *Client) giveUp(asked *command, begun time.Time, served bool) (calls []s
 func (c *Client) unsentAttempt(parts []taking, begun time.Time, isServed bool) *attempt {
 	a := &attempt{parts: parts, name: newName(), sent: begun, answer: failure("UNAVAILABLE")}
 	a.isServed.Store(isServed)
-	for _, n := range c.nodes {
-		a.isNamed = a.isNamed || n.knows("CALL")
-	}
 	return a
 }

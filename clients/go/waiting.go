@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -19,7 +18,7 @@ const (
 	// All nodes fail for so long before calls take turns at the local rate, and these then ask no node for so long.
 	cutOff = 2 * time.Second
 
-	queueRetryMs = 1000 // for a full queue that tells no time
+	queueRetryMs = 1000 // after a shortage of sockets
 )
 
 type waiter struct {
@@ -42,7 +41,7 @@ func (w *waiter) goesOn() bool {
 func (c *Client) askInTurn(ctx context.Context, asked *command) (*node, []any, error) {
 	w := &waiter{client: c, asked: asked, closings: c.closings.Load(), begun: time.Now(), wasHeld: true}
 	w.ends, w.changed, asked.waiter = w.begun.Add(asked.wait), make(signal, 1), w
-	w.words = func(bool) []string { return w.withTimes(asked.words, true, true) }
+	w.words = func() []string { return w.withTimes(asked.words) }
 	c.lines.mutex.Lock()
 	defer c.lines.mutex.Unlock()
 	c.lines.join(&w.place, asked.parts)
@@ -117,30 +116,25 @@ func (w *waiter) exchange(ctx context.Context, n *node, words []string, late *la
 	if w.line.node = n; !w.goesOn() {
 		return silence{}
 	}
-	e := &errand{words: func(hasTags bool) []string { return w.withTimes(words, hasTags || n.knows("WAITED"), hasTags) },
-		changed: w.changed, onQueued: w.line.follow}
+	e := &errand{words: func() []string { return w.withTimes(words) }, changed: w.changed, onQueued: w.line.follow}
 	answer := all.channels[n].exchange(ctx, e, late, patience, w.ends, w.asked.timeout)
 	wrong, _ := answer.(failure)
 	if w.queuedAt.IsZero() && e.wire != nil && wrong.code() != "ERR" {
 		w.queuedAt = e.sentAt
 	}
-	if strings.HasPrefix(string(wrong), string(crowded)) {
-		return fullQueue(w.asked, wrong)
-	}
 	return answer
 }
 
-// withTimes begins with WAITED, so that an old node rejects both times by that name.
-func (w *waiter) withTimes(words []string, knowsTimes, hasTags bool) []string {
+func (w *waiter) withTimes(words []string) []string {
 	ms := func(d time.Duration) string { return strconv.FormatInt(max(0, d).Milliseconds(), 10) }
 	words = words[:len(words):len(words)]
-	if waited := time.Duration(0); knowsTimes && (w.wasHeld || !w.queuedAt.IsZero()) {
+	if waited := time.Duration(0); w.wasHeld || !w.queuedAt.IsZero() {
 		if !w.queuedAt.IsZero() {
 			waited = time.Since(w.queuedAt)
 		}
 		words = append(words, "WAITED", ms(waited), "AGE", ms(time.Since(w.begun)))
 	}
-	if hasTags && w.hold != nil && w.hold.isQueued {
+	if w.hold != nil && w.hold.isQueued {
 		words = append(words, "HELD")
 	}
 	return append(words, "WAIT", ms(time.Until(w.ends)+time.Millisecond-1))
@@ -156,14 +150,9 @@ func (c *Client) isCutOff() bool {
 	return true
 }
 
-// fullQueue is the refusal that an old node means by its error.
-func fullQueue(asked *command, wrong failure) []any {
+// fullQueue is the refusal of a waiting call for which this program has no socket.
+func fullQueue(asked *command) []any {
 	limit, each := asked.parts[0].limit, []any{}
-	for _, part := range asked.parts {
-		if strings.HasSuffix(string(wrong), "(limit "+part.limit+")") {
-			limit = part.limit
-		}
-	}
 	for _, part := range asked.parts {
 		each = append(each, []any{0, 0, queueRetryMs, "none", nil, nil, nil, map[bool]any{true: "queue_full"}[part.limit == limit]})
 	}

@@ -2,8 +2,10 @@
 package adaptertests
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"net"
@@ -139,6 +141,40 @@ func TestNoDecisionIsAnErrorUnlessTheClientHasAnAnswer(t *testing.T) {
 	_, err := allow(silent.Addr().String(), 0)
 	expect(t, "the error", err, "brigade: no node decided")
 	expect(t, "it has waited as long as an election takes", time.Since(begun) > 2*time.Second, "true")
+}
+
+// refuseAll answers as a Redis server that knows none of the commands.
+func refuseAll(listener net.Listener) {
+	for connection, err := listener.Accept(); err == nil; connection, err = listener.Accept() {
+		go func(connection net.Conn) {
+			defer connection.Close()
+			for lines := bufio.NewScanner(connection); lines.Scan(); {
+				if strings.HasPrefix(lines.Text(), "*") {
+					fmt.Fprint(connection, "-ERR unknown command\r\n")
+				}
+			}
+		}(connection)
+	}
+}
+
+func TestTheErrorOfAServerThatIsNoNodeReachesTheCaller(t *testing.T) {
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer listener.Close()
+	go refuseAll(listener)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for _, token := range []string{"", "secret"} {
+		client := must(brigade.NewClient(listener.Addr().String(), brigade.Options{TimeoutMs: 600_000, Token: token}))
+		for _, waitMs := range []int{0, 600_000} {
+			_, ofOne := client.Acquire(ctx, "two", brigade.Request{WaitMs: waitMs})
+			_, ofAll := client.AcquireAll(ctx, []brigade.Part{{Limit: "two"}}, waitMs)
+			_, ofReset := client.Reset(ctx, "two", "")
+			for _, err := range []error{ofOne, ofAll, ofReset} {
+				wrong, _ := errors.AsType[*brigade.RequestError](err)
+				expect(t, []any{token, waitMs, err}, wrong, "unknown command")
+			}
+		}
+	}
 }
 
 func TestShortPeriodTellsAWaitThatIsLongEnough(t *testing.T) {
