@@ -27,14 +27,9 @@ func OutcomeOfStatus(status int) Outcome {
 	return outcomeOfStatus(status, nil)
 }
 
-// OutcomeOfStatus is the same, by the statuses of SetOverloadStatuses.
+// OutcomeOfStatus is the same, by Options.OverloadStatuses.
 func (c *Client) OutcomeOfStatus(status int) Outcome {
-	return outcomeOfStatus(status, c.overloaded)
-}
-
-// SetOverloadStatuses replaces the HTTP statuses that tell an adaptive limit of overload. Call it before the first request.
-func (c *Client) SetOverloadStatuses(statuses ...int) {
-	c.overloaded = append([]int{}, statuses...)
+	return outcomeOfStatus(status, c.options.OverloadStatuses)
 }
 
 func outcomeOfStatus(status int, overloaded []int) Outcome {

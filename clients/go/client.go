@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"math/rand/v2"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -86,6 +87,10 @@ type Options struct {
 	TLS       *tls.Config // nil: in the clear, except to rediss://
 	Reasons   bool        // Acquire and Peek ask why a request was refused
 	Fallback  string      // more addresses, with commas, which are asked in this order once all other nodes have failed
+
+	FallbackTLS      *tls.Config // for those addresses; nil: TLS
+	NoKeyRouting     bool        // every request goes to the same node, not a key to the node that owns it
+	OverloadStatuses []int       // the HTTP statuses that tell an adaptive limit of overload; nil: 502, 503, 504 and 529
 }
 
 // Request says more about what is wanted of a limit.
@@ -105,7 +110,6 @@ type Client struct {
 	routes                          *routes // nil: every request goes to the first node that works
 	options                         Options
 	storeTimeout                    time.Duration
-	overloaded                      []int // HTTP statuses; nil: the usual ones
 	limits                          limits
 	local                           localRates
 	reports                         reports
@@ -120,11 +124,7 @@ type Client struct {
 // NewClient takes the addresses that the nodes have for --redis, with commas: HOST:PORT, or a redis:// or rediss:// URL.
 // Their order is each client's own, so that they spread.
 func NewClient(nodes string, options Options) (*Client, error) {
-	return NewClientWithFallbackTLS(nodes, options, nil)
-}
-
-// NewClientWithFallbackTLS is NewClient, but the addresses in Options.Fallback use fallbackTLS in place of Options.TLS.
-func NewClientWithFallbackTLS(nodes string, options Options, fallbackTLS *tls.Config) (*Client, error) {
+	options.OverloadStatuses = slices.Clone(options.OverloadStatuses)
 	storeTimeout := time.Duration(options.TimeoutMs) * time.Millisecond
 	if options.TimeoutMs == 0 {
 		options.TimeoutMs, storeTimeout = 80, storing
@@ -139,12 +139,12 @@ func NewClientWithFallbackTLS(nodes string, options Options, fallbackTLS *tls.Co
 		c.nodes = append(c.nodes, newNode(at))
 	}
 	rand.Shuffle(len(c.nodes), func(i, j int) { c.nodes[i], c.nodes[j] = c.nodes[j], c.nodes[i] })
-	if len(c.nodes) > 1 {
+	if len(c.nodes) > 1 && !options.NoKeyRouting {
 		c.routes = newRoutes(c.nodes)
 	}
 	if options.Fallback != "" {
-		if fallbackTLS != nil {
-			options.TLS = fallbackTLS
+		if options.FallbackTLS != nil {
+			options.TLS = options.FallbackTLS
 		}
 		others, err := parseEndpoints(options.Fallback, "fallback address", options)
 		if err != nil {
@@ -156,12 +156,6 @@ func NewClientWithFallbackTLS(nodes string, options Options, fallbackTLS *tls.Co
 	}
 	c.lines.open(c.nodes)
 	return c, nil
-}
-
-// DisableKeyRouting makes the client send every request to the same node, not a key to the node that owns it.
-// Call it before the first request.
-func (c *Client) DisableKeyRouting() {
-	c.routes = nil
 }
 
 // Acquire takes tokens of the limit. The error is a *RequestError, or the context's.

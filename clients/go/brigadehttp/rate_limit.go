@@ -53,20 +53,17 @@ type Limit struct {
 
 // Options of a middleware. Only Limits is needed.
 type Options struct {
-	Limits    []Limit  // either all admit a request, or none is charged
-	Skip      []string // paths such as "/health" or "/static/*", and methods
-	SkipIf    func(*http.Request) bool
-	NoHeaders bool // responses get no RateLimit and RateLimit-Policy
+	Limits     []Limit  // either all admit a request, or none is charged
+	Skip       []string // paths such as "/health" or "/static/*", and methods
+	SkipIf     func(*http.Request) bool
+	NoHeaders  bool // responses get no RateLimit and RateLimit-Policy
+	XRateLimit bool // responses get X-RateLimit-Limit, -Remaining and -Reset
 	// Refusal returns the body of a refusal: a string, or what JSON can hold. If it returns nil or fails, the usual one is sent.
 	// Or it returns an http.Handler, whose response gets the limit's headers, and the refusal's status in place of 200.
 	Refusal func(*http.Request, brigade.Decisions) any
 	// Serverless: the process may be frozen once it has answered, so the middleware returns only after its settlements.
 	// It is always on in AWS Lambda.
 	Serverless bool
-}
-
-// Routing says how a middleware stands to the router.
-type Routing struct {
 	// Route names the kind of a request for a ceiling, such as "GET /users/{id}". nil or empty: the pattern of a ServeMux right
 	// before or behind the middleware, or else a guess from the path.
 	Route func(*http.Request) string
@@ -80,30 +77,21 @@ func RateLimit(client *brigade.Client, limit string, key func(*http.Request) str
 	return New(client, Options{Limits: []Limit{{Name: limit, Key: key}}})
 }
 
-// RouteLimit is RateLimit with Routing.ForRoute, to wrap the handler of one route.
+// RouteLimit is RateLimit with Options.ForRoute, to wrap the handler of one route.
 func RouteLimit(client *brigade.Client, limit string, key func(*http.Request) string) func(http.Handler) http.Handler {
-	return NewRouted(client, Options{Limits: []Limit{{Name: limit, Key: key}}}, Routing{ForRoute: true})
+	return New(client, Options{Limits: []Limit{{Name: limit, Key: key}}, ForRoute: true})
 }
 
 // New asks all limits together before each request. It panics if there are none.
 func New(client *brigade.Client, options Options) func(http.Handler) http.Handler {
-	return NewRouted(client, options, Routing{})
-}
-
-// NewRouted is New for a middleware that names routes, or stands beside one.
-func NewRouted(client *brigade.Client, options Options, routing Routing) func(http.Handler) http.Handler {
-	return newMiddleware(client, options, routing, false)
-}
-
-func newMiddleware(client *brigade.Client, options Options, routing Routing, xRateLimit bool) func(http.Handler) http.Handler {
 	if len(options.Limits) == 0 {
 		panic("brigadehttp: expected at least one limit")
 	}
 	options.Serverless = options.Serverless || os.Getenv("AWS_LAMBDA_FUNCTION_NAME") != ""
-	if routing.ForRoute {
+	if options.ForRoute {
 		hasRouteLimits.Store(true)
 	}
-	gate := &gate{client: client, Options: options, Routing: routing, xRateLimit: xRateLimit, preflights: newPreflights()}
+	gate := &gate{client: client, Options: options, preflights: newPreflights()}
 	return func(next http.Handler) http.Handler {
 		var own http.HandlerFunc
 		own = func(w http.ResponseWriter, r *http.Request) {
@@ -119,9 +107,7 @@ func newMiddleware(client *brigade.Client, options Options, routing Routing, xRa
 
 type gate struct {
 	Options
-	Routing
 	client     *brigade.Client
-	xRateLimit bool // no option, because a literal of Options without keys must still compile
 	said       atomic.Int64
 	keyless    sync.Map // limits that were asked without a key
 	freeing    freeing
@@ -220,7 +206,7 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 			w.Header().Add(name, value)
 		}
 	}
-	if g.xRateLimit && decisions.Reason != serverBusy {
+	if g.XRateLimit && decisions.Reason != serverBusy {
 		setXRateLimit(w.Header(), decisions)
 	}
 	var held *heldEnd

@@ -18,11 +18,6 @@ const (
 // shownForm reads a limit's item of RateLimit-Policy, followed by that of RateLimit. A limit with only slots has no t.
 var shownForm = regexp.MustCompile(`^"(.+)";q=(\d+);w=.*;r=(\d+);t=(\d+)`)
 
-// NewWithXRateLimit is NewRouted for responses that also get X-RateLimit-Limit, -Remaining and -Reset.
-func NewWithXRateLimit(client *brigade.Client, options Options, routing Routing) func(http.Handler) http.Handler {
-	return newMiddleware(client, options, routing, true)
-}
-
 // setXRateLimit shows the limit that refuses, or else the one with the fewest tokens, which may be an earlier middleware's.
 func setXRateLimit(header http.Header, decisions brigade.Decisions) {
 	policies, states := strings.Split(decisions.Headers["RateLimit-Policy"], ", "), strings.Split(decisions.Headers["RateLimit"], ", ")

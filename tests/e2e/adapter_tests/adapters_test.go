@@ -177,6 +177,13 @@ func TestTheErrorOfAServerThatIsNoNodeReachesTheCaller(t *testing.T) {
 	}
 }
 
+func TestOverloadStatusesReplaceTheUsualOnes(t *testing.T) {
+	for want, statuses := range map[string][]int{"[ignore overload]": nil, "[overload ignore]": {500}, "[ignore ignore]": {}} {
+		client := must(brigade.NewClient(os.Getenv("TEST_NODE"), brigade.Options{OverloadStatuses: statuses}))
+		expect(t, statuses, []brigade.Outcome{client.OutcomeOfStatus(500), client.OutcomeOfStatus(503)}, want)
+	}
+}
+
 func TestShortPeriodTellsAWaitThatIsLongEnough(t *testing.T) {
 	limiter := redis_rate.NewLimiter(newClient(""))
 	limit := redis_rate.Limit{Rate: 2, Burst: 2, Period: 100 * time.Millisecond}

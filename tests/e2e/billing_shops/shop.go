@@ -181,8 +181,7 @@ func main() {
 	if only := os.Getenv("ONLY"); only != "" {
 		limits = []brigadehttp.Limit{{Name: only}}
 	}
-	limited := brigadehttp.NewRouted(client, brigadehttp.Options{Skip: []string{"/health", "/static/**"}, Limits: limits, Refusal: refusal},
-		brigadehttp.Routing{Route: route})
+	limited := brigadehttp.New(client, brigadehttp.Options{Skip: []string{"/health", "/static/**"}, Limits: limits, Refusal: refusal, Route: route})
 	if port := os.Getenv("HTTP2_PORT"); port != "" {
 		serveHTTP2(port, limited(http.DefaultServeMux))
 	}

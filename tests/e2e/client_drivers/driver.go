@@ -108,8 +108,8 @@ func open(c call) (any, error) {
 	}
 	options := brigade.Options{TimeoutMs: c.TimeoutMs, Token: c.Token, Reasons: c.Reasons, Fallback: c.Fallback}
 	options.Undecided = choices[c.Undecided]
-	var fallbackTLS *tls.Config
-	for config, path := range map[**tls.Config]string{&options.TLS: c.TLSCA, &fallbackTLS: c.FarCA} {
+	options.NoKeyRouting = c.RouteKeys != nil && !*c.RouteKeys
+	for config, path := range map[**tls.Config]string{&options.TLS: c.TLSCA, &options.FallbackTLS: c.FarCA} {
 		if path != "" {
 			text, err := os.ReadFile(path)
 			if err != nil {
@@ -120,10 +120,7 @@ func open(c call) (any, error) {
 		}
 	}
 	var err error
-	client, err = brigade.NewClientWithFallbackTLS(nodes, options, fallbackTLS)
-	if err == nil && c.RouteKeys != nil && !*c.RouteKeys {
-		client.DisableKeyRouting()
-	}
+	client, err = brigade.NewClient(nodes, options)
 	for limit, rate := range c.LocalRates {
 		if err := client.SetLocalRate(limit, rate); err != nil {
 			return map[string]any{"invalid": err.Error()}, nil

@@ -103,11 +103,8 @@ func limiter(client *brigade.Client, mode string, limits []brigadehttp.Limit) la
 	if os.Getenv("MODE") != mode && os.Getenv("MODE") != "both" {
 		return func(next http.Handler) http.Handler { return next }
 	}
-	build := brigadehttp.NewRouted
-	if os.Getenv("MODE") == "both" {
-		build = brigadehttp.NewWithXRateLimit
-	}
-	return build(client, brigadehttp.Options{Limits: limits, Refusal: refusal}, brigadehttp.Routing{ForRoute: mode == "route"})
+	return brigadehttp.New(client, brigadehttp.Options{Limits: limits, Refusal: refusal, ForRoute: mode == "route",
+		XRateLimit: os.Getenv("MODE") == "both"})
 }
 
 func main() {

@@ -65,8 +65,8 @@ func TestTheFirstMiddlewareReplacesAFailureButNoAnswerBelow500(t *testing.T) {
 func TestTheSitesOwnPageReplacesAFailure(t *testing.T) {
 	gate, _ := fullGate()
 	page := func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<h1>Busy</h1>") }
-	limited := brigadehttp.NewWithXRateLimit(client, brigadehttp.Options{Limits: []brigadehttp.Limit{{Name: "pace"}},
-		Refusal: func(*http.Request, brigade.Decisions) any { return page }}, brigadehttp.Routing{})
+	limited := brigadehttp.New(client, brigadehttp.Options{Limits: []brigadehttp.Limit{{Name: "pace"}},
+		Refusal: func(*http.Request, brigade.Decisions) any { return page }, XRateLimit: true})
 	told := httptest.NewRecorder()
 	limited(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = gate.Enter(r.Context())
