@@ -82,7 +82,7 @@ def eslint(names: list[str]) -> list[str]:
 
 
 def tsc(names: list[str]) -> list[str]:
-    options = ["--allowJs", "--checkJs", "--noEmit", "--strict", "--target", "es2022", "--module", "node16",
+    options = ["--allowJs", "--checkJs", "--noEmit", "--strict", "--target", "es2026", "--module", "node20",
                "--types", "node", "--typeRoots", str(NODE_MODULES / "@types"), "--pretty", "false"]
     found = [f"{name}: tsc cannot read a file without an extension: name it {name}.js" for name in names if not Path(name).suffix]
     if with_suffix := [name for name in names if Path(name).suffix]:

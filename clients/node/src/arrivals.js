@@ -65,4 +65,8 @@ function guessed(url = '') {
   return url.split('?', 1)[0].split('/', 4).map((segment) => (segment.length > SEGMENT_MAX || /\d/.test(segment) ? '*' : segment)).join('/');
 }
 
-module.exports = {ARRIVAL, arrivalOf, routeOf, visitorOf, waitOf};
+exports.ARRIVAL = ARRIVAL;
+exports.arrivalOf = arrivalOf;
+exports.routeOf = routeOf;
+exports.visitorOf = visitorOf;
+exports.waitOf = waitOf;

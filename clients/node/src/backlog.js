@@ -418,4 +418,6 @@ class Backlog {
   }
 }
 
-module.exports = {Attempt, Backlog, Job};
+exports.Attempt = Attempt;
+exports.Backlog = Backlog;
+exports.Job = Job;

@@ -16,7 +16,8 @@ const GREETING = encode(['CLIENT', 'TAGS']); // an old node's error does as well
 const CROWDED = new Failure('UNAVAILABLE too many requests wait'); // as an old node says it
 
 /**
- * @typedef {import('./connection').Node} Node
+ * @typedef {InstanceType<typeof import('./connection').Node>} Node
+ * @typedef {InstanceType<typeof Silence | typeof Failure>} Trouble
  * @typedef {import('./stops').Stop} Stop
  * @typedef {{hear: (answer: unknown) => void, serves: () => boolean, isServed: () => boolean}} Late as for Connection.ask()
  * @typedef {object} Errand one command
@@ -75,7 +76,7 @@ class Wire {
       opening.close();
       this.#socket.setKeepAlive(true, KEEPALIVE_MS);
     });
-    this.#socket.on('data', (part) => this.#receive(part));
+    this.#socket.on('data', (/** @type {Buffer} */ part) => this.#receive(part));
     this.#socket.on('error', (error) => this.end(this.heardAt < 0 && isShortage(error) ? SHORTAGE : new Silence(false, true, error.message)));
     this.#socket.on('close', () => this.end(new Silence(false, true, 'closed by the node')));
     const greetings = [...(token ? [encode(['AUTH', token])] : []), ...(node.isFallback ? [REMOTE] : []), GREETING];
@@ -162,7 +163,7 @@ class Wire {
     return endErrand(errand, answer.code === 'CANCELLED' ? LEFT : answer);
   }
 
-  /** @param {Silence | Failure} [why] also ends the calls that were not sent */
+  /** @param {Trouble} [why] also ends the calls that were not sent */
   end(why) {
     if (!this.#channel.wires.delete(this)) return;
     this.#socket.destroy();
@@ -264,7 +265,7 @@ class Channel {
     return undefined;
   }
 
-  /** @param {Silence | Failure} why */
+  /** @param {Trouble} why */
   endUnsent(why) {
     for (let errand; (errand = this.#unsent.first); this.#unsent.delete(errand)) endErrand(errand, why);
   }
@@ -295,4 +296,7 @@ class Channel {
   }
 }
 
-module.exports = {CROWDED, Channel, WATCHING_MS, Wire};
+exports.CROWDED = CROWDED;
+exports.Channel = Channel;
+exports.WATCHING_MS = WATCHING_MS;
+exports.Wire = Wire;

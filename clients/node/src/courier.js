@@ -6,7 +6,7 @@ const {Connection, OPENING_MS} = require('./connection');
 const {encode} = require('./resp');
 const {RareWarning} = require('./warnings');
 
-/** @typedef {import('./connection').Node} Node */
+/** @typedef {InstanceType<typeof import('./connection').Node>} Node */
 
 const BATCH = 256; // commands in one write
 const GREETING_MS = 1000; // for a node to answer a PING
@@ -25,7 +25,7 @@ class Courier {
   #client;
   #backlog;
   #warning = new RareWarning();
-  /** @type {Set<Connection>} */
+  /** @type {Set<InstanceType<typeof Connection>>} */
   #connections = new Set();
 
   /**
@@ -134,4 +134,4 @@ class Courier {
   }
 }
 
-module.exports = {Courier};
+exports.Courier = Courier;

@@ -53,4 +53,4 @@ class Fifo {
   }
 }
 
-module.exports = {Fifo};
+exports.Fifo = Fifo;

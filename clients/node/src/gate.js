@@ -376,4 +376,5 @@ function checked(cost) {
   throw new RangeError('brigade: expected a cost from 0 to 1e12');
 }
 
-module.exports = {Gate, RouteGate};
+exports.Gate = Gate;
+exports.RouteGate = RouteGate;

@@ -88,4 +88,4 @@ class GateReports {
   }
 }
 
-module.exports = {GateReports};
+exports.GateReports = GateReports;

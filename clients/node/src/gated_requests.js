@@ -125,4 +125,7 @@ function proceed(response, next) {
   return gatedRequests.areWanted ? gatedRequests.current.run(gatedRequests.byResponse.get(response), next) : next();
 }
 
-module.exports = {GatedRequest, gatedRequests, proceed, wantRequests};
+exports.GatedRequest = GatedRequest;
+exports.gatedRequests = gatedRequests;
+exports.proceed = proceed;
+exports.wantRequests = wantRequests;

@@ -45,4 +45,4 @@ class Limits {
   }
 }
 
-module.exports = {Limits};
+exports.Limits = Limits;

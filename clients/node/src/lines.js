@@ -35,7 +35,7 @@ class Line {
   sent = new Fifo();
   /** @type {Fifo<Place>} */
   held = new Fifo();
-  /** @type {import('./connection').Node | undefined} that was asked last */
+  /** @type {InstanceType<typeof import('./connection').Node> | undefined} that was asked last */
   node;
   /** @type {Wire | undefined} on which a call was queued last */
   wire;
@@ -135,4 +135,5 @@ class Lines {
   }
 }
 
-module.exports = {Line, Lines};
+exports.Line = Line;
+exports.Lines = Lines;

@@ -164,4 +164,4 @@ class LocalRates {
   }
 }
 
-module.exports = {LocalRates};
+exports.LocalRates = LocalRates;

@@ -10,7 +10,7 @@ class Outage {
   #skipsUntil = 0;
   #probeDue = 0;
 
-  /** @param {import('./connection').Node} node */
+  /** @param {InstanceType<typeof import('./connection').Node>} node */
   constructor(node) {
     this.#node = node;
   }

@@ -249,4 +249,6 @@ class PoolQueue {
   }
 }
 
-module.exports = {PoolQueue, Visit, WAIT_MS};
+exports.PoolQueue = PoolQueue;
+exports.Visit = Visit;
+exports.WAIT_MS = WAIT_MS;

@@ -87,4 +87,4 @@ class Reception {
   }
 }
 
-module.exports = {Reception};
+exports.Reception = Reception;

@@ -139,4 +139,5 @@ function isResponse(body) {
   return Object.prototype.toString.call(body) === '[object Response]';
 }
 
-module.exports = {Refusals, isResponse};
+exports.Refusals = Refusals;
+exports.isResponse = isResponse;

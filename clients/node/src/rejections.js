@@ -3,11 +3,11 @@
 const {LEFT_ALONE_MS} = require('./connection');
 const {Failure, Silence} = require('./resp');
 
-/** @typedef {import('./connection').Node} Node */
+/** @typedef {InstanceType<typeof import('./connection').Node>} Node */
 
 // Those that one request has met.
 class Rejections {
-  /** @type {Map<Node, Failure>} */
+  /** @type {Map<Node, InstanceType<typeof Failure>>} */
   #answers = new Map();
   /** @type {Node[]} */
   #dead = [];
@@ -35,7 +35,6 @@ class Rejections {
    * It takes two of the `listed` nodes, or the only one that lives. Sorted by text, a wrong token comes last: any other error shows
    * that the token is right.
    * @param {number} listed
-   * @returns {Failure | undefined}
    */
   mistake(listed) {
     const isSure = this.#answers.size > 1 || new Set([...this.#dead, ...this.#answers.keys()]).size >= listed;

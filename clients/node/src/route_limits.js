@@ -37,4 +37,7 @@ class Quotas {
   }
 }
 
-module.exports = {CALL_OFF, Quotas, REFUNDABLE, routeLimits};
+exports.CALL_OFF = CALL_OFF;
+exports.Quotas = Quotas;
+exports.REFUNDABLE = REFUNDABLE;
+exports.routeLimits = routeLimits;

@@ -56,4 +56,4 @@ class Stop {
   }
 }
 
-module.exports = {Stop};
+exports.Stop = Stop;

@@ -29,7 +29,7 @@ class Undecided {
   #warning = new RareWarning();
 
   /**
-   * @param {{nodes: import('./connection').Node[], admitUndecided: boolean, undecided: () => Decision}} client
+   * @param {{nodes: InstanceType<typeof import('./connection').Node>[], admitUndecided: boolean, undecided: () => Decision}} client
    * @param {import('./courier').Courier} courier
    * @param {import('./local_rates').LocalRates} rates
    * @param {Choice} choice the client's option
@@ -136,4 +136,7 @@ function checkChoice(choice) {
   if (choice !== undefined && choice !== 'admit' && choice !== 'refuse') throw new TypeError(`undecided: expected 'admit' or 'refuse': ${choice}`);
 }
 
-module.exports = {AS_STORE, NoDecision, Undecided, checkChoice};
+exports.AS_STORE = AS_STORE;
+exports.NoDecision = NoDecision;
+exports.Undecided = Undecided;
+exports.checkChoice = checkChoice;

@@ -12,7 +12,7 @@ const QUEUE_RETRY_MS = 1000; // for a full queue that tells no time
 const OLD_WIRES = 96; // to all nodes that know no tags
 
 /**
- * @typedef {import('./connection').Node} Node
+ * @typedef {InstanceType<typeof import('./connection').Node>} Node
  * @typedef {import('./backlog').Attempt} Attempt
  * @typedef {import('./lines').Line} Line
  * @typedef {{words: unknown[], parts: import('./backlog').Part[], waitMs: number, timeoutMs: number, stop: import('./stops').Stop, waits?: Wait,

@@ -44,4 +44,5 @@ class Warnings {
   }
 }
 
-module.exports = {RareWarning, Warnings};
+exports.RareWarning = RareWarning;
+exports.Warnings = Warnings;
