@@ -81,5 +81,5 @@ def test_the_site_of_the_readme_is_limited_also_in_an_outage(project: Path) -> N
 @pytest.mark.parametrize(("module", "name"), [("commonjs", "app.ts"), ("nodenext", "app.mts")])
 def test_a_program_passes_tsc_strict(project: Path, module: str, name: str) -> None:
     shutil.copy(PROGRAMS / "typed.ts", project / name)
-    subprocess.run([LIBRARIES / "node_modules/.bin/tsc", "--strict", "--noEmit", "--esModuleInterop", "--skipDefaultLibCheck",
-                    "--target", "es2022", "--module", module, name], cwd=project, check=True, timeout=5 * PATIENCE)
+    subprocess.run([LIBRARIES / "node_modules/.bin/tsc", "--strict", "--noEmit", "--skipDefaultLibCheck",
+                    "--target", "es2026", "--module", module, name], cwd=project, check=True, timeout=5 * PATIENCE)

@@ -65,7 +65,7 @@ function forwarded(peer, forwardedFor, proxies) {
   const ranges = String(proxies).split(',').map(rangeOf);
   /** @param {Address | undefined} hop */
   const isProxy = (hop) => hop && ranges.some(({first, length}) => first.width === hop.width && masked(hop, length) === first.bits);
-  return [...hops].reverse().find((hop) => !isProxy(parse(hop))) ?? hops[0];
+  return hops.findLast((hop) => !isProxy(parse(hop))) ?? hops[0];
 }
 
 /** @param {string} text */

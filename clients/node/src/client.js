@@ -282,7 +282,7 @@ class Client {
   // Resolves to the answer, if there is one. An error means that the limit has changed.
   #report(address, words) {
     const rank = (node) => (node.address === address ? -1 : node.failedUntil);
-    const [giver, other] = [...this.nodes].sort((a, b) => rank(a) - rank(b));
+    const [giver, other] = this.nodes.toSorted((a, b) => rank(a) - rank(b));
     return this.#ask(other ? [giver, other.remote] : [giver], {words, timeoutMs: SETTLING_MS, once: true, isReport: true})
       .then((found) => found?.answer, () => undefined);
   }

@@ -64,7 +64,7 @@ class EventLoop {
     if (this.#ticksLeft > 0 && this.#busy() > BEHIND_MS) this.#accepting ??= this.#acceptAll();
   }
 
-  // Since version 20, Node accepts one connection in each turn. With one handler in each turn, a queue of any length would stand in
+  // Node accepts one connection in each turn. With one handler in each turn, a queue of any length would stand in
   // the kernel, and show no lag. So new requests wait for a turn without a connection. Returns the longest lag until then.
   async #acceptAll() {
     let longest = this.#lag();

@@ -8,7 +8,7 @@ const {noteRefusal} = require('./pool_busy');
 const {isResponse} = require('./refusals');
 
 // A hook before the limiter may reach a gate. Node announces only its own request, and none over HTTP/2, for a WebSocket or from inject().
-diagnostics.subscribe?.('fastify.initialization', (/** @type {any} */ {fastify}) => {
+diagnostics.subscribe('fastify.initialization', (/** @type {any} */ {fastify}) => {
   fastify.addHook('onRequest', (/** @type {any} */ request, /** @type {any} */ reply, /** @type {() => void} */ done) => {
     note(request, reply);
     proceed(reply.raw, done);

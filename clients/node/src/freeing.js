@@ -38,10 +38,8 @@ class Freeing {
   /** @param {Wanted} wanted */
   #of({limit, key = ''}) {
     const name = `${limit} ${String(key).slice(0, KEPT_LENGTH)}`;
-    const bucket = this.#buckets.get(name) ?? {underWay: 0, freedAt: -Infinity};
     if (!this.#buckets.has(name) && this.#buckets.size >= BUCKETS_MAX) this.#buckets.clear();
-    this.#buckets.set(name, bucket);
-    return bucket;
+    return this.#buckets.getOrInsert(name, {underWay: 0, freedAt: -Infinity});
   }
 }
 

@@ -112,7 +112,7 @@ function wantRequests() {
   if (gatedRequests.areWanted) return;
   gatedRequests.areWanted = true;
   // The context stays with the connection, until the next request on it brings its own.
-  diagnostics.subscribe?.('http.server.request.start', (/** @type {any} */ {request, response}) =>
+  diagnostics.subscribe('http.server.request.start', (/** @type {any} */ {request, response}) =>
     gatedRequests.current.enterWith(GatedRequest.of(response, request)));
 }
 

@@ -83,7 +83,7 @@ function requireText(part) {
  * @param {string} text
  */
 function showsFields(part, text) {
-  return /\{[^{:]*:/.test(text) || [...text.matchAll(/\b(\w+)=/g)].some(([, name]) => Object.hasOwn(part, name));
+  return /\{[^{:]*:/.test(text) || text.matchAll(/\b(\w+)=/g).some(([, name]) => Object.hasOwn(part, name));
 }
 
 /**

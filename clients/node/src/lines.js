@@ -90,8 +90,7 @@ class Lines {
    */
   join(place, parts) {
     const name = JSON.stringify(parts.map(({limit, key, priority}) => [limit, keyName(key), priority || '']));
-    const line = this.#lines.get(name) ?? new Line(name, parts);
-    this.#lines.set(name, line);
+    const line = this.#lines.getOrInsertComputed(name, () => new Line(name, parts));
     line.held.add(place);
     this.#advance(line);
     if (line.held.has(place)) tell(place, line.wire);

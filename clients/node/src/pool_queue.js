@@ -100,10 +100,7 @@ class PoolQueue {
       const isShort = now < this.#overloadEnds && this.#majority > 0;
       visit.since = now;
       ticket.until = now + (isShort ? this.waitMs / 3 : this.waitMs);
-      const lines = this.#lines.get(rank) ?? new Map();
-      const line = lines.get(customer) ?? new Fifo();
-      this.#lines.set(rank, lines.set(customer, line));
-      line.add(ticket);
+      this.#lines.getOrInsertComputed(rank, () => new Map()).getOrInsertComputed(customer, () => new Fifo()).add(ticket);
     } else if (this.#isHurried(visit) || this.#outranksNewcomers(visit)) {
       this.#first.add(ticket);
     } else if (visit.places > 0 && this.#free === 0 && !visit.hasJumped) {

@@ -23,7 +23,7 @@ class Reception {
     this.#customer = customer;
     this.refusals = refusals;
     this.#complain = complain;
-    for (const {name} of limits) if (!gatedRequests.receptions.has(name)) gatedRequests.receptions.set(name, this);
+    for (const {name} of limits) gatedRequests.receptions.getOrInsert(name, this);
   }
 
   /**

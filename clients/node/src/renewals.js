@@ -80,7 +80,7 @@ class Renewal {
    * @returns {undefined}
    */
   #noteHold(ms) {
-    told.set(this.#client, (told.get(this.#client) ?? new Map()).set(this.#limit, {firstMs: Math.min(ms / 3, TRUSTED_MS), at: performance.now()}));
+    told.getOrInsertComputed(this.#client, () => new Map()).set(this.#limit, {firstMs: Math.min(ms / 3, TRUSTED_MS), at: performance.now()});
   }
 
   // It peeks first, because refusals count towards a ban.

@@ -27,11 +27,10 @@ class Reports {
    * @param {string} [route] makes it a first byte
    */
   add(address, limit, outcome, ms, route) {
-    const batches = this.#batches.get(address) ?? new Map();
-    const batch = batches.get(limit) ?? {ends: [], firstBytes: []};
+    const batches = this.#batches.getOrInsertComputed(address, () => new Map());
+    const batch = batches.getOrInsertComputed(limit, () => ({ends: [], firstBytes: []}));
     if (route) batch.firstBytes.push(outcome, Math.round(ms * 1000), ageOf(performance.now() - ms), route);
     else batch.ends.push(outcome, Math.round(ms * 1000));
-    this.#batches.set(address, batches.set(limit, batch));
     this.#timer ??= setTimeout(() => this.flush(), COLLECTING_MS).unref();
   }
 

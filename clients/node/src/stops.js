@@ -22,13 +22,12 @@ class Stop {
     this.#signal = signal;
     this.isStopped = Boolean(signal?.aborted);
     if (!signal) return;
-    if (!listeners.has(signal)) {
+    listeners.getOrInsertComputed(signal, () => {
       const stops = new Set();
       const stopAll = () => stops.forEach((one) => one.stop());
-      listeners.set(signal, {stops, stopAll});
       signal.addEventListener('abort', stopAll);
-    }
-    listeners.get(signal)?.stops.add(this);
+      return {stops, stopAll};
+    }).stops.add(this);
   }
 
   release() {
