@@ -29,6 +29,7 @@ LIMITS = """limits:
   - {name: words, per: key, window: year, burst: 100, mode: strict}
   - {name: quick, per: key, rate: 100/m, burst: 100, mode: strict}
   - {name: once, per: key, rate: 1/d, burst: 1}
+  - {name: charged, per: key, rate: 1/d, burst: 10, overdraft: charge}
   - {name: ceiling, adapt: {per: node, min: 1000/s}}
 """
 

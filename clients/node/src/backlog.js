@@ -20,7 +20,7 @@ const WAITS_MAX = 3; // responses of a serverless function that one job may hold
 const BYTES_MAX = 32 << 20;
 const JOB_BYTES = 512; // besides a key and an id
 
-// An acquire as it is sent to one node. Its random name is its CALL if `isNamed`, and its SLOT if `namesSlot`.
+// An acquire as it is sent to one node. Its random name is its CALL, and its SLOT if `namesSlot`.
 class Attempt {
   name = randomUUID();
   isClaimed = false; // the program has shown that it serves the call
@@ -28,20 +28,29 @@ class Attempt {
   answer;
   /** @type {Call[]} one for each part, once nobody waits for the answer */
   calls = [];
-  /** @type {import('./arrivals').Arrival | undefined} what it tells a ceiling */
-  arrival;
 
   /**
    * @param {Part[]} parts
    * @param {number} sent
-   * @param {boolean} isNamed
-   * @param {boolean} namesSlot
+   * @param {boolean} [namesSlot]
+   * @param {import('./arrivals').Arrival} [arrival] what it tells a ceiling
    */
-  constructor(parts, sent, isNamed, namesSlot) {
+  constructor(parts, sent, namesSlot, arrival) {
     this.sent = sent;
     this.parts = parts;
-    this.isNamed = isNamed;
     this.namesSlot = namesSlot;
+    this.arrival = arrival;
+  }
+
+  /**
+   * One that no node has got.
+   * @param {Part[]} parts
+   * @param {number} begun
+   */
+  static unsent(parts, begun) {
+    const attempt = new Attempt(parts, begun);
+    attempt.answer = new Failure('UNAVAILABLE');
+    return attempt;
   }
 }
 
@@ -108,7 +117,7 @@ class Call extends Job {
   giveBack() {
     const [part, reservation] = [this.attempt.parts[this.index], this.reservation()];
     if (!this.isUnclaimed || !reservation || part.id.length > 0) return undefined;
-    this.attempt = Object.assign(new Attempt([part], this.since, this.attempt.isNamed, false), {answer: new Failure('UNAVAILABLE')});
+    this.attempt = Attempt.unsent([part], this.since);
     this.index = 0;
     return ['BRIGADE.SETTLE', reservation, 0, 'OUTCOME', 'ignore'];
   }
@@ -130,7 +139,7 @@ class Call extends Job {
   /** @param {number} now */
   words(now) {
     if (this.isUnclaimed) return [];
-    const {answer, isNamed, name, parts} = this.attempt;
+    const {answer, name, parts} = this.attempt;
     const {limit, key, cost, id, reserve, charge} = parts[this.index];
     const stands = this.served && (reserve || this.cost !== 0); // a fixed cost can only be taken back in full
     const used = stands && !reserve ? cost : this.cost;
@@ -141,7 +150,7 @@ class Call extends Job {
       return ['BRIGADE.SETTLE', reservation, costWord(this.cost), 'OUTCOME', this.outcome];
     }
     const isUncharged = isDecided ? !isTaken : answer instanceof Failure && answer.code !== 'UNCERTAIN';
-    if (!isNamed || (isTaken && stands) || (used === 0 && (isUncharged || cost === 0))) return [];
+    if ((isTaken && stands) || (used === 0 && (isUncharged || cost === 0))) return [];
     return ['BRIGADE.USED', limit, costWord(used), 'CALL', name, 'AGE', Math.floor(now - this.since), 'COST', costWord(cost),
       ...(key.length > 0 ? ['KEY', key] : []), ...(id.length > 0 ? ['ID', id] : []),
       ...(isUncharged && this.copies === 0 ? ['UNCHARGED'] : [])];

@@ -1,6 +1,6 @@
 'use strict';
 // Carries a client's waiting calls to one node (protocol 16.4). They share one connection, a wire, and their tags let the answers
-// come in any order. A node of 0.3.0 or earlier knows no tags, so there each call needs a wire of its own.
+// come in any order.
 const {setImmediate, setTimeout} = require('node:timers');
 const {CLAIMING_MS, KEEPALIVE_MS, LEFT, OPENING_MS, REMOTE, TRUSTED_MS, openSocket} = require('./connection');
 const {Fifo} = require('./fifo');
@@ -12,8 +12,8 @@ const PINGS = 2; // that a node must miss in a row
 const IDLE_BEATS = 30; // after which a channel without calls closes its wires
 const DECIDING_MAX = 256; // calls on a wire that the node has neither answered nor queued
 const STEPS = 8; // of a timeout; a step counts as one however late it ends, so a busy program does not take its nodes for dead
-const GREETING = encode(['CLIENT', 'TAGS']); // an old node's error does as well as a PONG
-const CROWDED = new Failure('UNAVAILABLE too many requests wait'); // as an old node says it
+const WIRES_MAX = 32; // to one address: a wire whose node cannot decide stays open for the calls that still wait there
+const GREETING = encode(['CLIENT', 'TAGS']); // a node answers with a number
 
 /**
  * @typedef {InstanceType<typeof import('./connection').Node>} Node
@@ -21,7 +21,7 @@ const CROWDED = new Failure('UNAVAILABLE too many requests wait'); // as an old 
  * @typedef {import('./stops').Stop} Stop
  * @typedef {{hear: (answer: unknown) => void, serves: () => boolean, isServed: () => boolean}} Late as for Connection.ask()
  * @typedef {object} Errand one command
- * @property {(hasTags: boolean) => unknown[]} words
+ * @property {() => unknown[]} words
  * @property {Stop} stop is woken at its answer
  * @property {(wire: Wire) => void} [onQueued] a held call has none
  * @property {Wire} [wire]
@@ -56,7 +56,6 @@ class Wire {
   calls = new Map();
   /** @type {Set<Errand | undefined>} */
   deciding = new Set();
-  hasTags = false;
   leaves = false; // it takes no further calls
   heardAt = -Infinity;
   /** @type {Map<number, Errand>} */
@@ -109,14 +108,12 @@ class Wire {
     (errand.onQueued ? this.calls : this.#held).set(tag, errand);
     if (errand.onQueued) this.deciding.add(errand);
     if (errand.onQueued) this.#socket.ref();
-    this.#write(encode([...(this.hasTags ? [errand.onQueued ? 'BRIGADE.TAG' : 'BRIGADE.HOLD', tag] : []), ...errand.words(this.hasTags)]));
+    this.#write(encode([errand.onQueued ? 'BRIGADE.TAG' : 'BRIGADE.HOLD', tag, ...errand.words()]));
   }
 
   /** @param {Errand} errand */
   cancel({tag = 0}) {
-    if (!this.#held.delete(tag) && !this.calls.has(tag)) return;
-    if (this.hasTags) this.#write(encode(['BRIGADE.CANCEL', tag]));
-    else this.#socket.end();
+    if (this.#held.delete(tag) || this.calls.has(tag)) this.#write(encode(['BRIGADE.CANCEL', tag]));
   }
 
   /** @param {Buffer} part */
@@ -137,9 +134,9 @@ class Wire {
       this.#answer(answer[1], answer[2]);
     } else if (this.greetings > 0 && (!(answer instanceof Failure) || /^ERR (unknown|no password)/.test(answer.text))) {
       if (--this.greetings > 0) return;
-      this.hasTags = typeof answer === 'number';
-    } else if (this.calls.size > 0 && !this.hasTags) {
-      this.#answer(this.#tags, answer);
+      if (typeof answer !== 'number') {
+        this.end(new Failure(`ERR ${this.node.address} is not a Brigade node of this client's release or later: CLIENT TAGS got ${answer?.text ?? answer}`));
+      }
     } else { // such as a wrong token
       this.end(answer instanceof Failure ? answer : new Silence(false, true, 'an answer to nothing'));
     }
@@ -159,7 +156,7 @@ class Wire {
     this.calls.delete(tag);
     this.#held.delete(tag);
     // Another connection to the same address may lead to a node that decides.
-    this.leaves ||= answer.moves === true && this.#channel.wires.size < this.#channel.wiresMax;
+    this.leaves ||= answer.moves === true && this.#channel.wires.size < WIRES_MAX;
     return endErrand(errand, answer.code === 'CANCELLED' ? LEFT : answer);
   }
 
@@ -172,7 +169,7 @@ class Wire {
     for (const errand of this.calls.values()) endErrand(errand, lost);
     this.calls.clear();
     this.#held.clear();
-    if (why && (this.hasTags || this.greetings > 0)) this.#channel.endUnsent(why);
+    if (why) this.#channel.endUnsent(why);
     this.#channel.pump();
   }
 }
@@ -188,12 +185,10 @@ class Channel {
   /**
    * @param {Node} node
    * @param {{token?: string, tls?: object}} connecting
-   * @param {number} wiresMax
    */
-  constructor(node, connecting, wiresMax) {
+  constructor(node, connecting) {
     this.node = node;
     this.connecting = connecting;
-    this.wiresMax = wiresMax;
   }
 
   /**
@@ -205,10 +200,10 @@ class Channel {
   async exchange(errand, late, {patience, ends, timeoutMs}) {
     this.#unsent.add(errand);
     this.pump();
-    await this.#awaitWire(errand, patience, ends + timeoutMs);
+    await this.#awaitWire(errand, patience);
     this.#unsent.delete(errand);
     const {wire, stop} = errand;
-    if (!wire) return errand.answer ?? (this.#isCrowded() && !stop.isStopped ? CROWDED : Object.assign(new Silence(false, false), {moves: !stop.isStopped && this.#closeIdle()}));
+    if (!wire) return errand.answer ?? Object.assign(new Silence(false, false), {moves: !stop.isStopped && this.#closeIdle()});
     await sleep(errand, ends - performance.now());
     for (let step = 0; step < STEPS && errand.answer === undefined; step++) await sleep(errand, timeoutMs / STEPS);
     errand.late = late;
@@ -223,21 +218,14 @@ class Channel {
    * Its patience lasts as long as the node answers others.
    * @param {Errand} errand
    * @param {number} patience
-   * @param {number} expires
    */
-  async #awaitWire(errand, patience, expires) {
+  async #awaitWire(errand, patience) {
     const begun = performance.now();
     for (let missed = 0; !errand.wire && errand.answer === undefined && !errand.stop.isStopped && missed < STEPS;) {
-      const [now, heardAt, isCrowded] = [performance.now(), this.heardAt, this.#isCrowded()];
-      if (isCrowded && now >= expires) return;
-      const step = Math.max(patience / STEPS, missed ? 0 : (now - begun) / 2); // thousands may stand here
-      await sleep(errand, isCrowded ? Math.min(step, expires - now) : step);
-      missed = isCrowded || this.heardAt > heardAt ? 0 : missed + 1;
+      const {heardAt} = this;
+      await sleep(errand, Math.max(patience / STEPS, missed ? 0 : (performance.now() - begun) / 2)); // thousands may stand here
+      missed = this.heardAt > heardAt ? 0 : missed + 1;
     }
-  }
-
-  #isCrowded() {
-    return this.wires.size >= this.wiresMax && [...this.wires].filter(({calls, hasTags}) => calls.size > 0 && !hasTags).length >= this.wiresMax;
   }
 
   // A gateway may have forgotten them. One that is still opening goes on, for later calls.
@@ -248,7 +236,7 @@ class Channel {
   }
 
   #freeWire() {
-    const wire = [...this.wires].find(({leaves, hasTags, calls}) => !leaves && (hasTags || calls.size === 0)) ?? new Wire(this);
+    const wire = this.wires.values().find(({leaves}) => !leaves) ?? new Wire(this);
     this.wires.add(wire);
     if (!this.#isWatching) this.#watch(0, 0);
     return wire;
@@ -256,10 +244,10 @@ class Channel {
 
   // Sends what it can, in order. A node must show that it answers before it gets a call.
   pump() {
-    for (let errand; (errand = this.#unsent.first) && !this.#isCrowded(); this.#unsent.delete(errand)) {
+    for (let errand; (errand = this.#unsent.first); this.#unsent.delete(errand)) {
       const wire = this.#freeWire();
       if (wire.deciding.size >= DECIDING_MAX) return;
-      if (performance.now() > wire.heardAt + TRUSTED_MS || (wire.greetings > 0 && !wire.hasTags)) return wire.greet();
+      if (performance.now() > wire.heardAt + TRUSTED_MS) return wire.greet();
       if (!errand.stop.isStopped) wire.send(errand);
     }
     return undefined;
@@ -279,7 +267,7 @@ class Channel {
     const {heardAt} = this;
     this.#isWatching = true;
     setTimeout(() => {
-      const [hasCalls, isQuiet] = [[...this.wires].some(({calls}) => calls.size > 0), this.heardAt === heardAt];
+      const [hasCalls, isQuiet] = [this.wires.values().some(({calls}) => calls.size > 0), this.heardAt === heardAt];
       const silent = hasCalls && isQuiet ? missed + 1 : 0;
       if (silent > PINGS) this.node.noteFailure(true);
       if (silent > PINGS || (idle >= IDLE_BEATS && !hasCalls && !this.#unsent.first)) this.close();
@@ -296,7 +284,6 @@ class Channel {
   }
 }
 
-exports.CROWDED = CROWDED;
 exports.Channel = Channel;
 exports.WATCHING_MS = WATCHING_MS;
 exports.Wire = Wire;

@@ -6,7 +6,7 @@ const {ARRIVAL} = require('./arrivals');
 const {Attempt} = require('./backlog');
 const {Call, OVERLOADED, RefusedError} = require('./calls');
 const {WATCHING_MS} = require('./channel');
-const {LEFT, LEFT_ALONE_MS, Node, OLD_NODE_MS, SETTLING_MS} = require('./connection');
+const {LEFT, LEFT_ALONE_MS, Node, SETTLING_MS} = require('./connection');
 const {costWord} = require('./costs');
 const {Courier} = require('./courier');
 const {endpoints} = require('./endpoints');
@@ -14,7 +14,7 @@ const {keyWord} = require('./keys');
 const {Limits} = require('./limits');
 const {LocalRates} = require('./local_rates');
 const {PROBING_MS} = require('./outage');
-const {SHIPPED, asDecisions} = require('./own_acquire');
+const {SHIPPED} = require('./own_acquire');
 const {PoolBusy} = require('./pool_busy');
 const {PoolGate} = require('./pool_gate');
 const {Rejections} = require('./rejections');
@@ -55,7 +55,6 @@ class Client {
   #toldOfCost = false;
   #shortage = new RareWarning();
   #waits;
-  #lacksAllUntil = 0; // a node does not know BRIGADE.ACQUIREALL
   #reports = new Reports((address, words) => this.#report(address, words));
 
   // `nodes`: the addresses that the nodes have for --redis (HOST:PORT, redis:// or rediss://), as an array or with commas; the order is each client's own,
@@ -63,8 +62,8 @@ class Client {
   // 'refuse' when no node decides; without it, the client admits too, but bills a call only once it is seen to be served.
   // `token`: sent as AUTH. `tls`: what tls.connect() needs, such as {ca}.
   // `routeKeys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek() ask why a
-  // request was refused; nodes of earlier releases reject that. `overloadStatuses`: the HTTP statuses that tell an adaptive
-  // limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed.
+  // request was refused. `overloadStatuses`: the HTTP statuses that tell an adaptive limit of overload.
+  // `fallback`: more addresses, which are asked in this order once all of `nodes` have failed.
   // `fallbackTls`: in place of `tls`, for those addresses alone.
   // `localRates`: by limit, a rate such as '100/m' that holds for each key in this process when no node decides. Or
   // {'*': '50%'}: that part of what the nodes allow, for every limit.
@@ -111,16 +110,24 @@ class Client {
   // `priority`, `reserve` and `id`.
   async acquireAll(requests, {waitMs = 0, signal, undecided} = {}) {
     if (requests.length === 0) throw new TypeError('requests: expected at least one');
-    if (requests.length > 1 || this.#lacksAllUntil <= performance.now()) {
-      try {
-        return await this.#decideAll(requests, {waitMs, signal, undecided});
-      } catch (error) {
-        if (requests.length > 1 || !error?.message?.startsWith('unknown command')) throw error;
-        this.#lacksAllUntil = performance.now() + OLD_NODE_MS;
-      }
-    }
-    const [{limit, key, cost, priority, reserve, id}] = requests;
-    return asDecisions(limit, await this.acquire(limit, {key, cost, priority, reserve, id, waitMs, signal, undecided}));
+    const parts = requests.map(partOf);
+    for (const part of parts) if (part.refundable && this.#limits.isStrictQuota(part.limit)) part.reserve = false;
+    const words = ['BRIGADE.ACQUIREALL', ...parts.flatMap(({limit, key, cost, priority, reserve, id}) =>
+      [limit, ...options(key, cost, priority, id), ...(reserve ? ['RESERVE'] : []), 'AND'])];
+    words[words.length - 1] = 'EACH'; // for WAIT, SLOT and CALL
+    const once = parts.some(({id}) => id.length === 0);
+    const holds = parts.some(({limit, reserve}) => reserve || (once && this.#limits.mayHaveSlots(limit)));
+    const {limit, key} = parts.find((one) => one.key.length > 0) ?? parts[0]; // its owner is asked
+    const arrival = requests.find((one) => one[ARRIVAL])?.[ARRIVAL];
+    const found = await this.#find({words, timeoutMs: this.timeoutMs, limit, key, once, holds, parts, arrival, waitMs, signal, undecided});
+    if (!found.answer) return ownDecisions(found);
+    const [admitted, retryAfterMs, refusedBy, reason, each, policy, state] = found.answer;
+    const results = each.map((one, i) => acquired(one, found.node?.address ?? null, parts[i].cost, arrival));
+    if (admitted) results.forEach((one, i) => this.#limits.note(parts[i].limit, one, !parts[i].reserve));
+    if (admitted) results.forEach((one, i) => this.#keep(found.attempt, found.answer, i, one));
+    const headers = policy ? {'RateLimit-Policy': policy, 'RateLimit': state} : {};
+    const decisions = {decided: true, admitted: admitted === 1, retryAfterMs, refusedBy, reason, results, headers};
+    return Object.defineProperty(decisions, CALL_OFF, {value: () => this.#callOff(found)});
   }
 
   // What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans.
@@ -175,24 +182,19 @@ class Client {
   async pause(limit, forMs, {key} = {}) {
     const bucket = keyWord(key ?? '');
     const words = ['BRIGADE.PAUSE', limit, Math.max(1, Math.ceil(forMs)), ...(bucket.length > 0 ? ['KEY', bucket] : [])];
-    return this.#change('pause', words);
+    return this.#change(words);
   }
 
   // Fills the key's bucket, and lifts its ban. The limit needs `client_reset`. False: the key is blocked, or no node confirmed it.
   async reset(limit, key) {
     const bucket = keyWord(key ?? '');
     this.#localRates.reset(limit, bucket);
-    return await this.#change('reset', ['BRIGADE.RESET', limit, 'KEY', bucket]) === 1;
+    return await this.#change(['BRIGADE.RESET', limit, 'KEY', bucket]) === 1;
   }
 
-  async #change(what, words) {
-    try {
-      const nodes = this.#awake(this.#inOrder(performance.now()));
-      return (await this.#ask(nodes, {words, timeoutMs: Math.max(SETTLING_MS, this.timeoutMs)}))?.answer ?? 0;
-    } catch (error) {
-      if (!error.message.startsWith('unknown command')) throw error;
-      throw new RequestError(new Failure(`ERR this node is too old for a ${what}: upgrade the cluster`));
-    }
+  async #change(words) {
+    const nodes = this.#awake(this.#inOrder(performance.now()));
+    return (await this.#ask(nodes, {words, timeoutMs: Math.max(SETTLING_MS, this.timeoutMs)}))?.answer ?? 0;
   }
 
   // A scope around an outgoing call: acquires, runs `work` while it renews the slot, and tells the limit how it ended.
@@ -305,31 +307,10 @@ class Client {
 
   // Lets settle() take back the admission of a refundable part.
   #keep(attempt, answer, index, decision) {
-    if (!(attempt?.parts[index].refundable && attempt.isNamed && decision.source === 'strict')) return;
+    if (!(attempt?.parts[index].refundable && decision.source === 'strict')) return;
     attempt.answer = answer;
     const call = this.#courier.change((backlog, now) => backlog.keep(attempt, index, now));
     if (call) decision.call = call;
-  }
-
-  async #decideAll(requests, asked) {
-    const parts = requests.map(partOf);
-    for (const part of parts) if (part.refundable && this.#limits.isStrictQuota(part.limit)) part.reserve = false;
-    const words = ['BRIGADE.ACQUIREALL', ...parts.flatMap(({limit, key, cost, priority, reserve, id}) =>
-      [limit, ...options(key, cost, priority, id), ...(reserve ? ['RESERVE'] : []), 'AND'])];
-    words[words.length - 1] = 'EACH'; // for WAIT, SLOT and CALL
-    const once = parts.some(({id}) => id.length === 0);
-    const holds = parts.some(({limit, reserve}) => reserve || (once && this.#limits.mayHaveSlots(limit)));
-    const {limit, key} = parts.find((one) => one.key.length > 0) ?? parts[0]; // its owner is asked
-    const arrival = requests.find((one) => one[ARRIVAL])?.[ARRIVAL];
-    const found = await this.#find({words, timeoutMs: this.timeoutMs, limit, key, once, holds, parts, arrival, ...asked});
-    if (!found.answer) return ownDecisions(found);
-    const [admitted, retryAfterMs, refusedBy, reason, each, policy, state] = found.answer;
-    const results = each.map((one, i) => acquired(one, found.node?.address ?? null, parts[i].cost, arrival));
-    if (admitted) results.forEach((one, i) => this.#limits.note(parts[i].limit, one, !parts[i].reserve));
-    if (admitted) results.forEach((one, i) => this.#keep(found.attempt, found.answer, i, one));
-    const headers = policy ? {'RateLimit-Policy': policy, 'RateLimit': state} : {};
-    const decisions = {decided: true, admitted: admitted === 1, retryAfterMs, refusedBy, reason, results, headers};
-    return Object.defineProperty(decisions, CALL_OFF, {value: () => this.#callOff(found)});
   }
 
   #callOff({node, attempt, answer}) {
@@ -391,10 +372,8 @@ class Client {
       const batch = i > 0 || limit === undefined ? undefined : node === owner ? `to owner ${limit}` : limit;
       const now = performance.now();
       // Any limit may have got slots since the last call.
-      const attempt = parts && new Attempt(parts, now, node.knows('CALL'), request.once && !parts[0].charge && node.knows('SLOT'));
-      if (attempt && node.knows('ROUTE')) attempt.arrival = request.arrival;
+      const attempt = parts && new Attempt(parts, now, request.once && !parts[0].charge, request.arrival);
       if (attempt?.arrival && !node.isFallback && this.nodes[1]?.isFallback) node.isOwn = true;
-      const {left} = budget;
       const answer = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
       if (waits) attempt.sent = Math.max(now, performance.now() - DECIDING_MS);
       const mayBeCharged = mayHaveArrived(answer);
@@ -424,10 +403,6 @@ class Client {
         // A node that takes a report may still be too slow to decide.
         if (!request.isReport) node.noteDecision();
         return {node, answer, attempt};
-      } else if (attempt && node.learnRelease(attempt, answer)) {
-        budget.left = Math.max(budget.left, Math.min(left, request.timeoutMs)); // a wait goes on meanwhile
-        nodes.splice(i + 1, 0, node);
-        continue;
       } else if (!['UNCERTAIN', 'TRYAGAIN'].includes(answer.code)) {
         throw new RequestError(answer);
       }
@@ -454,9 +429,9 @@ class Client {
     const patience = (budget.left - waiting) / (hasNext ? 2 : 1);
     const words = [...request.words];
     if (attempt?.namesSlot) words.push('SLOT', attempt.name);
-    if (attempt?.isNamed) words.push('CALL', attempt.name);
+    if (attempt) words.push('CALL', attempt.name);
     if (attempt?.arrival) words.push(...attempt.arrival.words);
-    if (attempt && this.#localRates.needsTerms(request.parts) && node.knows('TERMS')) words.push('TERMS');
+    if (attempt && this.#localRates.needsTerms(request.parts)) words.push('TERMS');
     const late = attempt && {holds, serves: () => this.#undecided.serves(request), hear: (answer) => this.#hear(node, attempt, answer),
       isServed: () => this.#undecided.surelyServes(request) || attempt.isClaimed};
     const choose = () => node.connection(this.connecting, patience, batch);
@@ -512,7 +487,6 @@ class Client {
   }
 
   #hear(node, attempt, answer) {
-    node.learnRelease(attempt, answer);
     if (Array.isArray(answer) && answer[0] === 1) {
       for (const [i, one] of (Array.isArray(answer[4]) ? answer[4] : [answer]).entries()) {
         // A reservation's settlement has the outcome.

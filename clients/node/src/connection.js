@@ -15,12 +15,11 @@ const OPENING_MS = 5000; // for which a connection goes on opening, for later ca
 const LISTENING_MS = 600_000; // for which a connection is kept for a late answer: as long as a reservation can be settled
 const SETTLING_MS = 2000; // for which such an answer may delay the end of the program
 const CLAIMING_MS = 50; // in which a program can show that it serves an undecided call, before its request is withdrawn
-const OLD_NODE_MS = 60_000; // for which a node that rejected a newer option, or BRIGADE.ACQUIREALL, is asked without it
 const SHARING_MS = 5000; // after a shortage, in which requests share the open connections
 const GRACE_MS = 1000; // for which a server's own node may decide nothing before it counts as failed
 const LEFT_ALONE_MS = 2000; // for which a node that failed is asked last
 const PING = encode(['PING']);
-const REMOTE = encode(['CLIENT', 'REMOTE']); // this server is not the one beside the node; the error of an earlier release does no harm
+const REMOTE = encode(['CLIENT', 'REMOTE']); // this server is not the one beside the node
 
 const LEFT = new Silence(true, false, 'the client was closed');
 
@@ -255,7 +254,6 @@ class Connection {
 
 class Node {
   #remote;
-  #rejectsUntil = new Map(); // by option, which its release does not know
   #password; // private, so that printing a client does not show it
 
   constructor(endpoint, isFallback = false) {
@@ -301,19 +299,6 @@ class Node {
     if (isGone || !this.isOwn || now - this.lateSince >= GRACE_MS) this.failedUntil = now + LEFT_ALONE_MS;
   }
 
-  knows(option) {
-    return !this.#rejectsUntil.has(option) || this.#rejectsUntil.get(option) <= performance.now();
-  }
-
-  // Returns whether it has rejected an option of the attempt that its release does not know.
-  learnRelease(attempt, answer) {
-    const [, option] = /^ERR unknown option '(SLOT|CALL|ROUTE|WAITED|TERMS)'/.exec(answer.text) ?? [];
-    if (!option) return false;
-    for (const one of option === 'SLOT' ? ['SLOT', 'CALL'] : [option]) this.#rejectsUntil.set(one, performance.now() + OLD_NODE_MS); // CALL is newer
-    attempt.isNamed &&= this.knows('CALL');
-    return true;
-  }
-
   // Requests with the same `batch` in one turn of the event loop share a connection and a write.
   // Answers keep their order, so these must be requests that take about equally long.
   connection(options, connectingMs, batch, fresh = false) {
@@ -347,4 +332,4 @@ class Node {
   }
 }
 
-module.exports = {CLAIMING_MS, Connection, KEEPALIVE_MS, LEFT, LEFT_ALONE_MS, Node, OLD_NODE_MS, OPENING_MS, REMOTE, SETTLING_MS, TRUSTED_MS, openSocket};
+module.exports = {CLAIMING_MS, Connection, KEEPALIVE_MS, LEFT, LEFT_ALONE_MS, Node, OPENING_MS, REMOTE, SETTLING_MS, TRUSTED_MS, openSocket};

@@ -78,7 +78,7 @@ class Courier {
   }
 
   #bestFirst() {
-    return this.#client.nodes.toSorted((a, b) => a.failedUntil - b.failedUntil || Number(b.knows('CALL')) - Number(a.knows('CALL')));
+    return this.#client.nodes.toSorted((a, b) => a.failedUntil - b.failedUntil);
   }
 
   async #run() {

@@ -39,4 +39,4 @@ function asDecisions(limit, one) {
     results: decided === false && !one.call ? [] : [one], headers: {}};
 }
 
-module.exports = {SHIPPED, acquireOne, asDecisions};
+module.exports = {SHIPPED, acquireOne};

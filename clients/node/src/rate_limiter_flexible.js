@@ -12,12 +12,9 @@ const {Warnings} = require('./warnings');
 
 const IMPOSSIBLE = ['penalty', 'reward', 'set', 'delete'];
 const BAN_MAX_MS = 3650 * 86_400_000;
-// How long a cluster that is too old for bans is asked without them.
-const BANS_RETRY_MS = 10_000;
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 const banMs = (seconds) => Math.min(Math.ceil(1000 * seconds), BAN_MAX_MS);
-const lacksBans = (error) => error instanceof RequestError && /wrong number of arguments|need cluster version/.test(error.message);
 
 function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateLimiterRes}, options) {
   const {client, points, duration, keyPrefix = 'rlflx', blockDuration, blockOnConsumed, execEvenly, execEvenlyMinDelayMs,
@@ -43,7 +40,6 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
     execEvenlyMinDelayMs = execEvenlyMinDelayMs;
     #insurance;
     #blocks = newBlocks();
-    #noBansUntil = 0;
 
     get insuranceLimiter() { return this.#insurance; }
 
@@ -105,15 +101,9 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
     // With blockDuration the first refusal bans the key, as in the library. That includes a cost above `points`.
     async #throttle(word, quota, quantity, fits) {
       if (declared) return quota.ask(client, declared, word, quantity);
-      if (this.blockDuration > 0 && performance.now() >= this.#noBansUntil) {
+      if (this.blockDuration > 0) {
         const ban = {after: 1, withinMs: 1, forMs: banMs(this.blockDuration)};
-        try {
-          return await quota.throttle(client, word, fits || quota.tokens >= TOKENS_MAX ? quantity : quota.tokens + 1, {ban});
-        } catch (error) {
-          if (!lacksBans(error)) throw error;
-          warnings.say('blockDuration has no effect until all nodes run a release that has bans');
-          this.#noBansUntil = performance.now() + BANS_RETRY_MS;
-        }
+        return quota.throttle(client, word, fits || quota.tokens >= TOKENS_MAX ? quantity : quota.tokens + 1, {ban});
       }
       return quota.throttle(client, word, quantity);
     }

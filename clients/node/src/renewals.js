@@ -67,7 +67,7 @@ class Renewal {
         return holdMs / 3;
       }
     } catch (error) {
-      // Otherwise it is no slot, the limit is deleted, or the nodes are of an earlier release.
+      // Otherwise it is no slot, or the limit is deleted.
       if (/** @type {{code?: string}} */ (error).code !== 'GONE') return this.#noteHold(Infinity);
       if (!this.#ended) console.error(`brigade: limit ${this.#limit}: a call has lost its slot, and takes the next free one`);
       this.#slot = undefined;

@@ -85,7 +85,7 @@ class Routes {
   }
 
   /**
-   * Takes the reply to CLIENT ROUTE. An error means an older node, or a user who is not told routes.
+   * Takes the reply to CLIENT ROUTE. An error means a user who is not told routes.
    * @param {string} name
    * @param {Node} node
    * @param {unknown} reply

@@ -1,7 +1,6 @@
 'use strict';
 // What a client answers when no node has decided, and what it then owes the nodes.
 const {Attempt} = require('./backlog');
-const {Failure} = require('./resp');
 const {RareWarning} = require('./warnings');
 
 /**
@@ -98,7 +97,7 @@ class Undecided {
    * @param {boolean} isSure
    * @param {number} begun
    */
-  #serve(parts, isSure, begun, attempt = this.#unsent(parts, begun)) {
+  #serve(parts, isSure, begun, attempt = Attempt.unsent(parts, begun)) {
     return this.#courier.change((backlog, now) => backlog.giveUp(attempt, now, true, isSure));
   }
 
@@ -107,16 +106,6 @@ class Undecided {
     if (stop?.isStopped || isOverRate) return false;
     if (undecided) return undecided === 'admit';
     return this.#client.admitUndecided || (parts !== undefined && parts.every((part) => this.rates.covers(part)));
-  }
-
-  /**
-   * @param {Part[]} parts
-   * @param {number} begun
-   * @returns {Attempt}
-   */
-  #unsent(parts, begun) {
-    const attempt = new Attempt(parts, begun, this.#client.nodes.some((node) => node.knows('CALL')), false);
-    return Object.assign(attempt, {answer: new Failure('UNAVAILABLE')});
   }
 
   /** @param {string} fate */

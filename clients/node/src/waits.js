@@ -1,15 +1,14 @@
 'use strict';
 // Takes a call with `waitMs` through its line, and then through its rounds at the nodes (protocol 16.3).
-const {CROWDED, Channel} = require('./channel');
+const {Channel} = require('./channel');
 const {Lines} = require('./lines');
-const {Failure, encode} = require('./resp');
+const {encode} = require('./resp');
 
 const BACK_OFF_MS = 50; // after a round in which no node decided; it doubles
 const BACK_OFF_MAX_MS = 1000;
 const LINGERING_MS = 2000; // for which a request that was given up may still hold its tokens, or its place in the queue
 const OUTAGE_MS = 2000; // for which all nodes fail before calls take turns at the local rate, and for which these then ask no node
 const QUEUE_RETRY_MS = 1000; // for a full queue that tells no time
-const OLD_WIRES = 96; // to all nodes that know no tags
 
 /**
  * @typedef {InstanceType<typeof import('./connection').Node>} Node
@@ -42,7 +41,7 @@ class Waits {
    * @param {(request: Request, attempts: Attempt[]) => Promise<Found>} askNodes asks each node once at most
    */
   constructor(client, undecided, askNodes) {
-    this.#channels = new Map(client.nodes.map((node) => [node, new Channel(node, client.connecting, Math.ceil(OLD_WIRES / client.nodes.length))]));
+    this.#channels = new Map(client.nodes.map((node) => [node, new Channel(node, client.connecting)]));
     this.#client = client;
     this.#undecided = undecided;
     this.#askNodes = askNodes;
@@ -58,7 +57,7 @@ class Waits {
     const begun = performance.now();
     encode(words); // may throw: then it has no place
     const wait = /** @type {Wait} */ ({begun, ends: begun + request.waitMs, replacedAt: -Infinity, wasHeld: true});
-    const place = wait.place = /** @type {Wait['place']} */ ({words: () => [...words, ...timeWords(wait, true, true)], stop});
+    const place = wait.place = /** @type {Wait['place']} */ ({words: () => [...words, ...timeWords(wait)], stop});
     const line = wait.line = this.#lines.join(place, parts);
     wait.wasHeld = line.held.has(place);
     try {
@@ -80,14 +79,11 @@ class Waits {
    * @param {Request & {waits: Wait}} request
    * @param {{words: unknown[], late: import('./channel').Late, patience: number}} asked
    */
-  async exchange(node, request, {words, late, patience}) {
-    const {waits: wait, stop, timeoutMs} = request;
+  exchange(node, {waits: wait, stop, timeoutMs}, {words, late, patience}) {
     wait.line.node = node.isFallback ? undefined : node;
     /** @type {import('./channel').Errand} */
-    const errand = {words: (hasTags) => [...words, ...timeWords(wait, hasTags || node.knows('WAITED'), hasTags)], stop, onQueued: (wire) => wait.line.follow(wire)};
-    const answer = await this.#channels.get(node)?.exchange(errand, late, {patience, ends: wait.ends, timeoutMs});
-    if (!(answer instanceof Failure && answer.text.startsWith(CROWDED.text))) return answer;
-    return fullQueue(request, request.parts.find(({limit}) => answer.text.endsWith(`(limit ${limit})`))?.limit);
+    const errand = {words: () => [...words, ...timeWords(wait)], stop, onQueued: (wire) => wait.line.follow(wire)};
+    return this.#channels.get(node)?.exchange(errand, late, {patience, ends: wait.ends, timeoutMs});
   }
 
   close() {
@@ -133,24 +129,19 @@ class Waits {
   }
 }
 
-/**
- * The times begin with WAITED, so that an old node rejects both by that name.
- * @param {Wait} wait
- * @param {boolean} knowsTimes
- * @param {boolean} hasTags
- */
-function timeWords({begun, ends, queuedAt, wasHeld, place}, knowsTimes, hasTags) {
+/** @param {Wait} wait */
+function timeWords({begun, ends, queuedAt, wasHeld, place}) {
   const now = performance.now();
-  const times = knowsTimes && (wasHeld || queuedAt) ? ['WAITED', Math.floor(now - (queuedAt ?? now)), 'AGE', Math.floor(now - begun)] : [];
-  return [...times, ...(hasTags && place.hold?.isQueued ? ['HELD'] : []), 'WAIT', Math.ceil(Math.max(0, ends - now))];
+  const times = wasHeld || queuedAt ? ['WAITED', Math.floor(now - (queuedAt ?? now)), 'AGE', Math.floor(now - begun)] : [];
+  return [...times, ...(place.hold?.isQueued ? ['HELD'] : []), 'WAIT', Math.ceil(Math.max(0, ends - now))];
 }
 
 /**
  * The refusal with which a node would answer.
  * @param {Request} request
- * @param {string} [limit]
  */
-function fullQueue({words, parts}, limit = parts[0].limit) {
+function fullQueue({words, parts}) {
+  const [{limit}] = parts;
   const each = parts.map((part) => [0, 0, QUEUE_RETRY_MS, 'none', null, null, null, part.limit === limit ? 'queue_full' : null]);
   return words[0] === 'BRIGADE.ACQUIRE' ? each[0] : [0, QUEUE_RETRY_MS, limit, 'queue_full', each, null, null];
 }

@@ -5,7 +5,6 @@ const {randomUUID} = require('node:crypto');
 const {test} = require('node:test');
 const {setTimeout: sleep} = require('node:timers/promises');
 const flexible = require('rate-limiter-flexible');
-const {RequestError} = require('../../../clients/node/src/client');
 const {brigadeLimiter} = require('../../../clients/node/src/rate_limiter_flexible');
 const {captureWarnings, clientWithoutNodes, newClient} = require('./support');
 
@@ -131,16 +130,6 @@ test('block() bans a key at once, and replaces its ban', async () => {
   assert.deepEqual(await admits(one), [true, true, false]);
   await assert.rejects(one.block('me', -1), /seconds/);
   await assert.rejects(limiter({client: clientWithoutNodes()}).block('me', 5), /no node decided/);
-});
-
-test('blockDuration still limits, with a warning, where the nodes are too old for bans', async (t) => {
-  const warnings = captureWarnings(t);
-  const old = {throttle: async (...words) => {
-    if (words[5].ban) throw new RequestError({code: 'ERR', text: 'ERR wrong number of arguments: expected CL.THROTTLE key'});
-    return client.throttle(...words);
-  }};
-  assert.deepEqual(await admits(limiter({client: old, blockDuration: 900})), [true, true, false]);
-  assert.match(warnings(), /blockDuration has no effect until/);
 });
 
 test('odd keys are limited, and objects without text are errors', async () => {

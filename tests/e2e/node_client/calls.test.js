@@ -52,6 +52,35 @@ test('the probe of an outage keeps no program alive', async (t) => {
   assert.ok(holding() <= before);
 });
 
+test('a server that is not a current node makes each call fail with a clear error', {timeout: 60_000}, async (t) => {
+  async function clientOf(reply, options) {
+    const server = net.createServer((socket) => socket.unref().on('error', () => {}).on('data', (data) => {
+      for (let at = 0; at < data.length; at = decode(data, at)[1]) socket.write(`${reply}\r\n`);
+    })).listen(0, '127.0.0.1').unref();
+    await once(server, 'listening');
+    const client = new Client(`127.0.0.1:${server.address().port}`, {timeoutMs: 60_000, ...options});
+    t.after(() => client.close());
+    return client;
+  }
+  for (const options of [{}, {token: 'secret'}]) {
+    const client = await clientOf('-ERR unknown command', options);
+    for (const call of [() => client.acquire('slots'), () => client.acquireAll([{limit: 'slots'}]), () => client.pause('slots', 1)]) {
+      await assert.rejects(call, {name: 'RequestError', message: 'unknown command'});
+    }
+    for (const one of [client, await clientOf('+OK', options)]) { // more calls than a line sends at once
+      await Promise.all(numbers(10).map(() => assert.rejects(one.acquire('slots', {waitMs}), {name: 'RequestError', message: /is not a Brigade node/})));
+    }
+  }
+});
+
+test('close() lets a charge that nobody awaits reach the next node', async (t) => {
+  const client = new Client(process.env.TEST_CLOSED, {fallback: process.env.TEST_NODE, timeoutMs: 60_000});
+  let decision;
+  client.acquire('charged', {key: t.name, cost: 3, charge: true}).then((one) => (decision = one));
+  await client.close();
+  assert.deepEqual([decision?.decided, decision?.remaining], [true, 7]);
+});
+
 test('a timeout is known by the classes of its error', async (t) => {
   class APIConnectionTimeoutError extends Error {}
   class Late extends APIConnectionTimeoutError {}
