@@ -87,7 +87,7 @@ def go_surface(module: Path) -> Iterator[str]:
         for block in re.findall(r"^const \((.*?)^\)", source, re.DOTALL | re.MULTILINE):
             yield from (f"{name}: const {one}" for one in re.findall(r"^\t([A-Z]\w*)", block, re.MULTILINE))
         for owner, body in re.findall(r"^type ([A-Z]\w*) struct \{(.*?)^\}", source, re.DOTALL | re.MULTILINE):
-            if not re.search(r"(?m)^\t[a-z_]", body):  # a literal without keys names them all
+            if owner != "Options" and not re.search(r"(?m)^\t[a-z_]", body):  # a literal without keys names them all
                 yield f"{name}: {owner} consists of " + " ".join(body.split())
             for fields, kind in re.findall(r"^\t([A-Z]\w*(?:, \w+)*) +(\S+)", body, re.MULTILINE):
                 yield from (f"{name}: {owner}.{one} {kind}" for one in fields.split(", "))

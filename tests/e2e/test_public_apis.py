@@ -152,7 +152,7 @@ def running_example(name: str, site: pathlib.Path, nodes: list[Any], origin: str
 
     with tempfile.TemporaryDirectory(dir=site) as folder:  # Node looks for libraries in the folders above a program
         home = pathlib.Path(folder)
-        (home / "go.mod").write_text("module shop\ngo 1.19\nrequire brigade v0.0.0\nreplace brigade => ../go\n")
+        (home / "go.mod").write_text("module shop\ngo 1.27\nrequire brigade v0.0.0\nreplace brigade => ../go\n")
         (home / file).write_text(changed(shown[at][1]))
         if language == "java":
             java_programs.write_spring_example(home, changed)

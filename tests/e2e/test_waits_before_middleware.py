@@ -105,8 +105,7 @@ def test_a_visitor_cannot_choose_its_name_behind_tomcats_valve(server: Server) -
 
 @pytest.mark.parametrize("server", ["go/inside"], indirect=True)
 def test_go_takes_the_pattern_of_an_earlier_mux_unless_a_router_may_follow(server: Server) -> None:
-    has_patterns = "go1.23" in subprocess.check_output(["go", "list", "-f", "{{context.ReleaseTags}}", "runtime"], text=True)
-    assert server.told("/users/7")["ROUTE"] == ("GET /users/{name}" if has_patterns else "GET /users/*")
+    assert server.told("/users/7")["ROUTE"] == "GET /users/{name}"
     assert server.told(f"/v1/{'x' * 25}/such/page")["ROUTE"] == "GET /*/*/such"
 
 
