@@ -4,6 +4,6 @@
   <artifactId>linters</artifactId>
   <version>0</version>
   <dependencies>
-    <dependency><groupId>com.puppycrawl.tools</groupId><artifactId>checkstyle</artifactId><version>12.3.1</version></dependency>
+    <dependency><groupId>com.puppycrawl.tools</groupId><artifactId>checkstyle</artifactId><version>14.6.0</version></dependency>
   </dependencies>
 </project>
