@@ -264,7 +264,11 @@ final class Asking<T> {
     }
 
     private static boolean mayHaveArrived(Object told) {
-        return told instanceof Silence silence ? silence.sent() : !(told instanceof Failure failure) || failure.code().equals("UNCERTAIN");
+        return switch (told) {
+            case Silence silence -> silence.sent();
+            case Failure failure -> failure.code().equals("UNCERTAIN");
+            case null, default -> true;
+        };
     }
 
     private void giveUp() {

@@ -6,7 +6,7 @@ import brigade.Connection.Silence;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Set;
+import java.util.SequencedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 
@@ -30,7 +30,7 @@ final class Channel {
     private final Node node;
     private final int wiresMax;
     private final List<Wire> wires = new ArrayList<>();
-    private final Set<Errand> unsent = new LinkedHashSet<>();
+    private final SequencedSet<Errand> unsent = new LinkedHashSet<>();
     private long answers;
     private boolean isWatching;
 
@@ -144,16 +144,14 @@ final class Channel {
         }
         return wires.stream().filter(Wire::isFree).findFirst().orElseGet(() -> {
             wires.add(new Wire(this, node));
-            return wires.get(wires.size() - 1);
+            return wires.getLast();
         });
     }
 
     /** Sends what it can, in order. */
     private void pump() {
         while (!unsent.isEmpty() && !isCrowded() && freeWire().prepare()) {
-            Errand first = unsent.iterator().next();
-            unsent.remove(first);
-            freeWire().send(first, false);
+            freeWire().send(unsent.removeFirst(), false);
         }
     }
 

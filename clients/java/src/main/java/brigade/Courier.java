@@ -58,7 +58,7 @@ final class Courier {
         }
         if (!dropped.isEmpty()) {
             warning.say("a settlement or the report of an undecided call was dropped, which a quota may miss: "
-                    + dropped.get(dropped.size() - 1) + " (" + unsettled.addAndGet(dropped.size()) + " so far)", closing);
+                    + dropped.getLast() + " (" + unsettled.addAndGet(dropped.size()) + " so far)", closing);
         }
         return result;
     }

@@ -4,7 +4,7 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.SequencedSet;
 import java.util.stream.Stream;
 
 /**
@@ -27,7 +27,7 @@ final class Lines {
 
     Line lineOf(List<Request> parts) {
         List<String> name = parts.stream().flatMap(part -> Stream.of(part.limit(), part.key(), part.priority())).toList();
-        return byName.computeIfAbsent(name, unused -> new Line(name, parts));
+        return byName.computeIfAbsent(name, _ -> new Line(name, parts));
     }
 
     /** Wakes the calls that were sent. Each that leaves releases the next. */
@@ -39,8 +39,8 @@ final class Lines {
     /** The calls for the same buckets. */
     final class Line {
         private final List<String> name;
-        private final Set<Waiter> sent = new LinkedHashSet<>();
-        private final Set<Waiter> held = new LinkedHashSet<>();
+        private final SequencedSet<Waiter> sent = new LinkedHashSet<>();
+        private final SequencedSet<Waiter> held = new LinkedHashSet<>();
         private final boolean isTenant; // it shares its limits without a key
         private int width;
         private Node node; // that was asked last
@@ -86,12 +86,12 @@ final class Lines {
 
         private void advance() {
             while (!held.isEmpty() && sent.size() < (allSent < WIDEST ? width : 1)) {
-                release(held.iterator().next());
+                release(held.getFirst());
             }
         }
 
         Waiter first() {
-            return sent.iterator().next();
+            return sent.getFirst();
         }
 
         /** Where the calls that were sent wait, or null. Only one node keeps their order exactly. */

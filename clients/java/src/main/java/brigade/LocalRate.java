@@ -2,6 +2,7 @@ package brigade;
 
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -20,8 +21,8 @@ final class LocalRate {
 
     private final String text;
     private final double share; // of the limit's terms; 0: the program has named a rate
-    private final Map<String, Bucket> buckets = new LinkedHashMap<>(); // the last was asked last
-    private final Map<String, Terms> ofKeys = new LinkedHashMap<>(); // as the nodes have told them, if they differ from the limit's
+    private final SequencedMap<String, Bucket> buckets = new LinkedHashMap<>(); // the last was asked last
+    private final SequencedMap<String, Terms> ofKeys = new LinkedHashMap<>(); // as the nodes have told them, if they differ from the limit's
     private Terms ofLimit = new Terms(1, 1);
     private volatile Terms usual; // a share needs the limit's terms first
 
@@ -110,9 +111,9 @@ final class LocalRate {
         return word.length() > KEY_MAX ? Words.hash(word) : word;
     }
 
-    private static <T> void put(Map<String, T> latest, String name, T value) {
+    private static <T> void put(SequencedMap<String, T> latest, String name, T value) {
         if (latest.size() == KEYS_MAX) {
-            latest.remove(latest.keySet().iterator().next());
+            latest.pollFirstEntry();
         }
         latest.put(name, value);
     }

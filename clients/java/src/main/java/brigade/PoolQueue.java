@@ -6,6 +6,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.SequencedSet;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -23,8 +24,8 @@ final class PoolQueue {
     private static final Comparator<Ticket> BY_ARRIVAL = Comparator.comparingLong(ticket -> ticket.number);
 
     private final int waitersMax;
-    private final Set<Ticket> waiters = new LinkedHashSet<>(); // all, in the order of their arrival
-    private final Set<Ticket> first = new LinkedHashSet<>(); // those that need not wait for their turn
+    private final SequencedSet<Ticket> waiters = new LinkedHashSet<>(); // all, in the order of their arrival
+    private final SequencedSet<Ticket> first = new LinkedHashSet<>(); // those that need not wait for their turn
     private final Set<Ticket> requests = new HashSet<>(); // one waiter of each recent request
     private final TreeMap<Integer, Map<String, TreeSet<Ticket>>> lines = new TreeMap<>(); // of new requests, by rank and customer, the oldest first
     private final Map<String, Integer> loads = new HashMap<>(); // each customer's tickets that wait or have a place
@@ -269,7 +270,7 @@ final class PoolQueue {
 
     private void serve() {
         while (free > 0 && !waiters.isEmpty()) {
-            Ticket ticket = (first.isEmpty() ? waiters : first).iterator().next();
+            Ticket ticket = (first.isEmpty() ? waiters : first).getFirst();
             boolean isBulk = ticket.visit.hasBegun && first.isEmpty() && !requests.contains(ticket);
             if (!ticket.visit.hasBegun || isBulk && bulkWentLast && !lines.isEmpty()) { // new requests share their turns
                 ticket = firstLine().first();

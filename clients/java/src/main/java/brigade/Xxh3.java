@@ -42,16 +42,16 @@ final class Xxh3 {
         long spread = seed ^ (long) Integer.reverseBytes((int) seed) << 32;
         long value = (read32(key, 0) | read32(key, key.length() - 4) << 32) ^ ((read64(SECRET, 16) ^ read64(SECRET, 24)) + spread);
         long factor = PRIME1 + 4L * key.length();
-        return avalanche(productHigh(value, factor) + 2 * value * factor);
+        return avalanche(Math.unsignedMultiplyHigh(value, factor) + 2 * value * factor);
     }
 
     private static long of9To16(String key, long seed) {
         long last = read64(key, key.length() - 8);
         long value = read64(key, 0) ^ last ^ ((read64(SECRET, 32) ^ read64(SECRET, 40)) - seed);
         last ^= (read64(SECRET, 48) ^ read64(SECRET, 56)) + seed;
-        long high = productHigh(value, PRIME1) + last + (last & 0xFFFFFFFFL) * (PRIME32_2 - 1);
+        long high = Math.unsignedMultiplyHigh(value, PRIME1) + last + (last & 0xFFFFFFFFL) * (PRIME32_2 - 1);
         long low = value * PRIME1 + ((key.length() - 1L) << 54);
-        return avalanche(productHigh(low ^ Long.reverseBytes(high), PRIME2) + high * PRIME2);
+        return avalanche(Math.unsignedMultiplyHigh(low ^ Long.reverseBytes(high), PRIME2) + high * PRIME2);
     }
 
     private static long of17To128(String key, long seed) {
@@ -70,17 +70,12 @@ final class Xxh3 {
     private static long mix(String key, int at, int secretAt, long seed) {
         long left = read64(key, at) ^ (read64(SECRET, secretAt) + seed);
         long right = read64(key, at + 8) ^ (read64(SECRET, secretAt + 8) - seed);
-        return productHigh(left, right) ^ left * right;
+        return Math.unsignedMultiplyHigh(left, right) ^ left * right;
     }
 
     private static long avalanche(long value) {
         long mixed = (value ^ value >>> 37) * 0x165667919E3779F9L;
         return mixed ^ mixed >>> 32;
-    }
-
-    /** Of unsigned factors. */
-    private static long productHigh(long left, long right) {
-        return Math.multiplyHigh(left, right) + (left >> 63 & right) + (right >> 63 & left);
     }
 
     private static long read32(String word, int at) {
