@@ -8,7 +8,6 @@ import brigade.Resp.Failure;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -23,10 +22,10 @@ final class Asking<T> {
     private static final long WARM = now() + Background.SECOND;
     // A request that has waited can have taken its tokens for so long before its end.
     private static final long DECIDING = 60 * Background.SECOND;
-    private static final Map<String, String> CONTROLS = Map.of("BRIGADE.PAUSE", "pause", "BRIGADE.RESET", "reset");
 
     private final Cluster cluster;
     private final List<Node> nodes;
+    private final Command<T> command;
     private final Executor executor;
     private final CompletableFuture<T> result = new CompletableFuture<>();
     private final long begun = now();
@@ -34,7 +33,6 @@ final class Asking<T> {
     private final Waiter waiter; // null unless it waits
     private Attempt undecided; // the latest that may have arrived
     private Rejections rejections = new Rejections(); // of this round
-    private Command<T> command;
     private long ends;
     private int at;
     private boolean lacksRoom; // it waits, and this round has met a shortage
@@ -43,11 +41,11 @@ final class Asking<T> {
     private Asking(Cluster cluster, List<Node> nodes, Command<T> command, Executor executor) {
         this.cluster = cluster;
         this.nodes = new ArrayList<>(nodes);
-        this.command = command.older() != null && cluster.lacksAcquireAll() ? command.older() : command;
+        this.command = command;
         this.executor = executor;
         this.closings = cluster.closings();
         this.ends = Math.max(now() + command.timeout(), WARM);
-        this.waiter = command.effect().waiting() > 0 ? new Waiter(cluster, this, this.command) : null;
+        this.waiter = command.effect().waiting() > 0 ? new Waiter(cluster, this, command) : null;
     }
 
     /** The executor completes the result. Whoever completes it first cancels the command. */
@@ -99,9 +97,9 @@ final class Asking<T> {
         }
         Node node = nodes.get(at);
         List<Request> parts = command.effect().parts();
-        boolean namesSlot = command.effect().once() && !OwnAnswers.isCharge(parts) && node.knows("SLOT"); // any limit may have got slots
+        boolean namesSlot = command.effect().once() && !OwnAnswers.isCharge(parts); // any limit may have got slots
         Attempt attempt = parts.isEmpty() ? null
-                : new Attempt(parts, now(), node.knows("CALL"), namesSlot, node.knows("ROUTE") ? command.effect().arrival() : null)
+                : new Attempt(parts, now(), namesSlot, command.effect().arrival())
                         .served(cluster.own().surelyServes(command.effect())).refundable(command.effect().refundable());
         long waiting = waits() ? Math.max(0, ends - Math.max(now() + command.timeout(), WARM)) : 0;
         Turn turn = new Turn(node, attempt, (ends - now() - waiting) / (hasNext() ? 2 : 1));
@@ -171,24 +169,25 @@ final class Asking<T> {
             if (told == Channel.WAS_IDLE) {
                 askAgainIfAlone(turn.node());
             }
-            return Commands.withFullQueueRefused(told, command);
+            return told;
         });
     }
 
     private List<String> wordsOf(Turn turn) {
         List<String> words = new ArrayList<>(command.words());
         Attempt attempt = turn.attempt();
-        if (attempt != null && attempt.namesSlot()) {
+        if (attempt == null) {
+            return words;
+        }
+        if (attempt.namesSlot()) {
             Collections.addAll(words, "SLOT", attempt.name());
         }
-        if (attempt != null && attempt.isNamed()) {
-            Collections.addAll(words, "CALL", attempt.name());
-        }
-        if (attempt != null && attempt.arrival() != null) {
+        Collections.addAll(words, "CALL", attempt.name());
+        if (attempt.arrival() != null) {
             words.addAll(attempt.arrival().words());
             cluster.noteArrival(turn.node());
         }
-        if (attempt != null && cluster.own().needsTerms(attempt.parts()) && turn.node().knows("TERMS")) {
+        if (cluster.own().needsTerms(attempt.parts())) {
             words.add("TERMS");
         }
         return words;
@@ -279,16 +278,7 @@ final class Asking<T> {
     }
 
     private void judgeFailure(Turn turn, Failure failure) {
-        if (turn.attempt() != null && turn.node().learnRelease(turn.attempt(), failure)) {
-            ends += now() - turn.attempt().sent();
-            next();
-        } else if (command.older() != null && failure.text().startsWith("ERR unknown command")) {
-            cluster.setLacksAcquireAll();
-            command = command.older();
-            next();
-        } else if (CONTROLS.containsKey(command.words().get(0)) && failure.text().startsWith("ERR unknown command")) {
-            fail(new RequestException("ERR", "this node is too old for a " + CONTROLS.get(command.words().get(0)) + ": upgrade the cluster"));
-        } else if (failure.code().equals("UNAVAILABLE")) {
+        if (failure.code().equals("UNAVAILABLE")) {
             boolean moves = failure.moves() && !(turn.node().isOwn() && failure.lacksRights()); // it can still shed load
             turn.node().noteFailure(moves);
             if (moves) {

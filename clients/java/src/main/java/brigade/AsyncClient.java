@@ -98,7 +98,7 @@ public final class AsyncClient implements AutoCloseable {
             return CompletableFuture.completedFuture(0L);
         }
         Command<Long> command = new Command<>(List.of("BRIGADE.RENEW", decision.reservation()), Command.SETTLING, Command.Target.NONE,
-                Command.Effect.NONE, (node, answer) -> answer == null ? 0 : (Long) answer, null);
+                Command.Effect.NONE, (node, answer) -> answer == null ? 0 : (Long) answer);
         return Asking.start(cluster, cluster.awake(cluster.inOrder(node -> node.address().equals(decision.node()), true)), command, executor);
     }
 

@@ -5,7 +5,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** An acquire as it is sent to one node. Its name is its CALL if it is named, and may be its SLOT. */
+/** An acquire as it is sent to one node. Its name is its CALL, and may be its SLOT. */
 final class Attempt {
     // A name is this program's random prefix, and a number.
     private static final String PREFIX = HexFormat.of().formatHex(randomBytes());
@@ -16,16 +16,14 @@ final class Attempt {
     private final boolean namesSlot;
     private final Arrival arrival;
     private volatile long sent;
-    private volatile boolean isNamed;
     private volatile boolean isServed;
     private volatile boolean isRefundable;
     private volatile Object answer;
     private List<Job> calls = List.of();
 
-    Attempt(List<Request> parts, long sent, boolean isNamed, boolean namesSlot, Arrival arrival) {
+    Attempt(List<Request> parts, long sent, boolean namesSlot, Arrival arrival) {
         this.parts = parts;
         this.sent = sent;
-        this.isNamed = isNamed;
         this.namesSlot = namesSlot;
         this.arrival = arrival;
     }
@@ -59,14 +57,6 @@ final class Attempt {
 
     boolean namesSlot() {
         return namesSlot;
-    }
-
-    boolean isNamed() {
-        return isNamed;
-    }
-
-    void setUnnamed() {
-        isNamed = false;
     }
 
     /** Whether the program goes on with the call if no node decides, and the client knows it. */

@@ -12,31 +12,28 @@ import java.util.concurrent.Future;
 
 /**
  * Carries a client's waiting calls to one node (protocol 16.4). They share one connection, a wire, and their tags let the answers come
- * in any order. A node of 0.3.0 or earlier knows no tags, so there each call needs a wire of its own. Only the timer's thread uses it.
+ * in any order. Only the timer's thread uses it.
  */
 final class Channel {
     /** The time between the PINGs to a node at which calls wait, and for their answers. */
     static final long WATCHING = Background.SECOND;
-    /** As an old node says it. */
-    static final Resp.Failure CROWDED = new Resp.Failure("UNAVAILABLE too many requests wait");
     /** In place of an answer, if an idle wire has failed. A new one may work. */
     static final Silence WAS_IDLE = new Silence(false, false);
 
+    private static final int WIRES_MAX = 32; // one whose node is drained or cut off stays open for the calls that it has
     private static final int PINGS = 2; // that a node must miss in a row
     private static final int IDLE_BEATS = 30; // after which a channel without calls closes its wires
     // Of a timeout. A step counts as one however late it ends, so a busy program does not take its nodes for dead.
     private static final int STEPS = 8;
 
     private final Node node;
-    private final int wiresMax;
     private final List<Wire> wires = new ArrayList<>();
     private final SequencedSet<Errand> unsent = new LinkedHashSet<>();
     private long answers;
     private boolean isWatching;
 
-    Channel(Node node, int wiresMax) {
+    Channel(Node node) {
         this.node = node;
-        this.wiresMax = wiresMax;
     }
 
     /** One call's try, until it has an answer or a silence. */
@@ -65,14 +62,10 @@ final class Channel {
 
         /** Its patience lasts as long as the node answers others. */
         private void awaitWire(long step, int missed) {
-            boolean isCrowded = isCrowded();
             long before = answers;
             long delay = missed > 0 ? step : Math.max(step, (now() - begun) / 2); // thousands may stand here
-            timer = Background.after(isCrowded ? Math.min(delay, ends + timeout - now()) : delay,
-                    () -> awaitWire(step, isCrowded || answers > before ? 0 : missed + 1));
-            if (isCrowded && now() >= ends + timeout) {
-                end(CROWDED);
-            } else if (missed == STEPS) {
+            timer = Background.after(delay, () -> awaitWire(step, answers > before ? 0 : missed + 1));
+            if (missed == STEPS) {
                 end(closeIdle() ? WAS_IDLE : new Silence(false, false));
             }
         }
@@ -124,11 +117,7 @@ final class Channel {
     }
 
     boolean hasSpareWires() {
-        return wires.size() < wiresMax;
-    }
-
-    private boolean isCrowded() {
-        return !hasSpareWires() && wires.stream().filter(Wire::isTaken).count() >= wiresMax;
+        return wires.size() < WIRES_MAX;
     }
 
     /** A gateway may have forgotten them. One that is still opening goes on, for later calls. */
@@ -150,7 +139,7 @@ final class Channel {
 
     /** Sends what it can, in order. */
     private void pump() {
-        while (!unsent.isEmpty() && !isCrowded() && freeWire().prepare()) {
+        while (!unsent.isEmpty() && freeWire().prepare()) {
             freeWire().send(unsent.removeFirst(), false);
         }
     }

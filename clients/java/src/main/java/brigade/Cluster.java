@@ -37,7 +37,6 @@ final class Cluster {
     private final Reports reports = new Reports(this);
     private final RareWarning warning = new RareWarning();
     private final RareWarning shortage = new RareWarning();
-    private volatile long lacksAcquireAllUntil;
 
     Cluster(String addresses, Options options, SSLContext fallbackTls) {
         Link.prepare();
@@ -108,14 +107,6 @@ final class Cluster {
     /** Changes whenever closing ends the calls that wait. */
     long closings() {
         return closings.get();
-    }
-
-    boolean lacksAcquireAll() {
-        return now() < lacksAcquireAllUntil;
-    }
-
-    void setLacksAcquireAll() {
-        lacksAcquireAllUntil = now() + Node.OLD;
     }
 
     <T> CompletableFuture<T> decide(Command<T> command, Executor executor) {
@@ -242,7 +233,7 @@ final class Cluster {
 
     /** Stands for an acquire that no node has got. */
     Attempt unsent(List<Request> parts, long begun) {
-        return new Attempt(parts, begun, nodes.stream().anyMatch(node -> node.knows("CALL")), false, null).answered(new Resp.Failure("UNAVAILABLE"));
+        return new Attempt(parts, begun, false, null).answered(new Resp.Failure("UNAVAILABLE"));
     }
 
     /** Leaves an attempt to the backlog. Its call is not served. */
@@ -261,7 +252,7 @@ final class Cluster {
     Decisions keep(Attempt attempt, Decisions all) {
         limits.notePolicy(all.headers().getOrDefault("RateLimit-Policy", ""));
         List<Decision> results = new ArrayList<>(all.results());
-        for (int i = 0; i < results.size() && all.admitted() && attempt.isNamed(); i++) {
+        for (int i = 0; i < results.size() && all.admitted(); i++) {
             int index = i;
             if (results.get(i).source().equals("strict") && limits.mayBeSlow(attempt.parts().get(i).limit())) {
                 courier.change(backlog -> results.set(index, results.get(index).named(backlog.keep(attempt.served(true), index, now()))));
@@ -271,7 +262,6 @@ final class Cluster {
     }
 
     void hear(Node node, Attempt attempt, Object answer) {
-        node.learnRelease(attempt, answer);
         reports.addUnheard(node, attempt, answer);
         courier.change(backlog -> backlog.hear(attempt, answer, now()));
     }

@@ -11,10 +11,9 @@ import java.util.function.BiFunction;
  * @param target what it decides about
  * @param effect what a copy that arrives does
  * @param read makes the result from a node and its answer, which are null if none answered; a decision then gets one of {@link OwnAnswers}
- * @param older for a node that does not know this command, or null
  * @param <T> the result
  */
-record Command<T>(List<String> words, long timeout, Target target, Effect effect, BiFunction<Node, Object, T> read, Command<T> older) {
+record Command<T>(List<String> words, long timeout, Target target, Effect effect, BiFunction<Node, Object, T> read) {
     /** The time for what must reach one node: a settlement, a renewal, a report, or a cost that was used already. */
     static final long SETTLING = 2 * Background.SECOND;
 
@@ -46,6 +45,6 @@ record Command<T>(List<String> words, long timeout, Target target, Effect effect
 
     /** A command that is no decision. Its result is the answer, or null. */
     static Command<Object> plain(List<String> words, Effect effect) {
-        return new Command<>(words, SETTLING, Target.NONE, effect, (node, answer) -> answer, null);
+        return new Command<>(words, SETTLING, Target.NONE, effect, (node, answer) -> answer);
     }
 }

@@ -3,7 +3,6 @@ package brigade;
 import brigade.Command.Effect;
 import brigade.Command.Target;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -12,9 +11,6 @@ import java.util.function.LongFunction;
 
 /** Writes the commands that decide, and reads their answers. It does no I/O. */
 final class Commands {
-    /** For a full queue that tells no time. */
-    static final long QUEUE_RETRY_MS = 1000;
-
     private final Options options;
     private final Limits limits;
     private final long timeout;
@@ -38,13 +34,13 @@ final class Commands {
             words.add("CHARGE");
         }
         return new Command<>(withReason(words), request.charge() ? Math.max(timeout, Command.SETTLING) : timeout, target(request),
-                effect(List.of(request), null, false), reader(request, !request.reserve() && !request.charge()), null);
+                effect(List.of(request), null, false), reader(request, !request.reserve() && !request.charge()));
     }
 
     Command<Decision> peek(Request request) {
         List<String> words = new ArrayList<>(List.of("BRIGADE.PEEK"));
         addAsking(words, request);
-        return new Command<>(withReason(words), timeout, target(request), Effect.NONE, reader(request, false), null);
+        return new Command<>(withReason(words), timeout, target(request), Effect.NONE, reader(request, false));
     }
 
     Command<Decisions> acquireAll(List<Request> parts, Arrival arrival, boolean refundable) {
@@ -61,14 +57,8 @@ final class Commands {
             throw new IllegalArgumentException("expected at least one request, and none with charge");
         }
         words.set(words.size() - 1, "EACH"); // for the options that each attempt adds
-        Command<Decisions> older = null;
-        if (parts.size() == 1) {
-            Command<Decision> one = acquire(routed);
-            older = new Command<>(one.words(), timeout, one.target(), one.effect(),
-                    one.read().andThen(decision -> Decisions.of(one.target().limit(), decision)), null);
-        }
         return new Command<>(words, timeout, target(routed), effect(parts, arrival, refundable),
-                (node, answer) -> readAll(parts, arrival, node, answer), older);
+                (node, answer) -> readAll(parts, arrival, node, answer));
     }
 
     Command<Decision> throttle(String key, long maxBurst, long count, long period, long quantity) {
@@ -84,7 +74,7 @@ final class Commands {
             long never = admitted ? -1 : -2;
             return new Decision(true, admitted, (Long) fields.get(2), seconds >= 0 ? 1000 * seconds : never,
                     1000 * (Long) fields.get(4), "home", null, null, node.address(), false, quantity);
-        }, null);
+        });
     }
 
     /** Retry-After may be 0, or a date that has passed. */
@@ -103,20 +93,7 @@ final class Commands {
             Collections.addAll(words, "KEY", Words.key(key));
         }
         return new Command<>(words, Math.max(timeout, Command.SETTLING), Target.NONE, Effect.NONE,
-                (node, answer) -> read.apply(answer == null ? 0 : (Long) answer), null);
-    }
-
-    /** A node of an earlier release answers a full queue with an error. Returns the refusal that it means, or else the answer. */
-    static Object withFullQueueRefused(Object answer, Command<?> command) {
-        if (!(answer instanceof Resp.Failure failure) || !failure.text().startsWith(Channel.CROWDED.text())) {
-            return answer;
-        }
-        List<String> names = command.effect().parts().stream().map(Request::limit).toList();
-        String limit = names.stream().filter(name -> failure.text().endsWith("(limit " + name + ")")).findFirst().orElse(names.get(0));
-        List<List<Object>> each = names.stream().map(name ->
-                Arrays.<Object>asList(0L, 0L, QUEUE_RETRY_MS, "none", null, null, null, name.equals(limit) ? "queue_full" : null)).toList();
-        return command.words().get(0).equals("BRIGADE.ACQUIRE") ? each.get(0)
-                : Arrays.<Object>asList(0L, QUEUE_RETRY_MS, limit, "queue_full", each, null, null);
+                (node, answer) -> read.apply(answer == null ? 0 : (Long) answer));
     }
 
     /** Each limit's part of an acquire's answer. */

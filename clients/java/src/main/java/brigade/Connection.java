@@ -172,7 +172,7 @@ final class Connection {
         synchronized (this) {
             isOpen = true;
             openedAt = now();
-            if (isRemote) { // this server is not the one beside the node; the error of an earlier release does no harm
+            if (isRemote) { // this server is not the one beside the node
                 putFirst(List.of("CLIENT", "REMOTE"));
             }
             if (token != null) {

@@ -94,7 +94,7 @@ final class Courier {
 
     private List<Node> bestFirst() {
         List<Node> sorted = new ArrayList<>(nodes);
-        sorted.sort(Comparator.comparingLong(Node::failedUntil).thenComparing(one -> !one.knows("CALL")));
+        sorted.sort(Comparator.comparingLong(Node::failedUntil));
         return sorted;
     }
 

@@ -7,7 +7,7 @@ abstract class Errand {
     private Wire wire; // null until it is sent
     private long tag;
 
-    abstract List<String> words(boolean hasTags);
+    abstract List<String> words();
 
     /** A queue has let it in. */
     abstract void onQueued();

@@ -72,7 +72,7 @@ final class GateReports {
                 .map(Map.Entry::getKey).toList();
     }
 
-    /** An error means an older node, or that no limit is declared. */
+    /** An error means that no limit is declared. */
     private void send() {
         cluster.deliver(cluster.ownFirst(), take(), Command.Effect.ONCE).thenAccept(this::learn)
                 .whenComplete((nothing, error) -> goOn(error == null ? Reports.COLLECTING : Background.SECOND));

@@ -113,7 +113,7 @@ final class Job {
         if (!isUnclaimed || reservation == null || !part.id().isEmpty()) {
             return List.of();
         }
-        attempt = new Attempt(List.of(part), since, attempt.isNamed(), false, null).answered(new Failure("UNAVAILABLE"));
+        attempt = new Attempt(List.of(part), since, false, null).answered(new Failure("UNAVAILABLE"));
         index = 0;
         return List.of("BRIGADE.SETTLE", reservation, "0", "OUTCOME", Outcome.IGNORE.word());
     }
@@ -222,7 +222,7 @@ final class Job {
 
     private List<String> report(Request part, boolean isUncharged, long now) {
         double used = stands(part) && !part.reserve() ? part.cost() : cost;
-        if (!attempt.isNamed() || used == 0 && (isUncharged || part.cost() == 0)) {
+        if (used == 0 && (isUncharged || part.cost() == 0)) {
             return List.of();
         }
         List<String> words = new ArrayList<>(List.of(REPORT, Words.of(part.limit()), Words.cost(used), "CALL", attempt.name(),

@@ -15,14 +15,13 @@ import java.util.stream.Stream;
 final class Lines {
     private static final int WIDTH = 4; // calls that a line sends while its limits have no tokens to spare
     private static final int WIDEST = 32; // otherwise; once a client has sent so many, each line sends one
-    private static final int OLD_WIRES = 96; // to all nodes that know no tags
 
     private final Map<List<String>, Line> byName = new HashMap<>();
     private final Map<Node, Channel> channels = new HashMap<>();
     private int allSent;
 
     Lines(List<Node> nodes) {
-        nodes.forEach(node -> channels.put(node, new Channel(node, 1 + (OLD_WIRES - 1) / nodes.size())));
+        nodes.forEach(node -> channels.put(node, new Channel(node)));
     }
 
     Line lineOf(List<Request> parts) {

@@ -8,19 +8,12 @@ import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /** One configured address, its connections, and how it has answered lately. */
 final class Node {
-    /** For so long, a node that rejected something new is asked without it. */
-    static final long OLD = 60 * SECOND;
-
     // Requests share connections beyond this many: a thousand at once must not open a thousand.
     private static final int CONNECTIONS_MAX = 16;
     // A node that failed is asked last for so long.
@@ -29,13 +22,11 @@ final class Node {
     private static final long GRACE = SECOND;
     // After a shortage of sockets, requests make do with the connections that are open.
     private static final long SPARING = 5 * SECOND;
-    private static final Pattern NEWER_OPTION = Pattern.compile("ERR unknown option '(SLOT|CALL|ROUTE|WAITED|TERMS)'");
 
     private final Endpoint endpoint;
     private final boolean isFallback;
     private final Node remote;
     private final List<Connection> connections = new CopyOnWriteArrayList<>(); // changed under the lock of this node
-    private final Map<String, Long> rejectsUntil = new ConcurrentHashMap<>(); // by option, which its release does not know
     private final Outage outage = new Outage(this);
     private final AtomicReference<CompletableFuture<List<InetSocketAddress>>> lookup = new AtomicReference<>();
     private volatile long failedUntil; // 0: it answered last time
@@ -154,25 +145,6 @@ final class Node {
 
     void setTrouble(String value) {
         trouble = value;
-    }
-
-    /** Whether its release has the option. */
-    boolean knows(String option) {
-        return rejectsUntil.isEmpty() || now() >= rejectsUntil.getOrDefault(option, 0L);
-    }
-
-    /** Returns whether it has rejected an option of the attempt that its release does not know. */
-    boolean learnRelease(Attempt attempt, Object answer) {
-        Matcher found = NEWER_OPTION.matcher(answer instanceof Resp.Failure failure ? failure.text() : "");
-        if (!found.lookingAt()) {
-            return false;
-        }
-        rejectsUntil.put(found.group(1), now() + OLD);
-        if (List.of("SLOT", "CALL").contains(found.group(1))) { // CALL is the newer one
-            rejectsUntil.put("CALL", now() + OLD);
-            attempt.setUnnamed();
-        }
-        return true;
     }
 
     /** The one with the fewest requests. */

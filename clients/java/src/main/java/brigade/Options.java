@@ -12,7 +12,7 @@ import javax.net.ssl.SSLContext;
  * @param token the access token, in place of a URL's password; or null
  * @param tls what to trust, or null for no encryption, except to rediss://
  * @param routeKeys whether a key is sent to the node that owns it
- * @param reasons whether a refused acquire or peek tells why; nodes of earlier releases reject that
+ * @param reasons whether a refused acquire or peek tells why
  * @param overloadStatuses the HTTP statuses that tell an adaptive limit of overload
  * @param fallback more addresses, with commas, which are asked in this order once all other nodes have failed; or null
  * @param servesUndecided whether the program has chosen ADMIT itself; otherwise an undecided call is billed only once it is seen to be served

@@ -10,6 +10,8 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** What a client answers when no node decides. Each answer has at least one result. A command that is no acquire has no parts. */
 final class OwnAnswers {
+    private static final long QUEUE_RETRY_MS = 1000;
+
     private final Options options;
     private final Map<String, LocalRate> rates = new ConcurrentHashMap<>();
     private final AtomicLong count = new AtomicLong();
@@ -76,8 +78,8 @@ final class OwnAnswers {
     static Decisions queueFull(List<Request> parts) {
         String limit = parts.get(0).limit();
         List<Decision> results = parts.stream().map(part -> part.limit().equals(limit) ? "queue_full" : null)
-                .map(reason -> new Decision(true, false, 0, Commands.QUEUE_RETRY_MS, -1, "none", null, reason, null, false, 0)).toList();
-        return new Decisions(true, false, Commands.QUEUE_RETRY_MS, limit, "queue_full", results, Map.of());
+                .map(reason -> new Decision(true, false, 0, QUEUE_RETRY_MS, -1, "none", null, reason, null, false, 0)).toList();
+        return new Decisions(true, false, QUEUE_RETRY_MS, limit, "queue_full", results, Map.of());
     }
 
     /** Counts a call, and answers it without a local rate. */

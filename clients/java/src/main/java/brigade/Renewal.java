@@ -40,7 +40,7 @@ final class Renewal {
         return last == null || last == first ? CompletableFuture.completedFuture(null) : release(last);
     }
 
-    /** A step that fails ends the renewals: it is no slot, the limit is deleted, or the nodes are of an earlier release. */
+    /** A step that fails ends the renewals: it is no slot, or the limit is deleted. */
     private synchronized void after(long pause, Supplier<CompletableFuture<?>> step) {
         if (!ended) {
             timer = Background.after(pause, step::get);

@@ -97,7 +97,7 @@ final class Routes {
         return true;
     }
 
-    /** Takes the reply to CLIENT ROUTE. An error means an older node, or a user who is not told routes. */
+    /** Takes the reply to CLIENT ROUTE. An error means a user who is not told routes. */
     synchronized void learn(String limit, Node node, Object reply) {
         Route route = routes.get(limit);
         if (route == null) {

@@ -78,8 +78,8 @@ final class Waiter {
 
     private final class Hold extends Errand {
         @Override
-        List<String> words(boolean hasTags) {
-            return withTimes(command.words(), true, true);
+        List<String> words() {
+            return withTimes(command.words());
         }
 
         @Override
@@ -140,9 +140,9 @@ final class Waiter {
     CompletableFuture<Object> exchange(Node node, List<String> words, Connection.Late late, long patience, long timeout) {
         exchange = line.turnTo(node).new Exchange(late, ends, timeout) {
             @Override
-            List<String> words(boolean hasTags) {
+            List<String> words() {
                 sentAt = now();
-                return withTimes(words, hasTags || node.knows("WAITED"), hasTags);
+                return withTimes(words);
             }
 
             @Override
@@ -152,21 +152,20 @@ final class Waiter {
         };
         sentAt = 0;
         return exchange.begin(patience).thenApply(told -> {
-            if (queuedAt == 0 && !(told instanceof Resp.Failure failure && failure.code().equals("ERR"))) {
+            if (queuedAt == 0) {
                 queuedAt = sentAt;
             }
             return told;
         });
     }
 
-    /** The times begin with WAITED, so that an old node rejects both by that name. */
-    private List<String> withTimes(List<String> first, boolean knowsTimes, boolean hasTags) {
+    private List<String> withTimes(List<String> first) {
         List<String> words = new ArrayList<>(first);
         long now = now();
-        if (knowsTimes && (wasHeld || queuedAt != 0)) {
+        if (wasHeld || queuedAt != 0) {
             Collections.addAll(words, "WAITED", "" + (queuedAt == 0 ? 0 : now - queuedAt) / MILLISECOND, "AGE", "" + (now - begun) / MILLISECOND);
         }
-        if (hasTags && isQueued) {
+        if (isQueued) {
             words.add("HELD");
         }
         Collections.addAll(words, "WAIT", "" + Math.max(0, ends - now + MILLISECOND - 1) / MILLISECOND);

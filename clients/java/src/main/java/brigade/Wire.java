@@ -19,7 +19,7 @@ import java.util.Set;
 /** One connection of a {@link Channel}. It reads in a thread of its own, and does all else in the timer's. */
 final class Wire {
     private static final int DECIDING_MAX = 256; // calls that the node has neither answered nor queued
-    private static final List<String> GREETING = List.of("CLIENT", "TAGS"); // an old node's error does as well as a PONG
+    private static final List<String> GREETING = List.of("CLIENT", "TAGS");
 
     private final Node node;
     private final Channel channel;
@@ -27,7 +27,6 @@ final class Wire {
     private final Map<Long, Errand> calls = new LinkedHashMap<>();
     private final Map<Long, Errand> held = new HashMap<>();
     private final Set<Errand> deciding = new HashSet<>();
-    private boolean hasTags;
     private boolean leaves; // it takes no further calls
     private int greetings; // whose answers are due
     private long tags;
@@ -91,12 +90,7 @@ final class Wire {
     }
 
     boolean isFree() {
-        return !leaves && (hasTags || calls.isEmpty());
-    }
-
-    /** Whether it is an old node's, and has its one call. */
-    boolean isTaken() {
-        return !hasTags && hasCalls();
+        return !leaves;
     }
 
     boolean isIdle() {
@@ -105,7 +99,7 @@ final class Wire {
 
     /** Whether it takes a call now. A node must show that it answers first. */
     boolean prepare() {
-        boolean isTrusted = heardAt != 0 && now() - heardAt <= Connection.TRUSTED && (hasTags || greetings == 0);
+        boolean isTrusted = heardAt != 0 && now() - heardAt <= Connection.TRUSTED;
         if (!isTrusted) {
             ping();
         }
@@ -117,32 +111,27 @@ final class Wire {
         if (!isHeld) {
             deciding.add(errand);
         }
-        List<String> words = new ArrayList<>(hasTags ? List.of(isHeld ? "BRIGADE.HOLD" : "BRIGADE.TAG", Long.toString(tags)) : List.of());
-        words.addAll(errand.words(hasTags));
+        List<String> words = new ArrayList<>(List.of(isHeld ? "BRIGADE.HOLD" : "BRIGADE.TAG", Long.toString(tags)));
+        words.addAll(errand.words());
         write(words);
         errand.onSent(this, tags);
     }
 
     void cancel(long tag) {
-        boolean isAwaited = held.remove(tag) != null || calls.containsKey(tag);
-        if (isAwaited && hasTags) {
+        if (held.remove(tag) != null || calls.containsKey(tag)) {
             write(List.of("BRIGADE.CANCEL", Long.toString(tag)));
-        } else if (isAwaited) {
-            link.endSending();
         }
     }
 
     private void receive(Object answer) {
         if (answer instanceof List<?> fields && fields.size() == 3 && "TAG".equals(fields.get(0))) {
             answer((Long) fields.get(1), fields.get(2));
-        } else if (greetings > 0 && (!(answer instanceof Failure wrong) || wrong.text().matches("ERR (unknown|no password).*"))) {
-            if (--greetings > 0) {
-                return;
-            }
-            hasTags = answer instanceof Long;
-        } else if (isTaken()) {
-            answer(tags, answer);
-        } else { // such as a wrong token
+        } else if (greetings > 1 && (!(answer instanceof Failure wrong) || wrong.text().startsWith("ERR no password"))) {
+            greetings--;
+            return;
+        } else if (greetings == 1 && answer instanceof Long) {
+            greetings = 0;
+        } else { // such as a wrong token, or a server that is no node
             end(answer instanceof Failure ? answer : new Silence(false, true, "an answer to nothing"));
         }
         heardAt = now();
@@ -174,6 +163,6 @@ final class Wire {
         calls.values().forEach(errand -> errand.hear(lost));
         calls.clear();
         held.clear();
-        channel.onEnd(this, hasTags || greetings > 0 ? why : null);
+        channel.onEnd(this, why);
     }
 }
