@@ -73,7 +73,7 @@ final class Commands {
             long seconds = (Long) fields.get(3); // -1 means both: it was admitted, or it never can be
             long never = admitted ? -1 : -2;
             return new Decision(true, admitted, (Long) fields.get(2), seconds >= 0 ? 1000 * seconds : never,
-                    1000 * (Long) fields.get(4), "home", null, null, node.address(), false, quantity);
+                    1000 * (Long) fields.get(4), "home", null, null, node.address(), false, quantity, false, null);
         });
     }
 

@@ -19,11 +19,6 @@ package brigade;
  */
 public record Decision(boolean decided, boolean admitted, long remaining, long retryAfterMs, long resetAfterMs, String source,
         String reservation, String reason, String node, boolean wantsReport, double cost, boolean repeated, String call) {
-    public Decision(boolean decided, boolean admitted, long remaining, long retryAfterMs, long resetAfterMs, String source,
-            String reservation, String reason, String node, boolean wantsReport, double cost) {
-        this(decided, admitted, remaining, retryAfterMs, resetAfterMs, source, reservation, reason, node, wantsReport, cost, false, null);
-    }
-
     Decision named(String name) {
         return new Decision(decided, admitted, remaining, retryAfterMs, resetAfterMs, source, reservation, reason, node, wantsReport, cost,
                 repeated, name);

@@ -82,7 +82,8 @@ final class LocalRate {
         } else {
             bucket.tokens -= cost;
         }
-        return new Decision(false, reason == null, (long) (bucket.tokens + ROUNDING), retryAfterMs, -1, SOURCE, null, reason, null, false, cost);
+        return new Decision(false, reason == null, (long) (bucket.tokens + ROUNDING), retryAfterMs, -1, SOURCE, null, reason, null, false, cost,
+                false, null);
     }
 
     void giveBack(Request request, long now) {

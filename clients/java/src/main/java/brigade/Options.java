@@ -35,11 +35,6 @@ public record Options(long timeoutMs, Undecided undecided, String token, SSLCont
         servesUndecided &= undecided == Undecided.ADMIT;
     }
 
-    public Options(long timeoutMs, Undecided undecided, String token, SSLContext tls, boolean routeKeys, boolean reasons,
-            Set<Integer> overloadStatuses, String fallback) {
-        this(timeoutMs, undecided, token, tls, routeKeys, reasons, overloadStatuses, fallback, true);
-    }
-
     public Options timeoutMs(long value) {
         return new Options(value, undecided, token, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided);
     }

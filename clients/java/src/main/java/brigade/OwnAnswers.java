@@ -78,7 +78,7 @@ final class OwnAnswers {
     static Decisions queueFull(List<Request> parts) {
         String limit = parts.get(0).limit();
         List<Decision> results = parts.stream().map(part -> part.limit().equals(limit) ? "queue_full" : null)
-                .map(reason -> new Decision(true, false, 0, QUEUE_RETRY_MS, -1, "none", null, reason, null, false, 0)).toList();
+                .map(reason -> new Decision(true, false, 0, QUEUE_RETRY_MS, -1, "none", null, reason, null, false, 0, false, null)).toList();
         return new Decisions(true, false, QUEUE_RETRY_MS, limit, "queue_full", results, Map.of());
     }
 
@@ -89,7 +89,7 @@ final class OwnAnswers {
     }
 
     private static Decision undecided(boolean admitted) {
-        return new Decision(false, admitted, 0, -1, -1, "none", null, null, null, false, 0);
+        return new Decision(false, admitted, 0, -1, -1, "none", null, null, null, false, 0, false, null);
     }
 
     /** {@code local} is what the local rates have admitted already, or null. */

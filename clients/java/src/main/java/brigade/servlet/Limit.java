@@ -24,18 +24,8 @@ public record Limit(String name, Function<HttpServletRequest, String> key, ToDou
         Function<HttpServletRequest, String> priority, boolean reserve, Predicate<HttpServletRequest> skip, boolean secret) {
     static final String NO_KEY = "-"; // shared by all without a key, since the limit could not count them otherwise
 
-    public Limit(String name, Function<HttpServletRequest, String> key, ToDoubleFunction<HttpServletRequest> cost,
-            Function<HttpServletRequest, String> priority, boolean reserve) {
-        this(name, key, cost, priority, reserve, request -> false);
-    }
-
-    public Limit(String name, Function<HttpServletRequest, String> key, ToDoubleFunction<HttpServletRequest> cost,
-            Function<HttpServletRequest, String> priority, boolean reserve, Predicate<HttpServletRequest> skip) {
-        this(name, key, cost, priority, reserve, skip, false);
-    }
-
     public static Limit of(String name) {
-        return new Limit(name, null, request -> 1, request -> null, false);
+        return new Limit(name, null, _ -> 1, _ -> null, false, _ -> false, false);
     }
 
     public Limit key(Function<HttpServletRequest, String> value) {
