@@ -159,7 +159,11 @@ final class Wire {
     void end(Object why) {
         link.close();
         leaves = true;
-        Silence lost = why instanceof Silence silence ? new Silence(true, silence.closed(), silence.cause()) : new Silence(true, true);
+        Silence lost = switch (why) {
+            case Silence silence -> new Silence(true, silence.closed(), silence.cause());
+            case Failure failure -> new Silence(true, true, failure.text());
+            case null, default -> new Silence(true, true);
+        };
         calls.values().forEach(errand -> errand.hear(lost));
         calls.clear();
         held.clear();
