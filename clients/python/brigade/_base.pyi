@@ -3,12 +3,12 @@ import decimal
 import fractions
 import ssl
 from collections.abc import Iterable, Mapping
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from ._gate import Gate
 
-Cost: TypeAlias = float | decimal.Decimal | fractions.Fraction
-Fate: TypeAlias = Literal["admit", "refuse"]
+type Cost = float | decimal.Decimal | fractions.Fraction
+type Fate = Literal["admit", "refuse"]
 
 class RequestError(Exception):
     code: str

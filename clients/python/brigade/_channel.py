@@ -38,7 +38,7 @@ class Host(typing.NamedTuple):
     """What a channel needs of threads, or of an event loop."""
     lock: contextlib.AbstractContextManager[object]  # for all channels and lines
     new_event: Callable[[], Event]
-    new_link: Callable[["Wire"], Link]
+    new_link: Callable[[Wire], Link]
     later: Callable[[float, Callable[[], None]], object]
     on_answer: Callable[[], None] = lambda: None  # a node has answered or queued a call, which makes room on its wire
 
@@ -46,7 +46,7 @@ class Host(typing.NamedTuple):
 class Errand:
     """One command. `event` is set when it has an answer."""
 
-    def __init__(self, words: Callable[[bool], list[object]], event: Event, on_queued: Callable[["Wire"], None] | None = None) -> None:
+    def __init__(self, words: Callable[[bool], list[object]], event: Event, on_queued: Callable[[Wire], None] | None = None) -> None:
         """`words` is told whether the node knows tags. A held call has no `on_queued`."""
         self.words, self.event, self.on_queued = words, event, on_queued
         self.wire: Wire | None = None
@@ -62,7 +62,7 @@ class Errand:
 
 
 class Wire:
-    def __init__(self, channel: "Channel") -> None:
+    def __init__(self, channel: Channel) -> None:
         self.channel, self.node, self.lock = channel, channel.node, channel.host.lock
         self.calls: dict[int, Errand] = {}
         self.deciding: set[Errand] = set()
@@ -281,7 +281,7 @@ class Channel:
                 wire.end(lost)
 
 
-def _sleep(errand: Errand, seconds: float) -> Generator[Sleep, None, None]:
+def _sleep(errand: Errand, seconds: float) -> Generator[Sleep]:
     """Ends early at its answer."""
     ends = time.monotonic() + seconds
     while errand.answer is None and (left := ends - time.monotonic()) > 0:

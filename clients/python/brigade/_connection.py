@@ -8,14 +8,13 @@ import socket
 import ssl
 import time
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from ._requests import KEEPALIVE, OPENING, TRUSTED, WATCHING, Silence
 from ._resp import decode
 
 STEP = 0.005  # seconds; the shortest that a Clock waits at a time
 SHORTAGES = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
-Result = TypeVar("Result")
 
 
 def keep_alive(opened: Any) -> None:
@@ -42,7 +41,7 @@ class Clock:
     def __init__(self) -> None:
         self.spent = 0.0
 
-    def wait(self, until: float, step: Callable[[float], Result]) -> Result:
+    def wait[Result](self, until: float, step: Callable[[float], Result]) -> Result:
         """Repeats `step` while it raises TimeoutError after the seconds that it is given."""
         longest = STEP if until < 8 * STEP else WATCHING if until > 8 * WATCHING else until / 8
         while True:

@@ -23,7 +23,7 @@ DRAINING = 3.0  # seconds that closing may take
 POLLING = 0.005  # seconds between looks at what a flush waits for
 REFUSED = -1
 
-_working: set["Courier"] = set()
+_working: set[Courier] = set()
 
 
 class Courier:

@@ -2,10 +2,10 @@
 
 import asyncio
 import functools
+import inspect
 from collections.abc import Callable
 from typing import Any
 
-import asgiref.sync
 from django.core.handlers.base import BaseHandler
 
 from ._django_visits import Visit, in_thread
@@ -15,14 +15,12 @@ ROUTE_LIMITS = "brigade.route_limits"  # in a request's META, inside the frame: 
 Respond = Callable[[], Any]  # returns the response, or raises what the view has raised
 Conclusion = Callable[[Any, Respond], Any]  # is given the request, and returns its response
 
-_is_coroutine_function = getattr(asgiref.sync, "iscoroutinefunction", None) or asyncio.iscoroutinefunction
-
 
 def is_async(view: Any) -> bool:
     """The `dispatch` of a class with async handlers is a plain method that returns a coroutine. method_decorator binds it in a partial."""
     method = getattr(view, "func", view)
     is_dispatch = getattr(view, "__name__", "") == "dispatch"
-    return bool(_is_coroutine_function(view) or (is_dispatch and getattr(getattr(method, "__self__", None), "view_is_async", False)))
+    return bool(inspect.iscoroutinefunction(view) or (is_dispatch and getattr(getattr(method, "__self__", None), "view_is_async", False)))
 
 
 def framed(view: Callable[..., Any]) -> Callable[..., Any]:
@@ -52,7 +50,7 @@ def framed(view: Callable[..., Any]) -> Callable[..., Any]:
             raise asyncio.CancelledError
         return response
 
-    return run_async if _is_coroutine_function(view) else run
+    return run_async if inspect.iscoroutinefunction(view) else run
 
 
 def deferred(view: Callable[..., Any], conclusion: Conclusion) -> Callable[..., Any]:

@@ -7,6 +7,7 @@ So the cancellation is held back from all but an async view, which gets it as us
 import asyncio
 import contextvars
 import functools
+import inspect
 from collections.abc import Awaitable, Callable
 from typing import Any
 
@@ -21,7 +22,7 @@ class Visit:
         self._view: asyncio.Task[Any] | None = None  # while an async view runs
 
     @staticmethod
-    def of(request: Any) -> "Visit":
+    def of(request: Any) -> Visit:
         return getattr(request, "brigade_visit", None) or Visit()
 
     def respond(self, get_response: Callable[[Any], Any], request: Any) -> Any:
@@ -81,7 +82,7 @@ async def begin_anyway(request: Any, decide: Callable[[], Any], view: Callable[[
         return await view(decision)
 
     def cancel_again() -> None:
-        getattr(task, "uncancel", int)()  # asyncio.timeout() counts cancellations, from Python 3.11 on
+        task.uncancel()  # asyncio.timeout() counts cancellations
         task.cancel()
 
     later = asyncio.get_running_loop().call_soon(cancel_again)
@@ -102,10 +103,9 @@ def server_loop() -> asyncio.AbstractEventLoop | None:
 
 @functools.cache
 def watch_async_views() -> bool:
-    """Returns whether it can: Django does not document this hook, and the asgiref of Django 4.1 is too old.
+    """Returns whether it can: Django does not document this hook.
     process_view() would be too early: those of later middlewares, such as the CSRF check, come between it and the view."""
-    iscoroutinefunction = getattr(asgiref.sync, "iscoroutinefunction", None)
-    if not hasattr(ASGIHandler, "make_view_atomic") or iscoroutinefunction is None:
+    if not hasattr(ASGIHandler, "make_view_atomic"):
         return False
 
     def make_view(handler: Any, callback: Any) -> Any:
@@ -114,7 +114,7 @@ def watch_async_views() -> bool:
         async def watched(request: Any, /, *args: Any, **kwargs: Any) -> Any:
             return await Visit.of(request).run_view(lambda: view(request, *args, **kwargs))
 
-        return watched if iscoroutinefunction(view) else view
+        return watched if inspect.iscoroutinefunction(view) else view
 
     ASGIHandler.make_view_atomic = make_view
     return True

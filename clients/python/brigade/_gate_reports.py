@@ -22,7 +22,7 @@ class Terms(NamedTuple):
     limit: str  # for Brigade-Limit
     is_shadow: bool = False
     wait: float = WAIT
-    reserves: Mapping[str, int] = {}  # by class, in thousandths
+    reserves: Mapping[str, int] = frozendict()  # by class, in thousandths
 
     def rank_of(self, priority: str | None) -> int:
         return self.reserves.get(priority, RANK_MAX) if priority else 0

@@ -1,15 +1,13 @@
 import dataclasses
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import Any, NamedTuple, TypeAlias, TypedDict
-
-from typing_extensions import Unpack
+from typing import Any, NamedTuple, TypedDict, Unpack
 
 from ._base import BaseClient, Cost, Decision, Decisions, RequestError
 from ._calls import Call
 from ._gated_requests import GatedRequest
 
-OfRequest: TypeAlias = Callable[[Any], object]
-_Skip: TypeAlias = str | OfRequest | Iterable[str | OfRequest]
+type OfRequest = Callable[[Any], object]
+type _Skip = str | OfRequest | Iterable[str | OfRequest]
 
 @dataclasses.dataclass(frozen=True)
 class Limit:

@@ -20,7 +20,7 @@ OLD_WIRES = 96  # to all nodes that know no tags
 class Place:
     """A call in its line. `event` is set whenever it has to look at it again."""
 
-    line: "Line"
+    line: Line
 
     def __init__(self, words: Callable[[bool], list[object]], event: Event) -> None:
         self.words, self.event = words, event

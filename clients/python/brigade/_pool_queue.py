@@ -28,7 +28,7 @@ class Visit:
     since: float = -math.inf  # of its last checkout before it began
     places: int = 0  # that it holds
     has_jumped: bool = False  # it went first because it held a place
-    tickets: dict["Ticket", None] = dataclasses.field(default_factory=dict)  # that wait
+    tickets: dict[Ticket, None] = dataclasses.field(default_factory=dict)  # that wait
 
     def begin(self) -> None:
         if not self.has_begun:
@@ -40,7 +40,7 @@ class Visit:
 @dataclasses.dataclass(eq=False)
 class Ticket:
     """One checkout. `wake` is called when it is admitted or refused."""
-    queue: "PoolQueue"
+    queue: PoolQueue
     visit: Visit
     wake: Callable[[], object]
     state: State = State.WAITING

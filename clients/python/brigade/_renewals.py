@@ -145,6 +145,6 @@ class RenewingTask:
     async def _run(self) -> None:
         client = self._renewal.client
         while not self._woken.is_set() and (pause := await client._run(self._renewal.step())) is not None:
-            with contextlib.suppress(asyncio.TimeoutError):
+            with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(self._woken.wait(), pause)
         await client._run(self._renewal.finish())

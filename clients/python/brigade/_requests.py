@@ -13,7 +13,7 @@ WATCHING = 1.0  # seconds between the PINGs to a node at which calls wait, and f
 KEEPALIVE = 30  # seconds after which TCP probes an idle connection, so that gateways remember it
 REMOTE = ["CLIENT", "REMOTE"]  # this server is not the one beside the node; the error of an earlier release does no harm
 
-Steps = Generator["Ask", object, typing.Any]
+type Steps = Generator[Ask, object, typing.Any]
 
 
 class Silence(typing.NamedTuple):

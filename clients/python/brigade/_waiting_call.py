@@ -97,7 +97,7 @@ class WaitingCall:
         times = ["WAITED", waited, "AGE", age] if (waited or self._was_held) and (has_tags or node.knows("WAITED", now)) else []
         return [*words, *times, *["HELD"] * (has_tags and self._place.is_queued()), "WAIT", math.ceil(1000 * max(0.0, self._ends - now))]
 
-    def _sleep(self, seconds: float) -> Generator[Any, Any, None]:
+    def _sleep(self, seconds: float) -> Generator[Any, Any]:
         if self.goes_on():
             yield Sleep(seconds, self._place.event)
             self._place.event.clear()

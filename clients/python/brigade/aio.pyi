@@ -1,6 +1,5 @@
 from collections.abc import Iterable, Mapping
-
-from typing_extensions import Self
+from typing import Self
 
 from ._base import BaseClient, Cost, Decision, Decisions, Fate, Settlement
 from ._calls import AsyncScope

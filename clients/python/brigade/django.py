@@ -13,7 +13,7 @@ import inspect
 import threading
 import time
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from ._arrivals import ENTERED, UNMATCHED, Wait, since_entered, since_stamp, wsgi_addresses, wsgi_wait
 from ._calls import Call, end_calls, is_serverless, report_first_byte
@@ -30,8 +30,6 @@ from ._refusal_pages import verdict_with
 from ._refusals_in_django import page_for_error, page_of
 from ._route_limits import Reserving, note_verdict, require_view
 from ._uploads import discard_upload, has_body
-
-View = TypeVar("View", bound=Callable[..., Any])
 
 _streaming = threading.local()  # under ASGI, each request has a thread
 
@@ -193,7 +191,7 @@ class RouteLimit(RateLimit):
         self._connect()
         frame_views()
 
-    def __call__(self, view: View) -> View:
+    def __call__[View: Callable[..., Any]](self, view: View) -> View:
         require_view(view, "decorate each view, or what a class's as_view() returns")
 
         def limited(request: Any, /, *args: Any, **kwargs: Any) -> Any:

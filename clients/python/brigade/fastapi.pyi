@@ -1,8 +1,7 @@
-from typing import Any
+from typing import Any, Unpack
 
 from starlette.requests import HTTPConnection
 from starlette.types import ASGIApp, Receive, Scope, Send
-from typing_extensions import Unpack
 
 from ._base import BaseClient
 from ._http import HttpLimit, OfRequest, Options

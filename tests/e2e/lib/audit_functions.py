@@ -25,7 +25,7 @@ class Instance:
         self.process, self._results = process, results
 
     @classmethod
-    async def start(cls, adapter: str, nodes: str, *routes: str) -> "Instance":
+    async def start(cls, adapter: str, nodes: str, *routes: str) -> Instance:
         program = [sys.executable, SHOPS / "shop.py"] if adapter == "mangum" else ["node", SHOPS / "shop.js"]
         (ours, theirs), results = os.pipe(), asyncio.StreamReader()
         process = await asyncio.create_subprocess_exec(
