@@ -6,6 +6,7 @@ import pathlib
 import subprocess
 import sys
 from types import SimpleNamespace
+from typing import TYPE_CHECKING
 from unittest import mock
 
 import pytest
@@ -15,8 +16,11 @@ from lib.nodes import PATIENCE, cluster
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients/python"))
 
 from brigade import AsyncClient, Client, Decision, Decisions, Limit
-from brigade._calls import end_calls
-from brigade._http import HttpLimit
+from brigade._calls import _taking_status, end_calls
+from brigade._http import HttpLimit, _takes_reserve
+
+if TYPE_CHECKING:
+    from typing import Any as Unimported
 
 
 @pytest.fixture(scope="module")
@@ -108,3 +112,12 @@ def test_an_own_acquire_can_say_that_the_server_is_busy():
 
 def test_the_node_package(node):
     subprocess.run(["node", pathlib.Path(__file__).with_name("own_acquire.js"), "{}:{}".format(*node.redis)], check=True, timeout=PATIENCE)
+
+
+def test_annotations_may_name_what_only_a_type_checker_imports():
+    def acquire(limit, key, reserve: Unimported = False): ...
+
+    def used(status: Unimported):
+        return status
+
+    assert _takes_reserve(acquire) and _taking_status(used)(200) == 200

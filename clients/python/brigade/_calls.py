@@ -4,6 +4,7 @@ import asyncio
 import inspect
 import time
 import weakref
+from annotationlib import Format
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -108,7 +109,7 @@ class Call:
 
 def _taking_status(used: Callable[..., object]) -> Callable[[int | None], object]:
     try:
-        inspect.signature(used).bind()
+        inspect.signature(used, annotation_format=Format.FORWARDREF).bind()
     except TypeError:
         return used
     except ValueError:  # a built-in function may have no signature

@@ -10,6 +10,7 @@ import numbers
 import os
 import time
 import typing
+from annotationlib import Format
 
 from ._arrivals import ARRIVAL, UNMATCHED, Arrival, Wait, route_word, visitor_of
 from ._base import BaseClient, Decision, Decisions, RequestError, forbids_key
@@ -426,7 +427,8 @@ def _has_own(client, name):
 
 
 def _takes_reserve(acquire):
-    return any(one.name == "reserve" or one.kind == one.VAR_KEYWORD for one in inspect.signature(acquire).parameters.values())
+    parameters = inspect.signature(acquire, annotation_format=Format.FORWARDREF).parameters
+    return any(one.name == "reserve" or one.kind == one.VAR_KEYWORD for one in parameters.values())
 
 
 def _as_decisions(one, limit=None):
