@@ -117,10 +117,10 @@ def test_a_connection_opens_although_each_turn_of_the_loop_is_long(node: Node, w
 
 def test_only_the_first_unsent_calls_watch_their_node() -> None:
     """As when all the calls of a node that has crashed come to the next one at once."""
-    channel = Channel(mock.Mock(token=None, is_fallback=False), Host(contextlib.nullcontext(), mock.Mock, lambda _: mock.Mock(), mock.Mock()), 1)
+    channel = Channel(mock.Mock(token=None, is_fallback=False), Host(contextlib.nullcontext(), mock.Mock, lambda _: mock.Mock(), mock.Mock()))
     ask, ends = Ask(None, [], 1.0, 1.0, charge=Charge(False, None, False, False)), time.monotonic() + LONG_MS / 1000
     events = [mock.Mock() for _ in range(2 * DECIDING_MAX)]
-    calls = [channel.exchange(Errand(lambda _: [], event, lambda _: None), ask, ends, 1.0) for event in events]
+    calls = [channel.exchange(Errand(list, event, lambda _: None), ask, ends, 1.0) for event in events]
     assert [next(call).seconds < PATIENCE for call in calls] == [True] * DECIDING_MAX + [False] * DECIDING_MAX
     calls[0].close()
     assert [event.set.called for event in events[DECIDING_MAX:]] == [True] + [False] * (DECIDING_MAX - 1)

@@ -26,10 +26,10 @@ UNSENT = Failure("UNAVAILABLE")
 
 
 class Attempt:
-    """An acquire as it is sent to one node. Its random name is its CALL if `is_named`, and its SLOT if `names_slot`."""
+    """An acquire as it is sent to one node. Its random name is its CALL, and its SLOT if `names_slot`."""
 
-    def __init__(self, parts: Sequence[Part], sent: float, *, is_named: bool, names_slot: bool = False) -> None:
-        self.parts, self.sent, self.is_named, self.names_slot = parts, sent, is_named, names_slot
+    def __init__(self, parts: Sequence[Part], sent: float, *, names_slot: bool = False) -> None:
+        self.parts, self.sent, self.names_slot = parts, sent, names_slot
         self.name = os.urandom(12).hex()
         self.answer: typing.Any = None  # None: it may still come
         self.arrival: Arrival | None = None  # what it tells a ceiling
@@ -81,7 +81,7 @@ class _Call(Job):
         """The command that frees what an unclaimed call holds. If it is claimed after all, it is one that no node has got."""
         if not (self.is_unclaimed and (reservation := self.reservation())) or self._part.id:
             return []
-        self._attempt, self._index = Attempt([self._part], self.since, is_named=self._attempt.is_named), 0
+        self._attempt, self._index = Attempt([self._part], self.since), 0
         self._attempt.answer = UNSENT
         return ["BRIGADE.SETTLE", reservation, 0, "OUTCOME", "ignore"]
 
@@ -108,7 +108,7 @@ class _Call(Job):
         if (reservation := self.reservation()) and (self._served or not part.id):  # an id's may be that of a repeat, too
             return ["BRIGADE.SETTLE", reservation, cost_word(self.cost), "OUTCOME", self.outcome]
         is_uncharged = not is_taken if is_decided else isinstance(answer, Failure) and answer.code != "UNCERTAIN"
-        if not self._attempt.is_named or (is_taken and stands) or (used == 0 and (is_uncharged or part.cost == 0)):
+        if (is_taken and stands) or (used == 0 and (is_uncharged or part.cost == 0)):
             return []
         words = ["BRIGADE.USED", part.limit, cost_word(used), "CALL", self._attempt.name, "AGE", int(1000 * (now - self.since)),
                  "COST", cost_word(part.cost)]

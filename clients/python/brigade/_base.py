@@ -9,7 +9,6 @@ import math
 import operator
 import os
 import random
-import re
 import threading
 import time
 import typing
@@ -36,8 +35,6 @@ from ._warnings import RareWarning
 SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
 CHARGING = 2.0  # seconds for a cost that was used already
 GRACE = 1.0  # seconds for which a server's own node may decide nothing before it counts as failed
-OLD_NODE = 60.0  # seconds for which a node that rejected a newer option, or BRIGADE.ACQUIREALL, is asked without it
-_NEWER_OPTION = re.compile("ERR unknown option '(SLOT|CALL|ROUTE|WAITED|TERMS)'")
 _FAILED_UNTIL = operator.attrgetter("failed_until")
 
 
@@ -106,7 +103,6 @@ class Node:
         self.late_since = 0.0  # its first failure since it last answered; 0: none
         self.trouble = ""  # why it last gave no decision
         self.id, self.id_expires = "", 0.0  # kept by Routes
-        self.rejects_until = {}  # by option, which its release does not know
         self.opening_took = 0.0  # AsyncClient: seconds, for its latest connection
         self.outage = Outage(self)
         self.connections = []  # Client: those that wait for a request
@@ -117,18 +113,6 @@ class Node:
         since = self.late_since = self.late_since or now
         if is_gone or not self.is_own or now - since >= GRACE:
             self.failed_until = now + LEFT_ALONE
-
-    def knows(self, option, now):
-        return self.rejects_until.get(option, 0.0) <= now
-
-    def learn_release(self, attempt, answer):
-        """Returns whether it has rejected an option of the attempt that its release does not know."""
-        if not (found := isinstance(answer, Failure) and _NEWER_OPTION.match(answer)):
-            return False
-        self.rejects_until[found[1]] = time.monotonic() + OLD_NODE
-        if found[1] in ("SLOT", "CALL"):  # CALL is the newer one
-            self.rejects_until["CALL"], attempt.is_named = time.monotonic() + OLD_NODE, False
-        return True
 
     def close(self):
         connections, self.connections = self.connections, []
@@ -169,8 +153,8 @@ class BaseClient:
     so that they spread. `timeout_ms`: for a decision, however many nodes are asked for it. `undecided`: "admit" or
     "refuse" when no node decides. Unless you pass "admit" yourself, such a call is billed only once it is seen to be served.
     `token`: sent as AUTH. `tls`: an ssl.SSLContext that trusts the nodes' certificates; None:
-    in the clear. `route_keys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek()
-    ask why a request was refused; nodes of earlier releases reject that. `overload_statuses`: the HTTP statuses that
+    in the clear. `route_keys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether peek()
+    asks why a request would be refused. `overload_statuses`: the HTTP statuses that
     tell an adaptive limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed.
     `fallback_tls`: in place of `tls`, for those addresses alone.
     `local_rates`: such as {"api": "100/m"}, what this process admits for each key of a limit while no node decides. Or
@@ -199,7 +183,6 @@ class BaseClient:
         self._courier = self._new_courier()
         self._warning, self._shortage_warning = RareWarning(), RareWarning()
         self._told_of_cost = False
-        self._lacks_all_until = 0.0  # a node does not know BRIGADE.ACQUIREALL
 
     __init__.__kwdefaults__["undecided"] = _Default("admit")
 
@@ -319,7 +302,7 @@ class BaseClient:
             part = part._replace(charge=True)
         reserve = part.reserve
         words = ["BRIGADE.ACQUIRE", limit, *_options(part.key, cost, priority, part.id)]
-        words += ["RESERVE"] * reserve + ["CHARGE"] * charge + self._reason
+        words += ["RESERVE"] * reserve + ["CHARGE"] * charge
         timeout = max(CHARGING, self._timeout) if charge else self._timeout
         once = not part.id  # a strict limit charges an id once, however often it comes
         holds = reserve or (once and not charge and self._limits.may_have_slots(limit))
@@ -329,19 +312,6 @@ class BaseClient:
     def _acquire_all(self, parts, wait_ms, undecided):
         if not parts:
             raise ValueError("requests: expected at least one")
-        if len(parts) > 1 or self._lacks_all_until <= time.monotonic():
-            try:
-                return (yield from self._decide_all(parts, wait_ms, undecided))
-            except RequestError as error:
-                if len(parts) > 1 or not str(error).startswith("unknown command"):
-                    raise
-                self._lacks_all_until = time.monotonic() + OLD_NODE
-        limit, key, cost, priority, reserve, id = parts[0][:6]
-        one = yield from self._acquire(limit, key, cost, wait_ms, priority, reserve, id, undecided=undecided)
-        refused_by = limit if (one.decided or one.reason) and not one.admitted else None
-        return Decisions(one.decided, one.admitted, one.retry_after_ms, refused_by, one.reason, (one,) * (one.decided or one.admitted))
-
-    def _decide_all(self, parts, wait_ms, undecided):
         words = ["BRIGADE.ACQUIREALL"]
         for part in parts:
             words += [part.limit, *_options(part.key, part.cost, part.priority, part.id), *["RESERVE"] * part.reserve, "AND"]
@@ -376,21 +346,16 @@ class BaseClient:
         return hold_ms or 0
 
     def _pause(self, limit, for_ms, key):
-        return self._change("pause", ["BRIGADE.PAUSE", limit, for_ms], key)
+        return self._change(["BRIGADE.PAUSE", limit, for_ms], key)
 
     def _reset(self, limit, key):
         self._local_rates.reset(limit, key)
-        return (yield from self._change("reset", ["BRIGADE.RESET", limit], key)) == 1
+        return (yield from self._change(["BRIGADE.RESET", limit], key)) == 1
 
-    def _change(self, name, words, key):
+    def _change(self, words, key):
         """The number that a node answers, or 0."""
         request = Request(words + (["KEY", key] if key else []), max(SETTLING, self._timeout))
-        try:
-            _, answer = yield from self._ask(self._awake(self._in_order(time.monotonic(), None)), request)
-        except RequestError as error:
-            if str(error).startswith("unknown command"):
-                raise RequestError(f"ERR this node is too old for a {name}: upgrade the cluster") from error
-            raise
+        _, answer = yield from self._ask(self._awake(self._in_order(time.monotonic(), None)), request)
         return answer or 0
 
     def _decide(self, request, read, shows_slot=False):
@@ -408,7 +373,7 @@ class BaseClient:
 
     def _kept(self, request, answer, index, decision):
         """The admission of a refundable part, which settle() can take back."""
-        if not (request.parts[index].refundable and decision.source == "strict" and request.answered and request.answered.is_named):
+        if not (request.parts[index].refundable and decision.source == "strict" and request.answered):
             return decision
         request.answered.answer = answer
         with self._backlog() as backlog:
@@ -509,7 +474,7 @@ class BaseClient:
         return (request.undecided == "admit" if request.undecided else self._serves_all) or request.parts[0].charge
 
     def _unsent(self, parts, now):
-        attempt = Attempt(parts, now, is_named=any(node.knows("CALL", now) for node in self._nodes))
+        attempt = Attempt(parts, now)
         attempt.answer = UNSENT
         return attempt
 
@@ -528,7 +493,6 @@ class BaseClient:
         return names[-1] if served else []
 
     def _hear(self, node, attempt, answer):
-        node.learn_release(attempt, answer)
         if isinstance(answer, list) and len(answer) > 4 and answer[0] == 1:
             for part, one in zip(attempt.parts, answer[4] if isinstance(answer[4], list) else [answer]):
                 if one[6:7] == ["report"] and one[4] is None:  # a reservation's settlement has the outcome
@@ -558,7 +522,7 @@ class BaseClient:
 
     def _ask_own(self, words):
         """The answer of the server's own node to a report, or None."""
-        with contextlib.suppress(RequestError):  # the node is too old, or the limit is not declared
+        with contextlib.suppress(RequestError):  # the limit is not declared
             own = min(self._nodes, key=lambda node: (node.is_fallback, node.failed_until))
             return (yield from self._ask([own], Request(words, SETTLING, once=True)))[1]
         return None
@@ -608,8 +572,8 @@ class BaseClient:
             attempt = None
             if request.parts:
                 names_slot = request.once and not request.parts[0].charge  # any limit may have got slots since the last call
-                attempt = Attempt(request.parts, begun, is_named=node.knows("CALL", begun), names_slot=names_slot and node.knows("SLOT", begun))
-                if (arrival := ARRIVAL.get()) and node.knows("ROUTE", begun) and any(part.limit in arrival.limits for part in request.parts):
+                attempt = Attempt(request.parts, begun, names_slot=names_slot)
+                if (arrival := ARRIVAL.get()) and any(part.limit in arrival.limits for part in request.parts):
                     attempt.arrival = arrival
                     node.is_own = not node.is_fallback and len(self._nodes) > 1 and self._nodes[1].is_fallback
                 attempts.append(attempt)
@@ -634,10 +598,6 @@ class BaseClient:
                     node.failed_until, node.late_since, node.trouble = 0.0, 0.0, ""
                 request.answered = attempt
                 return node, answer
-            if attempt and node.learn_release(attempt, answer):
-                nodes.insert(i + 1, node)
-                left = max(min(left, request.timeout), left - (time.monotonic() - begun))  # it has used the wait, not the timeout
-                continue
             silent = isinstance(answer, Silence)
             if silent and silences is not None:
                 silences.append(answer)
@@ -663,6 +623,8 @@ class BaseClient:
                     node.note_failure(is_gone=answer.closed if silent else moves)
                 if (answer.was_idle if silent else moves) and sum(one.is_fallback == node.is_fallback for one in nodes) == 1:
                     nodes.insert(i + 1, node)
+            elif answer.startswith("ERR unknown"):
+                raise RequestError(f"{answer} (expected a Brigade node of this client's release or later at {node.address})")
             elif answer.code not in ("UNCERTAIN", "TRYAGAIN"):
                 raise RequestError(answer)
             node.trouble = answer.cause if silent else str(answer)
@@ -694,9 +656,9 @@ class BaseClient:
         charge, checks_new = None, has_next or node.failed_until > 0 or bool(node.token)
         if attempt:
             name = attempt.name.encode()
-            words = words + ["SLOT", name] * attempt.names_slot + ["CALL", name] * attempt.is_named
+            words = words + ["SLOT", name] * attempt.names_slot + ["CALL", name]
             words += attempt.arrival.words() if attempt.arrival else ()
-            words += ["TERMS"] if self._local_rates and self._local_rates.needs_terms(request.parts) and node.knows("TERMS", now) else ()
+            words += ["TERMS"] if self._local_rates and self._local_rates.needs_terms(request.parts) else ()
             charge = Charge(checks_new, functools.partial(self._hear, node, attempt), request.holds, self._serves(request),
                             lambda: self._surely_serves(request) or attempt.is_claimed)
         elif request.once:

@@ -1,7 +1,6 @@
 """Carries a client's waiting calls to one node (protocol 16.4). No socket.
 
-The calls share one connection, a *wire*, and their tags let the answers come in any order. A node of 0.3.0 or earlier knows no tags,
-so there each call needs a wire of its own.
+The calls share one connection, a *wire*, and their tags let the answers come in any order.
 """
 
 import collections
@@ -20,16 +19,14 @@ DECIDING_MAX = 256  # calls on a wire that the node has neither answered nor que
 STEPS = 8  # of a timeout; a step counts as one however late it ends, so a busy program does not take its nodes for dead
 PINGS = 2  # that a node must miss in a row
 IDLE_BEATS = 30  # after which a channel without calls closes its wires
-GREETING = encode(["CLIENT", "TAGS"])  # an old node's error does as well as a PONG
-CROWDED = Failure("UNAVAILABLE too many requests wait")  # as an old node says it
+WIRES_MAX = 32  # to one address; all but the last lead to a node that decides no more, and wait for its answers
+GREETING = encode(["CLIENT", "TAGS"])  # unlike a PING, it fails at a server that knows no tags
 
 
 class Link(typing.Protocol):
     """The socket of a wire. It passes what it reads to receive(), and a failure to end(). No method blocks."""
 
     def write(self, data: bytes) -> None: ...
-
-    def stop_sending(self) -> None: ...
 
     def close(self) -> None: ...
 
@@ -46,8 +43,8 @@ class Host(typing.NamedTuple):
 class Errand:
     """One command. `event` is set when it has an answer."""
 
-    def __init__(self, words: Callable[[bool], list[object]], event: Event, on_queued: Callable[[Wire], None] | None = None) -> None:
-        """`words` is told whether the node knows tags. A held call has no `on_queued`."""
+    def __init__(self, words: Callable[[], list[object]], event: Event, on_queued: Callable[[Wire], None] | None = None) -> None:
+        """A held call has no `on_queued`."""
         self.words, self.event, self.on_queued = words, event, on_queued
         self.wire: Wire | None = None
         self.tag, self.is_queued = 0, False
@@ -66,7 +63,7 @@ class Wire:
         self.channel, self.node, self.lock = channel, channel.node, channel.host.lock
         self.calls: dict[int, Errand] = {}
         self.deciding: set[Errand] = set()
-        self.has_tags = self.leaves = False  # the latter: it takes no further calls
+        self.leaves = False  # it takes no further calls
         self.heard_at = -math.inf
         self._held: dict[int, Errand] = {}
         self._tags = itertools.count(1)
@@ -86,17 +83,12 @@ class Wire:
         (self.calls if errand.on_queued else self._held)[errand.tag] = errand
         if errand.on_queued:
             self.deciding.add(errand)
-        tag = ["BRIGADE.TAG" if errand.on_queued else "BRIGADE.HOLD", errand.tag] * self.has_tags
-        self.link.write(encode(tag + errand.words(self.has_tags)))
+        self.link.write(encode(["BRIGADE.TAG" if errand.on_queued else "BRIGADE.HOLD", errand.tag, *errand.words()]))
 
     def cancel(self, errand: Errand) -> None:
         with self.lock:
-            if not (self._held.pop(errand.tag, None) or errand.tag in self.calls):
-                return
-            if self.has_tags:
+            if self._held.pop(errand.tag, None) or errand.tag in self.calls:
                 self.link.write(encode(["BRIGADE.CANCEL", errand.tag]))
-            else:
-                self.link.stop_sending()
 
     def receive(self, data: bytes) -> None:
         with self.lock:
@@ -112,13 +104,10 @@ class Wire:
     def _hear(self, answer: typing.Any) -> None:
         if isinstance(answer, list) and answer[0] == "TAG":
             self._answer(answer[1], answer[2])
-        elif self.greetings and not (isinstance(answer, Failure) and not answer.startswith(("ERR unknown", "ERR no password"))):
+        elif self.greetings and not (isinstance(answer, Failure) and not answer.startswith("ERR no password")):
             self.greetings -= 1
             if self.greetings:
                 return
-            self.has_tags = isinstance(answer, int)
-        elif self.calls and not self.has_tags:
-            self._answer(next(iter(self.calls)), answer)
         else:  # such as a wrong token
             self.end(answer if isinstance(answer, Failure) else Silence(sent=False, closed=True, cause="an answer to nothing"))
         self.heard_at = self.channel.heard_at = time.monotonic()
@@ -136,7 +125,7 @@ class Wire:
         else:
             del (self.calls if errand.on_queued else self._held)[tag]
             # Another connection to the same address may lead to a node that decides.
-            self.leaves |= isinstance(answer, Failure) and answer.moves and len(self.channel.wires) < self.channel.wires_max
+            self.leaves |= isinstance(answer, Failure) and answer.moves and len(self.channel.wires) < WIRES_MAX
             errand.end(Silence(sent=True, closed=False) if isinstance(answer, Failure) and answer.code == "CANCELLED" else answer)
 
     def end(self, why: Silence | Failure | None) -> None:
@@ -149,14 +138,14 @@ class Wire:
             calls, self.calls, self._held, self.leaves = self.calls, {}, {}, True
             for errand in calls.values():
                 errand.end((why if isinstance(why, Silence) else Silence(sent=True, closed=True))._replace(sent=True))
-            if why is not None and (self.has_tags or self.greetings):
+            if why is not None:
                 self.channel.end_unsent(why)
             self.channel.pump()
 
 
 class Channel:
-    def __init__(self, node: typing.Any, host: Host, wires_max: int) -> None:
-        self.node, self.host, self.wires_max = node, host, wires_max
+    def __init__(self, node: typing.Any, host: Host) -> None:
+        self.node, self.host = node, host
         self.wires: list[Wire] = []
         self.heard_at = 0.0
         self._unsent = collections.OrderedDict[Errand, None]()  # each looks several times a second whether the node still answers
@@ -171,7 +160,7 @@ class Channel:
             (self._behind if len(self._unsent) >= DECIDING_MAX else self._unsent)[errand] = None
             self.pump()
         try:
-            if (yield from self._await_wire(errand, ask.pinging if self.heard_at else ask.connecting, ends + timeout)):
+            if (yield from self._await_wire(errand, ask.pinging if self.heard_at else ask.connecting)):
                 yield from _sleep(errand, ends - time.monotonic())
                 for _ in range(STEPS):
                     yield from _sleep(errand, timeout / STEPS)
@@ -190,25 +179,20 @@ class Channel:
                     self.host.later(CLAIMING, lambda: None if charge.is_served() else wire.cancel(errand))
                 elif answer is None and wire:
                     wire.cancel(errand)
-                elif answer is None and self._is_crowded():
-                    answer = CROWDED
                 elif answer is None:
                     was_idle = self._close_idle()
         return Silence(sent=bool(wire), closed=False, was_idle=was_idle) if answer is None else answer
 
-    def _await_wire(self, errand: Errand, patience: float, expires: float) -> Generator[Sleep, None, bool]:
+    def _await_wire(self, errand: Errand, patience: float) -> Generator[Sleep, None, bool]:
         """Returns whether it was sent. Its patience lasts as long as the node answers others."""
-        while errand in self._behind and ((left := expires - time.monotonic()) > 0 or not self._is_crowded()):
-            yield Sleep(left if left > 0 else math.inf, errand.event)
+        while errand in self._behind:
+            yield Sleep(math.inf, errand.event)
             errand.event.clear()
         begun, missed = time.monotonic(), 0
         while not errand.wire and errand.answer is None and missed < STEPS:
-            now, heard_at, is_crowded = time.monotonic(), self.heard_at, self._is_crowded()
-            if is_crowded and now >= expires:
-                break
-            step = patience / STEPS if missed else max(patience / STEPS, (now - begun) / 2)
-            yield from _sleep(errand, min(step, expires - now) if is_crowded else step)
-            missed = 0 if is_crowded or self.heard_at > heard_at else missed + 1
+            heard_at = self.heard_at
+            yield from _sleep(errand, patience / STEPS if missed else max(patience / STEPS, (time.monotonic() - begun) / 2))
+            missed = 0 if self.heard_at > heard_at else missed + 1
         if missed == STEPS and not errand.wire:
             self._move_up(math.inf)  # the node is silent, and each call has its own patience with that
         return bool(errand.wire)
@@ -223,9 +207,6 @@ class Channel:
         """The calls that the node has neither answered nor queued."""
         return len(self._unsent) + len(self._behind) + sum(len(wire.deciding) for wire in self.wires)
 
-    def _is_crowded(self) -> bool:
-        return sum(bool(wire.calls) and not wire.has_tags for wire in self.wires.copy()) >= self.wires_max
-
     def _close_idle(self) -> bool:
         """A gateway may have forgotten them. One that is still opening goes on, for later calls."""
         idle = [wire for wire in self.wires if wire.heard_at > 0 and not wire.calls]
@@ -234,7 +215,7 @@ class Channel:
         return bool(idle)
 
     def _free_wire(self) -> Wire:
-        wire = next((wire for wire in self.wires if not wire.leaves and (wire.has_tags or not wire.calls)), None)
+        wire = next((wire for wire in self.wires if not wire.leaves), None)
         if not wire:
             self.wires.append(wire := Wire(self))
         if not self._is_watching:
@@ -244,8 +225,8 @@ class Channel:
 
     def pump(self) -> None:
         """Sends what it can, in order. A node must show that it answers before it gets a call."""
-        while self._unsent and not self._is_crowded() and len((wire := self._free_wire()).deciding) < DECIDING_MAX:
-            if time.monotonic() > wire.heard_at + TRUSTED or wire.greetings and not wire.has_tags:
+        while self._unsent and len((wire := self._free_wire()).deciding) < DECIDING_MAX:
+            if time.monotonic() > wire.heard_at + TRUSTED:
                 wire.greet()
                 break
             wire.send(self._unsent.popitem(last=False)[0])

@@ -68,7 +68,7 @@ class Courier:
 
     def flush(self, seconds: float) -> None:
         """For a process that may be frozen: offers what has ended to each node once. Late answers get half of the time."""
-        ends, nodes = time.monotonic() + seconds, sorted(self._nodes, key=_preference)
+        ends, nodes = time.monotonic() + seconds, sorted(self._nodes, key=lambda node: node.failed_until)
         with self.backlog() as backlog:
             urgent = backlog.urgent()
         while nodes and (left := ends - time.monotonic()) > 0:
@@ -89,7 +89,7 @@ class Courier:
                 _working.discard(self)
 
     def _work(self, ends: float, pause_max: float) -> None:
-        node = min(self._nodes, key=_preference)
+        node = min(self._nodes, key=lambda node: node.failed_until)
         pause, failures, refusals = PAUSE, 0, 0
         while self._backlog and time.monotonic() < ends:
             with self.backlog() as backlog:
@@ -141,7 +141,3 @@ def _drain_all() -> None:
         courier.end_calls()  # its own thread delivers them while another is drained
     for courier in couriers:
         courier.drain(begun)
-
-
-def _preference(node: Any) -> tuple[float, float]:
-    return node.failed_until, node.rejects_until.get("CALL", 0.0)

@@ -14,7 +14,6 @@ from ._requests import Event, Part
 
 WIDTH = 4  # calls that a line sends while its limits have no tokens to spare
 WIDEST = 32  # otherwise; once a client has sent so many, each line sends one
-OLD_WIRES = 96  # to all nodes that know no tags
 
 
 class Place:
@@ -22,7 +21,7 @@ class Place:
 
     line: Line
 
-    def __init__(self, words: Callable[[bool], list[object]], event: Event) -> None:
+    def __init__(self, words: Callable[[], list[object]], event: Event) -> None:
         self.words, self.event = words, event
         self.is_sent = False  # it may ask the nodes
         self.hold: Errand | None = None  # that has told a node of it
@@ -67,7 +66,7 @@ class Lines:
     def __init__(self, host: Host, nodes: Sequence[object]) -> None:
         self.host, self.process = host, os.getpid()
         self.closings = 0
-        self.channels = {node: Channel(node, host, max(1, OLD_WIRES // len(nodes))) for node in nodes}
+        self.channels = {node: Channel(node, host) for node in nodes}
         self._lines: dict[Hashable, Line] = {}
         self._sent = 0
 

@@ -47,13 +47,10 @@ class ThreadLink:
         if self._connection and self._unsent and self._process == os.getpid():
             del self._unsent[:self._connection.send_some(self._unsent)]
 
-    def stop_sending(self) -> None:
-        if self._connection and self._process == os.getpid():
-            self._connection.stop_sending()
-
     def close(self) -> None:
         self._is_closed = True
-        self.stop_sending()
+        if self._connection and self._process == os.getpid():
+            self._connection.stop_sending()
 
 
 class StepTimer:
@@ -100,10 +97,6 @@ class LoopLink(asyncio.Protocol):
         if self._transport and not self._transport.is_closing():
             self._transport.write(b"".join(self._unsent))
             self._unsent = []
-
-    def stop_sending(self) -> None:
-        self._flush()
-        end_sending(self._transport)
 
     def close(self) -> None:
         self._opening.cancel()

@@ -42,7 +42,7 @@ class Renewal:
                 self.client._limits.note_hold(self._limit, self._hold)
                 return self._hold / 3
         except RequestError as error:
-            if error.code != "GONE":  # it is no slot, the limit is deleted, or the nodes are of an earlier release
+            if error.code != "GONE":  # it is no slot, or the limit is deleted
                 self.client._limits.note_hold(self._limit)
                 return None
             if not self.ended:

@@ -11,7 +11,7 @@ CLAIMING = 0.05  # seconds in which a program can show that it serves an undecid
 LEFT_ALONE = 2.0  # seconds for which a node that failed is asked last
 WATCHING = 1.0  # seconds between the PINGs to a node at which calls wait, and for their answers
 KEEPALIVE = 30  # seconds after which TCP probes an idle connection, so that gateways remember it
-REMOTE = ["CLIENT", "REMOTE"]  # this server is not the one beside the node; the error of an earlier release does no harm
+REMOTE = ["CLIENT", "REMOTE"]  # this server is not the one beside the node
 
 type Steps = Generator[Ask, object, typing.Any]
 

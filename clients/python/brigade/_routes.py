@@ -74,7 +74,7 @@ class Routes:
         return True
 
     def learn(self, name: object, node: Node, reply: object) -> None:
-        """Takes the reply to CLIENT ROUTE. An error means an older node, or a user who is not told routes."""
+        """Takes the reply to CLIENT ROUTE. An error means a user who is not told routes."""
         if reply is None:
             return
         limit = self._limits.get(name) or _Limit()

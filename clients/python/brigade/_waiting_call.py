@@ -8,18 +8,17 @@ from collections.abc import Generator, Sequence
 from typing import Any
 
 from ._backlog import Attempt
-from ._channel import CROWDED, Errand
+from ._channel import Errand
 from ._costs import cost_number
 from ._lines import WIDEST, Place
 from ._local_rates import LocalDecision
 from ._requests import Ask, Part, Silence, Sleep
-from ._resp import Failure
 
 BACK_OFF, BACK_OFF_MAX = 0.05, 1.0  # seconds after a round in which no node decided; it doubles
 DECIDING = 60.0  # seconds before its end in which a request that has waited can have taken its tokens
 LINGERING = 2.0  # seconds for which a request that was given up may still hold its tokens, or its place in the queue
 OUTAGE = 2.0  # seconds for which all nodes fail before calls take turns at the local rate, and for which these then ask no node
-QUEUE_RETRY_MS = 1000  # for a full queue that tells no time
+QUEUE_RETRY_MS = 1000  # for a process that cannot open a connection
 
 Answered = tuple[Any, Any]  # a node and its answer, or None twice
 
@@ -80,22 +79,17 @@ class WaitingCall:
         line.node = None if ask.node.is_fallback else ask.node
         if ask.route is not None:
             self._client._spawn(self._client._fetch_route(ask.node, ask.route))
-        errand = Errand(lambda has_tags: self._words(ask.words, ask.node, has_tags), self._place.event, line.follow)
-        answer = yield from self._lines.channels[ask.node].exchange(errand, ask, self._ends, self._request.timeout)
-        if isinstance(answer, Failure) and answer.startswith(CROWDED):
-            limit = next((part.limit for part in self._request.parts if answer.endswith(f"(limit {part.limit})")), None)
-            return full_queue(ask.words[0], self._request.parts, limit)
-        return answer
+        errand = Errand(lambda: self._words(ask.words), self._place.event, line.follow)
+        return (yield from self._lines.channels[ask.node].exchange(errand, ask, self._ends, self._request.timeout))
 
-    def _held_words(self, has_tags: bool) -> list[object]:
-        return self._words(self._request.words, None, has_tags)
+    def _held_words(self) -> list[object]:
+        return self._words(self._request.words)
 
-    def _words(self, words: list[object], node: Any, has_tags: bool) -> list[object]:
-        """The times begin with WAITED, so that an old node rejects both by that name."""
+    def _words(self, words: list[object]) -> list[object]:
         now = time.monotonic()
         age, waited = int(1000 * (now - self._begun)), int(1000 * (now - (self.queued_at or now)))
-        times = ["WAITED", waited, "AGE", age] if (waited or self._was_held) and (has_tags or node.knows("WAITED", now)) else []
-        return [*words, *times, *["HELD"] * (has_tags and self._place.is_queued()), "WAIT", math.ceil(1000 * max(0.0, self._ends - now))]
+        times = ["WAITED", waited, "AGE", age] if waited or self._was_held else []
+        return [*words, *times, *["HELD"] * self._place.is_queued(), "WAIT", math.ceil(1000 * max(0.0, self._ends - now))]
 
     def _sleep(self, seconds: float) -> Generator[Any, Any]:
         if self.goes_on():
@@ -133,8 +127,8 @@ class WaitingCall:
         raise Closed
 
 
-def full_queue(command: object, parts: Sequence[Part], limit: object = None) -> object:
+def full_queue(command: object, parts: Sequence[Part]) -> object:
     """The refusal with which a node would answer."""
-    limit = parts[0].limit if limit is None else limit
+    limit = parts[0].limit
     each = [[0, 0, QUEUE_RETRY_MS, "none", None, None, None, "queue_full" if part.limit == limit else None] for part in parts]
     return [0, QUEUE_RETRY_MS, limit, "queue_full", each, None, None] if command == "BRIGADE.ACQUIREALL" else each[0]
