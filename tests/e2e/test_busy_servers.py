@@ -175,17 +175,6 @@ def test_a_stream_is_reported_at_its_first_byte_and_settled_at_its_end(folder: p
         assert [outcome for _, _, outcome, _ in reports(relays)] == ["ok", "overload"]
 
 
-def test_an_older_node_is_asked_without_the_route(folder: pathlib.Path, healthy: list[Node]) -> None:
-    """It is told of a stream's end."""
-    with open_shop(folder, healthy[:1], PATIENT_MS, "shop-one") as (port, relays):
-        relays.rejects_route = True
-        for path in ("/answer?status=200", "/answer?status=200", "/stream"):
-            assert visit(port, "ann", path, leaves=path == "/stream") == 200
-        await_reports(relays)
-        assert sorted(outcome for _, _, outcome, _ in reports(relays)) == ["left", "ok", "ok"]
-        assert sum(b"QUEUED" in command for command in relays.commands) == 1
-
-
 def test_an_outcome_goes_to_its_node_after_a_failover(shop: Shop) -> None:
     port, relays = shop
 

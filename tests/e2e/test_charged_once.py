@@ -189,18 +189,6 @@ def test_each_request_has_a_new_name(client, relays):
     assert len(set(names)) == len(names) >= 3
 
 
-def test_a_node_of_an_earlier_release_gets_no_name_and_no_report(client, relays, nodes):
-    relays.rejects_call, key = True, next(KEYS)
-    client.do("open", nodes=relays.addresses[:1], timeout_ms=PATIENT_MS, undecided="admit")
-    assert call(client, "once-bill", key)["decided"]
-    for kind in ("lost", "unavailable"):
-        relays.arm(kind)
-        assert not call(client, "once-bill", key)["decided"]
-    client.do("close")
-    assert sum(b"\r\nCALL\r\n" in command for command in relays.commands) == 1
-    assert (left(nodes[0], "once-bill", key), client.do("counts")["unsettled"]) == (BURST - 2 * COST, 0)
-
-
 def test_settlements_and_reports_outlast_an_outage(client, relays, nodes):
     key = opened(client, relays, undecided="admit")
     assert call(client, "once-bill", key, reserve=True)["reservation"]
@@ -267,11 +255,8 @@ def test_a_late_answer_does_not_repeat_a_report(client, relays):
 
 
 def test_a_slot_is_freed_whose_answer_comes_long_after_its_call(client, relays, nodes):
-    relays.rejects_call = True  # so the call has nothing to report
-
     def struck():
         client.do("open", nodes=relays.addresses[:1], timeout_ms=IMPATIENT_MS)
-        until(lambda: call(client, "once-slow", next(KEYS))["decided"], "the client knows the node's release")
         fault, key = relays.arm("late"), next(KEYS)
         client.do("call", limit="once-slots", key=key, cost=COST, seconds=2.5)  # longer than a report waits for the answer
         return fault.release() and key
@@ -280,10 +265,10 @@ def test_a_slot_is_freed_whose_answer_comes_long_after_its_call(client, relays, 
     until(lambda: left(nodes[0], "once-slots", key) == BURST - COST, "the slot is free")
 
 
-def test_a_report_that_an_earlier_release_rejects_is_counted(client, relays):
+def test_a_report_that_the_nodes_reject_is_counted(client, relays):
     key, relays.is_down = opened(client, relays, undecided="admit"), True
-    call(client, "once-bill", key)
-    relays.rejects_call, relays.is_down = True, False
+    call(client, "nosuch", key)
+    relays.is_down = False
     until(lambda: client.do("counts")["unsettled"] == 1, "the report is dropped")
 
 
@@ -376,14 +361,14 @@ def test_a_lost_slot_is_given_back_if_a_node_program_closes_its_client_at_once(r
 
 
 @pytest.mark.skipif(not shutil.which("node"), reason="node is not installed")
-def test_a_node_program_need_not_await_a_charge_at_an_earlier_release(relays, nodes):
+def test_a_node_program_need_not_await_a_charge(relays, nodes):
     program = f"""const [, path, address, key] = process.argv;
         const client = new (require(path).Client)(address, {{timeoutMs: {PATIENT_MS}}});
         client.peek('once-charged', {{key}}).then(() => {{
           client.acquire('once-charged', {{key, cost: {COST}, charge: true}});
           client.close();
         }});"""
-    relays.rejects_call, key = True, next(KEYS)
+    key = next(KEYS)
     subprocess.run(["node", "-e", program, ROOT / "clients/node", relays.addresses[0], key], check=True, timeout=PATIENCE)
     assert left(nodes[0], "once-charged", key) == BURST - COST
 
@@ -470,12 +455,6 @@ def test_the_crash_of_a_supposed_owner_allows_no_second_charge(client, relays, n
     assert not fault.release() or until(lambda: left(nodes[0], "once-slow", key), "the owner answers") == BURST - COST
 
 
-def test_a_node_of_an_earlier_release_is_asked_without_a_slot_name(client, relays):
-    relays.rejects_slot = True
-    client.do("open", nodes=relays.addresses[:1], timeout_ms=PATIENT_MS)
-    assert until(lambda: (told := call(client, "once-slots", next(KEYS)))["decided"] and told, "a decision")["reservation"]
-
-
 def test_a_reservation_is_settled_without_a_cost(client, relays, nodes):
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
     key = next(KEYS)
@@ -521,11 +500,3 @@ def test_several_limits_tell_their_headers(client, relays):
         key = next(KEYS)
         headers = client.do("acquire_all", parts=[{"limit": limit, "key": key, "cost": COST} for limit in case["limits"]])["headers"]
         assert {name: re.sub(r"(?<=;[tw]=)\d+", "#", value) for name, value in headers.items()} | {"limits": case["limits"]} == case
-
-
-def test_one_limit_is_asked_of_a_node_without_acquireall(client, relays):
-    relays.rejects_several = True
-    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
-    answer = client.do("acquire_all", parts=[{"limit": "once-quota", "key": next(KEYS), "cost": COST}])
-    assert answer["admitted"] and answer["results"][0]["remaining"] == BURST - COST and not answer["headers"]
-    assert "unknown command" in several(client, next(KEYS))["message"]

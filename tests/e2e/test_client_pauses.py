@@ -70,8 +70,6 @@ def test_a_pause_that_fails(client: Driver, relays: Relays) -> None:
     for words, message in CASES["wrong pauses"]:
         answer = client.do("pause", **words, for_ms=1000)
         assert answer["request_error"] == "ERR" and message in answer["message"]
-    relays.rejects_pause = True
-    assert "too old for a pause" in client.do("pause", limit="pause-whole", for_ms=1000)["message"]
     relays.is_down = True
     assert client.do("pause", limit="pause-whole", for_ms=1000)["paused_ms"] == 0
 

@@ -37,5 +37,3 @@ def test_a_reset_that_is_a_mistake(client: Driver, relays: Relays) -> None:
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
     for limit, key, message in (("kept", "any", "client_reset"), ("nosuch", "any", "no such limit"), ("tries", "", "KEY")):
         assert message in client.do("reset", limit=limit, key=key)["message"]
-    relays.rejects_reset = True
-    assert "too old for a reset" in client.do("reset", limit="tries", key="any")["message"]

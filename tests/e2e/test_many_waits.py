@@ -17,7 +17,6 @@ from test_waiting_calls import KEYS, PATIENT_MS, WIDTH, addresses, client, nodes
 
 __all__ = ["client", "nodes", "relays"]  # fixtures
 
-OLD_WIRES = 96  # connections of one client to nodes that know no tags
 LONG_MS = 5 * PATIENT_MS
 QUEUE_FULL = {"decided": True, "admitted": False, "reason": "queue_full", "retry_after_ms": 1000}
 
@@ -59,9 +58,8 @@ def have_their_turn(*decisions: dict[str, Any]) -> bool:
     return all(one["decided"] and one["admitted"] for one in decisions)
 
 
-@pytest.mark.parametrize("is_old", [False, True], ids=["new node", "old node"])
-def test_a_batch_beyond_the_open_files_runs_in_order_and_delays_no_other_key(client: Driver, relays: Relays, nodes: list[Node], is_old: bool) -> None:
-    key, relays.rejects_tags = next(KEYS), is_old
+def test_a_batch_beyond_the_open_files_runs_in_order_and_delays_no_other_key(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    key = next(KEYS)
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
     with open_files(client, 256):
         with slots_taken(nodes[0], [key]):
@@ -96,28 +94,16 @@ def test_more_busy_keys_than_open_files_delay_no_other_key(client: Driver, nodes
         assert have_their_turn(*client.do("end_batch")["decisions"])
 
 
-def test_old_nodes_get_a_bounded_number_of_connections(client: Driver, relays: Relays, nodes: list[Node]) -> None:
-    keys, relays.rejects_tags = [next(KEYS) for _ in range(OLD_WIRES + 30)], True
-    client.do("open", nodes=relays.addresses[:1], timeout_ms=1000)
-    with slots_taken(nodes[0], keys):
-        client.do("begin_batch", limit="wait-one", keys=keys, wait_ms=LONG_MS)
-        until(lambda: len(waits_asked(relays)) >= OLD_WIRES, "all connections are taken")
-        assert client.do("acquire", limit="wait-rate", key=next(KEYS), wait_ms=100).items() >= QUEUE_FULL.items()
-        assert len(waits_asked(relays)) <= OLD_WIRES + client.do("counts")["failovers"]
-    assert have_their_turn(*client.do("end_batch")["decisions"]) and not relays.holds
-
-
 @pytest.mark.parametrize("client", CANCELLING, indirect=True)
-@pytest.mark.parametrize("is_old", [False, True], ids=["new node", "old node"])
-def test_sent_and_held_calls_can_be_cancelled_or_closed(client: Driver, relays: Relays, nodes: list[Node], is_old: bool) -> None:
-    busy, quiet, relays.rejects_tags = next(KEYS), next(KEYS), is_old
+def test_sent_and_held_calls_can_be_cancelled_or_closed(client: Driver, relays: Relays, nodes: list[Node]) -> None:
+    busy, quiet = next(KEYS), next(KEYS)
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS, undecided="admit")
     with slots_taken(nodes[0], [busy, quiet]):
         client.do("begin_batch", limit="wait-one", keys=[busy] * 10, wait_ms=LONG_MS)
-        until(lambda: waiting(nodes, "wait-one") == (WIDTH if is_old else 10), "the calls wait")
+        until(lambda: waiting(nodes, "wait-one") == 10, "the calls wait")
         for key in (busy, quiet):
             assert client.do("cancel", after_ms=200, limit="wait-one", key=key, wait_ms=LONG_MS)["cancelled"]
-        until(lambda: waiting(nodes, "wait-one") == (WIDTH if is_old else 10), "only the cancelled calls have left")
+        until(lambda: waiting(nodes, "wait-one") == 10, "only the cancelled calls have left")
         client.do("close")
         assert {(one["decided"], one["admitted"]) for one in client.do("end_batch")["decisions"]} == {(False, False)}
         until(lambda: waiting(nodes, "wait-one") == 0, "all have left")

@@ -81,14 +81,6 @@ def test_a_key_keeps_its_terms_in_an_outage(client: Driver, relays: Relays, node
     assert not client.do("acquire", limit="never asked")["admitted"], "a percentage needs the terms first"
 
 
-def test_an_old_node_tells_no_terms(client: Driver, relays: Relays) -> None:
-    relays.rejects_tags = True
-    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS, local_rates={"wait-rate": "1/d"})
-    assert client.do("acquire", limit="wait-rate", key="first")["decided"]
-    relays.is_down = True
-    assert [client.do("acquire", limit="wait-rate", key="first")["admitted"] for _ in range(2)] == [True, False]
-
-
 @pytest.mark.parametrize("is_silent", [False, True], ids=["closed ports", "silent nodes"])
 def test_waiting_calls_take_turns_at_the_local_rate(client: Driver, is_silent: bool) -> None:
     with socket.create_server((HOST, 0)) as silent:

@@ -428,15 +428,14 @@ def test_a_report_names_the_customers_that_were_refused_most(client: Client, rel
     assert (words[4:10], len(words[6:])) == (["pace", "@REFUSED", "x" * 1024, "3", "acme", "2"], 2 * 64)
 
 
-def test_an_old_node_is_asked_once_a_second(client: Client, relays: Relays) -> None:
-    gate, begun = client.gate("pace", 1), time.monotonic()
+def test_a_gate_of_an_unknown_limit_reports_once_a_second(client: Client, relays: Relays) -> None:
+    gate, begun = client.gate("nosuch", 1), time.monotonic()
 
     def enter_and_count() -> int:
         with gate:
             return len(reports(relays))
 
-    with mock.patch.object(relays, "_rejection", return_value=b"-ERR unknown command 'BRIGADE.GATE'; Brigade is a rate limiter\r\n"):
-        until(lambda: enter_and_count() >= 3, "it goes on reporting")
+    until(lambda: enter_and_count() >= 3, "it goes on reporting")
     assert time.monotonic() - begun > 2
 
 

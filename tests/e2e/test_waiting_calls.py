@@ -5,6 +5,8 @@ import contextlib
 import itertools
 import re
 import signal
+import socketserver
+import threading
 from collections.abc import Iterator
 from typing import Any
 
@@ -12,7 +14,7 @@ import pytest
 from lib import language_drivers
 from lib.client_cases import CASES
 from lib.decisions import peek
-from lib.faulty_relay import Relays
+from lib.faulty_relay import Relays, values
 from lib.language_drivers import DRIVERS, Driver
 from lib.nodes import HOST, PATIENCE, Node, cluster, free_ports, until
 from test_charged_once import BURST, CANCELLING, COST, left
@@ -132,9 +134,8 @@ def test_a_call_is_undecided_only_when_its_wait_is_over_and_is_billed_once(clien
     until(lambda: left(nodes[0], "wait-bill", key) == BURST - COST, "the call is billed")
 
 
-@pytest.mark.parametrize("is_old", [False, True], ids=["new node", "old node"])
-def test_a_call_that_asks_again_says_how_long_it_has_waited(client: Driver, relays: Relays, is_old: bool) -> None:
-    fault, relays.rejects_waited = relays.arm("unavailable"), is_old
+def test_a_call_that_asks_again_says_how_long_it_has_waited(client: Driver, relays: Relays) -> None:
+    fault = relays.arm("unavailable")
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
     client.do("begin_waiting", requests=1, limit="wait-bill", key=next(KEYS), wait_ms=PATIENT_MS)
     until(lambda: len(waits_asked(relays)) > 9, "the client asks round after round")
@@ -196,17 +197,25 @@ def test_a_full_queue_refuses(client: Driver, nodes: list[Node]) -> None:
     assert client.do("counts")["failovers"] == 0
 
 
-def test_an_earlier_releases_error_for_a_full_queue_refuses_only_a_waiting_call(client: Driver, relays: Relays) -> None:
-    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
-    parts = [{"limit": limit, "key": next(KEYS)} for limit in ("wait-rate", "wait-slots")]
-    refusal = {"decided": True, "admitted": False, "reason": "queue_full", "retry_after_ms": 1000}
-    relays.arm("full queue")
-    assert client.do("acquire", **parts[1], wait_ms=PATIENT_MS).items() >= refusal.items()
-    relays.arm("full queue")
-    answer = client.do("acquire_all", parts=parts, wait_ms=PATIENT_MS)
-    assert answer.items() >= refusal.items() and answer["refused_by"] == "wait-slots" and len(answer["results"]) == 2
-    relays.arm("full queue")
-    assert client.do("acquire", **parts[0]).items() >= {"decided": True, "admitted": True}.items()
+class Stranger(socketserver.StreamRequestHandler):
+    """Knows only PING, as Redis would."""
+
+    def handle(self) -> None:
+        with contextlib.suppress(OSError):
+            for command in values(self.rfile):
+                self.wfile.write(b"+PONG\r\n" if command.endswith(b"\nPING\r\n") else b"-ERR unknown command\r\n")
+
+
+def test_a_server_that_is_no_node_gives_an_error(client: Driver) -> None:
+    part = {"limit": "wait-rate", "key": "any"}
+    with socketserver.ThreadingTCPServer((HOST, 0), Stranger) as server:
+        server.daemon_threads = True
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        client.do("open", nodes=[f"{HOST}:{server.server_address[1]}"], timeout_ms=PATIENT_MS)
+        answers = [client.do("acquire", **part), client.do("acquire", **part, wait_ms=PATIENT_MS), client.do("acquire_all", parts=[part]),
+                   client.do("pause", **part, for_ms=1000), client.do("reset", **part)]
+        server.shutdown()
+    assert [(one.get("request_error"), "unknown command" in one.get("message", "")) for one in answers] == [("ERR", True)] * 5
 
 
 def test_calls_of_all_languages_outlive_a_crash_a_freeze_and_a_restart() -> None:

@@ -14,8 +14,7 @@ from lib.nodes import HOST, PATIENCE
 CHARGING = (b"BRIGADE.ACQUIRE", b"CL.THROTTLE")
 INSTEAD = {"unavailable": b"-UNAVAILABLE no leader\r\n", "rejected": b"-ERR no such limit\r\n",
            "no rights": b"-UNAVAILABLE no rights\r\n", "behind": b"-ERR no such limit\r\n",
-           "busy": b"*7\r\n:0\r\n:100\r\n$8\r\nshop-one\r\n$11\r\nserver_busy\r\n*0\r\n$-1\r\n$-1\r\n",
-           "full queue": b"-UNAVAILABLE too many requests wait for this limit: this is not charged, ask another node (limit wait-slots)\r\n"}
+           "busy": b"*7\r\n:0\r\n:100\r\n$8\r\nshop-one\r\n$11\r\nserver_busy\r\n*0\r\n$-1\r\n$-1\r\n"}
 TAGGED = re.compile(rb"\*(\d+)\r\n\$\d+\r\nBRIGADE\.TAG\r\n\$\d+\r\n(\d+)\r\n")
 TAG = b"*3\r\n+TAG\r\n:%s\r\n"
 
@@ -30,7 +29,7 @@ class Fault:
     -ERR by themselves until release(). behind: one relay does the latter once, as a node that has not heard of a new limit.
     no rights: one relay answers once as a node without a majority does.
     frozen: the relay answers nothing more until release(), on any connection.
-    frozen late: the same, after the node has decided. full queue: the relay answers as a node of an earlier release does.
+    frozen late: the same, after the node has decided.
     busy: the relay refuses a BRIGADE.ACQUIREALL as a ceiling does.
     """
 
@@ -70,7 +69,7 @@ class _Upstream:
 
     def _read(self) -> None:
         with contextlib.suppress(OSError):
-            for answer in _values(self.node.makefile("rb")):
+            for answer in values(self.node.makefile("rb")):
                 found = re.fullmatch(rb"\*3\r\n\+TAG\r\n:(\d+)\r\n(.*)", answer, re.DOTALL)
                 tag, answer = found.groups() if found else (b"", answer)
                 if tag in self.answers and answer != b"+QUEUED\r\n":
@@ -103,8 +102,6 @@ class Relays:
         self.unreachable: set[str] = set()  # the same, for the relays with these addresses
         self.hung_up = 0  # connections that were closed for either reason
         self._frozen: dict[str, Fault] = {}  # by address
-        self.rejects_call = self.rejects_slot = self.rejects_several = self.rejects_pause = False  # as a node of an earlier release does
-        self.rejects_route = self.rejects_reset = self.rejects_waited = self.rejects_tags = False  # likewise
         self.is_queued = False  # each acquire says that it has waited for a minute at its server
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
         self._servers = [socket.create_server((HOST, 0)) for _ in targets]
@@ -132,7 +129,7 @@ class Relays:
                 one.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             upstream, address = _Upstream(node, client), f"{HOST}:{client.getsockname()[1]}"
             try:
-                for command in _values(client.makefile("rb")):
+                for command in values(client.makefile("rb")):
                     if self.is_down or address in self.unreachable:
                         self.hung_up += 1
                         break
@@ -149,19 +146,6 @@ class Relays:
                     fault.answered.wait(PATIENCE)
                 node.shutdown(socket.SHUT_RDWR)
 
-    def _rejection(self, command: bytes) -> bytes | None:
-        """As a node of an earlier release answers."""
-        is_old = self.rejects_tags or self.rejects_waited or self.rejects_call or self.rejects_slot or self.rejects_route
-        rejections = [(is_old, b"\r\nTAGS\r\n", b"subcommand or wrong number of arguments for 'CLIENT TAGS'"),
-                      (self.rejects_slot, b"\r\nSLOT\r\n", b"option 'SLOT'; expected BRIGADE.ACQUIRE limit"),
-                      (self.rejects_route, b"\r\nQUEUED\r\n", b"option 'ROUTE'; expected BRIGADE.ACQUIRE limit"),
-                      (self.rejects_several, b"ACQUIREALL", b"command 'BRIGADE.ACQUIREALL'; Brigade is a rate limiter"),
-                      (self.rejects_pause, b"BRIGADE.PAUSE", b"command or wrong number of arguments for 'BRIGADE.PAUSE'"),
-                      (self.rejects_reset, b"BRIGADE.RESET", b"command 'BRIGADE.RESET'; Brigade is a rate limiter"),
-                      (self.rejects_waited, b"\r\nWAITED\r\n", b"option 'WAITED'; expected BRIGADE.ACQUIRE limit"),
-                      (is_old, b"\r\nTERMS\r\n", b"option 'TERMS'; expected BRIGADE.ACQUIRE limit")]
-        return next((b"-ERR unknown %s\r\n" % text for rejects, word, text in rejections if rejects and word in command), None)
-
     def _pass_on(self, server: socket.socket, upstream: _Upstream, address: str, sent: bytes) -> bool:
         """Returns whether the connection goes on."""
         found = TAGGED.match(sent)
@@ -170,10 +154,6 @@ class Relays:
         for word, gate in [(b"BRIGADE.SETTLE", self.settles), (b"BRIGADE.USED", self.reports), (b"PING", self.greets), (b"\nTAGS\r", self.greets)]:
             if word in command:
                 gate.wait(PATIENCE)
-        if self.rejects_call and b"\r\nCALL\r\n" in command:
-            upstream.reply(tag, b"-ERR unknown command 'BRIGADE.USED'\r\n" if b"BRIGADE.USED" in command
-                           else b"-ERR unknown option 'CALL'; expected BRIGADE.ACQUIRE limit\r\n")
-            return True
         fault, decisions = None, []
         if any(word in command for word in CHARGING):
             decisions = self.decisions
@@ -192,7 +172,7 @@ class Relays:
             self._frozen[address] = fault
         if kind in ("stalled", "frozen"):
             fault.released.wait(PATIENCE)
-        if instead := INSTEAD.get(kind) or self._rejection(command):
+        if instead := INSTEAD.get(kind):
             upstream.reply(tag, instead)
             return True
         upstream.faults += [fault] if fault else []
@@ -245,10 +225,10 @@ def _end(server: socket.socket) -> None:
     server.close()
 
 
-def _values(stream) -> Iterator[bytes]:
+def values(stream) -> Iterator[bytes]:
     """Each value of the Redis protocol, as it was written."""
     while head := stream.readline():
         if head.startswith(b"*"):
-            yield head + b"".join(next(_values(stream), b"") for _ in range(int(head[1:])))
+            yield head + b"".join(next(values(stream), b"") for _ in range(int(head[1:])))
         else:
             yield head + (stream.read(int(head[1:]) + 2) if head.startswith(b"$") and head != b"$-1\r\n" else b"")
