@@ -108,6 +108,8 @@ def main() -> int:
         return 0
 
     os.environ.update(BRIGADE_BIN=f"{ROOT}/build/release/brigade", BRIGADE_SIM=f"{ROOT}/build/release/brigade-sim")
+    # A version manager that has started this interpreter, such as pyenv, has put its own python3 first.
+    os.environ["PATH"] = f"{ROOT}/build/tools/bin:{os.environ['PATH']}"
     passes = Passes() if options.full else None
     run = Run(manifest, options.strict, passes)
     for piece, stages in pieces.items():

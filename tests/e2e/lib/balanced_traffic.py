@@ -22,7 +22,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     """Answers /N with the status N, /crash by closing the connection, and /heavy as a gate answers a customer who floods it."""
 
     protocol_version = "HTTP/1.1"
-    server: "WebServer"
+    server: WebServer
 
     def do_GET(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"] or 0))
