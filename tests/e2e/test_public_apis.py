@@ -240,7 +240,10 @@ def a_web_page_can_use_the_api(nodes: list[Any], name: str, port: int, origin: s
 
 
 def a_visitor_cannot_choose_the_address(port: int) -> None:
-    forged = [decided_visit(port, "forger", **{"X-Forwarded-For": f"198.51.100.{number}, 203.0.113.7"}) for number in (1, 2)]
+    """Each visit is another customer's: one that finds its customer's slots taken is refused, and costs its address nothing."""
+    forged = [decided_visit(port, f"forger-{port}-{number}", **{"X-Forwarded-For": f"198.51.100.{number}, 203.0.113.7"})
+              for number in (1, 2)]
+    assert [(status, headers["Brigade-Reason"]) for status, headers, _ in forged] == [(200, None)] * 2
     first, second = (int(re.findall(r'"pace";r=(\d+)', headers["RateLimit"])[0]) for _, headers, _ in forged)
     assert second == first - 1  # earlier crashes may have taken tokens from every key
 
