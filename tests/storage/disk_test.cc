@@ -1,6 +1,7 @@
 #include "storage/disk.h"
 
 #include <doctest/doctest.h>
+#include <unistd.h>
 
 #include "base/endian.h"
 #include "storage/commit_marker.h"

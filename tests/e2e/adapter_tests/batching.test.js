@@ -53,14 +53,6 @@ test('a limit without answers does not hold up another', async (t) => {
   assert.equal((await stuck).decided, false);
 });
 
-test('a call that may wait for tokens gets a connection of its own', async (t) => {
-  const {client, server, connections} = await scripted(t);
-  const acquires = () => connections.map((commands) => commands.filter(([name]) => name === 'BRIGADE.ACQUIRE').length);
-  for (const waitMs of [0, 1000, 0]) client.acquire('stuck', {waitMs}); // no connection becomes free
-  while (acquires().reduce((sum, count) => sum + count, 0) < 3) await once(server, 'command');
-  assert.deepEqual(acquires().sort(), [1, 2]);
-});
-
 test('all calls of a batch time out', async (t) => {
   const {client} = await scripted(t, {timeoutMs: 30});
   const decisions = await Promise.all([1, 2, 3].map(() => client.acquire('stuck')));

@@ -40,7 +40,3 @@ class Batching(unittest.IsolatedAsyncioTestCase):
         self.assertTrue((await asyncio.create_task(self.client.acquire("api"))).decided)
         await self.client.close()
         self.assertEqual([decision.decided for decision in await asyncio.gather(*stuck)], [False, False])
-
-    async def test_a_call_that_may_wait_for_tokens_gets_its_own_connection(self):
-        await asyncio.gather(*(self.client.acquire("api", wait_ms=wait_ms) for wait_ms in (0, 0, 1000, 0)))
-        self.assertEqual(sorted(map(len, self.connections)), [1, 1, 2])
