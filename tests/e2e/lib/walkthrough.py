@@ -7,7 +7,6 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import time
 
@@ -58,8 +57,7 @@ class Terminal:
         # The reader's own clusters: the page means none of them.
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("BRIGADE_")}
         self.environment |= {"BRIGADE_BIN": BRIGADE, "BRIGADE_NODE": f"127.0.0.1:{self.port + 2}",
-                             "BRIGADE_CLUSTER_DIR": str(folder / "cluster"),
-                             "PATH": f"{folder / 'bin'}:{os.environ['PATH']}"}
+                             "BRIGADE_CLUSTER_DIR": str(folder / "cluster")}
 
     def here(self, text):
         """With this terminal's ports, and with a client timeout that a busy machine does not miss."""
@@ -163,8 +161,6 @@ def terminal(exact=None):
         folder = pathlib.Path(name)
         (folder / "scripts").symlink_to(ROOT / "scripts")
         (folder / "clients").symlink_to(ROOT / "clients")
-        (folder / "bin").mkdir()
-        (folder / "bin/python3").symlink_to(sys.executable)  # Debian's libraries are installed for this one
         (folder / "build").mkdir()
         (folder / "build/release").symlink_to(pathlib.Path(BRIGADE).parent)
         shell = Terminal(folder, exact)
