@@ -60,6 +60,12 @@ brigade_library(http_parser http_parser)
 # Abseil's copy of CCTZ, because Debian has CCTZ itself only as a shared library.
 brigade_library(cctz absl_time_zone)
 
+# Debian's doctest and Abseil include <ciso646>, which warns that it is obsolete, and doctest's macros use __COUNTER__.
+if(BRIGADE_WARNINGS)
+  target_compile_options(doctest::doctest INTERFACE -Wno-cpp -Wno-c2y-extensions)
+  target_compile_options(brigade_cctz INTERFACE -Wno-cpp)
+endif()
+
 brigade_library(capnp capnp kj)
 target_compile_options(brigade_capnp INTERFACE
   $<$<COMPILE_LANGUAGE:CXX>:SHELL:-include ${CMAKE_CURRENT_LIST_DIR}/kj_for_clang.h>)

@@ -17,7 +17,8 @@ constexpr std::size_t kFewSingles = 8;
 }  // namespace
 
 void IntakeQueue::add(Member& member, std::size_t backlog, TimePoint now, Place place) {
-  const std::size_t group = std::min<std::size_t>(std::bit_width(backlog / 2), lists_.size() - 2);
+  const auto group =
+      std::min(static_cast<std::size_t>(std::bit_width(backlog / 2)), lists_.size() - 2);
   member.list_ = place == Place::kSettlements ? &lists_.back() : &lists_[group];
   member.goes_on_ = place == Place::kFront;
   member.place_ =
