@@ -1,4 +1,14 @@
 {{- if ne (toString .Values.upgradeCheck) "false" }}
+{{- /* Programs before 0.4.0 cannot run beside this one. The Job has no token to ask for their version, so this goes by the tag. */}}
+{{- if and .Release.IsUpgrade (int .Values.replicas) (not (regexMatch `:v?0\.[0-4]\.\d` (include "brigade.image" .))) }}
+  {{- /* The first pod is the last to be replaced. */}}
+  {{- $pod := lookup "v1" "Pod" .Release.Namespace (printf "%s-0" .Release.Name) }}
+  {{- range $container := dig "spec" "containers" list $pod }}
+    {{- if and (eq $container.name "brigade") (regexMatch `:v?0\.[0-3]\.\d` $container.image) (not $pod.metadata.deletionTimestamp) }}
+      {{- fail (printf "the installed nodes run %s, so a rolling upgrade would stop at the first pod. Stop all nodes, then start the new program on each: run this `helm upgrade` with `--set replicas=0`, and then with `--set replicas=%d`. To avoid the stop, upgrade to 0.4.0 first" $container.image (int $.Values.replicas)) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
 {{- $peers := include "brigade.peerDomain" . }}
 {{- $pods := list }}
 {{- /* Also the first of the pods that a lower `replicas` would delete. */}}
