@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/http/http_message.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "cli/http_reply.h"
@@ -44,7 +45,6 @@ struct HttpPatience {
 base::Result<HttpReply> http_request(const net::HostPort& address, const ClientRequest& ask,
                                      const HttpPatience& patience = {});
 
-// One segment of a path: everything but letters, digits and -._~ as %XX.
-std::string percent_encoded(std::string_view text);
+using api::percent_encoded;
 
 }  // namespace brigade::cli

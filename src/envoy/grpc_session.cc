@@ -6,7 +6,7 @@
 
 #include <nghttp2/nghttp2.h>
 
-#include "base/printable.h"
+#include "api/http/http_message.h"
 #include "envoy/grpc_framing.h"
 #include "envoy/message_cutter.h"
 
@@ -22,19 +22,9 @@ constexpr std::size_t kAcksMax = 100;
 constexpr std::size_t kHeaderCost = 32;      // RFC 9113, 6.5.2
 constexpr std::size_t kKeptOfHeader = 4096;  // no method or token is longer
 
-// gRPC's percent encoding of `grpc-message`.
-std::string percent_encoded(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
-  std::string out;
-  for (const char c : text) {
-    if (c == '%' || base::is_control(c) || static_cast<unsigned char>(c) > 0x7e) {
-      const auto byte = static_cast<unsigned char>(c);
-      out += {'%', kDigits[byte >> 4U], kDigits[byte & 15U]};
-    } else {
-      out += c;
-    }
-  }
-  return out;
+// What gRPC's `grpc-message` may have without percent encoding.
+bool is_plain_in_message(char c) {
+  return c >= ' ' && c <= '~' && c != '%';
 }
 
 }  // namespace
@@ -349,7 +339,7 @@ void GrpcSession::submit(Stream& stream) {
     return;
   }
   const std::string status = std::to_string(static_cast<int>(stream.status));
-  const std::string message = percent_encoded(stream.text);
+  const std::string message = api::percent_encoded(stream.text, is_plain_in_message);
   std::array<nghttp2_nv, 4> head{
       http2_field(":status", "200"), http2_field("content-type", "application/grpc"),
       http2_field("grpc-status", status), http2_field("grpc-message", message)};

@@ -66,6 +66,10 @@ std::string unknown_limit_text(const std::string& name);
 // 404 with code unknown_limit, and what to do.
 HttpResponse unknown_limit(const std::string& name);
 
+// Letters, digits and -._~, which no part of a URL takes for syntax.
+bool is_unreserved(char c);
+// Writes every other byte as %XX.
+std::string percent_encoded(std::string_view text, bool (*is_plain)(char) = is_unreserved);
 // "%2F" becomes "/"; nullopt when a '%' is not followed by two hex digits.
 std::optional<std::string> percent_decoded(std::string_view text);
 // The decoded value of `name` in "a=b&c=d"; empty for a bare name, nullopt when it is not there.
