@@ -58,26 +58,21 @@ CLI::Validator size_validator() {
           "SIZE"};
 }
 
-// For `transform`: reads a number in the common grammar, and passes it on in plain digits. A
-// leading zero means octal, as it did when existing clusters were created.
+// For `transform`: reads a number in the common grammar, and passes it on in plain digits.
 CLI::Validator count_reader(const char* flag, std::int64_t least, std::int64_t most,
                             SettingsReport& report) {
   return {[=, &report](std::string& text) {
-            const auto octal = base::octal_reading(text);
-            const auto value =
-                base::parse_whole(octal ? std::to_string(*octal) : text, least, most);
+            if (const auto octal = base::octal_reading(text)) {
+              return base::ambiguous_error(text, text.substr(text.find_first_not_of("+0")),
+                                           std::to_string(*octal) + " if it is octal")
+                  .message;
+            }
+            const auto value = base::parse_whole(text, least, most);
             if (!value) {
               return value.error().message;
             }
             if (const std::string doubt = base::point_warning(text); !doubt.empty()) {
               report.warnings.push_back(std::string(flag) + ": " + doubt);
-            }
-            if (octal) {
-              const std::string decimal = text.substr(text.find_first_not_of("+0"));
-              report.warnings.push_back(
-                  std::string(flag) + ": " +
-                  base::ambiguous_error(text, decimal, std::to_string(*octal)).message +
-                  "; it is read as " + std::to_string(*octal));
             }
             text = std::to_string(*value);
             return std::string();
@@ -577,7 +572,8 @@ std::uint64_t memory_max(const NodeOptions& options, std::uint64_t available) {
 node::ClusterVersion known_version() {
   const char* const other = std::getenv("BRIGADE_TEST_VERSION");
   const int version = other == nullptr ? 0 : std::atoi(other);
-  return version > 0 ? static_cast<node::ClusterVersion>(version) : node::kNewestVersion;
+  return version > 0 ? std::max(static_cast<node::ClusterVersion>(version), node::kOldestVersion)
+                     : node::kNewestVersion;
 }
 
 }  // namespace brigade::app

@@ -85,7 +85,7 @@ struct ClientTlsOptions {
 // What reading the flags and the configuration file found, before the log is set up.
 struct SettingsReport {
   std::vector<std::string> mistakes;
-  std::vector<std::string> warnings;          // of ambiguous settings, which keep their old meaning
+  std::vector<std::string> warnings;          // of doubtful settings
   std::map<std::string, std::string> places;  // by flag: "FILE:LINE: " where the file set it
 };
 

@@ -86,16 +86,20 @@ TEST_CASE("settings are read as people write them") {
   CHECK_FALSE(Configured("insecure=no\n").options.insecure);
 }
 
-TEST_CASE("an ambiguous setting keeps its meaning, with a warning that has its lines") {
-  const Configured read("zone=west\nshards=012\nzone=west\ndata=/srv/a#b\nregion\n");
+TEST_CASE("a doubtful setting gets a warning that has its line") {
+  const Configured read("zone=west\nshards=12\nzone=west\ndata=/srv/a#b\nregion\n");
   CHECK(read.error() == "");
   CHECK(read.options.zone == "west");
-  CHECK(read.options.shards == 10);
+  CHECK(read.options.shards == 12);
   CHECK(read.options.data == "/srv/a");
   CHECK(read.warnings() ==
-        "f:2: --shards: '012' is ambiguous: write 12, or 10; it is read as 10\n"
         "f:4: `#` begins a comment; put the value in quotes if it belongs to it\n"
         "f:5: `region` has no value, and is read as `region=true`\n");
+}
+
+TEST_CASE("a number that may be octal is refused") {
+  CHECK(Configured("shards=012\n").error() ==
+        "f:1: --shards: '012' is ambiguous: write 12, or 10 if it is octal");
 }
 
 TEST_CASE("no line of the file is ignored") {
