@@ -37,10 +37,7 @@ constexpr ReportResult report_result(node::SettleVerdict verdict) {
     case node::SettleVerdict::kBadRequest:
       break;
   }
-  return {
-      "ERR",
-      "expected the key and the id of the call's acquire. Reports also need cluster version 11: "
-      "see `brigade members`"};
+  return {"ERR", "expected the key and the id of the call's acquire"};
 }
 
 }  // namespace brigade::api

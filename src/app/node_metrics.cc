@@ -195,9 +195,7 @@ api::SampledFamily hot_keys(const node::Node& node) {
   const auto leased = static_cast<double>(node.key_borrower().count());
   return gauge("brigade_hot_keys",
                "Busy keys that this node decides locally with tokens leased from their owner.",
-               {{.labels = {{"kind", "lease"}}, .value = leased},
-                {.labels = {{"kind", "quantum"}}, .value = leased},
-                {.labels = {{"kind", "ledger"}}, .value = 0}});
+               {{.labels = {{"kind", "lease"}}, .value = leased}});
 }
 
 // On the leader of a limit's shard.

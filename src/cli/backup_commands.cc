@@ -53,10 +53,6 @@ class BackupClient {
     if (!reply) {
       return failed(reply.error().message);
     }
-    if (reply->status == 404) {
-      return failed("the node at " + access_.address.text() +
-                    " runs a release without backups: upgrade the cluster first");
-    }
     if (reply->status != 200) {
       return outcome_of({}, *reply, false);
     }

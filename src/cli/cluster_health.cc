@@ -124,8 +124,8 @@ std::vector<std::string> troubles_of(const json& member) {
 
 Outcome cluster_health(const json& status) {
   const auto& shards = list_at(status, "shards");
-  if (shards.empty() || !at(shards.front(), "caught_up").is_array()) {
-    return failed("this node runs an older release, and cannot tell: ask one that is upgraded");
+  if (shards.empty()) {
+    return failed("the node's answer names no shards");
   }
   std::set<std::string> reasons;
   for (const json& shard : shards) {

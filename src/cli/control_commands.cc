@@ -200,20 +200,6 @@ void add_override_set(CLI::App& parent, int& exit_code) {
   command->callback([flags, wanted, &exit_code] { exit_code = set_override(*flags, *wanted); });
 }
 
-// A node of an earlier release ignores `layer` in a DELETE, and would clear any override.
-bool lacks_layers(NodeFlags flags, const Subject& subject) {
-  bool lacks = false;
-  flags.as_json = false;
-  run(flags, {.ask = {.target = target_of(subject)},
-              .show =
-                  [&](const json& answer) {
-                    lacks = !at(answer, "layers").is_array();
-                    return Outcome();
-                  },
-              .complains = false});
-  return lacks;
-}
-
 void add_override_clear(CLI::App& parent, int& exit_code) {
   CLI::App* command =
       parent.add_subcommand("clear", "end an override; a key keeps its plan and its block");
@@ -223,10 +209,6 @@ void add_override_clear(CLI::App& parent, int& exit_code) {
   command->callback([flags, subject, &exit_code] {
     if (const auto mistake = mistake_in(*subject, true)) {
       exit_code = tell(*mistake);
-      return;
-    }
-    if (!subject->layer.empty() && lacks_layers(*flags, *subject)) {
-      exit_code = tell(failed("--layer: the node runs an earlier release, which has no layers"));
       return;
     }
     const std::string what = text_of(*subject) + " ended";
@@ -340,7 +322,6 @@ void add_leaving(CLI::App& app, int& exit_code) {
       app.add_subcommand("remove", "remove a dead node from the cluster permanently");
   const auto name = std::make_shared<std::string>();
   remove->add_option("NODE", *name, "name of the member")->required();
-  remove->add_flag("--certify-stopped")->description("has no effect; accepted for older scripts");
   const auto remove_flags = add_node_flags(*remove);
   remove->callback([remove_flags, name, &exit_code] {
     const json body = {{"node", *name}};

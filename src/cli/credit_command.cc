@@ -22,13 +22,9 @@ struct WantedCredit {
   bool this_window = false;
 };
 
-// A node of an earlier release tells neither the amount nor the balance.
-std::string effect_text(const WantedCredit& wanted, double asked, const json& answer) {
+std::string effect_text(const WantedCredit& wanted, const json& answer) {
   const bool adds = wanted.removed.empty();
-  const json& amount = at(answer, adds ? "added" : "removed");
-  const std::string balance = at(answer, "credit").is_number()
-                                  ? "; its balance is " + number_text(number_at(answer, "credit"))
-                                  : "";
+  const std::string balance = "; its balance is " + number_text(number_at(answer, "credit"));
   if (flag_at(answer, "repeated")) {
     return " has had " + printable(wanted.id) + " before, so nothing changes" + balance;
   }
@@ -36,8 +32,7 @@ std::string effect_text(const WantedCredit& wanted, double asked, const json& an
   const std::string later = reserved > 0 ? ", and up to " + number_text(reserved) +
                                                " that reservations hold will not return"
                                          : "";
-  return (adds || amount.is_number() ? " has " : " has up to ") +
-         number_text(amount.is_number() ? amount.get<double>() : asked) +
+  return " has " + number_text(number_at(answer, adds ? "added" : "removed")) +
          (adds ? " more credit" : " less credit") + (wanted.this_window ? " in this window" : "") +
          balance + later;
 }
@@ -59,7 +54,7 @@ int change_credit(const NodeFlags& flags, const WantedCredit& wanted) {
     const std::string who =
         (wanted.key.empty() ? "" : "the key " + shown_key(wanted.key) + " of ") +
         printable(wanted.limit);
-    return Outcome{.out = who + effect_text(wanted, amount->as_double(), answer) + '\n',
+    return Outcome{.out = who + effect_text(wanted, answer) + '\n',
                    .err = warnings_text(texts_at(answer, "warnings"))};
   };
   return run(flags, {.ask = {.method = "POST",

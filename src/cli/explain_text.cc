@@ -162,7 +162,7 @@ std::string labelled_line(std::string label, const std::string& text) {
   return text.empty() ? "" : label + printable(text) + '\n';
 }
 
-// What follows the use. A node of an earlier release tells only `left`.
+// What follows the use, which is missing if the leader did not tell it in time.
 std::string lines_beside_use(const json& answer) {
   const json& use = at(answer, "use");
   const json& left = at(answer, "left");
@@ -334,7 +334,7 @@ Outcome explain_outcome(const json& answer) {
   line("pause ends", time_at(at(answer, "pause"), "ends_ms"));
   line("last refusal", explained_refusal(answer));
   if (const auto silent = texts_at(answer, "silent_nodes"); !silent.empty()) {
-    line("not known", "refusals at " + joined(silent) + " (no answer, or an earlier release)");
+    line("not known", "refusals at " + joined(silent) + " (no answer)");
   }
   line("decided by", explained_owner(answer));
   outcome.out += ceilings_text(answer) + explained_shares(answer);

@@ -114,8 +114,7 @@ std::shared_ptr<NodeFlags> add_node_flags(CLI::App& command) {
 }
 
 int tell(const Outcome& outcome) {
-  // Callers escape each text that they put into a line. This also covers JSON and the raw answers
-  // of older nodes.
+  // Callers escape each text that they put into a line. This also covers JSON and raw answers.
   const std::string out = base::escaped_lines(outcome.out);
   const std::size_t written = std::fwrite(out.data(), 1, out.size(), stdout);
   if (std::fflush(stdout) != 0 || written < out.size()) {

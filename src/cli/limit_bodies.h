@@ -11,9 +11,8 @@
 
 namespace brigade::cli {
 
-// Limits files of at most `max_bytes` each, as few as possible and at least one. They are written
-// as `limit get` writes them, so that a node of an earlier release reads them as this program read
-// the user's file. Fails if one limit alone is larger.
+// Limits files of at most `max_bytes` each, as few as possible and at least one. Fails if one
+// limit alone is larger.
 base::Result<std::vector<std::string>> limit_bodies(std::span<const bucket::LimitSpec> limits,
                                                     std::size_t max_bytes);
 

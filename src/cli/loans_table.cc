@@ -58,9 +58,8 @@ std::string loans_text(const json& limit) {
   std::string text = table.empty() ? "" : '\n' + table.text();
   if (breakers.is_object()) {
     text += table.empty() ? "\nall circuit breakers are closed" : "\nall other breakers are closed";
-    text += unknown.empty() ? "\n"
-                            : "; not known at " + printable(joined(unknown)) +
-                                  " (no answer, or an earlier release)\n";
+    text +=
+        unknown.empty() ? "\n" : "; not known at " + printable(joined(unknown)) + " (no answer)\n";
   }
   return text;
 }

@@ -85,12 +85,6 @@ void add_plan_clear(CLI::App& parent, int& exit_code) {
   command->add_flag("--at-period-end", wanted->at_period_end, "when the key's period ends");
   const auto flags = add_node_flags(*command);
   command->callback([flags, wanted, &exit_code] {
-    // A node of an earlier release lacks this route. It would ignore the flag, and clear at once.
-    json unused;
-    if (wanted->at_period_end && fetch(*flags, {.target = "/v1/plans?limit=%3F"}, unused) != kOk) {
-      exit_code = tell(failed("--at-period-end needs a node of this release; nothing was changed"));
-      return;
-    }
     const std::string target =
         wanted->target() + (wanted->at_period_end ? "&at_period_end=true" : "");
     exit_code = run(*flags, {.ask = {.method = "DELETE", .target = target}, .show = &plan_outcome});

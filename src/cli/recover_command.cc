@@ -30,10 +30,8 @@ struct RecoverFlags {
 };
 
 ApiCall recovery_of(std::uint32_t shard, const RecoverFlags& flags) {
-  json body = {{"shard", shard}, {"confirmed", flags.confirmed}};
-  if (flags.withhold != 0) {  // older nodes refuse the field
-    body["withhold"] = flags.withhold;
-  }
+  const json body = {
+      {"shard", shard}, {"confirmed", flags.confirmed}, {"withhold", flags.withhold}};
   const std::string advice = flags.all ? "" : std::string(": ") + kApplyAgain;
   return {.ask = {.method = "POST", .target = "/v1/recover", .body = body.dump()},
           .show = [shard, advice](const json& /*answer*/) {

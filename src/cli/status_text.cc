@@ -163,10 +163,7 @@ std::string throttle_text(const json& throttle, std::size_t most) {
     table.row({text_at(node, "node"), number_cell(node, "offered_per_s"),
                number_cell(node, "admitted_total"), number_cell(node, "refused_total")});
   }
-  const auto older = texts_at(throttle, "uncounted");
-  const std::string note =
-      older.empty() ? "" : printable("not counted on " + joined(older) + " (older program)") + '\n';
-  return asked > 0 ? '\n' + table.text() + cut + note : "";
+  return asked > 0 ? '\n' + table.text() + cut : "";
 }
 
 std::string holdup_text(const json& limit) {

@@ -397,9 +397,6 @@ std::string left_out_text(const json& figures, std::size_t below) {
     add(amount_of(idle, "limit", "limits") + " had no requests " +
         (flag_at(figures, "idle_since_start") ? "since this node started" : "in the last hour"));
   }
-  if (const auto older = texts_at(at(figures, "throttle"), "uncounted"); !older.empty()) {
-    add(printable("CL.THROTTLE is not counted on " + joined(older) + " (older program)"));
-  }
   return text.empty() && list_at(figures, "limits").empty() && !figures.contains("throttle")
              ? "no limits; declare some with `brigade limit apply FILE`"
              : text;

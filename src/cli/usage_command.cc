@@ -66,9 +66,7 @@ Outcome list_usage(const NodeAccess& access, const UsageFlags& flags, const std:
     const auto reply = ask_for_usage(access, flags, limit, query.empty() ? "" : "?" + query);
     json page = reply && reply->status == 200 ? json::parse(reply->body, nullptr, false) : json();
     const std::string objection =
-        !flags.key.empty() && !page.contains("key") ? "--key: the node runs an earlier release"
-        : is_bill && page.is_object()               ? objection_to(page, limit, billed_at)
-                                                    : "";
+        is_bill && page.is_object() ? objection_to(page, limit, billed_at) : "";
     if (!page.is_object() || !objection.empty()) {
       // A failure in the middle is no answer, whatever its status.
       const bool has_printed = listing.has_printed() || !is_first;

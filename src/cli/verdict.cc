@@ -103,9 +103,7 @@ ShardCensus census_of(const std::vector<json>& shards, const std::set<std::strin
   ShardCensus census;
   for (const json& shard : shards) {
     const auto voters = texts_at(shard, "voters");
-    // An older release does not say who has caught up.
-    const auto caught_up =
-        at(shard, "caught_up").is_array() ? texts_at(shard, "caught_up") : voters;
+    const auto caught_up = texts_at(shard, "caught_up");
     std::size_t ready = 0;
     for (const std::string& voter : voters) {
       if (std::ranges::contains(caught_up, voter)) {

@@ -19,7 +19,7 @@ n2        n3           -       3  half-open
 n2        n4           -       1  open until the lender is back
 n3        n2           7       -  -
 
-all other breakers are closed; not known at n3 (no answer, or an earlier release)
+all other breakers are closed; not known at n3 (no answer)
 )");
 }
 

@@ -126,13 +126,13 @@ TEST_CASE("the effective rate of a quota reads as declared, and not as 0/s") {
 
 TEST_CASE("status shows CL.THROTTLE once a client has used it") {
   json status = json::parse(kStatus);
-  status["throttle"] = json::parse(R"({"uncounted":["n2"],
+  status["throttle"] = json::parse(R"({
     "buckets":[{"node":"n1","offered_per_s":0.0,"admitted_total":0.0,"refused_total":0.0}]})");
   CHECK(status_text(status).find("THROTTLE") == std::string::npos);
   status["throttle"]["buckets"][0]["refused_total"] = 282;
   CHECK(status_text(status).find("\nCL.THROTTLE AT  OFFERED/S  ADMITTED  REFUSED\n"
-                                 "n1                      0         0      282\n"
-                                 "not counted on n2 (older program)\n") != std::string::npos);
+                                 "n1                      0         0      282\n") !=
+        std::string::npos);
 }
 
 TEST_CASE("a cluster without limits says how to declare some") {

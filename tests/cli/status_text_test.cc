@@ -38,11 +38,6 @@ bool has(const std::string& text, const std::string& part) {
 TEST_CASE("a healthy cluster takes one line, which says whether it survives a failure") {
   CHECK(verdict_text(well(3)) == "healthy: 3 nodes are up, and any one of them may fail\n");
   CHECK(verdict_text(well(1)) == "healthy: 1 node is up; it takes three to survive a failure\n");
-  json older = well(3);
-  for (json& shard : older["shards"]) {
-    shard.erase("caught_up");
-  }
-  CHECK(verdict_text(older) == "healthy: 3 nodes are up, and every shard has a leader\n");
 }
 
 TEST_CASE("a dead node degrades the cluster, and no other may stop") {

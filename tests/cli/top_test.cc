@@ -167,15 +167,13 @@ TEST_CASE("CL.THROTTLE is a row among the limits, but not in the list of limits"
   json before = status(0, json::array());
   json now = status(2000, json::array());
   before["throttle"] = {{"name", "cl.throttle"}, {"buckets", {bucket("n1", 10, 0)}}};
-  now["throttle"] = {
-      {"name", "cl.throttle"}, {"buckets", {bucket("n1", 16, 8)}}, {"uncounted", {"n3"}}};
+  now["throttle"] = {{"name", "cl.throttle"}, {"buckets", {bucket("n1", 16, 8)}}};
   const json figures = top_figures(before, now, kHistory);
   CHECK(figures["limits"].empty());
   CHECK(figures["throttle"]["refused_per_s"] == 4.0);
   const auto lines = top_lines(figures, {});
   CHECK(lines[0].text.ends_with("broken, CL.THROTTLE refuses"));
   CHECK(lines[4].text.starts_with("cl.throttle          4           3          7         -     -"));
-  CHECK(lines[5].text == "CL.THROTTLE is not counted on n3 (older program)");
   CHECK_FALSE(top_figures(before, before, kHistory).contains("throttle"));
 }
 

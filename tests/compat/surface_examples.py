@@ -201,7 +201,7 @@ CALLS = [
     Call("POST /v1/reset", {"limit": "keyed", "key": "a"}),
     Call("POST /v1/transfer", {"limit": "moved", "from": "n1", "to": "n2", "tokens": 1}),
     Call("POST /v1/recover", {"shard": 0, "confirmed": False}, 409),
-    Call("POST /v1/remove", {"node": "nosuch", "certify_stopped": True}, 404),
+    Call("POST /v1/remove", {"node": "nosuch"}, 404),
 ]
 GUEST_CALLS = [
     Call("POST /v1/acquire", {"limit": "rateless", "route": ROUTE}),
@@ -260,7 +260,7 @@ COMMAND_LINES = [
         "forget i --force", "override set logins --key c --rate 9/h --reason why", "keys new keys", "keys guest keys guest.keys")),
     *((line, 1) for line in (
         f"acquire api --cost {NEVER}", "settle $RESERVATION 2", "buckets nosuch", "limit delete nosuch",
-        "limit apply one.yaml --diff --json", "remove nosuch", "remove nosuch --certify-stopped", "restore saved",
+        "limit apply one.yaml --diff --json", "remove nosuch", "restore saved",
         "backup trace.csv --check", "unban tiers --key nobody", "plan import plans.csv --diff", "forget u",
         "limit delete metered --yes")),
     *((line, 2) for line in ("acquire nosuch", "acquire", "nosuch", "limit apply trace.csv --check")),

@@ -139,7 +139,6 @@ ordered_json limit_view_json(const node::LimitView& limit) {
   out["mode"] = limit.spec.mode == bucket::Mode::kStrict ? "strict" : "shared";
   out["per"] = limit.spec.per_key ? ordered_json("key") : ordered_json();
   out["spread"] = bucket::has_shares(bucket::kind_of(limit.spec));
-  out["divided"] = bucket::has_shares(bucket::kind_of(limit.spec));  // the older name
   out["kind"] = kind_name(limit.spec);
   out["shadow"] = limit.spec.shadow;
   out["overdraft"] = limit.spec.charges ? "charge" : "free";
@@ -180,9 +179,7 @@ ordered_json throttle_json(const node::ThrottleView& throttle) {
                        {"offered_per_s", report.offered.as_double()}});
     add_request_counts(buckets.back(), report.requests);
   }
-  return {{"name", bucket::kThrottleName},
-          {"buckets", std::move(buckets)},
-          {"uncounted", throttle.uncounted}};
+  return {{"name", bucket::kThrottleName}, {"buckets", std::move(buckets)}};
 }
 
 }  // namespace

@@ -196,7 +196,6 @@ void RedisSession::client() {
   }
 }
 
-// A subcommand of CLIENT, because older nodes refuse those without a warning in their log.
 void RedisSession::route(std::string_view limit) {
   // Clients ask by themselves, so a refusal does not count as a denied request.
   if (caller_.restricted() && !may_know_seed(caller_.user())) {

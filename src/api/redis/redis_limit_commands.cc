@@ -581,12 +581,6 @@ void RedisReplies::reply_renew(const node::SettleReply& renewed) {
 }
 
 void RedisReplies::reply_throttle(const node::Decision& decision, const Refill& refill) {
-  if (decision.verdict == node::Verdict::kBadRequest) {
-    add_error(
-        "ERR BAN and BLOCK need cluster version 9, and a member runs an older program: see "
-        "`brigade members`");
-    return;
-  }
   if (const char* refusal = refusal_text(decision.verdict)) {
     add_error(refusal);
     return;

@@ -340,7 +340,6 @@ TEST_CASE("the status has exactly the promised shape") {
         R"({"id":4,"leader":null,"term":0,"leader_since_s":0.0,"voters":[],"learners":[],)"
         R"("outgoing":[],"commit":null,"applied":null,"problems":[],"caught_up":[]}],)"
         R"("limits":[{"name":"a/b","mode":"shared","per":null,"spread":false,)"
-        R"("divided":false,)"
         R"("kind":"in-memory",)"
         R"("shadow":false,)"
         R"("overdraft":"free",)"

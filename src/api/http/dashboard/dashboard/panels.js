@@ -71,8 +71,7 @@ export function nodesPanel(limit) {
   const made = panel('Nodes',
       table(columns.map(([title, className]) => [title, className]),
           heaviest(limit.buckets, (bucket) => bucket.asked).map((bucket) => columns.map(([, , cell]) => cell(bucket)))),
-      restNote(limit.buckets.length, 'brigade status --all'),
-      limit.uncounted?.length ? note(`Not counted on ${limit.uncounted.join(', ')} (older program).`) : '');
+      restNote(limit.buckets.length, 'brigade status --all'));
   made.classList.toggle('whole', Boolean(limit.spread));
   return made;
 }

@@ -62,7 +62,7 @@ export function measuredLimits(statuses, history) {
 
 /** @param {Limit} limit */
 export function isThrottle(limit) {
-  return limit.uncounted !== undefined;
+  return limit.kind === undefined;
 }
 
 /** The tokens that were asked of a limit since the nodes started. @param {Limit} limit */

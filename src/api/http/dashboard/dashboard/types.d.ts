@@ -85,6 +85,7 @@ export type Waiting = {requests: number, longest_ms: number};
 export interface Limit {
   name: string;
   buckets: Bucket[];
+  /** Only CL.THROTTLE lacks this field. */
   kind?: string;
   per?: string | null;
   rate?: string;
@@ -100,8 +101,6 @@ export interface Limit {
   ceilings?: Ceiling[];
   waiting?: Waiting;
   pause?: {ends_ms: number};
-  /** Only CL.THROTTLE has this field. */
-  uncounted?: string[];
 }
 
 export type Loan = {lender: string, borrower: string, total: number, rate: number};
