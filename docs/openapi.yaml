@@ -1820,8 +1820,7 @@ components:
             max_wait: {type: string, default: 0s}
             max_waiting: {type: integer, maximum: 1000000, default: 1000}
         max_pause: {type: string, description: The longest for which a client may pause the limit or a key. At most 24h.}
-        fairness: {type: string, enum: [proportional, maxmin, karma], default: proportional, description: "`karma` acts as `maxmin`."}
-        on_isolated: {type: string, enum: [deny, keep], default: deny, deprecated: true, description: "`keep` acts as `deny`."}
+        fairness: {type: string, enum: [proportional, maxmin], default: proportional}
         bucket:
           type: object
           properties:
@@ -1836,7 +1835,6 @@ components:
           type: object
           properties:
             enabled: {type: boolean, default: true}
-            max_share: {type: number, format: double, default: 0.5, deprecated: true, description: Has no effect.}
             reserve: {$ref: "#/components/schemas/Tokens"}
     Change:
       type: object
@@ -2157,7 +2155,7 @@ components:
         added: {type: number, format: double, description: By this request. 0 if it is repeated.}
         removed: {type: number, format: double, description: By this request. Less than `remove` if the key had less.}
         reserved: {type: number, format: double, description: Credit that open reservations hold. It is removed too if they give it back.}
-        credit: {type: number, format: double, description: The key's balance afterwards. A leader of an earlier release tells none of these amounts.}
+        credit: {type: number, format: double, description: The key's balance afterwards.}
         warnings: {$ref: "#/components/schemas/Warnings"}
     TransferRequest:
       type: object
@@ -2205,7 +2203,7 @@ components:
         throttle:
           description: The tokens requested with `CL.THROTTLE`. Absent if `search` or the user's `limits` exclude `cl.throttle`.
           type: object
-          required: [name, buckets, uncounted]
+          required: [name, buckets]
           properties:
             name: {type: string, enum: [cl.throttle]}
             buckets:
@@ -2220,7 +2218,6 @@ components:
                   refused_total: {type: number, format: double}
                   offered_per_s: {type: number, format: double}
                   requests: {$ref: "#/components/schemas/RequestTotals"}
-            uncounted: {type: array, items: {type: string}, description: Members whose older program does not count it.}
         breakers: {$ref: "#/components/schemas/Breakers"}
         limits_total: {type: integer, description: Only with `top` or `search`. How many limits match.}
         clock_wait: {type: string, description: "Only while the node decides nothing because it waits for other nodes' clocks. It names them."}
@@ -2350,7 +2347,6 @@ components:
         mode: {type: string, enum: [shared, strict]}
         per: {type: string, nullable: true, enum: [key, null]}
         spread: {type: boolean, description: Whether every node has a share.}
-        divided: {type: boolean, deprecated: true, description: An older name for `spread`.}
         kind: {type: string, enum: [spread, in-memory, slow, strict, slots, ceilings], description: A key with terms of its own may have another.}
         shadow: {type: boolean}
         overdraft: {type: string, enum: [free, charge]}
@@ -2372,7 +2368,7 @@ components:
           type: object
           required: [policy, jain, max_min_gap, lend_balance]
           properties:
-            policy: {type: string, enum: [proportional, maxmin, karma]}
+            policy: {type: string, enum: [proportional, maxmin]}
             jain: {type: number, format: double}
             max_min_gap: {type: number, format: double}
             lend_balance: {type: number, format: double}
@@ -2541,7 +2537,7 @@ components:
               state: {type: string, enum: [closed, open, half_open]}
               opened_total: {type: integer, format: int64}
               probe_in_ms: {type: integer, format: int64, nullable: true, description: Null unless it is open and the peer is not dead.}
-        unknown: {type: array, items: {type: string}, description: Live members that did not answer or run an earlier release.}
+        unknown: {type: array, items: {type: string}, description: Live members that did not answer.}
     Bans:
       type: object
       required: [bans, next]
@@ -2746,7 +2742,7 @@ components:
             shadow: {type: boolean, description: Shadow mode admitted the request.}
             by: {type: string, nullable: true, description: "Only if another part of the request was refused: its limit. It is null if that is deleted, or the user may not see it."}
         refusals_since_ms: {type: integer, format: int64, description: "`last_refusal` covers all refusals after this time, except at the `silent_nodes`."}
-        silent_nodes: {type: array, items: {type: string}, description: Members that did not answer or run an earlier release.}
+        silent_nodes: {type: array, items: {type: string}, description: Members that did not answer.}
         decided_by:
           description: The bucket's shard and its leader. Both are null for a per-key limit without a key.
           type: object
@@ -2989,7 +2985,6 @@ components:
       additionalProperties: false
       required: [node]
       properties:
-        certify_stopped: {type: boolean, deprecated: true, description: Has no effect.}
         node: {type: string, description: The member's name or id.}
     Removal:
       type: object

@@ -8,7 +8,6 @@
 using namespace brigade;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  (void)api::read_limits(fuzz::text(data, size), "file", api::Reading::kLenient);
   (void)api::number_warnings(fuzz::text(data, size), "file");
   const auto limits = api::read_limits(fuzz::text(data, size), "file");
   if (!limits) {

@@ -56,7 +56,7 @@ enum Window {
 enum Fairness {
   proportional @0;
   maxmin @1;
-  karma @2;
+  unused @2;
 }
 
 struct BanTerms {
@@ -97,7 +97,7 @@ struct LimitSpec {
   spread @15 :Spread;
   charges @16 :Bool;
   window @17 :Window;
-  keepWhenIsolated @18 :Bool;
+  unusedKeep @18 :Bool;
   inFlight @19 :UInt32;
   hold @20 :Int64 = 30000000000;
   adapt @21 :Adapt;  # null: none
@@ -139,7 +139,7 @@ struct LimitSpec {
   struct Lend {
     enabled @0 :Bool;
     reserve @1 :Int64;
-    maxShare @2 :Int32 = 500;
+    unusedShare @2 :Int32 = 500;
   }
 
   struct Priority {

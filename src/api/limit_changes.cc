@@ -68,7 +68,7 @@ void add_fields(const ordered_json& object, const std::string& prefix, Fields& f
 }
 
 Fields fields_of(const LimitSpec& spec) {
-  ordered_json limit = limit_json(spec, Audience::kPeople);
+  ordered_json limit = limit_json(spec);
   limit.erase("name");
   Fields fields;
   add_fields(limit, "", fields);

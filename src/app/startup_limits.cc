@@ -57,11 +57,9 @@ StartupLimits::StartupLimits(api::AdminService& admin, Limits limits,
                              std::function<void()> done)
     : admin_(admin), limits_(std::move(limits)), done_(std::move(done)) {
   if (earlier_file) {
+    // If it cannot be read, no limit counts as changed: commands may have changed any since.
     auto earlier = api::read_limits(*earlier_file, "");
-    if (!earlier) {
-      earlier = api::read_limits(*earlier_file, "", api::Reading::kLenient);
-    }
-    earlier_ = earlier ? std::move(earlier).value() : Limits();
+    earlier_ = earlier ? std::move(earlier).value() : limits_;
   }
   if (limits_.empty()) {
     step_ = Step::kNone;

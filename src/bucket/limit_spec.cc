@@ -150,8 +150,8 @@ Status validate_shares(const LimitSpec& spec) {
   if (spec.lend.reserve < Tokens{}) {
     return Error{"lend: expected reserve >= 0"};
   }
-  if (!is_fraction(spec.lend.max_share)) {
-    return Error{"lend: expected max_share between 0 and 1"};
+  if (!is_fraction(spec.lend.unused_share)) {
+    return Error{"lend: expected a share between 0 and 1"};
   }
   if (spec.priorities.size() > kMaxPriorities) {
     return Error{"priorities: expected at most 16 classes"};
@@ -189,22 +189,6 @@ bool is_name_char(char c) {
 bool reserves(const LimitSpec& spec) {
   return std::any_of(spec.priorities.begin(), spec.priorities.end(),
                      [](const PrioritySpec& one) { return one.reserved > 0; });
-}
-
-std::vector<std::string> retired_settings(const LimitSpec& spec) {
-  std::vector<std::string> warnings;
-  if (spec.fairness == Fairness::kKarma) {
-    warnings.push_back(spec.name + ": `fairness: karma` acts as `maxmin`");
-  }
-  if (spec.keep_when_isolated) {
-    warnings.push_back(
-        spec.name + ": `on_isolated: keep` acts as `deny`: a node that is cut off stops admitting");
-  }
-  if (spec.lend.max_share != LendSpec().max_share) {
-    warnings.push_back(spec.name +
-                       ": `lend.max_share` has no effect: a node lends what it does not need");
-  }
-  return warnings;
 }
 
 Status validate(const KeyTerms& terms) {

@@ -23,8 +23,8 @@ using Permille = std::int32_t;
 constexpr Permille kOne = 1000;
 
 enum class Mode : std::uint8_t { kShared, kStrict };
-// kKarma is retired: it is stored and shown, and acts as kMaxMin.
-enum class Fairness : std::uint8_t { kProportional, kMaxMin, kKarma };
+// kUnused acts as kMaxMin: see LimitSpec::forget_unused().
+enum class Fairness : std::uint8_t { kProportional, kMaxMin, kUnused };
 // Whether every node has a share of it (protocol 6.2).
 // kOnRequest is never declared or shown: a node override or a transfer needed shares.
 enum class Spread : std::uint8_t { kBySize, kYes, kNo, kOnRequest };
@@ -43,8 +43,8 @@ struct SizingSpec {
 
 struct LendSpec {
   bool enabled = true;
-  base::Tokens reserve;      // never lent below this level
-  Permille max_share = 500;  // retired: stored and shown, without effect
+  base::Tokens reserve;  // never lent below this level
+  Permille unused_share = 500;
   friend bool operator==(const LendSpec&, const LendSpec&) = default;
 };
 
@@ -109,8 +109,7 @@ struct LimitSpec {
   WindowStart window_start = {};
   bool sliding = false;  // `window: sliding`: a strict limit without calendar windows
   bool charges = false;  // `overdraft: charge`: a cost known only afterwards is taken below zero
-  bool keep_when_isolated =
-      false;  // `on_isolated: keep`, retired: stored and shown, without effect
+  bool unused_keep = false;
   std::int64_t max_keys = 1'000'000;
   // By key. Only as it is declared and shown: each shard has the terms of its own keys.
   std::vector<NamedKeyTerms> keys = {};
@@ -136,6 +135,14 @@ struct LimitSpec {
   bool exempt = false;     // only in a key's policy (key_policy.h): never declared or sent
   std::uint32_t plan = 0;  // likewise: the plan_id() of the key's plan
   friend bool operator==(const LimitSpec&, const LimitSpec&) = default;
+
+  // Stored limits may have the unused values, and replicas must go on comparing them alike. Users
+  // neither declare nor see them.
+  void forget_unused() {
+    fairness = is_max_min() ? Fairness::kMaxMin : fairness;
+    lend.unused_share = LendSpec().unused_share;
+    unused_keep = false;
+  }
 
   [[nodiscard]] bool has_slots() const { return in_flight > 0; }
   // These two have no rate and no burst.
@@ -224,9 +231,6 @@ struct LimitSpec {
 
 // Whether a part of it is kept from some class.
 [[nodiscard]] bool reserves(const LimitSpec& spec);
-
-// One warning for each retired setting that the limit declares. Empty for most limits.
-[[nodiscard]] std::vector<std::string> retired_settings(const LimitSpec& spec);
 
 // Says what is senseless about a key's own terms.
 base::Status validate(const KeyTerms& terms);

@@ -187,14 +187,14 @@ bucket::LimitSpec read_spec(old::LimitSpec::Reader from, Checks& checks) {
   const auto lend = from.getLend();
   spec.lend = {.enabled = lend.getEnabled(),
                .reserve = checks.tokens(lend.getReserve()),
-               .max_share = lend.getMaxShare()};
-  spec.fairness = checks.choice(from.getFairness(), bucket::Fairness::kKarma, "fairness");
+               .unused_share = lend.getMaxShare()};
+  spec.fairness = checks.choice(from.getFairness(), bucket::Fairness::kUnused, "fairness");
   for (const auto one : from.getPriorities()) {
     spec.priorities.push_back(
         {.name = wire::to_text(one.getName()), .reserved = one.getReserved()});
   }
   spec.queue = {.max_wait = checks.span(from.getMaxWait()), .max_waiting = from.getMaxWaiting()};
-  spec.keep_when_isolated = from.getOnIsolated() == old::OnIsolated::KEEP;
+  spec.unused_keep = from.getOnIsolated() == old::OnIsolated::KEEP;
   spec.shadow = from.getShadow();
   spec.max_keys = from.getMaxKeys();
   checks.expect(!spec.blocked(), "a limit has no rate");

@@ -150,7 +150,7 @@ base::Duration OldShard::starts_empty_for(const std::string& limit) const {
 bool was_spread(const bucket::LimitSpec& spec) {
   return spec.mode == bucket::Mode::kShared && !spec.per_key &&
          (spec.burst >= Tokens::whole(16) || spec.sizing != bucket::SizingSpec() ||
-          spec.lend != bucket::LendSpec() || spec.keep_when_isolated);
+          spec.lend != bucket::LendSpec() || spec.unused_keep);
 }
 
 // In 10 s a rate of n nano-tokens per second mints n / 100 micro-tokens.

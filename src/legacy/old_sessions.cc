@@ -162,10 +162,9 @@ void open_ledger(OldShard& shard, node::Epoch epoch, old::OpenLedger::Reader com
   if (!spec.per_key || spec.mode != bucket::Mode::kShared || was_slow(spec)) {
     return;
   }
-  const OldShare all{
-      .held = {.rate = spec.rate, .size = spec.burst, .keep = spec.keep_when_isolated},
-      .epoch = epoch,
-      .shrinking = std::nullopt};
+  const OldShare all{.held = {.rate = spec.rate, .size = spec.burst, .keep = spec.unused_keep},
+                     .epoch = epoch,
+                     .shrinking = std::nullopt};
   shard.ledgers.try_emplace(id, OldLedger{.rate = spec.rate,
                                           .burst = spec.burst,
                                           .pool = {.level = {}, .refilled = shard.now},

@@ -50,7 +50,7 @@ void fields(auto io, Is<bucket::SizingSpec> auto& sizing) {
 void fields(auto io, Is<bucket::LendSpec> auto& lend) {
   FIELD(Enabled, lend.enabled);
   FIELD(Reserve, lend.reserve, tokens);
-  FIELD(MaxShare, lend.max_share);
+  FIELD(UnusedShare, lend.unused_share);
 }
 
 void fields(auto io, Is<bucket::PrioritySpec> auto& priority) {
@@ -101,7 +101,7 @@ void fields(auto io, Is<bucket::LimitSpec> auto& spec) {
   CHOICE(Spread, spec.spread, bucket::Spread::kOnRequest, "spread");
   STRUCT(Sizing, spec.sizing);
   STRUCT(Lend, spec.lend);
-  CHOICE(Fairness, spec.fairness, bucket::Fairness::kKarma, "fairness");
+  CHOICE(Fairness, spec.fairness, bucket::Fairness::kUnused, "fairness");
   LIST(Priorities, spec.priorities);
   FIELD(MaxWait, spec.queue.max_wait, span);
   FIELD(MaxWaiting, spec.queue.max_waiting);
@@ -118,7 +118,7 @@ void fields(auto io, Is<bucket::LimitSpec> auto& spec) {
   FIELD(Regional, spec.regional);
   FIELD(Predict, spec.sizing.predict);
   FIELD(Charges, spec.charges);
-  FIELD(KeepWhenIsolated, spec.keep_when_isolated);
+  FIELD(UnusedKeep, spec.unused_keep);
   CHOICE(Window, spec.window, bucket::kLastWindow, "window");
   STRUCT_IF_ANY(WindowStart, spec.window_start);
   FIELD(Sliding, spec.sliding);

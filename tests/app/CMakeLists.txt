@@ -6,4 +6,5 @@ brigade_test(app WITH_PROGRAMS
     keys_file_test.cc
     log_format_test.cc
     relay_test.cc
+    startup_limits_test.cc
   DEPS brigade_app nlohmann_json::nlohmann_json)

@@ -35,7 +35,7 @@ constexpr auto last(bucket::Mode) {
   return bucket::Mode::kStrict;
 }
 constexpr auto last(bucket::Fairness) {
-  return bucket::Fairness::kKarma;
+  return bucket::Fairness::kUnused;
 }
 constexpr auto last(bucket::SizingRule) {
   return bucket::SizingRule::kShrink;

@@ -42,7 +42,6 @@ class Reader : public YamlFields {
   explicit Reader(const TermsOptions& options) : YamlFields(Nulls::kLeftOut), options_(options) {}
 
   [[nodiscard]] const TermsOptions& options() const { return options_; }
-  [[nodiscard]] bool strict() const { return options_.reading == Reading::kStrict; }
 
   template <class T>
   Field amount(T& out) {
@@ -90,14 +89,11 @@ Reader::Field spread(Reader& reader, LimitSpec& spec) {
   };
 }
 
+// Saved files of `limit get` may have `karma`, `on_isolated` and `lend.max_share`.
 Reader::Field fairness(Reader& reader, LimitSpec& spec) {
   return reader.choice(spec.fairness, {{"proportional", bucket::Fairness::kProportional},
                                        {"maxmin", bucket::Fairness::kMaxMin},
-                                       {"karma", bucket::Fairness::kKarma}});
-}
-
-Reader::Field on_isolated(Reader& reader, LimitSpec& spec) {
-  return reader.choice(spec.keep_when_isolated, {{"deny", false}, {"keep", true}});
+                                       {"karma", bucket::Fairness::kMaxMin}});
 }
 
 // These are read last: they depend on `window`, and on each other.
@@ -212,7 +208,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
   std::set<std::string> missing{"burst", "name", "rate"};
   const Reader::Fields bucket = sizing_fields(reader, spec.sizing);
   const Reader::Fields lend{{"enabled", reader.flag(spec.lend.enabled)},
-                            {"max_share", reader.fraction(spec.lend.max_share)},
+                            {"max_share", reader.fraction(spec.lend.unused_share)},
                             {"reserve", reader.amount(spec.lend.reserve)}};
   const Reader::Fields queue{{"max_wait", reader.duration(spec.queue.max_wait)},
                              {"max_waiting", reader.count(spec.queue.max_waiting, 1, 1'000'000)}};
@@ -243,7 +239,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
       {"time_zone", start.time_zone()},
       {"starts_on", start.starts_on()},
       {"queue", reader.section("max_wait: 5s", queue)},
-      {"on_isolated", on_isolated(reader, spec)},
+      {"on_isolated", [](const YamlNode& /*skipped*/) {}},
       {"overdraft", reader.choice(spec.charges, {{"free", false}, {"charge", true}})},
       {"notify_at", notify_at_field(reader, spec)},
       {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},
@@ -277,6 +273,7 @@ base::Status check_limit(LimitSpec& spec, const TermsOptions& options) {
   if (spec.tunes_shares() && bucket::spreads_on_request(spec)) {
     spec.spread = bucket::Spread::kYes;
   }
+  spec.forget_unused();  // only now: the same file must keep its limit spread
   const auto status = bucket::validate(spec);
   return status && !options.allow_missing_plans ? bucket::meaningful(spec) : status;
 }
@@ -309,10 +306,8 @@ base::Result<std::vector<LimitSpec>> read_all_limits(std::string_view text,
                                                      const std::string& source,
                                                      const TermsOptions& options) {
   Reader reader(options);
-  const auto file = parse_yaml(text, source,
-                               {.reading = options.reading,
-                                .counted = "limits",
-                                .most = reader.strict() ? node::kDeclaredLimitsMax : 0});
+  const auto file =
+      parse_yaml(text, source, {.counted = "limits", .most = node::kDeclaredLimitsMax});
   if (!file) {
     return file.error();
   }
@@ -324,7 +319,7 @@ base::Result<std::vector<LimitSpec>> read_all_limits(std::string_view text,
   if (reader.mistakes().count() > 0) {
     return reader.mistakes().error(source);
   }
-  if (reader.strict() && specs.size() > node::kDeclaredLimitsMax) {  // through aliases
+  if (specs.size() > node::kDeclaredLimitsMax) {  // through aliases
     return Error{source + ": expected at most " + std::to_string(node::kDeclaredLimitsMax) +
                  " limits"};
   }
@@ -391,9 +386,8 @@ base::Result<bucket::KeyTerms> key_terms(const WrittenTerms& written, bucket::Wi
   return status ? base::Result<bucket::KeyTerms>(terms) : status.error();
 }
 
-base::Result<std::vector<LimitSpec>> read_limits(std::string_view text, const std::string& source,
-                                                 Reading reading) {
-  return read_all_limits(text, source, {.reading = reading});
+base::Result<std::vector<LimitSpec>> read_limits(std::string_view text, const std::string& source) {
+  return read_all_limits(text, source, {});
 }
 
 base::Result<std::vector<LimitSpec>> read_served_limits(std::string_view text,

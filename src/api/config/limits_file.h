@@ -9,7 +9,6 @@
 #include <string_view>
 #include <vector>
 
-#include "api/config/reading.h"
 #include "base/result.h"
 #include "bucket/limit_spec.h"
 
@@ -22,8 +21,7 @@ constexpr std::size_t kLimitsFileMaxMib = 64;
 // senseless values are mistakes. The error has a line for each, which names `source`, the line, and
 // what was expected.
 base::Result<std::vector<bucket::LimitSpec>> read_limits(std::string_view text,
-                                                         const std::string& source,
-                                                         Reading reading = Reading::kStrict);
+                                                         const std::string& source);
 
 // Reads what a node answers to GET /v1/limits. While a change is under way, a key there may name a
 // plan that its limit lacks.

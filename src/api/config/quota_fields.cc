@@ -76,7 +76,7 @@ base::Result<std::int64_t> read_threshold(const std::string& word, bool among_fr
 
 // At least one.
 std::vector<std::string> words_in(const YamlNode& item) {
-  // What a release read as one percentage stays one, such as "1 000%".
+  // What can be read as one percentage is one, such as "1 000%".
   const std::string whole(base::trim_blanks(item.text()));
   if (whole.size() > base::kLongestValue || read_threshold(whole, false)) {
     return {whole};

@@ -154,11 +154,8 @@ class TermsReader {
     return fields;
   }
 
-  bucket::KeyTerms terms_of(const YamlNode& node, WrittenTerms written, bool allow_missing_plan) {
-    if (options_.reading != Reading::kStrict && written.rate &&
-        written.rate->amount == base::Tokens{}) {
-      written.burst.reset();
-    }
+  bucket::KeyTerms terms_of(const YamlNode& node, const WrittenTerms& written,
+                            bool allow_missing_plan) {
     const auto terms = key_terms(written, spec_.window);
     if (!terms) {
       reader_.fail(node, terms.error().message);

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 
-#include "api/config/reading.h"
 #include "api/config/yaml_fields.h"
 #include "bucket/limit_spec.h"
 
@@ -23,7 +22,6 @@ struct TermsNodes {
 };
 
 struct TermsOptions {
-  Reading reading = Reading::kStrict;
   bool allow_missing_plans = false;  // for `keys`
   std::uint32_t default_part = 0;    // without `match_part`
 };

@@ -25,20 +25,17 @@ namespace {
 // this also counts the characters that begin tokens since the last event.
 class YamlEvents final : public YAML::EventHandler, private std::streambuf {
  public:
-  YamlEvents(std::string text, Reading reading, YamlBuilder& builder)
-      : text_(std::move(text)), strict_(reading == Reading::kStrict), builder_(builder) {
-    if (strict_) {
-      wrapped_ = wrap_escapes(text_);
-      // Before an end marker, a quote that is not closed is an error. Before the end of the text it
-      // would swallow the rest of the file.
-      text_ += text_.ends_with('\n') ? "...\n" : "\n...\n";
-    }
+  YamlEvents(std::string text, YamlBuilder& builder)
+      : text_(std::move(text)), builder_(builder), wrapped_(wrap_escapes(text_)) {
+    // Before an end marker, a quote that is not closed is an error. Before the end of the text it
+    // would swallow the rest of the file.
+    text_ += text_.ends_with('\n') ? "...\n" : "\n...\n";
   }
 
   void parse() {
     std::istream input(this);
     YAML::Parser parser(input);
-    while (parser.HandleNextDocument(*this) && strict_) {
+    while (parser.HandleNextDocument(*this)) {
     }
   }
 
@@ -107,7 +104,7 @@ class YamlEvents final : public YAML::EventHandler, private std::streambuf {
     }
     const std::string unwrapped = wrapped_ ? unwrap_escapes(value) : std::string();
     const std::string& text = wrapped_ ? unwrapped : value;
-    if (const std::size_t valid = base::utf8_prefix(text); strict_ && valid < text.size()) {
+    if (const std::size_t valid = base::utf8_prefix(text); valid < text.size()) {
       throw YamlRefusal{line, "line " + std::to_string(line) + " is not UTF-8 (it has the byte " +
                                   base::escaped(text.substr(valid, 1)) +
                                   "): save the file as UTF-8"};
@@ -115,8 +112,7 @@ class YamlEvents final : public YAML::EventHandler, private std::streambuf {
     builder_.add(tag == "?" ? Kind::kPlain : Kind::kQuoted, line, text, anchor);
     const std::string_view around = text_at(mark.pos - 2);
     const auto digit = [](char c) { return c >= '0' && c <= '9'; };
-    after_comma_ =
-        strict_ && around.size() > 2 && digit(around[0]) && around[1] == ',' && digit(around[2]);
+    after_comma_ = around.size() > 2 && digit(around[0]) && around[1] == ',' && digit(around[2]);
   }
 
   void OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) override {
@@ -134,9 +130,8 @@ class YamlEvents final : public YAML::EventHandler, private std::streambuf {
   void OnMapEnd() override { builder_.close(); }
 
   std::string text_;
-  bool strict_;
   YamlBuilder& builder_;
-  bool wrapped_ = false;
+  bool wrapped_;
   bool after_comma_ = false;  // the latest event was a text such as the 000 of 1,000
   std::size_t handed_ = 0;
   std::ptrdiff_t tokens_ahead_ = 0;
@@ -169,20 +164,18 @@ std::string binary_scalar(std::string_view bytes) {
 // The one place where exceptions of yaml-cpp and of the builder end.
 base::Result<YamlFile> parse_yaml(std::string_view text, const std::string& source,
                                   const YamlOptions& options) {
-  const bool strict = options.reading == Reading::kStrict;
-  const auto decoded = [&] {
-    return strict ? base::decode_text(std::string(text)) : std::string(text);
-  };
+  const auto decoded = base::decode_text(text, source);
+  if (!decoded) {
+    return decoded.error();
+  }
   YamlBuilder builder(options);
   try {
-    std::string content = decoded();
-    if (strict) {
-      check_no_end_marks(content);
-    }
+    std::string content = *decoded;
+    check_no_end_marks(content);
     if (auto json = parse_as_json(content, options)) {
       return *std::move(json);
     }
-    YamlEvents(std::move(content), options.reading, builder).parse();
+    YamlEvents(std::move(content), builder).parse();
     return std::move(builder).finish();
   } catch (const YamlRefusal& refusal) {
     return base::Error{source + ":" + std::to_string(refusal.line) + ": " + refusal.what};
@@ -190,7 +183,7 @@ base::Result<YamlFile> parse_yaml(std::string_view text, const std::string& sour
     // An open quote is noticed far below the line that lacks the other one.
     const bool open_quote = error.msg == YAML::ErrorMsg::DOC_IN_SCALAR;
     return base::Error{base::escaped(yaml_error(
-        source, decoded(), error.msg, open_quote ? builder.line() - 1 : error.mark.line))};
+        source, *decoded, error.msg, open_quote ? builder.line() - 1 : error.mark.line))};
   }
 }
 

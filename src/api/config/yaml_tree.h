@@ -11,7 +11,6 @@
 #include <string_view>
 #include <vector>
 
-#include "api/config/reading.h"
 #include "base/result.h"
 
 namespace brigade::api {
@@ -78,7 +77,6 @@ struct YamlFile {
 };
 
 struct YamlOptions {
-  Reading reading = Reading::kStrict;
   // A top-level list that may have only `most` items in all documents together, such as "limits".
   std::string_view counted = {};
   std::size_t most = 0;

@@ -63,7 +63,7 @@ bool wants_yaml(const HttpRequest& request) {
 }
 
 HttpResponse yaml_response(std::span<const bucket::LimitSpec> specs) {
-  return {.content_type = "application/yaml", .body = limits_yaml(specs, Audience::kPeople)};
+  return {.content_type = "application/yaml", .body = limits_yaml(specs)};
 }
 
 AdminCall get_limits(const HttpRequest& request) {
@@ -270,8 +270,6 @@ Call remove(const HttpRequest& request) {
   node::Remove remove;
   JsonFields fields(*object, "remove");
   fields.name("node", remove.node, kNameMax);
-  bool ignored = false;
-  fields.flag("certify_stopped", ignored);
   if (const auto status = fields.done(); !status) {
     return bad_request(status.error().message);
   }

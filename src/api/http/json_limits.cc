@@ -105,9 +105,11 @@ ordered_json adapt_json(const LimitSpec& spec) {
   return adapt;
 }
 
-ordered_json terms_json(const bucket::KeyTerms& terms) {
+// A quota has no rate.
+ordered_json terms_json(const bucket::KeyTerms& terms, const LimitSpec& spec) {
   ordered_json json;
-  if (terms.sets_rate()) {
+  if (terms.sets_rate() &&
+      (!spec.has_windows() || terms.blocked() || has_stray_rate(terms, spec.window))) {
     json["rate"] = rate_text(terms.rate);
   }
   if (terms.sets_rate() && !terms.blocked()) {
@@ -129,15 +131,6 @@ ordered_json terms_json(const bucket::KeyTerms& terms) {
   return json;
 }
 
-// As terms_json(), but a quota has no rate.
-ordered_json group_json(const bucket::KeyTerms& terms, const LimitSpec& spec) {
-  ordered_json json = terms_json(terms);
-  if (spec.has_windows() && !terms.blocked() && !has_stray_rate(terms, spec.window)) {
-    json.erase("rate");
-  }
-  return json;
-}
-
 // There may be thousands of names, all different: they are appended, since operator[] looks at each
 // one before.
 ordered_json::object_t& new_object(ordered_json& limit, const char* field, std::size_t size) {
@@ -152,20 +145,20 @@ ordered_json match_json(const LimitSpec& spec) {
     ordered_json entry;
     entry[one.is_range() ? "range" : "prefix"] =
         one.is_range() ? range_text(one.range) : one.prefix;
-    entry.update(group_json(spec.match.terms_of(one), spec));
+    entry.update(terms_json(spec.match.terms_of(one), spec));
     match.push_back(std::move(entry));
   }
   return match;
 }
 
-void add_terms(const LimitSpec& spec, Audience audience, ordered_json& limit) {
+void add_terms(const LimitSpec& spec, ordered_json& limit) {
   // The object copies its values when it grows.
   auto& fields = limit.get_ref<ordered_json::object_t&>();
   fields.reserve(fields.size() + 4);
   if (!spec.plans.empty()) {
     auto& plans = new_object(limit, "plans", spec.plans.list().size());
     for (const bucket::Plan& one : spec.plans.list()) {
-      plans.push_back({one.name, group_json(one.terms, spec)});
+      plans.push_back({one.name, terms_json(one.terms, spec)});
     }
   }
   if (spec.match.part() > 0) {
@@ -179,8 +172,7 @@ void add_terms(const LimitSpec& spec, Audience audience, ordered_json& limit) {
     for (const bucket::NamedKeyTerms& one : spec.keys) {
       keys.push_back({one.key, !one.terms.plan.empty() && !one.terms.start
                                    ? ordered_json(one.terms.plan)
-                               : audience == Audience::kPeople ? group_json(one.terms, spec)
-                                                               : terms_json(one.terms)});
+                                   : terms_json(one.terms, spec)});
     }
   }
 }
@@ -217,7 +209,7 @@ void append_yaml_text(std::string& out, const std::string& text) {
   if ((word || rate) && std::all_of(text.begin(), text.end(), bare)) {
     out += text;
   } else if (base::utf8_prefix(text) < text.size()) {
-    out += binary_scalar(text);  // a key that an earlier release stored
+    out += binary_scalar(text);  // a stored key may have any bytes
   } else {
     append_json_string(out, text);
   }
@@ -316,15 +308,7 @@ void add_key_start(ordered_json& terms, const bucket::KeyStart& start) {
 }
 
 const char* fairness_text(bucket::Fairness fairness) {
-  switch (fairness) {
-    case bucket::Fairness::kMaxMin:
-      return "maxmin";
-    case bucket::Fairness::kKarma:
-      return "karma";
-    case bucket::Fairness::kProportional:
-      break;
-  }
-  return "proportional";
+  return fairness == bucket::Fairness::kProportional ? "proportional" : "maxmin";
 }
 
 const char* window_text(bucket::Window window) {
@@ -383,7 +367,7 @@ bool has_stray_rate(const bucket::KeyTerms& terms, bucket::Window window) {
          terms.rate != DeclaredRate{.amount = terms.burst, .period = usual_length(window)};
 }
 
-ordered_json limit_json(const LimitSpec& spec, Audience audience) {
+ordered_json limit_json(const LimitSpec& spec) {
   ordered_json limit;
   limit["name"] = spec.name;
   if (spec.per_key) {
@@ -428,9 +412,7 @@ ordered_json limit_json(const LimitSpec& spec, Audience audience) {
   if (spec.sizing.predict) {
     sizing["predict"] = true;
   }
-  limit["lend"] = {{"enabled", spec.lend.enabled},
-                   {"max_share", fraction(spec.lend.max_share)},
-                   {"reserve", number(spec.lend.reserve)}};
+  limit["lend"] = {{"enabled", spec.lend.enabled}, {"reserve", number(spec.lend.reserve)}};
   limit["fairness"] = fairness_text(spec.fairness);
   if (!spec.priorities.empty()) {
     ordered_json& priorities = limit["priorities"];
@@ -443,13 +425,12 @@ ordered_json limit_json(const LimitSpec& spec, Audience audience) {
   if (spec.pauses()) {
     limit["max_pause"] = duration_text(spec.max_pause);
   }
-  limit["on_isolated"] = spec.keep_when_isolated ? "keep" : "deny";
   add_simple_fields(limit, spec, SimpleField::Place::kAfterQueue);
   if (spec.charges) {
     limit["overdraft"] = "charge";
   }
   add_simple_fields(limit, spec, SimpleField::Place::kLast);
-  add_terms(spec, audience, limit);
+  add_terms(spec, limit);
   return limit;
 }
 
@@ -462,7 +443,7 @@ std::string limits_json(std::span<const LimitSpec> specs) {
   return file.dump(-1, ' ', false, ordered_json::error_handler_t::replace);
 }
 
-std::string limits_yaml(std::span<const LimitSpec> specs, Audience audience) {
+std::string limits_yaml(std::span<const LimitSpec> specs) {
   if (specs.empty()) {
     return "limits: []\n";
   }
@@ -472,7 +453,7 @@ std::string limits_yaml(std::span<const LimitSpec> specs, Audience audience) {
   }
   std::string out = "limits:\n";
   for (const LimitSpec& spec : specs) {
-    ordered_json limit = limit_json(spec, audience);
+    ordered_json limit = limit_json(spec);
     strip(limit, defaults);
     std::string entry;
     append_yaml(entry, limit, "    ");

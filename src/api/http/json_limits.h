@@ -2,7 +2,6 @@
 // written gives the same limits.
 #pragma once
 
-#include <cstdint>
 #include <span>
 #include <string>
 
@@ -30,18 +29,13 @@ nlohmann::ordered_json tokens_json(base::Tokens amount);
 // Whether these terms of a quota have a rate that is not its average, and that somebody wrote.
 bool has_stray_rate(const bucket::KeyTerms& terms, bucket::Window window);
 
-// Programs also get the average rate of a key's quota, which earlier releases need.
-enum class Audience : std::uint8_t { kPrograms, kPeople };
-
 // The fields of the YAML. Every field has a value but for `per`, `window` (in place of `rate`),
 // `bucket.max`, `priorities` and `keys`, which are left out when there is none.
-nlohmann::ordered_json limit_json(const bucket::LimitSpec& spec,
-                                  Audience audience = Audience::kPrograms);
+nlohmann::ordered_json limit_json(const bucket::LimitSpec& spec);
 // {"limits":[...]}
 std::string limits_json(std::span<const bucket::LimitSpec> specs);
 // A limits file: name, rate, burst and what differs from the defaults.
-std::string limits_yaml(std::span<const bucket::LimitSpec> specs,
-                        Audience audience = Audience::kPrograms);
+std::string limits_yaml(std::span<const bucket::LimitSpec> specs);
 
 // Adds `starts_on` and `time_zone`, as far as they are given.
 void add_key_start(nlohmann::ordered_json& terms, const bucket::KeyStart& start);

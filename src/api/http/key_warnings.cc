@@ -260,11 +260,10 @@ Doubt doubt_about_queue(const bucket::LimitSpec& limit) {
              : Doubt();
 }
 
-std::vector<std::string> retired_warnings(std::span<const bucket::LimitSpec> limits) {
-  constexpr std::size_t kRetiredMax = 10;
+std::vector<std::string> setting_warnings(std::span<const bucket::LimitSpec> limits) {
+  constexpr std::size_t kSettingsMax = 10;
   std::vector<std::string> all;
   for (const bucket::LimitSpec& limit : limits) {
-    std::ranges::move(bucket::retired_settings(limit), std::back_inserter(all));
     if (const Doubt doubt = doubt_about_queue(limit)) {
       all.push_back(limit.name + ": `queue.max_waiting` has no effect " + *doubt);
     }
@@ -275,10 +274,9 @@ std::vector<std::string> retired_warnings(std::span<const bucket::LimitSpec> lim
                     "a crashed node held come back slowly");
     }
   }
-  if (const std::size_t count = all.size(); count > kRetiredMax) {
-    all.resize(kRetiredMax);
-    all.push_back(std::to_string(count - kRetiredMax) +
-                  " more settings without effect are not listed");
+  if (const std::size_t count = all.size(); count > kSettingsMax) {
+    all.resize(kSettingsMax);
+    all.push_back(std::to_string(count - kSettingsMax) + " more doubtful settings are not listed");
   }
   return all;
 }
@@ -434,7 +432,7 @@ std::vector<std::string> key_warnings(std::span<const bucket::LimitSpec> limits,
     warnings.review_patterns(limit);
   }
   std::vector<std::string> all = warnings.take();
-  std::ranges::move(retired_warnings(limits), std::back_inserter(all));
+  std::ranges::move(setting_warnings(limits), std::back_inserter(all));
   add_stray_rates(limits, all);
   return all;
 }

@@ -23,7 +23,7 @@ using OpenLevels = std::function<std::vector<std::string>(const std::string& lim
 std::optional<std::string> key_error(const node::AdminRequest& request, const OpenLevels& levels);
 
 // A sentence for each doubtful key, with the key to use instead. At most ten, and then a count.
-// For limits, the same about their retired or risky settings follows.
+// For limits, the same about their doubtful settings follows.
 std::vector<std::string> key_warnings(const node::AdminRequest& request, const OpenLevels& levels);
 std::vector<std::string> key_warnings(std::span<const bucket::LimitSpec> limits,
                                       const OpenLevels& levels);

@@ -149,6 +149,7 @@ void LimitPlan::compare(bucket::LimitSpec limit) {
     return;
   }
   bucket::resolve_defaults(limit, !refusal_below(kSafeDefaultsVersion, node_, {}));
+  limit.forget_unused();
   listed_.insert(limit.name);
   sort_keys(limit);
   PlannedLimit planned{.home = ShardMap::home_of(limit.name, node_.config.shards)};
@@ -160,7 +161,9 @@ void LimitPlan::compare(bucket::LimitSpec limit) {
     if (bucket::is_spread_on_request(found->second.spec) && bucket::spreads_on_request(after)) {
       after.spread = bucket::Spread::kOnRequest;  // applying the file again keeps node overrides
     }
-    const bool keyed = planned.change.before.emplace(found->second.spec).per_key && after.per_key;
+    const bucket::LimitSpec& stored = found->second.spec;
+    const bool keyed = stored.per_key && after.per_key;
+    planned.change.before.emplace(stored).forget_unused();
     if (after.per_key) {
       compare_keys(planned);
     }
@@ -171,6 +174,11 @@ void LimitPlan::compare(bucket::LimitSpec limit) {
       return;
     }
     planned.differs = *planned.change.before != after;
+    if (!planned.differs) {  // replicas compare the unused values too
+      after.fairness = stored.fairness;
+      after.lend = stored.lend;
+      after.unused_keep = stored.unused_keep;
+    }
     if (!planned.differs && !one_entry_ && !(keyed && !silent_.empty()) &&
         !lacks_copy(found->second)) {
       return;

@@ -87,7 +87,7 @@ void set_sharing(LimitSpec& spec, const Fields& limit) {
   }
   spec.sizing.predict = limit.has("predict");
   spec.fairness = limit.has("fairness") ? bucket::Fairness::kMaxMin : spec.fairness;
-  spec.keep_when_isolated = limit.has("on_isolated");
+  spec.unused_keep = limit.has("on_isolated");
   if (limit.has("spread")) {
     spec.spread = limit.text("spread") == "no" ? bucket::Spread::kNo : bucket::Spread::kYes;
   }

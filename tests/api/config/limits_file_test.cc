@@ -176,23 +176,30 @@ TEST_CASE("bucket, lend and fairness spread a limit that is too small or too slo
   CHECK(spread("rate: 1/s, burst: 5, per: key, fairness: maxmin") == bucket::Spread::kBySize);
 }
 
-TEST_CASE("retired settings are read back as declared, each with a warning") {
-  const std::string file =
-      "limits:\n  - name: a\n    rate: 100/s\n    burst: 100\n    lend:\n      max_share: 0.25\n"
-      "    fairness: karma\n    on_isolated: keep\n";
-  const auto limits = read_limits(file, "limits.yaml");
-  REQUIRE(limits.has_value());
-  CHECK(limits_yaml(*limits) == file);
-  CHECK(*read_limits(limits_json(*limits), "body") == *limits);
-  CHECK(limits->front().is_max_min());
-  CHECK(bucket::retired_settings(limits->front()).size() == 3);
+TEST_CASE("saved files of `limit get` apply, and their unused settings are skipped") {
+  const auto shown = [](const char* text) {
+    const auto limits = read_limits(text, "f");
+    REQUIRE(limits.has_value());
+    CHECK(*read_limits(limits_json(*limits), "body") == *limits);
+    return limits_yaml(*limits);
+  };
+  CHECK(shown("limits:\n  - name: a\n    rate: 100/s\n    burst: 100\n    lend:\n"
+              "      max_share: 0.25\n    fairness: karma\n    on_isolated: keep\n") ==
+        "limits:\n  - name: a\n    rate: 100/s\n    burst: 100\n    fairness: maxmin\n");
+  CHECK(shown(R"({"limits":[{"name":"a","mode":"strict","rate":"1/s","burst":1,
+                  "lend":{"enabled":true,"max_share":0.5,"reserve":0},"on_isolated":"deny"}]})") ==
+        "limits:\n  - name: a\n    mode: strict\n    rate: 1/s\n    burst: 1\n");
+  CHECK(shown("limits: [{name: a, rate: 1/s, burst: 5, lend: {max_share: 0.25}}]") ==
+        "limits:\n  - name: a\n    rate: 1/s\n    burst: 5\n    spread: true\n");
+}
 
-  const auto defaults = read_limits(
-      "limits: [{name: a, mode: strict, rate: 1/s, burst: 1, on_isolated: deny, lend: {max_share: "
-      "0.5}}]",
-      "body");
-  REQUIRE(defaults.has_value());
-  CHECK(bucket::retired_settings(defaults->front()).empty());
+TEST_CASE("the unused values of a stored limit are not shown") {
+  const auto declared = *read_limits("limits: [{name: a, rate: 100/s, fairness: maxmin}]", "f");
+  auto stored = declared;
+  stored.at(0).fairness = bucket::Fairness::kUnused;
+  stored.at(0).lend.unused_share = 250;
+  stored.at(0).unused_keep = true;
+  CHECK(limits_json(stored) == limits_json(declared));
 }
 
 TEST_CASE("what is written out in full, defaults included, is read back") {

@@ -13,8 +13,8 @@ namespace brigade::api::limits_input_test {
 
 using bucket::LimitSpec;
 
-std::vector<LimitSpec> limits_of(const std::string& text, Reading reading = Reading::kStrict) {
-  auto limits = read_limits(text, "f", reading);
+std::vector<LimitSpec> limits_of(const std::string& text) {
+  auto limits = read_limits(text, "f");
   const std::string error = limits ? "" : limits.error().message;
   REQUIRE(error == "");
   return std::move(limits).value();
@@ -30,14 +30,14 @@ TEST_CASE("every field reads the common grammar") {
 limits:
   - {name: p, per: Key, rate: 2k per hour, burst: 1_200, shadow: Yes, max_keys: 2M,
      queue: {max_wait: 2m15s, max_waiting: 1.5k}, priorities: {low: 25%}, mode: STRICT}
-  - {name: q, rate: 30r/s, burst: 1,000,000, spread: On, lend: {enabled: FALSE, max_share: 40%}}
+  - {name: q, rate: 30r/s, burst: 1,000,000, spread: On, lend: {enabled: FALSE}}
   - {name: r, in_flight: 1k, hold: 1 minute, adapt: {min: 1_0, latency: 0.25 sec}}
   - {name: s, rate: 90 rps, burst: 90, adapt: {min: 5 per second}, queue: {max_wait: 0}}
 )") == limits_of(R"(
 limits:
   - {name: p, per: key, rate: 2000/h, burst: 1200, shadow: true, max_keys: 2000000,
      queue: {max_wait: 135s, max_waiting: 1500}, priorities: {low: 0.25}, mode: strict}
-  - {name: q, rate: 30/s, burst: 1000000, spread: true, lend: {enabled: false, max_share: 0.4}}
+  - {name: q, rate: 30/s, burst: 1000000, spread: true, lend: {enabled: false}}
   - {name: r, in_flight: 1000, hold: 60s, adapt: {min: 10, latency: 250ms}}
   - {name: s, rate: 90/s, burst: 90, adapt: {min: 5/s}}
 )"));
@@ -121,7 +121,6 @@ TEST_CASE("a key's quota is its burst alone, and rate 0 beside it is refused") {
   CHECK(limits_of(with("rate: 0")).at(0).keys.at(0).terms.blocked());
   CHECK(mistakes_of(with("rate: 0/m, burst: 900"))
             .starts_with("f:1: plan: keys.hooli: rate 0 with a burst is ambiguous"));
-  CHECK(limits_of(with("rate: 0/m, burst: 900"), Reading::kLenient) == limits_of(with("rate: 0")));
 }
 
 TEST_CASE("more limits than a cluster holds are refused at the first one too many") {
@@ -158,12 +157,12 @@ class RandomLimits {
     text +=
         per_key ? field("per", "key") + maybe(field("max_keys", "77")) + keys(quota, slots) : "";
     text += maybe(field("mode", "strict")) + maybe(field("overdraft", "charge"));
-    text += maybe(field("shadow", "true")) + maybe(field("on_isolated", "keep"));
+    text += maybe(field("shadow", "true"));
     text += maybe(field("spread", pick({"true", "false"})));
-    text += maybe(field("fairness", pick({"maxmin", "karma"})));
+    text += maybe(field("fairness", pick({"maxmin", "proportional"})));
     text += maybe(R"(, "queue": {"max_waiting": 3)" + field("max_wait", duration()) + "}");
     text += maybe(R"(, "priorities": {"z": 0.125, )" + quoted(odd_text(4)) + ": 0}");
-    text += maybe(R"(, "lend": {"max_share": 0.333)" + field("reserve", amount()) + "}");
+    text += maybe(R"(, "lend": {"enabled": false)" + field("reserve", amount()) + "}");
     text += maybe(R"(, "bucket": {"min": 0.000001, "growth": 1.001, "max": 9.5})");
     return text + "}]}";
   }
@@ -273,9 +272,8 @@ TEST_CASE("whatever `limit get` writes reads back as the same limits") {
 }
 
 TEST_CASE("a stored key that is not UTF-8 survives `limit get`") {
-  const auto stored =
-      limits_of("limits: [{name: a, per: key, rate: 1/s, burst: 1, keys: {G\xF6tz: {rate: 0}}}]",
-                Reading::kLenient);
+  auto stored = limits_of("limits: [{name: a, per: key, rate: 1/s, keys: {g: {rate: 0}}}]");
+  stored.at(0).keys.at(0).key = "G\xF6tz";
   CHECK(limits_of(limits_yaml(stored)) == stored);
 }
 

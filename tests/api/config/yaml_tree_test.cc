@@ -44,7 +44,6 @@ TEST_CASE("every document is read, and empty ones are skipped") {
   CHECK(tree_of("---\n# from a template\n---\nx: 1\n...\n---\ny: 2\n---\n") == "{x=1}{y=2}");
   CHECK(tree_of("{\"x\": 1}\n{\"y\": 2}\n") == "{x=1}{y=2}");
   CHECK(tree_of("x: 1\n---\ny: [\n").starts_with("f:3: "));
-  CHECK(tree_of("x: 1\n---\ny: [\n", {.reading = Reading::kLenient}) == "{x=1}");
   CHECK(tree_of("{x: 1}\n, \n").starts_with("f:2: "));
 }
 
@@ -59,7 +58,6 @@ TEST_CASE("a text that is not UTF-8 is refused with its line; a comment is not")
   CHECK(tree_of("x: 1\nZ\xFCrich: 2\n") ==
         "f:2: line 2 is not UTF-8 (it has the byte \\xfc): save the file as UTF-8");
   CHECK(tree_of("{\n\"x\":\n\"\xE9\"}").starts_with("f:3: line 3 is not UTF-8"));
-  CHECK(tree_of("Z\xFCrich: 2\n", {.reading = Reading::kLenient}) == "{Z\xFCrich=2}");
   CHECK(tree_of("# Z\xFCrich\nx: 1\n") == "{x=1}");
   CHECK(tree_of("x: " + binary_scalar("Z\xFCrich")) == "{x=Z\xFCrich}");
 }

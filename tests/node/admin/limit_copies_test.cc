@@ -4,6 +4,7 @@
 
 #include <doctest/doctest.h>
 
+#include "bucket/limit_defaults.h"
 #include "tests/node/alone.h"
 #include "tests/node/decide/requester.h"
 
@@ -59,6 +60,22 @@ TEST_CASE("a shard that has deleted a limit waits before it copies one that its 
   CHECK(cluster.having("users", 10) == kShards - 1);
   cluster.run(3000);
   CHECK(cluster.having("users", 10) == kShards);
+}
+
+TEST_CASE("the unused values of a stored limit are no difference to a declaration") {
+  for (bucket::LimitSpec declared : {limit("a", 10), keyed_limit("a", 10)}) {
+    declared.fairness = bucket::Fairness::kMaxMin;
+    bucket::resolve_defaults(declared, true);
+    bucket::LimitSpec stored = declared;
+    stored.fairness = bucket::Fairness::kUnused;
+    stored.lend.unused_share = 250;
+    stored.unused_keep = true;
+    Cluster cluster;
+    cluster.decide("a", {.limits = {stored}});
+    CHECK(std::get<Done>(cluster.admin(PutLimits{.limits = {declared}})).changed.listed.empty());
+    const auto& home = cluster.node().replicas().at(ShardMap::home_of("a", kShards));
+    CHECK(home->store().limit("a")->spec == stored);
+  }
 }
 
 TEST_CASE("without copies they stay different") {
