@@ -316,8 +316,7 @@ void declare_cluster(CLI::App& command, ClusterOptions& cluster) {
     }
   }
   mixed->excludes("--quotas");
-  command.add_flag("--keep")->description("has no effect; accepted for older scripts");
-  command.add_option("--bug,--plant", cluster.bug, "an injected bug that `brigade-sim bugs` lists");
+  command.add_option("--bug", cluster.bug, "an injected bug that `brigade-sim bugs` lists");
 }
 
 }  // namespace

@@ -47,12 +47,12 @@ TEST_CASE("a recorded log notices a change in how entries are applied") {
     }
   };
   notices("version-5.gz", {kGrowBeforeAck, kGrowFromTheTop, kKeyFromFull, kOldAckCounts,
-                           kOwedForgotten, kPartsStillOut, kReclaimGivesTokens, kResetTwice,
-                           kRestartFreesShare, kSlowFromFull, kWindowAgain, kAdmittedInDebt});
+                           kOwedForgotten, kPartsStillOut, kReclaimGivesTokens, kRestartFreesShare,
+                           kSlowFromFull, kWindowAgain, kAdmittedInDebt});
   notices("version-9.gz",
           {kAllowanceSwept, kDefaultLevelLeft, kIdlePlanUnmixed, kKeyNotMoved, kLateRestoreStep,
            kLossUnannounced, kLostPlanUnmixed, kMatchedWithoutText, kMovedFromFull, kPlanFromFull,
-           kRemovedQuotaDrains, kSpreadRestoredFull, kUseUncorrected, kZoneChangeRefills});
+           kSpreadRestoredFull, kZoneChangeRefills});
   notices("version-10.gz",
           {kCalendarChangeRefills, kConvertedFromFull, kCounterNotWithheld, kDefaultLevelSpread,
            kFullerRecordDropped, kKeyCalendarNotWithheld, kLowerLayersLost, kMixedRecordSwept,
@@ -63,6 +63,9 @@ TEST_CASE("a recorded log notices a change in how entries are applied") {
            kRemovedCreditBack, kReportCalledOff, kReportRepeated});
   notices("version-14.gz",
           {kWindowKeepsRefused, kWindowNotStored, kWindowSettled, kWindowUnchecked});
+  // No other test catches these. tests/sim/test_stories.py looks for their qualified names.
+  notices("version-5.gz", {node::Bug::kResetTwice});
+  notices("version-9.gz", {node::Bug::kRemovedQuotaDrains, node::Bug::kUseUncorrected});
 }
 
 TEST_CASE("a recorded log notices another answer, and not another encoding of the same") {

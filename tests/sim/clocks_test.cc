@@ -14,8 +14,7 @@ namespace brigade::sim::clocks_test {
 constexpr std::int64_t kStartMs = 1'800'000'000'000;
 
 struct Clocks {
-  explicit Clocks(std::size_t count, node::ClusterVersion version = node::kNewestVersion)
-      : world({.machines = count, .founders = count, .version = version}, codec) {
+  explicit Clocks(std::size_t count) : world({.machines = count, .founders = count}, codec) {
     world.set_wall_clocks(kStartMs);
     pass(3);
   }
@@ -61,12 +60,11 @@ TEST_CASE("without a majority of clocks the last agreed time goes on, also acros
   CHECK(clocks.show({365, 0, 0}) == Days{7});
 }
 
-TEST_CASE("two nodes move only together; one node and earlier releases follow their own clocks") {
+TEST_CASE("two nodes move only together, and one node follows its own clock") {
   Clocks two(2);
   CHECK(two.show({365, 0}) == Days{0, 0});
   CHECK(two.show({365, 365}) == Days{365, 365});
   CHECK(Clocks(1).show({365}) == Days{365});
-  CHECK(Clocks(3, 10).show({365, 0, 0}) == Days{365, 0, 0});
 }
 
 }  // namespace brigade::sim::clocks_test

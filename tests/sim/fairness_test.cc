@@ -79,12 +79,8 @@ TEST_CASE("proportional refuses everywhere with the same probability, max-min sp
 // A spread limit with a queue, and machines whose part of admissions is measured after a warm-up.
 struct Site {
   Site(std::size_t machines, std::int64_t burst, bucket::Fairness fairness,
-       node::ClusterVersion version = node::kNewestVersion, std::int64_t rate = kSiteRate)
-      : world({.machines = machines,
-               .founders = 3,
-               .shards = 1,
-               .bms_term = base::seconds(12),
-               .version = version},
+       std::int64_t rate = kSiteRate)
+      : world({.machines = machines, .founders = 3, .shards = 1, .bms_term = base::seconds(12)},
               codec) {
     bucket::LimitSpec limit;
     limit.name = "site";
@@ -164,7 +160,7 @@ TEST_CASE("max-min serves the page loads of a quiet node beside floods, which ge
 }
 
 TEST_CASE("a flood whose requests always wait for loans leaves quiet nodes their parts") {
-  Site site(10, 800, bucket::Fairness::kMaxMin, node::kNewestVersion, 2000);
+  Site site(10, 800, bucket::Fairness::kMaxMin, 2000);
   site.ask(0, 3000);
   for (std::size_t machine = 1; machine < 10; ++machine) {
     site.ask(machine, 20);
@@ -204,31 +200,28 @@ TEST_CASE("requests that wait leave another node what an override gives it, and 
   }
 }
 
-TEST_CASE("renewals tell of a node's own part only when all members know of parts") {
-  for (const node::ClusterVersion version : {node::kQueuesVersion, node::kOwnPartsVersion}) {
-    const bool has_parts = version == node::kOwnPartsVersion;
-    Site equal(3, 150, bucket::Fairness::kMaxMin, version);
-    bool claims = false;
-    equal.world.listen([&](const node::Actions& actions) {
-      for (const auto& send : actions.sends) {
-        const auto* const load = std::get_if<node::LoadNotice>(&send.message);
-        claims = claims || (load != nullptr && load->report.claims_part);
-      }
-    });
-    equal.ask(1, 100);
-    equal.ask(2, 100);
-    equal.run();
-    CHECK(claims == has_parts);
+TEST_CASE("renewals tell of a node's own part") {
+  Site equal(3, 150, bucket::Fairness::kMaxMin);
+  bool claims = false;
+  equal.world.listen([&](const node::Actions& actions) {
+    for (const auto& send : actions.sends) {
+      const auto* const load = std::get_if<node::LoadNotice>(&send.message);
+      claims = claims || (load != nullptr && load->report.claims_part);
+    }
+  });
+  equal.ask(1, 100);
+  equal.ask(2, 100);
+  equal.run();
+  CHECK(claims);
 
-    Site site(3, 150, bucket::Fairness::kProportional, version);
-    site.world.ask(0, node::PutOverride{{.limit = "site",
-                                         .node = site.world.machine(1).node->config().name,
-                                         .rule = {.min = Tokens::whole(30)}}});
-    site.ask(0, 60, 5, base::seconds(3));
-    site.ask(1, 12);
-    site.run();
-    CHECK((site.served(1) > 0.5) == has_parts);
-  }
+  Site site(3, 150, bucket::Fairness::kProportional);
+  site.world.ask(0, node::PutOverride{{.limit = "site",
+                                       .node = site.world.machine(1).node->config().name,
+                                       .rule = {.min = Tokens::whole(30)}}});
+  site.ask(0, 60, 5, base::seconds(3));
+  site.ask(1, 12);
+  site.run();
+  CHECK(site.served(1) > 0.5);
 }
 
 TEST_CASE("the parts of nodes starve no request that waits") {

@@ -107,14 +107,14 @@ TEST_CASE("a dead member without votes holds the version back only for --replace
                .founders = 3,
                .shards = 1,
                .replace_after = base::seconds(20),
-               .version = 12});
+               .version = node::kOldestVersion});
   fleet.world.destroy(3);
   for (std::size_t i = 0; i < 3; ++i) {
     fleet.world.upgrade(i);
   }
   restart_first(fleet, 3);
   fleet.pass(10);
-  CHECK(fleet.world.version() == 12);
+  CHECK(fleet.world.version() == node::kOldestVersion);
   fleet.pass(15);
   CHECK(fleet.world.version() == node::kNewestVersion);
 }

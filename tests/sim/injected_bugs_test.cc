@@ -38,6 +38,7 @@ struct Quiet {
     std::int64_t rate = 20;  // below 10 a second the limit is slow: its keys are logged ahead
     Duration bms_term{0};
     Faults faults = {};
+    std::optional<node::ClusterVersion> stored_version = {};
   };
   Quiet(node::Bug bug, const Setup& setup)
       : world({.machines = 4,
@@ -45,7 +46,8 @@ struct Quiet {
                .shards = 1,
                .bms_term = setup.bms_term,
                .faults = setup.faults,
-               .bug = bug},
+               .bug = bug,
+               .stored_version = setup.stored_version},
               codec),
         key(setup.per_key ? "alice" : "") {
     world.declare(limit(setup.per_key, setup.rate));
@@ -303,6 +305,22 @@ TEST_CASE("authority that is dated from the end of its round lasts into the next
              !holds_when_rounds_take_long(node::Bug::kHomeFromReceipt, base::milliseconds(phase));
   }
   CHECK(caught);
+}
+
+TEST_CASE("a leader raises an old shard's version before it serves") {
+  for (const int version : {1, node::kOldestVersion - 1}) {
+    CAPTURE(version);
+    const Quiet::Setup setup{.stored_version = static_cast<node::ClusterVersion>(version)};
+    Quiet quiet(node::Bug::kNone, setup);
+    quiet.load(3, 10, base::seconds(6));
+    CHECK_MESSAGE(quiet.run(base::seconds(6)), quiet.world.broken());
+    CHECK(quiet.world.version() == node::kNewestVersion);
+    CHECK(quiet.world.totals().admitted > Tokens{});
+
+    Quiet hasty(node::Bug::kServesBeforeRaise, setup);
+    CHECK_FALSE(hasty.run(base::seconds(6)));
+    CHECK(hasty.world.broken().contains("serves shard 0 at cluster version"));
+  }
 }
 
 }  // namespace brigade::sim::injected_bugs_test

@@ -12,6 +12,7 @@
 #include <doctest/doctest.h>
 
 #include "node/admin/key_plan.h"
+#include "node/shard/replica.h"
 #include "sim/cluster/backup_site.h"
 #include "tests/sim/seeds.h"
 #include "wire/store_codec.h"
@@ -215,6 +216,47 @@ TEST_CASE("the injected bugs of keys with a plan are caught") {
       return Story(seed, bug).run(25, 0).find("above the bound") != std::string::npos;
     }));
   }
+}
+
+// A busy slow key gets a plan while disks are slow. Returns whether it then has a record in the
+// table that it has left.
+bool leaves_record(std::uint64_t seed, node::Bug bug) {
+  const Shape& slow = kShapes[1];
+  const wire::StoreCodec codec;
+  BackupSite site({.machines = 3,
+                   .founders = 3,
+                   .shards = 1,
+                   .seed = seed,
+                   .faults = {.disk_max = base::milliseconds(60)},
+                   .bug = bug},
+                  codec, TimePoint{}, [](const auto&, const auto&) {});
+  bucket::LimitSpec limit = File{.burst_of_b = 4000, .of_acme = ""}.limit(slow);
+  limit.burst = Tokens::whole(5000);
+  site.run(base::seconds(4));
+  REQUIRE(std::holds_alternative<node::Done>(site.call(node::PutLimits{.limits = {limit}})));
+  site.repeat(base::milliseconds(5), [&] {
+    site.ask({.limit = slow.name, .key = "bob"}, Tokens::whole(3));
+    return true;
+  });
+  site.run(base::milliseconds(500));
+  const node::OverrideRule rule{.terms = bucket::KeyTerms{.plan = "b"}};
+  REQUIRE(std::holds_alternative<node::Done>(
+      site.call(node::PutOverride{{.limit = slow.name, .rule = rule, .key = "bob"}})));
+  site.run(base::milliseconds(500));
+  const node::Replica* const leader = site.world().leading(node::ShardId(0));
+  REQUIRE(leader != nullptr);
+  const node::KeyHash key = node::KeySpace(limit.name).hash("bob");
+  const auto* const table = leader->store().buckets().find(limit.name, key);
+  return table != nullptr && table->keys.contains(key);
+}
+
+TEST_CASE("a key whose plan is changing gets no chunk in the table that it leaves") {
+  for (const std::uint64_t seed : seeds(1, 5)) {
+    CAPTURE(seed);
+    CHECK_FALSE(leaves_record(seed, node::Bug::kNone));
+  }
+  CHECK(some_seed(
+      [](std::uint64_t seed) { return leaves_record(seed, node::Bug::kChunkBesideKeyChange); }));
 }
 
 }  // namespace brigade::sim::plan_keys_test

@@ -21,7 +21,7 @@ TEST_CASE("each window admits its quota once, whatever the clocks of the leaders
                      .faults = seed > 1,
                      .windows = true,
                      .lasts = base::seconds(20),
-                     .version = seed % 4 == 0 ? node::kCustomersVersion : node::kNewestVersion});
+                     .version = seed % 4 == 0 ? node::kOldestVersion : node::kNewestVersion});
     CAPTURE(seed);
     CHECK_MESSAGE(verdict.held, verdict.broken);
     CHECK_MESSAGE(verdict.stalled.empty(), verdict.stalled);

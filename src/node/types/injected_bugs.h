@@ -91,7 +91,7 @@ namespace brigade::node {
   BUG(kResetTwice, kKeys, "a reset that is repeated is another one") \
   BUG(kKeySpentWhileChanging, kKeys, \
       "a key is spent while a change of its terms is on its way to the log") \
-  BUG(kChunkBesideKeyChange, kMix, \
+  BUG(kChunkBesideKeyChange, kDirected, \
       "a key whose terms are changing gets a chunk in the table that it leaves") \
   BUG(kLowerLayersLost, kLayers, "an override removes the layers below its own") \
   BUG(kInheritingKeyNotHeld, kLayers, \
@@ -164,7 +164,7 @@ namespace brigade::node {
       "G5: a key without a record leaves its old default level behind") \
   BUG(kDefaultLevelSpread, kMix, \
       "G7: a change just after a crash empties the tables that refill slowly") \
-  BUG(kRemovedQuotaDrains, kOldQuotas, \
+  BUG(kRemovedQuotaDrains, kDirected, \
       "G6: the quota of a removed group drains before its window ends") \
   BUG(kMixedRecordSwept, kMixedTables, \
       "the sweep drops a record that has yet to move to another table") \
@@ -183,7 +183,7 @@ namespace brigade::node {
   BUG(kThrottlesRestoredFull, kBackup, "B7: keys of CL.THROTTLE that a backup lacks start full") \
   /* Use by key */ \
   BUG(kUseFromLog, kCounters, "U2: a listing counts credit, and not the unlogged spends") \
-  BUG(kUseUncorrected, kOldQuotas, \
+  BUG(kUseUncorrected, kDirected, \
       "U3: the tally of an ended window counts credit, and not the unlogged spends") \
   BUG(kLossUnannounced, kCounters, "U4: a listing calls itself exact after a crash") \
   /* Counters */ \
@@ -269,6 +269,7 @@ namespace brigade::node {
   BUG(kGuestDropsReports, kDirected, "a guest stops before it has delivered what it accepted") \
   BUG(kMissedGuestReclaimed, kDirected, "a leader frees the shares of a guest that gossip misses") \
   BUG(kGuestKeepsState, kMix, "a guest joins another cluster with what it had in the old one") \
+  BUG(kServesBeforeRaise, kDirected, "a leader serves before it has raised an old shard's version") \
   BUG(kGateOpen, kDirected, "a node answers commands from a part of the limits") \
   BUG(kOtherKeysRate, kPlans, "keys of a blocked limit all drain at the first one's rate") \
   /* Ceilings */ \

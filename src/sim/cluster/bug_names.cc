@@ -1,8 +1,6 @@
 // The names by which `brigade-sim cluster --bug` knows the injected bugs, and their worlds.
-#include <array>
 #include <cctype>
 #include <string_view>
-#include <utility>
 
 #include "sim/cluster/campaign.h"
 
@@ -48,7 +46,6 @@ constexpr const char* kMixedTables =
     "--mix --with in_memory,plans,keys,blocks,changes,crashes,one_key";
 constexpr const char* kNextPlans = "--mix --with support,windows,plans,one_key";
 constexpr const char* kNotices = "--mix --with windows,notices,stop_all,one_key";
-constexpr const char* kOldQuotas = "--mix --with upgrades,windows,patterns,changes,hot";
 constexpr const char* kPlans = "--mix --with daily,plans,keys,blocks,changes,deletes,overrides";
 constexpr const char* kRecover = "--mix --with recover";
 constexpr const char* kRegions = "--mix --with regions";
@@ -61,15 +58,6 @@ constexpr const char* kSlidingStops = "--mix --with sliding,stop_all,one_key";
 constexpr const char* kStrictQuotas = "--mix --with windows,hot,strict,one_key";
 constexpr const char* kWrongClock = "--mix --with windows,wrong_clock";
 }  // namespace bug_worlds
-
-// What release b7c2029 called some of them.
-constexpr std::array kFormerBugNames{
-    std::pair{"lend-without-taking", node::Bug::kLeaseNotDeducted},
-    std::pair{"quantum-not-deducted", node::Bug::kLeaseNotDeducted},
-    std::pair{"quantum-from-receipt", node::Bug::kLeaseFromReceipt},
-    std::pair{"quantum-uncut", node::Bug::kLeaseNotCounted},
-    std::pair{"handover-around-quanta", node::Bug::kHandoverAroundLeases},
-};
 
 std::string name_of_constant(std::string_view constant) {
   std::string name;
@@ -95,11 +83,6 @@ std::optional<node::Bug> bug_named(const std::string& name) {
   for (const InjectedBug& one : injected_bugs()) {
     if (name == one.name) {
       return one.bug;
-    }
-  }
-  for (const auto& [former, bug] : kFormerBugNames) {
-    if (name == former) {
-      return bug;
     }
   }
   return std::nullopt;

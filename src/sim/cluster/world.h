@@ -64,6 +64,7 @@ struct WorldConfig {
   std::vector<const node::Codec*> codecs = {};  // of the machines in turn; none: the world's
   std::size_t spares = 0;                       // the last machines; they run once they join()
   node::ClusterVersion version = node::kNewestVersion;  // that programs know until they upgrade()
+  std::optional<node::ClusterVersion> stored_version = {};  // of new shards, if not `version`
   std::size_t memory_max = 0;
   // The machines after the founders. Each of their processes has a new id, and no disk.
   std::size_t guests = 0;

@@ -35,7 +35,8 @@ void found(Machine& machine, const WorldConfig& config, const node::Codec& codec
       group.hard = {.term = raft::Term(1), .vote = {}, .commit = raft::Index(1)};
       group.snapshot.last = {.term = raft::Term(1), .index = raft::Index(1)};
       group.snapshot.conf = conf;
-      const node::StateRecord meta = node::MetaRecord{.version = config.version};
+      const node::StateRecord meta =
+          node::MetaRecord{.version = config.stored_version.value_or(config.version)};
       group.records[node::record_key(meta)] = codec.encode(meta);
     }
   }

@@ -17,10 +17,6 @@
 namespace brigade::sim::mix {
 namespace {
 
-bool begins_below_version_11(const Story& story) {
-  return story.front().fields.number("version", 11) < 11;
-}
-
 // A key gets an advance in one region, perhaps beside a refund. Later two regions empty it at once,
 // which alone shows whether advance and bucket add up to more than the burst.
 void add_rush(Story& story, const Step& apply, Dice& dice) {
@@ -99,12 +95,10 @@ void add_calls(Story& story, Dice dice, Features& used) {
   }
   std::map<std::string, Fields> limits;
   Story more;
-  bool is_old = begins_below_version_11(story);
   for (Step& step : story) {
-    is_old = is_old && step.verb != "upgrade";
     Fields& limit = limits[step.fields.text("limit")];
     if (step.verb == "apply") {
-      if (step.fields.has("notify") && !is_old) {
+      if (step.fields.has("notify")) {
         step.fields.set("notify", "credit");
       }
       limit = step.fields;
@@ -126,7 +120,7 @@ void add_calls(Story& story, Dice dice, Features& used) {
 }
 
 void add_support(Story& story, Dice dice, Features& used) {
-  if (begins_below_version_11(story) || !(dice.allowed.contains("support") || dice.chance(25))) {
+  if (!dice.allowed.contains("support") && !dice.chance(25)) {
     return;
   }
   used.emplace("support");
@@ -163,8 +157,7 @@ void add_support(Story& story, Dice dice, Features& used) {
 }
 
 void add_pauses(Story& story, Dice dice, Features& used) {
-  if (story.front().fields.has("version") ||
-      !(dice.allowed.contains("max_pause") || dice.chance(20))) {
+  if (!dice.allowed.contains("max_pause") && !dice.chance(20)) {
     return;
   }
   std::set<std::string> unfit{std::string(kThrottle)};
@@ -214,12 +207,10 @@ void spread_over_regions(Story& story, Dice dice, Features& used) {
   }
   std::optional<Step> first;  // regional limit
   bool is_regional = true;
-  bool is_old = begins_below_version_11(story);
   for (Step& step : story) {
-    is_old = is_old && step.verb != "upgrade";
     if (step.verb == "cut" && !step.fields.has("from") && dice.chance(60)) {
       step.fields.set("region", "");
-    } else if (step.verb == "apply" && step.fields.text("limit") != kThrottle && !is_old) {
+    } else if (step.verb == "apply" && step.fields.text("limit") != kThrottle) {
       is_regional =
           step.at_ms == 0 || !dice.chance(is_regional ? 5 : 40) ? is_regional : !is_regional;
       Fields regional = step.fields;
@@ -298,7 +289,7 @@ void add_bad_parts(Story& story, Dice dice, Features& used) {
 }
 
 void add_forecasts(Story& story, Dice dice, Features& used) {
-  if (begins_below_version_11(story) || !(dice.allowed.contains("predict") || dice.chance(40))) {
+  if (!dice.allowed.contains("predict") && !dice.chance(40)) {
     return;
   }
   std::optional<Step> first;
@@ -388,8 +379,7 @@ void lose_hosts(Story& story, Dice& dice) {
 }  // namespace
 
 void add_guests(Story& story, Dice dice, bool calm, Features& used) {
-  if (story.front().fields.has("version") ||
-      !(dice.allowed.contains("guests") || dice.chance(25))) {
+  if (!dice.allowed.contains("guests") && !dice.chance(25)) {
     return;
   }
   used.emplace("guests");
@@ -414,8 +404,7 @@ void add_guests(Story& story, Dice dice, bool calm, Features& used) {
 }
 
 void add_client_resets(Story& story, Dice dice, Features& used) {
-  if (story.front().fields.has("version") ||
-      !(dice.allowed.contains("client_reset") || dice.chance(15))) {
+  if (!dice.allowed.contains("client_reset") && !dice.chance(15)) {
     return;
   }
   std::set<std::string> limits;
@@ -465,11 +454,9 @@ void add_sliding_windows(Story& story, Dice dice, Features& used) {
   };
   const auto toggles = dice.pick<std::uint64_t>({0, 10, 40});
   std::map<std::string, bool> slides;
-  bool is_old = story.front().fields.has("version");
   for (auto& [at_ms, verb, fields] : story) {
-    is_old = is_old && verb != "upgrade";
     const std::string name = fields.text("limit");
-    if (verb == "apply" && name != kThrottle && !is_old) {
+    if (verb == "apply" && name != kThrottle) {
       Fields window = fields;
       std::erase_if(window.all, [&](const auto& field) {
         return std::ranges::count(kUnfit, field.first.substr(0, field.first.find('.'))) > 0;

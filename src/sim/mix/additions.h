@@ -12,21 +12,19 @@ void spread_over_regions(Story& story, Dice dice, Features& used);
 void vary_clients(Story& story, Dice dice);
 // Any story can have one slow disk and one wrong clock.
 void add_bad_parts(Story& story, Dice dice, Features& used);
-// Any spread limit can predict, from cluster version 11 on. The first gets a job at two nodes in
-// turn.
+// Any spread limit can predict. The first gets a job at two nodes in turn.
 void add_forecasts(Story& story, Dice dice, Features& used);
 // The calls of quotas overlap, time out, are reported and repeat their ids. Credit gets notices.
 void add_calls(Story& story, Dice dice, Features& used);
-// From version 11 on, limits are protected, and keys are imported, get a next plan or are
-// forgotten.
+// Limits are protected, and keys are imported, get a next plan or are forgotten.
 void add_support(Story& story, Dice dice, Features& used);
-// From cluster version 12 on, limits get and lose ceilings. Servers get into trouble and recover.
+// Limits get and lose ceilings. Servers get into trouble and recover.
 void add_ceilings(Story& story, Dice dice, Features& used);
-// From cluster version 12 on, clients pause limits and keys, beside requests that wait.
+// Clients pause limits and keys, beside requests that wait.
 void add_pauses(Story& story, Dice dice, Features& used);
 // Limits get `client_reset` where they may, and clients reset the keys that they use.
 void add_client_resets(Story& story, Dice dice, Features& used);
-// From cluster version 14 on, limits of any kind become sliding windows, and change back.
+// Limits of any kind become sliding windows, and change back.
 void add_sliding_windows(Story& story, Dice dice, Features& used);
 // In a cluster of the newest version, some rates fall below 1 a second and still refill within 10
 // s. Their limits get and lose `keep_in_memory`.
@@ -35,8 +33,8 @@ void add_low_rates(Story& story, Dice dice, Features& used);
 void add_held_calls(Story& story, Dice dice, Features& used);
 // Where a key has one owner, many requests also name the limit "j", which has keys.
 void add_joint_limit(Story& story, Dice dice, Features& used);
-// A cluster of the newest version gets guests. They take half of the requests and commands, and
-// unless the story is `calm` they stop, crash, pause and are cut off.
+// Guests take half of the requests and commands. Unless the story is `calm`, they stop, crash,
+// pause and are cut off.
 void add_guests(Story& story, Dice dice, bool calm, Features& used);
 // Requests arrive after their reports, admissions expire unsent, and stopped processes linger.
 void add_delays(Story& story, Dice dice);

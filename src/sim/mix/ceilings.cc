@@ -19,13 +19,10 @@ constexpr std::array kWithoutRate{"limit", "node", "shadow", "priorities.low", "
 
 class CeilingsAuthor {
  public:
-  // `from`: the first step that may need the newest cluster version.
-  CeilingsAuthor(Story& story, std::size_t from, Dice dice)
+  CeilingsAuthor(Story& story, Dice dice)
       : story_(story),
-        from_(from),
         dice_(std::move(dice)),
-        begins_ms_(story[from - 1].at_ms),
-        ends_ms_(std::max(story.back().at_ms, begins_ms_ + 10'000)) {}
+        ends_ms_(std::max<std::int64_t>(story.back().at_ms, 10'000)) {}
 
   void write() {
     floor_ = dice_.pick({"", "", "1", "5"});
@@ -72,8 +69,8 @@ class CeilingsAuthor {
 
   void change_limits() {
     bool wanted = true;
-    for (std::size_t i = from_; i < story_.size(); ++i) {
-      if (Step& step = story_[i]; step.verb == "apply" && step.fields.text("limit") != kThrottle) {
+    for (Step& step : story_) {
+      if (step.verb == "apply" && step.fields.text("limit") != kThrottle) {
         wanted = step.at_ms > 0 && dice_.chance(wanted ? 15 : 50) ? !wanted : wanted;
         if (wanted) {
           give_ceilings(step.fields);
@@ -93,23 +90,23 @@ class CeilingsAuthor {
       }
     }
     Fields limit = draw_limit(dice_, "c");
-    for (std::int64_t at_ms = begins_ms_; at_ms < ends_ms_; at_ms += dice_.between(2000, 25'000)) {
+    for (std::int64_t at_ms = 0; at_ms < ends_ms_; at_ms += dice_.between(2000, 25'000)) {
       Fields& declared = add(at_ms, "apply") = limit;
       if (dice_.chance(75)) {
         give_ceilings(declared);
       }
       limit = dice_.chance(50) ? draw_change(dice_, limit, "ann") : limit;
     }
-    for (std::size_t i = from_; i < story_.size(); ++i) {
-      if (story_[i].verb == "ask" && !story_[i].fields.has("with") && dice_.chance(30)) {
-        story_[i].fields.set("with", "c");
+    for (Step& step : story_) {
+      if (step.verb == "ask" && !step.fields.has("with") && dice_.chance(30)) {
+        step.fields.set("with", "c");
       }
     }
   }
 
   // Requests come before it and during it, and when the server must be back.
   void add_trouble() {
-    const std::int64_t at_ms = dice_.between(begins_ms_ + 2000, ends_ms_ - 2000);
+    const std::int64_t at_ms = dice_.between(2000, ends_ms_ - 2000);
     const std::int64_t lasts_ms = dice_.pick({1000, 4000, 4000, 9000});
     const std::int64_t node = dice_.between(0, 4);
     Fields& trouble = add(at_ms, "server");
@@ -157,9 +154,7 @@ class CeilingsAuthor {
   }
 
   Story& story_;
-  std::size_t from_;
   Dice dice_;
-  std::int64_t begins_ms_;
   std::int64_t ends_ms_;
   std::string floor_;
   std::vector<Fields> limits_;  // every declaration with ceilings
@@ -182,9 +177,7 @@ void add_ceilings(Story& story, Dice dice, Features& used) {
     used.emplace("only_ceilings");
     dice.allowed.emplace("only_ceilings");
   }
-  const auto upgrade = std::ranges::find(story, "upgrade", &Step::verb);
-  const auto from = upgrade == story.end() ? 1 : upgrade - story.begin() + 1;
-  CeilingsAuthor(story, static_cast<std::size_t>(from), std::move(dice)).write();
+  CeilingsAuthor(story, std::move(dice)).write();
 }
 
 }  // namespace brigade::sim::mix

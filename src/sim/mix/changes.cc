@@ -101,38 +101,6 @@ bool Changes::perform(const Step& step, const std::function<void()>& done) {
   return true;
 }
 
-std::function<void()> Changes::follow(const Step& step, std::function<void()> done) {
-  if (step.verb != "upgrade" || old_overrides_.empty()) {
-    return done;
-  }
-  const auto keys = std::exchange(old_overrides_, {});
-  const auto each_key = [this, keys](const std::function<void(model::Key&)>& visit) {
-    stage_.each_key("", [&](const Bucket& bucket, model::Key& key) {
-      if (keys.contains(bucket)) {
-        visit(key);
-      }
-    });
-  };
-  each_key([](model::Key& key) {
-    key.begin({.edit = [](Settings& settings) { settings.old_override = false; }});
-  });
-  const auto end = [=] {
-    each_key([](model::Key& key) { key.end(Effect::kDone); });
-    done();
-  };
-  return [this, end] { when_converted(end); };
-}
-
-// A fault may keep a leader from converting them, so the wait then begins again.
-void Changes::when_converted(const std::function<void()>& then) {
-  console_.when_calm([=, this] {
-    const double calm_from = stage_.conditions.calm_from;
-    stage_.after(kCopiedWithin, [=, this] {
-      stage_.conditions.calm_from > calm_from ? when_converted(then) : then();
-    });
-  });
-}
-
 std::optional<Changes::Change> Changes::apply(const Fields& step) {
   auto limit = std::make_shared<Fields>(step);
   limit->all.erase("node");
@@ -142,10 +110,6 @@ std::optional<Changes::Change> Changes::apply(const Fields& step) {
   }
   const auto known = stage_.limits.find(spec->name);
   const Fields before = known == stage_.limits.end() ? Fields() : known->second;
-  if (stage_.conditions.old_version && known != stage_.limits.end() &&
-      before.text("max_keys") != limit->text("max_keys")) {
-    return std::nullopt;  // at version 9, a replica that restarts then differs (protocol 6.19)
-  }
   stage_.lists_keys = stage_.lists_keys || limit->has("in_flight") ||
                       std::ranges::any_of(model::tables_of(*limit), [](const model::Terms& table) {
                         return table.kind == model::Terms::Kind::kInMemory;
@@ -223,14 +187,12 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
   if (step.verb == "forget") {
     return forget(limit, key);
   }
-  // An old cluster must refuse `layer`, so the model then expects no change.
-  const bool old = stage_.conditions.old_version;
   const std::optional<Settings::Layer> only = model_layer_in(step.fields);
   if (step.verb == "clear") {
     const auto edit = [only](Settings& settings) { settings.clear(only); };
     return Change{
         .request = node::DeleteOverride{.limit = limit, .key = key, .layer = layer_in(step.fields)},
-        .command = old && only ? model::Command() : model::Command{.edit = edit},
+        .command = {.edit = edit},
         .key = key};
   }
   model::Override wanted{.terms = step.fields.text("terms")};
@@ -250,23 +212,18 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
     rule.expires_ms = console_.wall_ms() + step.fields.number("for");
     wanted.until = static_cast<double>(rule.expires_ms) / 1000;
   }
-  if (old && !only) {
-    old_overrides_.insert({.limit = limit, .key = key});
-  }
-  const auto edit = [wanted, only, old, layer = rule.layer](Settings& settings) {
+  const auto edit = [wanted, only, layer = rule.layer](Settings& settings) {
     if (layer == node::KeyLayer::kNext) {
       settings.next_plan = wanted;
     } else {
-      old ? settings.replace(wanted) : settings.put(wanted, only);
+      settings.put(wanted, only);
     }
   };
   const node::Override set{.limit = limit, .rule = rule, .key = key};
   if (step.fields.has("import")) {
     return import_plan(set, edit);
   }
-  return Change{.request = node::PutOverride{set},
-                .command = old && only ? model::Command() : model::Command{.edit = edit},
-                .key = key};
+  return Change{.request = node::PutOverride{set}, .command = {.edit = edit}, .key = key};
 }
 
 Changes::Change Changes::import_plan(const node::Override& set,
@@ -421,8 +378,6 @@ void Changes::send(const Step& step, const Change& change, const std::function<v
           // Only an override may keep a limit from losing the plan that it names, and only
           // `protect` from losing its keys or its window.
           if (step.verb == "apply" && stage_.conditions.calm_from < 0 &&
-              !stage_.conditions.old_version &&
-              !(stage_.conditions.below_version_11 && step.fields.text("notify") == "credit") &&
               !refusal->message.contains("override") &&
               !refusal->message.contains("`protect: true`")) {
             stage_.fail("a valid limit was applied", refusal->message);

@@ -5,7 +5,6 @@
 
 #include <functional>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "sim/mix/console.h"
@@ -19,9 +18,6 @@ class Changes {
 
   // Returns false if the verb is none of these. Requires: the last step has called its `done`.
   bool perform(const Step& step, const std::function<void()>& done);
-  // Call before another's step, and pass the result on as its `done`. An upgrade ends only when it
-  // has turned the old overrides into layers.
-  std::function<void()> follow(const Step& step, std::function<void()> done);
 
  private:
   struct Change {
@@ -39,13 +35,11 @@ class Changes {
   Change forget(const std::string& limit, const std::string& key);
   Change credit(const Fields& step, const std::string& key);
   Change change_shares(const Step& step);
-  void when_converted(const std::function<void()>& then);
   void declare_throttle(const Fields& step);
   void send(const Step& step, const Change& change, const std::function<void()>& done);
 
   Stage& stage_;
   Console& console_;
-  std::set<Bucket> old_overrides_;
 };
 
 }  // namespace brigade::sim::mix

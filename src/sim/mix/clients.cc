@@ -164,7 +164,7 @@ void Clients::begin(Call call) {
   call.ask.returnable = !alone || step.has("used") || limit.has("in_flight") || limit.has("strict");
   stage_.has_refunded = stage_.has_refunded || call.ask.returnable;
   call.ask.low_priority = step.has("low") && limit.has("priorities.low") && alone;
-  const bool is_kept = limit.has("window") && !stage_.conditions.below_version_11;
+  const bool is_kept = limit.has("window");
   const bool takes_id = limit.has("strict") && (alone || is_kept) && !call.ask.peek;
   if (!takes_id && !call.id.empty()) {
     return;
@@ -206,8 +206,7 @@ void Clients::plan_parts(Call& call) {
     const bool is_held =
         part.is_quota && !limit.has("strict") && limit.has("max_wait") && call.step.has("wait");
     const bool is_withdrawn = call.is_late || call.step.text("served") == "no";
-    part.refuses_late = (part.is_quota && limit.has("strict")) ||
-                        (is_held && is_withdrawn && stage_.config.version >= node::kQueuesVersion);
+    part.refuses_late = (part.is_quota && limit.has("strict")) || (is_held && is_withdrawn);
     const bool is_part = call.parts.size() > 1 || call.is_check;
     part.ask.with_others = is_part || is_held;
     part.ask.retakes = is_part && call.step.has("wait") && !part.is_quota && !part.has_id;
@@ -467,8 +466,8 @@ void Clients::withdraw(const Call& call, node::Ticket ticket, const node::Decisi
 // Only a call with an id is sent again. With `served`, quotas are told what became of it.
 void Clients::undecided(const Call& call, bool uncharged) {
   const Fields& step = call.step;
-  const bool reports = step.has("served") && !stage_.conditions.below_version_11 &&
-                       !call.ask.peek && !call.ask.charge && !call.ask.repeats;
+  const bool reports =
+      step.has("served") && !call.ask.peek && !call.ask.charge && !call.ask.repeats;
   const bool refundable = step.has("used") || call.parts.size() > 1;  // it has been called off
   if (!call.id.empty() && call.tries < kIdTries && !refundable && !reports && !step.has("unsent")) {
     stage_.keys.at(call.parts.front().bucket).retry(call.parts.front().request);
@@ -697,9 +696,10 @@ void Clients::follow_up(const Call& call, const node::Decision& decision) {
 void Clients::repeat(const Call& call, const node::Decision& decision) {
   const Part& first = call.parts.front();
   const node::Decision& own = decision.each.empty() ? decision : decision.each.front();
-  const bool is_kept = first.is_quota && !stage_.conditions.below_version_11;
-  const bool costlier = call.step.text("id") == "larger" && is_kept && call.parts.size() == 1;
-  const bool stays_billed = !call.step.has("used") || (is_kept && call.step.number("used") > 0);
+  const bool costlier =
+      call.step.text("id") == "larger" && first.is_quota && call.parts.size() == 1;
+  const bool stays_billed =
+      !call.step.has("used") || (first.is_quota && call.step.number("used") > 0);
   if ((call.step.text("id") != "twice" && !costlier) || !first.has_id || !decision.admitted() ||
       own.source != node::Source::kStrict || own.exempt || call.ask.repeats || !stays_billed ||
       call.ask.charge || !stage_.keys.at(first.bucket).is_quiet()) {

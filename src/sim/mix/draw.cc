@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/types/versions.h"
 #include "sim/mix/additions.h"
 #include "sim/mix/declaration.h"
 #include "sim/mix/dice.h"
@@ -160,7 +161,7 @@ class Author {
     for (now_ms_ = 500; now_ms_ < ends_ms_; now_ms_ += dice_.pick({0, 2, 20, 150, 400, 900})) {
       write_step(fault_percent);
     }
-    if (old_) {
+    if (awaits_upgrade_) {
       add("upgrade");
     }
     spread_over_regions(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
@@ -267,16 +268,9 @@ class Author {
     maybe(cluster, "disk", dice_.chance(40), {12});
     maybe(cluster, "spare", dice_.allowed.contains("members"));
     maybe(cluster, "memory_max", dice_.uses("memory_cap"), {30'000, 200'000});
-    maybe(cluster, "version", dice_.uses("upgrades"), {5, 9, 10, 11, 12});
-    if (cluster.number("version") == 12 && seed % 2 == 0) {  // the same story serves both versions
-      cluster.set("version", 14);
-    }
-    if (changes_around_crashes_ && dice_.chance(40)) {  // the released rules stay in the program
-      dice_.used.emplace("upgrades");
-      cluster.set("version", 9);
-    }
-    old_ = cluster.has("version");
-    maybe(cluster, "one_owner", !old_ && (seed % 4 != 0 || dice_.allowed.contains("joint")));
+    awaits_upgrade_ = dice_.uses("upgrades");
+    maybe(cluster, "version", awaits_upgrade_, {node::kOldestVersion});
+    maybe(cluster, "one_owner", seed % 4 != 0 || dice_.allowed.contains("joint"));
   }
 
   void write_throttle() {
@@ -284,7 +278,7 @@ class Author {
     limit.set("limit", std::string(kThrottle));
     limit.set("per", "key");
     limit.set("terms", draw_rate(dice_));
-    maybe(limit, "ban", !old_ && dice_.uses("bans", 70), {2, 4});
+    maybe(limit, "ban", dice_.uses("bans", 70), {2, 4});
     add("apply").fields = limit;
   }
 
@@ -445,9 +439,9 @@ class Author {
   }
 
   void write_upkeep() {
-    if (old_) {
+    if (awaits_upgrade_) {
       add("upgrade");
-      old_ = false;
+      awaits_upgrade_ = false;
     } else if (dice_.uses("backups", 60)) {
       add(std::exchange(backed_up_, !backed_up_) ? "restore" : "backup");
     } else if (dice_.uses("members", 60)) {
@@ -503,7 +497,7 @@ class Author {
   std::size_t limit_ = 0;  // of those, the one that steps are about just now
   std::string key_;
   bool changes_around_crashes_ = false;
-  bool old_ = false;  // the cluster is not upgraded yet
+  bool awaits_upgrade_ = false;
   bool backed_up_ = false;
   bool recovered_ = false;
 };

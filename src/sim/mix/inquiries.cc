@@ -9,7 +9,7 @@
 namespace brigade::sim::mix {
 namespace {
 
-// Not even an estimate is wrong by so much, except as protocol 6.19 says.
+// Not even an estimate is wrong by so much.
 constexpr double kMoreThanStoriesSpend = 1e7;
 
 std::optional<double> as_double(const std::optional<Tokens>& tokens) {
@@ -84,8 +84,7 @@ void Inquiries::usage(const Fields& step) {
                                         .request = next_request_++,
                                         .machine = step.number("node"),
                                         .top = static_cast<std::size_t>(step.number("top")),
-                                        .judged = !stage_.conditions.restoring,
-                                        .old_version = stage_.conditions.old_version});
+                                        .judged = !stage_.conditions.restoring});
   stage_.each_key(listing->limit, [&](const Bucket&, model::Key& key) {
     key.ask(listing->request, {.cost = 0, .peek = true});
   });
@@ -144,10 +143,9 @@ void Inquiries::judge(const Listing& listing) {
     }
     const node::KeyUsage row = found == listing.rows.end() ? node::KeyUsage{} : found->second;
     // A note without an error bound says that the figures are estimates, or lack a part.
-    const double unbounded = listing.old_version ? model::kEndless : kMoreThanStoriesSpend;
     const auto error = [&](Tokens stated) {
       return listing.is_whole || (stated > Tokens{} && !stage_.estimates) ? stated.as_double()
-                                                                          : unbounded;
+                                                                          : kMoreThanStoriesSpend;
     };
     // Without its text, a key is listed with the terms by which it last spent.
     const bool by_last_table = row.key.empty() && !bucket.key.empty();

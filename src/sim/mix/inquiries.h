@@ -31,7 +31,6 @@ class Inquiries {
     std::int64_t machine = 0;
     std::size_t top = 0;  // 0: all keys
     bool judged = true;
-    bool old_version = false;  // when it began
     bool exact = true;
     bool is_whole = true;  // its notes are only about calls, which each key's error covers
     std::map<base::KeyHash, node::KeyUsage> rows = {};

@@ -220,7 +220,7 @@ bool Mishaps::has_three_voters() const {
 
 // This is no fault to the model: it expects every answer and bill to be as with a right clock.
 void Mishaps::begin_wrong_clock(std::size_t machine, double error, double lasts, bool two) {
-  if (stage_.has_wrong_clock || stage_.conditions.below_version_11 || !has_three_voters()) {
+  if (stage_.has_wrong_clock || !has_three_voters()) {
     return;
   }
   stage_.has_wrong_clock = true;
@@ -258,7 +258,7 @@ void Mishaps::show_wrong_clocks(double lasts) {
 
 // This is a fault only until the node has handed its shards over, and it may cost no tokens.
 void Mishaps::begin_slow_disk(std::size_t machine, Duration sync, double lasts, bool stutters) {
-  if (slow_disk_ || stage_.conditions.below_version_11) {
+  if (slow_disk_) {
     return;
   }
   slow_disk_ = machine;
@@ -329,8 +329,7 @@ void Mishaps::watch_leaders() {
       continue;
     }
     const raft::Term last = std::exchange(terms_[shard], leader->core().term());
-    const bool lost = conditions.troubled() &&
-                      (conditions.old_version || !follows_handover(*leader, last, stage_.codec));
+    const bool lost = conditions.troubled() && !follows_handover(*leader, last, stage_.codec);
     stage_.tell("n" + std::to_string(leader->leader().value()) + " leads shard " +
                 std::to_string(number) + (lost ? " after a loss" : ""));
     for (auto* keys : {&stage_.keys, &stage_.saved_keys}) {

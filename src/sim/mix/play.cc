@@ -145,7 +145,7 @@ class Play {
     }
     for (const node::GroupWrite& write : actions.writes) {
       if (write.records.size() <= kRecordsPerTurn || stage_.conditions.troubled() ||
-          stage_.lists_keys || rewrites_buckets()) {
+          stage_.lists_keys) {
         continue;
       }
       std::map<char, std::size_t> by_kind;
@@ -157,15 +157,6 @@ class Play {
         }
       }
     }
-  }
-
-  // Before counters, a window rewrites all keys if one has used more than its lowered quota.
-  [[nodiscard]] bool rewrites_buckets() const {
-    const model::Conditions& conditions = stage_.conditions;
-    return conditions.old_version &&
-           conditions.now < std::max(stage_.midnight_at, conditions.calm_from) + 1 &&
-           std::ranges::any_of(
-               stage_.keys, [](const auto& one) { return one.second.was_above_quota(); });
   }
 
   void perform(const Step& step) {
@@ -203,7 +194,7 @@ class Play {
         operate();
       });
     };
-    if (!changes_.perform(step, done) && !upkeep_.perform(step, changes_.follow(step, done))) {
+    if (!changes_.perform(step, done) && !upkeep_.perform(step, done)) {
       stage_.fail("the story says " + step.verb, "there is no such verb");
     }
   }

@@ -39,7 +39,9 @@ WorldConfig config_of(const Fields& cluster, node::Bug bug) {
                      base::milliseconds(std::max<std::int64_t>(1, cluster.number("disk", 3)))},
       .bug = bug,
       .spares = spares,
-      .version = static_cast<node::ClusterVersion>(cluster.number("version", node::kNewestVersion)),
+      .version = static_cast<node::ClusterVersion>(
+          std::clamp<std::int64_t>(cluster.number("version", node::kNewestVersion),
+                                   node::kOldestVersion, node::kNewestVersion)),
       .memory_max = static_cast<std::size_t>(cluster.number("memory_max")),
       .guests = guests,
       .regions =
@@ -59,10 +61,7 @@ Stage::Stage(const Fields& cluster, RunOptions run_options)
       world(config, codec),
       conditions{.calm_from = -kBoot,
                  .memory_cap = config.memory_max > 0,
-                 .old_version = config.version < node::kCountersVersion,
-                 .below_version_11 = config.version < node::kOwnRateVersion,
-                 .began_below_version_9 = config.version < node::kCustomersVersion,
-                 .began_below_version_15 = config.version < node::kSafeDefaultsVersion,
+                 .began_at_last_release = config.version < node::kNewestVersion,
                  .has_regions = config.regions > 1},
       wall_at_start(kFirstWall),
       start_(world.now() + duration_of(kBoot)) {

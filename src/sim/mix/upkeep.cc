@@ -25,15 +25,13 @@ bool Upkeep::perform(const Step& step, const Done& done) {
   const std::vector<std::size_t> all = stage_.hosts();
   const std::size_t machine =
       all[static_cast<std::size_t>(step.fields.number("node")) % all.size()];
-  const bool is_old = stage_.conditions.old_version;
   if (step.verb == "backup") {
-    is_old ? done() : back_up(done);
+    back_up(done);
   } else if (step.verb == "restore") {
     pages_.empty() ? done() : restore(step.fields, done);
   } else if (step.verb == "recover") {
     console_.when_calm([=, this] { all.size() < kVoters ? done() : recover(step.fields, done); });
   } else if (step.verb == "upgrade") {
-    stage_.conditions.upgrading = stage_.conditions.below_version_11;
     const bool is_due = stage_.config.version < node::kNewestVersion && !upgraded_;
     upgraded_ = true;
     is_due ? upgrade(0, done) : done();
@@ -292,15 +290,7 @@ void Upkeep::upgrade(std::size_t machine, const Done& done) {
   if (machine == world.machines()) {
     await(
         "the cluster version rises", [&world] { return world.version() == node::kNewestVersion; },
-        [=, this] {
-          if (stage_.conditions.old_version) {
-            stage_.each_key("", [](const Bucket&, model::Key& key) { key.upgrade(); });
-            stage_.estimates = true;
-          }
-          stage_.conditions.old_version = stage_.conditions.below_version_11 = false;
-          stage_.conditions.upgrading = false;
-          done();
-        });
+        done);
     return;
   }
   world.upgrade(machine);

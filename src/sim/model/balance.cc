@@ -60,7 +60,6 @@ void Balance::widen(const Balance& other) {
   hidden_ = std::max(hidden_, other.hidden_);
   rate_.widen(other.rate_);
   lags_ = lags_ || other.lags_;
-  idle_ = idle_ || other.idle_;
   tables_.widen(other.tables_);
   debt_.widen(other.debt_);
   used_.widen(other.used_);
@@ -73,8 +72,6 @@ void Balance::widen(const Balance& other) {
   losses_ = std::max(losses_, other.losses_);
   lost_at_ = std::max(lost_at_, other.lost_at_);
   withheld_ = std::max(withheld_, other.withheld_);
-  missed_window_ = missed_window_ || other.missed_window_;
-  forgets_hidden_ = forgets_hidden_ || other.forgets_hidden_;
   changed_at_ = std::max(changed_at_, other.changed_at_);
   parts_ = std::max(parts_, other.parts_);
   limits_parts_ = std::max(limits_parts_, other.limits_parts_);
@@ -83,13 +80,11 @@ void Balance::widen(const Balance& other) {
   largest_quota_ = std::max(largest_quota_, other.largest_quota_);
   counted_ = counted_ || other.counted_;
   shelved_ = std::max(shelved_, other.shelved_);
-  carried_ = std::max(carried_, other.carried_);
   shrunk_at_ = std::max(shrunk_at_, other.shrunk_at_);
   uncounted_at_ = std::max(uncounted_at_, other.uncounted_at_);
   unspread_at_ = std::max(unspread_at_, other.unspread_at_);
   slowed_at_ = std::max(slowed_at_, other.slowed_at_);
   shares_rate_ = std::max(shares_rate_, other.shares_rate_);
-  miscounts_ = miscounts_ || other.miscounts_;
   shares_moved_at_ = std::max(shares_moved_at_, other.shares_moved_at_);
 }
 
@@ -114,13 +109,8 @@ bool Balance::awaits_plan() const {
   const auto has_ended = [&](const std::optional<Override>& plan) {
     return plan && plan->until <= conditions_->wall.least;
   };
-  return terms_.has_bucket() && terms_.quota && !conditions_->below_version_11 &&
-         !settings_.limit->has("regional") &&
+  return terms_.has_bucket() && terms_.quota && !settings_.limit->has("regional") &&
          (has_ended(settings_.next_plan) || has_ended(settings_.layers[Settings::kPlan]));
-}
-
-bool Balance::misses_windows() const {
-  return (bucket_.quota || window_ends_ != kEndless) && idle_ && conditions_->old_version;
 }
 
 bool Balance::may_be_before(double time) const {
@@ -132,16 +122,11 @@ void Balance::pass(double seconds, double in_flight) {
   if (bucket_.burst == 0) {
     return;
   }
-  if (missed_window_ && conditions_->now < std::max(changed_at_, conditions_->calm_from) + 1) {
-    may_forget_as_released(kEndless);
-  }
-  // A blocked quota drains at its average rate, which is at most that of a daily one.
-  const double rate = bucket_.quota && misses_windows() ? tables_.largest / 86'400 : rate_.most;
   const double of_shares =
       may_be_before(slowed_at_ + kSharesSlow)
           ? seconds
           : std::max(0.0, slowed_at_ + kSharesSlow - (conditions_->now - seconds));
-  const double most = seconds * rate + of_shares * std::max(0.0, shares_rate_ - rate);
+  const double most = seconds * rate_.most + of_shares * std::max(0.0, shares_rate_ - rate_.most);
   double least = conditions_->troubled() || counted_ ? 0 : seconds * rate_.least * kSlowestClock;
   if (bucket_.kind == Kind::kSpread) {
     // A full share wastes its refill, so only the time to fill every share is certain.
@@ -159,13 +144,9 @@ void Balance::pass(double seconds, double in_flight) {
 void Balance::begin_window() {
   // What a share lacks counts against the window in which it comes back (protocol 4.6).
   const bool shares_out = key_.empty() && may_be_before(unspread_at_ + kSharesSettle);
-  // Protocol 6.19: a record that has yet to move may lie in a table without windows.
-  const bool strays = conditions_->old_version && lags_ && tables_.rate.most > 0;
-  const double missed = misses_windows() || shares_out || strays ? spent_.most : 0;
-  const bool wrong_debt = terms_.charges && hidden_ + debt_.most > 0 && conditions_->old_version;
+  const double missed = shares_out ? spent_.most : 0;
   spent_ = std::exchange(debt_, {});
   lacks_ = spent_.least;
-  carried_ = conditions_->old_version ? spent_.most : 0;
   hidden_ = 0;
   may_lose(missed);
   previous_ = std::exchange(used_, {});
@@ -183,9 +164,6 @@ void Balance::begin_window() {
   parts_ = 0;
   omitted_before_ = std::exchange(omitted_, 0);
   withheld_ = 0;
-  const bool limit_blocked = settings_.limit && settings_.limit->text("terms") == "blocked";
-  missed_window_ = misses_windows() || (limit_blocked && conditions_->old_version);
-  miscounts_ = misses_windows() || wrong_debt;
   // Nothing tells apart the hours that a clock has jumped over.
   const bool hourly = settings_.limit && settings_.limit->text("window") == "hour";
   const double ended = std::max(window_ends_, hourly ? conditions_->wall.least - kHoursTold : 0);
@@ -216,36 +194,28 @@ void Balance::follow_calendar(const Settings& before, double wall, double in_fli
     debt_.most += shelved_;
     parts_ += std::exchange(limits_parts_, 0);  // the key may have lost its own calendar meanwhile
   }
-  counted_ = next == nullptr ? counted_ : next->has("window") && !conditions_->old_version;
+  counted_ = next == nullptr ? counted_ : next->has("window");
   // A key's own calendar begins by the leader's clock, also if it equals that of its limit.
   const bool gets_own = before.start.all.empty() && !settings_.start.all.empty();
   if (next != nullptr &&
       !(had && !gets_own &&
         same_calendar(calendar_of(before, key_), calendar_of(settings_, key_)))) {
     window_ends_ = next->has("window") ? window_end(calendar_of(settings_, key_), wall) : kEndless;
-    // Before version 9, a calendar's first window cancels what a lowering hides.
-    forgets_hidden_ = conditions_->old_version;
   }
 }
 
 void Balance::change(const Settings& next, double wall, double in_flight) {
   const Settings before = std::exchange(settings_, next);
-  const bool forgot_hidden = forgets_hidden_;
   const Terms from = std::exchange(terms_, terms_of(settings_, key_));
   follow_calendar(before, wall, in_flight);
   for (const auto& [id, top_up] : next.top_ups) {
     if (!before.top_ups.contains(id)) {
-      purse_.top_up(top_up, in_flight, !conditions_->below_version_11);
+      purse_.top_up(top_up, in_flight);
     }
   }
   changed_at_ = conditions_->now;
-  idle_ = !terms_.has_bucket() && (idle_ || !terms_.grouped || from.own_terms || from.grouped);
   // What a fault took from the key may or may not come along.
   lacks_ = std::min(lacks_, spent_.least);
-  may_forget_as_released(missed_window_ ? kEndless : 0);
-  if (forgot_hidden || forgets_hidden_) {
-    spent_.least = lacks_ = std::min(lacks_, bucket_.depth());
-  }
   if (before.limit && next.limit && before.limit->has("per") != next.limit->has("per")) {
     may_regain(kEndless);
   }
@@ -257,14 +227,6 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   if (next.limit) {
     tables_.add(*next.limit, terms_);
   }
-  tables_.windows = tables_.windows || (before.limit && before.limit->has("window"));
-  // Protocol 4.9: without a rate of the limit, the key drains at that of whichever key came first.
-  const bool leaves_own = from.own_terms && !terms_.own_terms;
-  if (conditions_->below_version_11 && leaves_own && tables_.lacks_own && !terms_.has_bucket() &&
-      !bucket_.quota) {
-    tables_.rate.widen(Range::of(0));
-    may_forget_as_released(kEndless);
-  }
   // A record that has yet to move may lie in the smallest table, and refill there.
   debt_.least = terms_.has_bucket() ? debt_.least : 0;
   if (lags_ && !bucket_.quota) {
@@ -272,9 +234,6 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   }
   rate_ = lags_ ? rate_ : Range::none();
   rate_.widen(lags_ ? excused("match-rate", tables_.rate) : Range::none());
-  if (conditions_->old_version && !terms_.has_bucket()) {
-    drain_as_before_version_10(from);
-  }
   if (terms_.has_bucket()) {
     rate_.widen(Range::of(terms_.rate));
     tables_.rate.widen(rate_);  // the table of a blocked limit may drain at a key's own rate
@@ -286,9 +245,6 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   follow_quota(from);
   follow_totals(before, from, in_flight);
   note_quota();
-  if (losses_ > 0 && conditions_->old_version) {
-    may_lose(kEndless);  // what G7 and the kept records prevent from version 10 on
-  }
   if (losses_ > 0 && terms_.has_bucket() &&
       (tables_.several || from.own_terms != terms_.own_terms || from.kind != terms_.kind ||
        !from.has_bucket())) {
@@ -296,16 +252,6 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
     const bool was_idle = !from.has_bucket() && terms_.own_terms && tables_.shared;
     may_lose(std::max(crash_cost(terms_), was_idle ? kCrashPart * tables_.largest : 0));
     may_inherit_emptiness();
-  }
-}
-
-// Protocol 6.19, for a key that is blocked or exempt.
-void Balance::drain_as_before_version_10(const Terms& from) {
-  if (!from.has_bucket() && (terms_.own_terms || from.own_terms)) {
-    rate_.widen(Range::of(0));
-  }
-  if (from.own_terms && terms_.grouped && !bucket_.quota) {
-    may_forget_as_released(kEndless);
   }
 }
 
@@ -325,19 +271,6 @@ void Balance::may_omit(double present, double before) {
   may_exceed("lowered-quota", present);
   used_.add(-present, 0);
   previous_.add(-before, 0);
-}
-
-// Protocol 6.18.
-void Balance::upgrade() {
-  if (bucket_.quota || window_ends_ != kEndless) {
-    counted_ = true;
-    may_lose(parts_ * bucket_.burst);
-    if (idle_ || missed_window_ || miscounts_) {
-      may_forget_as_released(kEndless);
-      may_lose(kEndless);
-      may_lose(std::min(used_.most, largest_quota_));
-    }
-  }
 }
 
 void Balance::may_inherit_emptiness() {
@@ -364,12 +297,6 @@ void Balance::convert(const Terms& from, double in_flight) {
   if (!terms_.quota && !bucket_.quota && tables_.several) {
     may_exceed("recover", withheld_ * bucket_.depth());
   }
-  // Protocol 6.19: a nearly empty key can regain its chunk.
-  const double chunk = std::max(crash_cost(bucket_), bucket_.rate);
-  if (conditions_->old_version && conditions_->began_below_version_9 && !bucket_.quota &&
-      bucket_.kind == Kind::kSlow && spent_.most + chunk > bucket_.burst) {
-    may_forget_as_released(chunk);
-  }
   if (losses_ > 0 && burst < bucket_.burst && lags_) {
     may_exceed("match-burst", losses_ * crash_cost(bucket_));
   }
@@ -387,20 +314,16 @@ void Balance::convert(const Terms& from, double in_flight) {
     note_slower_shares();
   }
   hidden_ = std::max(hidden_, spent_.most + in_flight - (from.has_bucket() ? burst : 0));
-  const double own = from.has_bucket() ? from.burst : 0;
-  const double before = lags_ && !bucket_.quota ? std::max(own, tables_.largest) : own;
-  const double raised = std::max(0.0, burst - before);
   if (terms_.quota && bucket_.quota) {
-    const bool refunded_above = conditions_->old_version;
-    lacks_ = refunded_above ? std::min(spent_.least, lacks_ + raised) : spent_.least;
+    lacks_ = spent_.least;
     // A raise may cancel a debt at once, and no debt is deeper than the terms allow.
     debt_.least =
         std::min({debt_.least, std::max(0.0, spent_.least - burst), terms_.depth() - burst});
-    if (terms_.charges && conditions_->old_version) {
-      debt_.most = std::max(debt_.most, spent_.most - burst);
-    }
     return;
   }
+  const double own = from.has_bucket() ? from.burst : 0;
+  const double before = lags_ && !bucket_.quota ? std::max(own, tables_.largest) : own;
+  const double raised = std::max(0.0, burst - before);
   lacks_ = std::min({spent_.least, lacks_ + raised, burst});
   if (terms_.quota) {
     spent_.least = lacks_;
@@ -421,8 +344,7 @@ void Balance::reset() {
   lacks_ = hidden_ = 0;
   ++era_.resets;
   purse_.present().follow_use = false;
-  parts_ = bucket_.quota && !conditions_->old_version ? 0 : parts_;
-  may_lose(losses_ > 0 && conditions_->old_version ? kEndless : 0);
+  parts_ = bucket_.quota ? 0 : parts_;
 }
 
 void Balance::spend(Range taken, Era asked, double asked_at, double refilled,
@@ -454,9 +376,9 @@ void Balance::overdraw(Range debt, Era asked) {
     debt_.least = std::min(debt_.least, std::max(0.0, spent_.least - bucket_.burst));
   }
   if (bucket_.quota && asked.window != era_.window) {
-    // An older cluster cancels a debt that fits into the quota of that window's bill.
+    // Version 14 cancels a debt that fits into the quota of that window's bill.
     const bool has_changed = previous_billing_.quotas.least < previous_billing_.quotas.most;
-    may_regain(has_changed && conditions_->began_below_version_15 ? owed_ : 0);
+    may_regain(has_changed && conditions_->began_at_last_release ? owed_ : 0);
     may_lose(debt.most);
     owed_ += debt.most;
     previous_billing_.covered -= asked.window + 1 < era_.window ? debt.most : 0;
@@ -464,8 +386,7 @@ void Balance::overdraw(Range debt, Era asked) {
 }
 
 void Balance::may_return(double amount) {
-  const bool counts = bucket_.quota && !conditions_->old_version;
-  if (!counts && spent_.most + amount > bucket_.burst && hidden_ > 0) {
+  if (!bucket_.quota && spent_.most + amount > bucket_.burst && hidden_ > 0) {
     lacks_ = std::min(lacks_, std::max(0.0, bucket_.burst - amount));
   }
 }
@@ -473,7 +394,7 @@ void Balance::may_return(double amount) {
 void Balance::observe(double level, double age) {
   const double lack = terms_.burst - level;
   lacks_ = std::max(lacks_, terms_.sliding ? 0 : lack - age * rate_.most);
-  if (!lags_ && !(losses_ > 0 && conditions_->old_version)) {
+  if (!lags_) {
     spent_.most = std::min(spent_.most, lack + hidden_);
   }
 }
@@ -482,19 +403,14 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
   may_lose(withheld * bucket_.depth());
   withheld_ = std::max(withheld_, withheld);
   debt_.most += withheld >= 1 && bucket_.quota ? bucket_.depth() - bucket_.burst : 0;
-  const bool has_counter = bucket_.quota && !conditions_->old_version;
   // An allowance is still open for a moment after its limit has become strict.
-  const bool was_shared = has_counter && conditions_->troubled_since < changed_at_ + 1;
-  if (has_counter && (bucket_.kind != Kind::kStrict || was_shared)) {
+  const bool was_shared = bucket_.quota && conditions_->troubled_since < changed_at_ + 1;
+  if (bucket_.quota && (bucket_.kind != Kind::kStrict || was_shared)) {
     const double part = kAllowancePart * largest_quota_;
     purse_.doubt(unsure, 0);
     parts_ += kAllowancePart;
     omitted_ += part;
     omitted_before_ += part;
-    // From version 11 on, a lost settlement and a request that is counted twice are in the error.
-    const double overbilled = conditions_->below_version_11 ? unsure : 0;
-    used_.most += overbilled;
-    previous_.most += overbilled;
     may_lose(unsure + kAllowancePart * bucket_.burst);
     debt_.most += terms_.charges ? unsure : 0;  // a charge in flight may be counted twice
     if (largest_quota_ > bucket_.burst || !terms_.has_bucket()) {
@@ -502,7 +418,7 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
     }
   }
   // A key that is blocked or exempt may not have had a bucket since its limit lost its windows.
-  const bool has_rate = !has_counter || (settings_.limit && !settings_.limit->has("window"));
+  const bool has_rate = !bucket_.quota || (settings_.limit && !settings_.limit->has("window"));
   if (has_rate && (bucket_.kind != Kind::kStrict || lags_)) {
     parts_ += std::max(kCrashPart, 1 / tables_.smallest) + kAllowancePart;
     ++losses_;
@@ -513,10 +429,6 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
     // Protocol 6.12: it restarts no deeper in debt than its limit allows now.
     if (in_memory && tables_.charges && !bucket_.charges) {
       may_regain(std::max(0.0, spent_.least - bucket_.burst));
-    }
-    // Protocol 4.4: every key then owes what a lowering has hidden of any key.
-    if (in_memory && conditions_->old_version && bucket_.burst > 0) {
-      hidden_ = std::max(hidden_, (tables_.largest / bucket_.burst - 1) * bucket_.depth());
     }
     double allowance = std::max(kAllowanceRefill * bucket_.rate, kAllowancePart * bucket_.burst);
     if (!bucket_.quota && bucket_.burst > 0) {
@@ -530,11 +442,10 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
   may_lose(bucket_.burst > 0 ? kUnloggedRefill * rate_.most : 0);
 }
 
-void Balance::lose_free_use(double unsure) {
+void Balance::lose_free_use() {
   const double part = kAllowancePart * tables_.largest;
-  const double overbilled = conditions_->below_version_11 ? unsure : 0;
-  used_.add(-part, overbilled);
-  previous_.add(-part, overbilled);
+  used_.add(-part, 0);
+  previous_.add(-part, 0);
 }
 
 void Balance::hand_over() {
@@ -552,9 +463,8 @@ void Balance::may_lose(double tokens) {
 void Balance::lose_advances() {
   // Each node may hold one, and await the next. One is up to 1 % of a quota, or half a burst.
   constexpr double kMostAdvances = 12;
-  may_lose(bucket_.quota && !conditions_->old_version && tables_.rate.most <= 0
-               ? kMostAdvances * largest_quota_ / 100
-               : kEndless);
+  may_lose(bucket_.quota && tables_.rate.most <= 0 ? kMostAdvances * largest_quota_ / 100
+                                                   : kEndless);
 }
 
 void Balance::may_forget(double tokens) {

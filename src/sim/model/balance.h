@@ -46,13 +46,7 @@ struct Conditions {
   bool memory_cap = false;
   bool forgets_calls = false;  // a limit was changed or deleted, or a backup restored
   bool restoring = false;      // no answer is judged meanwhile
-  // The cluster still applies entries as a release did, so its quotas are buckets. Protocol 6.19
-  // lists what they get wrong.
-  bool old_version = false;
-  bool below_version_11 = false;
-  bool upgrading = false;  // it may have reached version 11 already
-  bool began_below_version_9 = false;
-  bool began_below_version_15 = false;
+  bool began_at_last_release = false;
   bool has_regions = false;  // up to 200 ms apart
 
   // What a bucket refills while a settlement travels to another region, and is logged there.
@@ -61,8 +55,6 @@ struct Conditions {
   [[nodiscard]] bool troubled() const { return now < calm_from; }
   [[nodiscard]] double calm_until() const { return troubled() ? troubled_since : now; }
   [[nodiscard]] bool may_lack_holders() const { return now < holders_lost_until; }
-  // Whether owners may keep the calls of quotas, and bill by totals (protocol 6.27).
-  [[nodiscard]] bool may_keep_calls() const { return !below_version_11 || upgrading; }
 };
 
 // Counts what makes earlier spending void.
@@ -119,13 +111,10 @@ class Balance {
   [[nodiscard]] double fastest_rate() const { return std::max(0.0, rate_.most); }
   // Tokens of a spread limit may be on loan, or on their way between nodes.
   [[nodiscard]] bool shares_move() const { return conditions_->now < shares_moved_at_ + 1; }
-  // A quota that was spread may need counters, and gets them when its shares are back (6.18).
+  // A quota that was spread decides when it has counters, which wait for its shares (6.18).
   [[nodiscard]] bool awaits_counters() const {
-    return terms_.quota && (terms_.overage > 0 || tables_.windows) &&
-           conditions_->now < unspread_at_ + 1;
+    return terms_.quota && conditions_->now < unspread_at_ + 1;
   }
-  // A quota was lowered below what the key may have used.
-  [[nodiscard]] bool is_above_quota() const { return bucket_.quota && hidden_ > 0; }
   // A request from then may have been counted by a quota that the limit has lost since.
   [[nodiscard]] bool may_have_counted(double asked) const { return asked <= uncounted_at_; }
   // The next expiry may wait until the key's in-memory bucket has refilled after a crash.
@@ -175,12 +164,10 @@ class Balance {
   // The key's owner was lost. It may not have logged requests and refunds of `unsure` tokens.
   void lose_owner(double unsure, double withheld, bool in_use);
   // The same for the use that only `count_all` counts.
-  void lose_free_use(double unsure);
+  void lose_free_use();
   // The advances that all nodes hold may never be settled.
   void lose_advances();
   void hand_over();
-  // The cluster has reached the version in which quotas are counters.
-  void upgrade();
   // A change or a restore may carry over what a crash took from the limit's in-memory tables.
   void may_inherit_emptiness();
   // So much more may be missing. Endless: the bucket may be as empty as it can be.
@@ -192,11 +179,7 @@ class Balance {
 
  private:
   void may_forget(double tokens);
-  // By a fault that an earlier cluster version keeps (protocol 4.9, 6.19).
-  void may_forget_as_released(double tokens) { may_forget(tokens); }
-  [[nodiscard]] bool misses_windows() const;
   void follow_calendar(const Settings& before, double wall, double in_flight);
-  void drain_as_before_version_10(const Terms& from);
   void follow_quota(const Terms& from);
   void note_quota();
   void follow_bill();
@@ -212,8 +195,7 @@ class Balance {
   std::string key_;
   Settings settings_;
   Terms terms_;
-  Terms bucket_;       // the latest terms that had a bucket
-  bool idle_ = false;  // since then its record may lie in a table that spends nothing
+  Terms bucket_;  // the latest terms that had a bucket
   Era era_;
   double window_ends_ = kEndless;
 
@@ -224,8 +206,7 @@ class Balance {
   // Its record may still be in the table of other terms, and refill at their rate (protocol 4.11).
   bool lags_ = false;
   Tables tables_;
-  Range debt_;          // what counts against the next window
-  double carried_ = 0;  // the most that counts against this one, before counters
+  Range debt_;  // what counts against the next window
   Range used_;
   Range previous_;
   Billing billing_;
@@ -233,10 +214,6 @@ class Balance {
   bool takes_all_ = true;  // all use of this window has taken tokens, while any were left
   double owed_ = 0;        // the most that earlier windows have taken from this one
   Purse purse_;
-
-  bool missed_window_ = false;  // so a table of its limit may yet refill for it
-  bool forgets_hidden_ = false;
-  bool miscounts_ = false;  // its use may count for the last window
 
   bool counted_ = false;      // what it has spent is in a counter, also if it has had only rates
   double largest_quota_ = 0;  // that it has had

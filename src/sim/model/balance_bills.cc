@@ -8,7 +8,7 @@ namespace brigade::sim::model {
 // A refusal changes no bill, so it names terms from before the key's last use.
 Billing Balance::billing(bool in_flight) const {
   Billing now = billing_;
-  if (in_flight || conditions_->below_version_11 || now.used.least == kEndless) {
+  if (in_flight || now.used.least == kEndless) {
     now.used = now.quotas;
   }
   const bool is_plain = purse_.present().follow_use && terms_.quota && terms_.has_bucket();
@@ -19,7 +19,6 @@ Billing Balance::billing(bool in_flight) const {
 }
 
 void Balance::follow_bill() {
-  purse_.present().follow_use &= !conditions_->below_version_11;
   if (const auto& limit = settings_.limit; limit && terms_.quota) {
     takes_all_ = takes_all_ && terms_.charges && !limit->has("count_all") && parts_ == 0;
   }
@@ -55,7 +54,7 @@ void Balance::follow_totals(const Settings& before, const Terms& from, double in
 }
 
 void Balance::count(Range use, Era asked, Era last) {
-  const bool same = asked.window == era_.window && !miscounts_;
+  const bool same = asked.window == era_.window;
   const bool ended = last.window < era_.window;
   const bool is_previous = asked.window == last.window && last.window + 1 == era_.window;
   used_.add(same ? use.least : 0, ended ? 0 : use.most);
@@ -68,35 +67,22 @@ void Balance::count(Range use, Era asked, Era last) {
 
 void Balance::may_refund(const Refund& refund) {
   const auto& [amount, first, last, own] = refund;
-  const bool by_totals = conditions_->may_keep_calls();
-  double to_pots = 0;
-  if (era_.window <= last.window && by_totals) {
-    to_pots = purse_.present().may_give_back(amount);
-  } else if (era_.window <= last.window) {
-    purse_.present().may_give_back_own(own, amount);
-  }
+  const double to_pots = era_.window <= last.window ? purse_.present().may_give_back(amount) : 0;
   if (first.window < era_.window) {
-    Draws& previous = purse_.previous();
-    if (by_totals) {
-      // Its debt and its lasting credit come back, and replace what this window has drawn.
-      Pots& sums = purse_.present().sums;
-      const double credit = std::min(amount, previous.sums[1].most);
-      const double freed = std::min(amount, owed_ + credit);
-      sums[1].most += std::min(freed, sums[2].most + debt_.most);
-      sums[2].most += std::min(freed, debt_.most);
-      (void)purse_.present().may_give_back(freed);
-      may_regain(std::min(freed, owed_ + debt_.most));
-    }
-    by_totals ? void(previous.may_give_back(amount)) : previous.may_give_back_own(own, amount);
+    // Its debt and its lasting credit come back, and replace what this window has drawn.
+    Pots& sums = purse_.present().sums;
+    const double credit = std::min(amount, purse_.previous().sums[1].most);
+    const double freed = std::min(amount, owed_ + credit);
+    sums[1].most += std::min(freed, sums[2].most + debt_.most);
+    sums[2].most += std::min(freed, debt_.most);
+    purse_.present().may_give_back(freed);
+    may_regain(std::min(freed, owed_ + debt_.most));
+    purse_.previous().may_give_back(amount);
     purse_.may_regain(first.window + 1 < era_.window ? std::min(amount, own[1].most) : 0);
   }
-  if (era_ <= last || missed_window_) {
+  if (era_ <= last) {
     may_regain(std::min(amount, amount - to_pots + debt_.most));
     may_return(amount);
-  } else if (era_.window == last.window + 1 && carried_ > 0) {
-    may_regain(std::min(amount, carried_));
-    used_.add(-amount, 0);
-    miscounts_ = true;
   }
   used_.add(era_.window <= last.window ? -amount : 0, 0);
   previous_.add(first.window < era_.window ? -amount : 0, 0);
@@ -104,16 +90,13 @@ void Balance::may_refund(const Refund& refund) {
 
 void Balance::refunded(const Refund& refund, double unused, bool billed) {
   const auto& [whole, first, last, own] = refund;
-  const bool by_totals = conditions_->may_keep_calls();
   const bool is_present = first.window == era_.window;
   const bool is_previous = first.window == last.window && last.window + 1 == era_.window;
   Draws& draws = is_present ? purse_.present() : purse_.previous();
-  const double amount = std::max(0.0, whole - total(by_totals ? draws.sums : own).most);
-  if ((is_present || is_previous) && by_totals) {
+  const double amount = std::max(0.0, whole - total(draws.sums).most);
+  if (is_present || is_previous) {
     draws.gave_back(whole - (is_present ? debt_.most : owed_));
     owed_ -= is_previous && previous_billing_.overage > 0 ? std::min(owed_, whole) : 0;
-  } else if (is_present || is_previous) {
-    draws.gave_back_own(own, whole);
   }
   if (first == era_ && !bucket_.priced && bucket_.kind != Terms::Kind::kSpread) {
     // Protocol 4.4: refill that overflows can displace a refund before it pays what the key owes.
@@ -121,7 +104,7 @@ void Balance::refunded(const Refund& refund, double unused, bool billed) {
     spent_.add(0, std::min({amount, owed, crash_cost(bucket_)}) - amount);
     // It may have filled the bucket before a later request, and then some refill overflowed.
     spent_.most = bucket_.quota ? spent_.most : std::max(spent_.most, lacks_);
-    debt_.add(0, conditions_->old_version || !billed ? 0 : -amount);
+    debt_.add(0, billed ? -amount : 0);
   }
   if (is_present) {
     used_.add(0, billed ? -unused : terms_.has_bucket() ? -amount : 0);
@@ -131,7 +114,7 @@ void Balance::refunded(const Refund& refund, double unused, bool billed) {
 }
 
 void Balance::may_trade(double amount) {
-  if (!conditions_->may_keep_calls() || total(purse_.present().sums).most == 0) {
+  if (total(purse_.present().sums).most == 0) {
     return;
   }
   for (Range& sum : purse_.present().sums) {

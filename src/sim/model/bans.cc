@@ -132,13 +132,8 @@ void Bans::lose_owner() {
 }
 
 bool Bans::may_hold(const BanRule& rule, double asked, double more) const {
-  // Before cluster version 10, they do not age while a shard has no leader.
-  const double stalled = conditions_->old_version
-                             ? std::max(0.0, conditions_->calm_from - conditions_->troubled_since)
-                             : 0;
-  const auto count = std::ranges::count_if(possible_, [&](double at) {
-    return asked - at < rule.within * kDrift + kHandovers + stalled;
-  });
+  const auto count = std::ranges::count_if(
+      possible_, [&](double at) { return asked - at < rule.within * kDrift + kHandovers; });
   return asked < possible_until_ || static_cast<double>(count) + more >= rule.after;
 }
 

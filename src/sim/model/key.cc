@@ -20,9 +20,6 @@ constexpr double kTransferLasts = 2;
 constexpr double kUnlogged = 11;
 // A key that was not asked for in so long has nothing logged ahead.
 constexpr double kInUse = 6;
-// A node sends a copy of a request after so long. Below version 10 the copy may be charged, if the
-// request was refused or its limit's kind changes (protocol 6.1).
-constexpr double kAskedAgain = 0.199;
 // An owner hears within so long that a request does not wait after all (protocol 15.3).
 constexpr double kWaitEnds = 0.15;
 constexpr std::int64_t kFollowedKeys = 8;  // of one limit
@@ -84,13 +81,6 @@ bool may_lack_room(const Balance& balance, const Conditions& conditions) {
   return conditions.memory_cap ||
          (limit && limit->has("max_keys") &&
           (conditions.crowded || limit->number("max_keys") < kFollowedKeys));
-}
-
-// An old cluster may decide a request twice, if its node has asked again.
-bool may_have_copy(const Ask& ask, const Outlook& outlook, double asked,
-                   const Conditions& conditions) {
-  const bool was_repeated = conditions.has_regions && conditions.now >= asked + kAskedAgain;
-  return conditions.old_version && !ask.peek && (was_repeated || outlook.may_be(Outlook::kTrouble));
 }
 
 }  // namespace
@@ -158,9 +148,7 @@ void Key::close_ended() {
       ++it;
       continue;
     }
-    const bool returns_late =
-        conditions_->old_version && open.outlook.first.window != branches_.latest_era().window;
-    if (!open.returned || returns_late || open.outlook.may_be(Outlook::kTrouble) ||
+    if (!open.returned || open.outlook.may_be(Outlook::kTrouble) ||
         open.outlook.may_be(Outlook::kChange)) {
       may_have_taken(id, open);
     } else if (open.outlook.may_be(Outlook::kBeFull)) {
@@ -206,13 +194,12 @@ void Key::update() {
                 [&](const Moved& one) { return one.at < conditions_->troubled_since - kUnlogged; });
   branches_.each([&](Balance& balance) {
     const Terms& terms = balance.terms();
-    was_above_quota_ = was_above_quota_ || balance.is_above_quota();
     lent_until_ = balance.settings().shares_by_hand ? changed_at_ + kTransferLasts : lent_until_;
     if (returnable > 0 && now < changed_at_ + kLingers) {
       balance.may_return(returnable);
     }
     if (returnable == 0 && open_.empty()) {
-      balance.purse().settle_down(conditions_->may_keep_calls() ? open_use().most : 0);
+      balance.purse().settle_down(open_use().most);
     }
     if (is_hot() && terms.kind == Kind::kInMemory && terms.has_bucket()) {
       balance.may_lose(kEndless);
@@ -249,7 +236,6 @@ void Key::look(Open& open, double others, double slots) {
 
   note(Outlook::kTrouble, conditions_->troubled());
   note(Outlook::kChange, has_just_changed());
-  outlook.keeps_calls = outlook.keeps_calls && !conditions_->below_version_11;
   open.slot_may_end |= branches_.command() != nullptr && branches_.command()->may_end_slots;
   branches_.each([&](const auto& one) { outlook.add_pots(one, others, refunds(reservations_)); });
   if (open.ended) {
@@ -355,13 +341,10 @@ std::string Key::answer(RequestId id, const Told& told) {
   // While no leader answers, a node may refuse a slot by itself and call the request off.
   const bool called_off = told.outcome == "no_slot" && (open.outlook.may_be(Outlook::kTrouble) ||
                                                         open.outlook.may_be(Outlook::kAbsent));
-  const bool has_copy = may_have_copy(open.ask, open.outlook, open.asked, *conditions_);
-  if ((has_copy || open.ask.repeats) && told.outcome == "admitted" &&
-      open.outlook.may_be(Outlook::kChange)) {
+  if (open.ask.repeats && told.outcome == "admitted" && open.outlook.may_be(Outlook::kChange)) {
     may_have_taken(id, open);
   }
-  if (told.outcome == "unavailable" || told.outcome == "returned" || called_off ||
-      (has_copy && told.outcome != "admitted" && told.outcome != "exempt")) {
+  if (told.outcome == "unavailable" || told.outcome == "returned" || called_off) {
     open_.at(id).returned = told.outcome == "returned";
     if (open_.at(id).returned) {
       bans_.may_count(ban_rule_);  // its own limit may have refused it too
@@ -578,7 +561,7 @@ void Key::lose_owner(bool with_slots, double withheld) {
   const double refunds = moved_since(conditions_->troubled_since - kUnlogged).refunded;
   branches_.each([&](Balance& balance) {
     if (has_counted_all_) {
-      balance.lose_free_use(in_flight() + refunds);
+      balance.lose_free_use();
     }
     balance.lose_owner(in_flight() + refunds, withheld,
                        conditions_->troubled_since < asked_at_ + kInUse);
@@ -594,8 +577,7 @@ void Key::lose_owner(bool with_slots, double withheld) {
       one.billed = one.kept ? one.billed : nullptr;
     }
     // The notice of a settlement that is lost comes with the key's next request.
-    if (conditions_->may_keep_calls() &&
-        conditions_->troubled_since < std::max(closed_at_, settled_at_) + kLingers) {
+    if (conditions_->troubled_since < std::max(closed_at_, settled_at_) + kLingers) {
       notices_.forget(conditions_->troubled_since - kLingers);
     }
   });

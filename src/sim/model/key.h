@@ -80,8 +80,6 @@ class Key {
   [[nodiscard]] bool may_have_outdated_advances() const;
   // Endless while it may have no bucket, and while nodes may not have heard of a change.
   [[nodiscard]] double most_spendable();
-  // Whether its quota was ever lowered below what it may have used.
-  [[nodiscard]] bool was_above_quota() const { return was_above_quota_; }
   // The earliest that is possible, by the wall clock.
   [[nodiscard]] double window_ends();
   [[nodiscard]] const Outlook& outlook(RequestId id) const { return open_.at(id).outlook; }
@@ -98,9 +96,6 @@ class Key {
 
   // ---- faults ----
   void hand_over();
-  void upgrade() {
-    branches_.each([](Balance& balance) { balance.upgrade(); });
-  }
   // `with_slots`: a process that held slots may be lost too, and not just stopped.
   // `withheld`: the part of the burst that a recovery takes.
   void lose_owner(bool with_slots, double withheld);
@@ -225,7 +220,6 @@ class Key {
   double marked_at_ = -kEndless;  // when a slot may last have been taken or handed over
   double raised_at_ = -kEndless;  // when it may last have gained tokens other than by refill
   bool expires_ = false;          // of a saved key: it has a rate for a limited time
-  bool was_above_quota_ = false;
   bool has_counted_all_ = false;  // its limit has had `count_all`
   bool has_place_ = false;        // among `max_keys`, for as long as it has spent something
 };

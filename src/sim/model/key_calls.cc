@@ -26,7 +26,7 @@ void Key::reserve(RequestId id, const Open& open, const Pots& drawn, bool is_fre
       .kept = outlook.keeps_calls,
       .lost = may_be_lost,
       .has_slot = outlook.slots.most > 0 || (is_free && outlook.slots.least > 0)};
-  const bool is_billed = outlook.burst.least > 0 && !conditions_->old_version && !changes &&
+  const bool is_billed = outlook.burst.least > 0 && !changes &&
                          (one.cost > 0 || !outlook.may_be(Outlook::kLackRoom)) &&
                          (one.kept || !may_be_lost);
   if (is_free ? is_counted : is_billed) {
@@ -72,13 +72,11 @@ void Key::follow_open_use() {
   const double closed = closed_at_ + (conditions_->has_regions ? 2 : 1) * kLingers;
   const bool closes =
       now < closed || (conditions_->troubled() && conditions_->troubled_since < closed);
-  if (conditions_->below_version_11 || may_have_advances() ||
-      (closes && (conditions_->troubled() || has_just_changed()))) {
+  if (may_have_advances() || (closes && (conditions_->troubled() || has_just_changed()))) {
     unclosed_ = kEndless;
   }
   // A part stays open if its node is lost, and a window that has ended gets no notice.
-  if (closes && conditions_->may_keep_calls() &&
-      (conditions_->may_lack_holders() || window_began_ >= closed_at_)) {
+  if (closes && (conditions_->may_lack_holders() || window_began_ >= closed_at_)) {
     unconfirmed_ = conditions_->may_lack_holders() ? kEndless : unconfirmed_;
     notices_.forget(conditions_->calm_until() - 2 * (closed - closed_at_));
   }
@@ -112,11 +110,9 @@ void Key::expect_notices(Era made) {
   if (!branches_.is_certain() || made != branches_.latest_era()) {
     return;
   }
-  double open = conditions_->may_keep_calls() ? unconfirmed_ : 0;
+  double open = unconfirmed_;
   for (const auto& [id, one] : reservations_) {
-    open += conditions_->may_keep_calls() && one.last.window == made.window
-                ? one.cost - one.unused()
-                : 0;
+    open += one.last.window == made.window ? one.cost - one.unused() : 0;
   }
   branches_.each([&](const Balance& balance) {
     notices_.expect(balance, balance.surely_counted() - open, conditions_->now);
@@ -132,12 +128,10 @@ void Key::charge(const Open& open, Range taken, bool billed, Era counted, Era la
   const Outlook& outlook = open.outlook;
   const double cost = open.ask.cost;
   const double sure = outlook.is_surely_limited() && outlook.burst.least > 0 ? taken.least : 0;
-  const bool in_full = billed && !conditions_->old_version && outlook.is_surely_limited() &&
-                       !outlook.may_be(Outlook::kChange);
+  const bool in_full = billed && outlook.is_surely_limited() && !outlook.may_be(Outlook::kChange);
   // What nothing could take is paid by the refunds of calls that are open.
   const double refundable = open_use().most + in_flight() + refunds_near(open);
-  const bool is_owed = conditions_->may_keep_calls() && outlook.may_be(Outlook::kCharge) &&
-                       outlook.window_ends.least != kEndless;
+  const bool is_owed = outlook.may_be(Outlook::kCharge) && outlook.window_ends.least != kEndless;
   const double most = std::min(cost, taken.most + (is_owed ? refundable : 0));
   const Pots drawn = outlook.drawn({std::clamp(outlook.left.least, 0.0, sure), most});
   branches_.each([&](Balance& balance) {
@@ -185,9 +179,8 @@ void Key::settle_excess(RequestId id, const Reservation& one, const Settlement& 
   Open& excess = open_.at(id);
   Outlook& outlook = excess.outlook;
   const double cost = excess.ask.cost;
-  const bool may_be_kept =
-      conditions_->may_keep_calls() && (one.kept || outlook.window_ends.least != kEndless ||
-                                        (!one.billed && changed_at_ + change_spreads_ > one.asked));
+  const bool may_be_kept = one.kept || outlook.window_ends.least != kEndless ||
+                           (!one.billed && changed_at_ + change_spreads_ > one.asked);
   if (may_be_kept && one.first.window != outlook.last.window) {
     outlook.reach_back(one.first);
   }
@@ -204,7 +197,8 @@ void Key::settle_excess(RequestId id, const Reservation& one, const Settlement& 
   if (one.is_kept()) {
     return charge(done, taken, true, one.first, one.last);
   }
-  // Below version 11, only an excess that is not charged is billed in its reservation's window.
+  // Of a call that no owner keeps, only an excess that is not charged is billed in its
+  // reservation's window.
   const bool is_charged = done.outlook.may_be(Outlook::kCharge) && reply.overdraft < cost;
   charge(done, taken, one.billed != nullptr, is_charged ? done.outlook.first : one.first);
 }
@@ -236,12 +230,8 @@ std::string Key::settled(RequestId id, const Settlement& reply) {
   // The reply leaves out what an ended window has got back of its quota.
   const bool has_ended = one.last.window < branches_.latest_era().window && branches_.is_certain();
   const double refunded = one.is_kept() && !one.free && has_ended ? one.unused() : reply.refunded;
-  Pots own = one.drawn;
-  for (Range& pot : own) {
-    pot.least = has_just_changed() ? 0 : pot.least;
-  }
   branches_.each([&](Balance& balance) {
-    balance.refunded({refunded, one.first, one.last, own}, one.unused(), one.billed != nullptr);
+    balance.refunded({refunded, one.first, one.last}, one.unused(), one.billed != nullptr);
   });
   moved_.push_back(
       {.at = conditions_->now, .refunded = is_done && !one.kept ? refunded : one.unused()});

@@ -43,19 +43,6 @@ void Draws::gave_back(double amount) {
   }
 }
 
-void Draws::may_give_back_own(const Pots& own, double amount) {
-  for (std::size_t i = 0; i < sums.size(); ++i) {
-    sums[i].add(-std::min(amount, own[i].most), 0);
-  }
-}
-
-void Draws::gave_back_own(const Pots& own, double amount) {
-  const Pots back = split(Range::of(amount), {own[2], own[1], own[0]});
-  for (std::size_t i = 0; i < sums.size(); ++i) {
-    sums[i].add(0, -back[2 - i].least);
-  }
-}
-
 void Draws::widen(const Draws& other) {
   for (std::size_t i = 0; i < sums.size(); ++i) {
     sums[i].widen(other.sums[i]);
@@ -99,10 +86,10 @@ void Purse::lose_calendar() {
 }
 
 // What was drawn is not removed.
-void Purse::top_up(const TopUp& top_up, double in_flight, bool is_final) {
+void Purse::top_up(const TopUp& top_up, double in_flight) {
   const double amount = top_up.amount;
   const std::size_t i = top_up.this_window ? 0 : 1;
-  caps_[i] = std::max(caps_[i] + amount, is_final ? std::min(caps_[i], in_flight) : caps_[i]);
+  caps_[i] = std::max(caps_[i] + amount, std::min(caps_[i], in_flight));
   Range& credit = credits_[i];
   const double kept = std::min(credit.most, drawn_of(i).most + in_flight);
   credit = {std::max(0.0, credit.least + amount), std::max(kept, credit.most + amount)};

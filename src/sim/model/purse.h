@@ -26,9 +26,6 @@ struct Draws {
   double may_give_back(double amount);
   // The pots surely had their turn for so much.
   void gave_back(double amount);
-  // Below cluster version 11, a call gets back what it drew itself.
-  void may_give_back_own(const Pots& own, double amount);
-  void gave_back_own(const Pots& own, double amount);
   void widen(const Draws& other);
 };
 
@@ -46,9 +43,9 @@ class Purse {
   void begin_window();
   // Windows may have begun or not.
   void lose_calendar();
-  // `in_flight`: the cost of requests that may have drawn already.
-  // `is_final`: refunds of reservations return none of what is removed (Q4).
-  void top_up(const TopUp& top_up, double in_flight, bool is_final);
+  // `in_flight`: the cost of requests that may have drawn already. Refunds of reservations
+  // return none of what is removed (Q4).
+  void top_up(const TopUp& top_up, double in_flight);
   // `same_window`: the request was surely decided in this one.
   void draw(const Pots& drawn, bool same_window);
   // Lasting credit that was drawn before the previous window.

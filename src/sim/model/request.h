@@ -106,7 +106,7 @@ struct Outlook {
   double most_in_flight = 0;  // without the request's own slot
   double charged = 0;         // by other requests, which may have gone below zero
   bool counts_all = true;     // its limit has had `count_all` throughout
-  bool keeps_calls = true;    // it has been a quota throughout, from cluster version 11 on
+  bool keeps_calls = true;    // it has been a quota throughout
   bool reaches_back = false;
   bool strict = true;       // throughout
   bool priced = false;      // it may have taken more than its cost

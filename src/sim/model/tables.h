@@ -13,10 +13,8 @@ struct Tables {
   Range rate = Range::none();
   double smallest = kEndless;
   double largest = 0;
-  bool lacks_own = false;  // its latest terms give no bucket, so its own table may be gone
   bool in_memory = false;
-  bool shared = false;   // not strict
-  bool windows = false;  // before its present declaration
+  bool shared = false;  // not strict
   bool several = false;
   bool charges = false;
 
@@ -28,7 +26,6 @@ struct Tables {
     largest = std::max(largest, own.burst);
     several = several || tables.size() > 1 || own.grouped;
     charges = charges || limit.has("charge");
-    lacks_own = Amounts(limit.text("terms")).burst == 0;
     shared = shared || !limit.has("strict");
     for (const Terms& table : tables) {
       rate.widen(Range::of(table.rate));
@@ -42,10 +39,8 @@ struct Tables {
     rate.widen(other.rate);
     smallest = std::min(smallest, other.smallest);
     largest = std::max(largest, other.largest);
-    lacks_own = lacks_own || other.lacks_own;
     in_memory = in_memory || other.in_memory;
     shared = shared || other.shared;
-    windows = windows || other.windows;
     several = several || other.several;
     charges = charges || other.charges;
   }

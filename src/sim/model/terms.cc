@@ -152,20 +152,12 @@ void Settings::put(const Override& wanted, std::optional<Layer> only) {
   }
   layers[only.value_or(layer)] = wanted;
   next_plan = only.value_or(layer) == kPlan ? std::nullopt : next_plan;
-  old_override = false;
-}
-
-void Settings::replace(const Override& wanted) {
-  layers = {};
-  put(wanted, std::nullopt);
-  old_override = Amounts(wanted.terms).plan.empty();
 }
 
 void Settings::clear(std::optional<Layer> only) {
   std::fill_n(layers.begin() + only.value_or(kPlan), only ? 1 : int{kLayers}, std::nullopt);
   start = only ? start : Fields();
   next_plan = only.value_or(kPlan) == kPlan ? std::nullopt : next_plan;
-  old_override = false;
 }
 
 void Settings::expire(double wall) {
@@ -175,7 +167,6 @@ void Settings::expire(double wall) {
   for (std::optional<Override>& layer : layers) {
     if (layer && layer->until <= wall) {
       layer.reset();
-      old_override = false;
     }
   }
 }
@@ -205,7 +196,7 @@ Terms terms_of(const Settings& settings, const std::string& key) {
   }
   const bool overridden = !layer(Settings::kBlock).empty() || (!timed_plan && !above.empty());
   const bool own_terms = overridden || (!base.empty() && Amounts(base).plan.empty());
-  base = settings.old_override ? "" : base.empty() ? pattern_for(limit, key) : base;
+  base = base.empty() ? pattern_for(limit, key) : base;
   Terms terms = own_terms_of(limit);
   lay(terms, limit, base);
   if (!timed_plan) {

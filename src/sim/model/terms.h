@@ -51,9 +51,8 @@ struct Settings {
 
   std::shared_ptr<const Fields> limit;  // null: it is not declared
   std::array<std::optional<Override>, kLayers> layers = {};
-  std::optional<Override> next_plan = {};  // it becomes the plan when it ends
-  bool old_override = false;    // from before cluster version 10: it hides all other terms
-  bool shares_by_hand = false;  // a node override or a transfer was asked for
+  std::optional<Override> next_plan = {};     // it becomes the plan when it ends
+  bool shares_by_hand = false;                // a node override or a transfer was asked for
   std::map<std::string, TopUp> top_ups = {};  // by id
   Fields start = {};                          // the layer `calendar`, as start_in() gives it
   friend bool operator==(const Settings&, const Settings&) = default;
@@ -61,8 +60,6 @@ struct Settings {
   void declare(std::shared_ptr<const Fields> next);
   // Without a layer, the terms are in force at once: the layers above theirs are removed.
   void put(const Override& wanted, std::optional<Layer> only);
-  // As below cluster version 10.
-  void replace(const Override& wanted);
   void clear(std::optional<Layer> only);
   void expire(double wall);
   [[nodiscard]] double next_expiry() const;

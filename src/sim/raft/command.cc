@@ -42,7 +42,7 @@ void declare(CLI::App& command, RaftOptions& options) {
   command.add_option("--first", options.first, "first seed");
   command.add_option("--seeds", options.seeds, "how many seeds");
   command.add_option("--seconds", options.seconds, "simulated seconds of faults per seed");
-  command.add_option("--bug,--plant", options.bug, "an injected bug: " + raft_bug_names());
+  command.add_option("--bug", options.bug, "an injected bug: " + raft_bug_names());
   command.add_flag("--calm", options.calm, "five replicas, no faults");
   command.add_flag("--quiet", options.quiet, "only the summary and what broke");
 }

@@ -1,5 +1,5 @@
 # A request that was admitted before its limit was deleted holds no slot of the next limit.
-0 cluster rotate=6000 seed=707233 shards=3 version=9
+0 cluster rotate=6000 seed=707233 shards=3 version=14
 2762 lists limit=a
 10158 lists limit=a
 10558 upgrade

@@ -109,9 +109,6 @@ Tokens Checkers::tokens_of(const std::string& limit) {
 
 void Checkers::note_applied(node::ShardId shard, const node::Command& command) {
   if (const auto* ahead = std::get_if<node::SpendAhead>(&command)) {
-    for (const node::AheadSpend& spend : ahead->spends) {
-      note_window(shard, spend.ledger.limit, spend.window);
-    }
     for (const node::AllowanceChange& allowance : ahead->allowances) {
       scene_.totals().allowances += allowance.amount > Tokens{} ? 1 : 0;
       scene_.totals().deductions += allowance.deduct ? 1 : 0;

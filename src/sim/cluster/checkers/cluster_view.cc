@@ -133,6 +133,11 @@ void ClusterView::look_at(const Machine& machine) {
     for (const auto& [shard, replica] : node->replicas()) {
       seen.replicas[shard.value()] = replica.get();
       leads = leads || replica->owned() != nullptr;
+      if (const auto version = replica->store().meta().version;
+          replica->serves() && version < node::kOldestVersion) {
+        scene_.fail(machine.name + " serves shard " + std::to_string(shard.value()) +
+                    " at cluster version " + std::to_string(version));
+      }
       if (replica->serves() && replica->core().term().value() > terms_[shard]) {
         terms_[shard] = replica->core().term().value();
         ++scene_.totals().elections;

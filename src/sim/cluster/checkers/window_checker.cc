@@ -10,16 +10,6 @@ bool is_later_date(std::int64_t window, std::int64_t than) {
   return window - than > bucket::kMsPerDay * 2 / 3;
 }
 
-// The window that the store has of this key; nothing if it has no table.
-std::optional<std::int64_t> logged_in(const node::TokenStore& store, const std::string& limit,
-                                      const node::KeyHash& key) {
-  if (const auto* counted = store.counters().counting(limit)) {
-    return counted->head.own.present.number;
-  }
-  const auto* buckets = store.buckets().find(limit, key);
-  return buckets != nullptr ? std::optional(buckets->window) : std::nullopt;
-}
-
 }  // namespace
 
 // What is spent of a window that has ended by its owner's clock comes on top of the next quota.
@@ -44,18 +34,19 @@ void WindowChecker::check_admission(const Bucket& bucket, TimePoint asked) {
     // The leader's own copy of the limit has the zone's rules that this machine knows.
     const node::TokenStore& store = replica->second->store();
     const node::ConfigRecord* config = store.limit(bucket.limit);
-    const auto logged = logged_in(store, bucket.limit, key);
-    if (config == nullptr || !logged || (*logged == 0 && store.has_counters(bucket.limit))) {
+    const auto* const table = store.counters().counting(bucket.limit);
+    const std::int64_t logged = table != nullptr ? table->head.own.present.number : 0;
+    if (config == nullptr || logged == 0) {
       continue;
     }
     // A counter's answer may wait for the log, so only the time of the request says what it knew.
-    const Duration waited = store.has_counters(bucket.limit) ? scene_.now() - asked : Duration{0};
+    const Duration waited = scene_.now() - asked;
     if (now.slow - waited < machine->agreed_since) {
       continue;
     }
     const auto shown = config->spec.calendar().at(
         machine->agreed.ms_at({.slow = now.slow - waited, .fast = now.fast}));
-    if (is_later_date(shown.number, *logged)) {
+    if (is_later_date(shown.number, logged)) {
       scene_.fail(machine->name + " admitted of " + bucket.limit +
                   " in a window that it has not logged");
     }
