@@ -17,7 +17,13 @@ target_link_libraries(brigade_asio PUBLIC Threads::Threads)
 # Static archives make the program one file to copy; Debian's imported targets would bring shared libraries. If an archive
 # is missing, all libraries are shared, so that the program has one copy of the C++ library.
 option(BRIGADE_SHARED "link shared libraries, also where there are static ones" OFF)
-foreach(name rocksdb snappy bz2 z lz4 zstd capnp kj ssl crypto jemalloc_pic yaml-cpp http_parser nghttp2 absl_time_zone)
+set(absl_strings_needs absl_strings_internal absl_int128 absl_throw_delegate absl_raw_logging_internal)
+find_library(ARCHIVE_absl_string_view NAMES libabsl_string_view.a) # Debian 12 has it within absl_strings
+if(ARCHIVE_absl_string_view)
+  list(PREPEND absl_strings_needs absl_string_view)
+endif()
+foreach(name rocksdb snappy bz2 z lz4 zstd capnp kj ssl crypto jemalloc_pic yaml-cpp http_parser nghttp2 absl_time_zone
+             absl_strings ${absl_strings_needs})
   find_library(ARCHIVE_${name} NAMES lib${name}.a)
   if(NOT ARCHIVE_${name})
     list(APPEND missing_archives lib${name}.a)
@@ -59,11 +65,16 @@ brigade_library(yaml yaml-cpp)
 brigade_library(http_parser http_parser)
 # Abseil's copy of CCTZ, because Debian has CCTZ itself only as a shared library.
 brigade_library(cctz absl_time_zone)
+# Base64, hex and Unicode. utfcpp has headers only.
+brigade_library(text absl_strings STATIC_NEEDS ${absl_strings_needs})
+find_path(UTFCPP_HEADERS utf8.h PATH_SUFFIXES utf8cpp REQUIRED)
+target_include_directories(brigade_text SYSTEM INTERFACE ${UTFCPP_HEADERS})
 
 # Debian's doctest and Abseil include <ciso646>, which warns that it is obsolete, and doctest's macros use __COUNTER__.
 if(BRIGADE_WARNINGS)
   target_compile_options(doctest::doctest INTERFACE -Wno-cpp -Wno-c2y-extensions)
   target_compile_options(brigade_cctz INTERFACE -Wno-cpp)
+  target_compile_options(brigade_text INTERFACE -Wno-cpp)
 endif()
 
 brigade_library(capnp capnp kj)

@@ -11,7 +11,7 @@ namespace brigade::base {
 std::string base64url(std::string_view bytes);
 // With + and /, and with = at the end.
 std::string base64(std::string_view bytes);
-// Both alphabets, with or without = at the end; nullopt for anything else.
+// Either alphabet, with or without = at the end; nullopt for anything else.
 std::optional<std::string> from_base64(std::string_view text);
 
 }  // namespace brigade::base
