@@ -8,7 +8,8 @@
 using namespace brigade;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  const std::string text = base::decode_text(std::string(fuzz::text(data, size)));
+  const auto decoded = base::decode_text(fuzz::text(data, size), "file");
+  const std::string text = decoded ? *decoded : "";
   const auto lines = 1 + std::count(text.begin(), text.end(), '\n');
   int last = 0;
   for (const app::ConfigSetting& setting : app::parse_config(text)) {

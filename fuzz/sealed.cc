@@ -20,7 +20,8 @@ const secure::KeyRing& ring() {
 
 // A file that is understood is understood after each command as well.
 void keys_file(std::string_view bytes) {
-  const std::string file = base::decode_text(std::string(bytes));  // as read_secret_file does
+  const auto decoded = base::decode_text(bytes, "keys");  // as read_secret_file does
+  const std::string file = decoded ? *decoded : "";
   const auto keys = secure::parse_keys(file, "keys");
   if (!keys) {
     return;

@@ -22,6 +22,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   (void)base::without_times(text);
   fuzz::require(base::point_warning(text).empty() || base::has_doubtful_point(text));
   (void)base::octal_reading(text);
-  fuzz::require(base::decode_text(std::string(text)).size() <= 2 * size);
+  const auto decoded = base::decode_text(text, "file");
+  fuzz::require(!decoded || decoded->size() <= 2 * size);
   return 0;
 }

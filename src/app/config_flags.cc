@@ -9,7 +9,6 @@
 #include "app/config_file.h"
 #include "base/did_you_mean.h"
 #include "base/printable.h"
-#include "base/text_encoding.h"
 
 namespace brigade::app {
 namespace {
@@ -129,7 +128,7 @@ void apply_config(const std::string& path, CLI::App& flags, SettingsReport& repo
     report.mistakes.push_back("--config " + bytes.error().message);
     return;
   }
-  ConfigApplier(path, flags, report).apply(parse_config(base::decode_text(std::move(*bytes))));
+  ConfigApplier(path, flags, report).apply(parse_config(*bytes));
 }
 
 }  // namespace brigade::app

@@ -23,18 +23,7 @@ constexpr std::array<std::pair<char32_t, char32_t>, 10> kEscapedRanges{{
     {0xFFFE, 0xFFFF},  // not characters; YAML forbids them
 }};
 
-// Requires: `character` is one UTF-8 sequence.
-char32_t code_point(std::string_view character) {
-  const unsigned bits_of_first = character.size() == 1 ? 0x7FU : 0x7FU >> character.size();
-  char32_t code = static_cast<unsigned char>(character.front()) & bits_of_first;
-  for (const char c : character.substr(1)) {
-    code = code << 6U | (static_cast<unsigned char>(c) & 0x3FU);
-  }
-  return code;
-}
-
-void append_character(std::string& out, std::string_view character) {
-  const char32_t code = code_point(character);
+void append_character(std::string& out, std::string_view character, char32_t code) {
   const auto has_it = [code](const auto& range) {
     return code >= range.first && code <= range.second;
   };
@@ -57,8 +46,9 @@ void append_escaped_except(std::string& out, std::string_view text, std::string_
                                            text.begin());
     if (length > 0 || kept.find(text.front()) != std::string_view::npos) {
       out += text.substr(0, std::max<std::size_t>(1, length));
-    } else if (length = utf8_length(text); length > 0) {
-      append_character(out, text.substr(0, length));
+    } else if (const Character first = first_character(text); first.bytes > 0) {
+      length = first.bytes;
+      append_character(out, text.substr(0, length), first.code);
     } else {
       out += "\\x";
       out += hex(text.substr(0, 1));
@@ -95,35 +85,6 @@ std::string cut_to(std::string_view text, std::size_t most, std::size_t tail) {
 }
 
 }  // namespace
-
-// Source: Unicode 15, table 3-7.
-std::size_t utf8_length(std::string_view text) {
-  const auto at = [&](std::size_t i) {
-    return i < text.size() ? static_cast<unsigned char>(text[i]) : 0U;
-  };
-  const auto within = [&](std::size_t i, unsigned low, unsigned high) {
-    return at(i) >= low && at(i) <= high;
-  };
-  const unsigned first = at(0);
-  if (first < 0x80) {
-    return 1;
-  }
-  if (first >= 0xC2 && first <= 0xDF) {
-    return within(1, 0x80, 0xBF) ? 2 : 0;
-  }
-  if (first >= 0xE0 && first <= 0xEF) {
-    const unsigned low = first == 0xE0 ? 0xA0 : 0x80;
-    const unsigned high = first == 0xED ? 0x9F : 0xBF;
-    return within(1, low, high) && within(2, 0x80, 0xBF) ? 3 : 0;
-  }
-  if (first >= 0xF0 && first <= 0xF4) {
-    const unsigned low = first == 0xF0 ? 0x90 : 0x80;
-    const unsigned high = first == 0xF4 ? 0x8F : 0xBF;
-    const bool whole = within(1, low, high) && within(2, 0x80, 0xBF) && within(3, 0x80, 0xBF);
-    return whole ? 4 : 0;
-  }
-  return 0;
-}
 
 bool is_utf8(std::string_view text) {
   return utf8_prefix(text) == text.size();

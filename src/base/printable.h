@@ -18,9 +18,6 @@ constexpr bool is_printable(std::string_view text) {
   return std::none_of(text.begin(), text.end(), is_control);
 }
 
-// The length of the UTF-8 sequence at the start of `text`; 0 when there is none (overlong forms,
-// surrogates and values above U+10FFFF included).
-std::size_t utf8_length(std::string_view text);
 bool is_utf8(std::string_view text);
 // The number of characters in UTF-8.
 std::size_t characters_in(std::string_view text);

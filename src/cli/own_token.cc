@@ -8,7 +8,6 @@
 
 #include "access/token.h"
 #include "api/config/input_file.h"
-#include "base/text_encoding.h"
 #include "base/value_text.h"
 
 namespace brigade::cli {
@@ -33,7 +32,7 @@ base::Result<std::string> token_of(const std::string& file) {
   if (!bytes) {
     return bytes.error();
   }
-  std::istringstream lines(base::decode_text(std::move(bytes).value()));
+  std::istringstream lines(std::move(bytes).value());
   std::string token;
   while (lines >> token && token.starts_with('#')) {
     std::getline(lines, token);

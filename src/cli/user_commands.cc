@@ -12,7 +12,6 @@
 #include "api/config/input_file.h"
 #include "api/config/users_file.h"
 #include "base/printable.h"
-#include "base/text_encoding.h"
 #include "cli/commands.h"
 #include "cli/flags.h"
 #include "cli/table.h"
@@ -63,8 +62,7 @@ base::Result<std::string> text_of_file(const std::string& path) {
   if (!std::filesystem::exists(path, ignored)) {
     return std::string();
   }
-  auto bytes = api::read_input_file(path, api::kUsersFileMaxMib);
-  return bytes ? base::decode_text(std::move(bytes).value()) : bytes;
+  return api::read_input_file(path, api::kUsersFileMaxMib);
 }
 
 int make_user(const NewUser& wanted) {
@@ -138,7 +136,7 @@ Outcome list_users(const std::string& path, bool as_json) {
   if (!bytes) {
     return failed(bytes.error().message + "; name the file that the nodes have in --users");
   }
-  const auto users = api::read_users(base::decode_text(*bytes), path);
+  const auto users = api::read_users(*bytes, path);
   return users ? users_outcome(*users, as_json) : failed_file(users.error());
 }
 

@@ -10,7 +10,6 @@
 #include "base/base64.h"
 #include "base/number.h"
 #include "base/printable.h"
-#include "base/text_encoding.h"
 #include "base/value_text.h"
 #include "cli/answer_text.h"
 #include "cli/flags.h"
@@ -30,7 +29,7 @@ base::Result<std::vector<std::string>> filled_lines(const std::string& file) {
     return bytes.error();
   }
   std::vector<std::string> lines;
-  std::istringstream text(base::decode_text(std::move(bytes).value()));
+  std::istringstream text(std::move(bytes).value());
   for (std::string line; std::getline(text, line);) {
     if (const std::string_view filled = base::trim_blanks(line); !filled.empty()) {
       lines.emplace_back(filled);

@@ -13,6 +13,7 @@
 namespace brigade::envoy {
 
 // Each byte that is not UTF-8 becomes U+FFFD. It stops once the result has more than `most` bytes.
+// Keys are made of the result, so utf8::replace_invalid, which writes fewer, would change them.
 inline std::string as_utf8(std::string_view text, std::size_t most = std::string::npos) {
   std::string valid;
   valid.reserve(text.size());

@@ -7,8 +7,6 @@
 
 #include <zlib.h>
 
-#include "base/text_encoding.h"
-
 namespace brigade::recording {
 namespace {
 
@@ -135,9 +133,9 @@ base::Result<std::optional<std::string_view>> LineSource::next() {
   }
 }
 
-base::Status LineSource::read_bytes() {
+base::Status LineSource::fill() {
   auto chunk = gunzip_ ? gunzip_->read(in_) : read_chunk(in_);
-  if (!std::exchange(begun_, true) && chunk && chunk->starts_with("\x1F\x8B")) {
+  if (!decoder_ && !gunzip_ && chunk && chunk->starts_with("\x1F\x8B")) {
     gunzip_ = std::make_unique<Gunzip>(std::move(*chunk));
     chunk = gunzip_->read(in_);
   }
@@ -145,56 +143,13 @@ base::Status LineSource::read_bytes() {
     return chunk.error();
   }
   ended_ = chunk->empty();
-  bytes_ += *chunk;
-  return base::ok();
-}
-
-base::Status LineSource::fill() {
-  if (auto status = read_bytes(); !status) {
-    return status;
-  }
-  if (encoding_ == Encoding::kUnknown) {
-    if (auto status = refuse_other_containers(bytes_); !status) {
+  if (!decoder_) {
+    if (auto status = refuse_other_containers(*chunk); !status) {
       return status;
     }
-    // Without a byte order mark, the first two characters are taken to be ASCII.
-    const auto zero_in = [&](std::size_t half) {
-      return bytes_.size() >= 4 && bytes_[half] == 0 && bytes_[half + 2] == 0 &&
-             bytes_[1 - half] != 0;
-    };
-    encoding_ = bytes_.starts_with("\xFF\xFE") || zero_in(1)   ? Encoding::kUtf16Little
-                : bytes_.starts_with("\xFE\xFF") || zero_in(0) ? Encoding::kUtf16Big
-                                                               : Encoding::kBytes;
+    decoder_.emplace(*chunk);
   }
-  if (encoding_ == Encoding::kBytes) {
-    text_ += bytes_;
-    bytes_.clear();
-    return base::ok();
-  }
-  decode_utf16();
-  if (ended_ && !bytes_.empty()) {
-    return base::Error{"the UTF-16 text ends in the middle of a character"};
-  }
-  return base::ok();
-}
-
-void LineSource::decode_utf16() {
-  const std::size_t high = encoding_ == Encoding::kUtf16Big ? 0 : 1;
-  const auto byte = [&](std::size_t at) -> char32_t {
-    return static_cast<unsigned char>(bytes_[at]);
-  };
-  const auto unit = [&](std::size_t at) -> char32_t {
-    return byte(at + high) << 8U | byte(at + 1 - high);
-  };
-  std::size_t at = 0;
-  // The last unit waits for the next chunk, which may have the other half of a surrogate pair.
-  while (at + (ended_ ? 2 : 4) <= bytes_.size()) {
-    const char32_t pair =
-        at + 4 <= bytes_.size() ? base::join_surrogates(unit(at), unit(at + 2)) : 0;
-    base::append_utf8(text_, pair != 0 ? pair : unit(at));
-    at += pair != 0 ? 4 : 2;
-  }
-  bytes_.erase(0, at);
+  return decoder_->add(*chunk, ended_, text_);
 }
 
 }  // namespace brigade::recording

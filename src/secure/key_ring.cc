@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/endian.h"
 #include "base/hex.h"
-#include "base/text_encoding.h"
 #include "secure/crypto.h"
 
 namespace brigade::secure {
@@ -136,8 +135,6 @@ std::vector<KeyId> KeyRing::ids() const {
 }
 
 base::Result<KeyRing> parse_keys(std::string_view file, const std::string& name) {
-  const std::string decoded = base::decode_text(std::string(file));
-  file = decoded;
   KeyRing ring;
   std::size_t number = 0;
   while (!file.empty()) {

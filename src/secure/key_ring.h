@@ -55,6 +55,7 @@ struct KeyRing {
 };
 
 // An error names the file as `name`, the line, and what to do.
+// Requires: `file` went through base::decode_text.
 base::Result<KeyRing> parse_keys(std::string_view file, const std::string& name);
 
 // A file with this key alone, and `allow plain` if the cluster runs already.

@@ -76,7 +76,11 @@ base::Result<SecretText> read_secret_file(const std::string& path, const std::st
   if ((facts.st_mode & S_IWOTH) != 0) {
     return base::Error{name + " can be written by every user of this machine: chmod o-w"};
   }
-  secret.text = base::decode_text(std::move(secret.text));
+  auto text = base::decode_text(secret.text, name);
+  if (!text) {
+    return text.error();
+  }
+  secret.text = std::move(*text);
   secret.written_at = facts.st_mtim.tv_sec;
   secret.others_read = (facts.st_mode & S_IROTH) != 0;
   return secret;

@@ -52,16 +52,20 @@ TEST_CASE("every kind of line end ends one line, also between two chunks") {
   CHECK((lines_of(repeated("a\r\n", 70'000)) == repeated("a|", 70'000)));
 }
 
-TEST_CASE("UTF-16 is read with or without a byte order mark, also when it is compressed") {
+TEST_CASE("UTF-16 is read by its byte order mark, also when it is compressed") {
   std::u16string text;
   for (int i = 0; i < 35'000; ++i) {
     text += u"ab🎨\n";
   }
   const std::string expected = repeated("ab🎨|", 35'000);
   CHECK((lines_of(utf16(u"\uFEFF" + text, false)) == expected));
-  CHECK((lines_of(utf16(text, true)) == expected));
+  CHECK(lines_of(utf16(text, true)).contains("with a byte order mark"));
   CHECK((lines_of(gzip(utf16(u"\uFEFF" + text, true))) == expected));
   CHECK(lines_of(utf16(u"\uFEFFa\nb", false) + "x").ends_with("in the middle of a character"));
+}
+
+TEST_CASE("a log that was truncated while its writer had it open may begin with zero bytes") {
+  CHECK(lines_of(std::string(100, '\0') + "a\nb\n").ends_with("a|b|"));
 }
 
 TEST_CASE("gzip files are read to the end, also joined ones, and a cut one is an error") {

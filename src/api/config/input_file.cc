@@ -5,6 +5,8 @@
 #include <fstream>
 #include <system_error>
 
+#include "base/text_encoding.h"
+
 namespace brigade::api {
 namespace {
 
@@ -39,7 +41,7 @@ base::Result<std::string> read_input(std::istream& input, const std::string& nam
   if (input.bad() || !input.eof()) {
     return base::Error{name + ": cannot be read"};
   }
-  return text;
+  return base::decode_text(text, name);
 }
 
 }  // namespace brigade::api

@@ -1,4 +1,4 @@
-// Reads an input file whole, up to a bound.
+// Reads a text file whole, up to a bound, and decodes it by base::decode_text.
 #pragma once
 
 #include <cstddef>

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "api/config/yaml_tree.h"
-#include "base/text_encoding.h"
 #include "base/value_text.h"
 
 namespace brigade::api {
@@ -49,7 +48,7 @@ std::vector<std::string> number_warnings(std::string_view text, const std::strin
   constexpr std::size_t kToldMax = 10;
   std::vector<std::string> warnings;
   // Nearly every text is spared the second parse.
-  if (!base::has_doubtful_point(base::decode_text(std::string(text)))) {
+  if (!base::has_doubtful_point(text)) {
     return warnings;
   }
   const auto file = parse_yaml(text, source);

@@ -71,7 +71,7 @@ std::string unwrap_escapes(std::string_view scalar) {
     std::replace(escape.begin(), escape.end(), '=', '\\');
     text.append(scalar.substr(0, begin));
     if (slash == begin + 1) {
-      base::append_utf8(text, hard_escape(escape).first);
+      text += base::utf8_of(hard_escape(escape).first);
     } else {
       text += escape;
     }

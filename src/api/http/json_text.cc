@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/text_encoding.h"
+
 namespace brigade::api {
 
 void append_json_string(std::string& out, std::string_view text) {
@@ -16,7 +18,7 @@ void append_json_string(std::string& out, std::string_view text) {
       out += first;
     } else if (first >= ' ' && first <= '~') {
       out += first;
-    } else if (length = utf8_length(text); length == 0) {
+    } else if (length = base::first_character(text).bytes; length == 0) {
       out += "\xEF\xBF\xBD";
     } else {
       base::append_escaped(out, text.substr(0, length));

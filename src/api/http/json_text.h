@@ -9,8 +9,6 @@
 
 namespace brigade::api {
 
-using base::utf8_length;
-
 // Appends a quoted string, escaped as by base::escaped. Every sequence of bytes gives valid JSON:
 // what is no UTF-8 becomes U+FFFD.
 void append_json_string(std::string& out, std::string_view text);
