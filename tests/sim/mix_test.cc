@@ -23,6 +23,7 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
                overage, notify_at, count_all, regional, protect, client_reset, keep_in_memory,
                slow_below_one, exempt, plan] = spec;
   CHECK_FALSE((exempt || plan != 0));  // only a key's policy has these
+  CHECK_FALSE(unused_keep);            // only a stored limit has it
   CHECK_FALSE(slow_below_one);         // nodes set it
   const bucket::LimitSpec plain;
   std::set<std::string> names;
@@ -39,13 +40,13 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
   // clang-format off
   FIELD(name) FIELD(rate) FIELD(declared) FIELD(burst) FIELD(per_key) FIELD(mode) FIELD(spread)
   FIELD(sizing) FIELD(lend) FIELD(fairness) FIELD(priorities) FIELD(queue) FIELD(shadow)
-  FIELD(window) FIELD(window_start) FIELD(charges) FIELD(unused_keep) FIELD(max_keys)
+  FIELD(window) FIELD(window_start) FIELD(charges) FIELD(max_keys)
   FIELD(keys) FIELD(in_flight) FIELD(hold) FIELD(adapt) FIELD(ban) FIELD(plans) FIELD(match)
   FIELD(keep_keys) FIELD(overage) FIELD(notify_at) FIELD(count_all) FIELD(regional) FIELD(protect)
   FIELD(max_pause) FIELD(client_reset) FIELD(sliding) FIELD(keep_in_memory)
   // clang-format on
 #undef FIELD
-                              return names;
+                          return names;
 }
 
 TEST_CASE("the seeds draw every feature, and every field of a limit") {

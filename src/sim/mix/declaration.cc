@@ -87,7 +87,6 @@ void set_sharing(LimitSpec& spec, const Fields& limit) {
   }
   spec.sizing.predict = limit.has("predict");
   spec.fairness = limit.has("fairness") ? bucket::Fairness::kMaxMin : spec.fairness;
-  spec.unused_keep = limit.has("on_isolated");
   if (limit.has("spread")) {
     spec.spread = limit.text("spread") == "no" ? bucket::Spread::kNo : bucket::Spread::kYes;
   }

@@ -244,7 +244,7 @@ Fields draw_change(Dice& dice, const Fields& limit, const std::string& key) {
   }
   if (dice.chance(10)) {  // a change that concerns no bucket
     Fields next = limit;
-    set_or_erase(next, "on_isolated", {!limit.has("on_isolated"), "keep"});
+    set_or_erase(next, "max_wait", {true, std::to_string(limit.number("max_wait") + 1)});
     return next;
   }
   if (limit.has("per") && dice.uses("keys", 20)) {

@@ -22,9 +22,9 @@
 6164 apply limit=a max_wait=3000 node=4 per=key plans.free=,400 plans.gold=,5000 terms=,5000 window=day
 6566 hang_disk for=5000 leader=0
 6716 apply limit=a charge max_wait=500 node=2 per=key plans.gold=,30 terms=,1000 window=week
-7116 apply limit=a charge max_wait=500 node=1 on_isolated=keep per=key plans.gold=,30 terms=,1000 window=week
+7116 apply limit=a charge max_wait=501 node=1 per=key plans.gold=,30 terms=,1000 window=week
 7516 ask key=t-cat limit=a cost=0 every=2 node=2 times=30
-7558 apply limit=a charge keys.ann=,100 max_wait=500 node=3 on_isolated=keep per=key plans.gold=,30 terms=,1000 window=week
+7558 apply limit=a charge keys.ann=,100 max_wait=501 node=3 per=key plans.gold=,30 terms=,1000 window=week
 7958 midnight limit=a in=0 node=2
 8110 ask key=t-cat limit=a charge cost=333 node=3 wait=300
 8112 cut for=1500 from=0 node=4

@@ -12,5 +12,5 @@
 1602 ask key=t-cat limit=a around cost=3 every=2 node=2 times=100 wait=2500
 1662 apply limit=a max_wait=3000 node=1 terms=100/d,100
 1702 ask key=t-cat limit=a
-1852 apply limit=a max_wait=3000 node=2 on_isolated=keep terms=100/d,100
+1852 apply limit=a max_wait=3001 node=2 terms=100/d,100
 1854 ask key=t-cat limit=a cost=10 with=b
