@@ -352,11 +352,8 @@ void Runtime::stop(int exit_code) {
 
 // ---- inbox ----
 
-void Runtime::received(const gossip::BootstrapMessage& message, node::ClusterVersion known) {
+void Runtime::received(const gossip::BootstrapMessage& message) {
   if (bootstrap_) {
-    if (known < node::kOneOwnerVersion) {  // it may become a founder
-      bootstrap_->use_settings(encode(wished_settings(known)));
-    }
     bootstrap_->received(message);
   }
 }

@@ -65,7 +65,7 @@ class Runtime final : public PeerInbox {
   base::Status read_users();
   base::Status read_certificate();
   base::Status open_peers();
-  [[nodiscard]] ClusterSettings wished_settings(node::ClusterVersion version) const;
+  [[nodiscard]] ClusterSettings wished_settings() const;
   void find_seeds();
   void begin_bootstrap();
   // Stores that this node is a member, then starts the node; `groups` are its shards' first states.
@@ -90,7 +90,7 @@ class Runtime final : public PeerInbox {
   // ---- PeerInbox ----
   void received(base::NodeId from, const node::PeerMessage& message) override;
   void received(base::ShardId shard, const raft::Message& message) override;
-  void received(const gossip::BootstrapMessage& message, node::ClusterVersion known) override;
+  void received(const gossip::BootstrapMessage& message) override;
   void received(const std::string& from, gossip::Datagram datagram) override;
   void relayed(base::NodeId from, const node::RelayMessage& message) override {
     gateway_.relayed(from, message);

@@ -274,11 +274,10 @@ void Runtime::find_seeds() {
       });
 }
 
-ClusterSettings Runtime::wished_settings(node::ClusterVersion version) const {
-  ClusterSettings settings;
+ClusterSettings Runtime::wished_settings() const {
+  ClusterSettings settings{.one_owner = true};
   settings.shards = options_.shards.value_or(settings.shards);
   settings.replicas = options_.replicas.value_or(settings.replicas);
-  settings.one_owner = version >= node::kOneOwnerVersion;
   return settings;
 }
 
@@ -289,7 +288,7 @@ void Runtime::begin_bootstrap() {
       .seeds = seeds_,
       .expect = options_.seed_dns.empty() ? options_.expect.value_or(0) : 0,
       .seeds_min = options_.seed_dns.empty() ? 0 : options_.expect.value_or(0),
-      .settings = encode(wished_settings(known_version())),
+      .settings = encode(wished_settings()),
       .guest = options_.guest};
   config.survey = options_.guest ? kGuestSurvey : config.survey;
   bootstrap_ = std::make_unique<BootstrapDriver>(

@@ -148,8 +148,6 @@ class Bootstrap {
   Bootstrap(BootstrapConfig config, BootstrapRecord record, base::Prng rng, TimePoint now);
 
   void step(const BootstrapInput& input, TimePoint now, BootstrapActions& out);
-  // Replaces BootstrapConfig::settings in the proposals that begin from now on.
-  void use_settings(Bytes settings) { config_.settings = std::move(settings); }
   // Due at once after construction.
   [[nodiscard]] TimePoint next_deadline() const;
   void check_invariants() const;

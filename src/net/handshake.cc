@@ -13,9 +13,9 @@ namespace {
 
 constexpr std::string_view kMagic = "BRGD";
 
-constexpr std::string_view kOldReleaseAdvice =
-    " release b7c2029, which cannot work with this program. Stop all nodes of that release, then "
-    "start this program on each node's own data directory, which it converts";
+constexpr std::string_view kRestartAdvice =
+    ", so this upgrade cannot go node by node. Stop all nodes, then start the new program on each, "
+    "with its own data directory";
 
 std::string too_old_subject(const std::string& name) {
   return "the program of " + name + " is too old";
@@ -25,6 +25,15 @@ std::string too_old(const Handshake& older, const Handshake& newer) {
   return too_old_subject(older.name) + " for the cluster of " + newer.name + ": it knows version " +
          std::to_string(older.newest) + ", and the cluster is at " + std::to_string(newer.oldest) +
          ". Start " + older.name + " with the program that the other members have";
+}
+
+// Whether the peer may lead a shard by rules that this program follows no more. The last release's
+// program does that until its cluster has been raised. If `mine` has been, the peer only lags.
+bool leads_below_oldest(const Handshake& mine, const Handshake& theirs) {
+  const bool is_unraised = std::max(mine.oldest, theirs.oldest) < node::kOldestVersion;
+  return theirs.newest < node::kOldestVersion ||
+         (theirs.newest == node::kOldestVersion && mine.newest > theirs.newest && is_unraised &&
+          theirs.oldest != kAnyProtocol && !theirs.guest);
 }
 
 }  // namespace
@@ -106,24 +115,11 @@ std::optional<Refused> decode_refused(std::string_view bytes) {
   Refused refused{static_cast<Refusal>(code),
                   std::string(reader.rest().substr(0, Refused::kMaxReason))};
   std::replace_if(refused.reason.begin(), refused.reason.end(), base::is_control, '?');
-  // That release says: "NEW speaks protocol 8..8, OLD 1..1".
-  if (refused.code == Refusal::kProtocol && refused.reason.ends_with(" 1..1")) {
-    refused.reason.resize(refused.reason.rfind(' '));
-    refused.reason = refused.reason.substr(refused.reason.rfind(' ') + 1) + " runs" +
-                     std::string(kOldReleaseAdvice);
-  }
   return refused;
 }
 
-std::optional<Refused> refuse_old_release(const Handshake& mine, const Handshake& theirs) {
-  if (theirs.newest != kOldestProtocol || mine.newest == kOldestProtocol) {
-    return std::nullopt;
-  }
-  return Refused{Refusal::kProtocol, theirs.name + " runs" + std::string(kOldReleaseAdvice)};
-}
-
-bool names_old_release(std::string_view reason) {
-  return reason.ends_with(kOldReleaseAdvice);
+bool needs_full_restart(std::string_view reason) {
+  return reason.ends_with(kRestartAdvice);
 }
 
 bool calls_too_old(std::string_view reason, const std::string& name) {
@@ -141,12 +137,15 @@ std::string duplicate_id(const Handshake& one, const Handshake& other) {
 std::optional<Refused> judge(const Handshake& mine, const Handshake& theirs,
                              base::NodeId expected) {
   // Sentences that are true on both sides: both log them.
-  if (auto refused = refuse_old_release(mine, theirs)) {
-    return refused;
-  }
   if (theirs.newest < mine.oldest || theirs.oldest > mine.newest) {
     return Refused{Refusal::kProtocol,
                    theirs.newest < mine.oldest ? too_old(theirs, mine) : too_old(mine, theirs)};
+  }
+  if (leads_below_oldest(mine, theirs)) {
+    return Refused{Refusal::kProtocol, theirs.name + " serves a cluster version below " +
+                                           std::to_string(node::kOldestVersion) +
+                                           ", and the program of " + mine.name + " does not" +
+                                           std::string(kRestartAdvice)};
   }
   if (mine.cluster && theirs.cluster && *mine.cluster != *theirs.cluster) {
     const char* const advice =

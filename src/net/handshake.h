@@ -21,15 +21,15 @@
 
 namespace brigade::net {
 
-// Versions of what is said between nodes that this program speaks.
-constexpr std::uint16_t kOldestProtocol = node::kOldestVersion;
+// The `oldest` of a node that stores no shard, or only new ones.
+constexpr std::uint16_t kAnyProtocol = 1;
 constexpr std::uint16_t kNewestProtocol = node::kNewestVersion;
 
 // What a connection is for: a lane of a link, or one question and its answer.
 enum class Purpose : std::uint8_t { kUrgent = 1, kBulk = 2, kExchange = 3, kControl = 4 };
 
 struct Handshake {
-  std::uint16_t oldest = kOldestProtocol;  // the cluster's version, once it is known
+  std::uint16_t oldest = kAnyProtocol;  // the highest cluster version of its shards
   std::uint16_t newest = kNewestProtocol;
   Purpose purpose = Purpose::kUrgent;
   std::optional<base::ClusterId> cluster;  // none: not a member of one yet
@@ -75,10 +75,9 @@ std::string encode(const Refused& refused);
 std::optional<Handshake> decode_hello(std::string_view bytes);
 std::optional<Refused> decode_refused(std::string_view bytes);
 
-// The refusal of a peer that runs release b7c2029, the only one that knows no version above 1.
-std::optional<Refused> refuse_old_release(const Handshake& mine, const Handshake& theirs);
-// Whether a refusal's reason, or an error that ends with one, is about such a peer.
-bool names_old_release(std::string_view reason);
+// Whether a refusal's reason, or an error that ends with one, says that the peer's cluster cannot
+// be upgraded node by node.
+bool needs_full_restart(std::string_view reason);
 // Whether a refusal's reason says that the program of this node is too old for its cluster.
 bool calls_too_old(std::string_view reason, const std::string& name);
 

@@ -54,11 +54,6 @@ void InboundPeer::greeting(const Frame& frame) {
     refuse({Refusal::kMalformed, "sent a greeting that is not understood"});
     return;
   }
-  if (const auto refused = refuse_old_release(context_.self, *hello)) {
-    context_.distrusted(refused->reason);  // before the keys: that release has none
-    refuse(*refused);
-    return;
-  }
   if (!stream_->key() && !context_.keys->ring()->accepts_plain()) {
     refuse({Refusal::kInTheClear,
             hello->name + " (" + hello->advertised + ") speaks in the clear, " +
@@ -76,6 +71,8 @@ void InboundPeer::greeting(const Frame& frame) {
       context_.duplicate_id(refused->reason, DuplicateEvidence::kClaimed);
     } else if (refused->code == Refusal::kCluster) {
       context_.called_by_other_cluster(*hello);
+    } else if (needs_full_restart(refused->reason)) {
+      context_.distrusted(refused->reason);
     }
     refuse(*refused);
     return;

@@ -4,9 +4,6 @@
 namespace brigade::wire {
 
 // Packed messages have about half the size. Readers see by themselves which it is.
-enum class Packing : bool {
-  kPlain,  // for nodes that may be older than node::kPackedVersion
-  kPacked
-};
+enum class Packing : bool { kPlain, kPacked };
 
 }  // namespace brigade::wire

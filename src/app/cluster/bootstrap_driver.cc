@@ -111,7 +111,7 @@ void BootstrapDriver::heard(const std::string& address,
   if (!answer) {
     spdlog::debug("seed {}: {}", address, answer.error().message);
     one = {.problem = answer.error().message};
-    if (!in_cluster_ && net::names_old_release(one.problem)) {
+    if (!in_cluster_ && net::needs_full_restart(one.problem)) {
       deps_.refused(one.problem, !config_.guest);
     }
     return;
@@ -181,9 +181,8 @@ void BootstrapDriver::fetch_initial_cluster() {
     return;
   }
   deps_.peers.ask_initial_cluster(
-      address, config_.guest,
-      [this, address, alive = std::weak_ptr<int>(alive_)](
-          const base::Result<gossip::InitialCluster>& initial_cluster) {
+      address, [this, address, alive = std::weak_ptr<int>(alive_)](
+                   const base::Result<gossip::InitialCluster>& initial_cluster) {
         if (alive.expired()) {
           return;
         }
@@ -222,7 +221,7 @@ void BootstrapDriver::look_for_successor(base::ClusterId own,
   };
   for (const std::string& seed : config_.seeds) {
     ++seeds_awaited_;
-    deps_.peers.ask_initial_cluster(seed, true, answered);
+    deps_.peers.ask_initial_cluster(seed, answered);
   }
 }
 

@@ -39,7 +39,6 @@ class BootstrapDriver {
 
   void received(const gossip::BootstrapMessage& message);
   void use_seeds(std::vector<std::string> seeds);
-  void use_settings(base::Bytes settings) { core_.use_settings(std::move(settings)); }
   // Does what is due.
   void wake();
   [[nodiscard]] base::TimePoint next_deadline() const {

@@ -22,7 +22,7 @@ namespace brigade::app {
 struct ClusterSettings {
   std::uint32_t shards = 16;   // 1..1024
   std::uint32_t replicas = 3;  // 1..9 voters per shard; fewer when there are fewer founders
-  bool one_owner = false;  // as in node::KeySeed; older programs cannot read settings that have it
+  bool one_owner = false;      // as in node::KeySeed
 };
 base::Bytes encode(const ClusterSettings& settings);
 base::Result<ClusterSettings> decode_settings(std::string_view bytes);

@@ -23,7 +23,7 @@ constexpr char kInitialCluster = 'C';
 // What is wrong with keys is told once in this time, and so many reasons: strangers have many.
 constexpr auto kTellAgain = std::chrono::minutes(1);
 constexpr std::size_t kToldMax = 16;
-// A node of release b7c2029 that still runs tries again well within this time.
+// A node of a cluster that needs a full restart tries again well within this time.
 constexpr auto kOldReleaseNear = std::chrono::seconds(10);
 
 constexpr base::Duration kBootstrapPatience = base::seconds(2);
@@ -95,7 +95,7 @@ void Peers::use_keys(secure::KeyRing keys) {
 
 void Peers::distrusted(const std::string& reason) {
   const auto now = std::chrono::steady_clock::now();
-  if (net::names_old_release(reason)) {
+  if (net::needs_full_restart(reason)) {
     old_release_until_ = now + kOldReleaseNear;
   }
   if (net::calls_too_old(reason, name_)) {
@@ -110,12 +110,6 @@ void Peers::distrusted(const std::string& reason) {
   }
 }
 
-void Peers::need_version(node::ClusterVersion version) {
-  mesh_.need_version(version);
-  has_control_lane_ = version >= node::kControlLaneVersion;
-  packing_ = version < node::kPackedVersion ? wire::Packing::kPlain : wire::Packing::kPacked;
-}
-
 // ---- what leaves ----
 
 bool Peers::send(const node::Send& send, base::TimePoint fast) {
@@ -123,22 +117,22 @@ bool Peers::send(const node::Send& send, base::TimePoint fast) {
     ++counters_.late;
     return false;
   }
-  std::string frame = wire::encode(send.message, packing_);
+  std::string frame = wire::encode(send.message, wire::Packing::kPacked);
   const net::Lane lane = lane_of(frame);
   mesh_.send(send.to, std::move(frame), lane);
   return true;
 }
 
 void Peers::send(const node::RaftSend& send) {
-  std::string frame =
-      wire::encode(wire::ShardMessage{.shard = send.shard, .message = send.message}, packing_);
-  const bool is_control = has_control_lane_ && is_heartbeat_or_vote(send.message.body);
-  const net::Lane lane = is_control ? net::Lane::kControl : lane_of(frame);
+  std::string frame = wire::encode(wire::ShardMessage{.shard = send.shard, .message = send.message},
+                                   wire::Packing::kPacked);
+  const net::Lane lane =
+      is_heartbeat_or_vote(send.message.body) ? net::Lane::kControl : lane_of(frame);
   mesh_.send(send.to, std::move(frame), lane);
 }
 
 bool Peers::send(base::NodeId to, const node::RelayMessage& message) {
-  std::string frame = wire::encode(message, packing_);
+  std::string frame = wire::encode(message, wire::Packing::kPacked);
   const net::Lane lane = lane_of(frame);
   return mesh_.is_connected(to) && mesh_.send(to, std::move(frame), lane);
 }
@@ -155,7 +149,7 @@ void Peers::send(const std::string& address, const gossip::BootstrapMessage& mes
 }
 
 void Peers::send(const std::string& address, const gossip::Datagram& datagram) {
-  gossip_.send(address, wire::encode(datagram, packing_));
+  gossip_.send(address, wire::encode(datagram, wire::Packing::kPacked));
 }
 
 void Peers::ask(const std::string& address, const gossip::StreamMessage& message,
@@ -178,20 +172,13 @@ void Peers::ask(const std::string& address, const gossip::StreamMessage& message
             });
 }
 
-void Peers::ask_initial_cluster(const std::string& address, bool as_guest,
+void Peers::ask_initial_cluster(const std::string& address,
                                 std::function<void(base::Result<gossip::InitialCluster>)> done) {
   mesh_.ask(
       address, question(kInitialCluster, {}), kInitialClusterPatience,
-      [as_guest, done = std::move(done)](const base::Result<net::Exchanged>& answer) {
+      [done = std::move(done)](const base::Result<net::Exchanged>& answer) {
         if (!answer) {
           done(answer.error());
-          return;
-        }
-        if (as_guest && answer->peer.oldest < node::kGuestsVersion) {
-          done(base::Error{"a guest needs version " + std::to_string(node::kGuestsVersion) +
-                           " of the cluster, and " + answer->peer.name + " is at " +
-                           std::to_string(answer->peer.oldest) +
-                           ": first upgrade all nodes that store shards"});
           return;
         }
         auto initial_cluster = wire::decode_initial_cluster(answer->answer);
@@ -244,13 +231,13 @@ void Peers::asked(const net::Handshake& from, std::string_view question, net::An
     if (message && message->from.id == from.node && gossip::well_formed(*message)) {
       // One word of a seed can end a start: it must be the seed's.
       mesh_.check(from, message->from.address, stretched(kCheckPatience),
-                  [this, message = *message, known = from.newest,
+                  [this, message = *message,
                    answer = std::move(answer)](const std::optional<net::Refused>& refused) {
                     answer({});
                     if (refused) {
                       log_debug({"founding: ", refused->reason});
                     } else {
-                      inbox_.received(message, known);
+                      inbox_.received(message);
                     }
                   });
       return;

@@ -37,8 +37,7 @@ class PeerInbox {
   virtual void received(base::NodeId from, const node::PeerMessage& message) = 0;
   virtual void received(base::ShardId shard, const raft::Message& message) = 0;
   virtual void relayed(base::NodeId /*from*/, const node::RelayMessage& /*message*/) {}
-  // `known` is the newest cluster version that its sender knows.
-  virtual void received(const gossip::BootstrapMessage& message, node::ClusterVersion known) = 0;
+  virtual void received(const gossip::BootstrapMessage& message) = 0;
   virtual void received(const std::string& from, gossip::Datagram datagram) = 0;
   virtual void reached(base::NodeId peer) = 0;  // what is sent to it arrives from now on
   // `answer` takes an encoded StreamMessage (Peers::text) once, now or never.
@@ -75,9 +74,8 @@ class Peers final : private net::MeshEvents {
   void forget_keys_at(const std::string& address) { keys_->forget(address); }
   [[nodiscard]] bool is_connected(base::NodeId peer) const { return mesh_.is_connected(peer); }
 
-  // Nodes whose programs do not know this version of the cluster are refused from now on, and
-  // spoken to as it says.
-  void need_version(node::ClusterVersion version);
+  // Nodes whose programs do not know this version of the cluster are refused from now on.
+  void need_version(node::ClusterVersion version) { mesh_.need_version(version); }
 
   // This node's keys are these from now on.
   void use_keys(secure::KeyRing keys);
@@ -101,12 +99,11 @@ class Peers final : private net::MeshEvents {
   // `done` gets the answer, or nothing when there was none or it made no sense.
   void ask(const std::string& address, const gossip::StreamMessage& message,
            base::Duration patience, std::function<void(std::optional<gossip::StreamMessage>)> done);
-  // Of whatever cluster is there. `as_guest`: it is an error if that cluster's version knows no
-  // guests.
-  void ask_initial_cluster(const std::string& address, bool as_guest,
+  // Of whatever cluster is there.
+  void ask_initial_cluster(const std::string& address,
                            std::function<void(base::Result<gossip::InitialCluster>)> done);
 
-  // Whether a node of release b7c2029 was heard in the last seconds.
+  // Whether a node of a cluster that needs a full restart was heard in the last seconds.
   [[nodiscard]] bool near_old_release() const {
     return std::chrono::steady_clock::now() < old_release_until_;
   }
@@ -144,8 +141,6 @@ class Peers final : private net::MeshEvents {
   std::chrono::steady_clock::time_point told_since_;
   std::chrono::steady_clock::time_point old_release_until_;
   Counters counters_;
-  wire::Packing packing_ = wire::Packing::kPlain;
-  bool has_control_lane_ = false;
   std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
   net::Mesh mesh_;
   net::GossipSocket gossip_;
